@@ -54,9 +54,13 @@ async function checkRules(runs: number, play: { seed: number; lossRate: number }
     datagrams += outcome.datagrams;
     if (outcome.problems.length === 0) continue;
     failed += 1;
-    process.stdout.write(`seed ${seed}, after ${outcome.events.join(' ')}: ${outcome.problems.join('; ')}\n`);
+    process.stdout.write(
+      `seed ${seed}, after ${outcome.events.join(' ')}: ${outcome.problems.join('; ')}\n`,
+    );
   }
-  process.stdout.write(`${runs} runs of ${EVENTS} events, ${datagrams} key datagrams read, ${failed} failed\n`);
+  process.stdout.write(
+    `${runs} runs of ${EVENTS} events, ${datagrams} key datagrams read, ${failed} failed\n`,
+  );
   return failed === 0 ? 0 : 1;
 }
 

@@ -29,7 +29,16 @@ export interface RulesOutcome {
 }
 
 /** What can happen. */
-export const KEY_EVENTS = ['rotate', 'revoke', 'byFile', 'byHand', 'split', 'loner', 'pause', 'restart'] as const;
+export const KEY_EVENTS = [
+  'rotate',
+  'revoke',
+  'byFile',
+  'byHand',
+  'split',
+  'loner',
+  'pause',
+  'restart',
+] as const;
 
 type KeyEvent = (typeof KEY_EVENTS)[number];
 
@@ -138,7 +147,8 @@ class Run {
     const nodes = this.#pods.map(({ node }) => node);
     const [large, small] = [nodes.slice(0, 3), nodes.slice(3)];
     this.#cluster.network.partition([large, small].map((side) => side.map(({ host }) => host)));
-    const isApart = (): boolean => nodes.every(({ member }, i) => member.memberCount === (i < 3 ? 3 : 2));
+    const isApart = (): boolean =>
+      nodes.every(({ member }, i) => member.memberCount === (i < 3 ? 3 : 2));
     this.#cluster.runUntil(isApart, CALM_MS);
     for (let i = 0; i < 2; i += 1) await this.#rotateAt(this.#pick(small));
     this.#current = await this.#rotateAt(this.#pick(large));
@@ -150,7 +160,8 @@ class Run {
     if (!this.#hasRotated) await this.rotate();
     const keys = [this.#pick(this.#admitting), ...this.#revoked.slice(-1)];
     const node = await this.#cluster.spawn({ encryption: { keys } });
-    for (let i = this.#below(20); i >= 0; i -= 1) await this.#cluster.settle(node.member.rotateKey());
+    for (let i = this.#below(20); i >= 0; i -= 1)
+      await this.#cluster.settle(node.member.rotateKey());
     this.#require(await this.#joins(node), 'rule 2: a process that rotated alone cannot join');
     await this.#wait(5000);
     await this.#stop(node);
@@ -159,7 +170,8 @@ class Run {
   /** Rule 2: a member that slept still counts everybody, but is behind. */
   async pause(): Promise<void> {
     this.#pick(this.#pods.slice(1)).node.runtime.pause(90_000);
-    for (let i = this.#below(20); i >= 0; i -= 1) this.#current = await this.#rotateAt(this.#seed, false);
+    for (let i = this.#below(20); i >= 0; i -= 1)
+      this.#current = await this.#rotateAt(this.#seed, false);
     await this.#wait(90_000);
   }
 
@@ -176,11 +188,17 @@ class Run {
         const keys = member.keyring.list().map(({ fingerprint }) => fingerprint);
         return member.memberCount === MEMBERS && keys.join() === this.#current;
       });
-    this.#require(this.#cluster.runUntil(isCalm, CALM_MS), 'the members do not all use the expected key');
+    this.#require(
+      this.#cluster.runUntil(isCalm, CALM_MS),
+      'the members do not all use the expected key',
+    );
     const admits = await this.#admits(this.#pick(this.#admitting));
     this.#require(admits, 'rules 3 and 6: a key that nobody revoked admits no member');
     if (this.#revoked.length > 0) {
-      this.#require(!(await this.#admits(this.#pick(this.#revoked))), 'rule 3: a revoked key admits a member');
+      this.#require(
+        !(await this.#admits(this.#pick(this.#revoked))),
+        'rule 3: a revoked key admits a member',
+      );
     }
     this.#require(this.#tap.leaked.size === 0, "rule 1: an operator's key was sent");
     this.#cluster.runUntil(isCalm, CALM_MS);
@@ -189,7 +207,11 @@ class Run {
   /** Whether a new member with this key and a clock that is minutes off can join. */
   async #admits(key: Uint8Array): Promise<boolean> {
     const host = `10.7.${this.#made >> 8}.${(this.#made += 1) & 255}`;
-    const runtime = createMemoryRuntime({ network: this.#cluster.network, host, seed: this.#below(2 ** 30) });
+    const runtime = createMemoryRuntime({
+      network: this.#cluster.network,
+      host,
+      seed: this.#below(2 ** 30),
+    });
     const real = runtime.clock;
     const skewMs = -this.#below(600_000);
     const clock: Clock = {
@@ -198,7 +220,11 @@ class Run {
       schedule: (delayMs, run) => real.schedule(delayMs, run),
       afterPendingInput: (run) => real.afterPendingInput(run),
     };
-    const options = { encryption: { keys: [key] }, bindAddress: host, runtime: { ...runtime, clock } };
+    const options = {
+      encryption: { keys: [key] },
+      bindAddress: host,
+      runtime: { ...runtime, clock },
+    };
     const node = await this.#cluster.spawn(options);
     const isJoined = await this.#joins(node);
     await this.#stop(node);
@@ -207,24 +233,37 @@ class Run {
 
   /** Rotates to a random or a given key. @returns its fingerprint */
   async #rotateAt({ member }: MemberNode, mayGive = true): Promise<string> {
-    const key = mayGive && this.#admitting.length < 4 && this.#below(2) === 0 ? this.#newKey() : null;
-    const { fingerprint } = await this.#cluster.settle(member.rotateKey(key === null ? {} : { key }));
+    const key =
+      mayGive && this.#admitting.length < 4 && this.#below(2) === 0 ? this.#newKey() : null;
+    const { fingerprint } = await this.#cluster.settle(
+      member.rotateKey(key === null ? {} : { key }),
+    );
     if (key !== null) this.#admitting.push(key);
     this.#hasRotated = true;
     return fingerprint;
   }
 
   async #start(key: Uint8Array, files: MemoryFiles): Promise<MemberNode> {
-    const node = await this.#cluster.spawn({ encryption: { keys: [key], keyFile: PATH } }, { files });
-    if (this.#pods.length > 0) this.#require(await this.#joins(node), 'rule 4: a member cannot return');
-    const isKnown = (): boolean => this.#running.every(({ member }) => member.memberCount === node.member.memberCount);
+    const node = await this.#cluster.spawn(
+      { encryption: { keys: [key], keyFile: PATH } },
+      { files },
+    );
+    if (this.#pods.length > 0)
+      this.#require(await this.#joins(node), 'rule 4: a member cannot return');
+    const isKnown = (): boolean =>
+      this.#running.every(({ member }) => member.memberCount === node.member.memberCount);
     this.#cluster.runUntil(isKnown, CALM_MS);
     return node;
   }
 
   async #joins({ member }: MemberNode): Promise<boolean> {
     const joined = member.join(this.#running.map(({ host }) => host));
-    return this.#cluster.settle(joined.then(() => true, () => false));
+    return this.#cluster.settle(
+      joined.then(
+        () => true,
+        () => false,
+      ),
+    );
   }
 
   async #stop({ member }: MemberNode): Promise<void> {

@@ -1,5 +1,13 @@
 import assert from 'node:assert/strict';
-import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -7,7 +15,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { ReadOnlyFiles } from '../../../sim/rotations/rules.ts';
 import { Wiretap } from '../../../sim/rotations/wiretap.ts';
-import { keyFingerprint, KeyMessageCodec, NO_BYTES, ringKeyOf, toHex } from '../../../src/codec/index.ts';
+import {
+  keyFingerprint,
+  KeyMessageCodec,
+  NO_BYTES,
+  ringKeyOf,
+  toHex,
+} from '../../../src/codec/index.ts';
 import { Memberlist } from '../../../src/memberlist/index.ts';
 import { encodeKeyBody } from '../../../src/memberlist/keys/key-body.ts';
 import { keyFileText, parseKeyFile } from '../../../src/memberlist/keys/key-file-text.ts';
@@ -22,7 +36,11 @@ import { slow } from '../../support/slow.ts';
  * The edges of the rules in docs/keys.md. `sim/rotations/rules.ts` checks them together in random runs.
  */
 
-const [A, B, C] = [1, 2, 3].map((byte) => new Uint8Array(32).fill(byte)) as [Uint8Array, Uint8Array, Uint8Array];
+const [A, B, C] = [1, 2, 3].map((byte) => new Uint8Array(32).fill(byte)) as [
+  Uint8Array,
+  Uint8Array,
+  Uint8Array,
+];
 const PATH = '/etc/keys';
 const having = (...keys: Uint8Array[]) => ({ encryption: { keys } });
 const filed = (...keys: Uint8Array[]) => ({ encryption: { keys, keyFile: PATH } });
@@ -33,21 +51,44 @@ function keysOf({ member }: { member: Memberlist }): string[] {
 
 async function admits(cluster: MemberCluster, seed: MemberNode, key: Uint8Array): Promise<boolean> {
   const { member } = await cluster.spawn(having(key));
-  const isJoined = await cluster.settle(member.join([seed.host]).then(() => true, () => false));
+  const isJoined = await cluster.settle(
+    member.join([seed.host]).then(
+      () => true,
+      () => false,
+    ),
+  );
   await cluster.settle(member.leave());
   await cluster.settle(member.close());
   return isJoined;
 }
 
 /** Sends a member a key message that claims a much later rotation. */
-async function claim(cluster: MemberCluster, to: MemberNode, seal: Uint8Array, fields: Partial<KeyMessage>): Promise<void> {
+async function claim(
+  cluster: MemberCluster,
+  to: MemberNode,
+  seal: Uint8Array,
+  fields: Partial<KeyMessage>,
+): Promise<void> {
   const primary = ringKeyOf(C);
   const state = { ...NO_ROTATION, rotation: 99, newKey: primary.fingerprint };
   const lists = { admitting: [], revocations: new Map<string, number>(), lineage: ['ffff'] };
-  const message: KeyMessage = { kind: 'step', token: 0, state, primary, other: null, members: 99, ageMs: 0, ...lists, ...fields };
+  const message: KeyMessage = {
+    kind: 'step',
+    token: 0,
+    state,
+    primary,
+    other: null,
+    members: 99,
+    ageMs: 0,
+    ...lists,
+    ...fields,
+  };
   const { runtime } = await cluster.spawn();
   const codec = new KeyMessageCodec({ label: NO_BYTES, entropy: runtime.entropy });
-  runtime.transport.sendPacket({ host: to.host, port: 7946 }, codec.seal(encodeKeyBody(message), ringKeyOf(seal)));
+  runtime.transport.sendPacket(
+    { host: to.host, port: 7946 },
+    codec.seal(encodeKeyBody(message), ringKeyOf(seal)),
+  );
   cluster.runFor(100);
 }
 
@@ -62,12 +103,19 @@ test('no message and no restart makes a member send a key that an operator gave 
   const named = { fingerprint: keyFingerprint(B), bytes: null };
   const state = { ...NO_ROTATION, rotation: 99, newKey: named.fingerprint };
   await claim(cluster, first, A, { state, primary: named });
-  await claim(cluster, first, A, { state: { ...state, step: 'added' }, primary: ringKeyOf(A), other: named });
+  await claim(cluster, first, A, {
+    state: { ...state, step: 'added' },
+    primary: { fingerprint: keyFingerprint(A), bytes: null },
+    other: named,
+  });
   assert.deepEqual(keysOf(first), [A, B].map(keyFingerprint));
   await cluster.settle(first.member.rotateKey());
   await cluster.settle(first.member.close());
   const second = await cluster.spawn(filed(A), { files });
-  assert.deepEqual([await admits(cluster, second, A), await admits(cluster, second, B)], [true, true]);
+  assert.deepEqual(
+    [await admits(cluster, second, A), await admits(cluster, second, B)],
+    [true, true],
+  );
   assert.ok(tap.opened > 0);
   assert.deepEqual([...tap.leaked], []);
   await cluster.close();
@@ -138,7 +186,10 @@ test('a member tries the keys of its file and its configuration, and the error n
     return cluster.settle(member.join([seed.host]));
   };
   await start(B);
-  await assert.rejects(start(C), /no key in the key file \/etc\/keys works, nor one in encryption\.keys/);
+  await assert.rejects(
+    start(C),
+    /no key in the key file \/etc\/keys works, nor one in encryption\.keys/,
+  );
   await cluster.close();
 });
 
@@ -159,7 +210,10 @@ test('an edit of a read-only file means its difference, whatever key the cluster
   const node = await cluster.spawn({ encryption: { keyFile: PATH } }, { files });
   const { fingerprint } = await cluster.settle(node.member.rotateKey());
   const edits = [
-    [[A, B], [fingerprint, keyFingerprint(B)]],
+    [
+      [A, B],
+      [fingerprint, keyFingerprint(B)],
+    ],
     [[A], [fingerprint]],
     [[C], [keyFingerprint(C)]],
   ] as const;
@@ -185,37 +239,57 @@ test('putting the old key back into the file calls off a rotation that waits', a
   await cluster.close();
 });
 
-slow('a key file is followed through links that are swapped as Kubernetes swaps them', { skip: process.platform === 'win32' }, async (t) => {
-  const folder = mkdtempSync(join(tmpdir(), 'secret-'));
-  const mount = (key: Uint8Array): void => {
-    const version = `..${keyFingerprint(key)}`;
-    mkdirSync(join(folder, version));
-    writeFileSync(join(folder, version, 'keys'), toHex(key), { mode: 0o400 });
-    symlinkSync(version, join(folder, '..next'));
-    renameSync(join(folder, '..next'), join(folder, '..data'));
-  };
-  mount(A);
-  const keyFile = join(folder, 'keys');
-  symlinkSync(join('..data', 'keys'), keyFile);
-  const member = await Memberlist.create({ bindAddress: '127.0.0.1', bindPort: 0, encryption: { keyFile } });
-  t.after(async () => {
-    await member.close();
-    rmSync(folder, { recursive: true });
-  });
-  for (const key of [B, C]) {
-    mount(key);
-    const isFollowed = (): boolean => keysOf({ member }).join() === keyFingerprint(key);
-    for (let waits = 0; waits < 600 && !isFollowed(); waits += 1) await sleep(100);
-    assert.ok(isFollowed());
-  }
-});
+slow(
+  'a key file is followed through links that are swapped as Kubernetes swaps them',
+  { skip: process.platform === 'win32' },
+  async (t) => {
+    const folder = mkdtempSync(join(tmpdir(), 'secret-'));
+    const mount = (key: Uint8Array): void => {
+      const version = `..${keyFingerprint(key)}`;
+      mkdirSync(join(folder, version));
+      writeFileSync(join(folder, version, 'keys'), toHex(key), { mode: 0o400 });
+      symlinkSync(version, join(folder, '..next'));
+      renameSync(join(folder, '..next'), join(folder, '..data'));
+    };
+    mount(A);
+    const keyFile = join(folder, 'keys');
+    symlinkSync(join('..data', 'keys'), keyFile);
+    const member = await Memberlist.create({
+      bindAddress: '127.0.0.1',
+      bindPort: 0,
+      encryption: { keyFile },
+    });
+    t.after(async () => {
+      await member.close();
+      rmSync(folder, { recursive: true });
+    });
+    for (const key of [B, C]) {
+      mount(key);
+      const isFollowed = (): boolean => keysOf({ member }).join() === keyFingerprint(key);
+      for (let waits = 0; waits < 600 && !isFollowed(); waits += 1) await sleep(100);
+      assert.ok(isFollowed());
+    }
+  },
+);
 
 test('the golden version 2 key file is read and written back unchanged', () => {
   const text = readFileSync('test/golden/key-file-2.txt', 'utf8');
   const keys = parseKeyFile(text, { label: 'prod', lengths: [32] });
-  assert.deepEqual([keys.ring, keys.admitting].map((list) => list.map(({ bytes }) => bytes[0])), [[0xb2, 0xc3], [0xa1, 0xb2]]);
+  assert.deepEqual(
+    [keys.ring, keys.admitting].map((list) => list.map(({ bytes }) => bytes[0])),
+    [
+      [0xb2, 0xc3],
+      [0xa1, 0xb2],
+    ],
+  );
   assert.deepEqual(keys.sendable, [keys.state.newKey]);
-  assert.deepEqual([...keys.revocations], [['9be01d77', 1], ['0badcafe', 2]]);
+  assert.deepEqual(
+    [...keys.revocations],
+    [
+      ['9be01d77', 1],
+      ['0badcafe', 2],
+    ],
+  );
   assert.equal(keyFileText(keys, 'prod'), text);
 });
 
@@ -227,7 +301,12 @@ test('manual key changes are logged by fingerprint', async () => {
     if (text === 'the keyring was changed by hand') lines.push(fields);
   };
   const logger = { debug: skip, info, warn: skip, error: skip };
-  const runtime = createMemoryRuntime({ network: cluster.network, host: '10.0.5.1', seed: 1, logger });
+  const runtime = createMemoryRuntime({
+    network: cluster.network,
+    host: '10.0.5.1',
+    seed: 1,
+    logger,
+  });
   const { member } = await cluster.spawn({ ...having(A), runtime, bindAddress: '10.0.5.1' });
   for (const step of ['add', 'add', 'use'] as const) member.keyring[step](B);
   member.keyring.remove(A);

@@ -39,7 +39,11 @@ const PROCEDURES: Record<string, readonly ((pod: Pod) => void)[]> = {
   ],
 };
 
-async function play(steps: readonly ((pod: Pod) => void)[], Outsider: typeof NetworkDB, seed: number): Promise<void> {
+async function play(
+  steps: readonly ((pod: Pod) => void)[],
+  Outsider: typeof NetworkDB,
+  seed: number,
+): Promise<void> {
   const cluster = new Cluster({ seed });
   const tap = new Wiretap();
   cluster.network.onPacket = (_from, _to, bytes) => tap.hear(bytes);
@@ -47,14 +51,25 @@ async function play(steps: readonly ((pod: Pod) => void)[], Outsider: typeof Net
   tap.watch(NEXT);
   const start = async (Class: typeof NetworkDB, place: number) => {
     const [host, files] = [`10.2.0.${place}`, new MemoryFiles()];
-    const runtime = createMemoryRuntime({ network: cluster.network, host, seed: seed * 10 + place, files });
+    const runtime = createMemoryRuntime({
+      network: cluster.network,
+      host,
+      seed: seed * 10 + place,
+      files,
+    });
     const encryption = { keys: [LEAKED], keyFile: PATH };
-    const db = await cluster.settle(Class.create({ nodeName: `n${place}`, bindAddress: host, encryption, runtime }));
+    const db = await cluster.settle(
+      Class.create({ nodeName: `n${place}`, bindAddress: host, encryption, runtime }),
+    );
     if (place > 1) await cluster.settle(db.join(['10.2.0.1']));
     const network = await cluster.settle(db.joinNetwork('prod'));
     return { db, files, host, table: network.table('secrets', utf8()) };
   };
-  const pods = [await start(NetworkDB, 1), await start(NetworkDB, 2), await start(NetworkDB, 3)] as const;
+  const pods = [
+    await start(NetworkDB, 1),
+    await start(NetworkDB, 2),
+    await start(NetworkDB, 3),
+  ] as const;
   const outsider = await start(Outsider, 4);
   let turns = 0;
   const pass = async (seconds: number): Promise<void> => {
@@ -62,7 +77,8 @@ async function play(steps: readonly ((pod: Pod) => void)[], Outsider: typeof Net
       outsider.db.join(pods.map(({ host }) => host)).catch(() => undefined);
       const key = new Uint8Array(32).fill(10 + (turns += 1));
       const options = { key, revoke: turns % 3 === 0, timeoutMs: 2000 };
-      if (seed > 1 && turns % (seed - 1) === 0) outsider.db.rotateKey(options).catch(() => undefined);
+      if (seed > 1 && turns % (seed - 1) === 0)
+        outsider.db.rotateKey(options).catch(() => undefined);
       await cluster.settle(new Promise<void>((resolve) => cluster.clock.schedule(3000, resolve)));
     }
   };
@@ -77,8 +93,15 @@ async function play(steps: readonly ((pod: Pod) => void)[], Outsider: typeof Net
     }
   }
   await pass(30);
-  const keysOf = ({ db }: Pod): string => db.keyring.list().map(({ fingerprint }) => fingerprint).join();
-  assert.deepEqual(pods.map(keysOf), pods.map(() => keyFingerprint(NEXT)));
+  const keysOf = ({ db }: Pod): string =>
+    db.keyring
+      .list()
+      .map(({ fingerprint }) => fingerprint)
+      .join();
+  assert.deepEqual(
+    pods.map(keysOf),
+    pods.map(() => keyFingerprint(NEXT)),
+  );
   pods[0].table.set('after', 'secret');
   await pass(30);
   // A later rotation sends its key, so no key that the outsider has may still fetch it.
