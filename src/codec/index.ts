@@ -33,3 +33,4 @@ export { BulkSyncWriter } from './tables/bulk-sync-writer.ts';
 export { CompoundReader } from './tables/envelope.ts';
 export { encodeTableEventMessage, TableEventReader } from './tables/table-event.ts';
 export type { KeptTableEvent, ReadTableEvent } from './tables/table-event.ts';
+export * from './node-metadata.ts';

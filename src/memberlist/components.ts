@@ -1,32 +1,32 @@
 import type { StreamMessage } from '../codec/index.ts';
 import { NO_BYTES, wireStreamLimits } from '../codec/index.ts';
 import type { Address, GossipError } from '../runtime/index.ts';
-import { StateError } from '../runtime/index.ts';
+import { StateError, TransportError } from '../runtime/index.ts';
+import { ClaimHandler } from './claims/claims.ts';
+import type { MemberlistConfig } from './config/config.ts';
+import type { Ports } from './config/ports.ts';
 import type { MemberlistDelegates } from './events/delegates.ts';
 import { Gossip } from './gossip/gossip.ts';
 import { Inbound } from './inbound.ts';
+import { Rejoin } from './join/rejoin.ts';
 import { ClusterKeys } from './keys/cluster-keys.ts';
 import type { SavedKeys } from './keys/key-file.ts';
+import { callHook, MemberContext, requireBytes } from './member-context.ts';
 import { aliveClaim } from './members/member.ts';
-import type { MemberlistConfig } from './config/config.ts';
 import { MAX_INCARNATION } from './members/precedence.ts';
 import { chooseBindHost, OwnAddress } from './own-address.ts';
 import { PacketSender } from './packets/packet-sender.ts';
 import { PathSize } from './probe/path-size.ts';
+import { Pinger } from './probe/pinger.ts';
 import { ProbeAnswers } from './probe/probe-answers.ts';
 import { Prober } from './probe/probe.ts';
 import { PushPull } from './push-pull/push-pull.ts';
-import { Rejoin } from './join/rejoin.ts';
-import { ClaimHandler } from './claims/claims.ts';
 import { createAnswerer } from './queries/answerer.ts';
 import { QueryServer } from './queries/query-server.ts';
 import { StandingStreams } from './streams/standing-streams.ts';
 import { StreamClient } from './streams/stream-client.ts';
-import { StreamServer } from './streams/stream-server.ts';
-import { callHook, MemberContext, requireBytes } from './member-context.ts';
-import { Pinger } from './probe/pinger.ts';
-import type { Ports } from './config/ports.ts';
 import type { ServedStream } from './streams/stream-server.ts';
+import { StreamServer } from './streams/stream-server.ts';
 
 /**
  * All components of one member, and their start and stop.
@@ -71,7 +71,7 @@ export class MemberComponents extends MemberContext {
   /** Binds the sockets and starts receiving. @param done - called with the bound address */
   listen(done: (error: GossipError | null, bound: Address) => void): void {
     const { config, inbound, server } = this;
-    const { advertiseAddress, bindPort } = config;
+    const { advertiseAddress, bindPorts } = config;
     const { transport } = this.ports;
     const bindAddress =
       config.bindAddress ?? chooseBindHost(advertiseAddress, transport.interfaceAddresses());
@@ -83,7 +83,23 @@ export class MemberComponents extends MemberContext {
     };
     const onPacket = inbound.onPacket.bind(inbound);
     const onStream = server.accept.bind(server);
-    transport.listen({ bindAddress, bindPort, limits }, { onPacket, onStream }, done);
+    const { from, to } = bindPorts ?? { from: config.bindPort, to: config.bindPort };
+    const tryPort = (bindPort: number): void => {
+      transport.listen(
+        { bindAddress, bindPort, limits },
+        { onPacket, onStream },
+        (error, bound) => {
+          if (error?.code !== 'ERR_ADDRESS_IN_USE' || bindPorts === null) return done(error, bound);
+          if (bindPort < to) return tryPort(bindPort + 1);
+          const text = `all ports from ${from} to ${to} are in use: widen bindPorts`;
+          done(
+            new TransportError('ERR_ADDRESS_IN_USE', text, { ...error.fields, cause: error }),
+            bound,
+          );
+        },
+      );
+    };
+    tryPort(from);
   }
 
   /** Chooses the advertised address, announces this member and starts all tickers. */

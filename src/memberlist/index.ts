@@ -5,7 +5,7 @@
 export * from './public.ts';
 
 export type { Ports } from './config/ports.ts';
-export { resolvePorts } from './config/ports.ts';
+export { resolvePorts, runtimeOf } from './config/ports.ts';
 export { readMemberlistOptions, resolveMemberlistConfig } from './config/config.ts';
 export { Listeners } from './events/events.ts';
 export { Warnings } from './warnings.ts';

@@ -24,7 +24,7 @@ import { probeIntervalMs } from './members/formulas.ts';
 import type { Ports } from './config/ports.ts';
 
 /**
- * State shared by the components of one member. `wiring/assemble.ts` extends it with the components themselves,
+ * State shared by the components of one member. `components.ts` extends it with the components themselves,
  * and each component declares which of them it needs.
  */
 export class MemberContext {
@@ -157,6 +157,7 @@ export function peerPort(context: MemberContext, port: number): number {
 
 /** Returns the port to assume for a peer that names none. */
 export function commonPort({ config, local }: MemberContext): number {
+  if (config.bindPorts !== null) return config.bindPorts.from;
   return config.bindPort === 0 ? local.address.port : config.bindPort;
 }
 

@@ -1,3 +1,4 @@
+import { equalBytes } from '../codec/index.ts';
 import type { Address, GossipError, WaitOptions } from '../runtime/index.ts';
 import {
   checkWait,
@@ -8,34 +9,36 @@ import {
   Waiters,
 } from '../runtime/index.ts';
 import { MemberComponents } from './components.ts';
-import { resolvePorts } from './config/ports.ts';
+import type { MemberlistConfig, MemberlistOptions } from './config/config.ts';
 import { resolveMemberlistConfig } from './config/config.ts';
+import type { Ports } from './config/ports.ts';
+import { resolvePorts, runtimeOf } from './config/ports.ts';
 import type { MemberlistDelegates } from './events/delegates.ts';
 import type { EventStreamOptions } from './events/event-stream.ts';
 import { EventStream } from './events/event-stream.ts';
 import type { Listener, MemberEventMap } from './events/events.ts';
-import type { WarningCode } from './warnings.ts';
+import type { LocalUpdate } from './gossip/until-gossiped.ts';
+import { untilGossiped } from './gossip/until-gossiped.ts';
+import type { BroadcastOptions, MessageTarget } from './gossip/user-messages.ts';
+import { assertStreamSize, queueBroadcast, resolveTarget } from './gossip/user-messages.ts';
 import type { JoinTarget } from './join/join-targets.ts';
 import { createJoin } from './join/join.ts';
-import type { Member, MemberRecord } from './members/member.ts';
-import { isMember, toMember } from './members/member.ts';
-import type { RecordWatcher } from './members/member-table.ts';
-import type { BroadcastOptions, MessageTarget } from './gossip/user-messages.ts';
-import type { MemberlistConfig, MemberlistOptions } from './config/config.ts';
-import { RingKeys } from './keys/ring-keys.ts';
-import type { KeyRotationResult } from './keys/rotation-driver.ts';
+import { joinSameHost } from './join/same-host.ts';
 import { openKeyFile } from './keys/key-file.ts';
+import { RingKeys } from './keys/ring-keys.ts';
 import type { RotateKeyOptions } from './keys/rotate-key.ts';
 import { rotateKey } from './keys/rotate-key.ts';
+import type { KeyRotationResult } from './keys/rotation-driver.ts';
+import { requireBytes } from './member-context.ts';
+import type { RecordWatcher } from './members/member-table.ts';
+import type { Member, MemberRecord } from './members/member.ts';
+import { isMember, toMember } from './members/member.ts';
+import type { MemberSender } from './packets/packet-sender.ts';
 import type { MemberQueries } from './query-client.ts';
 import { QueryClient } from './query-client.ts';
 import type { MemberlistStats } from './stats.ts';
 import { collectStats } from './stats.ts';
-import type { LocalUpdate } from './gossip/until-gossiped.ts';
-import { untilGossiped } from './gossip/until-gossiped.ts';
-import type { MemberSender } from './packets/packet-sender.ts';
-import { requireBytes } from './member-context.ts';
-import { assertStreamSize, queueBroadcast, resolveTarget } from './gossip/user-messages.ts';
+import type { WarningCode } from './warnings.ts';
 
 /**
  * A cluster member. It tracks which nodes are alive and carries application data.
@@ -81,7 +84,17 @@ export class Memberlist implements AsyncDisposable {
     options: MemberlistOptions = {},
     delegates: MemberlistDelegates = {},
   ): Promise<Memberlist> {
-    return Memberlist.start(resolveMemberlistConfig(options), options, delegates);
+    const config = resolveMemberlistConfig(options);
+    const memberlist = await Memberlist.start(
+      config,
+      resolvePorts(runtimeOf(options), config.dns),
+      delegates,
+    );
+    await memberlist.joinSameHost().catch(async (error: unknown) => {
+      await memberlist.close();
+      throw error;
+    });
+    return memberlist;
   }
 
   /**
@@ -91,10 +104,9 @@ export class Memberlist implements AsyncDisposable {
    */
   static async start(
     config: MemberlistConfig,
-    options: Pick<MemberlistOptions, 'runtime'>,
+    ports: Ports,
     delegates: MemberlistDelegates,
   ): Promise<Memberlist> {
-    const ports = resolvePorts(options.runtime, config.dns);
     const { keyFile } = config.encryption;
     const saved = keyFile === null ? null : await openKeyFile(keyFile, { config, ports });
     const parts = new MemberComponents(config, ports, delegates, saved);
@@ -110,6 +122,15 @@ export class Memberlist implements AsyncDisposable {
       throw error;
     }
     return memberlist;
+  }
+
+  /** Joins the workers at the other ports of `bindPorts`, if that is set. @internal */
+  async joinSameHost(): Promise<void> {
+    if (this.#parts.config.bindPorts === null) return;
+    await this.#await('the workers on this host', {}, (done) => {
+      joinSameHost(this.#parts, done);
+      return null;
+    });
   }
 
   /** This node's name. */
@@ -279,6 +300,13 @@ export class Memberlist implements AsyncDisposable {
       claims.announce(metadata, done);
     };
     return this.untilGossiped(wait, { what: 'the new metadata to be gossiped', enqueue });
+  }
+
+  /** Like `updateNode` without the wait, and only if the metadata has changed. @internal */
+  announceMetadata(): void {
+    this.#assertActive();
+    const metadata = this.#parts.localMetadata();
+    if (!equalBytes(metadata, this.#parts.local.metadata)) this.#parts.claims.announce(metadata);
   }
 
   /**

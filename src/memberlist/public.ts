@@ -76,3 +76,5 @@ export {
   TimeoutError,
   TransportError,
 } from '../runtime/index.ts';
+export type { PortRange } from './config/port-range.ts';
+export type { MemberProfile } from '../codec/index.ts';

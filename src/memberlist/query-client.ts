@@ -10,7 +10,7 @@ import {
   utf8,
 } from '../runtime/index.ts';
 import { MemberComponents } from './components.ts';
-import { resolvePorts } from './config/ports.ts';
+import { resolvePorts, runtimeOf } from './config/ports.ts';
 import { resolveMemberlistConfig } from './config/config.ts';
 import type { MemberlistOptions } from './config/config.ts';
 import type { Member } from './members/member.ts';
@@ -67,7 +67,9 @@ export class QueryClient {
   static async open(options: MemberlistOptions): Promise<QueryClient> {
     const config = resolveMemberlistConfig(options);
     const client = new QueryClient(
-      new MemberComponents(config, resolvePorts(options.runtime, config.dns), {}),
+      new MemberComponents(config, resolvePorts(runtimeOf(options), config.dns), {
+        hearsWarnings: () => true,
+      }),
     );
     await client.#listen();
     return client;

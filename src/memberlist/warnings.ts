@@ -1,3 +1,5 @@
+import { inspect } from 'node:util';
+
 import type { Refusal } from '../codec/index.ts';
 import type {
   Address,
@@ -45,7 +47,8 @@ export type WarningCode =
   | 'WARN_KEY_ROTATION'
   | 'WARN_USAGE'
   | 'WARN_MEMBER_BEHIND'
-  | 'WARN_LASTING_LOST';
+  | 'WARN_LASTING_LOST'
+  | 'WARN_LISTENER';
 
 type Raise = (code: WarningCode, message: string, fields: LogFields) => void;
 type Way = 'packets' | 'streams';
@@ -69,6 +72,13 @@ export class Warnings {
     this.#throttle = new WarningThrottle(clock);
     this.#burst = new TokenBucket(clock, { perSecond: 1 / 60, burst: 5 });
     this.#raise = raise;
+  }
+
+  /** @param hook - what the user's function listens to */
+  listenerThrew(hook: string, error: unknown): void {
+    if (!this.#throttle.isDue('listener', hook)) return;
+    const reason = error instanceof Error ? error.message : inspect(error);
+    this.#raise('WARN_LISTENER', `a listener (${hook}) threw: ${reason}`, { hook, error });
   }
 
   // Addresses and paths

@@ -1,6 +1,9 @@
+import { MAX_HOSTNAME_BYTES } from '../codec/index.ts';
 import type { MemberlistConfig, MemberlistLimits, MemberlistOptions } from '../memberlist/index.ts';
 import { readMemberlistOptions } from '../memberlist/index.ts';
-import { rule, Validator } from '../runtime/index.ts';
+import { rule, utf8Length, Validator } from '../runtime/index.ts';
+import type { Tags } from './tags.ts';
+import { copyTags, TAGS } from './tags.ts';
 
 /** How to handle an event too large for a packet. */
 export type OversizePolicy = 'reliable' | 'bulk-only' | 'reject';
@@ -93,7 +96,7 @@ const LIMIT_RULES: rule.Rules<TableLimits> = {
 /** Replication and retention of tables. */
 export interface TableTimings {
   /**
-   * Milliseconds between bulk syncs with a random peer that cannot compare tables (Go, or the first release).
+   * Milliseconds between bulk syncs with a random peer that cannot compare tables (Go, or release 0.1).
    * Other peers compare tables on every probe, or at this interval if no probe is answered by packet.
    * `false` does not affect the comparisons on probes.
    *
@@ -154,8 +157,54 @@ function timingsRule({ pushPull }: MemberlistConfig): rule.Rule<Required<TableTi
   });
 }
 
+/** How often the node logs its state. */
+export interface LoggingOptions {
+  /**
+   * Milliseconds between the statistics of each network: peers, entries, queue length and messages a second.
+   *
+   * @defaultValue 300000
+   */
+  readonly statsIntervalMs: number | false;
+  /**
+   * Milliseconds between the lines with the health score, while it is not 0.
+   *
+   * @defaultValue 60000
+   */
+  readonly healthIntervalMs: number | false;
+}
+
+const LOGGING_RULES: rule.Rules<LoggingOptions> = {
+  statsIntervalMs: rule.durationOrOff(300_000),
+  healthIntervalMs: rule.durationOrOff(60_000),
+};
+
+const hostnameRule = rule.where<string | null>(
+  null,
+  `text of at most ${MAX_HOSTNAME_BYTES} bytes`,
+  (given) =>
+    typeof given === 'string' && given.isWellFormed() && utf8Length(given) <= MAX_HOSTNAME_BYTES,
+);
+const tagsRule = rule.where<Tags>({}, TAGS[1], TAGS[0]);
+
 /** Options of a {@link NetworkDB}: the membership options plus the table options. */
 export interface NetworkDBOptions extends Omit<MemberlistOptions, 'limits'> {
+  /**
+   * The name of this machine or pod, for logs, `members()` and the tools; at most 128 bytes. Unlike `nodeName`, it
+   * need not be unique, and it travels only in the node's announcements.
+   *
+   * @defaultValue the machine's name
+   */
+  readonly hostname?: string;
+  /**
+   * Tags such as role, zone and version. Others know them from the moment this node appears. Names and values may
+   * take 360 bytes in all, counting two more for each tag.
+   *
+   * @defaultValue none
+   */
+  readonly tags?: Tags;
+  /** Periodic log lines. They need a `logger`. */
+  readonly logging?: Partial<LoggingOptions>;
+  /** Replication and retention of tables. */
   readonly tables?: Partial<TableTimings>;
   readonly limits?: Partial<MemberlistLimits & TableLimits>;
 }
@@ -181,6 +230,10 @@ export interface TablesOptions extends Required<TableTimings> {
 export interface NetworkDBConfig {
   readonly memberlist: MemberlistConfig;
   readonly tables: TablesOptions;
+  /** Null for the machine's name. */
+  readonly hostname: string | null;
+  readonly tags: Tags;
+  readonly logging: LoggingOptions;
 }
 
 /**
@@ -191,7 +244,7 @@ export interface NetworkDBConfig {
 export function resolveNetworkDBConfig(options: NetworkDBOptions): NetworkDBConfig {
   const validator = new Validator();
   rule.requireGroup(options, validator);
-  const { tables: timings, limits, ...others } = options;
+  const { tables: timings, limits, hostname, tags, logging, ...others } = options;
   const [tableLimits, memberLimits] = splitLimits(limits ?? {});
   const memberlist = readMemberlistOptions({ ...others, limits: memberLimits }, validator);
   const { intervalMs, nodes, retransmitMult, maxBytesPerSecond } = memberlist.gossip;
@@ -211,8 +264,13 @@ export function resolveNetworkDBConfig(options: NetworkDBOptions): NetworkDBConf
     allowSlash: memberlist.wire !== 'memberlist',
     limits: rule.group(LIMIT_RULES)(tableLimits, 'limits', validator),
   });
+  const own = {
+    hostname: hostnameRule(hostname, 'hostname', validator),
+    tags: tagsRule(tags, 'tags', validator),
+    logging: rule.group(LOGGING_RULES)(logging, 'logging', validator),
+  };
   validator.throwIfAny();
-  return Object.freeze({ memberlist, tables });
+  return Object.freeze({ memberlist, tables, ...own, tags: copyTags(own.tags) });
 }
 
 /** Splits the limits by layer. Anything unknown goes to the membership layer, which rejects it. */

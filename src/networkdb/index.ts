@@ -1,4 +1,5 @@
-export { decodeCapabilities, encodeCapabilities, FEATURE } from './peers/capabilities.ts';
+export { decodeCapabilities, FEATURE } from './peers/capabilities.ts';
+export { encodeCapabilities } from '../codec/index.ts';
 export type { ChannelMessage } from './channels/channel-feed.ts';
 export type { MessagesLost } from './channels/losses.ts';
 export type { ChannelOptions, ChannelWatchOptions, PublishOptions } from './channels/channel.ts';
@@ -22,7 +23,12 @@ export type {
   UpdateChange,
 } from './watch/change.ts';
 export { NODE_TABLE } from './watch/change.ts';
-export type { MembersForOptions } from './members-for.ts';
+export type { OwnerOptions } from './ownership/candidates.ts';
+export type { OwnedChange } from './ownership/owned-feed.ts';
+export type { MembersForOptions, PeersChanged, WatchOwnedOptions } from './ownership/ownership.ts';
+export type { Tags } from './tags.ts';
+export type { LoggingOptions } from './config.ts';
+export type { NodeEmitter } from './engine/emitter.ts';
 export type { Converged } from './sync/compare/convergence.ts';
 export type { MemberLag } from './sync/compare/lag.ts';
 export type { FlushOptions, FlushResult } from './tables/flush.ts';

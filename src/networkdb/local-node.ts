@@ -1,3 +1,4 @@
+import { NO_BYTES, profileOf } from '../codec/index.ts';
 import type { Clock, LogFields, Logger, Random } from '../runtime/index.ts';
 import type { Uses } from './context.ts';
 
@@ -24,6 +25,8 @@ export interface LocalNode {
   readonly logger: Logger;
   /** False once `close()` has been called. */
   readonly isOpen: boolean;
+  /** Whether `drain()` is in force, so that the add-on should take no new work. */
+  readonly isDraining: boolean;
   /** Whether a member has missed its probes and may soon be declared failed. */
   isSuspect(member: string): boolean;
   /** Raises the warning `WARN_LIMIT` on the node, for a limit of the add-on. A burst of them is throttled. */
@@ -42,9 +45,11 @@ export interface LocalNode {
 
 /** Creates the add-ons' view of a node. */
 export function localNode(
-  context: Uses<'clock' | 'life' | 'localName' | 'logger' | 'membership' | 'random' | 'warn'>,
+  context: Uses<
+    'clock' | 'life' | 'localName' | 'logger' | 'membership' | 'nodes' | 'random' | 'warn'
+  >,
 ): LocalNode {
-  const { clock, life, localName, logger, membership, random, warn } = context;
+  const { clock, life, localName, logger, membership, nodes, random, warn } = context;
   const sources = new Set<() => Iterable<AddOnReport>>();
   const read = (source: () => Iterable<AddOnReport>): AddOnReport[] => {
     try {
@@ -61,6 +66,9 @@ export function localNode(
     logger,
     get isOpen() {
       return !life.isClosing && life.death === null;
+    },
+    get isDraining() {
+      return profileOf(nodes.get(localName)?.metadata ?? NO_BYTES).isDraining;
     },
     isSuspect: (member) => membership.isSuspect(member),
     warnOfLimit: (message, fields) => warn.featureLimit(message, fields),

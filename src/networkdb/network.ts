@@ -3,8 +3,8 @@ import type { ChannelOptions } from './channels/channel.ts';
 import { Channel } from './channels/channel.ts';
 import type { TableEngine } from './engine/engine.ts';
 import type { LocalNode } from './local-node.ts';
-import type { MembersForOptions } from './members-for.ts';
-import { membersFor } from './members-for.ts';
+import type { OwnedChange } from './ownership/owned-feed.ts';
+import type { MembersForOptions, WatchOwnedOptions } from './ownership/ownership.ts';
 import type { PresenceOptions } from './presence/presence.ts';
 import { Presence } from './presence/presence.ts';
 import { Topics } from './presence/topics.ts';
@@ -203,13 +203,29 @@ export class Network {
 
   /**
    * Ranks the active members for a key, best first. Members that see the same peers get the same
-   * ranking. When one of n members leaves, one key in n gets a new first member.
+   * ranking. When one of n members leaves, one key in n gets a new first member. Draining members are left out.
    *
    * @throws StateError `ERR_ARGUMENT_INVALID`, `ERR_CLOSED`
    * @remarks Rendezvous hashing. Scores every member, which takes under a millisecond for a thousand.
    */
   membersFor(key: string, options?: MembersForOptions): readonly string[] {
-    return membersFor(key, this.peers(), options);
+    return this.#engine.ownership.membersFor(this.name, key, options);
+  }
+
+  /**
+   * Watches which of the keys this member owns, that is, for which it is the first of {@link Network.membersFor}.
+   *
+   * The first item has the present share, which may be empty. Each later one has the net change since the last, so a
+   * slow reader misses nothing. When the node leaves or closes, it loses all its keys; `close()` then ends the watch.
+   *
+   * Members learn of a change at slightly different times, so a key can have two owners or none for a moment, and one
+   * on each side of a partition unless `majorityOf` is set.
+   *
+   * @param keys - at most a million; copied
+   * @throws StateError `ERR_ARGUMENT_INVALID`, `ERR_CLOSED`
+   */
+  watchOwned(keys: Iterable<string>, options: WatchOwnedOptions = {}): Watch<OwnedChange> {
+    return this.#engine.ownership.watch(this.name, keys, options);
   }
 
   /**

@@ -1,8 +1,8 @@
+import type { MemberProfile } from '../codec/index.ts';
 import type {
   EventStreamOptions,
   JoinTarget,
   KeyRotationResult,
-  Listener,
   Member,
   MemberlistStats,
   MemberQueries,
@@ -10,15 +10,24 @@ import type {
   RotateKeyOptions,
   Seeds,
 } from '../memberlist/index.ts';
-import { EventStream, Memberlist, randomNodeName, resolvePorts } from '../memberlist/index.ts';
+import {
+  EventStream,
+  Memberlist,
+  randomNodeName,
+  resolvePorts,
+  runtimeOf,
+} from '../memberlist/index.ts';
 import type { WaitOptions } from '../runtime/index.ts';
 import { checkWait, closedError, StateError, Waiters } from '../runtime/index.ts';
+import { checkArgument } from './arguments.ts';
 import type { NetworkDBConfig, NetworkDBOptions } from './config.ts';
 import { resolveNetworkDBConfig } from './config.ts';
+import { eventSource, NodeEmitter } from './engine/emitter.ts';
 import { TableEngine } from './engine/engine.ts';
 import type { NetworkDBEventMap } from './engine/event-map.ts';
-import { checkListener, FORWARDED_EVENTS } from './engine/event-map.ts';
+import { FORWARDED_EVENTS } from './engine/event-map.ts';
 import { delegatesOf } from './engine/membership-events.ts';
+import { startPeriodicLog } from './engine/periodic-log.ts';
 import type { TableStats } from './engine/stats.ts';
 import { TablesFile } from './file/tables-file.ts';
 import { inspectorOf, setInspector } from './inspector.ts';
@@ -26,6 +35,7 @@ import type { LocalNode } from './local-node.ts';
 import { Network } from './network.ts';
 import { LOCAL_GO_LEVEL } from './peers/capabilities.ts';
 import { MembershipBridge } from './peers/membership.ts';
+import { machineName, OwnProfile } from './peers/own-profile.ts';
 import { tableAnswers } from './queries/answers.ts';
 import type { FailedMember } from './queries/failed-members.ts';
 import { FailedMembers } from './queries/failed-members.ts';
@@ -33,6 +43,8 @@ import type { FileTrouble } from './queries/file-health.ts';
 import { FileHealth } from './queries/file-health.ts';
 import { SeedFollower } from './seeds/seed-follower.ts';
 import { seedsFromEnvironment } from './seeds/seeds-variable.ts';
+import type { Tags } from './tags.ts';
+import { copyTags, TAGS } from './tags.ts';
 import type { ClusterChange } from './watch/change.ts';
 import { readBytes } from './watch/change.ts';
 import type {
@@ -76,7 +88,7 @@ export interface JoinNetworkWait extends WaitOptions {
  * This class connects the membership layer to the tables, manages the lifecycle and turns callbacks
  * into promises. It contains no protocol logic.
  */
-export class NetworkDB implements AsyncDisposable {
+export class NetworkDB extends NodeEmitter implements AsyncDisposable {
   /** The cluster's encryption keys, for rotation at run time. */
   readonly keyring: RingKeys;
   readonly #memberlist: Memberlist;
@@ -86,6 +98,7 @@ export class NetworkDB implements AsyncDisposable {
   readonly #health: Health;
   /** Joined networks, by name. */
   readonly #networks = new Map<string, Network>();
+  readonly #profile: OwnProfile;
   readonly #nameCheckMs: number;
   readonly #followSeeds: () => SeedFollower;
   #seeds: SeedFollower | null = null;
@@ -99,7 +112,10 @@ export class NetworkDB implements AsyncDisposable {
     ports: ReturnType<typeof resolvePorts>,
     config: NetworkDBConfig,
     health: Health,
+    profile: OwnProfile,
   ) {
+    super(eventSource(engine));
+    this.#profile = profile;
     this.#health = health;
     this.#memberlist = memberlist;
     this.#engine = engine;
@@ -131,7 +147,7 @@ export class NetworkDB implements AsyncDisposable {
    */
   static async create(options: NetworkDBOptions = {}): Promise<NetworkDB> {
     const config = resolveNetworkDBConfig(options);
-    const given = resolvePorts(options.runtime, config.memberlist.dns);
+    const given = resolvePorts(runtimeOf(options), config.memberlist.dns);
     const fileHealth = new FileHealth(given.files, given.clock);
     const ports = { ...given, files: fileHealth.files };
     const nodeName = config.memberlist.nodeName ?? randomNodeName(ports.entropy);
@@ -150,19 +166,26 @@ export class NetworkDB implements AsyncDisposable {
         : new TablesFile(engine.state, ports.files, path, config.memberlist.label);
     await file?.open().catch(abort);
     const goLevel = config.memberlist.wire === 'memberlist' ? LOCAL_GO_LEVEL : null;
-    const memberlist = await Memberlist.start(
-      { ...config.memberlist, nodeName },
-      { runtime: ports },
-      {
-        ...delegatesOf(engine.events, engine, goLevel),
-        above: tableAnswers(engine, health.failed, () => db),
-      },
-    ).catch(abort);
+    const hostname = config.hostname ?? machineName(ports.transport);
+    const profile = new OwnProfile({ hostname, tags: config.tags, isDraining: false }, goLevel);
+    const hearsWarnings = (): boolean => engine.listeners.isHeard('warning');
+    const memberlist = await Memberlist.start({ ...config.memberlist, nodeName }, ports, {
+      ...delegatesOf(engine.events, engine, () => profile.metadata()),
+      hearsWarnings,
+      above: tableAnswers(engine, health.failed, () => db),
+    }).catch(abort);
     membership.attach(memberlist);
     engine.start();
-    const db: NetworkDB = new NetworkDB(memberlist, engine, file, ports, config, health);
+    const db: NetworkDB = new NetworkDB(memberlist, engine, file, ports, config, health, profile);
+    const logged = {
+      hostname,
+      healthScore: () => memberlist.healthScore,
+      stats: () => engine.stats(),
+    };
+    if (ports.hasLogger) startPeriodicLog(engine.state, logged, config.logging);
     const seeds = await seedsFromEnvironment(options.runtime);
     try {
+      await memberlist.joinSameHost();
       if (seeds !== null) await db.join(seeds);
     } catch (error) {
       await db.close();
@@ -276,6 +299,34 @@ export class NetworkDB implements AsyncDisposable {
   async rotateKey(options: RotateKeyOptions = {}): Promise<KeyRotationResult> {
     this.#assertActive();
     return this.#memberlist.rotateKey(options);
+  }
+
+  /**
+   * Replaces this node's tags. All members, this one too, get the event `update`.
+   *
+   * @throws StateError with `ERR_ARGUMENT_INVALID`, `ERR_VALUE_TOO_LARGE`, `ERR_LEFT` or `ERR_CLOSED`; nothing has changed
+   */
+  setTags(tags: Tags): void {
+    checkArgument('setTags', 'tags', tags, TAGS);
+    this.#assertActive();
+    this.#announce({ tags: copyTags(tags) });
+  }
+
+  /**
+   * Gives up this node's keys, tasks and agents, so that the process can finish its work before it leaves. The node
+   * stays a member, reads and writes as before, and counts towards a majority.
+   *
+   * `membersFor()` leaves it out, unless that would leave nobody, or a member of the network is older than 0.3. After
+   * `leave()` or `close()` it does nothing, so a signal handler can call it twice.
+   */
+  drain(): void {
+    if (this.node.isOpen && this.#leaving === null) this.#announce({ isDraining: true });
+  }
+
+  /** Takes work again after {@link NetworkDB.drain}. @throws StateError with `ERR_LEFT` or `ERR_CLOSED` */
+  resume(): void {
+    this.#assertActive();
+    this.#announce({ isDraining: false });
   }
 
   /** Returns the alive and suspect nodes, including this one, sorted by name. */
@@ -405,36 +456,6 @@ export class NetworkDB implements AsyncDisposable {
   }
 
   /**
-   * Adds an event listener. See {@membership NetworkDBEventMap}.
-   *
-   * @throws StateError with `ERR_CLOSED`
-   */
-  on<Name extends keyof NetworkDBEventMap>(
-    name: Name,
-    listener: Listener<NetworkDBEventMap[Name]>,
-  ): this {
-    this.#assertOpen();
-    checkListener(name, listener);
-    this.#engine.listeners.on(name, listener);
-    if (name === 'converged') {
-      this.#engine.convergence.start((event) => {
-        this.#engine.listeners.emit('converged', event);
-      });
-    }
-    return this;
-  }
-
-  /** Removes an event listener. Safe to call after closing. */
-  off<Name extends keyof NetworkDBEventMap>(
-    name: Name,
-    listener: Listener<NetworkDBEventMap[Name]>,
-  ): this {
-    this.#engine.listeners.off(name, listener);
-    if (!this.#engine.listeners.has('converged')) this.#engine.convergence.stop();
-    return this;
-  }
-
-  /**
    * Streams all future events, for `for await`. Buffers up to `buffer` events for a slow reader. Beyond
    * that the oldest are dropped, reported as `lost` and counted in `events.lost`.
    *
@@ -494,8 +515,13 @@ export class NetworkDB implements AsyncDisposable {
     await this.#file?.close();
     await this.#memberlist.close().catch(ignore);
     this.#waiters.failAll(closedError());
+    this.removeAllListeners();
     this.#engine.listeners.clear();
     this.#engine.state.life.onClosed?.();
+  }
+
+  #announce(changes: Partial<MemberProfile>): void {
+    this.#profile.change(changes, () => this.#memberlist.announceMetadata());
   }
 
   #assertOpen(): void {

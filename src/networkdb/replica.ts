@@ -21,8 +21,16 @@ import type {
 } from './store/entry.ts';
 import { compareVersions, isVisible } from './store/entry.ts';
 import { ForgottenDeletes } from './store/forgotten-deletes.ts';
+import { tally } from './store/map-keys.ts';
 import type { TableLifetime } from './store/spaces.ts';
-import { isExpiring, isLasting, lastingExpiry, networkOf, spacesFor } from './store/spaces.ts';
+import {
+  isExpiring,
+  isLasting,
+  lastingExpiry,
+  networkOf,
+  spacesFor,
+  spacesOf,
+} from './store/spaces.ts';
 import type { FrozenTable } from './store/store.ts';
 import { EntryStore } from './store/store.ts';
 import type { Origin } from './watch/watch.ts';
@@ -77,6 +85,8 @@ export class Replica {
   /** By owner: a snapshot of the entries that its recent restart dropped. */
   readonly formerEntries: Map<string, { tables: readonly FrozenTable[]; expiry: Timer }> =
     new Map();
+  /** Writes stored, local and remote, by space, since the periodic log last took them. */
+  readonly writeCounts: Map<string, number> = new Map();
   /** Orders attachments and node events. */
   readonly networkClock: LamportClock;
   /** Orders writes to tables. */
@@ -121,6 +131,7 @@ export class Replica {
     const { network, table, key } = address;
     const held = known === undefined ? this.store.get(network, table, key) : (known ?? undefined);
     const previous = isVisible(held) ? held : undefined;
+    tally(this.writeCounts, network, 1);
     const isHidden = !isLasting(network) && this.#isGone(version.owner);
     const group = this.store.group(network, version.owner, isHidden ? 'hidden' : 'present');
     if (isHidden && group.hiddenUntil === 0) {
@@ -286,6 +297,7 @@ export class Replica {
    */
   leaveNetwork(network: string): Iterator<number, void> {
     this.attachments.removeParticipant(network, this.#services.localName);
+    for (const space of spacesOf(network)) this.writeCounts.delete(space);
     const owned = this.#groupsFor(network, 'owner');
     // Copied, since entries leave the group while it is swept.
     const entries = owned.flatMap(({ owner, entries }) =>

@@ -94,6 +94,8 @@ const BRAND = Symbol.for('networkdb.GossipError');
  * works across two installed copies of the package, through a registered symbol.
  */
 export class GossipError extends Error {
+  /** Each class states its name, so that a minifier cannot change it. @internal */
+  static override readonly name: string = 'GossipError';
   readonly code: ErrorCode;
   readonly fields: Readonly<Record<string, unknown>>;
 
@@ -153,6 +155,8 @@ export function withheld(value: unknown): unknown {
 
 /** A configuration is invalid. Lists all of its problems. */
 export class ConfigError extends GossipError {
+  /** @internal */
+  static override readonly name: string = 'ConfigError';
   readonly problems: readonly ConfigProblem[];
 
   constructor(problems: readonly ConfigProblem[]) {
@@ -163,15 +167,30 @@ export class ConfigError extends GossipError {
 }
 
 /** Bytes could not be read, or a message could not be written. */
-export class CodecError extends GossipError {}
+export class CodecError extends GossipError {
+  /** @internal */
+  static override readonly name: string = 'CodecError';
+}
 /** A key operation or a decryption failed. */
-export class CryptoError extends GossipError {}
+export class CryptoError extends GossipError {
+  /** @internal */
+  static override readonly name: string = 'CryptoError';
+}
 /** A socket, connection attempt or name lookup failed. */
-export class TransportError extends GossipError {}
+export class TransportError extends GossipError {
+  /** @internal */
+  static override readonly name: string = 'TransportError';
+}
 /** The call is not valid in the current state. */
-export class StateError extends GossipError {}
+export class StateError extends GossipError {
+  /** @internal */
+  static override readonly name: string = 'StateError';
+}
 /** An operation timed out. */
-export class TimeoutError extends GossipError {}
+export class TimeoutError extends GossipError {
+  /** @internal */
+  static override readonly name: string = 'TimeoutError';
+}
 
 /** Creates the error for a call on a closed node. */
 export function closedError(): StateError {

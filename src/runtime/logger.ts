@@ -38,6 +38,8 @@ export function forgivingLogger(logger: Logger): Logger {
 
 function printableFields(fields: LogFields): LogFields {
   const shown = Object.entries(fields).map(([name, value]) => [name, printableValue(value)]);
+  // pino prints an Error only under the name `err`.
+  if (fields['error'] instanceof Error) shown.push(['err', fields['error']]);
   return Object.fromEntries(shown) as LogFields;
 }
 

@@ -7,14 +7,16 @@ import type {
   Logger,
   Random,
   Resolver,
+  Rule,
   Transport,
 } from '../../runtime/index.ts';
 import {
   canonicalHost,
   isLinkLocalV6,
   isReachableHost,
-  LINK_LOCAL_PROBLEM,
   isWellFormed,
+  LINK_LOCAL_PROBLEM,
+  rule,
   utf8,
   utf8Length,
   Validator,
@@ -24,8 +26,8 @@ import { allowedNetworksRule } from './allowed-networks.ts';
 import type { DelegateVersion } from './compatibility.ts';
 import { delegateVersionRule, PROTOCOL_VERSION } from './compatibility.ts';
 import { isNodeName, nodeNameRule } from './node-name.ts';
-import type { Rule } from '../../runtime/index.ts';
-import { rule } from '../../runtime/index.ts';
+import type { PortRange } from './port-range.ts';
+import { checkNoFixedPort, portRangeRule } from './port-range.ts';
 import * as tuning from './tuning.ts';
 
 /** Options for a member. Every field is optional. */
@@ -42,6 +44,14 @@ export interface MemberlistOptions {
   readonly bindAddress?: string;
   /** Port for packets and streams; 0 picks a free one. Default 7946. */
   readonly bindPort?: number;
+  /**
+   * Ports for several workers on one host, instead of `bindPort`. The node takes the first free one, and looks for
+   * others at all of them: on its own host, and on seeds that name no port. Leave room for twice the workers, since
+   * old and new ones overlap in a reload.
+   *
+   * @defaultValue null: only `bindPort`
+   */
+  readonly bindPorts?: PortRange | null;
   /**
    * IP address advertised to peers, in a family that `bindAddress` listens on. Default: the bound address, or a private
    * address of this machine.
@@ -123,6 +133,13 @@ export interface MemberlistOptions {
   readonly rejoin?: Partial<tuning.RejoinOptions>;
   readonly dns?: Partial<tuning.DnsOptions>;
   readonly limits?: Partial<tuning.MemberlistLimits>;
+  /**
+   * Receives log lines; pino fits as it is. The same as `runtime.logger`.
+   *
+   * @defaultValue none: only warnings that no listener hears are printed, by `process.emitWarning`
+   */
+  readonly logger?: Logger;
+  /** Replaces the clock, the network and other services, as the simulator does. */
   readonly runtime?: RuntimeOptions;
 }
 
@@ -132,6 +149,7 @@ interface Converted {
   readonly bindAddress: string | null;
   readonly advertiseAddress: string | null;
   readonly advertisePort: number | null;
+  readonly bindPorts: PortRange | null;
   readonly label: Uint8Array;
   readonly allowedNetworks: readonly string[] | null;
   readonly encryption: Required<EncryptionOptions>;
@@ -142,7 +160,7 @@ type Filled<T> = { readonly [Name in keyof T]-?: Required<NonNullable<T[Name]>> 
 
 /** Options with every default filled in; frozen. */
 export type MemberlistConfig = Converted &
-  Filled<Omit<MemberlistOptions, keyof Converted | 'profile' | 'runtime'>>;
+  Filled<Omit<MemberlistOptions, keyof Converted | 'profile' | 'logger' | 'runtime'>>;
 
 /**
  * Fills in defaults, checks everything and freezes the result.
@@ -175,6 +193,7 @@ export function readMemberlistOptions(
     nodeName: nodeNameRule,
     bindAddress: hostRule('an IP address', () => true),
     bindPort: rule.nullable(rule.integer(7946, 0, 65_535)),
+    bindPorts: portRangeRule,
     advertiseAddress: hostRule('an IP address that others can send to', isReachableHost),
     advertisePort: rule.nullable(rule.integer(null, 1, 65_535)),
     wire: rule.nullable(rule.oneOf(wire, WIRE_NAMES)),
@@ -199,10 +218,12 @@ export function readMemberlistOptions(
     rejoin: tuning.rejoinRule,
     dns: tuning.dnsRule,
     limits: tuning.limitsRule(profile, wire),
+    logger: checkLogger,
     runtime: checkRuntime,
   };
   const config = rule.group<MemberlistConfig>(rules)(options, '', validator);
   checkFamilies(config, validator);
+  if (config.bindPorts !== null) checkNoFixedPort(options, validator);
   checkPacketSizes({ ...config, wire }, validator);
   return config;
 }
@@ -361,10 +382,16 @@ function checkRuntime(given: unknown, path: string, validator: Validator): void 
     transport: port,
     resolver: port,
     files: port,
-    logger: rule.where(null, `an object with ${LOG_LEVELS.join(', ')}`, isLogger),
+    logger: checkLogger,
     onListenerThrow: rule.where(null, 'a function', (value) => typeof value === 'function'),
   };
   rule.group(rules)(given, path, validator);
+}
+
+/** The config keeps no logger either. */
+function checkLogger(given: unknown, path: string, validator: Validator): null {
+  rule.where(null, `an object with ${LOG_LEVELS.join(', ')}`, isLogger)(given, path, validator);
+  return null;
 }
 
 function isLogger(value: unknown): boolean {

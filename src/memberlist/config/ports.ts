@@ -1,6 +1,7 @@
 import type { Logger, Resolver } from '../../runtime/index.ts';
 import { forgivingLogger, quietLogger, silentLogger } from '../../runtime/index.ts';
 import {
+  emitProcessWarning,
   nodeClock,
   nodeEntropy,
   nodeFiles,
@@ -8,11 +9,25 @@ import {
   nodeResolver,
   NodeTransport,
 } from '../../runtime/node/index.ts';
-import type { RuntimeOptions } from './config.ts';
+import type { MemberlistOptions, RuntimeOptions } from './config.ts';
 import type { DnsConfig } from './tuning.ts';
 
 /** The runtime ports of one instance, with defaults filled in. */
-export type Ports = RuntimeOptions & Required<Omit<RuntimeOptions, 'onListenerThrow'>>;
+export type Ports = RuntimeOptions &
+  Required<Omit<RuntimeOptions, 'onListenerThrow'>> & {
+    /** Whether the user gave a logger. */
+    readonly hasLogger: boolean;
+    /** Prints a warning that nobody else would see. */
+    readonly printWarning: (code: string, message: string) => void;
+  };
+
+/** The ports that options name, including the shorthand `logger`. */
+export function runtimeOf({
+  logger,
+  runtime,
+}: Pick<MemberlistOptions, 'logger' | 'runtime'>): RuntimeOptions | undefined {
+  return logger === undefined ? runtime : { ...runtime, logger };
+}
 
 /**
  * Fills in the Node implementation of each port that was not supplied.
@@ -30,6 +45,8 @@ export function resolvePorts(options: RuntimeOptions = {}, dns?: DnsConfig): Por
     resolver: resolverOf(options.resolver, logger, dns),
     files: options.files ?? nodeFiles(),
     logger,
+    hasLogger: options.logger !== undefined,
+    printWarning: emitProcessWarning,
     onListenerThrow: options.onListenerThrow,
   };
 }

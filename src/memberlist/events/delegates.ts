@@ -103,6 +103,8 @@ export interface MemberlistDelegates {
   readonly observer?: MemberObserver;
   readonly admission?: AdmissionDelegate;
   readonly ping?: PingDelegate;
+  /** Whether a higher layer's user hears warnings. By default the member's own listeners decide. @internal */
+  readonly hearsWarnings?: () => boolean;
   /** Accepts long-lived streams. @internal */
   readonly standing?: StandingAcceptor;
   /** Answers operator queries. @internal */

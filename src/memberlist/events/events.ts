@@ -1,11 +1,11 @@
-import type { Counters, LogFields, Logger } from '../../runtime/index.ts';
+import type { Counters, LogFields, Logger, WarningThrottle } from '../../runtime/index.ts';
 import { printable } from '../../runtime/index.ts';
-import type { MemberlistDelegates, MemberObserver } from './delegates.ts';
-import type { EventItem, EventTap } from './event-stream.ts';
 import type { Ports } from '../config/ports.ts';
-import type { Warning, WarningCode } from '../warnings.ts';
 import type { Member, MemberRecord } from '../members/member.ts';
 import { toMember } from '../members/member.ts';
+import type { Warning, WarningCode, Warnings } from '../warnings.ts';
+import type { MemberlistDelegates, MemberObserver } from './delegates.ts';
+import type { EventItem, EventTap } from './event-stream.ts';
 
 /** Two processes claim one name. */
 export interface NameConflict {
@@ -45,6 +45,7 @@ type AnyListener = (...args: unknown[]) => void;
  */
 export class Listeners<Events extends { [Name in keyof Events]: unknown[] }> {
   readonly #byName = new Map<keyof Events, Set<AnyListener>>();
+  readonly #observers = new WeakSet<object>();
   readonly #taps = new Set<EventTap>();
   readonly #onThrow: (event: keyof Events, error: unknown) => void;
 
@@ -55,6 +56,12 @@ export class Listeners<Events extends { [Name in keyof Events]: unknown[] }> {
   on<Name extends keyof Events>(name: Name, listener: Listener<Events[Name]>): void {
     const listeners = this.#byName.get(name) ?? new Set();
     this.#byName.set(name, listeners.add(listener as unknown as AnyListener));
+  }
+
+  /** Adds a listener of the library's own, which shows the user nothing. */
+  observe<Name extends keyof Events>(name: Name, listener: Listener<Events[Name]>): void {
+    this.#observers.add(listener);
+    this.on(name, listener);
   }
 
   off<Name extends keyof Events>(name: Name, listener: Listener<Events[Name]>): void {
@@ -77,6 +84,14 @@ export class Listeners<Events extends { [Name in keyof Events]: unknown[] }> {
   /** Whether an event has a listener. Taps do not count. */
   has(name: keyof Events): boolean {
     return (this.#byName.get(name)?.size ?? 0) > 0;
+  }
+
+  /** Whether a user's listener or a tap would get an event. */
+  isHeard(name: keyof Events): boolean {
+    return (
+      this.#taps.size > 0 ||
+      [...(this.#byName.get(name) ?? [])].some((each) => !this.#observers.has(each))
+    );
   }
 
   /** The number of listeners and taps. */
@@ -107,6 +122,8 @@ interface Context {
   readonly counters: Counters;
   readonly delegates: MemberlistDelegates;
   readonly ports: Ports;
+  readonly throttle: WarningThrottle;
+  readonly warn: Warnings;
 }
 
 /** Reports each change after it takes effect: first to the observer, then to listeners. */
@@ -150,7 +167,16 @@ export class MemberEvents {
     const message = printable(text);
     this.#context.counters.add(`warnings.${code}`);
     this.#warnings.warn({ code, ...fields }, message);
+    if (this.#isUnheard(code)) this.#context.ports.printWarning(code, message);
     this.listeners.emit('warning', Object.freeze({ code, message, fields: Object.freeze(fields) }));
+  }
+
+  /** Whether a warning would go unseen, and is due to be printed. */
+  #isUnheard(code: WarningCode): boolean {
+    const { delegates, ports, throttle } = this.#context;
+    if (ports.hasLogger || (delegates.hearsWarnings?.() ?? this.listeners.isHeard('warning')))
+      return false;
+    return throttle.isDue('printed', code);
   }
 
   #report(record: MemberRecord, hook: keyof MemberObserver, event: MemberChange): void {
@@ -167,5 +193,6 @@ export class MemberEvents {
     this.#context.counters.add('hooks.failed');
     this.#context.ports.logger.error({ hook, error }, 'a listener threw');
     this.#context.ports.onListenerThrow?.(error);
+    this.#context.warn.listenerThrew(hook, error);
   }
 }

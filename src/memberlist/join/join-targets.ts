@@ -12,7 +12,7 @@ export interface JoinTargetObject {
   readonly name?: string;
   /** Host name or IP address. */
   readonly host: string;
-  /** Default: this node's own bind port. */
+  /** Default: this node's own bind port, or every port of `bindPorts`. */
   readonly port?: number;
 }
 
@@ -45,6 +45,11 @@ export function parseJoinTarget(target: JoinTarget, defaultPort: number): Addres
 export function checkJoinTargets(targets: unknown, notArray: string): void {
   if (!Array.isArray(targets)) throw new StateError('ERR_ARGUMENT_INVALID', notArray, { targets });
   for (const target of targets as JoinTarget[]) parseJoinTarget(target, ANY_PORT);
+}
+
+/** Whether a valid target names its port. */
+export function hasPort(target: JoinTarget): boolean {
+  return parseJoinTarget(target, ANY_PORT).port === parseJoinTarget(target, ANY_PORT + 1).port;
 }
 
 /** Returns the node name in a target; empty if it has none. */

@@ -8,16 +8,18 @@ import {
   StateError,
   TimeoutError,
 } from '../../runtime/index.ts';
+import { portsOf } from '../config/port-range.ts';
 import type { MemberContext } from '../member-context.ts';
 import { commonPort } from '../member-context.ts';
+import type { PushPull, PushPullCallback } from '../push-pull/push-pull.ts';
 import type { JoinTarget } from './join-targets.ts';
 import {
   checkJoinTargets,
+  hasPort,
   joinTargetName,
   parseJoinTarget,
   resolveJoinTarget,
 } from './join-targets.ts';
-import type { PushPull, PushPullCallback } from '../push-pull/push-pull.ts';
 
 /** Why one target could not be joined. */
 export interface JoinAttempt {
@@ -48,7 +50,16 @@ interface JoinFailure {
 interface Step {
   readonly target: JoinTarget;
   readonly to: Address | null;
+  readonly search?: Search | undefined;
   cancel?: () => void;
+}
+
+/** The contacts with all ports of `bindPorts` on one host. They fail as one, and only if no port answers. */
+interface Search {
+  open: number;
+  isFound: boolean;
+  /** The most telling error: any other says more than an empty port. */
+  error: GossipError | null;
 }
 
 /**
@@ -113,7 +124,17 @@ export class Joiner {
     resolveJoinTarget(this.#context.ports.resolver, endpoint, (error, endpoints) => {
       if (this.#isOver) return;
       const chosen = this.#hooks.choose?.(endpoints) ?? endpoints;
-      for (const to of chosen) this.#waiting.push({ target: step.target, to });
+      const { bindPorts } = this.#context.config;
+      const ports = bindPorts === null || hasPort(step.target) ? [] : portsOf(bindPorts).slice(1);
+      for (const to of chosen) {
+        const search =
+          ports.length === 0 ? undefined : { open: 1 + ports.length, error: null, isFound: false };
+        for (const port of [to.port, ...ports]) {
+          this.#waiting.push({ target: step.target, to: { host: to.host, port }, search });
+        }
+      }
+      // The low ports are the likely ones, so every host's come before any host's high ones.
+      if (ports.length > 0) this.#waiting.sort((a, b) => (a.to?.port ?? 0) - (b.to?.port ?? 0));
       this.#end(step, error);
     });
   }
@@ -137,7 +158,8 @@ export class Joiner {
 
   #end(step: Step, error: GossipError | null): void {
     this.#running.delete(step);
-    if (error !== null) this.#failed(step, error);
+    const failure = step.search === undefined ? error : endOfSearch(step.search, error);
+    if (failure !== null) this.#failed(step, failure);
     this.#freeSlot(step);
   }
 
@@ -160,7 +182,7 @@ export class Joiner {
 
   #finish(): void {
     for (const step of this.#running) {
-      if (step.to === null) continue;
+      if (step.to === null || step.search !== undefined) continue;
       const text = `${formatAddress(step.to)} had not answered ${GRACE_MS} ms after another member did`;
       this.#failed(step, new TimeoutError('ERR_TIMEOUT', text, { timeoutMs: GRACE_MS }));
     }
@@ -199,6 +221,18 @@ export function createJoin(
       done(null, contacted);
     },
   });
+}
+
+/** Notes how one contact of a search ended. @returns its error, once all have failed */
+function endOfSearch(search: Search, error: GossipError | null): GossipError | null {
+  search.open -= 1;
+  search.isFound ||= error === null;
+  if (
+    search.error === null ||
+    (search.error.fields['reason'] === 'refused' && error?.fields['reason'] !== 'refused')
+  )
+    search.error = error;
+  return search.open === 0 && !search.isFound ? search.error : null;
 }
 
 function joinError(failures: readonly JoinFailure[]): GossipError {

@@ -3,14 +3,15 @@ import { sample, Ticker } from '../../runtime/index.ts';
 import { withoutMembers } from '../members/endpoint-index.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { isMember } from '../members/member.ts';
-import { Joiner } from './join.ts';
-import type { JoinTarget } from './join-targets.ts';
-import { checkJoinTargets } from './join-targets.ts';
-import { LostMembers } from './lost-members.ts';
-import { keepPeersFile } from './peers-file.ts';
-import type { PushPull, PushPullCallback } from '../push-pull/push-pull.ts';
 import type { OwnAddress } from '../own-address.ts';
 import type { PingContext } from '../probe/pinger.ts';
+import type { PushPull, PushPullCallback } from '../push-pull/push-pull.ts';
+import type { JoinTarget } from './join-targets.ts';
+import { checkJoinTargets } from './join-targets.ts';
+import { Joiner } from './join.ts';
+import { LostMembers } from './lost-members.ts';
+import { keepPeersFile } from './peers-file.ts';
+import { emptyLocalPorts } from './same-host.ts';
 
 type Context = PingContext & { readonly ownAddress: OwnAddress; readonly pushPull: PushPull };
 
@@ -144,12 +145,16 @@ export class Rejoin {
     this.#ping = { startedAt: now, cancel };
   }
 
-  /** Contacts seeds that are not members and, if this node is alone, the saved peers. */
+  /** Contacts seeds that are not members, empty ports of `bindPorts` on this host and, if this node is alone, the saved peers. */
   #findMissing(): void {
     const { counters, table } = this.#context;
     const isAlone = this.#saved.length > 0 && table.memberCount() <= 1;
     this.#search?.abandon();
-    const targets = isAlone ? [...this.#saved, ...this.#targets] : this.#targets;
+    const targets = [
+      ...(isAlone ? this.#saved : []),
+      ...this.#targets,
+      ...emptyLocalPorts(this.#context),
+    ];
     this.#search = new Joiner(this.#context, targets, {
       choose: (endpoints) => withoutMembers(table, endpoints),
       exchange: (to, done) => {

@@ -1,10 +1,16 @@
-import type { AliveMessage, NodeState, PushPullNode, SuspectMessage } from '../../codec/index.ts';
-import { equalBytes, NO_BYTES } from '../../codec/index.ts';
+import type {
+  AliveMessage,
+  MemberProfile,
+  NodeState,
+  PushPullNode,
+  SuspectMessage,
+} from '../../codec/index.ts';
+import { equalBytes, NO_BYTES, profileOf } from '../../codec/index.ts';
 import type { Address } from '../../runtime/index.ts';
 import { hostFromBytes, sharedAddress } from '../../runtime/index.ts';
 
 /** A frozen snapshot of a member. */
-export interface Member {
+export interface Member extends MemberProfile {
   /** Unique in the cluster. */
   readonly name: string;
   /** Advertised IP address in canonical form. */
@@ -110,11 +116,25 @@ export function isLivePeer(record: MemberRecord): boolean {
 }
 
 /** A frozen copy for users. */
-export function toMember(record: Omit<Member, 'host' | 'port'> & { address: Address }): Member {
+export function toMember(
+  record: Omit<Member, 'host' | 'port' | keyof MemberProfile> & { address: Address },
+): Member {
   const { name, state, incarnation, isLocal } = record;
   const { host, port } = record.address;
   const metadata = record.metadata.slice();
-  return Object.freeze({ name, host, port, state, incarnation, metadata, isLocal });
+  const { hostname, tags, isDraining } = profileOf(record.metadata);
+  return Object.freeze({
+    name,
+    host,
+    port,
+    state,
+    incarnation,
+    metadata,
+    isLocal,
+    hostname,
+    tags,
+    isDraining,
+  });
 }
 
 /** Converts a record to its push/pull form. */

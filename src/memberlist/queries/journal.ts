@@ -27,7 +27,7 @@ export class Journal {
     for (const kind of ['join', 'suspect', 'fail', 'leave'] as const) {
       listeners.on(kind, ({ name }) => this.#keep(this.#events, MAX_EVENTS, { kind, text: name }));
     }
-    listeners.on('warning', ({ code, message, fields: { host, path } }) => {
+    listeners.observe('warning', ({ code, message, fields: { host, path } }) => {
       this.#keep(this.#warnings, MAX_WARNINGS, {
         kind: code,
         text: message,

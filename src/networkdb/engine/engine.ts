@@ -19,8 +19,8 @@ import type { LocalNode } from '../local-node.ts';
 import { localNode } from '../local-node.ts';
 import type { EnginePorts } from '../node-services.ts';
 import { nodeServices } from '../node-services.ts';
+import { Ownership } from '../ownership/ownership.ts';
 import type { Membership } from '../peers/membership.ts';
-import { Vacancies } from '../writes/vacancies.ts';
 import { Reaper } from '../reaper.ts';
 import { Services } from '../services/services.ts';
 import { checkName } from '../store/names.ts';
@@ -31,6 +31,7 @@ import { SyncRounds } from '../sync/sync-rounds.ts';
 import { Writer } from '../writer.ts';
 import { Confirmations } from '../writes/confirmations.ts';
 import { WriteReceiver } from '../writes/receiver.ts';
+import { Vacancies } from '../writes/vacancies.ts';
 import { LateJoiners } from '../writes/without-links/late-joiners.ts';
 import type { NetworkDBEventMap } from './event-map.ts';
 import type { MembershipHandler } from './membership-events.ts';
@@ -54,6 +55,7 @@ export class TableEngine {
   readonly listeners: Listeners<NetworkDBEventMap>;
   readonly vacancies: Vacancies;
   readonly links: Links;
+  readonly ownership: Ownership;
   readonly bulkSync: BulkSync;
   readonly comparison: TableComparison;
   readonly convergence: ConvergenceMonitor;
@@ -83,9 +85,10 @@ export class TableEngine {
     };
     this.state = state;
     this.node = localNode(state);
-    this.listeners = new Listeners((event, error) => {
-      state.logger.error({ event, error }, 'a listener threw');
-      state.onListenerThrow?.(error);
+    this.listeners = new Listeners((event, error) => this.listenerThrew(event, error));
+    this.ownership = new Ownership(state, {
+      isListening: () => this.listeners.isHeard('peers'),
+      emit: (event) => this.listeners.emit('peers', event),
     });
     this.vacancies = new Vacancies(state);
     this.links = new Links(state);
@@ -149,6 +152,15 @@ export class TableEngine {
     slices.stop();
     waiters.failAll(closedError());
     watches.end();
+    this.ownership.release();
+  }
+
+  /** Reports an error that a listener of an event threw. */
+  listenerThrew(event: string, error: unknown): void {
+    const { logger, onListenerThrow, warn } = this.state;
+    logger.error({ event, error }, 'a listener threw');
+    onListenerThrow?.(error);
+    warn.listenerThrew(`on ${event}`, error);
   }
 
   /**
@@ -228,6 +240,7 @@ export class TableEngine {
   announceLeave(done: () => void): void {
     this.state.life.assertOpen();
     this.state.life.hasLeft = true;
+    this.ownership.release();
     const time = this.state.networkClock.increment();
     this.state.nodes.watcher?.leaving(time);
     if (this.state.nodes.activeCount <= 1) return done();

@@ -2,6 +2,7 @@ import type { MemberEventMap } from '../../memberlist/index.ts';
 import { StateError } from '../../runtime/index.ts';
 import type { MessagesLost } from '../channels/losses.ts';
 import type { WriteConflict } from '../corrections/conflicts.ts';
+import type { PeersChanged } from '../ownership/ownership.ts';
 import type { Converged } from '../sync/compare/convergence.ts';
 
 /** Events of a `NetworkDB`: those of the membership, the tables and the channels. */
@@ -15,6 +16,8 @@ export interface NetworkDBEventMap extends MemberEventMap {
    * entries or the members change. The node checks this only while `on` has a listener for it.
    */
   converged: [event: Converged];
+  /** `peers()` or `membersFor()` of a network that this node is on, or has just left, may have changed. */
+  peers: [event: PeersChanged];
 }
 
 /** The events that come from the membership layer. */
@@ -27,11 +30,15 @@ export const FORWARDED_EVENTS: readonly (keyof MemberEventMap)[] = [
   'nameConflict',
   'warning',
 ];
-const OWN_EVENTS = ['writeConflict', 'messagesLost', 'converged'] as const;
+const OWN_EVENTS = ['writeConflict', 'messagesLost', 'converged', 'peers'] as const;
+/** Never emitted, but the helpers of `node:events` listen to it. */
+const ERROR_EVENT = 'error';
 
 /** Validates the arguments of `on`. @throws StateError `ERR_ARGUMENT_INVALID` */
 export function checkListener(name: string, listener: unknown): void {
-  const isEvent = ([...FORWARDED_EVENTS, ...OWN_EVENTS] as readonly string[]).includes(name);
+  const isEvent = ([...FORWARDED_EVENTS, ...OWN_EVENTS, ERROR_EVENT] as readonly string[]).includes(
+    name,
+  );
   if (isEvent && typeof listener === 'function') return;
   const text = isEvent ? `a listener of ${name} must be a function` : `there is no event ${name}`;
   throw new StateError('ERR_ARGUMENT_INVALID', text, { event: name });

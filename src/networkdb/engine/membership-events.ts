@@ -1,4 +1,4 @@
-import { equalBytes, isLinkGreeting, NO_BYTES, sharedBytes } from '../../codec/index.ts';
+import { equalBytes, isLinkGreeting, NO_BYTES, profileOf, sharedBytes } from '../../codec/index.ts';
 import type { Member, MemberlistDelegates, UserDelegate } from '../../memberlist/index.ts';
 import type { Address } from '../../runtime/index.ts';
 import { sameAddress, sharedAddress } from '../../runtime/index.ts';
@@ -9,11 +9,11 @@ import type { HandlerParts } from '../inbound/handlers.ts';
 import { replay } from '../inbound/handlers.ts';
 import type { Inbound } from '../inbound/inbound.ts';
 import type { Links } from '../links/links.ts';
-import { announces, encodeCapabilities, FEATURE, LOCAL_FEATURES } from '../peers/capabilities.ts';
+import { announces, FEATURE } from '../peers/capabilities.ts';
 import type { NodeRecord } from '../peers/nodes.ts';
-import type { Vacancies } from '../writes/vacancies.ts';
 import type { Services } from '../services/services.ts';
 import type { SyncRounds } from '../sync/sync-rounds.ts';
+import type { Vacancies } from '../writes/vacancies.ts';
 
 /*
  * Handles calls from the membership layer: node changes, incoming messages and piggybacked data.
@@ -79,14 +79,14 @@ export function membershipHandler(parts: EngineParts): MembershipHandler {
   };
 }
 
-/** @param goLevel - the Go NetworkDB level to announce in our metadata, or null if no Go node reads it */
+/** @param localMetadata - returns what this node announces about itself */
 export function delegatesOf(
   events: MembershipHandler,
   { links, channels }: Pick<EngineParts, 'links' | 'channels'>,
-  goLevel: number | null,
+  localMetadata: () => Uint8Array,
 ): MemberlistDelegates {
   return {
-    user: { ...events, localMetadata: () => encodeCapabilities(LOCAL_FEATURES, NO_BYTES, goLevel) },
+    user: { ...events, localMetadata },
     ping: {
       ackPayload: (asker) => events.probedBy(asker),
       onPingComplete: ({ name }, _roundTripMs, payload) => events.probeAnswered(name, payload),
@@ -107,6 +107,11 @@ function clusterNode(member: Member, startId: Uint8Array = NO_BYTES): ClusterNod
   return { name, address, metadata: sharedBytes(metadata), hasLeft: state === 'left', startId };
 }
 
+/** The fields that name a node in a log line. */
+function described({ name, metadata }: ClusterNode): { node: string; hostname: string } {
+  return { node: name, hostname: profileOf(metadata).hostname };
+}
+
 function nodeJoined(parts: EngineParts, node: ClusterNode): void {
   const { state, rounds } = parts;
   if (state.life.isClosed) return;
@@ -120,7 +125,7 @@ function nodeJoined(parts: EngineParts, node: ClusterNode): void {
     parts.links.memberBack(node.name);
     if (isRestart) state.replica.restart(node.name);
     state.replica.activate(known);
-    state.logger.info({ node: node.name }, 'tables: node is back');
+    state.logger.info(described(node), 'tables: node is back');
     if (isRestart) rounds.nodeRestarted(node.name);
     else rounds.nodeReturned(node.name);
   } else {
@@ -130,6 +135,7 @@ function nodeJoined(parts: EngineParts, node: ClusterNode): void {
       return;
     }
     state.replica.admit(node);
+    state.logger.info(described(node), 'tables: node is new');
   }
   replay(parts, node.name);
   parts.bulkSync.nodeJoined(node.name);
@@ -150,7 +156,7 @@ function nodeGone(parts: EngineParts, node: ClusterNode): void {
     parts.vacancies.memberFailed(node.name);
     state.replica.fail(record);
   }
-  state.logger.info({ node: node.name, state: record.state }, 'tables: node is gone');
+  state.logger.info({ ...described(node), state: record.state }, 'tables: node is gone');
   parts.links.memberGone(node.name, record.state === 'left');
   bulkSync.peerGone(node.name);
   parts.comparison.peerGone(node.name);

@@ -40,6 +40,8 @@ export interface OwnAttachment extends Attachment {
 export class Attachments {
   /** Set only in simulations. */
   watcher: AttachmentObserver | null = null;
+  /** Called when a node joins or leaves a network's participants, or its metadata changes. */
+  onChange: ((network: string, node: string) => void) | null = null;
   readonly #own = new Map<string, OwnAttachment>();
   /** By peer name: its current networks, and the networks it has left, oldest first. */
   readonly #peers = new Map<string, ByNetwork>();
@@ -194,9 +196,11 @@ export class Attachments {
     return sortedTexts(this.#participants.keys());
   }
 
-  /** Invalidates the cached participant lists of a peer's networks after its features change. */
+  /** Replaces the participant lists of a node's networks after its metadata has changed. */
   refresh(node: string): void {
-    for (const network of this.networksOf(node)) this.#sorted.delete(network);
+    for (const network of [...this.networksOf(node), ...this.#own.keys()]) {
+      if (this.isParticipant(network, node)) this.#changed(network, node);
+    }
   }
 
   participantCount(network: string): number {
@@ -213,7 +217,7 @@ export class Attachments {
     if (nodes.has(node)) return false;
     this.#participants.set(network, nodes.add(node));
     this.#count(node, network, 1);
-    this.#sorted.delete(network);
+    this.#changed(network, node);
     return true;
   }
 
@@ -221,7 +225,7 @@ export class Attachments {
     this.#count(node, network, -1);
     const nodes = this.#participants.get(network);
     if (nodes?.delete(node) !== true) return;
-    this.#sorted.delete(network);
+    this.#changed(network, node);
     if (nodes.size === 0) this.#participants.delete(network);
   }
 
@@ -233,6 +237,11 @@ export class Attachments {
       if (!isLeaving) addSum(ours, hashAttachment(localName, network, time));
     }
     return { count: this.#summedCount + this.joinedCount, buckets };
+  }
+
+  #changed(network: string, node: string): void {
+    this.#sorted.delete(network);
+    this.onChange?.(network, node);
   }
 
   /** Adds or subtracts a peer's attachment, if the peer is a participant. */

@@ -89,6 +89,8 @@ export interface ListenOptions {
  * nothing is delivered and no handle remains. Failures are passed as values, never thrown.
  */
 export interface Transport {
+  /** Returns the machine's name. Without this method, a node announces no hostname unless it is given one. */
+  hostname?(): string;
   /** Binds exclusively and starts listening. Calls back with the bound address or an error. */
   listen(
     options: ListenOptions,

@@ -17,6 +17,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   cron: ['runtime', 'networkdb'],
   'socket.io': ['runtime', 'networkdb'],
   gateway: ['runtime', 'networkdb'],
+  'rate-limit': ['runtime', 'networkdb'],
   agent: [],
   etcd: ['runtime', 'memberlist'],
   discovery: ['runtime', 'memberlist', 'etcd'],
@@ -39,7 +40,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
 
 /** Folders whose public edge may fall back to the real clock, random generator and sockets. */
 const MAY_IMPORT_NODE_RUNTIME = [
-  ...['memberlist', 'networkdb', 'discovery', 'etcd', 'gateway', 'root', 'cli'],
+  ...['memberlist', 'networkdb', 'discovery', 'etcd', 'gateway', 'rate-limit', 'root', 'cli'],
 ];
 
 /** Files that may too: the simulation driver needs the real event loop, and the trace needs a hash. */

@@ -1,13 +1,13 @@
 import type { RemoteInfo } from 'node:dgram';
 import type { Socket } from 'node:net';
+import { hostname } from 'node:os';
 
-import { canonicalHost } from '../../network/address.ts';
 import type { GossipError } from '../../errors.ts';
 import { StateError, TransportError } from '../../errors.ts';
 import type { Logger } from '../../logger.ts';
 import { silentLogger } from '../../logger.ts';
 import { Counters } from '../../metrics.ts';
-import { addressUnavailable, sendFailed } from '../../network/transport.ts';
+import { canonicalHost } from '../../network/address.ts';
 import type {
   Address,
   InterfaceAddress,
@@ -18,6 +18,7 @@ import type {
   Transport,
   TransportHandlers,
 } from '../../network/transport.ts';
+import { addressUnavailable, sendFailed } from '../../network/transport.ts';
 import { interfaceAddresses } from '../interfaces.ts';
 import { enlargeReceiveBuffer, warnIfBufferSmall } from './receive-buffer.ts';
 import type { SocketPair } from './sockets.ts';
@@ -128,6 +129,15 @@ export class NodeTransport implements Transport {
         : NodeStream.failed(owner, to, handlers, this.#closedError());
     this.#streams.add(stream);
     return stream;
+  }
+
+  hostname(): string {
+    try {
+      return hostname();
+    } catch {
+      // A sandbox may deny it.
+      return '';
+    }
   }
 
   interfaceAddresses(): readonly InterfaceAddress[] {

@@ -3,9 +3,9 @@ import { test } from 'node:test';
 
 import fc from 'fast-check';
 
-import { membersFor } from '../../src/networkdb/members-for.ts';
-import { simulate } from '../../src/simulator/index.ts';
-import { slow } from '../support/slow.ts';
+import { membersFor } from '../../../src/networkdb/ownership/members-for.ts';
+import { simulate } from '../../../src/simulator/index.ts';
+import { slow } from '../../support/slow.ts';
 
 /*
  * Assigning members to a key: first on plain lists of names, then in a cluster.
@@ -23,7 +23,7 @@ test('the member order for a key is stable across releases', () => {
   };
   for (const [key, order] of Object.entries(examples)) {
     assert.deepEqual(membersFor(key, members), order, key);
-    assert.deepEqual(membersFor(key, members, { count: 2 }), order.slice(0, 2), key);
+    assert.deepEqual(membersFor(key, members, 2), order.slice(0, 2), key);
   }
 });
 
@@ -49,7 +49,7 @@ slow('when one of n members leaves, one key in n moves, spread evenly over the o
       const keys = 1_000 * count;
       const heirs = new Map<string, number>();
       for (let i = 0; i < keys; i += 1) {
-        const [first, second = ''] = membersFor(`key-${i}`, members, { count: 2 });
+        const [first, second = ''] = membersFor(`key-${i}`, members, 2);
         if (first === members[0]) heirs.set(second, (heirs.get(second) ?? 0) + 1);
       }
       const moved = [...heirs.values()].reduce((sum, each) => sum + each, 0);
@@ -62,22 +62,32 @@ slow('when one of n members leaves, one key in n moves, spread evenly over the o
   );
 });
 
-test('a minority or an exact half gets an empty list', () => {
-  const members = ['a', 'b', 'c'];
-  const answers = [1, 3, 5, 6, 7].map((majorityOf) => membersFor('k', members, { majorityOf }));
-  assert.deepEqual(
-    answers.map(({ length }) => length),
-    [3, 3, 3, 0, 0],
-  );
-  assert.deepEqual(membersFor('k', []), []);
-});
-
-test('invalid membersFor arguments are rejected', () => {
-  const refused = { code: 'ERR_ARGUMENT_INVALID' };
-  for (const options of [{ count: 0 }, { count: 1.5 }, { majorityOf: -1 }, { majority: 3 }]) {
-    assert.throws(() => membersFor('k', ['a'], options), refused, JSON.stringify(options));
-  }
-  assert.throws(() => membersFor(7 as unknown as string, ['a']), refused);
+test('a minority or an exact half gets an empty list, and invalid arguments are rejected', async () => {
+  await simulate({ nodes: 3 }, async (world) => {
+    const networks = await Promise.all(world.nodes.map(({ db }) => db.joinNetwork('prod')));
+    const network = networks[0]!;
+    await world.until(() => network.peers().length === 3);
+    const sizes = [1, 3, 5, 6, 7].map(
+      (majorityOf) => network.membersFor('k', { majorityOf }).length,
+    );
+    assert.deepEqual(sizes, [3, 3, 3, 0, 0]);
+    assert.deepEqual(membersFor('k', []), []);
+    const refused = { code: 'ERR_ARGUMENT_INVALID' };
+    for (const options of [
+      { count: 0 },
+      { count: 1.5 },
+      { majorityOf: -1 },
+      { majority: 3 },
+      { tags: 'a' },
+    ]) {
+      assert.throws(
+        () => network.membersFor('k', options as never),
+        refused,
+        JSON.stringify(options),
+      );
+    }
+    assert.throws(() => network.membersFor(7 as unknown as string), refused);
+  });
 });
 
 test('all members agree, and during a partition only the majority gets a result', async () => {

@@ -1,0 +1,120 @@
+import { ByteWriter } from './bytes/byte-writer.ts';
+import { decodeText, encodeText } from './bytes/text.ts';
+
+/*
+ * What a NetworkDB node announces about itself in its metadata:
+ *
+ *   [Go level] | f7 4e 44 | feature bits, varint of at most 5 bytes | profile
+ *   profile:  01 | flags | hostname | (tag name | tag value)*      each text after one length byte
+ *
+ * Releases 0.1 and 0.2 send no profile and ignore it. Any other metadata is a Go node's or a user's own.
+ */
+
+/** What a member says about itself. */
+export interface MemberProfile {
+  /** The name of its machine; empty if it announces none, as Go members and releases before 0.3 do. */
+  readonly hostname: string;
+  /** Its tags, such as role, zone and version; empty if it has none. */
+  readonly tags: Readonly<Record<string, string>>;
+  /** Whether it has called `drain()`, and takes no new work. */
+  readonly isDraining: boolean;
+}
+
+/** The profile of a member that announces none. */
+export const NO_PROFILE: MemberProfile = Object.freeze({
+  hostname: '',
+  tags: Object.freeze({}),
+  isDraining: false,
+});
+
+/** With these two limits, the metadata stays within the 512 bytes that every member accepts. */
+export const MAX_HOSTNAME_BYTES = 128;
+/** Names and values together, and two bytes for each tag. */
+export const MAX_TAGS_BYTES = 360;
+/** The longest name or value of a tag. */
+export const MAX_TAG_TEXT_BYTES = 255;
+
+const MAGIC = [0xf7, 0x4e, 0x44] as const;
+const MAX_VARINT_BYTES = 5;
+const PROFILE_FORMAT = 1;
+const DRAINING = 1;
+
+/**
+ * Encodes node metadata.
+ *
+ * @param features - bits, a uint32
+ * @param rest - what follows them: a profile, or nothing
+ * @param goLevel - the level to prefix for Go nodes, 0 to 255, or null to omit it
+ */
+export function encodeCapabilities(
+  features: number,
+  rest: Uint8Array,
+  goLevel: number | null = null,
+): Uint8Array {
+  const out = new ByteWriter(new Uint8Array(16));
+  for (const byte of goLevel === null ? MAGIC : [goLevel, ...MAGIC]) out.byte(byte);
+  return out
+    .varint(features >>> 0)
+    .put(rest)
+    .finish()
+    .slice();
+}
+
+/** Finds the feature bits and their place. @returns null if the metadata does not come from this library */
+export function readFeatures(
+  metadata: Uint8Array,
+): { features: number; startsAt: number; endsAt: number } | null {
+  const startsAt = [0, 1].find((start) => MAGIC.every((byte, i) => metadata[start + i] === byte));
+  if (startsAt === undefined) return null;
+  let features = 0;
+  for (let i = 0; i < MAX_VARINT_BYTES; i += 1) {
+    const at = startsAt + MAGIC.length + i;
+    const byte = metadata[at];
+    if (byte === undefined) return null;
+    features += (byte & 0x7f) * 2 ** (7 * i);
+    if (byte < 0x80) return { features: features % 2 ** 32, startsAt, endsAt: at + 1 };
+  }
+  return null;
+}
+
+/** Encodes a profile that is within the limits above. One that says nothing takes no bytes. */
+export function encodeProfile({ hostname, tags, isDraining }: MemberProfile): Uint8Array {
+  const texts = [hostname, ...Object.entries(tags).flat()].map(encodeText);
+  const out = new ByteWriter(new Uint8Array(64));
+  if (hostname === '' && texts.length === 1 && !isDraining) return out.finish();
+  out.byte(PROFILE_FORMAT).byte(isDraining ? DRAINING : 0);
+  for (const text of texts) out.byte(text.length).put(text);
+  return out.finish();
+}
+
+/** The decoder shares equal metadata, so each is read once. */
+const profiles = new WeakMap<Uint8Array, MemberProfile>();
+
+/** Reads the frozen profile from any metadata, which must not change afterwards. A damaged one counts as none. */
+export function profileOf(metadata: Uint8Array): MemberProfile {
+  const profile = profiles.get(metadata) ?? readProfile(metadata);
+  profiles.set(metadata, profile);
+  return profile;
+}
+
+function readProfile(metadata: Uint8Array): MemberProfile {
+  const start = readFeatures(metadata)?.endsAt;
+  if (start === undefined || metadata[start] !== PROFILE_FORMAT) return NO_PROFILE;
+  const texts: string[] = [];
+  for (let at = start + 2; at < metadata.length;) {
+    const end = at + 1 + (metadata[at] as number);
+    if (end > metadata.length) return NO_PROFILE;
+    try {
+      texts.push(decodeText(metadata.subarray(at + 1, end)));
+    } catch {
+      return NO_PROFILE;
+    }
+    at = end;
+  }
+  const [hostname, ...others] = texts;
+  if (hostname === undefined || others.length % 2 === 1) return NO_PROFILE;
+  const pairs = others.flatMap((text, at) => (at % 2 === 0 ? [[text, others[at + 1]]] : []));
+  const tags = Object.freeze(Object.fromEntries(pairs) as Record<string, string>);
+  const isDraining = ((metadata[start + 1] as number) & DRAINING) !== 0;
+  return Object.freeze({ hostname, tags, isDraining });
+}

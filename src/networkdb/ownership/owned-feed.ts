@@ -1,0 +1,80 @@
+import { Feed, SKIPPED } from '../../runtime/index.ts';
+import { firstFor } from './members-for.ts';
+
+/** How this member's share of the keys has changed since the last item. */
+export interface OwnedChange {
+  /** Keys that this member now owns, in the order given. */
+  readonly gained: readonly string[];
+  /** Keys that it no longer owns. */
+  readonly lost: readonly string[];
+}
+
+/** Scores computed in one step of a scan. The reader yields to the event loop after 128 steps. */
+const SCORES_PER_STEP = 512;
+
+interface Scan {
+  readonly members: readonly string[];
+  readonly gained: string[];
+  readonly lost: string[];
+  at: number;
+}
+
+/**
+ * Compares the keys that a member owns with those that its reader was told about. It queues nothing: a slow
+ * reader gets the net change when it asks.
+ */
+export class OwnedFeed extends Feed<OwnedChange> {
+  readonly #name: string;
+  readonly #keys: readonly string[];
+  readonly #members: () => readonly string[];
+  readonly #owned = new Set<string>();
+  #isFirst = true;
+  #isStale = true;
+  #scan: Scan | null = null;
+
+  /** @param members - returns those that may own keys now */
+  constructor(name: string, keys: readonly string[], members: () => readonly string[]) {
+    super();
+    this.#name = name;
+    this.#keys = keys;
+    this.#members = members;
+  }
+
+  get bufferedCount(): number {
+    return 0;
+  }
+
+  /** Call when the members may have changed. */
+  review(): void {
+    this.#isStale = true;
+    this.onReadable();
+  }
+
+  take(): OwnedChange | typeof SKIPPED | null {
+    if (this.#scan === null) {
+      if (!this.#isStale) return null;
+      this.#isStale = false;
+      this.#scan = { members: this.#members(), gained: [], lost: [], at: 0 };
+    }
+    const scan = this.#scan;
+    const { members, gained, lost } = scan;
+    const end = scan.at + Math.ceil(SCORES_PER_STEP / (1 + members.length));
+    for (const key of this.#keys.slice(scan.at, end)) {
+      const isOurs = firstFor(key, members) === this.#name;
+      if (!isOurs && this.#owned.delete(key)) lost.push(key);
+      if (isOurs && !this.#owned.has(key)) gained.push(key);
+      if (isOurs) this.#owned.add(key);
+    }
+    scan.at = end;
+    if (end < this.#keys.length) return SKIPPED;
+    this.#scan = null;
+    if (!this.#isFirst && gained.length + lost.length === 0) return SKIPPED;
+    this.#isFirst = false;
+    return Object.freeze({ gained, lost });
+  }
+
+  clear(): void {
+    this.#scan = null;
+    this.#isStale = false;
+  }
+}

@@ -1,0 +1,129 @@
+import type { Timer } from '../../runtime/index.ts';
+import { checkWait } from '../../runtime/index.ts';
+import { ANY, checkArgument, checkOptions, integer, TEXT } from '../arguments.ts';
+import type { Uses } from '../context.ts';
+import { copyTags, TAGS } from '../tags.ts';
+import { Watch } from '../watch/watch.ts';
+import type { OwnerOptions } from './candidates.ts';
+import { candidates } from './candidates.ts';
+import { membersFor } from './members-for.ts';
+import type { OwnedChange } from './owned-feed.ts';
+import { OwnedFeed } from './owned-feed.ts';
+
+type Context = Uses<'attachments' | 'clock' | 'life' | 'localName' | 'nodes'>;
+
+/** Options of `membersFor`. */
+export interface MembersForOptions extends OwnerOptions {
+  /**
+   * Maximum number of members to return, at least 1.
+   *
+   * @defaultValue all members
+   */
+  readonly count?: number | undefined;
+}
+
+/** Options of `watchOwned`. */
+export interface WatchOwnedOptions extends OwnerOptions {
+  /** Ends the watch; a waiting `next` rejects with its reason. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** The members of a network have changed, or their tags, or one of them drains or resumes. */
+export interface PeersChanged {
+  /** The network's name. */
+  readonly network: string;
+  /** What `network.peers()` returns now. */
+  readonly peers: readonly string[];
+}
+
+/** Those who hear of changed peers. */
+export interface PeersAudience {
+  isListening(): boolean;
+  emit(event: PeersChanged): void;
+}
+
+const MAX_WATCHED_KEYS = 1_000_000;
+const OWNER_RULES = { majorityOf: integer(1), tags: TAGS };
+
+/** Says which members own a key, and tells listeners and watches when that may have changed. */
+export class Ownership {
+  readonly #context: Context;
+  readonly #audience: PeersAudience;
+  readonly #feeds = new Map<string, Set<OwnedFeed>>();
+  readonly #changed = new Set<string>();
+  #report: Timer | null = null;
+
+  constructor(context: Context, audience: PeersAudience) {
+    this.#context = context;
+    this.#audience = audience;
+    context.attachments.onChange = (network, node) => {
+      if (node === context.localName || this.#isOn(network)) this.#note(network);
+    };
+  }
+
+  /** See `Network.membersFor`. */
+  membersFor(network: string, key: string, options: MembersForOptions = {}): readonly string[] {
+    this.#context.life.assertOpen();
+    checkArgument('membersFor', 'key', key, TEXT);
+    checkOptions('membersFor', options, { count: integer(1), ...OWNER_RULES });
+    return membersFor(key, candidates(this.#context, network, options), options.count);
+  }
+
+  /** See `Network.watchOwned`. */
+  watch(network: string, keys: Iterable<string>, options: WatchOwnedOptions): Watch<OwnedChange> {
+    const { clock, life, localName } = this.#context;
+    life.assertOpen();
+    checkOptions('watchOwned', options, { signal: ANY, ...OWNER_RULES });
+    checkWait(options);
+    const chosen = { majorityOf: options.majorityOf, tags: options.tags && copyTags(options.tags) };
+    const feed = new OwnedFeed(localName, distinctKeys(keys), () => {
+      return life.hasLeft || life.isClosed ? [] : candidates(this.#context, network, chosen);
+    });
+    const feeds = this.#feeds.get(network) ?? new Set();
+    this.#feeds.set(network, feeds.add(feed));
+    feed.onEnd = () => {
+      if (feeds.delete(feed) && feeds.size === 0) this.#feeds.delete(network);
+    };
+    return new Watch(feed, options.signal, clock);
+  }
+
+  /** Takes every key from the watches, once this node has left or stopped. A stop ends them too. */
+  release(): void {
+    for (const feed of [...this.#feeds.values()].flatMap((feeds) => [...feeds])) {
+      feed.review();
+      if (this.#context.life.isClosed) feed.end();
+    }
+  }
+
+  #isOn(network: string): boolean {
+    return this.#context.attachments.isParticipant(network, this.#context.localName);
+  }
+
+  /** Changes come in the middle of a step, and often many at once, so they are reported afterwards. */
+  #note(network: string): void {
+    if (!this.#feeds.has(network) && !this.#audience.isListening()) return;
+    this.#changed.add(network);
+    this.#report ??= this.#context.life.after(0, () => {
+      this.#report = null;
+      const networks = [...this.#changed];
+      this.#changed.clear();
+      for (const name of networks) {
+        for (const feed of this.#feeds.get(name) ?? []) feed.review();
+        const peers = this.#context.attachments.participants(name);
+        this.#audience.emit(Object.freeze({ network: name, peers }));
+      }
+    });
+  }
+}
+
+function distinctKeys(keys: Iterable<string>): string[] {
+  const check = (holds: boolean): void => {
+    const expected = `a list of at most ${MAX_WATCHED_KEYS} texts`;
+    if (!holds) checkArgument('watchOwned', 'keys', null, [() => false, expected], {});
+  };
+  const given: unknown = keys;
+  check(typeof given === 'object' && given !== null && Symbol.iterator in given);
+  const list: string[] = [];
+  for (const key of keys) check(typeof key === 'string' && list.push(key) <= MAX_WATCHED_KEYS);
+  return [...new Set(list)];
+}

@@ -1,0 +1,146 @@
+import type { Network } from '../networkdb/index.ts';
+import { rule, StateError, Validator } from '../runtime/index.ts';
+import { Exchange } from './exchange.ts';
+import { MAX_KEY_LENGTH } from './message.ts';
+import { Windows } from './windows.ts';
+
+/** Options of {@link rateLimiter}. */
+export interface RateLimitOptions {
+  /** Limiters with the same name and window on one network share their counts. At most 200 bytes. */
+  readonly name: string;
+  /** The length of a window, in whole milliseconds. All counts start again at 0 when it ends. */
+  readonly windowMs: number;
+  /**
+   * Keys that are counted one by one in a window, at about 300 bytes each. Further keys share 65,536 counters, so
+   * they can be counted too high but never escape the limit. A warning says when that begins.
+   *
+   * @defaultValue 100000
+   */
+  readonly maxKeys?: number;
+}
+
+const MAX_COST = 2 ** 24;
+
+/**
+ * Counts hits per key in fixed windows, across all members. Every call is local and synchronous.
+ *
+ * Hits at other members count after about 10 ms and one trip through the network, so a burst that is spread over
+ * members can pass a limit by what they take in that time. Each side of a partition counts on by itself. The hits of
+ * a member that has gone count until the window ends.
+ */
+export class RateLimiter implements AsyncDisposable {
+  /** Resolves once the other members know of this limiter and have been asked for their counts. It never rejects. */
+  readonly ready: Promise<void>;
+  readonly #network: Network;
+  readonly #name: string;
+  readonly #windows: Windows;
+  readonly #exchange: Exchange;
+
+  /** Use {@link rateLimiter}. */
+  constructor(network: Network, options: RateLimitOptions) {
+    const { name, windowMs, maxKeys } = readOptions(options);
+    this.#network = network;
+    this.#name = name;
+    this.#windows = new Windows(network.node.clock, windowMs, maxKeys);
+    this.#exchange = new Exchange(network, `rate-limit:${windowMs}:${name}`, this.#windows);
+    this.ready = this.#exchange.ready;
+  }
+
+  /** Milliseconds until the window ends, for a `Retry-After` header. */
+  get remainingMs(): number {
+    return this.#windows.remainingMs;
+  }
+
+  /**
+   * Counts a hit. After the node has left or closed, it still counts, but only here.
+   *
+   * @param key - at most 512 characters; hash a longer one
+   * @param cost - how many hits it counts as
+   * @returns the key's hits in this window, this one included
+   * @throws StateError `ERR_ARGUMENT_INVALID`
+   */
+  hit(key: string, cost: number = 1): number {
+    return this.#add(key, checkCost(cost), 0);
+  }
+
+  /** Takes back hits of this window. @returns the key's hits @throws as {@link RateLimiter.hit} */
+  refund(key: string, cost: number = 1): number {
+    return this.#add(key, 0, Math.min(checkCost(cost), this.get(key)));
+  }
+
+  /** Returns the key's hits in this window. @throws StateError `ERR_ARGUMENT_INVALID` */
+  get(key: string): number {
+    const counts = this.#windows.countsAt();
+    return counts.total(counts.counterOf(checkKey(key)));
+  }
+
+  /** Sets the key's hits to 0 on all members, with any that are under way. @throws StateError `ERR_ARGUMENT_INVALID` */
+  reset(key: string): void {
+    const counts = this.#windows.countsAt();
+    const counter = counts.counterOf(checkKey(key));
+    counts.reset(counter, this.#exchange.process);
+    this.#exchange.changed(counter);
+  }
+
+  /** Sends the last hits, and stops sharing counts. Closing the node stops that too. */
+  close(): Promise<void> {
+    return this.#exchange.close();
+  }
+
+  /** Closes the limiter. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  #add(key: string, hits: number, refunds: number): number {
+    const counts = this.#windows.countsAt();
+    const counter = counts.counterOf(checkKey(key));
+    if (counter !== key && counts.total(counter) === 0) {
+      const text = 'rate limit: the window has more keys than maxKeys, so new keys share counters';
+      this.#network.node.warnOfLimit(text, { limit: 'maxKeys', name: this.#name });
+    }
+    counts.add(counter, this.#exchange.process, hits, refunds);
+    this.#exchange.changed(counter);
+    return counts.total(counter);
+  }
+}
+
+/**
+ * Creates a counter of hits that the members of a network share. Members before 0.3 take no part.
+ *
+ * @throws ConfigError `ERR_CONFIG_INVALID`; StateError `ERR_NAME_INVALID`, `ERR_NETWORK_NOT_JOINED`, `ERR_CLOSED`
+ */
+export function rateLimiter(network: Network, options: RateLimitOptions): RateLimiter {
+  return new RateLimiter(network, options);
+}
+
+function readOptions(options: RateLimitOptions): Required<RateLimitOptions> {
+  const validator = new Validator();
+  rule.requireGroup(options, validator);
+  const read = rule.group<Required<RateLimitOptions>>({
+    name(given, path) {
+      validator.check(typeof given === 'string' && given !== '', path, given, 'a name');
+      return given as string;
+    },
+    windowMs(given, path) {
+      validator.integer(path, given, 1, 2 ** 40);
+      return given as number;
+    },
+    maxKeys: rule.integer(100_000, 1, 4_000_000),
+  })(options, '', validator);
+  validator.throwIfAny();
+  return read;
+}
+
+function checkKey(key: string): string {
+  if (typeof key === 'string' && key.length <= MAX_KEY_LENGTH && key.isWellFormed()) return key;
+  const text = `a key of a rate limit must be text of at most ${MAX_KEY_LENGTH} characters`;
+  throw new StateError('ERR_ARGUMENT_INVALID', text, { limit: MAX_KEY_LENGTH });
+}
+
+function checkCost(cost: number): number {
+  if (Number.isInteger(cost) && cost >= 0 && cost <= MAX_COST) return cost;
+  throw new StateError('ERR_ARGUMENT_INVALID', `cost must be an integer from 0 to ${MAX_COST}`, {
+    cost,
+  });
+}

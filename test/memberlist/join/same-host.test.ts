@@ -1,0 +1,90 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import type { NetworkDBOptions } from '../../../src/index.ts';
+import { NetworkDB } from '../../../src/index.ts';
+import { createMemoryRuntime } from '../../../src/simulator/index.ts';
+import { Cluster } from '../../../testkit/cluster.ts';
+
+const bindPorts = { from: 7946, to: 7953 };
+const [ONE, TWO] = ['10.3.0.1', '10.3.0.2'];
+
+test('workers take the first free ports, and find each other on their host and on seeds without a port', async () => {
+  const cluster = new Cluster();
+  const warnings: string[] = [];
+  const start = async (host: string): Promise<NetworkDB> => {
+    const { db } = await cluster.spawnDb({ bindPorts }, host);
+    return db.on('warning', ({ code }) => code === 'WARN_JOIN_PARTIAL' && warnings.push(code));
+  };
+  const [first, second] = [await start(ONE), await start(ONE)];
+  assert.deepEqual(
+    second.members().map(({ port }) => port),
+    [7946, 7947],
+  );
+  await cluster.settle(first.leave());
+  await cluster.settle(first.close());
+  const other = await start(TWO);
+  assert.equal(await cluster.settle(other.join([ONE])), 1);
+  const reloaded = await start(ONE);
+  assert.equal(reloaded.localMember.port, 7946);
+  assert.ok(
+    cluster.runUntil(
+      () => [second, other, reloaded].every((db) => db.members().length === 3),
+      5_000,
+    ),
+  );
+  cluster.runFor(120_000);
+  assert.deepEqual(warnings, []);
+  await cluster.close();
+});
+
+test('workers that start at the same moment form one cluster', async () => {
+  const cluster = new Cluster();
+  const starts = [1, 2, 3, 4].map((seed) => {
+    const runtime = createMemoryRuntime({ network: cluster.network, host: ONE, seed });
+    return NetworkDB.create({ bindAddress: ONE, bindPorts, runtime });
+  });
+  const dbs = await cluster.settle(Promise.all(starts));
+  assert.ok(cluster.runUntil(() => dbs.every((db) => db.members().length === 4), 2_000));
+  for (const db of dbs) await cluster.settle(db.close());
+});
+
+test('a seed on which no port answers fails once, not once for each port', async () => {
+  const cluster = new Cluster();
+  const { db } = await cluster.spawnDb({ bindPorts }, ONE);
+  await cluster.spawnDb({ bindPort: 9000 }, TWO);
+  await assert.rejects(cluster.settle(db.join([TWO])), (error: { fields: { attempts: [] } }) => {
+    assert.equal(error.fields.attempts.length, 1);
+    return true;
+  });
+  assert.equal(await cluster.settle(db.join([`${TWO}:9000`])), 1);
+  await cluster.close();
+});
+
+test('a shared name, a full range and a fixed port each get a clear error', async () => {
+  const cluster = new Cluster();
+  const narrow = { from: 7946, to: 7947 };
+  const start = (options: NetworkDBOptions) =>
+    cluster.spawnDb({ bindPorts: narrow, ...options }, ONE);
+  const { db } = await start({ nodeName: 'api' });
+  await assert.rejects(start({ nodeName: 'api' }), {
+    code: 'ERR_CONFIG_INVALID',
+    message: /nodeName: must be different in each worker/,
+  });
+  assert.equal(db.members().length, 1);
+  await start({});
+  await assert.rejects(start({}), {
+    code: 'ERR_ADDRESS_IN_USE',
+    message: /all ports from 7946 to 7947/,
+  });
+  for (const wrong of [
+    { advertisePort: 80 },
+    { bindPort: 80 },
+    { bindPorts: { from: 9, to: 8 } },
+    { bindPorts: { from: 1, to: 999 } },
+    { bindPorts: { from: 9 } as never },
+  ]) {
+    await assert.rejects(start(wrong), { code: 'ERR_CONFIG_INVALID' });
+  }
+  await cluster.close();
+});

@@ -1,0 +1,195 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import type {
+  Network,
+  NetworkDB,
+  NetworkDBOptions,
+  WatchOwnedOptions,
+} from '../../../src/index.ts';
+import { createMemoryRuntime } from '../../../src/simulator/index.ts';
+import { Cluster } from '../../../testkit/cluster.ts';
+import { loadRelease } from '../../../testkit/released.ts';
+import { needs } from '../../support/releases.ts';
+import { slow } from '../../support/slow.ts';
+
+const KEYS = Array.from({ length: 60 }, (_, at) => `shard-${at}`);
+
+interface Worker {
+  readonly db: NetworkDB;
+  readonly host: string;
+  readonly network: Network;
+  readonly owned: Set<string>;
+  readonly ended: Promise<void>;
+  crash(): void;
+}
+
+async function startWorker(
+  cluster: Cluster,
+  options: NetworkDBOptions = {},
+  watch: WatchOwnedOptions = {},
+): Promise<Worker> {
+  const seeds = cluster.dbs.filter(({ db }) => db.node.isOpen).map(({ host }) => host);
+  const { db, host, runtime } = await cluster.spawnDb(options);
+  await cluster.settle(db.join(seeds));
+  const network = await cluster.settle(db.joinNetwork('work'));
+  const owned = new Set<string>();
+  const follow = async (): Promise<void> => {
+    for await (const { gained, lost } of network.watchOwned(KEYS, watch)) {
+      for (const key of lost) assert.ok(owned.delete(key));
+      for (const key of gained) assert.ok(!owned.has(key) && owned.add(key));
+    }
+  };
+  return { db, host, network, owned, ended: follow(), crash: () => runtime.crash() };
+}
+
+/** Lets virtual time pass while readers run. */
+async function pass(cluster: Cluster, ms: number): Promise<void> {
+  await cluster.settle(new Promise<void>((resolve) => cluster.network.clock.schedule(ms, resolve)));
+}
+
+function assertOneOwner(workers: readonly Worker[]): void {
+  assert.deepEqual(workers.flatMap(({ owned }) => [...owned]).sort(), [...KEYS].sort());
+}
+
+test('every key has one owner after a join, a drain, a resume, a leave and a close', async () => {
+  const cluster = new Cluster();
+  const [a, b, c] = [
+    await startWorker(cluster),
+    await startWorker(cluster),
+    await startWorker(cluster),
+  ];
+  const step = async (change: () => unknown, idle: readonly Worker[]): Promise<void> => {
+    await cluster.settle(Promise.resolve(change()));
+    await pass(cluster, 2_000);
+    assertOneOwner([a, b, c]);
+    for (const worker of [a, b, c]) assert.equal(worker.owned.size === 0, idle.includes(worker));
+  };
+  await step(() => undefined, []);
+  for (const key of a.owned) assert.equal(b.network.membersFor(key)[0], a.db.name);
+  await step(() => a.db.drain(), [a]);
+  assert.equal(b.db.member(a.db.name)?.isDraining, true);
+  await step(() => a.db.resume(), []);
+  await step(() => b.network.leave(), [b]);
+  await step(() => c.db.leave(), [b, c]);
+  await cluster.close();
+  await Promise.all([a.ended, b.ended, c.ended]);
+  assert.equal(a.owned.size, 0);
+});
+
+test('draining never empties the list, and leaves the majority alone', async () => {
+  const cluster = new Cluster();
+  const workers = [
+    await startWorker(cluster),
+    await startWorker(cluster),
+    await startWorker(cluster),
+  ] as const;
+  const [a, b, c] = workers;
+  a.db.drain();
+  b.db.drain();
+  await pass(cluster, 2_000);
+  assert.deepEqual(a.network.membersFor('k', { majorityOf: 5 }), [c.db.name]);
+  c.db.drain();
+  await pass(cluster, 2_000);
+  assert.equal(a.network.membersFor('k').length, 3);
+  assertOneOwner(workers);
+  await cluster.close();
+  a.db.drain();
+});
+
+test('a member that is cut off loses its keys to the majority, and gets them back', async () => {
+  const cluster = new Cluster();
+  const start = (): Promise<Worker> => startWorker(cluster, {}, { majorityOf: 3 });
+  const workers = [await start(), await start(), await start()] as const;
+  const [a, b, c] = workers;
+  cluster.network.partition([[a.host], [b.host, c.host]]);
+  await pass(cluster, 60_000);
+  assert.equal(a.owned.size, 0);
+  assertOneOwner([b, c]);
+  cluster.network.heal();
+  await pass(cluster, 60_000);
+  assert.ok(a.owned.size > 0);
+  assertOneOwner(workers);
+  await cluster.close();
+});
+
+test('tags choose the owners, and a change of tags moves the keys', async () => {
+  const cluster = new Cluster();
+  const tags = { role: 'worker' };
+  const web = await startWorker(cluster, { tags: { role: 'web' } }, { tags });
+  const worker = await startWorker(cluster, { tags: { ...tags, zone: 'a' } }, { tags });
+  await pass(cluster, 1_000);
+  assert.deepEqual([web.owned.size, worker.owned.size], [0, KEYS.length]);
+  assert.deepEqual(web.network.membersFor('k', { tags: { role: 'worker', zone: 'b' } }), []);
+  web.db.setTags(tags);
+  worker.db.setTags({});
+  await pass(cluster, 1_000);
+  assert.deepEqual([web.owned.size, worker.owned.size], [KEYS.length, 0]);
+  await cluster.close();
+});
+
+test('the peers event follows each change on a joined network, and no other', async () => {
+  const cluster = new Cluster();
+  const a = await startWorker(cluster);
+  const seen: string[] = [];
+  a.db.on('peers', ({ network, peers }) => seen.push(`${network}: ${peers.join(' ')}`));
+  const b = await startWorker(cluster);
+  await cluster.settle(b.db.joinNetwork('other'));
+  await pass(cluster, 1_000);
+  b.db.drain();
+  await pass(cluster, 1_000);
+  b.crash();
+  await pass(cluster, 30_000);
+  assert.deepEqual(seen, ['work: d1 d2', 'work: d1 d2', 'work: d1']);
+  await cluster.settle(a.db.close());
+});
+
+test('a slow reader of many keys gets the net change, and wrong arguments are refused', async () => {
+  const cluster = new Cluster();
+  const a = await startWorker(cluster);
+  const keys = Array.from({ length: 50_000 }, (_, at) => String(at));
+  const watch = a.network.watchOwned([...keys, '0']);
+  assert.deepEqual((await cluster.settle(watch.next())).value, { gained: keys, lost: [] });
+  const b = await startWorker(cluster);
+  await cluster.settle(b.db.leave());
+  await pass(cluster, 1_000);
+  a.network.leave();
+  await pass(cluster, 10);
+  assert.deepEqual((await cluster.settle(watch.next())).value, { gained: [], lost: keys });
+  for (const wrong of ['text', [1], null]) {
+    assert.throws(() => a.network.watchOwned(wrong as never), { code: 'ERR_ARGUMENT_INVALID' });
+  }
+  assert.throws(() => a.network.watchOwned([], { count: 1 } as never), {
+    code: 'ERR_ARGUMENT_INVALID',
+  });
+  await cluster.close();
+});
+
+slow(
+  'beside a member of 0.2, a draining member keeps its keys until that member has gone',
+  needs('0.2'),
+  async () => {
+    const cluster = new Cluster();
+    const [a, b] = [
+      await startWorker(cluster, { hostname: 'web-1', tags: { a: 'b' } }),
+      await startWorker(cluster),
+    ];
+    const runtime = createMemoryRuntime({ network: cluster.network, host: '10.9.0.1', seed: 1 });
+    const { NetworkDB: Old } = await loadRelease('0.2');
+    const old = await cluster.settle(
+      Old.create({ nodeName: 'old', bindAddress: '10.9.0.1', runtime }),
+    );
+    await cluster.settle(old.join([a.host]));
+    const theirs = await cluster.settle(old.joinNetwork('work'));
+    a.db.drain();
+    await pass(cluster, 2_000);
+    for (const key of KEYS) assert.deepEqual(b.network.membersFor(key), theirs.membersFor(key));
+    assert.ok(a.owned.size > 0);
+    assert.deepEqual([a.db.member('old')?.hostname, a.db.member('old')?.tags], ['', {}]);
+    await cluster.settle(old.leave());
+    await pass(cluster, 2_000);
+    assertOneOwner([b]);
+    await cluster.settle(old.close());
+    await cluster.close();
+  },
+);
