@@ -35,6 +35,8 @@ import {
   splitCompound,
   wrapGossip,
 } from '../../src/codec/index.ts';
+import { decodeKeyBody, encodeKeyBody } from '../../src/memberlist/keys/key-body.ts';
+import type { KeyMessage } from '../../src/memberlist/keys/key-state.ts';
 import type { Body1 } from '../../src/memberlist/keys/key-body-1.ts';
 import { decodeKeys, encodeKeys } from '../../src/memberlist/keys/key-body-1.ts';
 import { decodeCapabilities, encodeCapabilities } from '../../src/networkdb/index.ts';
@@ -188,6 +190,14 @@ const keyMessage: WireKind<KeysValue> = {
   },
 };
 
+const keyBody: WireKind<Omit<KeyMessage, 'revocations'> & { readonly revocations: [string, number][] }> = {
+  write: (value) => encodeKeyBody({ ...value, revocations: new Map(value.revocations) }),
+  read: (bytes) => {
+    const message = decodeKeyBody(bytes, [32]);
+    return message && { ...message, revocations: [...message.revocations] };
+  },
+};
+
 const capabilities: WireKind<CapabilitiesValue> = {
   write: ({ features, user }) => encodeCapabilities(features, user),
   read: (bytes) => {
@@ -230,6 +240,7 @@ export const WIRE_KINDS = {
   gossipCompound,
   capabilities,
   keyMessage,
+  keyBody,
   keyFingerprint: {
     write: ({ key }) => new TextEncoder().encode(keyFingerprint(key)),
     read: null,

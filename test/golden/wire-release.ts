@@ -85,6 +85,19 @@ export function presentEntries(): GoldenEntry[] {
   for (const sealing of sealings().slice(2)) {
     add('keyMessage', { ...sealing, ...told, state: { ...state, isRevoking: true } });
   }
+  const sent = { bytes: new Uint8Array(32).fill(1), fingerprint: '0ff96748' };
+  add('keyBody', {
+    kind: 'step',
+    token: 7,
+    state: { ...state, isRevoking: true, isGiven: true },
+    primary: sent,
+    other: { fingerprint: '0badf00d', bytes: null },
+    admitting: [sent],
+    revocations: [['9be01d77', 3]],
+    lineage: ['51c0', '0ff9'],
+    members: 300,
+    ageMs: 2 ** 33,
+  });
   add('keyFingerprint', { key: new Uint8Array(32).fill(1) });
   return entries;
 }

@@ -145,6 +145,9 @@ export class HeldKeys {
 
   #count(fingerprint: string, count: number): void {
     if (count === this.#revocations.get(fingerprint)) return;
+    // Only the first and the newest entries are passed on, so a changed one becomes the newest.
+    const [first] = this.#revocations.keys();
+    if (fingerprint !== first) this.#revocations.delete(fingerprint);
     this.#revocations.set(fingerprint, count);
     this.#revocations = new Map(newest([...this.#revocations], MAX_REVOCATIONS));
     this.#changes += 1;

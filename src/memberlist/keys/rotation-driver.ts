@@ -227,7 +227,7 @@ export class RotationDriver {
    */
   #keyForVersion1(): RingKey {
     const { held, ring, state } = this.#keys;
-    const old = (state.step === 'used' ? ring[1] : undefined) ?? (ring[0] as RingKey);
+    const old = (state.step === 'used' ? ring[1] : undefined) ?? this.#context.keyring.primary;
     if (state.isByFile || !held.isSendable(old)) return old;
     const original = held.admitting.find((key) => !held.isSendable(key));
     return (this.#stepAgeMs() < FORMER_KEY_MS ? original : undefined) ?? this.#commonKey();
