@@ -73,6 +73,7 @@ export function blockedRuntime(runtime: MemoryRuntime, options: BlockedOptions):
         input.stream(() => handlers),
       ),
     interfaceAddresses: () => transport.interfaceAddresses(),
+    isSimulated: transport.isSimulated === true,
     counters: () => transport.counters(),
     close: (done) => transport.close(done),
   };

@@ -78,6 +78,7 @@ export class TrafficMeter {
         return stream.metered(connection);
       },
       interfaceAddresses: () => transport.interfaceAddresses(),
+      isSimulated: transport.isSimulated === true,
       close: (done) => {
         transport.close(done);
       },

@@ -87,8 +87,8 @@ export class OwnAddress {
   }
 
   /**
-   * Warns every hour while the address is public and encryption is not enforced. `verifyIncoming` and
-   * `verifyOutgoing` are easily left off after a migration, and the keys then make the cluster look secure.
+   * Warns if encryption is not enforced: every hour on a public address, once on a private one. `verifyIncoming`
+   * and `verifyOutgoing` are easily left off after a migration, and the keys then make the cluster look secure.
    */
   #warnIfExposed(): void {
     this.stop();
@@ -98,9 +98,22 @@ export class OwnAddress {
       (name) => !config.encryption[name],
     );
     const missing = keyring.isEnabled ? off : 'keys';
-    if (missing === undefined || isLocalScope(host) || isPrivateHost(host)) return;
-    this.#warning = ports.clock.schedule(HOUR_MS, () => this.#warnIfExposed());
-    warn.unencrypted(host, missing);
+    if (missing === undefined || config.allowUnencrypted) return;
+    if (!isLocalScope(host) && !isPrivateHost(host)) {
+      this.#warning = ports.clock.schedule(HOUR_MS, () => this.#warnIfExposed());
+      warn.unencrypted(host, missing);
+    } else if (ports.transport.isSimulated !== true && this.#isOnNetwork) {
+      warn.unencryptedInPrivate(host, missing);
+    }
+  }
+
+  /** Whether the sockets listen beyond loopback, whatever is advertised. */
+  get #isOnNetwork(): boolean {
+    const host = this.#bound?.host ?? '';
+    const bound = isWildcard(host)
+      ? this.#context.ports.transport.interfaceAddresses()
+      : [{ host }];
+    return bound.some((each) => !isLocalScope(each.host));
   }
 
   get #isFixed(): boolean {

@@ -23,6 +23,7 @@ export interface Warning {
 export type WarningCode =
   | 'WARN_ADVERTISE_LOOPBACK'
   | 'WARN_PUBLIC_UNENCRYPTED'
+  | 'WARN_UNENCRYPTED'
   | 'WARN_JOIN_PARTIAL'
   | 'WARN_UDP_BLOCKED'
   | 'WARN_FOREIGN_TRAFFIC'
@@ -283,6 +284,11 @@ export class Warnings {
     this.#raise('WARN_PUBLIC_UNENCRYPTED', text, { host });
   }
 
+  unencryptedInPrivate(host: string, missing: keyof typeof WITHOUT_ENCRYPTION): void {
+    const text = `other machines can reach this node and ${WITHOUT_ENCRYPTION[missing]}, or set allowUnencrypted to true if that is meant`;
+    this.#raise('WARN_UNENCRYPTED', text, { host });
+  }
+
   keyWorn(fingerprint: string, sealedMessages: number, members: number): void {
     const text =
       `the cluster has encrypted about 2^${Math.floor(Math.log2(sealedMessages * Math.max(1, members)))} messages with ` +
@@ -298,7 +304,9 @@ export class Warnings {
   rotationWaits(fingerprint: string, isByFile: boolean, late: () => readonly string[]): void {
     if (!this.#throttle.isDue('WARN_KEY_ROTATION')) return;
     const members = late();
-    const advice = isByFile ? ': put the key into their key files' : '';
+    const advice = isByFile
+      ? ': put the key into their key files, or add the line "now" to this one to go on without them'
+      : '';
     const text = `the rotation to key ${fingerprint} is waiting for ${listed(members)}${advice}`;
     this.#raise('WARN_KEY_ROTATION', text, { fingerprint, members });
   }

@@ -190,7 +190,9 @@ const keyMessage: WireKind<KeysValue> = {
   },
 };
 
-const keyBody: WireKind<Omit<KeyMessage, 'revocations'> & { readonly revocations: [string, number][] }> = {
+const keyBody: WireKind<
+  Omit<KeyMessage, 'revocations'> & { readonly revocations: [string, number][] }
+> = {
   write: (value) => encodeKeyBody({ ...value, revocations: new Map(value.revocations) }),
   read: (bytes) => {
     const message = decodeKeyBody(bytes, [32]);

@@ -46,6 +46,7 @@ export function recordedTransport(transport: Transport): {
         };
       },
       interfaceAddresses: () => transport.interfaceAddresses(),
+      isSimulated: transport.isSimulated === true,
       close: (done) => {
         transport.close(done);
       },

@@ -94,6 +94,13 @@ export interface MemberlistOptions {
    */
   readonly requireNodeNames?: boolean;
   /**
+   * Says that this node is meant to accept unencrypted traffic from the network, so that anyone who can reach
+   * its port is a member. It silences `WARN_UNENCRYPTED` and `WARN_PUBLIC_UNENCRYPTED`, and changes nothing else.
+   *
+   * @defaultValue false
+   */
+  readonly allowUnencrypted?: boolean;
+  /**
    * The first incarnation is this number plus one; 0 to 4294901758. With Unix time in seconds, a restarted
    * process outranks all claims about its previous run and need not refute them. If the clock was set
    * back, the only cost is a refutation. Default 0.
@@ -203,6 +210,7 @@ export function readMemberlistOptions(
     label: labelRule,
     skipInboundLabelCheck: rule.nullable(rule.boolean(false)),
     requireNodeNames: rule.nullable(rule.boolean(false)),
+    allowUnencrypted: rule.boolean(false),
     initialIncarnation: rule.nullable(rule.integer(0, 0, HIGH_INCARNATION - 1)),
     allowedNetworks: allowedNetworksRule,
     maxPacketBytes: rule.nullable(rule.integer(packetBytes, 512, 65_507)),
@@ -291,7 +299,8 @@ export interface EncryptionInput {
   readonly keys?: readonly (Uint8Array | string)[];
   /**
    * File that stores the cluster's keys, one per line, primary key first. It is created at startup if missing
-   * and rewritten after each change. Once it exists, it takes precedence over `keys`.
+   * and rewritten after each change. Once it exists, the member starts with its keys, and tries `keys` if
+   * the cluster refuses those.
    * It is polled every 2 s for external changes: see `docs/keys.md`. `null` for none.
    *
    * @defaultValue null

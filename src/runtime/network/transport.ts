@@ -106,6 +106,8 @@ export interface Transport {
   dial(to: Address, handlers: StreamHandlers): StreamConnection;
   /** Returns this machine's interface addresses, in no particular order. */
   interfaceAddresses(): readonly InterfaceAddress[];
+  /** True if nothing outside this process can reach the network. A node then needs no key on a private address. */
+  readonly isSimulated?: boolean;
   /**
    * Returns a copy of the cumulative counters, by dotted name, for events that handlers do not see.
    * The public `stats()` methods show them with the prefix `transport.`. Optional.

@@ -56,6 +56,8 @@ export interface MemoryTransportOptions {
 
 /** One process's transport on a simulated network; made by `MemoryNetwork.transport`. */
 export class MemoryTransport implements Transport, StreamAcceptor {
+  /** Nothing outside this process can reach a simulated network. */
+  readonly isSimulated: boolean = true;
   readonly host: string;
   readonly #fabric: Fabric;
   readonly #ports: PortTable<MemoryTransport>;

@@ -265,6 +265,7 @@ test('input that arrives while the transport is closing is ignored and starts no
     sendPacket: (...args) => inner.sendPacket(...args),
     dial: (...args) => inner.dial(...args),
     interfaceAddresses: () => inner.interfaceAddresses(),
+    isSimulated: true,
     close: (done) => {
       cluster.clock.schedule(100, () => inner.close(done));
     },
@@ -406,6 +407,31 @@ test('a public address without enforced encryption warns at startup and every ho
     await cluster.settle(member.close());
   }
   await cluster.close();
+});
+
+test('a private address without enforced encryption warns once, unless that is meant', async () => {
+  const cluster = new MemberCluster();
+  const keys = [new Uint8Array(32).fill(1)];
+  const cases = [
+    ['10.0.0.60', {}, ['WARN_UNENCRYPTED']],
+    ['10.0.0.61', { encryption: { keys, verifyIncoming: false } }, ['WARN_UNENCRYPTED']],
+    ['10.0.0.62', { bindAddress: '0.0.0.0', advertiseAddress: '127.0.0.1' }, ['WARN_UNENCRYPTED']],
+    ['10.0.0.63', { encryption: { keys } }, []],
+    ['10.0.0.64', { allowUnencrypted: true }, []],
+    ['8.8.4.4', { allowUnencrypted: true }, []],
+    ['127.0.0.9', {}, []],
+  ] as const;
+  const off = { probe: { intervalMs: false }, gossip: { intervalMs: false } } as const;
+  for (const [host, options, expected] of cases) {
+    const runtime = createMemoryRuntime({ network: cluster.network, host, seed: 1 });
+    Object.assign(runtime.transport, { isSimulated: false });
+    const { member } = await cluster.spawn({ ...off, ...options, runtime }, { host });
+    const codes: string[] = [];
+    member.on('warning', ({ code }) => codes.push(code));
+    cluster.runFor(2 * 3_600_000);
+    assert.deepEqual(codes, expected, host);
+    await cluster.settle(member.close());
+  }
 });
 
 test('each node without a name gets a random one', async () => {

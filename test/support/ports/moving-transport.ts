@@ -14,6 +14,7 @@ import type {
  * new network.
  */
 export class MovingTransport implements Transport {
+  readonly isSimulated: boolean = true;
   #now: Transport;
   #interfaces: readonly InterfaceAddress[] | null = null;
   #listening: readonly [ListenOptions, TransportHandlers] | null = null;
