@@ -81,7 +81,7 @@ export default defineConfig(
   },
   { linterOptions: { reportUnusedDisableDirectives: 'error' } },
   {
-    files: ['**/*.ts'],
+    files: ['**/*.ts', '**/*.tsx'],
     extends: [tseslint.configs.strictTypeChecked],
     languageOptions: {
       parserOptions: { project: './tsconfig.test.json', tsconfigRootDir: import.meta.dirname },
@@ -109,6 +109,11 @@ export default defineConfig(
       // "as T" after a check of the index says more than a silent assertion would.
       '@typescript-eslint/non-nullable-type-assertion-style': 'off',
     },
+  },
+  {
+    // The page's code runs in a browser, and has types of its own.
+    files: ['src/page/browser/*.tsx'],
+    languageOptions: { parserOptions: { project: './src/page/browser/tsconfig.json' } },
   },
   {
     files: ['src/**/*.ts'],

@@ -20,6 +20,7 @@ import { set } from './commands/set.ts';
 import { status } from './commands/status.ts';
 import { tables } from './commands/tables.ts';
 import { top } from './commands/top.ts';
+import { ui } from './commands/ui.ts';
 import { watch } from './commands/watch.ts';
 import type { Cluster, MakeRuntime } from './connect.ts';
 import { connect } from './connect.ts';
@@ -35,6 +36,7 @@ const COMMANDS: ReadonlyMap<string, Command> = new Map([
   ['top', top],
   ['reach', reach],
   ['events', events],
+  ['ui', ui],
   ['tables', tables],
   ['get', get],
   ['watch', watch],

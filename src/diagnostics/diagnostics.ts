@@ -1,7 +1,9 @@
 import type { NetworkDB } from '../networkdb/index.ts';
-import { printable, StateError } from '../runtime/index.ts';
+import type { Reply } from '../page/index.ts';
+import { hostOf, Page, PAGE_FILES, plain, refusedHost, refuseMethod, send, targetOf } from '../page/index.ts';
+import { StateError } from '../runtime/index.ts';
+import { Surveyor } from '../survey/index.ts';
 import { metricsText } from './metrics.ts';
-import { pageOf, STYLE } from './page.ts';
 import { reportOf } from './report.ts';
 import { Timeline } from './timeline.ts';
 
@@ -22,6 +24,12 @@ export interface DiagnosticsOptions {
    * @defaultValue all who pass the check of `hosts`
    */
   authorize?(request: DiagnosticsRequest): boolean | Promise<boolean>;
+  /**
+   * Whether the page shows the keys and values of entries, of every network in the cluster.
+   *
+   * @defaultValue false
+   */
+  readonly showValues?: boolean;
 }
 
 /** The request fields that the handler reads. Compatible with `node:http` and Express. */
@@ -40,7 +48,7 @@ export interface DiagnosticsResponse {
   end(body: string): unknown;
 }
 
-/** Answers a request. Without `authorize`, it sends the complete response synchronously. */
+/** Answers a request. Without `authorize`, it answers synchronously, except for the page's entries. */
 export type DiagnosticsHandler = (
   request: DiagnosticsRequest,
   response: DiagnosticsResponse,
@@ -51,8 +59,8 @@ export type DiagnosticsHandler = (
  *
  * | path           | answer                                                                       |
  * | -------------- | ---------------------------------------------------------------------------- |
- * | `/`            | a page that follows members, tables and events                               |
- * | `cluster.json` | the same as JSON: {@link ClusterReport}                                      |
+ * | `/`            | a live page of the whole cluster, with its verdict                           |
+ * | `cluster.json` | this node's view as JSON: {@link ClusterReport}                              |
  * | `ready`        | 200 when the node is in its networks and holds their tables, else 503        |
  * | `metrics`      | metrics for Prometheus                                                       |
  *
@@ -63,62 +71,51 @@ export type DiagnosticsHandler = (
 export function diagnostics(db: NetworkDB, options: DiagnosticsOptions = {}): DiagnosticsHandler {
   const hosts = checkedHosts(options);
   const timeline = new Timeline(db);
+  const surveyor = new Surveyor(db.queries, () => {
+    const { host, port } = db.localMember;
+    return [{ host, port }];
+  });
+  const page = new Page(surveyor, { label: '', showsValues: options.showValues ?? false });
 
-  const answer = (request: DiagnosticsRequest): Answer | Promise<Answer> => {
-    if (request.method !== 'GET' && request.method !== 'HEAD') {
-      return { ...plain(405, 'only GET is allowed\n'), allow: 'GET, HEAD' };
-    }
-    const page = lastPart(request.url ?? '/');
-    const mounted = lastPart(request.originalUrl ?? '/');
-    if (page === '' && mounted !== '') {
+  const answer = (request: DiagnosticsRequest): Reply | Promise<Reply> => {
+    const { name, query } = targetOf(request.url ?? '/');
+    const mounted = targetOf(request.originalUrl ?? '/').name;
+    if (name === '' && mounted !== '') {
       return { ...plain(302, `the page is at ${mounted}/\n`), location: `${mounted}/` };
     }
-    if (page === 'ready') {
+    if (name === 'ready') {
       const missing = missingOf(db);
       return missing === null ? plain(200, 'ready\n') : plain(503, `${missing}\n`);
     }
     if (!db.node.isOpen) return plain(503, 'the node is closed\n');
-    if (page === 'metrics') return { ...plain(200, metricsText(db)), 'content-type': METRICS_TYPE };
-    if (page !== '' && page !== 'cluster.json' && page !== 'style.css') {
+    if (name === 'metrics') return { ...plain(200, metricsText(db)), 'content-type': METRICS_TYPE };
+    if (name !== 'cluster.json' && !PAGE_FILES.includes(name)) {
       return plain(404, 'not found: try /, cluster.json, ready or metrics\n');
     }
-    const refusal = refusalOf(request, hosts);
-    if (refusal !== null) return plain(403, `${refusal}\n`);
-    return options.authorize === undefined ? show(page) : showIfAuthorized(request, page);
+    const host = refusedHost(request, hosts);
+    if (host !== null) return plain(403, `${host} is not in the hosts option of diagnostics()\n`);
+    const show = (): Reply | Promise<Reply> => {
+      if (name !== 'cluster.json') return page.file(name, query);
+      const body = `${JSON.stringify(reportOf(db, timeline), null, 2)}\n`;
+      return { status: 200, body, 'content-type': 'application/json' };
+    };
+    return options.authorize === undefined ? show() : ifAuthorized(request, show);
   };
 
-  const showIfAuthorized = async (request: DiagnosticsRequest, page: string): Promise<Answer> => {
+  const ifAuthorized = async (
+    request: DiagnosticsRequest,
+    show: () => Reply | Promise<Reply>,
+  ): Promise<Reply> => {
     try {
       const verdict: unknown = await options.authorize?.(request);
-      return verdict === true ? show(page) : plain(403, 'not authorized\n');
+      return verdict === true ? await show() : plain(403, 'not authorized\n');
     } catch (error) {
       db.node.logger.error({ error }, 'diagnostics: a request failed');
       return plain(500, 'the request failed\n');
     }
   };
 
-  const show = (page: string): Answer => {
-    if (page === 'style.css')
-      return { status: 200, body: STYLE, 'content-type': 'text/css; charset=utf-8' };
-    const report = reportOf(db, timeline);
-    return page === ''
-      ? { status: 200, body: pageOf(report), 'content-type': 'text/html; charset=utf-8' }
-      : {
-          status: 200,
-          body: `${JSON.stringify(report, null, 2)}\n`,
-          'content-type': 'application/json',
-        };
-  };
-
-  return (request, response) => {
-    const send = ({ status, body, ...headers }: Answer): void => {
-      response.writeHead(status, { ...SAFE_HEADERS, ...headers });
-      response.end(body);
-    };
-    const answered = answer(request);
-    if (answered instanceof Promise) void answered.then(send);
-    else send(answered);
-  };
+  return (request, response) => send(response, refuseMethod(request.method) ?? answer(request));
 }
 
 /** Returns why the node is not ready, or null if it is. */
@@ -130,73 +127,19 @@ function missingOf(db: NetworkDB): string | null {
   return isWhole ? null : 'the node is still joining a network';
 }
 
-interface Answer {
-  readonly status: number;
-  readonly body: string;
-  readonly 'content-type': string;
-  readonly allow?: string;
-  readonly location?: string;
-}
-
-/** Returns the last segment of the path. */
-function lastPart(url: string): string {
-  const path = url.replace(/[?#].*$/s, '');
-  return path.slice(path.lastIndexOf('/') + 1);
-}
-
-function plain(status: number, body: string): Answer {
-  return { status, body, 'content-type': 'text/plain; charset=utf-8' };
-}
-
+/** Checks all options. @returns the hosts, in lower case */
 function checkedHosts(options: DiagnosticsOptions): ReadonlySet<string> {
-  const { hosts = [], ...others } = options;
-  if ('authorize' in others && typeof others.authorize !== 'function') {
-    throw new StateError('ERR_ARGUMENT_INVALID', 'authorize must be a function');
-  }
-  const [unknown] = Object.keys(others).filter((name) => name !== 'authorize');
-  const given: readonly unknown[] = Array.isArray(hosts) ? hosts : [hosts];
-  const names = given.map((host) => String(host).toLowerCase());
-  const isList = Array.isArray(hosts) && names.every((name) => hostOf(name) === name);
-  if (unknown === undefined && isList) return new Set(names);
-  const text =
-    unknown === undefined
-      ? 'hosts must be a list of host names without a port, such as ops.example.com'
-      : `diagnostics has no option ${unknown}`;
-  throw new StateError('ERR_ARGUMENT_INVALID', text);
+  const { hosts = [], showValues = false, authorize, ...others }: Record<string, unknown> = { ...options };
+  const refuse = (text: string): never => {
+    throw new StateError('ERR_ARGUMENT_INVALID', text);
+  };
+  for (const unknown of Object.keys(others)) refuse(`diagnostics has no option ${unknown}`);
+  // An authorize that is undefined by mistake must not open the page.
+  if ('authorize' in options && typeof authorize !== 'function') refuse('authorize must be a function');
+  if (typeof showValues !== 'boolean') refuse('showValues must be true or false');
+  const names = Array.isArray(hosts) ? hosts.map((host) => String(host).toLowerCase()) : null;
+  if (names?.every((name) => hostOf(name) === name) === true) return new Set(names);
+  return refuse('hosts must be a list of host names without a port, such as ops.example.com');
 }
 
-/**
- * Returns why access is denied, or null if it is allowed.
- *
- * Checks the `Host` header to stop DNS rebinding: any web page can point its own name at this
- * address. Loopback names are accepted only for local requests that did not come through a proxy.
- */
-function refusalOf(request: DiagnosticsRequest, hosts: ReadonlySet<string>): string | null {
-  const { host } = request.headers;
-  const name = typeof host === 'string' ? hostOf(host) : null;
-  if (name !== null && hosts.has(name)) return null;
-  const isForwarded = PROXY_HEADERS.some((header) => request.headers[header] !== undefined);
-  const isFromHere = LOOPBACK.test(request.socket.remoteAddress ?? '');
-  if (name !== null && LOOPBACK.test(name) && isFromHere && !isForwarded) return null;
-  const shown = printable(name ?? 'this host').slice(0, 255);
-  return `${shown} is not in the hosts option of diagnostics()`;
-}
-
-/** Returns the lower-case name in a `Host` header, or null if the header is invalid. */
-function hostOf(header: unknown): string | null {
-  const found = /^(\[[\da-f:.]+\]|[\w.-]+)(?::\d+)?$/i.exec(String(header));
-  return found?.[1]?.toLowerCase() ?? null;
-}
-
-const LOOPBACK = /^(?:localhost|(?:::ffff:)?127(?:\.\d{1,3}){3}|::1|\[::1\])$/;
-const PROXY_HEADERS = ['forwarded', 'x-forwarded-for', 'via'];
 const METRICS_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
-
-const SAFE_HEADERS = {
-  'cache-control': 'no-store',
-  'content-security-policy':
-    "default-src 'none'; style-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
-  'cross-origin-resource-policy': 'same-origin',
-  'referrer-policy': 'no-referrer',
-  'x-content-type-options': 'nosniff',
-};

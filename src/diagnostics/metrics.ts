@@ -1,72 +1,132 @@
 import type { NetworkDB, NetworkDBStats } from '../networkdb/index.ts';
-import { VERSION } from '../runtime/index.ts';
+import { namesChecksum, VERSION } from '../runtime/index.ts';
+import { groupBy, readReports } from '../survey/index.ts';
 import { limitsOf } from './report.ts';
 
 /*
- * Metrics in the Prometheus text format. Their names are stable even if internal counters are
- * renamed. Every metric starts at 0, so the first event shows up as a change.
+ * The names of metrics are stable even if internal counters are renamed. Every metric without labels
+ * starts at 0, so the first event shows up as a change. No label names a network, a table or a key.
  */
 
-/** All metrics of a node. */
-export function metricsText(db: NetworkDB): string {
+/** One value of a metric. */
+export interface MetricSample {
+  /** Empty for a metric with a single value. */
+  readonly labels: Readonly<Record<string, string>>;
+  readonly value: number;
+}
+
+/** A metric and its current values. */
+export interface Metric {
+  /** As Prometheus knows it, such as `networkdb_members`. */
+  readonly name: string;
+  /** What it measures, in a sentence. */
+  readonly help: string;
+  /** A counter only grows, from 0 at the start of the node. */
+  readonly type: 'gauge' | 'counter';
+  /** The names of the labels that each sample has. */
+  readonly labelNames: readonly string[];
+  /** Empty while there is nothing to label, such as a task. */
+  readonly samples: readonly MetricSample[];
+}
+
+/**
+ * Reads all metrics of a node, for a metrics library of your choice. Every call returns the same metrics
+ * in the same order. `docs/monitor.md` lists them.
+ *
+ * @throws StateError with `ERR_CLOSED`
+ */
+export function metrics(db: NetworkDB): readonly Metric[] {
   const stats = db.stats();
-  const limits = limitsOf(db);
-  const lines = [
-    ...family('networkdb_info', 'gauge', 'Version of the package; always 1.', [
-      [{ version: VERSION }, 1],
-    ]),
-    ...family(
-      'networkdb_members',
-      'gauge',
-      'Known nodes by state; alive and suspect ones are members.',
-      Object.entries(stats.membership.states).map(([state, count]) => [{ state }, count]),
-    ),
-    ...family(
-      'networkdb_limit_used',
-      'gauge',
-      'How much of a limit is used.',
-      limits.map(({ limit, used }) => [{ limit }, used]),
-    ),
-    ...family(
-      'networkdb_limit_allowed',
-      'gauge',
-      'The most that the limit allows.',
-      limits.map(({ limit, allowed }) => [{ limit }, allowed]),
-    ),
+  const { membership, tables } = stats;
+  const counters = { ...tables.counters, ...membership.counters };
+  const limits = limitsOf(stats);
+  const { agents, tasks } = readReports(db.node.reports());
+  const stalled = 'Time that the event loop was blocked, in stalls of 0.1 s or more.';
+  const warnings = Object.entries(counters).flatMap(([name, count]): Labelled[] =>
+    name.startsWith('warnings.') ? [[name.slice('warnings.'.length), count]] : [],
+  );
+  return [
+    labelled('networkdb_info', 'version', 'Version of the package; always 1.', [[VERSION, 1]]),
+    labelled('networkdb_members', 'state', 'Known nodes by state; alive and suspect ones are members.', Object.entries(membership.states)),
+    single('networkdb_member_list_checksum', 'Equal on all nodes that list the same members.', namesChecksum(db.members())),
+    labelled('networkdb_limit_used', 'limit', 'How much of a limit is used.', limits.map(({ limit, used }) => [limit, used])),
+    labelled('networkdb_limit_allowed', 'limit', 'The most that the limit allows.', limits.map(({ limit, allowed }) => [limit, allowed])),
+    ...GAUGES.map(([name, help, read]) => single(name, help, read(stats))),
+    ...COUNTERS.map(([name, help, counted]) => single(name, help, sumOf(counters, counted))),
+    single('networkdb_loop_stalled_seconds_total', stalled, membership.stalledMs / 1_000),
+    labelled('networkdb_warnings_by_code_total', 'code', 'Warnings for operators, by code.', warnings),
+    ...backlogMetrics(stats),
+    ...taskMetrics(tasks),
+    single('networkdb_agents', 'Agents connected to the gateways of this node.', agents ?? 0),
   ];
-  for (const [name, help, read] of GAUGES) {
-    lines.push(...family(name, 'gauge', help, [[{}, read(stats)]]));
-  }
-  const counters = { ...stats.tables.counters, ...stats.membership.counters };
-  for (const [name, help, counted] of COUNTERS) {
-    lines.push(...family(name, 'counter', help, [[{}, sumOf(counters, counted)]]));
-  }
-  const stalled = stats.membership.stalledMs / 1_000;
-  const help = 'Time that the event loop was blocked, in stalls of 0.1 s or more.';
-  lines.push(...family('networkdb_loop_stalled_seconds_total', 'counter', help, [[{}, stalled]]));
+}
+
+/** All metrics of a node in the Prometheus text format. */
+export function metricsText(db: NetworkDB): string {
+  const quoted = (text: string): string => `"${text.replace(/["\\]/g, '\\$&').replaceAll('\n', '\\n')}"`;
+  const lines = metrics(db).flatMap(({ name, help, type, samples }) => [
+    `# HELP ${name} ${help}`,
+    `# TYPE ${name} ${type}`,
+    ...samples.map(({ labels, value }) => {
+      const pairs = Object.entries(labels).map(([label, text]) => `${label}=${quoted(text)}`);
+      return `${name}${pairs.length === 0 ? '' : `{${pairs.join(',')}}`} ${value}`;
+    }),
+  ]);
   return `${lines.join('\n')}\n`;
 }
 
-type Sample = readonly [labels: Readonly<Record<string, string>>, value: number];
+function backlogMetrics({ tables }: NetworkDBStats): Metric[] {
+  const receivers = Object.entries(tables.links)
+    .map(([name, { lanes }]) => ({ name, lanes: lanes.filter(({ kind }) => kind === 'channel') }))
+    .filter(({ lanes }) => lanes.length > 0);
+  return [
+    labelled('networkdb_channel_backlog_bytes', 'receiver', 'Channel messages that wait for a receiver.', receivers.map(({ name, lanes }) => [name, sum(lanes.map((lane) => lane.queuedBytes))])),
+    labelled('networkdb_channel_backlog_seconds', 'receiver', 'Age of the oldest channel message that waits for a receiver.', receivers.map(({ name, lanes }) => [name, most(lanes.map((lane) => lane.waitedMs)) / 1_000])),
+  ];
+}
 
-function family(
-  name: string,
-  type: 'gauge' | 'counter',
-  help: string,
-  samples: readonly Sample[],
-): string[] {
-  const lines = samples.map(([labels, value]) => {
-    const pairs = Object.entries(labels).map(([label, text]) => `${label}="${text}"`);
-    return `${name}${pairs.length === 0 ? '' : `{${pairs.join(',')}}`} ${value}`;
-  });
-  return [`# HELP ${name} ${help}`, `# TYPE ${name} ${type}`, ...lines];
+function taskMetrics(tasks: ReturnType<typeof readReports>['tasks']): Metric[] {
+  const byName = [...groupBy(tasks, ({ task }) => task)];
+  const each = (combine: typeof sum, read: (task: (typeof tasks)[number]) => number): Labelled[] =>
+    byName.map(([name, reports]) => [name, combine(reports.map(read))]);
+  return [
+    labelled('networkdb_task_runs_total', 'task', 'Runs on this node.', each(sum, ({ runs }) => runs)),
+    labelled('networkdb_task_failures_total', 'task', 'Runs on this node that threw.', each(sum, ({ failures }) => failures)),
+    labelled('networkdb_task_missed_total', 'task', 'Runs that were due here and that nobody took.', each(sum, ({ missed }) => missed)),
+    labelled('networkdb_task_missing', 'task', '1 if nobody took the latest run that was due here.', each(most, ({ isMissing }) => Number(isMissing))),
+    labelled('networkdb_task_last_run_timestamp_seconds', 'task', 'When the latest run on any member was due.', each(most, ({ lastRunAt }) => (lastRunAt ?? 0) / 1_000)),
+  ];
+}
+
+/** The value of a metric's one label, and the number. */
+type Labelled = readonly [string, number];
+
+function single(name: string, help: string, value: number): Metric {
+  return { name, help, type: typeOf(name), labelNames: [], samples: [{ labels: {}, value }] };
+}
+
+function labelled(name: string, label: string, help: string, values: readonly Labelled[]): Metric {
+  const samples = values.map(([text, value]) => ({ labels: { [label]: text }, value }));
+  return { name, help, type: typeOf(name), labelNames: [label], samples };
+}
+
+function typeOf(name: string): Metric['type'] {
+  return name.endsWith('_total') ? 'counter' : 'gauge';
+}
+
+function sum(values: readonly number[]): number {
+  return values.reduce((a, b) => a + b, 0);
+}
+
+function most(values: readonly number[]): number {
+  return values.reduce((a, b) => Math.max(a, b), 0);
 }
 
 /** A name ending in a dot matches all counters with that prefix. */
 function sumOf(counters: Readonly<Record<string, number>>, counted: string): number {
   if (!counted.endsWith('.')) return counters[counted] ?? 0;
   const parts = Object.entries(counters).filter(([name]) => name.startsWith(counted));
-  return parts.reduce((sum, [, count]) => sum + count, 0);
+  return sum(parts.map(([, count]) => count));
 }
 
 const GAUGES: readonly (readonly [string, string, (stats: NetworkDBStats) => number])[] = [
@@ -95,6 +155,26 @@ const GAUGES: readonly (readonly [string, string, (stats: NetworkDBStats) => num
     'The longest time that a member has been missing entries that this node has.',
     ({ tables }) =>
       Object.values(tables.lag).reduce((max, { behindMs }) => Math.max(max, behindMs), 0) / 1000,
+  ],
+  [
+    'networkdb_lagging_members',
+    'Members whose tables have differed from those of this node at two checks in a row.',
+    ({ tables }) => Object.values(tables.lag).filter(({ behindMs }) => behindMs > 0).length,
+  ],
+  [
+    'networkdb_failed_members',
+    'Members that failed and have not returned, been replaced or been forgotten.',
+    ({ failed }) => failed.filter(({ isReplaced }) => !isReplaced).length,
+  ],
+  [
+    'networkdb_refused',
+    '1 while this node is alone because its seeds refuse it.',
+    ({ membership }) => Number(membership.refusedBy.length > 0),
+  ],
+  [
+    'networkdb_unwritable_files',
+    'Files whose latest write failed.',
+    ({ files }) => files.filter(({ error }) => error !== null).length,
   ],
   [
     'networkdb_queued_events',

@@ -1,4 +1,4 @@
-import type { NetworkDB } from '../networkdb/index.ts';
+import type { NetworkDB, NetworkDBStats } from '../networkdb/index.ts';
 import { formatAddress } from '../runtime/index.ts';
 import type { Happening, Timeline } from './timeline.ts';
 
@@ -60,14 +60,13 @@ export function reportOf(db: NetworkDB, timeline: Timeline): ClusterReport {
       suspectedBy: isSuspect(member.name) ? (suspects[member.name] ?? []) : [],
     })),
     tables: tablesOf(db),
-    limits: limitsOf(db).filter(({ used, allowed }) => used > allowed / 2),
+    limits: limitsOf(db.stats()).filter(({ used, allowed }) => used > allowed / 2),
     timeline: timeline.latest(),
   };
 }
 
 /** Returns the usage of every cumulative limit, including unused ones. */
-export function limitsOf(db: NetworkDB): readonly LimitInUse[] {
-  const { membership, tables } = db.stats();
+export function limitsOf({ membership, tables }: NetworkDBStats): readonly LimitInUse[] {
   return Object.entries({ ...membership.limits, ...tables.limits }).map(([limit, use]) => {
     return { limit, ...use };
   });

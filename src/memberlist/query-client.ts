@@ -1,9 +1,11 @@
 import type { PushPullNode } from '../codec/index.ts';
 import type { Address, Timer } from '../runtime/index.ts';
 import {
+  addAbortListener,
   formatAddress,
   GossipError,
   hostFromBytes,
+  removeAbortListener,
   sameAddress,
   sleep,
   StateError,
@@ -123,7 +125,9 @@ export class QueryClient {
     { body = [], signal }: { body?: readonly AnswerLine[]; signal?: AbortSignal } = {},
   ): AsyncGenerator<AnswerLine, void> {
     if (this.#isHere(at)) return yield* this.#parts.queries.answerHere(query, body);
-    const { ports, standing } = this.#parts;
+    const { ports, queries, standing } = this.#parts;
+    const ends = [signal, queries.stopped];
+    queries.stopped.throwIfAborted();
     const address = formatAddress(at);
     const fault = (what: string) => new StateError('ERR_REMOTE', `${address} ${what}`, { address });
     // An error waits behind the lines that arrived before it.
@@ -162,7 +166,7 @@ export class QueryClient {
     };
     const onTimeout = (): void => put(fault('did not answer in time'));
     const timeout = timeoutMs === null ? null : ports.clock.schedule(timeoutMs, onTimeout);
-    signal?.addEventListener('abort', onTimeout);
+    for (const each of ends) addAbortListener(each, onTimeout);
     const greeting = utf8(JSON.stringify(query));
     const cancel = standing.dial({ endpoint: at }, greeting, { onAnswer, onFailed: put });
     try {
@@ -177,7 +181,7 @@ export class QueryClient {
       }
     } finally {
       cancel();
-      signal?.removeEventListener('abort', onTimeout);
+      for (const each of ends) removeAbortListener(each, onTimeout);
       timeout?.cancel();
       keepalive?.cancel();
       stream?.close();
@@ -191,7 +195,7 @@ export class QueryClient {
 
   /** Sleeps on the client's clock. */
   async pause(ms: number): Promise<void> {
-    return sleep(this.#parts.ports.clock, ms);
+    return sleep(this.#parts.ports.clock, ms, this.#parts.queries.stopped);
   }
 
   /** Closes its port and every stream. */

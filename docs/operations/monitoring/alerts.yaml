@@ -1,17 +1,91 @@
-# Prometheus alerts for services that use networkdb. Set `job` to the job that scrapes them.
+# Prometheus alerts for services that use networkdb. They take each job to be one cluster.
 groups:
   - name: networkdb
     rules:
+      # Only nodes that have been scraped for two minutes count, so a deploy raises nothing. The cluster is
+      # split if one of them has listed, all that time, fewer members than there are such nodes, or fewer than
+      # another does, or different ones. Only the last test needs the metrics of 0.3.
+      - record: instance:networkdb_members:sum
+        expr: sum by (job, instance) (networkdb_members{state=~"alive|suspect"})
+      - record: instance:networkdb_members:settled_max2m
+        expr: >
+          max_over_time(instance:networkdb_members:sum[2m])
+          and instance:networkdb_members:sum and instance:networkdb_members:sum offset 2m
+      - record: instance:networkdb_member_list_checksum:settled
+        expr: >
+          networkdb_member_list_checksum == networkdb_member_list_checksum offset 2m
+          and changes(networkdb_member_list_checksum[2m]) == 0
       - alert: ClusterSplit
         expr: >
-          max by (job) (sum by (job, instance) (networkdb_members{state=~"alive|suspect"}))
-          != min by (job) (sum by (job, instance) (networkdb_members{state=~"alive|suspect"}))
+          min by (job) (instance:networkdb_members:settled_max2m)
+          < count by (job) (instance:networkdb_members:settled_max2m)
+          or
+          min by (job) (instance:networkdb_members:settled_max2m)
+          < max by (job) (min_over_time(instance:networkdb_members:sum[2m]) and instance:networkdb_members:settled_max2m)
+          or
+          min by (job) (instance:networkdb_member_list_checksum:settled)
+          < max by (job) (instance:networkdb_member_list_checksum:settled)
+        for: 1m
+        labels:
+          severity: page
+        annotations:
+          summary: The nodes of {{ $labels.job }} do not form one cluster.
+          description: The cluster is split, or a node is cut off. networkdb status names the groups and the cause.
+      - alert: ClusterMemberFailed
+        expr: max by (job) (networkdb_failed_members) > 0
+        for: 3m
+        labels:
+          severity: page
+        annotations:
+          summary: A member of {{ $labels.job }} has failed, and no new one has replaced it.
+          description: networkdb status names it. Start it again, or use networkdb forget if it is gone for good.
+      - alert: ClusterNodeRefused
+        expr: networkdb_refused > 0
         for: 2m
         labels:
           severity: page
         annotations:
-          summary: Members of {{ $labels.job }} disagree about how many there are.
-          description: The cluster is split, or a member is cut off from some others. Compare the page of diagnostics on two members.
+          summary: The seeds of {{ $labels.instance }} refuse it.
+          description: Give it the key and label of the cluster.
+      - alert: ClusterTablesDiffer
+        expr: max by (job) (networkdb_member_lag_seconds) > 60
+        for: 2m
+        labels:
+          severity: page
+        annotations:
+          summary: Tables have differed between members of {{ $labels.job }} for minutes.
+          description: networkdb tables names the keys. Look for a limit that is reached, or a blocked port.
+      - alert: ClusterFileUnwritable
+        expr: networkdb_unwritable_files > 0
+        for: 2m
+        labels:
+          severity: page
+        annotations:
+          summary: '{{ $labels.instance }} cannot write a file.'
+          description: It would restart with old tables, peers or keys. networkdb status names the file and the error.
+      - alert: ClusterSlowReader
+        expr: max by (job, receiver) (networkdb_channel_backlog_seconds) > 5
+        for: 2m
+        labels:
+          severity: page
+        annotations:
+          summary: '{{ $labels.receiver }} reads a channel too slowly.'
+          description: Its senders wait for it. networkdb channels names the channel.
+      - alert: ClusterTaskMissed
+        expr: min by (job, task) (networkdb_task_missing) > 0
+        for: 2m
+        labels:
+          severity: page
+        annotations:
+          summary: No member took the latest run of the task {{ $labels.task }}.
+          description: Too few members are present for its majorityOf. See networkdb cron.
+      - alert: ClusterTaskFailed
+        expr: sum by (job, task) (increase(networkdb_task_failures_total[10m])) > 0
+        labels:
+          severity: ticket
+        annotations:
+          summary: The task {{ $labels.task }} threw in the last ten minutes.
+          description: networkdb cron shows the runner and the error.
       - alert: ClusterMemberUnhealthy
         expr: rate(networkdb_loop_stalled_seconds_total[5m]) > 0.05
         for: 10m

@@ -1,4 +1,4 @@
-import { CodecError, utf8 } from '../../runtime/index.ts';
+import { closedError, CodecError, utf8 } from '../../runtime/index.ts';
 import { messageOf } from '../warnings.ts';
 import type { MemberContext } from '../member-context.ts';
 import { callHook } from '../member-context.ts';
@@ -26,6 +26,10 @@ export class QueryServer {
   readonly #answer: Answerer;
   /** For each open stream, the function that ends it, and whether its query was accepted. */
   readonly #open = new Map<() => void, boolean>();
+
+  readonly #stop = new AbortController();
+  /** Aborts when the member stops, and so ends the queries that it has asked. */
+  readonly stopped: AbortSignal = this.#stop.signal;
 
   constructor(context: MemberContext, answer: Answerer) {
     this.#context = context;
@@ -60,6 +64,7 @@ export class QueryServer {
 
   /** Aborts all answers in progress. */
   stop(): void {
+    this.#stop.abort(closedError());
     for (const stop of this.#open.keys()) stop();
   }
 

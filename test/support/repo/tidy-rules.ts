@@ -24,7 +24,8 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   root: ['runtime', 'codec', 'memberlist', 'networkdb', 'discovery'],
   simulator: ['runtime', 'codec', 'memberlist', 'networkdb', 'discovery'],
   survey: ['runtime', 'memberlist', 'networkdb'],
-  diagnostics: ['runtime', 'codec', 'memberlist', 'networkdb', 'discovery', 'survey'],
+  diagnostics: ['runtime', 'codec', 'memberlist', 'networkdb', 'discovery', 'survey', 'page'],
+  page: ['runtime', 'memberlist', 'survey'],
   cli: [
     'runtime',
     'codec',
@@ -33,6 +34,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'discovery',
     'simulator',
     'survey',
+    'page',
     'diagnostics',
     'root',
   ],
@@ -48,7 +50,7 @@ const NODE_RUNTIME_FILES = ['src/simulator/simulate.ts', 'src/simulator/trace.ts
 
 const NODE_RUNTIME = 'src/runtime/node/';
 /** HTTP/2 and WebSockets have separate entry points, so that they load only when needed. */
-const NODE_DOORS = ['index.ts', 'http2/index.ts', 'websocket/index.ts'].map(
+const NODE_DOORS = ['index.ts', 'http/index.ts', 'http2/index.ts', 'websocket/index.ts'].map(
   (path) => `${NODE_RUNTIME}${path}`,
 );
 /** The source of time and randomness for agents, which run in browsers. */

@@ -1,0 +1,55 @@
+import type { JSX } from 'preact';
+
+import type { ViewReach } from '../view.ts';
+import { Section } from './parts.tsx';
+
+/** The members on a circle, with a gap between groups, and a line for each tested path. */
+export function Reach({ reach: { nodes, paths } }: { reach: ViewReach }): JSX.Element {
+  const groups = [...new Set(nodes.map(({ group }) => group))];
+  const gap = groups.length > 1 ? 1 : 0;
+  const slots = nodes.length + gap * groups.length;
+  const places = nodes.map(({ group }, at) => {
+    const turn = (at + gap * groups.indexOf(group) + (1 + gap) / 2) / slots;
+    return { x: -Math.sin(2 * Math.PI * turn), y: -Math.cos(2 * Math.PI * turn) };
+  });
+  const faults = paths.filter(({ fault }) => fault !== null).length;
+  const summary = `${paths.length - faults} of ${paths.length} tested paths work`;
+  return (
+    <Section id="reach" title="Who reaches whom" aside={<span class="dim">{summary}</span>}>
+      <svg class="reach" viewBox="-230 -125 460 250" role="img" aria-label={summary}>
+        {paths.map(({ a, b, fault }) => (
+          <line
+            class={fault === null ? 'good' : fault === 'no path' ? 'bad' : 'warn'}
+            x1={WIDE * (places[a]?.x ?? 0)}
+            y1={HIGH * (places[a]?.y ?? 0)}
+            x2={WIDE * (places[b]?.x ?? 0)}
+            y2={HIGH * (places[b]?.y ?? 0)}
+          >
+            <title>{`${nodes[a]?.name ?? ''} and ${nodes[b]?.name ?? ''}: ${fault ?? 'UDP and TCP work'}`}</title>
+          </line>
+        ))}
+        {nodes.map(({ name, group }, at) => {
+          const { x = 0, y = 0 } = places[at] ?? {};
+          const anchor = Math.abs(x) < 0.1 ? 'middle' : x > 0 ? 'start' : 'end';
+          return (
+            <g class={group === 0 ? 'bad' : group === 1 ? 'good' : 'warn'}>
+              <title>{name}</title>
+              <circle cx={WIDE * x} cy={HIGH * y} r="7" />
+              <text x={(WIDE + 14) * x} y={(HIGH + 17) * y + 4} text-anchor={anchor}>
+                {name.length > 15 ? `…${name.slice(-14)}` : name}
+              </text>
+            </g>
+          );
+        })}
+      </svg>
+      <p class="legend dim">
+        <span class="good">works</span>
+        <span class="warn">partly blocked</span>
+        <span class="bad">blocked</span>
+      </p>
+    </Section>
+  );
+}
+
+const WIDE = 110;
+const HIGH = 95;

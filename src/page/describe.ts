@@ -1,0 +1,125 @@
+import { duration, formatAddress } from '../runtime/index.ts';
+import type { Survey, Surveyed } from '../survey/index.ts';
+import { accusersOf, answeredOf, backlogsOf, chooseForPaths, diagnose } from '../survey/index.ts';
+import { faultOf, groupNumbers, isStuck, named, tasksOf } from '../survey/index.ts';
+import type { Observation } from './monitor.ts';
+import { MAX_PROBED } from './monitor.ts';
+import type { View, ViewMember, ViewReach, ViewTable } from './view.ts';
+
+/** What a page may show. */
+export interface PageSettings {
+  readonly label: string;
+  /** Whether it shows the keys and values of entries. */
+  readonly showsValues: boolean;
+}
+
+/** The part of a view that is the same for all viewers, with all members in it. */
+export type Description = Omit<View, 'ageMs' | 'members'> & { readonly members: readonly ViewMember[] };
+
+/** Turns an observation into what the page shows. */
+export function describe(observation: Observation, { label, showsValues }: PageSettings): Description {
+  const { at, survey, tests } = observation;
+  const gateways = answeredOf(survey).flatMap(({ status }) => status.agents ?? []);
+  return {
+    ...diagnose(survey, tests, { label, showsKeys: showsValues }),
+    showsValues,
+    agents: gateways.length === 0 ? null : gateways.reduce((sum, count) => sum + count),
+    members: membersOf(survey),
+    reach: reachOf(observation),
+    history: observation.history.map(({ at: then, ...sample }) => ({ agoMs: Math.round(at - then), ...sample })),
+    tables: tablesOf(observation),
+    backlogs: backlogsOf(survey)
+      .slice(0, MAX_ROWS)
+      .map((backlog) => ({ ...backlog, isStuck: isStuck(backlog) })),
+    tasks: tasksOf(survey).slice(0, MAX_ROWS),
+    events: observation.events
+      .slice(-MAX_ROWS)
+      .reverse()
+      .map(({ at: then, kind, text, by }) => {
+        const witness = by.length === 1 ? by.join() : `${by.length} members`;
+        return { agoMs: Math.round(at - then), kind, text, by: witness };
+      }),
+  };
+}
+
+/** Selects one page of the members whose row contains the filter. */
+export function pageOfMembers(members: readonly ViewMember[], filter: string, start: number): View['members'] {
+  const wanted = filter.trim().toLowerCase();
+  const found = members.filter(({ name, state, address, hostname, tags, version }) =>
+    [name, state, address, hostname, ...tags, version].join('\n').toLowerCase().includes(wanted),
+  );
+  const from = start > 0 && start < found.length ? Math.floor(start) : 0;
+  return { total: found.length, from, size: PAGE_MEMBERS, rows: found.slice(from, from + PAGE_MEMBERS) };
+}
+
+function membersOf(survey: Survey): readonly ViewMember[] {
+  const groups = groupNumbers(survey);
+  const accusers = accusersOf(survey);
+  const lags = new Map<string, number>();
+  for (const { name, behindMs } of answeredOf(survey).flatMap(({ status }) => status.lags)) {
+    lags.set(name, Math.max(lags.get(name) ?? 0, behindMs));
+  }
+  const rows = survey.members.map((member): ViewMember => {
+    const { name, status, failedAgoMs, isRunning } = member;
+    const group = survey.groups.length > 1 ? groups.get(name) : undefined;
+    const by = accusers.get(name);
+    const remarks = [
+      group === undefined ? null : `group ${group}`,
+      failedAgoMs === null || isRunning ? null : `${duration(failedAgoMs)} ago`,
+      by === undefined ? null : `by ${named(by)}`,
+    ];
+    return {
+      name,
+      state: stateOf(member, group),
+      remark: remarks.find((remark) => remark !== null) ?? '',
+      address: formatAddress(member.address),
+      hostname: member.hostname,
+      tags: Object.entries(member.tags).map((tag) => tag.join('=')),
+      lagMs: lags.get(name) ?? (status && 0),
+      loopMs: status?.loopDelayMs ?? null,
+      key: status?.keys.find(({ isPrimary }) => isPrimary)?.fingerprint ?? null,
+      version: status?.version ?? null,
+      upMs: status?.uptimeMs ?? null,
+    };
+  });
+  return rows.sort((a, b) => ORDER.indexOf(a.state) - ORDER.indexOf(b.state));
+}
+
+function stateOf(member: Surveyed, group: number | undefined): ViewMember['state'] {
+  const { state, isRunning, isReplaced, isDraining, status, queryError } = member;
+  if (state === 'left') return 'left';
+  if (group !== undefined) return group === 1 ? 'alive' : 'cut off';
+  if (state === 'dead') return isRunning ? 'cut off' : isReplaced ? 'replaced' : 'failed';
+  if (state === 'suspect') return 'suspect';
+  if (!isRunning && status === null && queryError?.startsWith('not asked') !== true) return 'silent';
+  return isDraining ? 'draining' : 'alive';
+}
+
+function reachOf({ survey, tests }: Observation): ViewReach {
+  const groups = groupNumbers(survey);
+  const failed = survey.members.filter((one) => one.state === 'dead' && !one.isRunning && !one.isReplaced);
+  const nodes = [...chooseForPaths(survey, MAX_PROBED), ...failed.slice(0, MAX_DRAWN_FAILED)]
+    .map(({ name }) => ({ name, group: groups.get(name) ?? 0 }))
+    .sort((a, b) => a.group - b.group);
+  const places = new Map(nodes.map(({ name }, at) => [name, at]));
+  const paths = tests.pairs.flatMap((pair) => {
+    const [a, b] = [places.get(pair.a), places.get(pair.b)];
+    return a === undefined || b === undefined ? [] : [{ a, b, fault: faultOf(pair) }];
+  });
+  return { nodes, paths };
+}
+
+function tablesOf({ tables, tests }: Observation): readonly ViewTable[] {
+  return tables.slice(0, MAX_TABLES).flatMap(({ network, table, entries, isLasting }) => {
+    if (table === null) return [];
+    const differs = tests.differences.some((one) => one.network === network && one.table === table);
+    const query = new URLSearchParams({ network, table }).toString();
+    return [{ network, table, entries, isLasting, differs, query }];
+  });
+}
+
+const ORDER: readonly ViewMember['state'][] = ['failed', 'cut off', 'suspect', 'silent', 'draining', 'alive', 'replaced', 'left'];
+const PAGE_MEMBERS = 25;
+const MAX_DRAWN_FAILED = 4;
+const MAX_ROWS = 100;
+const MAX_TABLES = 1_000;

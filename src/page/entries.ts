@@ -1,0 +1,48 @@
+import type { MemberQueries } from '../memberlist/index.ts';
+import { StateError, utf8Length } from '../runtime/index.ts';
+import type { Survey } from '../survey/index.ts';
+import { answeredOf, collect, field } from '../survey/index.ts';
+import type { EntriesAnswer } from './view.ts';
+
+/** Fetches one page of a table. A member of 0.2 can only give the first entries with a prefix. @throws GossipError */
+export async function readEntries(
+  client: MemberQueries,
+  survey: Survey,
+  query: URLSearchParams,
+): Promise<EntriesAnswer> {
+  const [network, table, text, from] = ['network', 'table', 'search', 'from'].map((name) =>
+    (query.get(name) ?? '').slice(0, MAX_NAME_LENGTH),
+  );
+  const on = answeredOf(survey).filter(({ status }) => status.networks.some((one) => one.network === network));
+  const member = on.find(({ canAct }) => canAct) ?? on[0];
+  if (member === undefined) throw new StateError('ERR_REMOTE', 'no member is on this network');
+  const asked = member.canAct
+    ? { ask: 'search', network, table, text, from }
+    : { ask: 'entries', network, table, prefix: text, limit: PAGE_ENTRIES };
+  const lines = await collect(client.ask(member.via, asked, ASK_MS));
+  const entries = lines
+    .filter(({ key }) => key !== undefined)
+    .map(({ key, owner, value, sizeBytes }) => {
+      const digits = typeof value === 'string' ? null : readBytes(value).hex;
+      const shown = field.text(value);
+      const shownBytes = digits === null ? utf8Length(shown) : digits.length / 2;
+      return {
+        key: field.text(key),
+        owner: field.text(owner),
+        value: digits === null ? shown : `hex:${digits}`,
+        isCut: shownBytes < field.number(sizeBytes),
+      };
+    });
+  const next = entries[PAGE_ENTRIES];
+  return {
+    member: member.name,
+    entries: entries.slice(0, PAGE_ENTRIES),
+    next: next === undefined ? null : new URLSearchParams({ from: next.key }).toString(),
+  };
+}
+
+const readBytes = field.shape({ hex: field.text });
+/** A member sends one more, which starts the next page. */
+const PAGE_ENTRIES = 50;
+const MAX_NAME_LENGTH = 1_024;
+const ASK_MS = 10_000;

@@ -1,0 +1,138 @@
+import type { Answered, ClusterEvent, Survey, Surveyor, TableCount, Tests } from '../survey/index.ts';
+import { answeredOf, countTables, faultOf, groupBy, pauseAfter } from '../survey/index.ts';
+import { ratesOf, runTests, Timeline } from '../survey/index.ts';
+import type { ViewSample } from './view.ts';
+
+/*
+ * Surveys a cluster while somebody looks at the page. Only requests start a survey, and all viewers share
+ * it, so a closed page costs nothing and a hundred open ones cost as much as one.
+ */
+
+/** What the latest survey found. Times are on the client's clock. */
+export interface Observation {
+  readonly at: number;
+  readonly survey: Survey;
+  readonly tests: Tests;
+  readonly tables: readonly TableCount[];
+  readonly events: readonly ClusterEvent[];
+  readonly history: readonly (Omit<ViewSample, 'agoMs'> & { readonly at: number })[];
+}
+
+/** Keeps the latest observation of a cluster. */
+export class Monitor {
+  /** Why the latest survey failed; null if it did not. */
+  error: string | null = null;
+  readonly #surveyor: Surveyor;
+  readonly #timeline: Timeline;
+  #latest: Observation | null = null;
+  #tested = { at: -Infinity, shape: '' };
+  #dueAt = -Infinity;
+  #isBusy = false;
+
+  constructor(surveyor: Surveyor) {
+    this.#surveyor = surveyor;
+    this.#timeline = new Timeline(surveyor.client);
+  }
+
+  /** Starts a survey if one is due. @returns the latest observation, or null if there is no recent one */
+  look(): Observation | null {
+    const now = this.#surveyor.client.now();
+    if (!this.#isBusy && now >= this.#dueAt) void this.#refresh();
+    const latest = this.#latest;
+    return latest !== null && now - latest.at < STALE_MS + pauseAfter(latest.survey) ? latest : null;
+  }
+
+  async #refresh(): Promise<void> {
+    this.#isBusy = true;
+    let pauseMs = RETRY_MS;
+    try {
+      this.#latest = await this.#observe();
+      this.error = null;
+      pauseMs = pauseAfter(this.#latest.survey);
+    } catch (error) {
+      this.error = (error as Error).message;
+    }
+    this.#dueAt = this.#surveyor.client.now() + pauseMs;
+    this.#isBusy = false;
+  }
+
+  async #observe(): Promise<Observation> {
+    const { client } = this.#surveyor;
+    const survey = await this.#surveyor.survey();
+    const sample = sampleOf(survey, this.#latest?.survey);
+    const answered = answeredOf(survey);
+    const [tests, { rows }] = await Promise.all([
+      this.#test(survey),
+      countTables(client, onePerNetwork(answered)),
+      this.#timeline.update(witnessesAmong(answered)),
+    ]);
+    const at = client.now();
+    const history = [...(this.#latest?.history ?? []), ...(sample === null ? [] : [{ at, ...sample }])];
+    return {
+      at,
+      survey,
+      tests,
+      tables: [...groupBy(rows, (row) => JSON.stringify([row.network, row.table])).values()].map(([row]) => row),
+      events: this.#timeline.events,
+      history: history.filter((one) => at - one.at <= HISTORY_MS),
+    };
+  }
+
+  /** Repeats the costly tests when the members have changed, soon after a fault, and else rarely. */
+  async #test(survey: Survey): Promise<Tests> {
+    const { client } = this.#surveyor;
+    const former = this.#latest?.tests;
+    const shape = JSON.stringify(survey.groups);
+    if (former !== undefined && shape === this.#tested.shape) {
+      const hasFault = former.differences.length > 0 || former.pairs.some((pair) => faultOf(pair) !== null);
+      if (client.now() - this.#tested.at < (hasFault ? RETEST_FAULT_MS : RETEST_MS)) return former;
+    }
+    const tests = await runTests(client, survey, MAX_PROBED);
+    this.#tested = { at: client.now(), shape };
+    return tests;
+  }
+}
+
+function sampleOf(survey: Survey, before: Survey | undefined): Omit<ViewSample, 'agoMs'> | null {
+  if (before === undefined) return null;
+  const former = new Map(before.members.map(({ name, status }) => [name, status]));
+  const sample = { bytesPerSecond: 0, packetsPerSecond: 0, lagMs: 0, loopMs: 0 };
+  for (const { name, status } of answeredOf(survey)) {
+    const rates = ratesOf(status, former.get(name) ?? null);
+    sample.bytesPerSecond += Math.round(rates?.bytesOut ?? 0);
+    sample.packetsPerSecond += Math.round(rates?.packetsOut ?? 0);
+    sample.loopMs = Math.max(sample.loopMs, status.loopDelayMs);
+    for (const { behindMs } of status.lags) sample.lagMs = Math.max(sample.lagMs, behindMs);
+  }
+  return sample;
+}
+
+/** A few members that cover the networks. Those of 0.3 come first, because they say more. */
+function onePerNetwork(members: readonly Answered[]): readonly Answered[] {
+  const covered = new Set<string>();
+  return members
+    .toSorted((a, b) => Number(b.canAct) - Number(a.canAct))
+    .filter(({ status }) => {
+      const before = covered.size;
+      for (const { network } of status.networks) covered.add(network);
+      return covered.size > before;
+    })
+    .slice(0, MAX_ASKED);
+}
+
+/** All members see the same joins and failures, so a few are enough: those with warnings, and the oldest. */
+function witnessesAmong(members: readonly Answered[]): readonly Answered[] {
+  const warnedMs = ({ status }: Answered): number => status.warnings.at(-1)?.agoMs ?? Infinity;
+  const warned = members.filter((one) => warnedMs(one) < Infinity).sort((a, b) => warnedMs(a) - warnedMs(b));
+  const oldest = members.toSorted((a, b) => b.status.uptimeMs - a.status.uptimeMs);
+  return [...new Set([...warned.slice(0, MAX_ASKED), ...oldest.slice(0, MAX_ASKED)])];
+}
+
+/** The most members whose paths to each other are tested and drawn. */
+export const MAX_PROBED = 12;
+const MAX_ASKED = 16;
+const RETRY_MS = 2_000;
+const RETEST_MS = 30_000;
+const RETEST_FAULT_MS = 8_000;
+const STALE_MS = 60_000;
+const HISTORY_MS = 600_000;

@@ -1,0 +1,123 @@
+/*
+ * The JSON that the page reads. This file imports nothing, because the browser's code uses it too.
+ */
+
+/** A problem and its fix. */
+export interface ViewFinding {
+  readonly code: string;
+  readonly problem: string;
+  readonly fix: string;
+}
+
+/** One row of the member list. Null marks what the member did not report. */
+export interface ViewMember {
+  readonly name: string;
+  readonly state: 'failed' | 'cut off' | 'suspect' | 'silent' | 'replaced' | 'draining' | 'alive' | 'left';
+  /** Its group in a split, its accusers, or the age of its failure. */
+  readonly remark: string;
+  readonly address: string;
+  readonly hostname: string | null;
+  readonly tags: readonly string[];
+  readonly lagMs: number | null;
+  readonly loopMs: number | null;
+  /** Fingerprint of the key that it encrypts with. */
+  readonly key: string | null;
+  readonly version: string | null;
+  readonly upMs: number | null;
+}
+
+/** Who reaches whom, among a few members of each group. */
+export interface ViewReach {
+  /** `group` is 0 for a member that is not running. */
+  readonly nodes: readonly Readonly<{ name: string; group: number }>[];
+  /** `a` and `b` are places in `nodes`. */
+  readonly paths: readonly Readonly<{ a: number; b: number; fault: string | null }>[];
+}
+
+/** The whole cluster at one survey. */
+export interface ViewSample {
+  readonly agoMs: number;
+  readonly bytesPerSecond: number;
+  readonly packetsPerSecond: number;
+  /** The worst of all members. */
+  readonly lagMs: number;
+  readonly loopMs: number;
+}
+
+export interface ViewTable {
+  readonly network: string;
+  readonly table: string;
+  readonly entries: number;
+  readonly isLasting: boolean | null;
+  readonly differs: boolean;
+  /** The query of `entries.json` that names it. */
+  readonly query: string;
+}
+
+export interface ViewBacklog {
+  readonly network: string;
+  readonly channel: string;
+  readonly from: string;
+  readonly to: string;
+  readonly queuedBytes: number;
+  readonly waitedMs: number;
+  readonly isStuck: boolean;
+}
+
+export interface ViewTask {
+  readonly network: string;
+  readonly task: string;
+  readonly runner: string | null;
+  /** Milliseconds since 1970. */
+  readonly lastRunAt: number | null;
+  readonly outcome: string | null;
+  readonly tookMs: number | null;
+  readonly error: string | null;
+}
+
+export interface ViewEvent {
+  readonly agoMs: number;
+  readonly kind: string;
+  readonly text: string;
+  readonly by: string;
+}
+
+/** Everything on the page but the entries. */
+export interface View {
+  readonly name: string;
+  readonly verdict: 'OK' | 'DEGRADED' | 'SPLIT';
+  readonly summary: string;
+  readonly findings: readonly ViewFinding[];
+  readonly cured: readonly ViewFinding[];
+  readonly notes: readonly string[];
+  /** Age of the survey. */
+  readonly ageMs: number;
+  readonly showsValues: boolean;
+  /** Connected to all gateways; null without one. */
+  readonly agents: number | null;
+  /** One page of the members that match the filter, those in trouble first. */
+  readonly members: Readonly<{ total: number; from: number; size: number; rows: readonly ViewMember[] }>;
+  readonly reach: ViewReach;
+  /** Oldest first. */
+  readonly history: readonly ViewSample[];
+  readonly tables: readonly ViewTable[];
+  readonly backlogs: readonly ViewBacklog[];
+  readonly tasks: readonly ViewTask[];
+  /** Newest first. */
+  readonly events: readonly ViewEvent[];
+}
+
+/** The content of `view.json`. Both are null until the first survey has ended. */
+export interface ViewAnswer {
+  readonly view: View | null;
+  /** Why the latest survey failed. */
+  readonly error: string | null;
+}
+
+/** The content of `entries.json`: one page of a table, as one member holds it. */
+export interface EntriesAnswer {
+  readonly member: string;
+  readonly entries: readonly Readonly<{ key: string; owner: string; value: string; isCut: boolean }>[];
+  /** What to add to the query for the next page; null on the last. */
+  readonly next: string | null;
+}
