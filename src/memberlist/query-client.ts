@@ -1,4 +1,5 @@
 import type { PushPullNode } from '../codec/index.ts';
+import { profileOf } from '../codec/index.ts';
 import type { Address, Timer } from '../runtime/index.ts';
 import {
   addAbortListener,
@@ -26,7 +27,7 @@ import { BODY_RECORD, LineReader, readLine, RECORD_BYTES } from './queries/query
 type Peer = { readonly name: string; readonly address: Address };
 
 /** A node in a member's list. */
-export type ListedNode = Pick<Member, 'name' | 'host' | 'port' | 'state' | 'metadata'>;
+export type ListedNode = Omit<Member, 'incarnation' | 'isLocal'>;
 
 /**
  * Asks members about themselves, as the command line does. The queries are listed in
@@ -85,7 +86,7 @@ export class QueryClient {
   async members(at: Address): Promise<readonly ListedNode[]> {
     if (this.#isHere(at)) {
       return this.#parts.table.all().map(({ name, address, state, metadata }) => {
-        return { name, ...address, state, metadata };
+        return { name, ...address, state, metadata, ...profileOf(metadata) };
       });
     }
     const none = new Uint8Array(0);
@@ -233,7 +234,7 @@ export class QueryClient {
 }
 
 function listed({ name, address, port, state, metadata }: PushPullNode): ListedNode {
-  return { name, host: hostFromBytes(address) ?? '', port, state, metadata };
+  return { name, host: hostFromBytes(address) ?? '', port, state, metadata, ...profileOf(metadata) };
 }
 
 function sendBody(stream: StandingStream, body: readonly AnswerLine[]): void {

@@ -142,8 +142,7 @@ class Search {
     this.#visits.set(name, visit);
     for (const failed of visit.status?.failed ?? []) {
       if (this.#nodes.has(failed.name)) continue;
-      const metadata = new Uint8Array(0);
-      this.#note({ name: failed.name, ...addressIn(failed.address), state: 'dead', metadata });
+      this.#note({ name: failed.name, ...addressIn(failed.address), state: 'dead', ...NOTHING_KNOWN });
     }
   }
 
@@ -206,13 +205,16 @@ class Search {
   }
 
   #surveyed(node: ListedNode): Surveyed {
-    const { name, host, port, state } = node;
+    const { name, host, port, state, hostname, tags, isDraining } = node;
     const address = { host, port };
     const visit = this.#visits.get(name) ?? { ...SILENT, via: address, queryError: NOT_ASKED };
     return {
       name,
       address,
       state,
+      hostname: hostname || null,
+      tags,
+      isDraining,
       ...traitsOf(node),
       ...visit,
       failedAgoMs: null,
@@ -266,6 +268,7 @@ function addressIn(text: string): Address {
   return { host: '', port: 0 };
 }
 
+const NOTHING_KNOWN = { metadata: new Uint8Array(0), hostname: '', tags: {}, isDraining: false };
 const SILENT = {
   roundTripMs: null,
   status: null,

@@ -70,20 +70,12 @@ export function isAiling({ state, isReplaced }: Pick<Surveyed, 'state' | 'isRepl
   return state === 'suspect' || (state === 'dead' && !isReplaced);
 }
 
-/** What a node's metadata says about it. */
-export function traitsOf({
-  metadata,
-}: Pick<ListedNode, 'metadata'>): Pick<
-  Surveyed,
-  'canAnswer' | 'canAct' | 'hostname' | 'tags' | 'isDraining'
-> {
+/** What a node can do, by its metadata. */
+export function traitsOf({ metadata }: Pick<ListedNode, 'metadata'>): Pick<Surveyed, 'canAnswer' | 'canAct'> {
   const { features } = decodeCapabilities(metadata);
   return {
     canAnswer: (features & FEATURE.queries) !== 0,
     canAct: (features & FEATURE.operations) !== 0,
-    hostname: null,
-    tags: {},
-    isDraining: false,
   };
 }
 

@@ -23,7 +23,10 @@ const MARKUP = '<img src=x onerror="document.title=1">';
 
 void test('in Chromium, the page follows a cluster through a split and back', async (t) => {
   const shop = new Shop();
-  for (let at = 1; at <= 7; at += 1) await shop.add({ nodeName: `api-${at}` });
+  for (let at = 1; at <= 7; at += 1) {
+    const tags = { zone: at <= 3 ? 'a' : 'b', role: 'api' };
+    await shop.add({ nodeName: `api-${at}`, hostname: `node-${at}.shop`, tags });
+  }
   const network = shop.node(1).db.network('shop')!;
   for (const [key, value] of Object.entries({ checkout: 'v1', 'dark-mode': true, [MARKUP]: MARKUP })) {
     shop.flags(1).set(key, value);
