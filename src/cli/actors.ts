@@ -52,7 +52,10 @@ export class Actor {
   }
 
   /** The entries of a table, or the one of a key. */
-  async *entries(table: string, about: { key?: string; limit?: number } = {}): AsyncGenerator<Change, void> {
+  async *entries(
+    table: string,
+    about: { key?: string; limit?: number } = {},
+  ): AsyncGenerator<Change, void> {
     const query = { ask: 'entries', network: this.network, table, isWhole: true, ...about };
     for await (const line of this.#client.ask(this.member.via, query, LONGEST_MS)) {
       if (line['isHere'] === false)

@@ -75,7 +75,10 @@ async function withSeeds(
   const resolving = targets.map((target) => addressesOf(target, resolver, []).catch(() => []));
   const all = [session.seed, ...(await Promise.all(resolving)).flat()];
   const seeds = [...new Map(all.map((seed) => [formatAddress(seed), seed])).values()];
-  return { ...session, surveyor: new Surveyor(session.client, () => seeds.slice(0, MAX_SEEDS)) };
+  return {
+    ...session,
+    surveyor: new Surveyor(session.client, () => seeds.slice(0, MAX_SEEDS), session.nodes),
+  };
 }
 
 async function tryWires(

@@ -1,11 +1,13 @@
 import { ByteWriter } from './bytes/byte-writer.ts';
+import { readUint32 } from './bytes/bytes.ts';
 import { decodeText, encodeText } from './bytes/text.ts';
 
 /*
  * What a NetworkDB node announces about itself in its metadata:
  *
  *   [Go level] | f7 4e 44 | feature bits, varint of at most 5 bytes | profile
- *   profile:  01 | flags | hostname | (tag name | tag value)*      each text after one length byte
+ *   profile:  01 | flags | [start] | hostname | (tag name | tag value)*      each text after one length byte
+ *   start:    seconds since 1970, four bytes, big-endian
  *
  * Releases 0.1 and 0.2 send no profile and ignore it. Any other metadata is a Go node's or a user's own.
  */
@@ -38,6 +40,8 @@ const MAGIC = [0xf7, 0x4e, 0x44] as const;
 const MAX_VARINT_BYTES = 5;
 const PROFILE_FORMAT = 1;
 const DRAINING = 1;
+const HAS_START = 2;
+const START_BYTES = 4;
 
 /**
  * Encodes node metadata.
@@ -77,12 +81,23 @@ export function readFeatures(
   return null;
 }
 
-/** Encodes a profile that is within the limits above. One that says nothing takes no bytes. */
-export function encodeProfile({ hostname, tags, isDraining }: MemberProfile): Uint8Array {
+/**
+ * Encodes a profile that is within the limits above. One that says nothing takes no bytes.
+ *
+ * @param startedAt - when the node started, in milliseconds since 1970
+ */
+export function encodeProfile(
+  { hostname, tags, isDraining }: MemberProfile,
+  startedAt?: number,
+): Uint8Array {
   const texts = [hostname, ...Object.entries(tags).flat()].map(encodeText);
   const out = new ByteWriter(new Uint8Array(64));
   if (hostname === '' && texts.length === 1 && !isDraining) return out.finish();
-  out.byte(PROFILE_FORMAT).byte(isDraining ? DRAINING : 0);
+  out
+    .byte(PROFILE_FORMAT)
+    .byte((isDraining ? DRAINING : 0) | (startedAt === undefined ? 0 : HAS_START));
+  if (startedAt !== undefined)
+    for (const shift of [24, 16, 8, 0]) out.byte(((startedAt / 1_000) >>> shift) & 0xff);
   for (const text of texts) out.byte(text.length).put(text);
   return out.finish();
 }
@@ -97,11 +112,20 @@ export function profileOf(metadata: Uint8Array): MemberProfile {
   return profile;
 }
 
+/** When a node started, in milliseconds since 1970 and to the second; null if it does not say. */
+export function startOf(metadata: Uint8Array): number | null {
+  const at = readFeatures(metadata)?.endsAt;
+  if (at === undefined || metadata[at] !== PROFILE_FORMAT) return null;
+  const hasStart =
+    ((metadata[at + 1] ?? 0) & HAS_START) !== 0 && at + 2 + START_BYTES <= metadata.length;
+  return hasStart ? 1_000 * readUint32(metadata, at + 2) : null;
+}
+
 function readProfile(metadata: Uint8Array): MemberProfile {
   const start = readFeatures(metadata)?.endsAt;
   if (start === undefined || metadata[start] !== PROFILE_FORMAT) return NO_PROFILE;
   const texts: string[] = [];
-  for (let at = start + 2; at < metadata.length;) {
+  for (let at = start + 2 + (startOf(metadata) === null ? 0 : START_BYTES); at < metadata.length;) {
     const end = at + 1 + (metadata[at] as number);
     if (end > metadata.length) return NO_PROFILE;
     try {

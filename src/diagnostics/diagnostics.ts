@@ -1,6 +1,15 @@
 import type { NetworkDB } from '../networkdb/index.ts';
 import type { Reply } from '../page/index.ts';
-import { hostOf, Page, PAGE_FILES, plain, refusedHost, refuseMethod, send, targetOf } from '../page/index.ts';
+import {
+  hostOf,
+  Page,
+  PAGE_FILES,
+  plain,
+  refusedHost,
+  refuseMethod,
+  send,
+  targetOf,
+} from '../page/index.ts';
 import { StateError } from '../runtime/index.ts';
 import { Surveyor } from '../survey/index.ts';
 import { metricsText } from './metrics.ts';
@@ -129,13 +138,19 @@ function missingOf(db: NetworkDB): string | null {
 
 /** Checks all options. @returns the hosts, in lower case */
 function checkedHosts(options: DiagnosticsOptions): ReadonlySet<string> {
-  const { hosts = [], showValues = false, authorize, ...others }: Record<string, unknown> = { ...options };
+  const {
+    hosts = [],
+    showValues = false,
+    authorize,
+    ...others
+  }: Record<string, unknown> = { ...options };
   const refuse = (text: string): never => {
     throw new StateError('ERR_ARGUMENT_INVALID', text);
   };
   for (const unknown of Object.keys(others)) refuse(`diagnostics has no option ${unknown}`);
   // An authorize that is undefined by mistake must not open the page.
-  if ('authorize' in options && typeof authorize !== 'function') refuse('authorize must be a function');
+  if ('authorize' in options && typeof authorize !== 'function')
+    refuse('authorize must be a function');
   if (typeof showValues !== 'boolean') refuse('showValues must be true or false');
   const names = Array.isArray(hosts) ? hosts.map((host) => String(host).toLowerCase()) : null;
   if (names?.every((name) => hostOf(name) === name) === true) return new Set(names);

@@ -47,14 +47,38 @@ export function metrics(db: NetworkDB): readonly Metric[] {
   );
   return [
     labelled('networkdb_info', 'version', 'Version of the package; always 1.', [[VERSION, 1]]),
-    labelled('networkdb_members', 'state', 'Known nodes by state; alive and suspect ones are members.', Object.entries(membership.states)),
-    single('networkdb_member_list_checksum', 'Equal on all nodes that list the same members.', namesChecksum(db.members())),
-    labelled('networkdb_limit_used', 'limit', 'How much of a limit is used.', limits.map(({ limit, used }) => [limit, used])),
-    labelled('networkdb_limit_allowed', 'limit', 'The most that the limit allows.', limits.map(({ limit, allowed }) => [limit, allowed])),
+    labelled(
+      'networkdb_members',
+      'state',
+      'Known nodes by state; alive and suspect ones are members.',
+      Object.entries(membership.states),
+    ),
+    single(
+      'networkdb_member_list_checksum',
+      'Equal on all nodes that list the same members.',
+      namesChecksum(db.members()),
+    ),
+    labelled(
+      'networkdb_limit_used',
+      'limit',
+      'How much of a limit is used.',
+      limits.map(({ limit, used }) => [limit, used]),
+    ),
+    labelled(
+      'networkdb_limit_allowed',
+      'limit',
+      'The most that the limit allows.',
+      limits.map(({ limit, allowed }) => [limit, allowed]),
+    ),
     ...GAUGES.map(([name, help, read]) => single(name, help, read(stats))),
     ...COUNTERS.map(([name, help, counted]) => single(name, help, sumOf(counters, counted))),
     single('networkdb_loop_stalled_seconds_total', stalled, membership.stalledMs / 1_000),
-    labelled('networkdb_warnings_by_code_total', 'code', 'Warnings for operators, by code.', warnings),
+    labelled(
+      'networkdb_warnings_by_code_total',
+      'code',
+      'Warnings for operators, by code.',
+      warnings,
+    ),
     ...backlogMetrics(stats),
     ...taskMetrics(tasks),
     single('networkdb_agents', 'Agents connected to the gateways of this node.', agents ?? 0),
@@ -63,7 +87,8 @@ export function metrics(db: NetworkDB): readonly Metric[] {
 
 /** All metrics of a node in the Prometheus text format. */
 export function metricsText(db: NetworkDB): string {
-  const quoted = (text: string): string => `"${text.replace(/["\\]/g, '\\$&').replaceAll('\n', '\\n')}"`;
+  const quoted = (text: string): string =>
+    `"${text.replace(/["\\]/g, '\\$&').replaceAll('\n', '\\n')}"`;
   const lines = metrics(db).flatMap(({ name, help, type, samples }) => [
     `# HELP ${name} ${help}`,
     `# TYPE ${name} ${type}`,
@@ -80,8 +105,18 @@ function backlogMetrics({ tables }: NetworkDBStats): Metric[] {
     .map(([name, { lanes }]) => ({ name, lanes: lanes.filter(({ kind }) => kind === 'channel') }))
     .filter(({ lanes }) => lanes.length > 0);
   return [
-    labelled('networkdb_channel_backlog_bytes', 'receiver', 'Channel messages that wait for a receiver.', receivers.map(({ name, lanes }) => [name, sum(lanes.map((lane) => lane.queuedBytes))])),
-    labelled('networkdb_channel_backlog_seconds', 'receiver', 'Age of the oldest channel message that waits for a receiver.', receivers.map(({ name, lanes }) => [name, most(lanes.map((lane) => lane.waitedMs)) / 1_000])),
+    labelled(
+      'networkdb_channel_backlog_bytes',
+      'receiver',
+      'Channel messages that wait for a receiver.',
+      receivers.map(({ name, lanes }) => [name, sum(lanes.map((lane) => lane.queuedBytes))]),
+    ),
+    labelled(
+      'networkdb_channel_backlog_seconds',
+      'receiver',
+      'Age of the oldest channel message that waits for a receiver.',
+      receivers.map(({ name, lanes }) => [name, most(lanes.map((lane) => lane.waitedMs)) / 1_000]),
+    ),
   ];
 }
 
@@ -90,11 +125,36 @@ function taskMetrics(tasks: ReturnType<typeof readReports>['tasks']): Metric[] {
   const each = (combine: typeof sum, read: (task: (typeof tasks)[number]) => number): Labelled[] =>
     byName.map(([name, reports]) => [name, combine(reports.map(read))]);
   return [
-    labelled('networkdb_task_runs_total', 'task', 'Runs on this node.', each(sum, ({ runs }) => runs)),
-    labelled('networkdb_task_failures_total', 'task', 'Runs on this node that threw.', each(sum, ({ failures }) => failures)),
-    labelled('networkdb_task_missed_total', 'task', 'Runs that were due here and that nobody took.', each(sum, ({ missed }) => missed)),
-    labelled('networkdb_task_missing', 'task', '1 if nobody took the latest run that was due here.', each(most, ({ isMissing }) => Number(isMissing))),
-    labelled('networkdb_task_last_run_timestamp_seconds', 'task', 'When the latest run on any member was due.', each(most, ({ lastRunAt }) => (lastRunAt ?? 0) / 1_000)),
+    labelled(
+      'networkdb_task_runs_total',
+      'task',
+      'Runs on this node.',
+      each(sum, ({ runs }) => runs),
+    ),
+    labelled(
+      'networkdb_task_failures_total',
+      'task',
+      'Runs on this node that threw.',
+      each(sum, ({ failures }) => failures),
+    ),
+    labelled(
+      'networkdb_task_missed_total',
+      'task',
+      'Runs that were due here and that nobody took.',
+      each(sum, ({ missed }) => missed),
+    ),
+    labelled(
+      'networkdb_task_missing',
+      'task',
+      '1 if nobody took the latest run that was due here.',
+      each(most, ({ isMissing }) => Number(isMissing)),
+    ),
+    labelled(
+      'networkdb_task_last_run_timestamp_seconds',
+      'task',
+      'When the latest run on any member was due.',
+      each(most, ({ lastRunAt }) => (lastRunAt ?? 0) / 1_000),
+    ),
   ];
 }
 

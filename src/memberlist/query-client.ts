@@ -234,7 +234,14 @@ export class QueryClient {
 }
 
 function listed({ name, address, port, state, metadata }: PushPullNode): ListedNode {
-  return { name, host: hostFromBytes(address) ?? '', port, state, metadata, ...profileOf(metadata) };
+  return {
+    name,
+    host: hostFromBytes(address) ?? '',
+    port,
+    state,
+    metadata,
+    ...profileOf(metadata),
+  };
 }
 
 function sendBody(stream: StandingStream, body: readonly AnswerLine[]): void {

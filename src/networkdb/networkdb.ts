@@ -167,7 +167,11 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
     await file?.open().catch(abort);
     const goLevel = config.memberlist.wire === 'memberlist' ? LOCAL_GO_LEVEL : null;
     const hostname = config.hostname ?? machineName(ports.transport);
-    const profile = new OwnProfile({ hostname, tags: config.tags, isDraining: false }, goLevel);
+    const profile = new OwnProfile(
+      { hostname, tags: config.tags, isDraining: false },
+      goLevel,
+      ports.clock.wallTime?.(),
+    );
     const hearsWarnings = (): boolean => engine.listeners.isHeard('warning');
     const memberlist = await Memberlist.start({ ...config.memberlist, nodeName }, ports, {
       ...delegatesOf(engine.events, engine, () => profile.metadata()),

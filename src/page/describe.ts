@@ -14,10 +14,15 @@ export interface PageSettings {
 }
 
 /** The part of a view that is the same for all viewers, with all members in it. */
-export type Description = Omit<View, 'ageMs' | 'members'> & { readonly members: readonly ViewMember[] };
+export type Description = Omit<View, 'ageMs' | 'members'> & {
+  readonly members: readonly ViewMember[];
+};
 
 /** Turns an observation into what the page shows. */
-export function describe(observation: Observation, { label, showsValues }: PageSettings): Description {
+export function describe(
+  observation: Observation,
+  { label, showsValues }: PageSettings,
+): Description {
   const { at, survey, tests } = observation;
   const gateways = answeredOf(survey).flatMap(({ status }) => status.agents ?? []);
   return {
@@ -26,7 +31,10 @@ export function describe(observation: Observation, { label, showsValues }: PageS
     agents: gateways.length === 0 ? null : gateways.reduce((sum, count) => sum + count),
     members: membersOf(survey),
     reach: reachOf(observation),
-    history: observation.history.map(({ at: then, ...sample }) => ({ agoMs: Math.round(at - then), ...sample })),
+    history: observation.history.map(({ at: then, ...sample }) => ({
+      agoMs: Math.round(at - then),
+      ...sample,
+    })),
     tables: tablesOf(observation),
     backlogs: backlogsOf(survey)
       .slice(0, MAX_ROWS)
@@ -43,13 +51,22 @@ export function describe(observation: Observation, { label, showsValues }: PageS
 }
 
 /** Selects one page of the members whose row contains the filter. */
-export function pageOfMembers(members: readonly ViewMember[], filter: string, start: number): View['members'] {
+export function pageOfMembers(
+  members: readonly ViewMember[],
+  filter: string,
+  start: number,
+): View['members'] {
   const wanted = filter.trim().toLowerCase();
   const found = members.filter(({ name, state, address, hostname, tags, version }) =>
     [name, state, address, hostname, ...tags, version].join('\n').toLowerCase().includes(wanted),
   );
   const from = start > 0 && start < found.length ? Math.floor(start) : 0;
-  return { total: found.length, from, size: PAGE_MEMBERS, rows: found.slice(from, from + PAGE_MEMBERS) };
+  return {
+    total: found.length,
+    from,
+    size: PAGE_MEMBERS,
+    rows: found.slice(from, from + PAGE_MEMBERS),
+  };
 }
 
 function membersOf(survey: Survey): readonly ViewMember[] {
@@ -91,13 +108,16 @@ function stateOf(member: Surveyed, group: number | undefined): ViewMember['state
   if (group !== undefined) return group === 1 ? 'alive' : 'cut off';
   if (state === 'dead') return isRunning ? 'cut off' : isReplaced ? 'replaced' : 'failed';
   if (state === 'suspect') return 'suspect';
-  if (!isRunning && status === null && queryError?.startsWith('not asked') !== true) return 'silent';
+  if (!isRunning && status === null && queryError?.startsWith('not asked') !== true)
+    return 'silent';
   return isDraining ? 'draining' : 'alive';
 }
 
 function reachOf({ survey, tests }: Observation): ViewReach {
   const groups = groupNumbers(survey);
-  const failed = survey.members.filter((one) => one.state === 'dead' && !one.isRunning && !one.isReplaced);
+  const failed = survey.members.filter(
+    (one) => one.state === 'dead' && !one.isRunning && !one.isReplaced,
+  );
   const nodes = [...chooseForPaths(survey, MAX_PROBED), ...failed.slice(0, MAX_DRAWN_FAILED)]
     .map(({ name }) => ({ name, group: groups.get(name) ?? 0 }))
     .sort((a, b) => a.group - b.group);
@@ -118,7 +138,16 @@ function tablesOf({ tables, tests }: Observation): readonly ViewTable[] {
   });
 }
 
-const ORDER: readonly ViewMember['state'][] = ['failed', 'cut off', 'suspect', 'silent', 'draining', 'alive', 'replaced', 'left'];
+const ORDER: readonly ViewMember['state'][] = [
+  'failed',
+  'cut off',
+  'suspect',
+  'silent',
+  'draining',
+  'alive',
+  'replaced',
+  'left',
+];
 const PAGE_MEMBERS = 25;
 const MAX_DRAWN_FAILED = 4;
 const MAX_ROWS = 100;

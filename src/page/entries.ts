@@ -13,7 +13,9 @@ export async function readEntries(
   const [network, table, text, from] = ['network', 'table', 'search', 'from'].map((name) =>
     (query.get(name) ?? '').slice(0, MAX_NAME_LENGTH),
   );
-  const on = answeredOf(survey).filter(({ status }) => status.networks.some((one) => one.network === network));
+  const on = answeredOf(survey).filter(({ status }) =>
+    status.networks.some((one) => one.network === network),
+  );
   const member = on.find(({ canAct }) => canAct) ?? on[0];
   if (member === undefined) throw new StateError('ERR_REMOTE', 'no member is on this network');
   const asked = member.canAct

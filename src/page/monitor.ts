@@ -1,4 +1,11 @@
-import type { Answered, ClusterEvent, Survey, Surveyor, TableCount, Tests } from '../survey/index.ts';
+import type {
+  Answered,
+  ClusterEvent,
+  Survey,
+  Surveyor,
+  TableCount,
+  Tests,
+} from '../survey/index.ts';
 import { answeredOf, countTables, faultOf, groupBy, pauseAfter } from '../survey/index.ts';
 import { ratesOf, runTests, Timeline } from '../survey/index.ts';
 import type { ViewSample } from './view.ts';
@@ -39,7 +46,9 @@ export class Monitor {
     const now = this.#surveyor.client.now();
     if (!this.#isBusy && now >= this.#dueAt) void this.#refresh();
     const latest = this.#latest;
-    return latest !== null && now - latest.at < STALE_MS + pauseAfter(latest.survey) ? latest : null;
+    return latest !== null && now - latest.at < STALE_MS + pauseAfter(latest.survey)
+      ? latest
+      : null;
   }
 
   async #refresh(): Promise<void> {
@@ -67,12 +76,17 @@ export class Monitor {
       this.#timeline.update(witnessesAmong(answered)),
     ]);
     const at = client.now();
-    const history = [...(this.#latest?.history ?? []), ...(sample === null ? [] : [{ at, ...sample }])];
+    const history = [
+      ...(this.#latest?.history ?? []),
+      ...(sample === null ? [] : [{ at, ...sample }]),
+    ];
     return {
       at,
       survey,
       tests,
-      tables: [...groupBy(rows, (row) => JSON.stringify([row.network, row.table])).values()].map(([row]) => row),
+      tables: [...groupBy(rows, (row) => JSON.stringify([row.network, row.table])).values()].map(
+        ([row]) => row,
+      ),
       events: this.#timeline.events,
       history: history.filter((one) => at - one.at <= HISTORY_MS),
     };
@@ -84,7 +98,8 @@ export class Monitor {
     const former = this.#latest?.tests;
     const shape = JSON.stringify(survey.groups);
     if (former !== undefined && shape === this.#tested.shape) {
-      const hasFault = former.differences.length > 0 || former.pairs.some((pair) => faultOf(pair) !== null);
+      const hasFault =
+        former.differences.length > 0 || former.pairs.some((pair) => faultOf(pair) !== null);
       if (client.now() - this.#tested.at < (hasFault ? RETEST_FAULT_MS : RETEST_MS)) return former;
     }
     const tests = await runTests(client, survey, MAX_PROBED);
@@ -123,7 +138,9 @@ function onePerNetwork(members: readonly Answered[]): readonly Answered[] {
 /** All members see the same joins and failures, so a few are enough: those with warnings, and the oldest. */
 function witnessesAmong(members: readonly Answered[]): readonly Answered[] {
   const warnedMs = ({ status }: Answered): number => status.warnings.at(-1)?.agoMs ?? Infinity;
-  const warned = members.filter((one) => warnedMs(one) < Infinity).sort((a, b) => warnedMs(a) - warnedMs(b));
+  const warned = members
+    .filter((one) => warnedMs(one) < Infinity)
+    .sort((a, b) => warnedMs(a) - warnedMs(b));
   const oldest = members.toSorted((a, b) => b.status.uptimeMs - a.status.uptimeMs);
   return [...new Set([...warned.slice(0, MAX_ASKED), ...oldest.slice(0, MAX_ASKED)])];
 }

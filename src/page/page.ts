@@ -11,7 +11,13 @@ import { Monitor } from './monitor.ts';
 import type { EntriesAnswer, ViewAnswer } from './view.ts';
 
 /** The names of the page's files. They refer to each other by relative paths, so any folder can hold them. */
-export const PAGE_FILES: readonly string[] = ['', 'style.css', 'page.js', 'view.json', 'entries.json'];
+export const PAGE_FILES: readonly string[] = [
+  '',
+  'style.css',
+  'page.js',
+  'view.json',
+  'entries.json',
+];
 
 /** Serves the page of `diagnostics()` and of `networkdb ui`. It only reads. The caller decides who may see it. */
 export class Page {
@@ -42,13 +48,18 @@ export class Page {
     if (observation === null) return { view: null, error };
     const described = this.#descriptions.get(observation) ?? describe(observation, this.#settings);
     this.#descriptions.set(observation, described);
-    const members = pageOfMembers(described.members, query.get('filter') ?? '', Number(query.get('from')));
+    const members = pageOfMembers(
+      described.members,
+      query.get('filter') ?? '',
+      Number(query.get('from')),
+    );
     const ageMs = Math.round(this.#surveyor.client.now() - observation.at);
     return { view: { ...described, members, ageMs }, error };
   }
 
   async #entries(query: URLSearchParams): Promise<Reply> {
-    if (!this.#settings.showsValues) return plain(403, 'set showValues in diagnostics() to see entries\n');
+    if (!this.#settings.showsValues)
+      return plain(403, 'set showValues in diagnostics() to see entries\n');
     const observation = this.#monitor.look();
     if (observation === null) return plain(503, 'the cluster has not been surveyed yet\n');
     if (this.#searches >= MAX_SEARCHES) return plain(503, 'too many searches are running\n');
@@ -69,7 +80,8 @@ function text(type: string, body: string): Reply {
 
 /** Members choose their own names and values, so invisible characters are spelled out. */
 function json(answer: ViewAnswer | EntriesAnswer): Reply {
-  const shown = (_name: string, value: unknown): unknown => (typeof value === 'string' ? printable(value) : value);
+  const shown = (_name: string, value: unknown): unknown =>
+    typeof value === 'string' ? printable(value) : value;
   return text('application/json', JSON.stringify(answer, shown));
 }
 

@@ -12,7 +12,8 @@ export interface ViewFinding {
 /** One row of the member list. Null marks what the member did not report. */
 export interface ViewMember {
   readonly name: string;
-  readonly state: 'failed' | 'cut off' | 'suspect' | 'silent' | 'replaced' | 'draining' | 'alive' | 'left';
+  readonly state:
+    'failed' | 'cut off' | 'suspect' | 'silent' | 'replaced' | 'draining' | 'alive' | 'left';
   /** Its group in a split, its accusers, or the age of its failure. */
   readonly remark: string;
   readonly address: string;
@@ -96,7 +97,12 @@ export interface View {
   /** Connected to all gateways; null without one. */
   readonly agents: number | null;
   /** One page of the members that match the filter, those in trouble first. */
-  readonly members: Readonly<{ total: number; from: number; size: number; rows: readonly ViewMember[] }>;
+  readonly members: Readonly<{
+    total: number;
+    from: number;
+    size: number;
+    rows: readonly ViewMember[];
+  }>;
   readonly reach: ViewReach;
   /** Oldest first. */
   readonly history: readonly ViewSample[];
@@ -117,7 +123,12 @@ export interface ViewAnswer {
 /** The content of `entries.json`: one page of a table, as one member holds it. */
 export interface EntriesAnswer {
   readonly member: string;
-  readonly entries: readonly Readonly<{ key: string; owner: string; value: string; isCut: boolean }>[];
+  readonly entries: readonly Readonly<{
+    key: string;
+    owner: string;
+    value: string;
+    isCut: boolean;
+  }>[];
   /** What to add to the query for the next page; null on the last. */
   readonly next: string | null;
 }

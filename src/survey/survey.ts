@@ -31,7 +31,13 @@ export class Surveyor {
   readonly #seeds: () => readonly Address[];
   #former: readonly Address[] = [];
 
-  constructor(client: MemberQueries, seeds: () => readonly Address[]) {
+  /** @param known - a list that the caller has fetched already */
+  constructor(
+    client: MemberQueries,
+    seeds: () => readonly Address[],
+    known: readonly ListedNode[] = [],
+  ) {
+    this.#remember(known);
     this.client = client;
     this.#seeds = seeds;
   }
@@ -55,9 +61,13 @@ export class Surveyor {
       const why = silentSeeds.slice(0, 5).map(({ message }) => message);
       throw new GossipError('ERR_REMOTE', ['no member answers', ...why].join('\n'));
     }
-    const present = lists[0].nodes.filter(isPresent);
-    this.#former = present.slice(0, MAX_FORMER).map(({ host, port }) => ({ host, port }));
+    this.#remember(lists[0].nodes);
     return { lists, silentSeeds };
+  }
+
+  #remember(nodes: readonly ListedNode[]): void {
+    const present = nodes.filter(isPresent).slice(0, MAX_FORMER);
+    this.#former = present.map(({ host, port }) => ({ host, port }));
   }
 
   #fetch(addresses: readonly Address[]): Promise<(MemberList | SilentSeed)[]> {
@@ -142,7 +152,12 @@ class Search {
     this.#visits.set(name, visit);
     for (const failed of visit.status?.failed ?? []) {
       if (this.#nodes.has(failed.name)) continue;
-      this.#note({ name: failed.name, ...addressIn(failed.address), state: 'dead', ...NOTHING_KNOWN });
+      this.#note({
+        name: failed.name,
+        ...addressIn(failed.address),
+        state: 'dead',
+        ...NOTHING_KNOWN,
+      });
     }
   }
 

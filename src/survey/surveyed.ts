@@ -71,7 +71,9 @@ export function isAiling({ state, isReplaced }: Pick<Surveyed, 'state' | 'isRepl
 }
 
 /** What a node can do, by its metadata. */
-export function traitsOf({ metadata }: Pick<ListedNode, 'metadata'>): Pick<Surveyed, 'canAnswer' | 'canAct'> {
+export function traitsOf({
+  metadata,
+}: Pick<ListedNode, 'metadata'>): Pick<Surveyed, 'canAnswer' | 'canAct'> {
   const { features } = decodeCapabilities(metadata);
   return {
     canAnswer: (features & FEATURE.queries) !== 0,

@@ -16,16 +16,29 @@ import { slow } from '../support/slow.ts';
 const SAMPLE = readFileSync('test/golden/export-1.jsonl', 'utf8');
 const lasting = { lifetime: 'network' } as const;
 const fileOf = (...entries: object[]): string =>
-  [{ format: 'networkdb-export', version: 1 }, ...entries, { end: true }].map((line) => JSON.stringify(line)).join('\n');
-const flag = (key: string, value: unknown): object => ({ network: 'shop', table: 'flags', key, value });
+  [{ format: 'networkdb-export', version: 1 }, ...entries, { end: true }]
+    .map((line) => JSON.stringify(line))
+    .join('\n');
+const flag = (key: string, value: unknown): object => ({
+  network: 'shop',
+  table: 'flags',
+  key,
+  value,
+});
 
 test('set and delete print the old and new value, and end when all members hold it', async () => {
   const shop = await Shop.of(3);
   shop.flags(2).set('checkout', false);
   await shop.sleep(1_000);
   const set = await shop.run(['set', 'shop', 'flags', 'checkout', 'true']);
-  assert.deepEqual([set.exitCode, set.output], [0, 'old: false\nnew: true\n3 of 3 members hold the change\n']);
-  assert.deepEqual([1, 2, 3].map((at) => shop.flags(at).get('checkout')), [true, true, true]);
+  assert.deepEqual(
+    [set.exitCode, set.output],
+    [0, 'old: false\nnew: true\n3 of 3 members hold the change\n'],
+  );
+  assert.deepEqual(
+    [1, 2, 3].map((at) => shop.flags(at).get('checkout')),
+    [true, true, true],
+  );
   const deleted = await shop.run(['delete', 'shop', 'flags', 'checkout', '--json']);
   assert.deepEqual(JSON.parse(deleted.output), {
     ...flag('checkout', null),
@@ -70,7 +83,15 @@ test('without a key, nobody on another machine can change anything', async () =>
   const cluster = new Cluster();
   const { db } = await cluster.spawnDb();
   const network = await cluster.settle(db.joinNetwork('shop'));
-  const { exitCode, told } = await runCommand(cluster, ['set', 'shop', 'flags', 'a', '1', '-s', '10.1.0.1']);
+  const { exitCode, told } = await runCommand(cluster, [
+    'set',
+    'shop',
+    'flags',
+    'a',
+    '1',
+    '-s',
+    '10.1.0.1',
+  ]);
   assert.deepEqual([exitCode, network.tables().size], [3, 0]);
   assert.match(told.join(), /the cluster has no key/);
   await cluster.close();
@@ -81,13 +102,21 @@ test('the sample of format 1 is restored with its bytes and expiry, and exported
   const network = shop.node(2).db.network('shop')!;
   network.table('services', json()).set('owned', 1);
   const dry = await shop.run(['import', 'backup', '--dry-run'], { input: SAMPLE });
-  assert.equal(dry.output, 'shop: 4 created, 0 updated, 0 deleted, 0 unchanged\ndry run: nothing was changed\n');
+  assert.equal(
+    dry.output,
+    'shop: 4 created, 0 updated, 0 deleted, 0 unchanged\ndry run: nothing was changed\n',
+  );
   assert.equal(shop.flags(1).size, 0);
   const real = await shop.run(['import', 'backup'], { input: SAMPLE });
-  assert.equal(real.output, 'shop: 4 created, 0 updated, 0 deleted, 0 unchanged; 2 of 2 members hold them\n');
+  assert.equal(
+    real.output,
+    'shop: 4 created, 0 updated, 0 deleted, 0 unchanged; 2 of 2 members hold them\n',
+  );
   assert.equal(shop.flags(2).get('grüße'), '👋');
   assert.deepEqual([...network.table('raw', bytes, lasting).get('a')!], [0xff, 0]);
-  const ban = network.table('bans', json(), { ...lasting, ttlMs: 1_000 }).get('ada', { detail: true });
+  const ban = network
+    .table('bans', json(), { ...lasting, ttlMs: 1_000 })
+    .get('ada', { detail: true });
   assert.equal(ban?.expiresAt, 99_999_999_999_999);
   assert.equal((await shop.run(['export'])).output, SAMPLE);
   await shop.close();
@@ -100,14 +129,25 @@ test('prune deletes only in the tables of the file, and expired entries stay out
   const input = fileOf(flag('checkout', 'false'), expired);
   const { output } = await shop.run(['import', 'backup', '--prune'], { input });
   assert.match(output, /^shop: 0 created, 1 updated, 1 deleted, 0 unchanged, 1 expired;/);
-  assert.deepEqual([...shop.node(1).db.network('shop')!.tables()], [['bans', 1], ['flags', 1], ['raw', 1]]);
+  assert.deepEqual(
+    [...shop.node(1).db.network('shop')!.tables()],
+    [
+      ['bans', 1],
+      ['flags', 1],
+      ['raw', 1],
+    ],
+  );
   await shop.close();
 });
 
 test('a backup is read as editors and shells on Windows save it', () => {
   const expected = readExport(Buffer.from(SAMPLE));
   const text = `\ufeff${SAMPLE.replace('\\u00fc', 'ü').replaceAll('\n', '\r\n')}\r\n`;
-  for (const saved of [Buffer.from(text), Buffer.from(text, 'utf16le'), Buffer.from(text, 'utf16le').swap16()]) {
+  for (const saved of [
+    Buffer.from(text),
+    Buffer.from(text, 'utf16le'),
+    Buffer.from(text, 'utf16le').swap16(),
+  ]) {
     assert.deepEqual(readExport(saved), expected);
   }
   assert.throws(() => readExport(Buffer.from(text.slice(1), 'latin1')), /line 4 is not UTF-8/);
@@ -141,7 +181,9 @@ slow('a large backup goes in batches, and a bad last line still stops all of the
   const shop = await Shop.of(2);
   const entries = Array.from({ length: 21_000 }, (_, at) => flag(`k${at}`, String(at)));
   entries.push(flag('large', JSON.stringify('x'.repeat(200_000))));
-  const bad = await shop.run(['import', 'backup'], { input: fileOf(...entries, flag('k'.repeat(2_000), '1')) });
+  const bad = await shop.run(['import', 'backup'], {
+    input: fileOf(...entries, flag('k'.repeat(2_000), '1')),
+  });
   assert.match(bad.told.at(-1) ?? '', /line 21003: /);
   assert.equal(shop.flags(1).size, 0);
   const { exitCode, told } = await shop.run(['import', 'backup'], { input: fileOf(...entries) });

@@ -71,11 +71,17 @@ test('a killed member is a finding until it is replaced, and listed until it is 
   const shop = await Shop.of(3);
   await shop.kill(1);
   await shop.sleep(FIVE_MINUTES);
-  assert.match((await shop.run(['status'])).output, /\n {2}d1 at \S+ is dead for 4 min: nobody listens/);
+  assert.match(
+    (await shop.run(['status'])).output,
+    /\n {2}d1 at \S+ is dead for 4 min: nobody listens/,
+  );
   await shop.add();
   await shop.sleep(2_000);
   await assertFine(shop);
-  assert.match((await shop.run(['doctor'])).output, /^cured: failed and replaced by new members: d1$/m);
+  assert.match(
+    (await shop.run(['doctor'])).output,
+    /^cured: failed and replaced by new members: d1$/m,
+  );
   const listed = await shop.run(['members']);
   assert.match(listed.output, /^d1 .* dead .* failed \d min ago, replaced/m);
   assert.equal(listed.exitCode, 0);
@@ -84,6 +90,8 @@ test('a killed member is a finding until it is replaced, and listed until it is 
   assert.equal(events.match(/ join +d2 /g)?.length, 1);
   assert.equal((await shop.run(['forget', 'd1'])).output, 'd1 was forgotten by 2 members\n');
   assert.doesNotMatch((await shop.run(['members'])).output, /^d1/m);
+  // Seeds are called again whatever the members remember.
+  for (const at of [2, 3, 4]) shop.node(at).db.setBootstrap([]);
   let calls = 0;
   shop.network.dropDial = (_from, to) => (calls += Number(to.host === '10.1.0.1')) < 0;
   await shop.sleep(30_000);
@@ -121,64 +129,84 @@ slow('writes on their way are no difference, but entries that a member rejects a
   await shop.add({ limits: { maxValueBytes: 10 } });
   shop.flags(1).set('large', 'x'.repeat(100));
   await shop.sleep(5_000);
-  assert.match((await shop.run(['status'])).output, /shop\/flags: 1 key differs \(large\); behind: d5/);
+  assert.match(
+    (await shop.run(['status'])).output,
+    /shop\/flags: 1 key differs \(large\); behind: d5/,
+  );
   timer.cancel();
   await shop.close();
 });
 
-slow('a full disk, a blocked loop, a wrong key, a slow reader and a failing task are named until cured', async () => {
-  const shop = await Shop.of(3);
-  const faults = { last: true };
-  const runtime = createMemoryRuntime({ network: shop.network, host: '10.1.0.4', seed: 4 });
-  const disk = new MemoryFiles().store(runtime.clock);
-  const full = (write: FileStore['write']): FileStore['write'] => (path, text, done) => {
-    if (!faults.last) return write(path, text, done);
-    runtime.clock.schedule(0, () => done(new TransportError('ERR_FILE', 'no space left')));
-  };
-  faults.last = false;
-  const files = { ...disk, write: full(disk.write), append: full(disk.append) };
-  await shop.add({ runtime: { ...runtime, files }, tables: { file: 'tables.db' } });
-  faults.last = true;
-  shop.flags(1).set('checkout', true);
-  const stranger = await shop.spawnDb({ encryption: { keys: ['09'.repeat(32)] } });
-  await shop.settle(stranger.db.join(async function* () { yield ['10.1.0.1']; }));
-  const orders = (at: number) => shop.node(at).db.network('shop')!.channel('orders', utf8());
-  const pause = (ms: number) => new Promise<void>((resolve) => shop.clock.schedule(ms, resolve));
-  const cron = cronCoordinator(shop.node(1).db.network('shop')!);
-  const repeat = async (ms: number, step: () => unknown): Promise<void> => {
-    while (shop.node(1).db.node.isOpen) {
-      await pause(ms);
-      await (async () => step())().catch(() => undefined);
+slow(
+  'a full disk, a blocked loop, a wrong key, a slow reader and a failing task are named until cured',
+  async () => {
+    const shop = await Shop.of(3);
+    const faults = { last: true };
+    const runtime = createMemoryRuntime({ network: shop.network, host: '10.1.0.4', seed: 4 });
+    const disk = new MemoryFiles().store(runtime.clock);
+    const full =
+      (write: FileStore['write']): FileStore['write'] =>
+      (path, text, done) => {
+        if (!faults.last) return write(path, text, done);
+        runtime.clock.schedule(0, () => done(new TransportError('ERR_FILE', 'no space left')));
+      };
+    faults.last = false;
+    const files = { ...disk, write: full(disk.write), append: full(disk.append) };
+    await shop.add({ runtime: { ...runtime, files }, tables: { file: 'tables.db' } });
+    faults.last = true;
+    shop.flags(1).set('checkout', true);
+    const stranger = await shop.spawnDb({ encryption: { keys: ['09'.repeat(32)] } });
+    await shop.settle(
+      stranger.db.join(async function* () {
+        yield ['10.1.0.1'];
+      }),
+    );
+    const orders = (at: number) => shop.node(at).db.network('shop')!.channel('orders', utf8());
+    const pause = (ms: number) => new Promise<void>((resolve) => shop.clock.schedule(ms, resolve));
+    const cron = cronCoordinator(shop.node(1).db.network('shop')!);
+    const repeat = async (ms: number, step: () => unknown): Promise<void> => {
+      while (shop.node(1).db.node.isOpen) {
+        await pause(ms);
+        await (async () => step())().catch(() => undefined);
+      }
+    };
+    void (async () => {
+      for await (const message of orders(3).watch()) if (faults.last && message) await pause(2_000);
+    })();
+    void repeat(200, () => faults.last && orders(1).publish('x'.repeat(50_000)));
+    void repeat(5_000, () => faults.last && shop.node(2).runtime.pause(600));
+    void repeat(10_000, () => cron.run('report', () => assert.ok(!faults.last, 'no printer')));
+    await shop.sleep(FIVE_MINUTES);
+    const { output } = await shop.run(['status']);
+    for (const expected of [
+      /^shop: DEGRADED, 4 members, 5 problems$/m,
+      /d4 has been unable to write tables.db for \d min: no space left/,
+      /d3 reads the channel shop\/orders too slowly: .* at d1/,
+      /the task shop\/report failed on d1: no printer/,
+      /the event loop of d2 stalls: up to \d+ ms, 1\d % of the last minute/,
+      /WARN_FOREIGN_TRAFFIC.*10\.1\.0\.5.* key/,
+    ]) {
+      assert.match(output, expected);
     }
-  };
-  void (async () => {
-    for await (const message of orders(3).watch()) if (faults.last && message) await pause(2_000);
-  })();
-  void repeat(200, () => faults.last && orders(1).publish('x'.repeat(50_000)));
-  void repeat(5_000, () => faults.last && shop.node(2).runtime.pause(600));
-  void repeat(10_000, () => cron.run('report', () => assert.ok(!faults.last, 'no printer')));
-  await shop.sleep(FIVE_MINUTES);
-  const { output } = await shop.run(['status']);
-  for (const expected of [
-    /^shop: DEGRADED, 4 members, 5 problems$/m,
-    /d4 has been unable to write tables.db for \d min: no space left/,
-    /d3 reads the channel shop\/orders too slowly: .* at d1/,
-    /the task shop\/report failed on d1: no printer/,
-    /the event loop of d2 stalls: up to \d+ ms, 1\d % of the last minute/,
-    /WARN_FOREIGN_TRAFFIC.*10\.1\.0\.5.* key/,
-  ]) {
-    assert.match(output, expected);
-  }
-  assert.match((await shop.run(['channels'])).output, /^shop +orders +d3 +d1 +\d+ /m);
-  assert.match((await shop.run(['cron'])).output, /^shop +report +d1 +\S+Z +failed .* no printer$/m);
-  faults.last = false;
-  await shop.settle(stranger.db.close());
-  await shop.sleep(160_000);
-  await assertFine(shop);
-  const { cured } = JSON.parse((await shop.run(['doctor', '--json'])).output) as { cured: { code: string }[] };
-  assert.deepEqual([...new Set(cured.map(({ code }) => code))], ['file', 'stall', 'WARN_FOREIGN_TRAFFIC']);
-  await shop.close();
-});
+    assert.match((await shop.run(['channels'])).output, /^shop +orders +d3 +d1 +\d+ /m);
+    assert.match(
+      (await shop.run(['cron'])).output,
+      /^shop +report +d1 +\S+Z +failed .* no printer$/m,
+    );
+    faults.last = false;
+    await shop.settle(stranger.db.close());
+    await shop.sleep(160_000);
+    await assertFine(shop);
+    const { cured } = JSON.parse((await shop.run(['doctor', '--json'])).output) as {
+      cured: { code: string }[];
+    };
+    assert.deepEqual(
+      [...new Set(cured.map(({ code }) => code))],
+      ['file', 'stall', 'WARN_FOREIGN_TRAFFIC'],
+    );
+    await shop.close();
+  },
+);
 
 test('watch moves on when the machine of its member vanishes', async () => {
   const shop = await Shop.of(2);
@@ -207,7 +235,8 @@ test('presence lists topics and decodes users, without those who left', async ()
 });
 
 test('a status with fields of any type is read without an exception', () => {
-  const fields = 'member stalls lastMinute keys traffic timings refusedBy limit warning suspect by network lag gone file backlog report';
+  const fields =
+    'member stalls lastMinute keys traffic timings refusedBy limit warning suspect by network lag gone file backlog report';
   for (const junk of [null, 1, 'x', [], [null], {}, { kind: 'task', task: [] }]) {
     const line = Object.fromEntries(fields.split(' ').map((name) => [name, junk]));
     const status = readStatus([line, line]);

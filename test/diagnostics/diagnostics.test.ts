@@ -187,9 +187,7 @@ test('a node is ready once it holds the tables of its networks, until it leaves'
 test('every metric exists from the start, including those that the dashboard and alerts use', async () => {
   await simulate({ seed: 3, nodes: 1 }, ({ nodes }) => {
     const { body } = get(diagnostics(nodes[0]!.db), '/metrics');
-    const names = new Set(
-      [...body.matchAll(/^# TYPE (networkdb_\w+) /gm)].map((m) => m[1]),
-    );
+    const names = new Set([...body.matchAll(/^# TYPE (networkdb_\w+) /gm)].map((m) => m[1]));
     assert.ok(names.size > 25);
     for (const [name] of COUNTERS) assert.ok(names.has(name), name);
     assert.match(body, /^networkdb_limit_allowed\{limit="maxEntries"\} 1000000$/m);

@@ -28,7 +28,11 @@ void test('in Chromium, the page follows a cluster through a split and back', as
     await shop.add({ nodeName: `api-${at}`, hostname: `node-${at}.shop`, tags });
   }
   const network = shop.node(1).db.network('shop')!;
-  for (const [key, value] of Object.entries({ checkout: 'v1', 'dark-mode': true, [MARKUP]: MARKUP })) {
+  for (const [key, value] of Object.entries({
+    checkout: 'v1',
+    'dark-mode': true,
+    [MARKUP]: MARKUP,
+  })) {
     shop.flags(1).set(key, value);
   }
   const sessions = network.table('sessions', json(), { lifetime: 'network' });
@@ -47,19 +51,35 @@ void test('in Chromium, the page follows a cluster through a split and back', as
     let text = '';
     for (let tries = 0; tries < 600 && !pattern.test(text); tries += 1) {
       await Promise.all([wait(100), shop.sleep(500)]);
-      text = String(await evaluate(`document.querySelector('${selector}')?.innerText`)).replace(/\s+/g, ' ');
+      text = String(await evaluate(`document.querySelector('${selector}')?.innerText`)).replace(
+        /\s+/g,
+        ' ',
+      );
     }
     assert.match(text, pattern);
   };
   const press = async (key: string, text = ''): Promise<void> => {
     const event = { key, text, windowsVirtualKeyCode: key === 'Tab' ? 9 : 13 };
-    for (const type of ['keyDown', 'keyUp']) await call('Input.dispatchKeyEvent', { type, ...event });
+    for (const type of ['keyDown', 'keyUp'])
+      await call('Input.dispatchKeyEvent', { type, ...event });
   };
   const photograph = async (name: string, width: number, scheme: string): Promise<void> => {
-    await call('Emulation.setEmulatedMedia', { features: [{ name: 'prefers-color-scheme', value: scheme }] });
-    await call('Emulation.setDeviceMetricsOverride', { width, height: 860, deviceScaleFactor: 1, mobile: false });
-    assert.ok(await evaluate('scrollTo(0, 0), document.documentElement.scrollWidth <= innerWidth'), name);
-    const { data } = await call<{ data: string }>('Page.captureScreenshot', { captureBeyondViewport: true });
+    await call('Emulation.setEmulatedMedia', {
+      features: [{ name: 'prefers-color-scheme', value: scheme }],
+    });
+    await call('Emulation.setDeviceMetricsOverride', {
+      width,
+      height: 860,
+      deviceScaleFactor: 1,
+      mobile: false,
+    });
+    assert.ok(
+      await evaluate('scrollTo(0, 0), document.documentElement.scrollWidth <= innerWidth'),
+      name,
+    );
+    const { data } = await call<{ data: string }>('Page.captureScreenshot', {
+      captureBeyondViewport: true,
+    });
     writeFileSync(`.test-dist/page-${name}.png`, data, 'base64');
   };
 
@@ -82,13 +102,18 @@ void test('in Chromium, the page follows a cluster through a split and back', as
   shop.split(3);
   await shop.kill(7);
   shop.flags(5).set('checkout', 'v2');
-  await shows('#verdict', /SPLIT.* api-1 api-2 api-3 \| api-4 api-5 api-6: UDP and TCP are blocked.*\(checkout\)/);
+  await shows(
+    '#verdict',
+    /SPLIT.* api-1 api-2 api-3 \| api-4 api-5 api-6: UDP and TCP are blocked.*\(checkout\)/,
+  );
   await shows('#members', /Version api-7 failed .* api-4 cut off/);
   await shows('#timeline', /fail api-7/);
   await shows('#traffic', /last [3-9]\d s|min/);
   assert.equal(await evaluate('document.activeElement.value'), 'ER-217');
   assert.equal(await evaluate('document.querySelectorAll(".reach line.bad").length'), 9);
-  await evaluate('document.querySelector(".browser button").click(), document.activeElement.blur()');
+  await evaluate(
+    'document.querySelector(".browser button").click(), document.activeElement.blur()',
+  );
   await shows('.entries', /checkout/);
   await photograph('phone', 390, 'light');
   await photograph('dark', 1200, 'dark');
@@ -101,7 +126,8 @@ void test('in Chromium, the page follows a cluster through a split and back', as
   await call('Input.insertText', { text: 'replaced' });
   await shows('#members tbody', /^api-7 replaced (?!.*api-)/);
   assert.equal(await evaluate('window.isSamePage'), true);
-  const foreign = 'performance.getEntriesByType("resource").filter(({ name }) => !name.startsWith(location.href))';
+  const foreign =
+    'performance.getEntriesByType("resource").filter(({ name }) => !name.startsWith(location.href))';
   assert.equal(await evaluate(`${foreign}.length`), 0);
 
   await shop.kill(1);

@@ -68,4 +68,3 @@ export async function openPage(t: TestContext, url: string): Promise<Call> {
   await call('Page.navigate', { url });
   return call;
 }
-

@@ -19,7 +19,7 @@ export class Shop extends Cluster {
   /** Starts a member, which joins through all others that still run. */
   async add(options: NetworkDBOptions = {}): Promise<ClusterNode> {
     const seeds = this.dbs.filter(({ db }) => db.node.isOpen).map(({ host }) => host);
-    const node = await this.spawnDb({ encryption: { keys: [KEY] }, ...options });
+    const node = await this.spawnDb({ encryption: { keys: [KEY] }, hostname: 'host', ...options });
     if (seeds.length > 0) await this.settle(node.db.join(seeds));
     await this.settle(node.db.joinNetwork('shop'));
     return node;

@@ -17,7 +17,9 @@ export const ui: Command = {
     const { url, closed } = await servePrivately(port, (request, response) => {
       const { name, query } = targetOf(request.url ?? '');
       const isLocal = refusedHost(request, new Set()) === null;
-      const refusal = isLocal ? refuseMethod(request.method) : plain(403, 'only for this machine\n');
+      const refusal = isLocal
+        ? refuseMethod(request.method)
+        : plain(403, 'only for this machine\n');
       send(response, refusal ?? page.file(name, query));
     }).catch((error: unknown) => {
       throw new Failure(EXIT.usage, `cannot serve the page: ${(error as Error).message}`);

@@ -7,16 +7,22 @@ import { LOCAL_FEATURES } from './capabilities.ts';
 export class OwnProfile {
   #profile: MemberProfile;
   readonly #goLevel: number | null;
+  readonly #startedAt: number | undefined;
 
   /** @param goLevel - the Go NetworkDB level to announce, or null if no Go node reads it */
-  constructor(profile: MemberProfile, goLevel: number | null) {
+  constructor(profile: MemberProfile, goLevel: number | null, startedAt?: number) {
+    this.#startedAt = startedAt;
     this.#profile = profile;
     this.#goLevel = goLevel;
   }
 
   /** The node's metadata. */
   metadata(): Uint8Array {
-    return encodeCapabilities(LOCAL_FEATURES, encodeProfile(this.#profile), this.#goLevel);
+    return encodeCapabilities(
+      LOCAL_FEATURES,
+      encodeProfile(this.#profile, this.#startedAt),
+      this.#goLevel,
+    );
   }
 
   /** Changes the profile. @param announce - tells the cluster; if it throws, nothing has changed */

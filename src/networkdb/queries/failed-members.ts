@@ -1,3 +1,4 @@
+import { NO_BYTES, startOf } from '../../codec/index.ts';
 import type { Member } from '../../memberlist/index.ts';
 import { formatAddress } from '../../runtime/index.ts';
 import type { Uses } from '../context.ts';
@@ -23,7 +24,7 @@ export interface FailedMember {
   readonly isReplaced: boolean;
 }
 
-type Context = Uses<'attachments' | 'clock' | 'localName' | 'nodes' | 'replica'>;
+type Context = Uses<'clock' | 'localName' | 'nodes' | 'replica'>;
 
 /** The failed members that this node remembers. */
 export class FailedMembers {
@@ -56,9 +57,9 @@ export class FailedMembers {
     const at = clock.now();
     const spare = this.#spare.filter((one) => one.name !== member.name && at - one.at < SURGE_MS);
     const hasFailed = nodes.isFailed(member.name);
-    const since = hasFailed ? (this.#startOf(member.name) ?? Infinity) : -Infinity;
+    const since = hasFailed ? (startOf(member.metadata) ?? Infinity) : -Infinity;
     const [successor] = spare
-      .map(({ name }) => ({ name, start: this.#startOf(name) ?? 0 }))
+      .map(({ name }) => ({ name, start: startOf(nodes.get(name)?.metadata ?? NO_BYTES) ?? 0 }))
       .filter(({ start }) => start > since + GENERATION_MS)
       .sort((a, b) => b.start - a.start);
     this.#spare = spare.filter(({ name }) => name !== successor?.name);
@@ -86,17 +87,6 @@ export class FailedMembers {
     this.#failures.delete(name);
     this.#state.replica.depart(record);
     return true;
-  }
-
-  /** The Lamport time at which a node joined its first network. These clocks start at the date, in milliseconds. */
-  #startOf(name: string): number | null {
-    const { attachments, localName } = this.#state;
-    const known =
-      name === localName
-        ? attachments.ownList()
-        : [...attachments.networksOf(name)].map((network) => attachments.peer(name, network));
-    const times = [...known].flatMap((attachment) => attachment?.time ?? []);
-    return times.length === 0 ? null : Math.min(...times);
   }
 }
 

@@ -57,7 +57,10 @@ const TASKS: readonly Column<ViewTask>[] = [
   { title: 'Task', cell: ({ network, task }) => <strong>{`${network}/${task}`}</strong> },
   { title: 'Outcome', cell: ({ outcome }) => badge(outcome) },
   { title: 'Runner', cell: ({ runner }) => runner },
-  { title: 'Last run', cell: ({ lastRunAt }) => (lastRunAt === null ? null : new Date(lastRunAt).toLocaleString()) },
+  {
+    title: 'Last run',
+    cell: ({ lastRunAt }) => (lastRunAt === null ? null : new Date(lastRunAt).toLocaleString()),
+  },
   { title: 'Took', cell: ({ tookMs }) => time(tookMs), kind: 'number' },
   { title: 'Error', cell: ({ error }) => error },
 ];

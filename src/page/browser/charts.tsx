@@ -27,12 +27,21 @@ export function Charts({ history }: { history: readonly ViewSample[] }): JSX.Ele
   );
 }
 
-function Chart({ series, history }: { series: Series; history: readonly ViewSample[] }): JSX.Element {
+function Chart({
+  series,
+  history,
+}: {
+  series: Series;
+  history: readonly ViewSample[];
+}): JSX.Element {
   const { title, field, shown, least } = series;
   const peak = Math.max(0, ...history.map((sample) => sample[field]));
   const spanMs = Math.max(1, history[0]?.agoMs ?? 0);
   const points = history
-    .map((sample) => `${100 - (100 * sample.agoMs) / spanMs},${39 - (37 * sample[field]) / Math.max(least, peak)}`)
+    .map(
+      (sample) =>
+        `${100 - (100 * sample.agoMs) / spanMs},${39 - (37 * sample[field]) / Math.max(least, peak)}`,
+    )
     .join(' ');
   const latest = history.at(-1);
   return (
@@ -41,7 +50,12 @@ function Chart({ series, history }: { series: Series; history: readonly ViewSamp
         <span class="dim">{title}</span>
         <strong>{latest === undefined ? '–' : shown(latest[field])}</strong>
       </figcaption>
-      <svg viewBox="0 0 100 40" preserveAspectRatio="none" role="img" aria-label={`${title}: at most ${shown(peak)}`}>
+      <svg
+        viewBox="0 0 100 40"
+        preserveAspectRatio="none"
+        role="img"
+        aria-label={`${title}: at most ${shown(peak)}`}
+      >
         {history.length > 1 && <polygon points={`0,40 ${points} 100,40`} />}
         <polyline points={points} />
       </svg>
@@ -52,7 +66,12 @@ function Chart({ series, history }: { series: Series; history: readonly ViewSamp
 
 const SERIES: readonly Series[] = [
   { title: 'Sent', field: 'bytesPerSecond', shown: (bytes) => `${size(bytes)}/s`, least: 1_000 },
-  { title: 'Packets', field: 'packetsPerSecond', shown: (packets) => `${count(packets)}/s`, least: 10 },
+  {
+    title: 'Packets',
+    field: 'packetsPerSecond',
+    shown: (packets) => `${count(packets)}/s`,
+    least: 10,
+  },
   { title: 'Worst table lag', field: 'lagMs', shown: duration, least: 1_000 },
   { title: 'Worst loop delay', field: 'loopMs', shown: duration, least: 50 },
 ];

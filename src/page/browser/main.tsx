@@ -21,7 +21,9 @@ import { TONES, Verdict } from './verdict.tsx';
 function App(): JSX.Element {
   const [choice, choose] = useState<MemberChoice>({ filter: '', from: 0 });
   const query = new URLSearchParams({ filter: choice.filter, from: String(choice.from) });
-  const polled = usePolled<ViewAnswer>(`view.json?${query.toString()}`, (data) => (data?.view === null ? 300 : 1_000));
+  const polled = usePolled<ViewAnswer>(`view.json?${query.toString()}`, (data) =>
+    data?.view === null ? 300 : 1_000,
+  );
   const view = polled.data?.view ?? null;
   const error = polled.error ?? polled.data?.error ?? null;
   const verdict = error === null ? view?.verdict : 'NO CONTACT';
@@ -34,7 +36,9 @@ function App(): JSX.Element {
         <div>
           <h1>{view?.name ?? 'networkdb'}</h1>
           <span role="status">
-            {verdict && <Badge tone={verdict === 'NO CONTACT' ? 'bad' : TONES[verdict]}>{verdict}</Badge>}
+            {verdict && (
+              <Badge tone={verdict === 'NO CONTACT' ? 'bad' : TONES[verdict]}>{verdict}</Badge>
+            )}
           </span>
           <nav aria-label="Sections">
             {SECTIONS.map((name) => (
@@ -42,7 +46,9 @@ function App(): JSX.Element {
             ))}
           </nav>
           {view !== null && error === null && (
-            <span class="dim age">{view.ageMs < 5_000 ? 'live' : `${duration(view.ageMs)} old`}</span>
+            <span class="dim age">
+              {view.ageMs < 5_000 ? 'live' : `${duration(view.ageMs)} old`}
+            </span>
           )}
         </div>
       </header>

@@ -19,7 +19,11 @@ export function Members(props: {
   const { filter } = props.choice;
   const goTo = (start: number) => (): void => props.choose({ filter, from: Math.max(0, start) });
   const search = (
-    <Search label="Filter by name, host, tag or state" value={filter} onChange={(text) => props.choose({ filter: text, from: 0 })} />
+    <Search
+      label="Filter by name, host, tag or state"
+      value={filter}
+      onChange={(text) => props.choose({ filter: text, from: 0 })}
+    />
   );
   return (
     <Section id="members" title="Members" aside={search}>
@@ -58,7 +62,8 @@ const COLUMNS: readonly Column<ViewMember>[] = [
   { title: 'Address', cell: ({ address }) => address, kind: 'code' },
   {
     title: 'Tags',
-    cell: ({ tags }) => (tags.length === 0 ? null : tags.map((tag) => <span class="tag">{tag}</span>)),
+    cell: ({ tags }) =>
+      tags.length === 0 ? null : tags.map((tag) => <span class="tag">{tag}</span>),
   },
   { title: 'Lag', cell: ({ lagMs }) => time(lagMs), kind: 'number' },
   { title: 'Loop', cell: ({ loopMs }) => time(loopMs), kind: 'number' },

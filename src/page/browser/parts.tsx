@@ -22,7 +22,13 @@ export function Section(props: {
   );
 }
 
-export function Badge({ tone, children }: { tone: Tone; children: ComponentChildren }): JSX.Element {
+export function Badge({
+  tone,
+  children,
+}: {
+  tone: Tone;
+  children: ComponentChildren;
+}): JSX.Element {
   return <span class={`badge ${tone}`}>{children}</span>;
 }
 
@@ -70,7 +76,11 @@ export function Rows<Row>(props: {
   );
 }
 
-export function Search(props: { label: string; value: string; onChange: (value: string) => void }): JSX.Element {
+export function Search(props: {
+  label: string;
+  value: string;
+  onChange: (value: string) => void;
+}): JSX.Element {
   return (
     <input
       type="search"
@@ -83,7 +93,11 @@ export function Search(props: { label: string; value: string; onChange: (value: 
 }
 
 /** Buttons for the previous and the next page. They keep the focus when there is none. */
-export function Pager(props: { text: string; back: (() => void) | null; next: (() => void) | null }): JSX.Element | null {
+export function Pager(props: {
+  text: string;
+  back: (() => void) | null;
+  next: (() => void) | null;
+}): JSX.Element | null {
   const { back, next } = props;
   if (back === null && next === null) return null;
   return (

@@ -15,7 +15,10 @@ export function usePolled<T>(url: string, pauseMs: (data: T | null) => number): 
       let data: T | null = null;
       try {
         if (!document.hidden) {
-          data = await fetchJson<T>(url, AbortSignal.any([over.signal, AbortSignal.timeout(15_000)]));
+          data = await fetchJson<T>(
+            url,
+            AbortSignal.any([over.signal, AbortSignal.timeout(15_000)]),
+          );
           setPolled({ data, error: null });
         }
       } catch (error) {

@@ -13,7 +13,11 @@ export function Tables({ tables, showsValues }: Pick<View, 'tables' | 'showsValu
   const found = tables.filter((one) => nameOf(one).toLowerCase().includes(filter.toLowerCase()));
   const chosen = tables.find((one) => one.query === query) ?? found[0];
   return (
-    <Section id="tables" title="Tables" aside={<Search label="Filter tables" value={filter} onChange={setFilter} />}>
+    <Section
+      id="tables"
+      title="Tables"
+      aside={<Search label="Filter tables" value={filter} onChange={setFilter} />}
+    >
       {chosen === undefined ? (
         <p class="none">{tables.length === 0 ? 'No table has entries.' : 'No table matches.'}</p>
       ) : (
@@ -21,7 +25,11 @@ export function Tables({ tables, showsValues }: Pick<View, 'tables' | 'showsValu
           <ul aria-label="Tables">
             {found.map((one) => (
               <li key={one.query}>
-                <button type="button" aria-pressed={one === chosen} onClick={() => setQuery(one.query)}>
+                <button
+                  type="button"
+                  aria-pressed={one === chosen}
+                  onClick={() => setQuery(one.query)}
+                >
                   <span>{nameOf(one)}</span>
                   {one.differs && <Badge tone="bad">differs</Badge>}
                   <span class="dim">{count(one.entries)}</span>
@@ -33,8 +41,8 @@ export function Tables({ tables, showsValues }: Pick<View, 'tables' | 'showsValu
             <Entries key={chosen.query} table={chosen} />
           ) : (
             <p class="none">
-              Entries are hidden. To see them, pass <code>showValues: true</code> to <code>diagnostics()</code>, or
-              run <code>networkdb ui</code>.
+              Entries are hidden. To see them, pass <code>showValues: true</code> to{' '}
+              <code>diagnostics()</code>, or run <code>networkdb ui</code>.
             </p>
           )}
         </div>
@@ -47,15 +55,20 @@ function Entries({ table }: { table: ViewTable }): JSX.Element {
   const [search, setSearch] = useState('');
   /** How each page after the first was reached. */
   const [trail, setTrail] = useState<readonly string[]>([]);
-  const query = [table.query, new URLSearchParams({ search }).toString(), ...trail.slice(-1)].join('&');
+  const query = [table.query, new URLSearchParams({ search }).toString(), ...trail.slice(-1)].join(
+    '&',
+  );
   // A search reads the whole table, so it is repeated less often.
-  const { data, error } = usePolled<EntriesAnswer>(`entries.json?${query}`, () => (search === '' ? 3_000 : 15_000));
+  const { data, error } = usePolled<EntriesAnswer>(`entries.json?${query}`, () =>
+    search === '' ? 3_000 : 15_000,
+  );
   const next = data?.next ?? null;
   const onSearch = (text: string): void => {
     setSearch(text);
     setTrail([]);
   };
-  const lifetime = table.isLasting === null ? '' : table.isLasting ? 'Lasting. ' : 'Owned by its writers. ';
+  const lifetime =
+    table.isLasting === null ? '' : table.isLasting ? 'Lasting. ' : 'Owned by its writers. ';
   return (
     <div class="entries">
       <div class="head">
@@ -63,12 +76,18 @@ function Entries({ table }: { table: ViewTable }): JSX.Element {
         <Search label="Search keys" value={search} onChange={onSearch} />
       </div>
       <div class="scroll" tabIndex={0} role="region" aria-label="Entries">
-        <Rows columns={COLUMNS} rows={data?.entries ?? []} ifNone={data === null ? 'Loading…' : 'No key matches.'} />
+        <Rows
+          columns={COLUMNS}
+          rows={data?.entries ?? []}
+          ifNone={data === null ? 'Loading…' : 'No key matches.'}
+        />
       </div>
       <Pager
         text={`Page ${trail.length + 1}`}
         back={trail.length > 0 ? () => setTrail(trail.slice(0, -1)) : null}
-        next={next === null ? null : () => setTrail(trail.includes(next) ? trail : [...trail, next])}
+        next={
+          next === null ? null : () => setTrail(trail.includes(next) ? trail : [...trail, next])
+        }
       />
     </div>
   );
@@ -80,6 +99,10 @@ function nameOf({ network, table }: ViewTable): string {
 
 const COLUMNS: readonly Column<EntriesAnswer['entries'][number]>[] = [
   { title: 'Key', cell: ({ key }) => <strong>{key}</strong> },
-  { title: 'Value', cell: ({ value, isCut }) => <code>{isCut ? `${value}…` : value}</code>, kind: 'wide' },
+  {
+    title: 'Value',
+    cell: ({ value, isCut }) => <code>{isCut ? `${value}…` : value}</code>,
+    kind: 'wide',
+  },
   { title: 'Written by', cell: ({ owner }) => owner },
 ];

@@ -3,7 +3,11 @@ import type { JSX } from 'preact';
 import type { View } from '../view.ts';
 import type { Tone } from './parts.tsx';
 
-export const TONES: Readonly<Record<View['verdict'], Tone>> = { OK: 'good', DEGRADED: 'warn', SPLIT: 'bad' };
+export const TONES: Readonly<Record<View['verdict'], Tone>> = {
+  OK: 'good',
+  DEGRADED: 'warn',
+  SPLIT: 'bad',
+};
 
 /** The verdict, the findings with their fixes, and what is cured. */
 export function Verdict({ view }: { view: View }): JSX.Element {

@@ -75,7 +75,8 @@ export function findFullLimits(members: readonly Answered[]): Finding[] {
 
 /** Files whose latest write failed. */
 export function findUnwritable(members: readonly Answered[]): Finding[] {
-  const fix = 'free space on that disk, or correct the path and its permissions';
+  const fix =
+    'free space on that disk, correct the permissions, or give each process a path of its own';
   return members.flatMap(({ name, status }) =>
     status.files.flatMap(({ path, error, sinceMs }): Finding | [] => {
       if (error !== null) {
@@ -134,6 +135,8 @@ const REPEATED = new Set([
   'WARN_KEY_FILE',
   'WARN_KEY_ROTATION',
   'WARN_LIMIT',
+  'WARN_LISTENER',
+  'WARN_MEMBER_BEHIND',
   'WARN_OVERSIZE',
   'WARN_SEEDS',
   'WARN_UNREACHED',

@@ -18,7 +18,10 @@ export interface PrivateServer {
  * @param port - 0 for any free one
  * @throws Error if the port cannot be bound
  */
-export async function servePrivately(port: number, listener: RequestListener): Promise<PrivateServer> {
+export async function servePrivately(
+  port: number,
+  listener: RequestListener,
+): Promise<PrivateServer> {
   const folder = `/${randomBytes(16).toString('hex')}/`;
   const digest = (text: string): Buffer => createHash('sha256').update(text).digest();
   const server = createServer((request, response) => {
