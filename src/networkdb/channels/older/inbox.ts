@@ -44,7 +44,7 @@ class Session {
   unackedBytes = 0;
   receiptTimer: Timer | null = null;
   /** One for each channel whose reader is behind. */
-  readonly pauses = new Set<object>();
+  readonly pauses: Set<object> = new Set();
 
   constructor(greeting: ChannelGreeting) {
     this.greeting = greeting;
