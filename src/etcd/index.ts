@@ -3,8 +3,8 @@
  */
 
 export type { RecordedAgent } from './agents.ts';
-export type { CompactOptions, EndOptions, Etcd, LeadOptions } from './etcd.ts';
-export { etcd } from './etcd.ts';
+export type { CompactOptions, EndOptions, LeadOptions } from './etcd.ts';
+export { Etcd, etcd } from './etcd.ts';
 export type { HeartbeatOptions } from './heartbeat.ts';
 export { parseDiscoveryOptions } from './heartbeat.ts';
 export type { Term } from './lead.ts';

@@ -23,6 +23,8 @@ export class GatewayDirectory {
   readonly #settings: Table<number>;
   #list: Uint8Array | null = null;
   #agreedMs: number | null = null;
+  #weight = 0;
+  #isPaused = false;
 
   constructor(network: Network, url: string, heartbeatMs: number) {
     this.#network = network;
@@ -46,8 +48,27 @@ export class GatewayDirectory {
 
   /** Publishes this gateway with the given weight. */
   setWeight(weight: number): void {
-    this.#gateways.set(this.#network.node.name, { url: this.#url, weight });
+    this.#weight = weight;
+    this.#gateways.set(this.#network.node.name, {
+      url: this.#url,
+      weight: this.#isPaused ? 0 : weight,
+    });
     this.#list = null;
+  }
+
+  /** Publishes the weight 0 while paused, and the gateway's own weight afterwards. */
+  setPaused(isPaused: boolean): void {
+    if (isPaused === this.#isPaused) return;
+    this.#isPaused = isPaused;
+    this.setWeight(this.#weight);
+  }
+
+  /** Whether another gateway takes agents. */
+  get hasOthers(): boolean {
+    for (const { key, value } of this.#gateways.entries({ limit: MAX_GATEWAYS })) {
+      if (key !== this.#network.node.name && value.weight > 0) return true;
+    }
+    return false;
   }
 
   /** The list of gateways as a message to agents. */

@@ -135,6 +135,8 @@ export class Gateway<State = unknown, Request = unknown> implements AsyncDisposa
   readonly #handshakes: Handshakes<Request>;
   readonly #end = new AbortController();
   readonly #onClose: () => void;
+  /** Set while the node drains and another gateway can take its agents. */
+  #shedding: AbortController | null = null;
 
   /**
    * Use `serveAgents`.
@@ -174,6 +176,7 @@ export class Gateway<State = unknown, Request = unknown> implements AsyncDisposa
         this.#directory.refresh();
         this.#subscriptions.sweep();
         this.#relay.sweep();
+        this.#followNode();
       },
     });
     const authorizer = new Authorizer(network.node, authorize);
@@ -183,6 +186,7 @@ export class Gateway<State = unknown, Request = unknown> implements AsyncDisposa
       admit: (admission) => this.#sessions.admit(admission),
     });
     this.#directory.setWeight(weight);
+    this.#followNode();
     const stopReporting = network.node.report(() => {
       const { connected: agents, waiting, pendingRequests, heldRequests } = this.stats();
       return [
@@ -203,7 +207,7 @@ export class Gateway<State = unknown, Request = unknown> implements AsyncDisposa
 
   /** Whether another connection from this address must be refused. @internal */
   isFull(address: string): boolean {
-    return this.#end.signal.aborted || this.#handshakes.isFull(address);
+    return this.#end.signal.aborted || this.#shedding !== null || this.#handshakes.isFull(address);
   }
 
   /**
@@ -235,6 +239,7 @@ export class Gateway<State = unknown, Request = unknown> implements AsyncDisposa
 
   /**
    * Sets the weight to 0 and gradually moves all agents to other gateways. Call it before `close()`.
+   * `db.drain()` starts the same move, but cannot be awaited.
    * Each agent first gets its pending answers, which time out after 30 s. Its next gateway runs newer requests.
    *
    * @throws StateError `ERR_CLOSED`, `ERR_ARGUMENT_INVALID`; ConfigError; the signal's reason (the weight stays 0)
@@ -249,6 +254,35 @@ export class Gateway<State = unknown, Request = unknown> implements AsyncDisposa
       validator.throwIfAny();
     }
     this.#directory.setWeight(0);
+    await this.#moveAgents(options);
+  }
+
+  /** Follows `db.drain()` and `db.resume()`. */
+  #followNode(): void {
+    const { node } = this.#network;
+    try {
+      this.#directory.setPaused(node.isDraining);
+      const mustShed = node.isDraining && this.#directory.hasOthers;
+      if (mustShed === (this.#shedding !== null)) return;
+      this.#shedding?.abort();
+      this.#shedding = mustShed ? new AbortController() : null;
+      if (this.#shedding !== null) void this.#shed(this.#shedding.signal);
+    } catch (error) {
+      node.logger.debug({ error }, 'gateway: its node has left or is closed');
+    }
+  }
+
+  async #shed(signal: AbortSignal): Promise<void> {
+    try {
+      // Handshakes that had begun may still admit agents.
+      do await this.#moveAgents({ signal });
+      while (this.#handshakes.count > 0 || this.#sessions.connected().length > 0);
+    } catch {
+      // The node has resumed, or the gateway is closed.
+    }
+  }
+
+  async #moveAgents(options: DrainOptions): Promise<void> {
     const { clock } = this.#network.node;
     const signal = AbortSignal.any([this.#end.signal, ...(options.signal ? [options.signal] : [])]);
     // Let the new gateway list reach the agents first.

@@ -3,7 +3,8 @@
  */
 
 export type { AgentInfo, Agents } from './agents.ts';
-export type { DrainOptions, Gateway, GatewayOptions, GatewayStats } from './gateway.ts';
+export type { DrainOptions, GatewayOptions, GatewayStats } from './gateway.ts';
+export { Gateway } from './gateway.ts';
 export type { AgentGrant } from './grants.ts';
 export type { AgentRecording, AgentStore } from './recorder.ts';
 export type { ServeAgentsOptions } from './serve.ts';

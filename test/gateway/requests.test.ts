@@ -183,3 +183,32 @@ test('when the leader crashes, only the request that it had is lost', async () =
     assert.deepEqual(ran, bodies);
   });
 });
+
+test('a draining member gives up its agents and takes none until it resumes, unless it is the last', async () => {
+  await simulate({ nodes: 2 }, async (world) => {
+    const fleet = new SimFleet(world, {
+      onRequest: (_, body) => world.sleep(300).then(() => body),
+    });
+    for (const node of world.nodes) await fleet.serve(node);
+    const connectedAfter = async (ms: number): Promise<number[]> => {
+      await world.sleep(ms);
+      return fleet.gateways.map(({ gateway }) => gateway.stats().connected);
+    };
+    const gateways = [fleet.gateways[0]!.url];
+    const work = ['ann', 'bob', 'cy'].map(async (id) => {
+      const agent = fleet.connect(id, { gateways });
+      for (let step = 0; step < 40; step += 1) assert.equal(await agent.request(step), step);
+    });
+    assert.deepEqual(await connectedAfter(1_000), [3, 0]);
+    world.node('n1').db.drain();
+    assert.deepEqual(await connectedAfter(3_000), [0, 3]);
+    const late = fleet.connect('dee', { gateways });
+    assert.deepEqual(await connectedAfter(1_000), [0, 3]);
+    late.close();
+    world.node('n2').db.drain();
+    assert.deepEqual(await connectedAfter(3_000), [0, 3]);
+    world.node('n1').db.resume();
+    assert.deepEqual(await connectedAfter(4_000), [3, 0]);
+    await Promise.all(work);
+  });
+});
