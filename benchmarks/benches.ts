@@ -12,7 +12,7 @@ import { memory } from './networkdb/memory.bench.ts';
 import { writes } from './networkdb/writes.bench.ts';
 import { TODAY } from './networkdb/engine.ts';
 import { idle, killed } from './clusters/quiet.bench.ts';
-import { besideRedis, besideRedisAdapter } from './redis/beside-redis.bench.ts';
+import { LOAD_BENCHES } from './brokers/workloads.ts';
 import { manyCreates, oneCreate } from './clusters/spread.bench.ts';
 import { largeValues, sync, syncCold, syncGoWire } from './clusters/sync.bench.ts';
 import { besideSwim, besideSwimFast } from './swim/beside-swim.bench.ts';
@@ -57,6 +57,5 @@ export const BENCHES: readonly AnyBench[] = [
   ...CLUSTER_BENCHES,
   besideSwim,
   besideSwimFast,
-  besideRedis,
-  besideRedisAdapter,
+  ...LOAD_BENCHES,
 ];

@@ -7,6 +7,8 @@ export interface Row {
   readonly bench: string;
   readonly size: number;
   readonly figure: string;
+  /** The part of the benchmark that yields the figure, if it has parts. Only the parts of chosen rows run. */
+  readonly part?: string;
   readonly unit: Unit;
   /** The largest acceptable ratio of ours to the peer's, or null for no target. */
   readonly target: number | null;
@@ -18,7 +20,7 @@ export interface Row {
 
 /** The unit of a figure. */
 export type Unit =
-  'ns' | 'ms' | 'ms cpu' | 'ms cpu/s' | 'bytes' | 'bytes/s' | '1/s' | 'members' | 'times';
+  'ns' | 'ms' | 'us cpu' | 'ms cpu' | 'ms cpu/s' | 'bytes' | 'bytes/s' | '1/s' | 'members' | 'times';
 
 type Figure = readonly [name: string, figure: string, target: number | null, unit?: Unit];
 

@@ -6,11 +6,11 @@ import { numberOf, readValues, UsageError } from '../testkit/report/command.ts';
 import { Progress } from '../testkit/report/progress.ts';
 import { tableText } from '../testkit/report/report.ts';
 import { commitHere } from '../testkit/report/save.ts';
-import type { Figures } from './framework/bench.ts';
+import type { Extent, Figures } from './framework/bench.ts';
 import { compareText } from './framework/compare.ts';
 import type { Side } from './framework/programs.ts';
-import { buildGo, buildReleased, fetchSwim, findRedis, OURS, play } from './framework/programs.ts';
-import { REDIS_ROWS } from './redis/rows.ts';
+import { buildGo, buildReleased, fetchSwim, findBroker, OURS, play } from './framework/programs.ts';
+import { brokerRows } from './brokers/rows.ts';
 import type { BenchReport } from './framework/report.ts';
 import { failuresText, growthTable, rowsTable } from './framework/report.ts';
 import type { Failure, PairOfRuns } from './framework/results.ts';
@@ -27,16 +27,19 @@ import { SWIM_ROWS } from './swim/rows.ts';
 const BENCH: Command = {
   name: 'bench',
   summary:
-    'Measures time, memory and traffic, optionally against Go, swim, Redis or the first release.',
+    'Measures time, memory and traffic, optionally against Go, swim, Redis, NATS or the first release.',
   help: `  --against go    compare with Go's memberlist and NetworkDB; builds benchmarks/go, needs Go
   --against swim  compare process clusters with the npm package swim, which it downloads
-  --against redis compare channels and the socket.io adapter with Redis; starts a redis-server on loopback
+  --against redis, --against nats
+                  compare tables, presence, channels and socket.io under load; starts a server
+                  with TLS on loopback, and downloads its client
   --against released
                   compare the codec and tables with the first release, which it builds from git
   --rows WORDS    comma-separated rows to run: part of a row name, a benchmark (lzw),
-                  or a benchmark and size (creates:10000)
+                  or a benchmark and its size or part (creates:10000, load-tables:flood)
   --runs N        runs per benchmark and side (default 1 to 5, fewer for slow benchmarks)
-  --budget MS     measuring time for each microbenchmark figure (default 150)
+  --budget MS     measuring time for each microbenchmark figure (default 150); loads last in proportion
+  --quick         one run with a third of that budget: a rough look
   --json          print one line of JSON instead of tables
   --out FILE      also write the JSON to FILE
   --list          print the names of the rows
@@ -46,6 +49,7 @@ const BENCH: Command = {
     rows: { type: 'string' },
     runs: { type: 'string' },
     budget: { type: 'string' },
+    quick: { type: 'boolean' },
     json: { type: 'boolean' },
     out: { type: 'string' },
     list: { type: 'boolean' },
@@ -76,8 +80,8 @@ const BENCH: Command = {
 function chosenRows(values: CommandValues): readonly Row[] {
   const words = typeof values['rows'] === 'string' ? values['rows'].split(',') : [''];
   const { rows: all } = peerOf(values);
-  const isMeant = ({ name, bench, size }: Row, word: string): boolean =>
-    name.includes(word) || bench === word || `${bench}:${size}` === word;
+  const isMeant = ({ name, bench, size, part }: Row, word: string): boolean =>
+    name.includes(word) || bench === word || `${bench}:${size}` === word || `${bench}:${part ?? size}` === word;
   const unknown = words.filter((word) => !all.some((row) => isMeant(row, word)));
   if (unknown.length > 0) throw new UsageError(`no row matches ${unknown.join(' or ')}`);
   return all.filter((row) => words.some((word) => isMeant(row, word)));
@@ -93,14 +97,15 @@ const NO_PEER: Peer = { rows: ROWS, prepare: async () => Promise.resolve(null) }
 const PEERS: ReadonlyMap<unknown, Peer> = new Map([
   ['go', { rows: ROWS, prepare: buildGo }],
   ['swim', { rows: SWIM_ROWS, prepare: fetchSwim }],
-  ['redis', { rows: REDIS_ROWS, prepare: findRedis }],
+  ['redis', { rows: brokerRows('redis'), prepare: () => findBroker('redis') }],
+  ['nats', { rows: brokerRows('nats'), prepare: () => findBroker('nats') }],
   ['released', { rows: RELEASED_ROWS, prepare: async () => Promise.resolve(buildReleased()) }],
 ]);
 
 function peerOf({ against }: CommandValues): Peer {
   const peer = against === undefined ? NO_PEER : PEERS.get(against);
   if (peer !== undefined) return peer;
-  throw new UsageError('--against must be go, swim, redis or released');
+  throw new UsageError('--against must be go, swim, redis, nats or released');
 }
 
 /** Checks the output file before the long run starts. @throws UsageError if it cannot be written */
@@ -117,9 +122,11 @@ async function measure(
   values: CommandValues,
   onReport: (soFar: BenchReport) => void,
 ): Promise<BenchReport> {
+  const isQuick = values['quick'] === true;
+  const usualRuns = isQuick ? 1 : null;
   const runs =
-    values['runs'] === undefined ? null : numberOf(values, 'runs', 1, { min: 1, max: 1000 });
-  const budgetMs = numberOf(values, 'budget', 150, { min: 1, max: 60_000 });
+    values['runs'] === undefined ? usualRuns : numberOf(values, 'runs', 1, { min: 1, max: 1000 });
+  const budgetMs = numberOf(values, 'budget', isQuick ? 50 : 150, { min: 1, max: 60_000 });
   const load = [loadavg()[0] ?? 0, cpus().length] as const;
   const peer = await peerOf(values).prepare();
   const plays = new Map<string, Row>();
@@ -149,9 +156,12 @@ async function measure(
   };
   for (const [key, row] of plays) {
     const pairs: PairOfRuns[] = [];
+    const { bench, size } = row;
+    const parts = new Set(rows.flatMap((each) => (each.bench === bench ? (each.part ?? []) : [])));
+    const extent = { size, budgetMs, parts: [...parts] };
     for (let at = 0; at < countOf(row); at += 1) {
       const isPeerFirst = at % 2 === 1;
-      pairs.push(await playBoth(row, budgetMs, peer?.side ?? null, { isPeerFirst, failures }));
+      pairs.push(await playBoth(bench, extent, peer?.side ?? null, { isPeerFirst, failures }));
       progress.add(1, key);
     }
     found.set(key, pairs);
@@ -166,14 +176,15 @@ async function measure(
  * benchmarks still run.
  */
 async function playBoth(
-  { bench, size }: Row,
-  budgetMs: number,
+  bench: string,
+  extent: Extent,
   peer: Side | null,
   o: { readonly isPeerFirst: boolean; readonly failures: Failure[] },
 ): Promise<PairOfRuns> {
+  const { size } = extent;
   const playOne = async (side: Side): Promise<Figures> => {
     try {
-      return await play(side, bench, { size, budgetMs });
+      return await play(side, bench, extent);
     } catch (error) {
       o.failures.push({ side: side.name, bench, size, reason: (error as Error).message.trim() });
       return {};

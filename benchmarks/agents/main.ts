@@ -9,7 +9,7 @@ import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 
 import { outputOf, temporaryFolder } from '../framework/output.ts';
-import { startRedis } from '../redis/server.ts';
+import { startRedis } from '../brokers/server.ts';
 import type { BenchClient } from './clients.ts';
 import { agentClient, socketIoClient } from './clients.ts';
 import type { Figures, ServerCommand, ServerReply } from './messages.ts';

@@ -14,6 +14,13 @@ export interface Extent {
   readonly size: number;
   /** Time budget for each microbenchmark figure. */
   readonly budgetMs: number;
+  /** Of a benchmark that has parts, those to run. Without it, all of them. */
+  readonly parts?: readonly string[] | undefined;
+}
+
+/** Reads a player's arguments `SIZE BUDGET_MS [PARTS]`. */
+export function readExtent([size, budgetMs, parts]: readonly string[]): Extent {
+  return { size: Number(size), budgetMs: Number(budgetMs), parts: parts?.split(',') };
 }
 
 /** Functions under measurement, by name. */

@@ -6,7 +6,9 @@ import { UsageError } from '../../testkit/report/command.ts';
 import { hasRelease, releasedBenchmarks } from '../../testkit/released.ts';
 import type { Extent, Figures } from './bench.ts';
 import { outputOf, temporaryFolder } from './output.ts';
-import { redisVersion } from '../redis/server.ts';
+import { installPackages } from './install.ts';
+import type { Broker } from '../brokers/server.ts';
+import { brokerVersion } from '../brokers/server.ts';
 import { installSwim } from '../swim/install.ts';
 
 /** Each side runs a benchmark in its own process, which prints one line of JSON. */
@@ -60,15 +62,18 @@ export async function fetchSwim(): Promise<{ readonly side: Side; readonly versi
 }
 
 /**
- * Looks for a redis-server.
+ * Looks for a Redis or NATS server, and fetches the clients.
  *
  * @returns the command that benchmarks it, and its version
  * @throws Error that says how to install one
  */
-export async function findRedis(): Promise<{ readonly side: Side; readonly version: string }> {
-  const version = await redisVersion();
-  const player = fileURLToPath(new URL('../redis/player.js', import.meta.url));
-  return { side: { name: 'redis', program: process.execPath, args: [player] }, version };
+export async function findBroker(
+  broker: Broker,
+): Promise<{ readonly side: Side; readonly version: string }> {
+  const version = await brokerVersion(broker);
+  const packages = await installPackages('ioredis or nats.js', resolve('benchmarks/brokers/package'));
+  const player = fileURLToPath(new URL('../brokers/player.js', import.meta.url));
+  return { side: { name: broker, program: process.execPath, args: [player, broker, packages] }, version };
 }
 
 /**
@@ -94,8 +99,9 @@ export function buildReleased(): { readonly side: Side; readonly version: string
 
 /** Runs a benchmark on one side. @throws Error when its check failed */
 export async function play(side: Side, bench: string, extent: Extent): Promise<Figures> {
-  const { size, budgetMs } = extent;
+  const { size, budgetMs, parts = [] } = extent;
   const args = [...(side.argsOf?.[bench] ?? side.args), bench, `${size}`, `${budgetMs}`];
+  if (parts.length > 0) args.push(parts.join(','));
   const text = await outputOf(side.program, args, { timeout: PLAY_LIMIT_MS });
   const line: unknown = JSON.parse(text.trim().split('\n').at(-1) ?? '');
   return (line as { readonly figures: Figures }).figures;

@@ -11,7 +11,7 @@ export interface BenchReport {
   readonly cpu: string;
   /** The load average at the start, and the number of CPUs. */
   readonly load: readonly [loadAverage: number, processors: number];
-  /** The version of Go, swim, Redis or the release. Null without `--against`. */
+  /** The version of Go, swim, Redis, NATS or the release. Null without `--against`. */
   readonly peer: string | null;
   readonly rows: readonly RowResult[];
   readonly growth: readonly Growth[];
@@ -41,7 +41,7 @@ export function rowsTable({ rows, peer }: BenchReport): ReportTable {
 }
 
 const peerName = (peer: string | null): string =>
-  ['swim', 'Redis', 'released'].find((name) => peer?.startsWith(name)) ?? 'Go';
+  ['swim', 'Redis', 'NATS', 'released'].find((name) => peer?.startsWith(name)) ?? 'Go';
 
 /** How figures scale with input size. */
 export function growthTable({ growth, peer: version }: BenchReport): ReportTable {

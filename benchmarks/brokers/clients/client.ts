@@ -1,0 +1,66 @@
+import type { Namespace } from 'socket.io';
+import type { Adapter } from 'socket.io-adapter';
+
+/* What a workload asks of a system. Each system does it the way that its users would. All values are JSON. */
+
+export const HOST = '127.0.0.1';
+
+/** A value or a message. */
+export interface Payload {
+  /** Its number in its round. */
+  readonly n: number;
+  /** When it was sent, on the clock that all processes of the machine share. */
+  readonly at: number;
+  readonly text: string;
+}
+
+/** Where a process finds the others. */
+export interface Place {
+  readonly index: number;
+  /** The number of processes. */
+  readonly size: number;
+  /** The port of the server, or of our first member. It is 0 for that member itself. */
+  readonly port: number;
+  readonly certificate: string;
+  /** The folder in which the peers' clients are installed. */
+  readonly packages: string;
+}
+
+/** A promise stands for work in progress, which a writer at full speed must not pile up. */
+export type Send = (key: string, payload: Payload) => Promise<unknown> | undefined;
+
+/** The users that are online. */
+export interface Online {
+  /** @returns the function that takes the user offline */
+  track(id: string): () => void;
+  count(): number;
+}
+
+/** Which adapter a socket.io server uses: one that serves all servers, or only those that have the room. */
+export type Routing = 'all' | 'watchers';
+
+/** One process's connection to a system. */
+export interface Client {
+  /** The port for {@link Place.port}, if this is our first member. */
+  readonly port: number;
+  /** Resolves when this process knows all others. */
+  ready(): Promise<void>;
+  /** Returns a function that writes to a table. */
+  writer(table: string): Promise<Send>;
+  /** Resolves when the writes are safe from a crash of this process. */
+  confirm(written: Promise<unknown> | undefined): Promise<unknown>;
+  /** Hears the values that are written to a table from now on. */
+  follow(table: string, hear: (payload: Payload) => void): Promise<void>;
+  /** Returns a function that publishes on the channel that its first argument names. */
+  publisher(routing: Routing): Send;
+  subscribe(channel: string, routing: Routing, hear: (payload: Payload) => void): Promise<void>;
+  /** @param onChange - called after the count has changed */
+  online(onChange: () => void): Promise<Online>;
+  /** Sends back each request. */
+  serve?(): Promise<void>;
+  /** Calls the process that serves. */
+  call?(payload: Payload): Promise<unknown>;
+  adapter?(routing: Routing): Promise<(namespace: Namespace) => Adapter>;
+  /** The copies of table writes that this process has sent. */
+  copiesSent?(): number;
+}

@@ -1,0 +1,96 @@
+import type { Row, Unit } from '../rows.ts';
+import type { Broker } from './server.ts';
+
+/* The rows for `--against redis` and `--against nats`. */
+
+interface Aim {
+  readonly target?: number;
+  readonly limit?: number;
+  /** The one peer that has something to compare with. */
+  readonly only?: Broker;
+}
+
+type Line = readonly [name: string, figure: `${string}.${string}`, unit: Unit, aim?: Aim];
+
+const CHEAPER = { target: 0.9 };
+
+const LINES: readonly (readonly [bench: string, size: number, lines: readonly Line[]])[] = [
+  [
+    'load-tables',
+    5,
+    [
+      ['write of 100 B at 100/s', 'small-100.cpu', 'us cpu', CHEAPER],
+      ['write of 100 B at 100/s: copies per receiver', 'small-100.copies', 'times', { limit: 1.2 }],
+      ['write of 100 B at 2000/s', 'small-2000.cpu', 'us cpu', CHEAPER],
+      ['write of 100 B at 2000/s: copies per receiver', 'small-2000.copies', 'times', { limit: 1.2 }],
+      ['write of 1.2 KB at 200/s', 'medium-200.cpu', 'us cpu', CHEAPER],
+      ['write of 20 KB at 40/s', 'large-40.cpu', 'us cpu', CHEAPER],
+      ['write of 20 KB at 300/s', 'large-300.cpu', 'us cpu'],
+      ['write of 20 KB at 300/s: lag of 99 %', 'large-300.p99', 'ms', { limit: 100 }],
+      ['write of 100 B at full speed', 'flood.ns', 'ns', { target: 1 }],
+      ['write and its confirmation: median', 'confirmed.p50', 'ms', { limit: 2.5 }],
+      ['small write behind a 1 MB value: median', 'behind.p50', 'ms', { limit: 30 }],
+    ],
+  ],
+  [
+    'load-presence',
+    5,
+    [
+      ['50000 users join: per user', 'users.joinCpu', 'us cpu', { target: 1.5 }],
+      ['50000 users join: until all see them', 'users.joinMs', 'ms', { target: 1.5 }],
+      ['50000 users leave: per user', 'users.leaveCpu', 'us cpu', { target: 1.5 }],
+      ['50000 users leave: until all see it', 'users.leaveMs', 'ms', { target: 1.5 }],
+    ],
+  ],
+  [
+    'load-channels',
+    5,
+    [
+      ['message of 100 B on one channel', 'one.cpu', 'us cpu', CHEAPER],
+      ['message of 100 B on 50 channels in turn', 'fifty.cpu', 'us cpu', CHEAPER],
+      ['message of 16 KB at 500/s', 'large.cpu', 'us cpu'],
+      ['message at 1000/s: until the last has it: median', 'paced.p50', 'ms', { target: 1 }],
+      ['message at 1000/s: until the last has it: 99 %', 'paced.p99', 'ms', { target: 1.5 }],
+      ['message of 100 B at full speed', 'flood.ns', 'ns', { target: 0.5, only: 'redis' }],
+      ['message of 100 B at full speed', 'flood.ns', 'ns', { target: 1, only: 'nats' }],
+      ['request and reply: median', 'requests.p50', 'ms', { target: 0.7, only: 'nats' }],
+    ],
+  ],
+  [
+    'load-watchers',
+    12,
+    [
+      ['one of 11 listens: 100 B', 'small.cpu', 'us cpu', CHEAPER],
+      ['one of 11 listens: 16 KB', 'large.cpu', 'us cpu', CHEAPER],
+    ],
+  ],
+  [
+    'load-rooms',
+    8,
+    [
+      ['socket.io room on this server of 8', 'here.cpu', 'us cpu', { ...CHEAPER, only: 'redis' }],
+      ['socket.io room on one other of 8', 'other.cpu', 'us cpu', { ...CHEAPER, only: 'redis' }],
+    ],
+  ],
+  [
+    'load-faults',
+    3,
+    [
+      ['socket.io server killed: failed fetchSockets', 'killed.failed', 'times', { target: 0.5, only: 'redis' }],
+      ['socket.io server killed: longest fetchSockets', 'killed.longestMs', 'ms', { target: 1, only: 'redis' }],
+      ['socket.io server frozen: failed fetchSockets', 'frozen.failed', 'times', { target: 0.5, only: 'redis' }],
+      ['socket.io server frozen: longest fetchSockets', 'frozen.longestMs', 'ms', { only: 'redis' }],
+    ],
+  ],
+];
+
+/** The rows for one peer, in run order. */
+export function brokerRows(broker: Broker): readonly Row[] {
+  return LINES.flatMap(([bench, size, lines]) =>
+    lines.flatMap(([name, figure, unit, { target = null, limit, only = broker } = {}]): Row[] => {
+      const part = figure.slice(0, figure.indexOf('.'));
+      const row = { name, bench, size, part, figure, unit, target, runs: 1 };
+      return only === broker ? [{ ...row, ...(limit !== undefined && { limit }) }] : [];
+    }),
+  );
+}

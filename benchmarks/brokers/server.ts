@@ -1,0 +1,126 @@
+import { once } from 'node:events';
+import { readdirSync, readFileSync } from 'node:fs';
+import type { AddressInfo } from 'node:net';
+import { createServer } from 'node:net';
+import { join } from 'node:path';
+
+import { Child } from '../../testkit/child.ts';
+import { UsageError } from '../../testkit/report/command.ts';
+import { outputOf, temporaryFolder } from '../framework/output.ts';
+
+/* Private Redis and NATS servers on free loopback ports. They keep everything in memory. */
+
+/** A server to compare with. */
+export type Broker = 'redis' | 'nats';
+
+/** A running server. */
+export interface Server {
+  readonly port: number;
+  /** Its certificate, if it uses TLS. */
+  readonly certificate: string | null;
+  /** The processor time that it has used so far, in microseconds. */
+  cpuMicros(): Promise<number>;
+  readonly stop: () => void;
+}
+
+const HOST = '127.0.0.1';
+const LIMIT_MS = 20_000;
+
+const ABOUT = {
+  redis: {
+    name: 'Redis',
+    install: 'apt-get install redis-server, brew install redis, or dnf install redis',
+    isReady: /Ready to accept connections/,
+  },
+  nats: {
+    name: 'NATS',
+    install: 'apt-get install nats-server, brew install nats-server, or dnf install nats-server',
+    isReady: /Server is ready/,
+  },
+} as const;
+
+/** @returns the name and version of the installed server. @throws UsageError that says how to install one */
+export async function brokerVersion(broker: Broker): Promise<string> {
+  const { name, install } = ABOUT[broker];
+  try {
+    const text = await outputOf(`${broker}-server`, ['--version'], { timeout: LIMIT_MS });
+    return `${name} ${/\bv=?(\d\S*)/.exec(text)?.[1] ?? 'of unknown version'}`;
+  } catch (cause) {
+    throw new UsageError(`there is no ${broker}-server to compare with: ${install}`, { cause });
+  }
+}
+
+/** Starts a Redis server without TLS. */
+export async function startRedis(): Promise<Server> {
+  const port = await freePort();
+  return start('redis', port, ['--port', `${port}`, ...redisArguments()], null);
+}
+
+/** Starts a server that accepts only TLS. */
+export async function startWithTls(broker: Broker): Promise<Server> {
+  const folder = temporaryFolder(`${broker}-`);
+  const [key, cert] = [join(folder, 'key.pem'), join(folder, 'cert.pem')];
+  await makeCertificate(key, cert);
+  const port = await freePort();
+  const args =
+    broker === 'redis'
+      ? [
+          ...['--port', '0', '--tls-port', `${port}`, '--tls-auth-clients', 'no'],
+          ...['--tls-cert-file', cert, '--tls-key-file', key, ...redisArguments()],
+          ...['--notify-keyspace-events', 'K$', '--client-output-buffer-limit', 'pubsub 0 0 0'],
+        ]
+      : [
+          ...['--addr', HOST, '--port', `${port}`, '--jetstream', '--store_dir', folder],
+          ...['--tls', '--tlscert', cert, '--tlskey', key],
+        ];
+  return start(broker, port, args, readFileSync(cert, 'utf8'));
+}
+
+function redisArguments(): string[] {
+  return ['--bind', HOST, '--save', '', '--appendonly', 'no', '--dir', temporaryFolder('redis-')];
+}
+
+async function start(
+  broker: Broker,
+  port: number,
+  args: readonly string[],
+  certificate: string | null,
+): Promise<Server> {
+  const child = new Child([`${broker}-server`, ...args]);
+  await child.prints(ABOUT[broker].isReady, LIMIT_MS);
+  return { port, certificate, cpuMicros: () => cpuMicrosOf(child.pid), stop: () => child.kill() };
+}
+
+async function makeCertificate(key: string, cert: string): Promise<void> {
+  const args = [
+    ...['req', '-x509', '-nodes', '-newkey', 'rsa:2048', '-keyout', key, '-out', cert],
+    ...['-subj', '/CN=localhost', '-addext', `subjectAltName=IP:${HOST},DNS:localhost`],
+  ];
+  try {
+    await outputOf('openssl', args, { timeout: LIMIT_MS });
+  } catch (cause) {
+    throw new UsageError('the certificate for the server needs openssl: apt-get install openssl', { cause });
+  }
+}
+
+/** Linux counts in nanoseconds per thread. Elsewhere, `ps` gives hundredths of a second. */
+async function cpuMicrosOf(pid: number): Promise<number> {
+  if (process.platform !== 'linux') {
+    const time = await outputOf('ps', ['-o', 'time=', '-p', `${pid}`], { timeout: LIMIT_MS });
+    return 1e6 * time.split(':').reduce((total, part) => 60 * total + Number(part), 0);
+  }
+  let nanos = 0;
+  for (const thread of readdirSync(`/proc/${pid}/task`)) {
+    nanos += parseInt(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'utf8'), 10);
+  }
+  return nanos / 1_000;
+}
+
+async function freePort(): Promise<number> {
+  const server = createServer().listen(0, HOST);
+  await once(server, 'listening');
+  const { port } = server.address() as AddressInfo;
+  server.close();
+  await once(server, 'close');
+  return port;
+}

@@ -1,0 +1,235 @@
+import { median, quantile } from '../../testkit/report/statistics.ts';
+import { pause } from '../clusters/cluster.ts';
+import type { AnyBench, Extent, Figures } from '../framework/bench.ts';
+import { benchOf, check } from '../framework/bench.ts';
+import type { Routing } from './clients/client.ts';
+import type { Round, Worker } from './processes.ts';
+import { Processes } from './processes.ts';
+import type { Load, System } from './worker.ts';
+
+/*
+ * What services do with tables, presence, channels and socket.io. A workload starts its processes once, warms
+ * them up, and runs its parts one after the other. A part's figures are named `PART.FIGURE`.
+ */
+
+/** @param scale - 1 for the full duration of a part, less for a quick run */
+type Part = (processes: Processes, scale: number) => Promise<Figures>;
+
+interface Workload {
+  /** Null if a part harms the processes, so that each part needs new ones. */
+  readonly warmUp: Part | null;
+  readonly parts: Readonly<Record<string, Part>>;
+}
+
+/** The budget at which parts have their full duration. */
+const FULL_BUDGET_MS = 150;
+
+let names = 0;
+
+/** A name for a table or channel that no earlier round has used. */
+const freshName = (): string => `round${(names += 1)}`;
+
+/** A load of `seconds` at a steady rate. */
+const steady = (bytes: number, perSecond: number, seconds: number): Load => {
+  return { bytes, perSecond, count: perSecond * seconds };
+};
+
+const scaled = (load: Load, scale: number): Load => {
+  return { ...load, count: Math.max(1, Math.round(load.count * scale)) };
+};
+
+function figuresOf({ cpuMicros, tookMs, delays }: Round): Figures {
+  return {
+    cpu: cpuMicros,
+    ns: (1e6 * tookMs) / delays.length,
+    p50: quantile(delays, 0.5),
+    p99: quantile(delays, 0.99),
+  };
+}
+
+/** Has all but the first process follow a new table, one after the other, since the first of them creates it. */
+async function followedTable({ others }: Processes): Promise<string> {
+  const table = freshName();
+  for (const worker of others) await worker.call('follow', table);
+  return table;
+}
+
+const writes =
+  (full: Load): Part =>
+  async (processes, scale) => {
+    const { first, others, workers } = processes;
+    const [load, table] = [scaled(full, scale), await followedTable(processes)];
+    const copiesSent = async (): Promise<number> => {
+      const each = await Promise.all(workers.map((worker) => worker.call('copiesSent')));
+      return each.reduce<number>((sum, count) => sum + (count ?? 0), 0);
+    };
+    const before = await copiesSent();
+    const round = await processes.round(others, load.count, () => first.call('write', table, load));
+    const copies = ((await copiesSent()) - before) / load.count / others.length;
+    return { ...figuresOf(round), ...(processes.system === 'ours' && { copies }) };
+  };
+
+const confirmedWrites: Part = async (processes, scale) => {
+  const load = scaled({ bytes: 100, count: 600 }, scale);
+  const durations = await processes.first.call('writeConfirmed', await followedTable(processes), load);
+  return { p50: median(durations.slice(durations.length / 2)) };
+};
+
+const smallBehindLarge: Part = async (processes, scale) => {
+  const [large, small] = [await followedTable(processes), await followedTable(processes)];
+  const load = scaled(steady(1_000_000, 4, 2), scale);
+  const send = (): Promise<number> => processes.first.call('writeBehind', large, small, load);
+  return figuresOf(await processes.round(processes.others, load.count, send));
+};
+
+/** Users connect to all processes at once, and then disconnect. Every process watches them all. */
+async function comeAndGo(processes: Processes, users: number): Promise<Figures> {
+  const { workers } = processes;
+  const each = Math.ceil(users / workers.length);
+  const total = each * workers.length;
+  const measure = async (
+    goal: number,
+    act: (worker: Worker) => Promise<unknown>,
+  ): Promise<[cpuMicros: number, tookMs: number]> => {
+    let tookMs = 0;
+    const cpuMicros = await processes.cpuMicrosOf(async () => {
+      const start = performance.now();
+      await Promise.all(workers.map(act));
+      await Promise.all(workers.map((worker) => worker.call('untilOnline', goal)));
+      tookMs = performance.now() - start;
+    });
+    return [cpuMicros / total, tookMs];
+  };
+  const [joinCpu, joinMs] = await measure(total, (worker) => worker.call('bringOnline', each));
+  const [leaveCpu, leaveMs] = await measure(0, (worker) => worker.call('takeOffline'));
+  return { joinCpu, joinMs, leaveCpu, leaveMs };
+}
+
+const messages =
+  (full: Load, { channels = 1, listeners = Infinity, routing = 'all' as Routing } = {}): Part =>
+  async (processes, scale) => {
+    const load = scaled(full, scale);
+    const subjects = Array.from({ length: channels }, freshName);
+    const receivers = processes.others.slice(0, listeners);
+    await Promise.all(receivers.map((worker) => worker.call('subscribe', subjects, routing)));
+    const send = (): Promise<number> => processes.first.call('publish', subjects, routing, load);
+    return figuresOf(await processes.round(receivers, load.count, send));
+  };
+
+const requests: Part = async ({ first, others }, scale) => {
+  await others[0]?.call('serve');
+  const durations = await first.call('request', scaled({ bytes: 100, count: 6_000 }, scale));
+  return { p50: median(durations.slice(durations.length / 2)) };
+};
+
+const toOne = (load: Load): Part => messages(load, { listeners: 1, routing: 'watchers' });
+
+async function startChat({ workers }: Processes, routing: Routing): Promise<void> {
+  await Promise.all(workers.map((worker, at) => worker.call('startChat', routing, `room${at}`)));
+  // The Redis adapters do not say when they have subscribed.
+  await pause(500);
+}
+
+/** The first server emits to the room whose only client is on the server `home`. */
+const emits =
+  (home: number, full: Load): Part =>
+  async (processes, scale) => {
+    const load = scaled(full, scale);
+    const send = (): Promise<number> => processes.first.call('emit', `room${home}`, load);
+    return figuresOf(await processes.round(processes.workers.slice(home, home + 1), load.count, send));
+  };
+
+/** The first server calls `fetchSockets()` in loops, while the last one is killed or frozen. */
+const fault =
+  (signal: 'SIGKILL' | 'SIGSTOP'): Part =>
+  async (processes) => {
+    const { first, workers } = processes;
+    await startChat(processes, 'all');
+    const before = await first.call('fetchSockets', 500);
+    const isWhole = before.counts.every((count) => count === workers.length);
+    check(isWhole && before.failed === 0, 'all sockets in every answer');
+    const asking = first.call('fetchSockets', 1_500);
+    await pause(500);
+    workers.at(-1)?.child.kill(signal);
+    const { counts, failed, longestMs } = await asking;
+    workers.at(-1)?.child.kill();
+    const hasSurvivors = counts.every((count) => count >= workers.length - 1);
+    check(hasSurvivors, 'the sockets of the surviving servers');
+    return { failed, longestMs };
+  };
+
+const WORKLOADS: Readonly<Record<string, Workload>> = {
+  'load-tables': {
+    warmUp: writes(steady(100, 4_000, 1)),
+    parts: {
+      'small-100': writes(steady(100, 100, 3)),
+      'small-2000': writes(steady(100, 2_000, 2)),
+      'medium-200': writes(steady(1_200, 200, 2)),
+      'large-40': writes(steady(20_000, 40, 2)),
+      'large-300': writes(steady(20_000, 300, 2)),
+      confirmed: confirmedWrites,
+      behind: smallBehindLarge,
+      flood: writes({ bytes: 100, count: 30_000 }),
+    },
+  },
+  'load-presence': {
+    warmUp: async (processes) => {
+      for (const worker of processes.workers) await worker.call('watchOnline');
+      return comeAndGo(processes, 1_000);
+    },
+    parts: { users: (processes, scale) => comeAndGo(processes, 50_000 * scale) },
+  },
+  'load-channels': {
+    warmUp: messages(steady(100, 20_000, 1), { channels: 2 }),
+    parts: {
+      one: messages(steady(100, 20_000, 1.5)),
+      fifty: messages(steady(100, 20_000, 1.5), { channels: 50 }),
+      large: messages(steady(16_384, 500, 1.5)),
+      paced: messages(steady(100, 1_000, 2)),
+      flood: messages({ bytes: 100, count: 100_000 }),
+      requests,
+    },
+  },
+  'load-watchers': {
+    warmUp: toOne(steady(100, 10_000, 1)),
+    parts: { small: toOne(steady(100, 2_000, 1.5)), large: toOne(steady(16_384, 300, 1.5)) },
+  },
+  'load-rooms': {
+    warmUp: async (processes) => {
+      await startChat(processes, 'watchers');
+      await emits(0, steady(1_000, 4_000, 0.5))(processes, 1);
+      return emits(1, steady(1_000, 4_000, 0.5))(processes, 1);
+    },
+    parts: { here: emits(0, steady(1_000, 1_000, 1.5)), other: emits(1, steady(1_000, 1_000, 1.5)) },
+  },
+  'load-faults': { warmUp: null, parts: { killed: fault('SIGKILL'), frozen: fault('SIGSTOP') } },
+};
+
+/** Runs a workload on a system. @param packages - the folder with the peers' clients */
+export async function playWorkload(
+  name: string,
+  { size, budgetMs, parts: chosen }: Extent,
+  system: System,
+  packages = '',
+): Promise<Figures> {
+  const workload = WORKLOADS[name];
+  if (workload === undefined) throw new Error(`unknown benchmark ${name}`);
+  const { warmUp } = workload;
+  const parts = Object.entries(workload.parts).filter(([part]) => chosen?.includes(part) ?? true);
+  const figures: Record<string, number> = {};
+  for (const group of warmUp === null ? parts.map((part) => [part]) : [parts]) {
+    await Processes.use({ system, size, packages }, async (processes) => {
+      await warmUp?.(processes, 1);
+      for (const [part, play] of group) {
+        const found = await play(processes, budgetMs / FULL_BUDGET_MS);
+        for (const [figure, value] of Object.entries(found)) figures[`${part}.${figure}`] = value;
+      }
+    });
+  }
+  return figures;
+}
+
+/** Our side of the workloads. */
+export const LOAD_BENCHES: readonly AnyBench[] = Object.keys(WORKLOADS).map((name) => {
+  return benchOf({ name, subject: {}, play: (_, extent) => playWorkload(name, extent, 'ours') });
+});
