@@ -20,7 +20,16 @@ export interface Row {
 
 /** The unit of a figure. */
 export type Unit =
-  'ns' | 'ms' | 'us cpu' | 'ms cpu' | 'ms cpu/s' | 'bytes' | 'bytes/s' | '1/s' | 'members' | 'times';
+  | 'ns'
+  | 'ms'
+  | 'us cpu'
+  | 'ms cpu'
+  | 'ms cpu/s'
+  | 'bytes'
+  | 'bytes/s'
+  | '1/s'
+  | 'members'
+  | 'times';
 
 type Figure = readonly [name: string, figure: string, target: number | null, unit?: Unit];
 

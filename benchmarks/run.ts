@@ -81,7 +81,10 @@ function chosenRows(values: CommandValues): readonly Row[] {
   const words = typeof values['rows'] === 'string' ? values['rows'].split(',') : [''];
   const { rows: all } = peerOf(values);
   const isMeant = ({ name, bench, size, part }: Row, word: string): boolean =>
-    name.includes(word) || bench === word || `${bench}:${size}` === word || `${bench}:${part ?? size}` === word;
+    name.includes(word) ||
+    bench === word ||
+    `${bench}:${size}` === word ||
+    `${bench}:${part ?? size}` === word;
   const unknown = words.filter((word) => !all.some((row) => isMeant(row, word)));
   if (unknown.length > 0) throw new UsageError(`no row matches ${unknown.join(' or ')}`);
   return all.filter((row) => words.some((word) => isMeant(row, word)));

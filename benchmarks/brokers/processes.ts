@@ -13,7 +13,11 @@ const TAIL_MS = 250;
 
 /** A handle on `worker.ts`. */
 export class Worker {
-  readonly child: Child<Order, Answer> = Child.node(new URL('./worker.js', import.meta.url), [], process.execArgv);
+  readonly child: Child<Order, Answer> = Child.node(
+    new URL('./worker.js', import.meta.url),
+    [],
+    process.execArgv,
+  );
   #id = 0;
 
   async call<Name extends keyof Commands>(
@@ -21,7 +25,11 @@ export class Worker {
     ...args: Parameters<Commands[Name]>
   ): Promise<Awaited<ReturnType<Commands[Name]>>> {
     const id = (this.#id += 1);
-    const { result } = await this.child.ask({ id, name, args }, (told) => told.id === id, PATIENCE_MS);
+    const { result } = await this.child.ask(
+      { id, name, args },
+      (told) => told.id === id,
+      PATIENCE_MS,
+    );
     return result as Awaited<ReturnType<Commands[Name]>>;
   }
 }
@@ -58,8 +66,14 @@ export class Processes {
     try {
       const place = { size, packages, certificate: server?.certificate ?? '' };
       const { first, others } = processes;
-      const port = await first.call('open', system, { ...place, index: 0, port: server?.port ?? 0 });
-      await Promise.all(others.map((w, at) => w.call('open', system, { ...place, index: at + 1, port })));
+      const port = await first.call('open', system, {
+        ...place,
+        index: 0,
+        port: server?.port ?? 0,
+      });
+      await Promise.all(
+        others.map((w, at) => w.call('open', system, { ...place, index: at + 1, port })),
+      );
       await Promise.all(processes.workers.map((worker) => worker.call('ready')));
       return await use(processes);
     } finally {
@@ -91,7 +105,11 @@ export class Processes {
    *
    * @param send - resolves to the time of its first send
    */
-  async round(receivers: readonly Worker[], count: number, send: () => Promise<number>): Promise<Round> {
+  async round(
+    receivers: readonly Worker[],
+    count: number,
+    send: () => Promise<number>,
+  ): Promise<Round> {
     await Promise.all(receivers.map((worker) => worker.call('expect', count)));
     let start = 0;
     const cpuMicros = await this.cpuMicrosOf(async () => {

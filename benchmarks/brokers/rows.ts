@@ -22,7 +22,12 @@ const LINES: readonly (readonly [bench: string, size: number, lines: readonly Li
       ['write of 100 B at 100/s', 'small-100.cpu', 'us cpu', CHEAPER],
       ['write of 100 B at 100/s: copies per receiver', 'small-100.copies', 'times', { limit: 1.2 }],
       ['write of 100 B at 2000/s', 'small-2000.cpu', 'us cpu', CHEAPER],
-      ['write of 100 B at 2000/s: copies per receiver', 'small-2000.copies', 'times', { limit: 1.2 }],
+      [
+        'write of 100 B at 2000/s: copies per receiver',
+        'small-2000.copies',
+        'times',
+        { limit: 1.2 },
+      ],
       ['write of 1.2 KB at 200/s', 'medium-200.cpu', 'us cpu', CHEAPER],
       ['write of 20 KB at 40/s', 'large-40.cpu', 'us cpu', CHEAPER],
       ['write of 20 KB at 300/s', 'large-300.cpu', 'us cpu'],
@@ -76,10 +81,30 @@ const LINES: readonly (readonly [bench: string, size: number, lines: readonly Li
     'load-faults',
     3,
     [
-      ['socket.io server killed: failed fetchSockets', 'killed.failed', 'times', { target: 0.5, only: 'redis' }],
-      ['socket.io server killed: longest fetchSockets', 'killed.longestMs', 'ms', { target: 1, only: 'redis' }],
-      ['socket.io server frozen: failed fetchSockets', 'frozen.failed', 'times', { target: 0.5, only: 'redis' }],
-      ['socket.io server frozen: longest fetchSockets', 'frozen.longestMs', 'ms', { only: 'redis' }],
+      [
+        'socket.io server killed: failed fetchSockets',
+        'killed.failed',
+        'times',
+        { target: 0.5, only: 'redis' },
+      ],
+      [
+        'socket.io server killed: longest fetchSockets',
+        'killed.longestMs',
+        'ms',
+        { target: 1, only: 'redis' },
+      ],
+      [
+        'socket.io server frozen: failed fetchSockets',
+        'frozen.failed',
+        'times',
+        { target: 0.5, only: 'redis' },
+      ],
+      [
+        'socket.io server frozen: longest fetchSockets',
+        'frozen.longestMs',
+        'ms',
+        { only: 'redis' },
+      ],
     ],
   ],
 ];

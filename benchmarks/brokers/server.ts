@@ -99,7 +99,9 @@ async function makeCertificate(key: string, cert: string): Promise<void> {
   try {
     await outputOf('openssl', args, { timeout: LIMIT_MS });
   } catch (cause) {
-    throw new UsageError('the certificate for the server needs openssl: apt-get install openssl', { cause });
+    throw new UsageError('the certificate for the server needs openssl: apt-get install openssl', {
+      cause,
+    });
   }
 }
 

@@ -78,7 +78,7 @@ async function repeat(
 ): Promise<number> {
   const start = now();
   let earlier: Promise<unknown> | undefined;
-  for (let n = 0; n < count; ) {
+  for (let n = 0; n < count;) {
     const due = perSecond === undefined ? n + WINDOW : ((now() - start) * perSecond) / 1_000;
     let latest: Promise<unknown> | undefined;
     for (const end = Math.min(count, due); n < end; n += 1) latest = act(n);
@@ -152,7 +152,9 @@ const COMMANDS = {
   /** Publishes on the channels in turn. */
   publish(channels: readonly string[], routing: Routing, load: Load): Promise<number> {
     const send = client.publisher(routing);
-    return repeat(load, (n) => send(channels[n % channels.length] as string, payloadOf(n, load.bytes)));
+    return repeat(load, (n) =>
+      send(channels[n % channels.length] as string, payloadOf(n, load.bytes)),
+    );
   },
   serve: (): Promise<void> => offered(client.serve?.()),
   request: ({ count, bytes }: Load): Promise<number[]> =>
@@ -183,7 +185,9 @@ const COMMANDS = {
   emit: (room: string, load: Load): Promise<number> =>
     repeat(load, (n) => void io.to(room).emit('news', payloadOf(n, load.bytes))),
   /** Has ten loops call `fetchSockets()` for a while. */
-  async fetchSockets(durationMs: number): Promise<{ counts: number[]; failed: number; longestMs: number }> {
+  async fetchSockets(
+    durationMs: number,
+  ): Promise<{ counts: number[]; failed: number; longestMs: number }> {
     const end = now() + durationMs;
     const result = { counts: [] as number[], failed: 0, longestMs: 0 };
     const loop = async (): Promise<void> => {

@@ -71,7 +71,11 @@ const writes =
 
 const confirmedWrites: Part = async (processes, scale) => {
   const load = scaled({ bytes: 100, count: 600 }, scale);
-  const durations = await processes.first.call('writeConfirmed', await followedTable(processes), load);
+  const durations = await processes.first.call(
+    'writeConfirmed',
+    await followedTable(processes),
+    load,
+  );
   return { p50: median(durations.slice(durations.length / 2)) };
 };
 
@@ -136,7 +140,9 @@ const emits =
   async (processes, scale) => {
     const load = scaled(full, scale);
     const send = (): Promise<number> => processes.first.call('emit', `room${home}`, load);
-    return figuresOf(await processes.round(processes.workers.slice(home, home + 1), load.count, send));
+    return figuresOf(
+      await processes.round(processes.workers.slice(home, home + 1), load.count, send),
+    );
   };
 
 /** The first server calls `fetchSockets()` in loops, while the last one is killed or frozen. */
@@ -200,7 +206,10 @@ const WORKLOADS: Readonly<Record<string, Workload>> = {
       await emits(0, steady(1_000, 4_000, 0.5))(processes, 1);
       return emits(1, steady(1_000, 4_000, 0.5))(processes, 1);
     },
-    parts: { here: emits(0, steady(1_000, 1_000, 1.5)), other: emits(1, steady(1_000, 1_000, 1.5)) },
+    parts: {
+      here: emits(0, steady(1_000, 1_000, 1.5)),
+      other: emits(1, steady(1_000, 1_000, 1.5)),
+    },
   },
   'load-faults': { warmUp: null, parts: { killed: fault('SIGKILL'), frozen: fault('SIGSTOP') } },
 };

@@ -71,9 +71,15 @@ export async function findBroker(
   broker: Broker,
 ): Promise<{ readonly side: Side; readonly version: string }> {
   const version = await brokerVersion(broker);
-  const packages = await installPackages('ioredis or nats.js', resolve('benchmarks/brokers/package'));
+  const packages = await installPackages(
+    'ioredis or nats.js',
+    resolve('benchmarks/brokers/package'),
+  );
   const player = fileURLToPath(new URL('../brokers/player.js', import.meta.url));
-  return { side: { name: broker, program: process.execPath, args: [player, broker, packages] }, version };
+  return {
+    side: { name: broker, program: process.execPath, args: [player, broker, packages] },
+    version,
+  };
 }
 
 /**

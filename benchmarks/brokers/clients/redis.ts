@@ -47,7 +47,9 @@ export async function openRedis({ index, port, certificate, packages }: Place): 
     port,
     ready: () => Promise.resolve(),
     writer: (table) => {
-      return Promise.resolve((key, payload) => commands.set(`${table}:${key}`, JSON.stringify(payload)));
+      return Promise.resolve((key, payload) =>
+        commands.set(`${table}:${key}`, JSON.stringify(payload)),
+      );
     },
     confirm: async (written) => written,
     follow: async (table, hear) => {

@@ -7,7 +7,12 @@ import {
   decodeNetworkEvent,
   decodeNetworkPushPull,
   decodeNodeEvent,
+  decodeReceipt,
   decodeTableEvent,
+  decodeWritesItem,
+  encodeReceipt,
+  encodeWritesItem,
+  WRITES_KIND,
   encodeBulkSync,
   encodeComparison,
   encodeCompoundMessage,
@@ -115,6 +120,22 @@ export function tableTargets(): FuzzTarget[] {
       seeds: comparisons,
       run: decodeComparison,
       bound: { perByte: 120, base: 2048 },
+    },
+    {
+      name: 'item of writes',
+      seeds: Object.values(WRITES_KIND).map((kind) => {
+        return Buffer.concat(encodeWritesItem({ kind, number: kind * 1_000, body: compound }));
+      }),
+      run: decodeWritesItem,
+    },
+    // A byte names up to eight positions.
+    {
+      name: 'receipt for writes',
+      seeds: [[], [0], [3, 900]].map((lacking) =>
+        encodeReceipt({ number: 7, isLeaving: true, lacking }),
+      ),
+      run: decodeReceipt,
+      bound: { perByte: 200, base: 2048 },
     },
     {
       name: 'capabilities',

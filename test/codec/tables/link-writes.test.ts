@@ -1,0 +1,41 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import {
+  decodeReceipt,
+  decodeWritesItem,
+  encodeReceipt,
+  encodeWritesItem,
+  MAX_ITEM_EVENTS,
+  WRITES_KIND,
+} from '../../../src/codec/index.ts';
+import { joinBytes } from '../support.ts';
+
+test('an item of writes has the bytes that 0.3 sends', () => {
+  const item = { kind: WRITES_KIND.offer, number: 0xfe01_0203, body: Uint8Array.of(9, 8) };
+  const bytes = Uint8Array.of(3, 0xfe, 1, 2, 3, 9, 8);
+  assert.deepEqual(joinBytes(encodeWritesItem(item)), bytes);
+  assert.deepEqual(decodeWritesItem(bytes), item);
+});
+
+test('a receipt has the bytes that 0.3 sends', () => {
+  const receipt = { number: 0xfe01_0203, isLeaving: true, lacking: [0, 2, 15] };
+  const bytes = Uint8Array.of(0xfe, 1, 2, 3, 1, 0x05, 0x80);
+  assert.deepEqual(encodeReceipt(receipt), bytes);
+  assert.deepEqual(decodeReceipt(bytes), receipt);
+});
+
+test('short items, unknown kinds and receipts for too many events are refused', () => {
+  for (const decode of [decodeWritesItem, decodeReceipt]) {
+    assert.throws(() => decode(Uint8Array.of(1, 0, 0, 0)), { code: 'ERR_CODEC_TRUNCATED' });
+  }
+  const malformed = { code: 'ERR_CODEC_MALFORMED' };
+  for (const kind of [0, 6]) {
+    assert.throws(() => decodeWritesItem(Uint8Array.of(kind, 0, 0, 0, 0)), malformed);
+  }
+  const upTo = (last: number): Uint8Array => {
+    return encodeReceipt({ number: 1, isLeaving: false, lacking: [last] });
+  };
+  assert.deepEqual(decodeReceipt(upTo(MAX_ITEM_EVENTS - 1)).lacking, [MAX_ITEM_EVENTS - 1]);
+  assert.throws(() => decodeReceipt(upTo(MAX_ITEM_EVENTS)), malformed);
+});
