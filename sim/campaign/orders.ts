@@ -84,8 +84,8 @@ function variantOf({ mixed, release, skip }: CommandValues): Variant {
     throw new UsageError('--release accepts 0.2, and cannot be combined with --mixed');
   }
   const releases = release ?? (mixed === true ? 'mixed' : 'today');
-  if (typeof skip !== 'string') return { releases, skip: release === undefined ? PLAIN.skip : [] };
-  const names = skip === 'none' ? [] : skip.split(',');
+  if (typeof skip !== 'string') return { releases, skip: [] };
+  const names = skip.split(',');
   const known = RULES.map(({ name }) => name);
   const unknown = names.find((name) => !known.includes(name));
   if (unknown === undefined) return { releases, skip: names };

@@ -1,7 +1,7 @@
 import type { Failure, Findings } from './campaign.ts';
 import type { Event } from './history/events.ts';
 import type { Plan } from './run/plan.ts';
-import { FAULTS, PLAIN, planOf, reduced } from './run/plan.ts';
+import { FAULTS, planOf, reduced } from './run/plan.ts';
 import type { Step } from './run/script.ts';
 
 /** The command that reproduces a plan, including any disabled rule. */
@@ -14,7 +14,7 @@ export function replayLine(plan: Plan, broken: string | null = null): string {
   const parts = [`npm run sim -- campaign --seed ${settings.seed} --seeds 1`];
   const { releases, skip } = settings.variant;
   if (releases !== 'today') parts.push(releases === 'mixed' ? '--mixed' : `--release ${releases}`);
-  if (skip.join() !== PLAIN.skip.join()) parts.push(`--skip ${skip.join(',') || 'none'}`);
+  if (skip.length > 0) parts.push(`--skip ${skip.join(',')}`);
   if (settings.nodes !== whole.settings.nodes) parts.push(`--nodes ${settings.nodes}`);
   if (off.length > 0) parts.push(`--off ${off.join(',')}`);
   if (steps.length < reduced(whole, { off }).steps.length) {

@@ -52,7 +52,8 @@ export interface EventFields {
   /** `join()` has resolved, or the process is the first. */
   member: object;
   leaving: object;
-  left: Ended;
+  /** `members` is the answer of `members()` afterwards. */
+  left: Ended & { members: readonly string[] };
   closing: object;
   warned: { code: string };
   /** The answer of `peers()` has changed. */
@@ -177,6 +178,11 @@ export const SHARDS: readonly string[] = Array.from({ length: 12 }, (_, i) => `s
 /** One entry of presence, as reads list it. */
 export function presenceLine(member: string, id: string, state: string, status = 'up'): string {
   return `${id} at ${member}: ${state}, ${status}`;
+}
+
+/** What a member answers to a request. */
+export function replyTo(request: string, member: string): string {
+  return `${request} by ${member}`;
 }
 
 export function placeText({ network, table, key }: Place): string {

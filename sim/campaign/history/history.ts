@@ -107,6 +107,12 @@ export class History {
     return this.conditions.isPrompt || n > (this.of('calm')[0]?.n ?? Infinity);
   }
 
+  /** Whether the cluster has been calm since the event, and able to open links. */
+  hasLinksAt({ n }: { readonly n: number }): boolean {
+    const { isPrompt, hasLinks } = this.conditions;
+    return (isPrompt && hasLinks) || n > (this.of('calm')[0]?.n ?? Infinity);
+  }
+
   #follow(life: Life, event: Event): void {
     if (event.kind === 'wrongClock') life.wrongSince = Math.min(life.wrongSince, event.n);
     if (event.kind === 'end') life.end = event;

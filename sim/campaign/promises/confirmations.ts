@@ -99,9 +99,9 @@ export const CONFIRMATION_RULES: readonly Rule[] = [
           );
           // A member may have taken the writes and gone. The last member may keep them in its file.
           if (reads.length < others.length || hasLostPeer(history, stay, left)) continue;
-          const isLast = !peersAt(stay, over.n).some(
-            (name) => name !== life.name && keepsName(history, '0.2', name),
-          );
+          const isTaker = (name: string): boolean =>
+            name !== life.name && left.members.includes(name) && keepsName(history, '0.2', name);
+          const isLast = others.length === 0 || !peersAt(stay, over.n).some(isTaker);
           if (isLast && life.start.disk !== null) continue;
           for (const version of versionsIn(stay, () => true)) {
             const isHeld = (read: Event<'read'>): boolean =>
@@ -124,8 +124,7 @@ export const CONFIRMATION_RULES: readonly Rule[] = [
         const stay = history.stayOf(asked);
         if (stay?.over !== null) continue;
         const error = results.has(asked.id) ? (results.get(asked.id)?.error ?? null) : 'nothing';
-        const mayTimeOut =
-          asked.members !== 'all' || asked.n < (history.of('calm')[0]?.n ?? Infinity);
+        const mayTimeOut = asked.members !== 'all' || !history.hasLinksAt(asked);
         if (error === null || (error === 'ERR_TIMEOUT' && mayTimeOut)) continue;
         yield `the flush of ${asked.life} ${when(asked)} ended with ${error}`;
       }

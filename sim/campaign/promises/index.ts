@@ -1,5 +1,7 @@
 import type { History } from '../history/history.ts';
+import { CALL_RULES } from './calls.ts';
 import { CONFIRMATION_RULES } from './confirmations.ts';
+import { EXPIRY_RULES } from './expiry.ts';
 import { KEY_RULES } from './keys.ts';
 import { LASTING_RULES } from './lasting.ts';
 import { MESSAGE_RULES } from './messages.ts';
@@ -13,8 +15,10 @@ export const RULES: readonly Rule[] = [
   ...WRITE_RULES,
   ...OWNED_RULES,
   ...LASTING_RULES,
+  ...EXPIRY_RULES,
   ...CONFIRMATION_RULES,
   ...MESSAGE_RULES,
+  ...CALL_RULES,
   ...WORK_RULES,
   ...KEY_RULES,
 ];

@@ -91,11 +91,9 @@ export const MESSAGE_RULES: readonly Rule[] = [
     isEventual: true,
     *check(history) {
       const arrivals = arrivalsOf(history);
-      const { hasLinks } = history.conditions;
-      const calm = history.of('calm')[0]?.n ?? Infinity;
       for (const message of history.of('sending')) {
         const sender = history.stayOf(message);
-        if (!history.isCalmAt(message) || (!hasLinks && message.n < calm) || !sender) continue;
+        if (!history.hasLinksAt(message) || sender === undefined) continue;
         const untilMs = message.atMs + PROMPT_MS;
         if ((sender.over?.atMs ?? Infinity) < untilMs || isRefused(history, message)) continue;
         for (const [stay, listening] of listenersOf(history, message, untilMs)) {

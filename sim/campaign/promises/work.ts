@@ -1,5 +1,6 @@
 import type { Event } from '../history/events.ts';
-import { presenceLine } from '../history/events.ts';
+import { presenceLine, SHARDS } from '../history/events.ts';
+import type { History } from '../history/history.ts';
 import { during, listAt, peersAt } from '../history/history.ts';
 import type { Rule } from './rule.ts';
 import { differences, KNOWN_MS, when } from './rule.ts';
@@ -31,6 +32,41 @@ export const WORK_RULES: readonly Rule[] = [
     },
   },
   {
+    name: 'shared',
+    promise: 'each key has one owner, which watchOwned() reports and which drains only if all do',
+    isEventual: true,
+    *check(history) {
+      for (const read of history.finalReads) {
+        const { life, network, owned, ownedByWatch = [] } = read;
+        if (owned === undefined) continue;
+        yield* differences(`watchOwned() of ${life} on ${network}`, ownedByWatch, owned);
+        const reads = history.finalReads.filter((other) => other.network === network);
+        // Members of earlier releases know neither call, and keep the others from draining.
+        if (reads.some((other) => other.owned === undefined)) continue;
+        const all = reads.flatMap((other) => other.owned ?? []);
+        if (read === reads[0]) yield* differences(`the work on ${network}`, all, SHARDS);
+        const isNeeded = reads.every((other) => isDraining(history, other));
+        if (owned.length > 0 && isDraining(history, read) && !isNeeded) {
+          yield `${life} drains, and still owns ${owned.join()} on ${network}`;
+        }
+      }
+    },
+  },
+  {
+    name: 'tagged',
+    promise: 'every member learns the last tags of every other',
+    isEventual: true,
+    *check(history) {
+      for (const { life, network, tags } of history.finalReads) {
+        for (const stay of tags === undefined ? [] : history.staysDuring(network, Infinity)) {
+          const { id, name } = stay.life;
+          const tag = history.of('tagged').findLast((tagged) => tagged.life === id)?.tag;
+          if (tags?.[name] !== tag) yield `${life} has the tag ${tags?.[name]} for ${id}, not ${tag}`;
+        }
+      }
+    },
+  },
+  {
     name: 'scheduled',
     promise: 'a task runs unless its members go, and in a calm cluster it runs only once',
     isEventual: true,
@@ -45,8 +81,10 @@ export const WORK_RULES: readonly Rule[] = [
           .filter((one) => one.network === network && one.run === run && one.isOurs)
           .map(({ life }) => life);
         const text = `the run on ${network} ${when(first)} went to [${runners.join()}]`;
-        if (runners.length === 0 && dues.some((due) => history.stayOf(due)?.over === null))
-          yield text;
+        // A draining member leaves the run to the others, which may be paused.
+        const isWilling = (due: Event): boolean =>
+          history.stayOf(due)?.over === null && !history.of('drained').some(({ life }) => life === due.life);
+        if (runners.length === 0 && dues.some(isWilling)) yield text;
         const isChanging = history.stays.some(
           ({ entering, entered, over, ...stay }) =>
             stay.network === network &&
@@ -60,9 +98,14 @@ export const WORK_RULES: readonly Rule[] = [
           const isOnTime = history.lifeOf(due).wrongSince > due.n;
           return isOnTime && dues.every((other) => peers.includes(history.lifeOf(other).name));
         });
-        const isHealthy = history.isCalmAt(first) && !history.conditions.isCramped;
+        const isShifting = history.of('drained').some(({ atMs }) => Math.abs(atMs - first.atMs) < KNOWN_MS);
+        const isHealthy = history.isCalmAt(first) && !isShifting && !history.conditions.isCramped;
         if (runners.length > 1 && isHealthy && isAgreed && !isChanging) yield text;
       }
     },
   },
 ];
+
+function isDraining(history: History, { life }: Event): boolean {
+  return history.of('drained').findLast((drained) => drained.life === life)?.isDraining === true;
+}

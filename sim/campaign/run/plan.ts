@@ -101,10 +101,7 @@ export interface Variant {
   readonly skip: readonly string[];
 }
 
-/** Promises that today's code does not keep yet. */
-export const PENDING: readonly string[] = ['handed', 'early', 'later', 'reported', 'unread'];
-
-export const PLAIN: Variant = { releases: 'today', skip: PENDING };
+export const PLAIN: Variant = { releases: 'today', skip: [] };
 
 /** Settings for a whole run. */
 export interface Settings {

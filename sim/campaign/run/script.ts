@@ -48,6 +48,10 @@ const ACTS: Weights = [
   ['listen', 3],
   ['track', 10],
   ['watch', 3],
+  ['call', 10],
+  ['lease', 10],
+  ['drain', 3],
+  ['tag', 3],
 ];
 
 const EVENTS: Weights = [

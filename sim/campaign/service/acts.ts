@@ -1,4 +1,4 @@
-import { LASTING } from '../history/events.ts';
+import { EXPIRING, LASTING } from '../history/events.ts';
 import type { Caller, Feature } from './caller.ts';
 import { nth } from './caller.ts';
 import { padded } from './labels.ts';
@@ -26,6 +26,8 @@ const LENGTHS = [0, 0, 0, 0, 40, 40, 300, 1_100];
 const LARGE_LENGTHS = [3_000, 9_000, 40_000, 150_000];
 /** A draw that sets a unique value, which exceeds a packet in runs with large values. */
 const LARGE = 256;
+/** Each key keeps its time, because a deadline that was shortened is not promised to hold. */
+const TTLS_MS = [2_000, 3_600_000, 8_000];
 const BURSTS = [30, 30, 120, 400];
 
 type Perform = (site: Site, draws: Draws, caller: Caller) => void;
@@ -42,6 +44,10 @@ const ACTS = {
   flood: ['flood', flood],
   listen: ['messages', listen],
   track: ['presence', track],
+  call: ['calls', call],
+  lease: ['expiry', lease],
+  drain: ['shards', drain],
+  tag: ['shards', tag],
 } as const satisfies Record<string, readonly [Feature | null, Perform]>;
 
 export type Act = keyof typeof ACTS;
@@ -93,7 +99,7 @@ export async function arrive(service: Service, network: string, draw: number): P
 /** Uses every feature once on each network. */
 export function useEverything(service: Service): void {
   for (const network of service.networks) {
-    for (const act of ['write', 'setting', 'track', 'flush'] as const) {
+    for (const act of ['write', 'setting', 'track', 'flush', 'call'] as const) {
       perform(service, act, { node: 0, other: 0, key: 2 }, network);
     }
     const { messages } = service.site(network) ?? {};
@@ -131,7 +137,7 @@ function writeKey(
   if (way > 11) return tables.write(table, key, null);
   // Sometimes several members write the same value, so that only time and owner tell the writes apart.
   const label = table !== LASTING && (draw >> 5) % 5 === 0 ? 'up' : caller.nextLabel();
-  tables.write(table, key, padded(label, lengthOf(caller, draw)), way >= 5);
+  tables.write(table, key, padded(label, lengthOf(caller, draw)), { isStrict: way >= 5 });
 }
 
 function lengthOf({ workload }: Caller, draw: number): number {
@@ -158,9 +164,11 @@ function sweep(site: Site, draws: Draws, caller: Caller): void {
   for (const key of keys) site.tables.write(table, key, null);
 }
 
-function flush({ tables }: Site, { other }: Draws): void {
+function flush({ tables }: Site, { other }: Draws, { release }: Caller): void {
   const members = nth(['all', 'all', 'majority', 'majority', 1] as const, other >> 8) ?? 'all';
-  void tables.flush({ members, timeoutMs: (other >> 12) % 2 === 0 ? 30_000 : 5_000 });
+  const hasSize = members === 'majority' && release === '0.3' && other % 3 === 0;
+  const size = hasSize ? { majorityOf: 2 + ((other >> 2) % 4) } : {};
+  void tables.flush({ members, ...size, timeoutMs: (other >> 12) % 2 === 0 ? 30_000 : 5_000 });
 }
 
 function watch({ tables }: Site, { other }: Draws, { workload }: Caller): void {
@@ -197,4 +205,31 @@ function track({ visitors }: Site, { key, other }: Draws, { workload }: Caller):
     if (other % 16 > 11) visitors?.end(id);
     else visitors?.track(id);
   }
+}
+
+function call({ calls, network }: Site, { key, other }: Draws, caller: Caller): void {
+  const peers = network.peers();
+  for (let i = other % 3; i >= 0; i -= 1) {
+    const to = nth(peers, key + i) ?? caller.db.name;
+    void calls?.call(to, i === 0 ? lengthOf(caller, other) : 0, other % 2 === 1);
+  }
+}
+
+function lease({ tables }: Site, { key, other }: Draws, caller: Caller): void {
+  const value = other % 16 > 13 ? null : padded(caller.nextLabel(), lengthOf(caller, other));
+  const ttlMs = nth(TTLS_MS, key) as number;
+  tables.write(nth(EXPIRING, key >> 8) as string, `${caller.db.name} ${ttlMs}`, value, { ttlMs });
+}
+
+function drain(_: Site, __: Draws, { db, record }: Caller): void {
+  const isDraining = !db.localMember.isDraining;
+  if (isDraining) db.drain();
+  else db.resume();
+  record({ kind: 'drained', isDraining });
+}
+
+function tag(_: Site, __: Draws, { db, record, nextLabel }: Caller): void {
+  const zone = nextLabel();
+  db.setTags({ zone });
+  record({ kind: 'tagged', tag: zone });
 }

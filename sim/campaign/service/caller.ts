@@ -10,8 +10,7 @@ export const FEATURES = [
   'messages',
   'flood',
   'presence',
-  'cron',
-] as const;
+  'cron', 'calls', 'expiry', 'shards'] as const;
 
 export type Feature = (typeof FEATURES)[number];
 
@@ -24,6 +23,9 @@ export const SINCE: Readonly<Record<Feature, Release>> = {
   flood: '0.2',
   presence: '0.2',
   cron: '0.2',
+  calls: '0.3',
+  expiry: '0.3',
+  shards: '0.3',
 };
 
 /** What all members of a run agree on. */

@@ -6,6 +6,8 @@ import { labelOf, padded } from './labels.ts';
 
 /** The channel that floods go to, and that some members read slowly. */
 export const AUDIT = 'audit';
+/** The channel that sends only to its watchers. */
+const ROOMS = 'rooms';
 export const SLOW_READ_MS = 100;
 
 /** A service's use of the channels of one network. */
@@ -19,6 +21,8 @@ export class Messages {
     this.#caller = caller;
     this.#network = network.name;
     for (const name of ['news', AUDIT]) this.#channels.set(name, network.channel(name, utf8()));
+    const route = caller.release === '0.2' ? undefined : ({ route: 'watchers' } as const);
+    this.#channels.set(ROOMS, network.channel(ROOMS, utf8(), route));
   }
 
   get names(): readonly string[] {
@@ -32,12 +36,16 @@ export class Messages {
   listen(channel: string, isSlow = false): void {
     const source = this.#channels.get(channel);
     if (source === undefined || this.#watches.has(channel)) return;
-    const { record, follow, sleep } = this.#caller;
+    const { record, follow, sleep, release } = this.#caller;
     const at = { network: this.#network, channel };
     const ending = new AbortController();
     const watch = source.watch({ signal: ending.signal });
     this.#watches.set(channel, ending);
-    record({ kind: 'listening', ...at, isSlow });
+    const begin = (): void => {
+      if (this.#watches.get(channel) === ending) record({ kind: 'listening', ...at, isSlow });
+    };
+    if (channel === ROOMS && release !== '0.2') watch.ready.then(begin, () => undefined);
+    else begin();
     const loop = async (): Promise<void> => {
       for await (const { from, message } of watch) {
         record({ kind: 'received', ...at, from, id: labelOf(message) });

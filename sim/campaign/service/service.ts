@@ -1,7 +1,7 @@
 import type { EventFields, Told } from '../history/events.ts';
 import { LASTING } from '../history/events.ts';
 import type { Caller, Surroundings } from './caller.ts';
-import { codeOf, outcomeOf, SINCE } from './caller.ts';
+import { outcomeOf, SINCE } from './caller.ts';
 import { Site } from './site.ts';
 import { lastingEntries } from './tables.ts';
 
@@ -133,7 +133,8 @@ export class Service {
     this.read();
     this.#isStopping = true;
     record({ kind: 'leaving' });
-    record({ kind: 'left', error: await db.leave().then(() => null, codeOf) });
+    const error = await outcomeOf(db.leave());
+    record({ kind: 'left', error, members: db.members().map(({ name }) => name) });
   }
 
   /** Closes the node. @param close - stands in for `db.close()` */

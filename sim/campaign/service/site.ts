@@ -2,7 +2,9 @@ import type { CronCoordinator } from '../../../src/cron/index.ts';
 import type { Network } from '../../../src/networkdb/index.ts';
 import type { EventFields } from '../history/events.ts';
 import type { Caller } from './caller.ts';
+import { Calls } from './calls.ts';
 import { AUDIT, Messages } from './messages.ts';
+import { Shards } from './shards.ts';
 import { Tables } from './tables.ts';
 import { Visitors } from './visitors.ts';
 
@@ -12,6 +14,8 @@ export class Site {
   readonly tables: Tables;
   readonly messages: Messages | null;
   readonly visitors: Visitors | null;
+  readonly calls: Calls | null;
+  readonly #shards: Shards | null;
   readonly #caller: Caller;
   readonly #cron: CronCoordinator | null;
   readonly #ending = new AbortController();
@@ -25,6 +29,9 @@ export class Site {
     this.tables = new Tables(caller, network, signal);
     this.messages = has('messages') ? new Messages(caller, network) : null;
     this.visitors = has('presence') ? new Visitors(caller, network, signal) : null;
+    this.calls = has('calls') ? new Calls(caller, network) : null;
+    this.#shards = has('shards') ? new Shards(caller, network, signal) : null;
+    if (draw % 11 !== 0) this.calls?.serve(signal);
     this.#cron = has('cron') ? (cronCoordinator?.(network) ?? null) : null;
     if (draw % 3 !== 0) this.tables.follow('t0');
     for (const [i, channel] of this.messages?.names.entries() ?? []) {
@@ -48,7 +55,7 @@ export class Site {
       ...{ kind: 'read', network: network.name, why },
       peers: network.peers(),
       tables: tables.read(),
-      ...(why === 'rest' ? visitors?.read() : {}),
+      ...(why === 'rest' ? { ...visitors?.read(), ...this.#shards?.read() } : {}),
     });
   }
 

@@ -1,7 +1,7 @@
 import type { FlushOptions, Network, Table, TableEntry } from '../../../src/networkdb/index.ts';
 import { utf8 } from '../../../src/networkdb/index.ts';
 import type { Entry } from '../history/events.ts';
-import { LASTING } from '../history/events.ts';
+import { EXPIRING, LASTING } from '../history/events.ts';
 import type { Caller } from './caller.ts';
 import { codeOf } from './caller.ts';
 import { labelOf } from './labels.ts';
@@ -20,6 +20,11 @@ export class Tables {
     this.#network = network;
     this.#signal = signal;
     for (const name of caller.workload.tables) this.#tables.set(name, network.table(name, utf8()));
+    for (const [i, name] of caller.has('expiry') ? EXPIRING.entries() : []) {
+      const lifetime = i === 0 ? 'owner' : 'network';
+      this.#tables.set(name, network.table(name, utf8(), { lifetime, ttlMs: 1_000, cache: true }));
+      this.follow(name);
+    }
     if (!caller.has('lasting')) return;
     this.#tables.set(LASTING, network.table(LASTING, utf8(), { lifetime: 'network' }));
     this.follow(LASTING);
@@ -30,7 +35,8 @@ export class Tables {
   }
 
   /** Writes a key, and reads it before and after. Does nothing if the member lacks the table or the key to delete. */
-  write(name: string, key: string, value: string | null, isStrict = false): void {
+  write(name: string, key: string, value: string | null, how: WriteWay = {}): void {
+    const { isStrict = false, ...expiry } = how;
     const table = this.#tables.get(name);
     if (table === undefined) return;
     const before = entryOf(table.get(key, { detail: true }));
@@ -38,13 +44,15 @@ export class Tables {
       if (before === null) return;
       table.delete(key);
     } else if (isStrict) table[before === null ? 'create' : 'update'](key, value);
-    else table.set(key, value);
+    else if (expiry.ttlMs === undefined) table.set(key, value);
+    else table.set(key, value, expiry);
     const after = entryOf(table.get(key, { detail: true }));
     this.#caller.record({
       ...{ kind: 'wrote', network: this.#network.name, table: name, key, before, after },
       value: value === null ? null : labelOf(value),
       time: after?.time ?? this.#timeOfDelete(key, before),
       isAlone: this.#caller.isAlone(),
+      ...expiry,
     });
   }
 
@@ -109,6 +117,12 @@ export class Tables {
     if (key.startsWith('shared')) return this.#caller.db.stats().tables.clocks.table;
     return (before?.time ?? 0) + 1;
   }
+}
+
+interface WriteWay {
+  /** Whether to call `create()` or `update()` instead of `set()`. */
+  readonly isStrict?: boolean;
+  readonly ttlMs?: number;
 }
 
 interface FlushSize {
