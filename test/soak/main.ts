@@ -1,28 +1,31 @@
-import { randomBytes } from 'node:crypto';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 
+import type { Breach } from '../../sim/campaign/promises/index.ts';
+import { breachesOf, breachText } from '../../sim/campaign/promises/index.ts';
+import type { Step, StepKind } from '../../sim/campaign/run/script.ts';
+import { scriptOf } from '../../sim/campaign/run/script.ts';
+import { isAct } from '../../sim/campaign/service/acts.ts';
+import { nth } from '../../sim/campaign/service/caller.ts';
 import { randomBelow, SeededRandom } from '../../src/runtime/index.ts';
-import { MemberProcess } from './member-process.ts';
-import type { Sample } from './messages.ts';
+import type { Member } from './cluster.ts';
+import { Cluster } from './cluster.ts';
 
 /*
- * A soak test with real processes: members are killed, restarted, leave and come back, and
- * keys rotate, while all of them write and follow the table in a watch. In the end all tables and watches must be
- * equal, and no running member may have been declared dead.
- *
- *   npm run soak -- --minutes 30
+ * The campaign with real processes, sockets and files. Members use every feature while they are killed, leave, restart
+ * and rotate keys. Their history must keep every promise, and no running member may be declared dead.
  */
 
 const USAGE = `npm run soak -- [--minutes 30] [--members 8] [--seed 1]
 The first two members are never stopped; the table shows their memory.`;
-const STEP_MS = 5_000;
-const CALM_MS = 60_000;
-/** A member restarts, or the key rotates, every this many steps. */
-const RESTART_EVERY = 3;
-const ROTATE_EVERY = 12;
-/** Failure reports within this time of a crash are expected. */
-const CRASH_NEWS_MS = 90_000;
+/** The steps of a campaign that real processes can take, besides the acts. */
+const KINDS: readonly StepKind[] = ['sleep', 'cron', 'crash', 'leave', 'rekey'];
+const SURVIVORS = 2;
+const STEP_MS = 50;
+const SETTLE_MS = 90_000;
 
 const { values } = parseArgs({
   options: {
@@ -32,141 +35,104 @@ const { values } = parseArgs({
     help: { type: 'boolean', default: false },
   },
 });
-const [minutes, size, seed] = [values.minutes, values.members, values.seed].map(Number);
-if (values.help || !minutes || !(minutes > 0) || !size || size < 4 || !Number.isInteger(seed)) {
+const [minutes = 0, size = 0, seed = 1] = [values.minutes, values.members, values.seed].map(Number);
+if (values.help || !(minutes > 0) || !(size >= 4) || !Number.isInteger(seed)) {
   console.log(USAGE);
   process.exit(values.help ? 0 : 2);
 }
 
-const random = new SeededRandom(seed ?? 1);
-const running = new Map<string, MemberProcess>();
-const ports = new Map<string, number>();
-const crashedAt = new Map<string, number>();
-const faults: string[] = [];
-const counts = { killed: 0, left: 0, rotations: 0 };
-const newKey = (): string => `hex:${randomBytes(32).toString('hex')}`;
-let keys = [newKey()];
+const random = new SeededRandom(seed);
+const below = (n: number): number => randomBelow(random, n);
+const folder = mkdtempSync(join(tmpdir(), 'networkdb-soak-'));
+process.on('exit', () => rmSync(folder, { recursive: true, force: true }));
+const cluster = new Cluster(folder);
+const counts = { kill: 0, close: 0, leave: 0, rotations: 0 };
+const rows: string[] = [];
+let names = 0;
 
-function say(text: string): void {
-  console.log(`${(performance.now() / 60_000).toFixed(1).padStart(5)} min  ${text}`);
+async function startNew(): Promise<void> {
+  names += 1;
+  await cluster.start(`n${names}`, { port: 0, disk: `n${names}`, draw: below(1 << 16) });
 }
 
-const hearer = {
-  failed: (observer: MemberProcess, member: string): void => {
-    if (performance.now() - (crashedAt.get(member) ?? -Infinity) < CRASH_NEWS_MS) return;
-    faults.push(`${observer.name} declared ${member} dead while it was running`);
-    say(faults.at(-1) ?? '');
-  },
-  ended: ({ name }: MemberProcess): void => {
-    running.delete(name);
-    faults.push(`${name} exited unexpectedly`);
-    say(faults.at(-1) ?? '');
-  },
-};
-
-async function start(name: string, port: number): Promise<void> {
-  const seeds = [...running.keys()].map((other) => `127.0.0.1:${String(ports.get(other))}`);
-  const member = new MemberProcess(
-    { kind: 'start', name, port, seeds: seeds.slice(0, 3), keys },
-    hearer,
-  );
-  ports.set(name, await member.started);
-  running.set(name, member);
+/** Stops a member. Its successor has a new name, or the same name and file, on the old port or a new one. */
+async function replace(member: Member, { kind, key, other, ms }: Step): Promise<void> {
+  const how = kind === 'leave' ? 'leave' : key % 4 === 0 ? 'close' : 'kill';
+  counts[how] += 1;
+  await cluster.stop(member, how);
+  await wait(ms / 4);
+  if (other % 3 === 0) return startNew();
+  const { name, port } = member;
+  await cluster.start(name, { port: other % 2 === 0 ? port : 0, disk: name, draw: key });
 }
 
-/** Stops a member and restarts it later under the same name, on its old port or a new one. */
-async function restart(name: string): Promise<void> {
-  const member = running.get(name);
-  if (member === undefined) return;
-  running.delete(name);
-  if (randomBelow(random, 3) === 0) {
-    counts.left += 1;
-    await member.leave();
-  } else {
-    counts.killed += 1;
-    crashedAt.set(name, performance.now());
-    await member.kill();
-  }
-  await wait(randomBelow(random, 15_000));
-  await start(name, randomBelow(random, 2) === 0 ? (ports.get(name) ?? 0) : 0);
-  if (crashedAt.has(name)) crashedAt.set(name, performance.now());
+async function schedule(): Promise<void> {
+  await cluster.all({ kind: 'schedule', run: new Date().toISOString() });
 }
 
-/** Changes the key, each step on every member before the next one. */
-async function rotate(): Promise<void> {
-  const [old, next] = [keys[0] ?? '', newKey()];
-  const tellAll = async (step: 'add' | 'use' | 'remove', key: string): Promise<void> => {
-    for (const member of running.values()) member.order({ kind: 'key', step, key });
-    await wait(2_000);
-  };
-  keys = [old, next];
-  await tellAll('add', next);
-  keys = [next, old];
-  await tellAll('use', next);
-  await wait(10_000);
-  keys = [next];
-  await tellAll('remove', old);
-  counts.rotations += 1;
+async function take(step: Step): Promise<void> {
+  const { kind } = step;
+  const member = nth(cluster.members, step.node) as Member;
+  if (isAct(kind)) member.child.send({ kind: 'act', act: kind, draws: step });
+  else if (kind === 'sleep') await wait(step.ms / 4);
+  else if (kind === 'cron') await schedule();
+  else if (kind === 'rekey') {
+    counts.rotations += 1;
+    member.child.send({ kind: 'rotate' });
+  } else if (cluster.members.indexOf(member) >= SURVIVORS) return replace(member, step);
+  // What a member does last must come right before its end.
+  if (!isAct(kind) || below(4) === 0) await wait(STEP_MS);
 }
-
-const rows: (readonly [number, readonly Sample[]])[] = [];
 
 async function measure(): Promise<void> {
-  const lasting = [...running.values()].slice(0, 2);
-  rows.push([performance.now() / 60_000, await Promise.all(lasting.map((one) => one.sample()))]);
+  const sizes = (await cluster.all({ kind: 'measure' })).slice(0, SURVIVORS);
+  const mb = (of: 'heapBytes' | 'rssBytes'): string =>
+    sizes.map((answer) => ((answer[of] ?? 0) / 1e6).toFixed(1)).join(', ');
+  const minute = (performance.now() / 60_000).toFixed(1);
+  rows.push(`| ${minute} | ${mb('heapBytes')} | ${mb('rssBytes')} |`);
+  const { kill, close, leave, rotations } = counts;
+  console.log(`${minute} min: ${kill} killed, ${close} closed, ${leave} left, ${rotations} rotations`);
 }
 
-/** Lists the differences between the members. */
-async function differences(): Promise<string[]> {
-  const found: string[] = [];
-  const samples = await Promise.all([...running.values()].map((member) => member.sample()));
-  const names = [...running.keys()].sort().join();
-  for (const [at, member] of [...running.values()].entries()) {
-    const sample = samples[at];
-    if (sample === undefined) continue;
-    if ([...sample.members].sort().join() !== names)
-      found.push(`${member.name} has the wrong member list`);
-    if (sample.table !== samples[0]?.table) found.push(`${member.name} has a different table`);
-    if (sample.watched !== sample.table)
-      found.push(`${member.name}'s watch does not match its table`);
-  }
-  return found;
-}
-
-for (let at = 1; at <= size; at += 1) await start(`n${at}`, 0);
-say(`${size} members are running`);
-await measure();
-const endAt = performance.now() + minutes * 60_000 - CALM_MS;
-let sampledAt = performance.now();
-for (let turn = 1; performance.now() < endAt; turn += 1) {
-  await wait(STEP_MS);
-  if (turn % ROTATE_EVERY === 0) await rotate();
-  else if (turn % RESTART_EVERY === 0) await restart(`n${3 + randomBelow(random, size - 2)}`);
-  if (performance.now() - sampledAt > minutes * 6_000) {
-    sampledAt = performance.now();
-    await measure();
-    say(`${counts.killed} killed, ${counts.left} left, ${counts.rotations} key rotations`);
+/** Reads everything until the history keeps every promise, or waiting cannot help. */
+async function rest(): Promise<readonly Breach[]> {
+  const endMs = performance.now() + SETTLE_MS;
+  for (;;) {
+    await wait(3_000);
+    cluster.record({ kind: 'rest' });
+    await cluster.all({ kind: 'read', why: 'rest' });
+    const breaches = breachesOf(cluster.history);
+    const mayMend = breaches.some(({ rule }) => rule.isEventual === true);
+    if (!mayMend || performance.now() > endMs) return breaches;
   }
 }
-for (const member of running.values()) member.order({ kind: 'rest' });
-let unequal = ['not compared'];
-for (const until = performance.now() + CALM_MS; unequal.length > 0 && performance.now() < until;) {
-  await wait(2_000);
-  unequal = await differences();
-}
-faults.push(...unequal);
-await measure();
-await Promise.all([...running.values()].map((member) => member.leave()));
 
-const mb = (bytes: number | undefined): string => ((bytes ?? 0) / 1e6).toFixed(1);
-console.log(`\n| minute | entries | heap of n1, n2, MB | process of n1, n2, MB |
-| ------ | ------- | ------------------ | --------------------- |`);
-for (const [minute, [first, second]] of rows) {
-  const heap = `${mb(first?.heapBytes)}, ${mb(second?.heapBytes)}`;
-  const rss = `${mb(first?.rssBytes)}, ${mb(second?.rssBytes)}`;
-  console.log(`| ${minute.toFixed(1)} | ${first?.entries ?? 0} | ${heap} | ${rss} |`);
+for (let i = 0; i < size; i += 1) await startNew();
+await measure();
+const isOn = (kind: StepKind): boolean => isAct(kind) || KINDS.includes(kind);
+const stage = { isPrompt: false, isForgetting: false, nodes: 4, isOn };
+const durationMs = minutes * 60_000;
+const endMs = performance.now() + durationMs;
+for (let measuredMs = performance.now(); performance.now() < endMs; ) {
+  for (const step of scriptOf(stage, below)) if (performance.now() < endMs) await take(step);
+  if (performance.now() - measuredMs < durationMs / 10) continue;
+  measuredMs = performance.now();
+  await measure();
 }
-console.log(`\n${counts.killed} killed, ${counts.left} left, ${counts.rotations} key rotations`);
+let breaches = await rest();
+if (breaches.length === 0) {
+  cluster.record({ kind: 'calm' });
+  await cluster.all({ kind: 'encore' });
+  await schedule();
+  breaches = await rest();
+}
+await measure();
+const { length: events } = cluster.history.events;
+for (const member of [...cluster.members]) await cluster.stop(member, 'leave');
+
+console.log('\n| minute | heap of n1, n2, MB | process of n1, n2, MB |\n| --- | --- | --- |');
+console.log(`${rows.join('\n')}\n`);
+const faults = [...cluster.faults, ...breaches.map(breachText)];
 for (const fault of faults) console.log(`FAULT ${fault}`);
-console.log(faults.length === 0 ? 'all tables and watches are equal' : `${faults.length} faults`);
+console.log(faults.length === 0 ? `${events} events keep every promise` : `${faults.length} faults`);
 process.exitCode = faults.length === 0 ? 0 : 1;

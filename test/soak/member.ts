@@ -1,116 +1,81 @@
-import { createHash } from 'node:crypto';
-import { setTimeout as wait } from 'node:timers/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
 
-import type { Table } from '../../src/index.ts';
-import { json, NetworkDB } from '../../src/index.ts';
-import type { Order, Told } from './messages.ts';
+import type { Told as Event } from '../../sim/campaign/history/events.ts';
+import { TODAY } from '../../sim/campaign/history/events.ts';
+import { arrive, perform, useEverything } from '../../sim/campaign/service/acts.ts';
+import { outcomeOf } from '../../sim/campaign/service/caller.ts';
+import { Service } from '../../sim/campaign/service/service.ts';
+import { cronCoordinator } from '../../src/cron/index.ts';
+import { NetworkDB } from '../../src/index.ts';
+import type { Answer, Order, Start, Told } from './messages.ts';
+import { NETWORK, sharedNow } from './messages.ts';
 
-/*
- * One member of the soak: a process that writes all the time, follows the table in a watch, and does what
- * `main.ts` asks.
- */
-
-const WRITE_EVERY_MS = 200;
-const OWN_KEYS = 200;
-const SHARED_KEYS = 20;
-
-let db: NetworkDB | null = null;
-let table: Table<number> | null = null;
-let isResting = false;
-/** The table as rebuilt from watch events. */
-const watched = new Map<string, number>();
+/* One member of the soak: the campaign's service in a real process. It sends its history to `main.ts`. */
 
 function tell(told: Told): void {
-  process.send?.(told);
+  if (process.connected) process.send?.(told);
 }
 
-async function follow(source: Table<number>): Promise<void> {
-  for await (const change of source.watch({ local: true, overflow: 'resync' })) {
-    if (change.kind === 'resync') watched.clear();
-    else if (change.kind === 'delete') watched.delete(change.key);
-    else watched.set(change.key, change.value);
-  }
-}
-
-async function write(target: Table<number>, name: string): Promise<void> {
-  for (let count = 0; !isResting; count += 1) {
-    const key = `${name}/${count % OWN_KEYS}`;
-    if (count % 3 === 2) target.set(`shared/${count % SHARED_KEYS}`, count);
-    else if (count % 7 === 6 && target.has(key)) target.delete(key);
-    else target.set(key, count);
-    await wait(WRITE_EVERY_MS);
-  }
-}
-
-async function start(order: Extract<Order, { kind: 'start' }>): Promise<void> {
-  const { name, port, seeds, keys } = order;
-  db = await NetworkDB.create({
-    nodeName: name,
-    bindAddress: '127.0.0.1',
-    bindPort: port,
-    encryption: { keys },
+async function start(order: Start): Promise<Service> {
+  const { name, life, port, seeds, key, tablesFile, workload, draw } = order;
+  const record = (event: Event): void => {
+    tell({ kind: 'event', event: { ...event, life, atMs: sharedNow() } });
+  };
+  record({ kind: 'start', name, release: TODAY, disk: tablesFile });
+  const db = await NetworkDB.create({
+    ...{ nodeName: name, bindAddress: '127.0.0.1', bindPort: port },
+    encryption: { keys: [key] },
+    tables: { file: tablesFile },
   });
-  db.on('fail', (member) => {
-    tell({ kind: 'fail', member: member.name });
-  });
-  // A seed may have been killed a moment ago.
-  while (seeds.length > 0) {
-    const isJoined = await db.join(seeds).then(
-      () => true,
-      () => false,
-    );
-    if (isJoined) break;
-    await wait(500);
-  }
-  table = (await db.joinNetwork('soak')).table('numbers', json<number>());
-  void follow(table);
-  tell({ kind: 'started', port: db.localMember.port });
-  void write(table, name);
+  db.on('fail', (member) => tell({ kind: 'fail', member: member.name }));
+  const started = new Service({ db, life, release: TODAY, workload, cronCoordinator, record, sleep });
+  if (seeds.length > 0) await db.join(seeds);
+  record({ kind: 'member' });
+  await arrive(started, NETWORK, draw);
+  return started;
 }
 
-function digest(entries: Iterable<readonly [string, number]>): string {
-  const text = JSON.stringify([...entries].sort(([a], [b]) => (a < b ? -1 : 1)));
-  return createHash('sha256').update(text).digest('hex').slice(0, 16);
-}
-
-function sample(): void {
-  if (db === null || table === null) return;
-  globalThis.gc?.();
-  const entries = [...table.entries()].map(({ key, value }) => [key, value] as const);
-  const { heapUsed: heapBytes, rss: rssBytes } = process.memoryUsage();
-  tell({
-    kind: 'sample',
-    members: db.members().map(({ name }) => name),
-    table: digest(entries),
-    watched: digest(watched),
-    entries: entries.length,
-    heapBytes,
-    rssBytes,
-  });
-}
-
-async function obey(order: Order): Promise<void> {
+async function obey(service: Service, order: Order): Promise<Answer> {
+  const { db } = service.caller;
   switch (order.kind) {
     case 'start':
-      return start(order);
-    case 'key':
-      db?.keyring[order.step](order.key);
-      return;
-    case 'rest':
-      isResting = true;
-      return;
-    case 'sample':
-      sample();
-      return;
+      return { port: db.localMember.port };
+    case 'measure': {
+      globalThis.gc?.();
+      const { heapUsed: heapBytes, rss: rssBytes } = process.memoryUsage();
+      return { heapBytes, rssBytes };
+    }
+    case 'act':
+      perform(service, order.act, order.draws);
+      break;
+    case 'read':
+      service.read(order.why);
+      break;
+    case 'schedule':
+      service.notePeers();
+      void service.site(NETWORK)?.schedule(order.run);
+      break;
+    case 'encore':
+      useEverything(service);
+      break;
+    case 'rotate':
+      void outcomeOf(db.rotateKey());
+      break;
     case 'leave':
-      isResting = true;
-      await db?.leave().catch(() => undefined);
-      await db?.close();
-      process.disconnect();
+      await service.leave();
+      break;
+    case 'close':
+      await service.close();
   }
+  return {};
 }
 
-process.on('message', (order: Order) => void obey(order));
-process.on('disconnect', () => {
-  if (db === null || !isResting) process.exit(1);
+let running: Promise<Service> | undefined;
+
+process.on('message', (order: Order) => {
+  if (order.kind === 'start') running = start(order);
+  void running?.then(async (service) => {
+    tell({ kind: 'done', order: order.kind, ...(await obey(service, order)) });
+  });
 });
+process.on('disconnect', () => process.exit(1));

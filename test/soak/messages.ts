@@ -1,32 +1,43 @@
-/** A command from the parent. */
-export type Order =
-  | {
-      readonly kind: 'start';
-      readonly name: string;
-      readonly port: number;
-      readonly seeds: readonly string[];
-      readonly keys: readonly string[];
-    }
-  | { readonly kind: 'key'; readonly step: 'add' | 'use' | 'remove'; readonly key: string }
-  | { readonly kind: 'rest' }
-  | { readonly kind: 'sample' }
-  | { readonly kind: 'leave' };
+import type { Stamped } from '../../sim/campaign/history/events.ts';
+import type { Act, Draws } from '../../sim/campaign/service/acts.ts';
+import type { Workload } from '../../sim/campaign/service/caller.ts';
 
-/** A snapshot of a member's state. */
-export interface Sample {
-  readonly members: readonly string[];
-  /** Digest of all visible entries. */
-  readonly table: string;
-  /** Digest of the table rebuilt from watch events. */
-  readonly watched: string;
-  readonly entries: number;
-  /** Heap size after garbage collection, and resident set size. */
-  readonly heapBytes: number;
-  readonly rssBytes: number;
+/** How a member starts. */
+export interface Start {
+  readonly name: string;
+  readonly life: string;
+  readonly port: number;
+  readonly seeds: readonly string[];
+  readonly key: string;
+  readonly tablesFile: string;
+  readonly workload: Workload;
+  readonly draw: number;
 }
 
-/** A message to the parent. */
+/** What the soak asks of a member. */
+export type Order =
+  | ({ readonly kind: 'start' } & Start)
+  | { readonly kind: 'act'; readonly act: Act; readonly draws: Draws }
+  | { readonly kind: 'read'; readonly why: 'asked' | 'rest' }
+  | { readonly kind: 'schedule'; readonly run: string }
+  | { readonly kind: 'encore' | 'rotate' | 'measure' | 'leave' | 'close' };
+
+/** What a member answers. Sizes are in bytes, the heap's after a garbage collection. */
+export interface Answer {
+  readonly port?: number;
+  readonly heapBytes?: number;
+  readonly rssBytes?: number;
+}
+
+/** A message to the soak. */
 export type Told =
-  | { readonly kind: 'started'; readonly port: number }
+  | { readonly kind: 'event'; readonly event: Stamped }
   | { readonly kind: 'fail'; readonly member: string }
-  | ({ readonly kind: 'sample' } & Sample);
+  | ({ readonly kind: 'done'; readonly order: Order['kind'] } & Answer);
+
+export const NETWORK = 'soak';
+
+/** Milliseconds on a clock that all processes of a machine share. */
+export function sharedNow(): number {
+  return Number(process.hrtime.bigint()) / 1e6;
+}

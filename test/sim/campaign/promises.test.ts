@@ -1,0 +1,332 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import type { Entry, EventFields, Told } from '../../../sim/campaign/history/events.ts';
+import { presenceLine, replyTo, SHARDS } from '../../../sim/campaign/history/events.ts';
+import { History } from '../../../sim/campaign/history/history.ts';
+import { breachesOf, RULES } from '../../../sim/campaign/promises/index.ts';
+
+/*
+ * Each promise gets two made-up histories that differ in one point. Its check must accept the one and refuse the
+ * other. In both, members a, b and c have been on one network for five seconds.
+ */
+
+const network = 'n';
+const ALL = ['a', 'b', 'c'];
+
+/** Writes a history, one event per millisecond. */
+class Story {
+  readonly history = new History({
+    ...{ reapEntryMs: 1_800_000, hasLinks: true, isCramped: false, isPrompt: true },
+  });
+  #nowMs = 0;
+
+  constructor() {
+    for (const life of ALL) this.start(life);
+    this.wait(5_000);
+  }
+
+  tell(life: string, told: Told): void {
+    this.history.add({ ...told, life, atMs: (this.#nowMs += 1) });
+  }
+
+  wait(ms: number): void {
+    this.#nowMs += ms;
+  }
+
+  start(life: string, disk = life === 'a' ? 'disk' : null): void {
+    this.tell(life, { kind: 'start', name: life, release: '0.3', disk });
+    this.tell(life, { kind: 'member' });
+    this.enter(life);
+  }
+
+  enter(life: string): void {
+    this.tell(life, { kind: 'entering', network });
+    this.tell(life, { kind: 'entered', network });
+    this.tell(life, { kind: 'peers', network, names: ALL });
+  }
+
+  /** A member writes the key `k`, and reads it back. */
+  set(life: string, table: string, value: string, more: Partial<EventFields['wrote']> = {}): Entry {
+    const after = { key: 'k', value, owner: life, time: more.time ?? this.#nowMs };
+    const { time } = after;
+    const write = { network, table, key: 'k', value, time, before: null, after, isAlone: false };
+    this.tell(life, { kind: 'wrote', ...write, ...more });
+    return after;
+  }
+
+  delete(life: string, table: string, before: Entry): void {
+    this.set(life, table, '', { value: null, before, after: null });
+  }
+
+  saw(life: string, table: string, entry: Entry | null, previous: string | null = null): void {
+    this.tell(life, { kind: 'saw', network, table, key: 'k', entry, previous });
+  }
+
+  read(life: string, tables: Record<string, Entry[]>, more: Partial<EventFields['read']> = {}): void {
+    this.tell(life, { kind: 'read', network, why: 'asked', peers: ALL, tables, ...more });
+  }
+
+  /** Every member reads for the last time. */
+  rest(of: (life: string) => Partial<EventFields['read']>): void {
+    this.tell('', { kind: 'rest' });
+    for (const life of ALL) this.read(life, {}, { why: 'rest', ...of(life) });
+  }
+
+  flush(members: 'all' | 'majority', holders: string[], peers = ['b', 'c']): void {
+    this.tell('a', { kind: 'flushing', network, id: 'f', members });
+    this.tell('a', { kind: 'flushed', id: 'f', error: null, holders, peers });
+  }
+
+  listen(life: string): void {
+    this.tell(life, { kind: 'listening', network, channel: 'news', isSlow: false });
+    this.wait(5_000);
+  }
+
+  send(id: string, to: string | null = null): void {
+    this.tell('a', { kind: 'sending', network, channel: 'news', id, to });
+    this.tell('a', { kind: 'sent', id, error: null });
+  }
+
+  receive(id: string): void {
+    this.tell('b', { kind: 'received', network, channel: 'news', id, from: 'a' });
+  }
+
+  knock(key: string, isAdmitted: boolean): void {
+    this.tell('', { kind: 'keysChanged', valid: ['new'], revoked: ['old'] });
+    this.start('d');
+    this.tell('d', { kind: 'given', keys: [key] });
+    this.tell('d', { kind: 'knocked', isAdmitted, how: '' });
+  }
+}
+
+/** By the name of the rule, and after a colon the way in which it is broken. */
+const STORIES: Readonly<Record<string, (s: Story, isKept: boolean) => void>> = {
+  'stored: the writer reads nothing': (s, isKept) => {
+    s.set('a', 't0', 'v', isKept ? {} : { after: null });
+  },
+  'stored: an unchanged value gets a new time': (s, isKept) => {
+    const before = s.set('a', 't0', 'v');
+    s.set('a', 't0', 'v', { before, time: before.time + (isKept ? 0 : 1) });
+  },
+  'refused: the key changes': (s, isKept) => {
+    const place = { network, table: 't0', key: 'k' };
+    s.tell('a', { kind: 'misused', ...place, error: 'ERR_ENTRY_EXISTS', isUnchanged: isKept });
+  },
+  'genuine: an entry of another table': (s, isKept) => {
+    s.read('b', { [isKept ? 't0' : 't1']: [s.set('a', 't0', 'v')] });
+  },
+  'watched: a change is missing': (s, isKept) => {
+    if (isKept) s.saw('b', 't0', s.set('a', 't0', 'first'));
+    s.saw('b', 't0', s.set('a', 't0', 'second'), 'first');
+  },
+  'followed: the last change is missing': (s, isKept) => {
+    s.tell('b', { kind: 'following', network, table: 't0' });
+    const entry = s.set('a', 't0', 'v');
+    if (isKept) s.saw('b', 't0', entry);
+    s.rest(() => ({ tables: { t0: [entry] } }));
+  },
+  'agreed: an entry differs': (s, isKept) => {
+    const entry = s.set('a', 'settings', 'v');
+    s.rest((life) => ({ tables: { settings: isKept || life !== 'c' ? [entry] : [] } }));
+  },
+  'agreed: a peer is missing': (s, isKept) => {
+    s.rest(() => ({ peers: isKept ? ALL : ['a', 'b'] }));
+  },
+  'conflict: raised twice': (s, isKept) => {
+    const conflict = { network, table: 't0', key: 'k', time: 1, winner: 'b', loser: 'a' };
+    for (const life of ['a', isKept ? 'b' : 'a']) s.tell(life, { kind: 'conflict', ...conflict });
+  },
+  'delivered: everybody lacks a write': (s, isKept) => {
+    const entry = s.set('a', 't0', 'v');
+    s.rest(() => ({ tables: { t0: isKept ? [entry] : [] } }));
+  },
+  'own: an old value overrides a new one': (s, isKept) => {
+    const [old, last] = [s.set('a', 't0', 'old'), s.set('a', 't0', 'new')];
+    s.read('a', { t0: [isKept ? last : old] });
+  },
+  'steady: a live entry vanishes': (s, isKept) => {
+    const entry = s.set('a', 't0', 'v');
+    if (isKept) s.delete('a', 't0', entry);
+    s.saw('b', 't0', null, 'v');
+  },
+  'deleted: an old batch comes again': (s, isKept) => {
+    const entry = s.set('a', 't0', 'v');
+    s.delete('a', 't0', entry);
+    s.saw('b', 't0', null, 'v');
+    s.read('b', { t0: [] });
+    s.saw('b', 't0', isKept ? s.set('a', 't0', 'v') : entry);
+  },
+  'lasts: an entry goes with its writer': (s, isKept) => {
+    const entry = s.set('a', 'settings', 'v');
+    s.saw('b', 'settings', entry);
+    if (isKept) s.delete('c', 'settings', entry);
+    s.read('b', { settings: [] });
+  },
+  'lasts: a deleted entry returns': (s, isKept) => {
+    const entry = s.set('a', 'settings', 'v');
+    s.delete('a', 'settings', entry);
+    s.read('a', { settings: isKept ? [] : [entry] });
+  },
+  'later: the earlier write wins': (s, isKept) => {
+    const earlier = s.set('a', 'settings', 'earlier');
+    s.wait(60_000);
+    const later = s.set('b', 'settings', 'later');
+    s.rest(() => ({ tables: { settings: [isKept ? later : earlier] } }));
+  },
+  'early: a default replaces a setting in silence': (s, isKept) => {
+    s.set('a', 'settings', 'off');
+    s.saw('a', 'settings', s.set('b', 'settings', 'default', { isAlone: true }), 'off');
+    if (isKept) s.tell('b', { kind: 'warned', code: 'WARN_BLIND_OVERWRITE' });
+  },
+  'saved: the file lacks an old change': (s, isKept) => {
+    s.set('a', 'settings', 'v');
+    s.wait(isKept ? 100 : 10_000);
+    s.tell('a', { kind: 'end', isKilled: true });
+    s.start('d', 'disk');
+    s.read('d', { settings: [] });
+  },
+  'expired: an entry outlives its deadline': (s, isKept) => {
+    const entry = s.set('a', 'leases', 'v', { ttlMs: 2_000 });
+    s.wait(isKept ? 1_000 : 3_000);
+    s.read('b', { leases: [entry] });
+  },
+  'unexpired: an entry goes early': (s, isKept) => {
+    s.set('a', 'leases', 'v', { ttlMs: 2_000 });
+    s.wait(isKept ? 3_000 : 1_000);
+    s.rest(() => ({ tables: { leases: [] } }));
+  },
+  'joined: half a table': (s, isKept) => {
+    const entry = s.set('a', 't0', 'v');
+    s.tell('b', { kind: 'exited', network });
+    s.enter('b');
+    s.read('b', { t0: isKept ? [entry] : [] }, { why: 'entered' });
+  },
+  'holders: neither the value nor its successor': (s, isKept) => {
+    s.set('a', 'settings', 'first');
+    s.flush('majority', ['b']);
+    s.read('b', { settings: isKept ? [s.set('a', 'settings', 'second')] : [] });
+  },
+  'enough: a majority of one': (s, isKept) => {
+    for (const names of [ALL, ['a']]) s.tell('a', { kind: 'peers', network, names });
+    s.flush('majority', isKept ? ['b'] : [], []);
+  },
+  'enough: all but one': (s, isKept) => s.flush('all', isKept ? ['b', 'c'] : ['b']),
+  'handed: nobody has the last write': (s, isKept) => {
+    const entry = s.set('a', 'settings', 'v');
+    s.tell('a', { kind: 'leaving' });
+    s.tell('a', { kind: 'left', error: null, members: ALL });
+    s.read('b', { settings: [] });
+    s.read('c', { settings: isKept ? [entry] : [] });
+  },
+  'answered: a flush never ends': (s, isKept) => {
+    if (isKept) s.flush('all', ['b', 'c']);
+    else s.tell('a', { kind: 'flushing', network, id: 'f', members: 'all' });
+  },
+  'ordered: two messages change places': (s, isKept) => {
+    for (const id of ['1', '2']) s.send(id);
+    for (const id of isKept ? ['1', '2'] : ['2', '1']) s.receive(id);
+  },
+  'reported: only the receiver is told': (s, isKept) => {
+    s.listen('b');
+    s.tell('a', { kind: 'peers', network, names: ['a', 'c'] });
+    s.send('1');
+    s.tell('a', { kind: 'peers', network, names: ALL });
+    for (const life of isKept ? ['a', 'b'] : ['b']) s.tell(life, { kind: 'lost', from: 'a', to: 'b' });
+  },
+  'unread: the sender is not told': (s, isKept) => {
+    s.send('1', 'b');
+    if (isKept) s.tell('a', { kind: 'lost', from: 'a', to: 'b' });
+  },
+  'prompt: a message takes a minute': (s, isKept) => {
+    s.listen('b');
+    s.send('1');
+    s.wait(isKept ? 10 : 60_000);
+    s.receive('1');
+  },
+  'once: a refused request has run': (s, isKept) => {
+    s.tell('a', { kind: 'calling', network, id: '1', to: 'b' });
+    s.tell('b', { kind: 'handled', id: '1' });
+    s.tell('a', { kind: 'called', id: '1', error: 'ERR_TIMEOUT', reply: null, mayHaveRun: isKept });
+  },
+  'replied: a member that serves refuses': (s, isKept) => {
+    s.tell('b', { kind: 'serving', network });
+    s.wait(5_000);
+    s.tell('a', { kind: 'calling', network, id: '1', to: 'b' });
+    const error = isKept ? null : 'ERR_CALL_REFUSED';
+    s.tell('a', { kind: 'called', id: '1', error, reply: replyTo('1', 'b'), mayHaveRun: isKept });
+  },
+  'present: an ended entry stays': (s, isKept) => {
+    s.tell('a', { kind: 'tracked', network, id: 'ann', state: 'here' });
+    if (!isKept) s.tell('a', { kind: 'tracked', network, id: 'ann', state: null });
+    s.rest(() => ({ present: [presenceLine('a', 'ann', 'here')], presentByWatch: ['ann'] }));
+  },
+  'shared: a draining member keeps its keys': (s, isKept) => {
+    s.tell(isKept ? 'b' : 'a', { kind: 'drained', isDraining: true });
+    s.rest((life) => (life === 'a' ? { owned: SHARDS, ownedByWatch: SHARDS } : { owned: [] }));
+  },
+  'shared: keys have several owners': (s, isKept) => {
+    const all = { owned: SHARDS, ownedByWatch: SHARDS };
+    s.rest((life) => (life === 'a' || !isKept ? all : { owned: [] }));
+  },
+  'tagged: an old tag stays': (s, isKept) => {
+    s.tell('a', { kind: 'tagged', tag: 'new' });
+    s.rest(() => ({ tags: { a: isKept ? 'new' : 'old' } }));
+  },
+  'scheduled: two members run a task': (s, isKept) => {
+    for (const life of ALL) s.tell(life, { kind: 'due', network, run: 'r' });
+    s.tell('a', { kind: 'elected', network, run: 'r', isOurs: true });
+    s.tell('b', { kind: 'elected', network, run: 'r', isOurs: !isKept });
+  },
+  'scheduled: nobody runs a task': (s, isKept) => {
+    s.tell('a', { kind: 'due', network, run: 'r' });
+    s.tell('a', { kind: 'elected', network, run: 'r', isOurs: isKept });
+  },
+  'unsent: a member has a key that it was not given': (s, isKept) => {
+    s.tell('', { kind: 'operatorKey', key: 'new' });
+    s.tell(isKept ? 'b' : 'a', { kind: 'given', keys: ['new'] });
+    s.tell('b', { kind: 'keyring', keys: ['old', 'new'] });
+  },
+  'admitted: a valid key is refused': (s, isKept) => s.knock('new', isKept),
+  'revoked: a revoked key admits': (s, isKept) => s.knock('old', !isKept),
+  'primary: a member ignores its key file': (s, isKept) => {
+    s.tell('', { kind: 'keyExpected', key: 'new', why: 'file' });
+    s.tell('a', { kind: 'keyring', keys: [isKept ? 'new' : 'old'] });
+  },
+  'rotated: two sides keep their keys': (s, isKept) => {
+    s.rest(() => ({}));
+    s.tell('a', { kind: 'keyring', keys: ['left'] });
+    s.tell('b', { kind: 'keyring', keys: [isKept ? 'left' : 'right'] });
+  },
+};
+
+function breaks(name: string, story: (s: Story) => void): boolean {
+  const s = new Story();
+  story(s);
+  const rules = RULES.filter((rule) => rule.name === name);
+  return breachesOf(s.history, rules).length > 0;
+}
+
+for (const [title, story] of Object.entries(STORIES)) {
+  test(`the campaign checks ${title}`, () => {
+    const [name = ''] = title.split(':');
+    const verdicts = [true, false].map((isKept) => breaks(name, (s) => story(s, isKept)));
+    assert.deepEqual(verdicts, [false, true]);
+  });
+}
+
+test('every promise has a history that breaks it', () => {
+  const told = new Set(Object.keys(STORIES).map((title) => title.split(':')[0]));
+  assert.deepEqual(told, new Set(RULES.map(({ name }) => name)));
+});
+
+test('a process of 0.2 is not held to the promises of 0.3', () => {
+  for (const release of ['0.2', '0.3'] as const) {
+    const isBroken = breaks('unread', (s) => {
+      s.tell('d', { kind: 'start', name: 'd', release, disk: null });
+      s.enter('d');
+      s.send('1', 'd');
+    });
+    assert.equal(isBroken, release === '0.3');
+  }
+});
