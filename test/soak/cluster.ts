@@ -68,7 +68,15 @@ export class Cluster {
       this.faults.push(`${life} exited by itself: ${child.tail()}`);
     });
     const { port = 0 } = await ask(child, {
-      ...{ kind: 'start', name, life, port: o.port, draw: o.draw, key: this.#key, workload: WORKLOAD },
+      ...{
+        kind: 'start',
+        name,
+        life,
+        port: o.port,
+        draw: o.draw,
+        key: this.#key,
+        workload: WORKLOAD,
+      },
       seeds: this.members.slice(0, 3).map((member) => `127.0.0.1:${member.port}`),
       tablesFile: join(this.#folder, o.disk),
     });
@@ -95,7 +103,8 @@ export class Cluster {
   #hear(life: string, told: Told): void {
     if (told.kind === 'fail') {
       const isExpected = sharedNow() - (this.#goneAt.get(told.member) ?? -Infinity) < CRASH_NEWS_MS;
-      if (!isExpected) this.faults.push(`${life} declared ${told.member} dead while it was running`);
+      if (!isExpected)
+        this.faults.push(`${life} declared ${told.member} dead while it was running`);
     }
     if (told.kind !== 'event') return;
     const { event } = told;

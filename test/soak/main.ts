@@ -91,7 +91,9 @@ async function measure(): Promise<void> {
   const minute = (performance.now() / 60_000).toFixed(1);
   rows.push(`| ${minute} | ${mb('heapBytes')} | ${mb('rssBytes')} |`);
   const { kill, close, leave, rotations } = counts;
-  console.log(`${minute} min: ${kill} killed, ${close} closed, ${leave} left, ${rotations} rotations`);
+  console.log(
+    `${minute} min: ${kill} killed, ${close} closed, ${leave} left, ${rotations} rotations`,
+  );
 }
 
 /** Reads everything until the history keeps every promise, or waiting cannot help. */
@@ -113,7 +115,7 @@ const isOn = (kind: StepKind): boolean => isAct(kind) || KINDS.includes(kind);
 const stage = { isPrompt: false, isForgetting: false, nodes: 4, isOn };
 const durationMs = minutes * 60_000;
 const endMs = performance.now() + durationMs;
-for (let measuredMs = performance.now(); performance.now() < endMs; ) {
+for (let measuredMs = performance.now(); performance.now() < endMs;) {
   for (const step of scriptOf(stage, below)) if (performance.now() < endMs) await take(step);
   if (performance.now() - measuredMs < durationMs / 10) continue;
   measuredMs = performance.now();
@@ -134,5 +136,7 @@ console.log('\n| minute | heap of n1, n2, MB | process of n1, n2, MB |\n| --- | 
 console.log(`${rows.join('\n')}\n`);
 const faults = [...cluster.faults, ...breaches.map(breachText)];
 for (const fault of faults) console.log(`FAULT ${fault}`);
-console.log(faults.length === 0 ? `${events} events keep every promise` : `${faults.length} faults`);
+console.log(
+  faults.length === 0 ? `${events} events keep every promise` : `${faults.length} faults`,
+);
 process.exitCode = faults.length === 0 ? 0 : 1;

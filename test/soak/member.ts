@@ -28,7 +28,15 @@ async function start(order: Start): Promise<Service> {
     tables: { file: tablesFile },
   });
   db.on('fail', (member) => tell({ kind: 'fail', member: member.name }));
-  const started = new Service({ db, life, release: TODAY, workload, cronCoordinator, record, sleep });
+  const started = new Service({
+    db,
+    life,
+    release: TODAY,
+    workload,
+    cronCoordinator,
+    record,
+    sleep,
+  });
   if (seeds.length > 0) await db.join(seeds);
   record({ kind: 'member' });
   await arrive(started, NETWORK, draw);

@@ -8,7 +8,8 @@ import { KNOWN_MS, when } from './rule.ts';
 export const CALL_RULES: readonly Rule[] = [
   {
     name: 'once',
-    promise: 'a request is handled at most once, by the member called, and an error says if it may have been',
+    promise:
+      'a request is handled at most once, by the member called, and an error says if it may have been',
     *check(history) {
       for (const call of history.of('calling')) {
         const { id, to } = call;
@@ -46,7 +47,8 @@ export const CALL_RULES: readonly Rule[] = [
           .flatMap((stay) => during(stay, 'serving'))
           .some(({ atMs }) => atMs < call.atMs - KNOWN_MS);
         const isListed = peersAt(caller, call.n).includes(call.to);
-        if (isServed && isListed && history.hasLinksAt(call)) yield `${text} failed: ${result.error}`;
+        if (isServed && isListed && history.hasLinksAt(call))
+          yield `${text} failed: ${result.error}`;
       }
     },
   },

@@ -20,7 +20,8 @@ export const EXPIRY_RULES: readonly Rule[] = [
           for (const entry of read.tables[table] ?? []) {
             const place = { network: read.network, table, key: entry.key };
             const write = history.writesTo(place).find(({ value }) => value === entry.value);
-            if (write === undefined || !isOnTime(history, write) || !isOnTime(history, read)) continue;
+            if (write === undefined || !isOnTime(history, write) || !isOnTime(history, read))
+              continue;
             if (read.atMs <= deadlineOf(write) + SLACK_MS) continue;
             yield `${read.life} read ${entryText(entry)} at ${placeText(place)} ${when(read)}, due at ${deadlineOf(write)} ms`;
           }

@@ -61,7 +61,8 @@ export const WORK_RULES: readonly Rule[] = [
         for (const stay of tags === undefined ? [] : history.staysDuring(network, Infinity)) {
           const { id, name } = stay.life;
           const tag = history.of('tagged').findLast((tagged) => tagged.life === id)?.tag;
-          if (tags?.[name] !== tag) yield `${life} has the tag ${tags?.[name]} for ${id}, not ${tag}`;
+          if (tags?.[name] !== tag)
+            yield `${life} has the tag ${tags?.[name]} for ${id}, not ${tag}`;
         }
       }
     },
@@ -83,7 +84,8 @@ export const WORK_RULES: readonly Rule[] = [
         const text = `the run on ${network} ${when(first)} went to [${runners.join()}]`;
         // A draining member leaves the run to the others, which may be paused.
         const isWilling = (due: Event): boolean =>
-          history.stayOf(due)?.over === null && !history.of('drained').some(({ life }) => life === due.life);
+          history.stayOf(due)?.over === null &&
+          !history.of('drained').some(({ life }) => life === due.life);
         if (runners.length === 0 && dues.some(isWilling)) yield text;
         const isChanging = history.stays.some(
           ({ entering, entered, over, ...stay }) =>
@@ -98,7 +100,9 @@ export const WORK_RULES: readonly Rule[] = [
           const isOnTime = history.lifeOf(due).wrongSince > due.n;
           return isOnTime && dues.every((other) => peers.includes(history.lifeOf(other).name));
         });
-        const isShifting = history.of('drained').some(({ atMs }) => Math.abs(atMs - first.atMs) < KNOWN_MS);
+        const isShifting = history
+          .of('drained')
+          .some(({ atMs }) => Math.abs(atMs - first.atMs) < KNOWN_MS);
         const isHealthy = history.isCalmAt(first) && !isShifting && !history.conditions.isCramped;
         if (runners.length > 1 && isHealthy && isAgreed && !isChanging) yield text;
       }

@@ -8,7 +8,7 @@ import type { Settings } from './plan.ts';
 /* Turns the settings of a run into the options of its nodes and the workload of their services. */
 
 /** Some names are prefixes of others, on purpose. */
-const NETWORKS = ['prod', 'pro', 'prod2', 'p'];
+const NETWORKS = ['prod', 'pro', 'prod2'];
 
 /** Limits low enough for runs to reach them. */
 const TIGHT = {

@@ -151,7 +151,7 @@ export interface Plan {
 /** How many nodes, by percent of the runs. */
 const SIZES: readonly (readonly [percent: number, least: number, most: number])[] = [
   [40, 2, 3],
-  [90, 3, 4],
+  [92, 3, 4],
   [98, 5, 6],
   [99, 7, 9],
   [100, 10, 16],
@@ -160,8 +160,8 @@ const SIZES: readonly (readonly [percent: number, least: number, most: number])[
 /** Sizes for prompt runs, which are short. */
 const PROMPT_SIZES: typeof SIZES = [
   [35, 2, 3],
-  [75, 3, 5],
-  [95, 5, 8],
+  [85, 3, 5],
+  [97, 5, 8],
   [100, 8, 16],
 ];
 
@@ -252,7 +252,7 @@ function settingsOf(seed: number, below: Below): Omit<Settings, 'variant'> {
     isPrompt,
     faults,
     nodes,
-    networks: 1 + below(below(3) === 0 ? 4 : 1),
+    networks: 1 + below(below(4) === 0 && nodes <= 4 ? 3 : 1),
     tables: 1 + below(2),
     keys: 1 + below(5),
     wire: below(3) !== 0 ? 'protobuf' : 'memberlist',

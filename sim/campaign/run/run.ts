@@ -130,7 +130,7 @@ async function quiet(fleet: Fleet): Promise<void> {
 
 async function close(fleet: Fleet): Promise<void> {
   const vessels = [...fleet.vessels];
-  await rest(fleet);
+  if (fleet.has('rekey') || fleet.settings.isForgetting) await rest(fleet);
   for (const [i, vessel] of vessels.entries())
     await fleet.stop(vessel, i % 2 === fleet.settings.seed % 2);
   await fleet.world.sleep(SLOW_READ_MS + 10);

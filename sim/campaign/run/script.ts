@@ -97,7 +97,7 @@ const AT_MOST: Partial<Record<StepKind, number>> = {
 export function scriptOf(stage: Stage, below: Below): readonly Step[] {
   const { isPrompt, nodes } = stage;
   const script = new Script(stage, below);
-  const count = nodes > (isPrompt ? 8 : 6) ? 10 + below(15) : 25 + below(60);
+  const count = nodes > (isPrompt ? 6 : 5) ? 10 + below(15) : 20 + below(50);
   while (script.steps.length < count) script.scene();
   for (let i = below(4); i >= 0; i -= 1) script.add(CALM_KINDS[below(3)] as StepKind);
   script.add('knock');

@@ -10,7 +10,11 @@ export const FEATURES = [
   'messages',
   'flood',
   'presence',
-  'cron', 'calls', 'expiry', 'shards'] as const;
+  'cron',
+  'calls',
+  'expiry',
+  'shards',
+] as const;
 
 export type Feature = (typeof FEATURES)[number];
 

@@ -63,7 +63,11 @@ class Story {
     this.tell(life, { kind: 'saw', network, table, key: 'k', entry, previous });
   }
 
-  read(life: string, tables: Record<string, Entry[]>, more: Partial<EventFields['read']> = {}): void {
+  read(
+    life: string,
+    tables: Record<string, Entry[]>,
+    more: Partial<EventFields['read']> = {},
+  ): void {
     this.tell(life, { kind: 'read', network, why: 'asked', peers: ALL, tables, ...more });
   }
 
@@ -232,7 +236,8 @@ const STORIES: Readonly<Record<string, (s: Story, isKept: boolean) => void>> = {
     s.tell('a', { kind: 'peers', network, names: ['a', 'c'] });
     s.send('1');
     s.tell('a', { kind: 'peers', network, names: ALL });
-    for (const life of isKept ? ['a', 'b'] : ['b']) s.tell(life, { kind: 'lost', from: 'a', to: 'b' });
+    for (const life of isKept ? ['a', 'b'] : ['b'])
+      s.tell(life, { kind: 'lost', from: 'a', to: 'b' });
   },
   'unread: the sender is not told': (s, isKept) => {
     s.send('1', 'b');
