@@ -38,6 +38,8 @@ export class Servers {
   readonly #inbound: Channel<Message>;
   /** The same channel for bytes: the adapter encodes, so that a bad value throws to its caller. */
   readonly #outbound: Channel<Uint8Array>;
+  /** For requests, which must also reach a server whose watch is not known here yet. */
+  readonly #toAll: Channel<Uint8Array>;
   readonly #table: Table<string>;
   /** Lets peers distinguish a restarted process from its predecessor. */
   readonly #processId: string;
@@ -59,6 +61,7 @@ export class Servers {
     this.#name = name;
     this.#inbound = network.channel(name, messages);
     this.#outbound = network.channel(name, bytes, { route });
+    this.#toAll = network.channel(name);
     this.#table = network.table(name, utf8());
     this.#processId = [0, 1].map(() => node.random.uint32().toString(36)).join('');
     this.#requests = new Requests(node, this.#processId);
@@ -146,7 +149,7 @@ export class Servers {
       return Promise.resolve({ values: [], error: null });
     }
     const { answers, end } = this.#requests.open(id, this.#others, timeoutMs, acknowledger);
-    this.#outbound.publish(encoded).catch((error: unknown) => {
+    this.#toAll.publish(encoded).catch((error: unknown) => {
       if (this.#unsent(error)) end(error);
       else if (hasCode(error, ALONE)) end(null);
     });
