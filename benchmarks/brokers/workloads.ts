@@ -166,7 +166,10 @@ const fault =
 
 const WORKLOADS: Readonly<Record<string, Workload>> = {
   'load-tables': {
-    warmUp: writes(steady(100, 4_000, 1)),
+    warmUp: async (processes) => {
+      await writes(steady(2_000, 2_000, 1))(processes, 1);
+      return writes(steady(100, 5_000, 2))(processes, 1);
+    },
     parts: {
       'small-100': writes(steady(100, 100, 3)),
       'small-2000': writes(steady(100, 2_000, 2)),

@@ -9,7 +9,7 @@ import { networkOf, spacesOf } from '../store/spaces.ts';
 import type { Links } from '../links/links.ts';
 import { Outboxes } from '../writes/outboxes.ts';
 import type { LateJoiners } from '../writes/without-links/late-joiners.ts';
-import type { Write } from '../writes/write.ts';
+import type { OnUndeliverable } from '../writes/without-links/one-way-streams.ts';
 import { currentWrite, messageOf } from '../writes/write.ts';
 import type { FreshList, RepeatList, WaitingEvent } from './broadcasts.ts';
 import { Broadcasts, EVENT_OVERHEAD_BYTES } from './broadcasts.ts';
@@ -91,8 +91,8 @@ export class TableGossip {
   constructor(state: Context, links: Links, lateJoiners: LateJoiners) {
     this.#state = state;
     this.#lateJoiners = lateJoiners;
-    this.outboxes = new Outboxes(state, links, (writes, isRelayed) => {
-      state.slices.run(this.#takeBack(writes, isRelayed));
+    this.outboxes = new Outboxes(state, links, (writes, way) => {
+      state.slices.run(this.#takeBack(writes, way));
     });
     this.#ticker = new Ticker(state, {
       intervalMs: () => state.options.gossipIntervalMs,
@@ -284,19 +284,19 @@ export class TableGossip {
   }
 
   /** Takes back writes that a member did not get, one per step: there may be many. */
-  *#takeBack(writes: readonly Write[], isRelayed: boolean): Generator<number, void> {
+  *#takeBack(...[writes, way]: Parameters<OnUndeliverable>): Generator<number, void> {
     const state = this.#state;
     for (const queued of writes) {
       const queue = this.queues.get(queued.network);
       const write = currentWrite(state, queued, state.clock.now());
       yield queued.message.length;
       if (queue === undefined || write === null) continue;
-      if (isRelayed && queue.heavy.reroute(write, queue.circle)) continue;
+      if (way === 'next-relay' && queue.heavy.reroute(write, queue.circle)) continue;
       if (write.message.length > this.eventRoomBytes) {
         state.counters.add('tables.oversize.failed');
         continue;
       }
-      queue.requeue(isRelayed ? 'relay' : 'own', write);
+      queue.requeue(way === 'own' ? 'own' : 'relay', write);
       this.#busy.add(queue);
       this.#ticker.wake();
     }

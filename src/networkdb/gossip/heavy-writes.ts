@@ -27,7 +27,7 @@ const MAX_DIRECT = 32;
 /** More writes than this, by all members together, make a space busy. */
 const OCCASIONAL = { perSecond: 20, burst: 8 };
 
-/** A space stays busy for this long. Links that are missing are dialled at this interval. */
+/** A space stays busy for this long. */
 const BUSY_MS = 1_000;
 
 /** Unreachable successors that are skipped before relaying falls back to packets. */
@@ -40,7 +40,6 @@ export class HeavyWrites {
   readonly #network: string;
   readonly #occasional: TokenBucket;
   #busyUntil = -Infinity;
-  #dialledAt = -Infinity;
   /** Drawn once per circle, so that relaying needs only two links. */
   #distant: { readonly circle: Circle; readonly name: string | undefined } | null = null;
 
@@ -56,30 +55,16 @@ export class HeavyWrites {
     if (!this.#occasional.tryTake()) this.#busyUntil = this.#state.clock.now() + BUSY_MS;
   }
 
-  /**
-   * Sends a small local write over links, if the space is busy and they are open. Packets are used until they
-   * are, so a dial that hangs delays nothing.
-   *
-   * @returns whether it was sent
-   */
+  /** Sends a small local write over links, if the space is busy and they work. @returns whether it was sent */
   sendIfBusy(address: EntryAddress, message: Uint8Array, circle: Circle): boolean {
     const now = this.#state.clock.now();
     if (now >= this.#busyUntil || !circle.allHaveLinks) return false;
-    const { links } = this.#outboxes;
     const isDirect = circle.peers.length <= MAX_DIRECT;
     const members = isDirect ? circle.peers : this.#relays(circle);
-    if (members.length > 0 && members.every((name) => links.isOpen(name))) {
-      this.#outboxes.send(members, writeOf(address, message, now), !isDirect);
-      if (!isDirect) this.#outboxes.noteGossiped(address);
-      return true;
-    }
-    if (now - this.#dialledAt < BUSY_MS) return false;
-    this.#dialledAt = now;
-    for (const name of members) {
-      if (links.isUsable(name) && !links.isOpen(name))
-        this.#outboxes.of(this.#network, name).dial();
-    }
-    return false;
+    if (members.length === 0 || !this.#outboxes.canCarry(this.#network, members)) return false;
+    this.#outboxes.send(members, writeOf(address, message, now), !isDirect);
+    if (!isDirect) this.#outboxes.noteGossiped(address);
+    return true;
   }
 
   /** Sends a value that is too large for a packet. @param owner - its writer, if that is another member */

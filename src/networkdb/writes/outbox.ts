@@ -1,5 +1,5 @@
 import type { Receipt, WritesKind } from '../../codec/index.ts';
-import { encodeWritesItem, LANE, laneId, NO_BYTES, WRITES_KIND } from '../../codec/index.ts';
+import { encodeWritesItem, LANE, laneId } from '../../codec/index.ts';
 import type { Uses } from '../context.ts';
 import type { Links } from '../links/links.ts';
 import type { LaneKind, LaneOwner, OnReceipt } from './table-lane.ts';
@@ -41,6 +41,8 @@ export class Outbox implements LaneOwner {
   readonly lanes: Map<string, TableLane> = new Map();
   /** The audits since the last gap, by table. The empty name stands for all tables. */
   readonly audits: Map<string, AuditState> = new Map();
+  /** When small writes last began to wait for the link to open. */
+  dialledAt: number = -Infinity;
   readonly #state: Context;
   readonly #owner: OutboxOwner;
   readonly #awaited = new Map<number, OnReceipt>();
@@ -89,12 +91,6 @@ export class Outbox implements LaneOwner {
   ask(topic: string, kind: WritesKind, body: Uint8Array, onReceipt: OnReceipt): void {
     const item = encodeWritesItem({ kind, number: this.expect(onReceipt), body });
     this.#owner.links.send(this.member, laneId(LANE.writes, this.network, `?${topic}`), item);
-  }
-
-  /** Opens the link, with an item that asks for nothing. */
-  dial(): void {
-    const item = encodeWritesItem({ kind: WRITES_KIND.direct, number: 0, body: NO_BYTES });
-    this.#owner.links.send(this.member, laneId(LANE.writes, this.network, '?'), item);
   }
 
   expect(onReceipt: OnReceipt): number {

@@ -29,6 +29,10 @@ const COLLECT_MS = 5;
 
 const WATCH_MS = 1_000;
 
+/** How long small writes wait for a link to open, and how long until they do so again if it did not. */
+const OPENING_MS = 500;
+const REDIAL_MS = 60_000;
+
 /** Maximum number of gossiped writes that are remembered per network. */
 const MAX_GOSSIPED = 256;
 
@@ -84,6 +88,28 @@ export class Outboxes implements OutboxOwner {
       this.#lastLane = lane = { space, table, isRelayed, network, name };
     }
     for (const member of members) this.of(lane.network, member).add(lane.name, write, isRelayed);
+  }
+
+  /**
+   * Whether small writes should go into the lanes of these members. A link gets a moment to open. If it does
+   * not, what was queued for it goes in packets, and so do later writes. A suspect is not worth that cost.
+   */
+  canCarry(network: string, members: readonly string[]): boolean {
+    const { clock, life, membership } = this.#state;
+    for (const member of members) {
+      if (this.links.isOpen(member) || membership.isSuspect(member)) continue;
+      if (!this.links.isUsable(member)) return false;
+      const outbox = this.of(network, member);
+      const waitedMs = clock.now() - outbox.dialledAt;
+      if (waitedMs < OPENING_MS) continue;
+      if (waitedMs < REDIAL_MS) return false;
+      outbox.dialledAt = clock.now();
+      life.after(OPENING_MS, () => {
+        if (this.links.isOpen(member)) outbox.dialledAt = -Infinity;
+        else this.#streams.abandonSmall(outbox);
+      });
+    }
+    return true;
   }
 
   /** Records a small local write that the members get another way. */

@@ -26,12 +26,14 @@ import { digestOf, sumFor } from './audit.ts';
 import type { Outboxes } from './outboxes.ts';
 
 /*
- * Applies the writes that arrive over links, and answers with receipts. A small item is applied at once.
- * Larger ones are applied in slices, in the order of their lane, and the sender gets no new credit for
- * that lane meanwhile.
+ * Applies the writes that arrive over links, and answers with receipts. Items are applied at once, up to a
+ * budget per turn. The rest is applied in slices, in the order of its lane, and the sender gets no new credit
+ * for that lane meanwhile.
  */
 
-type Context = Uses<'attachments' | 'drop' | 'forgotten' | 'life' | 'options' | 'slices' | 'store'>;
+type Context = Uses<
+  'attachments' | 'clock' | 'drop' | 'forgotten' | 'life' | 'options' | 'slices' | 'store'
+>;
 
 /** Merges a write into the tables. */
 export type ApplyWrite = (
@@ -41,7 +43,8 @@ export type ApplyWrite = (
 
 const RELAYED = { path: 'relay-link' } as const;
 
-const MAX_INLINE_BYTES = 4_096;
+/** What may be applied at once in one turn of the event loop. */
+const TURN_BYTES = 32_768;
 
 /** Slice budget charged per event, on top of its size. */
 const EVENT_BYTES = 32;
@@ -53,6 +56,8 @@ export class WriteReceiver {
   readonly #apply: ApplyWrite;
   /** The items that wait to be applied, by sender and lane. */
   readonly #backlogs = new Map<string, WritesItem[]>();
+  /** Charged since the budget was last renewed. */
+  #turnBytes = 0;
   /** The current event. Safe to reuse because handlers never overlap. */
   readonly #event = new TableEventReader();
 
@@ -75,12 +80,10 @@ export class WriteReceiver {
     const { life, slices } = this.#state;
     if (life.isClosed) return;
     const item = decodeWritesItem(bytes);
-    // One event cannot be sliced, however large it is.
-    const isSmall = bytes.length <= MAX_INLINE_BYTES || item.body[1] === GOSSIP_TYPE.tableEvent;
     const keyOf = (): string => tupleKey(from, tupleKey(lane.network, lane.name));
     const backlog = this.#backlogs.size === 0 ? undefined : this.#backlogs.get(keyOf());
     if (backlog !== undefined) return void backlog.push(item);
-    if (isSmall) {
+    if (this.#fitsInTurn(item)) {
       const steps = this.#handle(from, lane.network, item);
       while (steps.next().done !== true);
       return;
@@ -88,6 +91,23 @@ export class WriteReceiver {
     const [key, items] = [keyOf(), [item]];
     this.#backlogs.set(key, items);
     slices.run(this.#handleBacklog(from, lane.network, key, items), this.#links.hold(from, lane));
+  }
+
+  /** Whether an item can be applied at once. If so, it is charged to this turn. */
+  #fitsInTurn({ body }: WritesItem): boolean {
+    // One event cannot be sliced, however large it is. Its bytes cost far less than as many in small events.
+    const isOneEvent = body[1] === GOSSIP_TYPE.tableEvent;
+    const cost = isOneEvent
+      ? Math.min(4 * EVENT_BYTES + body.length / 16, TURN_BYTES / 2)
+      : body.length;
+    const before = this.#turnBytes;
+    if (before + cost > TURN_BYTES) return false;
+    this.#turnBytes += cost;
+    // Most turns stay far below the budget, and need no timer of their own.
+    if (before < TURN_BYTES / 2 && this.#turnBytes >= TURN_BYTES / 2) {
+      this.#state.clock.afterPendingInput(() => (this.#turnBytes = 0));
+    }
+    return true;
   }
 
   *#handleBacklog(

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { compoundParts, decodeGossip, GOSSIP_TYPE } from '../../../src/codec/index.ts';
+import { FEATURE, LOCAL_FEATURES } from '../../../src/networkdb/peers/capabilities.ts';
 import { StateError } from '../../../src/runtime/index.ts';
 import type { FakeNode } from '../../../testkit/peers/fake-membership.ts';
 import { encode, FakeCluster, FIRST_FEATURES } from '../../../testkit/peers/fake-membership.ts';
@@ -10,6 +11,7 @@ import { slow } from '../../support/slow.ts';
 /* Table gossip: neighbours, retransmits, relaying by stream, and failures. */
 
 const NAMES = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h', 'i'];
+const NO_LINKS = LOCAL_FEATURES & ~FEATURE.links;
 const OFF = { bulkSyncIntervalMs: false } as const;
 
 const at = (key: string): { network: string; table: string; key: string } => ({
@@ -133,7 +135,7 @@ test('a newer write replaces one that is still queued', () => {
 });
 
 test('a backlog received by stream is relayed by stream to two peers', () => {
-  const cluster = new FakeCluster({ tables: OFF });
+  const cluster = new FakeCluster({ features: NO_LINKS, tables: OFF });
   const nodes = cluster.startOn('prod', NAMES);
   const [a] = nodes;
   assert.ok(a);
@@ -195,7 +197,7 @@ test('entries received by bulk sync are relayed by stream', () => {
 });
 
 test('streams skip unreachable members', () => {
-  const cluster = new FakeCluster({ tables: OFF });
+  const cluster = new FakeCluster({ features: NO_LINKS, tables: OFF });
   const nodes = cluster.startOn('prod', NAMES);
   const [a] = nodes;
   assert.ok(a);
@@ -278,7 +280,7 @@ test('a batch that was delivered is not sent again when its receiver fails', () 
 });
 
 test('a backlog stuck on a hung stream is rerouted when the receiver fails', () => {
-  const cluster = new FakeCluster({ tables: OFF });
+  const cluster = new FakeCluster({ features: NO_LINKS, tables: OFF });
   const nodes = cluster.startOn('prod', ['a', 'b', 'c']);
   const [a, b, c] = nodes;
   assert.ok(a && b && c);
@@ -319,7 +321,10 @@ test('a backlog falls back to packets when all streams fail', () => {
 });
 
 test('local writes are sent before a backlog of relayed ones', () => {
-  const cluster = new FakeCluster({ tables: { ...OFF, maxBytesPerSecond: 100_000 } });
+  const cluster = new FakeCluster({
+    features: NO_LINKS,
+    tables: { ...OFF, maxBytesPerSecond: 100_000 },
+  });
   const nodes = cluster.startOn('prod', ['a', 'b', 'c', 'd']);
   const [a, b] = nodes;
   assert.ok(a && b);

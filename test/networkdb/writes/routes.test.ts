@@ -83,7 +83,7 @@ test('sustained writes and a burst arrive, and are confirmed, when no connection
       a.lasting.set(`key-${at}`, 'x');
       await world.sleep(5);
     }
-    await world.sleep(50);
+    await world.sleep(500);
     for (const { lasting } of members) assert.equal(lasting.size, 100);
     assert.ok((await a.network.flush()).tookMs < 1_000);
     fill(a.table, 1_000);

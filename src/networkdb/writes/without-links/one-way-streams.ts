@@ -17,11 +17,17 @@ import { messageOf } from '../write.ts';
 
 type Context = Uses<'clock' | 'counters' | 'life' | 'membership' | 'pacer'>;
 
-/** Takes back writes that no connection could deliver. */
-export type OnUndeliverable = (writes: readonly Write[], isRelayed: boolean) => void;
+/** Takes back writes that no connection could deliver. They go in packets, or first to another relay. */
+export type OnUndeliverable = (
+  writes: readonly Write[],
+  way: 'own' | 'relay' | 'next-relay',
+) => void;
 
 const BATCH_BYTES = 262_144;
 const MAX_STREAMS = 32;
+
+/** More than an event's framing in a packet takes. */
+const PACKET_MARGIN_BYTES = 16;
 
 /** After a stream to a member has failed, the next one waits this long. */
 const RETRY_MS = 3_000;
@@ -64,7 +70,22 @@ export class OneWayStreams {
     for (const lane of outbox.lanes.values()) {
       if (!isChosen(lane)) continue;
       const writes = lane.queue.clear();
-      if (writes.length > 0) this.#onUndeliverable(writes, lane.kind.isRelayed);
+      if (writes.length > 0)
+        this.#onUndeliverable(writes, lane.kind.isRelayed ? 'next-relay' : 'own');
+    }
+  }
+
+  /** Hands back the writes of an outbox that fit in a packet. */
+  abandonSmall(outbox: Outbox): void {
+    const { packetRoomBytes } = this.#state.membership.sender;
+    outbox.breakOff();
+    for (const { queue, kind } of outbox.lanes.values()) {
+      const small: Write[] = [];
+      for (const write of queue.clear()) {
+        if (write.message.length + PACKET_MARGIN_BYTES <= packetRoomBytes) small.push(write);
+        else queue.add(write);
+      }
+      if (small.length > 0) this.#onUndeliverable(small, kind.isRelayed ? 'relay' : 'own');
     }
   }
 
@@ -72,7 +93,7 @@ export class OneWayStreams {
     const batch = this.#running.get(member);
     this.#running.delete(member);
     this.#failedAt.delete(member);
-    if (batch?.lane.kind.isRelayed === true) this.#onUndeliverable(batch.writes, true);
+    if (batch?.lane.kind.isRelayed === true) this.#onUndeliverable(batch.writes, 'next-relay');
     if (batch !== undefined) this.#pump();
   }
 
