@@ -1,0 +1,63 @@
+// Replaces the hundreds of compiled modules in dist/ with a few files, because Node spends more time finding and
+// reading a module than running it. Every entry point keeps its path. What several of them share, and what is loaded
+// on demand, goes into dist/chunks/.
+import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { isAbsolute, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+import { build, transform } from 'esbuild';
+import { rollup } from 'rollup';
+
+const { bin, exports } = JSON.parse(readFileSync('package.json', 'utf8'));
+const paths = [...Object.values(exports).flatMap((target) => target.default ?? []), ...Object.values(bin)];
+const input = Object.fromEntries(paths.map((path) => [path.slice('./dist/'.length, -'.js'.length), path]));
+
+/**
+ * Node scans a CommonJS file for its exports before an ES module can import it, which for these two costs a quarter of
+ * the whole import. They stay in package.json, so that audits see them. All other packages stay outside.
+ */
+const INLINED = ['ipaddr.js', 'tweetnacl'];
+
+async function asModule(name) {
+  const { outputFiles } = await build({
+    entryPoints: [fileURLToPath(import.meta.resolve(name))],
+    bundle: true,
+    format: 'esm',
+    write: false,
+    // tweetnacl then finds Web Crypto, and never calls require().
+    define: { self: 'globalThis', require: 'undefined' },
+  });
+  return outputFiles[0].text;
+}
+
+const bundle = await rollup({
+  input,
+  external: (id) => !id.startsWith('.') && !isAbsolute(id) && !INLINED.includes(id),
+  // An entry point then loads only the modules that it uses, whatever their folder's index.ts lists.
+  treeshake: { moduleSideEffects: false },
+  plugins: [
+    {
+      name: 'inlined',
+      resolveId: (id) => (INLINED.includes(id) ? id : null),
+      load: (id) => (INLINED.includes(id) ? asModule(id) : null),
+    },
+    {
+      name: 'without-comments',
+      renderChunk: async (code) => (await transform(code, { target: 'es2023', minifyWhitespace: true, lineLimit: 160 })).code,
+    },
+  ],
+  onwarn({ message }) {
+    throw new Error(message);
+  },
+});
+for (const path of readdirSync('dist', { recursive: true })) {
+  if (/\.js(\.map)?$/.test(path)) rmSync(join('dist', path));
+}
+await bundle.write({
+  dir: 'dist',
+  chunkFileNames: 'chunks/[name].js',
+  minifyInternalExports: false,
+  generatedCode: 'es2015',
+});
+const licenceOf = (name) => `${name}\n\n${readFileSync(join('node_modules', name, 'LICENSE'), 'utf8')}`;
+writeFileSync(join('dist', 'THIRD-PARTY.txt'), INLINED.map(licenceOf).join('\n\n'));
