@@ -73,6 +73,7 @@ export default defineConfig(
       'coverage/',
       'node_modules/',
       // Applications with their own packages and compilers. `npm run test:apps` builds them.
+      'test/apps/toolchains/',
       'examples/nestjs/',
       'examples/next-cache-tags/',
       'src/codec/generated/',

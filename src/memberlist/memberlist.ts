@@ -126,6 +126,7 @@ export class Memberlist implements AsyncDisposable {
 
   /** Joins the workers at the other ports of `bindPorts`, if that is set. @internal */
   async joinSameHost(): Promise<void> {
+    this.#assertOpen();
     if (this.#parts.config.bindPorts === null) return;
     await this.#await('the workers on this host', {}, (done) => {
       joinSameHost(this.#parts, done);

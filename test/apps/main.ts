@@ -4,11 +4,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 
+import { expressRateLimit } from './express-rate-limit.ts';
 import { nestjs } from './nestjs.ts';
 import { nextjs } from './nextjs.ts';
 import { pm2 } from './pm2.ts';
 import { runtimes } from './runtimes.ts';
 import { shardedWorker } from './sharded-worker.ts';
+import { toolchains } from './toolchains.ts';
+
 
 /*
  * Installs the packed library into the example applications, with their real packages, and deploys them.
@@ -17,7 +20,7 @@ import { shardedWorker } from './sharded-worker.ts';
  *   npm run test:apps -- nestjs     only those named
  */
 
-const APPS = { nestjs, nextjs, pm2, 'sharded-worker': shardedWorker, runtimes };
+const APPS = { nestjs, nextjs, pm2, 'sharded-worker': shardedWorker, 'express-rate-limit': expressRateLimit, toolchains, runtimes };
 
 const names = process.argv.slice(2);
 const unknown = names.filter((name) => !Object.hasOwn(APPS, name));

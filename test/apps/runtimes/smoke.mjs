@@ -47,6 +47,11 @@ const CHECKS = {
     assert.equal(members[1].members().length, 2);
     for (const member of members) await member.close();
   },
+  async './rate-limit'({ rateLimiter }) {
+    const [here, there] = networks.map((network) => rateLimiter(network, { name: 'api', windowMs: 2 ** 40 }));
+    here.hit('ann');
+    await until(() => there.get('ann') === 1);
+  },
   './codec'({ crc32 }) {
     assert.equal(crc32(new TextEncoder().encode('123456789')), 0xcbf43926);
   },

@@ -182,6 +182,7 @@ test('every public method of a closed member throws ERR_CLOSED', async () => {
     async (m) => m.sendReliable('n1', key),
     async (m) => m.leave(),
     async (m) => m.rejoin(),
+    async (m) => m.joinSameHost(),
     async (m) => m.untilGossiped({}, { what: 'news', enqueue: () => undefined }),
   ];
   for (const call of waiting) await assert.rejects(call(member), closed, call.toString());
@@ -192,6 +193,7 @@ test('every public method of a closed member throws ERR_CLOSED', async () => {
     (m) => m.member('n1'),
     (m) => m.stats(),
     (m) => m.pushPullSums(),
+    (m) => m.announceMetadata(),
     (m) => m.packetRoomBytes(),
     (m) => m.sendBestEffort('n1', key),
     (m) => m.sendStream({ host: '10.0.0.2', port: 1 }, key, () => {}),

@@ -1,0 +1,3 @@
+import { share } from './service.js';
+
+void share().then((results) => console.log(results.join(' ')));
