@@ -9,8 +9,13 @@ import { build, transform } from 'esbuild';
 import { rollup } from 'rollup';
 
 const { bin, exports } = JSON.parse(readFileSync('package.json', 'utf8'));
-const paths = [...Object.values(exports).flatMap((target) => target.default ?? []), ...Object.values(bin)];
-const input = Object.fromEntries(paths.map((path) => [path.slice('./dist/'.length, -'.js'.length), path]));
+const paths = [
+  ...Object.values(exports).flatMap((target) => target.default ?? []),
+  ...Object.values(bin),
+];
+const input = Object.fromEntries(
+  paths.map((path) => [path.slice('./dist/'.length, -'.js'.length), path]),
+);
 
 /**
  * Node scans a CommonJS file for its exports before an ES module can import it, which for these two costs a quarter of
@@ -43,7 +48,8 @@ const bundle = await rollup({
     },
     {
       name: 'without-comments',
-      renderChunk: async (code) => (await transform(code, { target: 'es2023', minifyWhitespace: true, lineLimit: 160 })).code,
+      renderChunk: async (code) =>
+        (await transform(code, { target: 'es2023', minifyWhitespace: true, lineLimit: 160 })).code,
     },
   ],
   onwarn({ message }) {
@@ -59,5 +65,6 @@ await bundle.write({
   minifyInternalExports: false,
   generatedCode: 'es2015',
 });
-const licenceOf = (name) => `${name}\n\n${readFileSync(join('node_modules', name, 'LICENSE'), 'utf8')}`;
+const licenceOf = (name) =>
+  `${name}\n\n${readFileSync(join('node_modules', name, 'LICENSE'), 'utf8')}`;
 writeFileSync(join('dist', 'THIRD-PARTY.txt'), INLINED.map(licenceOf).join('\n\n'));

@@ -30,16 +30,22 @@ export async function expressRateLimit(t: TestContext, tarball: string): Promise
     for (let count = 0; count < 120; count += 1) statuses.push((await a.ask()).status);
     assert.deepEqual([statuses.indexOf(429), statuses.lastIndexOf(200)], [100, 99]);
   });
-  await t.test('the others refuse the client too, also one that starts after the first was killed', async () => {
-    const isRefusedEarly = async ({ ask }: typeof a): Promise<void> => {
-      let passed = 0;
-      await until(() => 'a refusal', async () => (await ask()).status === 429 || (passed += 1) > 90);
-      assert.ok(passed <= 90, 'it counted only its own requests');
-    };
-    await isRefusedEarly(b);
-    await a.child.stop('SIGKILL');
-    await isRefusedEarly(await start());
-    assert.equal((await b.child.stop()).code, 0, b.child.tail());
-    assert.doesNotMatch(b.child.output, /ValidationError/);
-  });
+  await t.test(
+    'the others refuse the client too, also one that starts after the first was killed',
+    async () => {
+      const isRefusedEarly = async ({ ask }: typeof a): Promise<void> => {
+        let passed = 0;
+        await until(
+          () => 'a refusal',
+          async () => (await ask()).status === 429 || (passed += 1) > 90,
+        );
+        assert.ok(passed <= 90, 'it counted only its own requests');
+      };
+      await isRefusedEarly(b);
+      await a.child.stop('SIGKILL');
+      await isRefusedEarly(await start());
+      assert.equal((await b.child.stop()).code, 0, b.child.tail());
+      assert.doesNotMatch(b.child.output, /ValidationError/);
+    },
+  );
 }

@@ -12,7 +12,6 @@ import { runtimes } from './runtimes.ts';
 import { shardedWorker } from './sharded-worker.ts';
 import { toolchains } from './toolchains.ts';
 
-
 /*
  * Installs the packed library into the example applications, with their real packages, and deploys them.
  *
@@ -20,7 +19,15 @@ import { toolchains } from './toolchains.ts';
  *   npm run test:apps -- nestjs     only those named
  */
 
-const APPS = { nestjs, nextjs, pm2, 'sharded-worker': shardedWorker, 'express-rate-limit': expressRateLimit, toolchains, runtimes };
+const APPS = {
+  nestjs,
+  nextjs,
+  pm2,
+  'sharded-worker': shardedWorker,
+  'express-rate-limit': expressRateLimit,
+  toolchains,
+  runtimes,
+};
 
 const names = process.argv.slice(2);
 const unknown = names.filter((name) => !Object.hasOwn(APPS, name));

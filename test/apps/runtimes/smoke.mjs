@@ -48,7 +48,9 @@ const CHECKS = {
     for (const member of members) await member.close();
   },
   async './rate-limit'({ rateLimiter }) {
-    const [here, there] = networks.map((network) => rateLimiter(network, { name: 'api', windowMs: 2 ** 40 }));
+    const [here, there] = networks.map((network) =>
+      rateLimiter(network, { name: 'api', windowMs: 2 ** 40 }),
+    );
     here.hit('ann');
     await until(() => there.get('ann') === 1);
   },

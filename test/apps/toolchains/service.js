@@ -2,7 +2,11 @@ const { json, NetworkDB } = require('networkdb');
 
 /** Shares a value between two nodes. Returns it, and the name of an error. */
 exports.share = async () => {
-  const options = { bindAddress: '127.0.0.1', bindPort: 0, encryption: { keys: [process.env.CLUSTER_KEY] } };
+  const options = {
+    bindAddress: '127.0.0.1',
+    bindPort: 0,
+    encryption: { keys: [process.env.CLUSTER_KEY] },
+  };
   const [a, b] = [await NetworkDB.create(options), await NetworkDB.create(options)];
   await b.join([`127.0.0.1:${a.localMember.port}`]);
   const [here, there] = [await a.joinNetwork('app'), await b.joinNetwork('app')];
