@@ -140,8 +140,8 @@ export class Topic {
   #write(key: string, value: Uint8Array): void {
     const { network, table } = this.#options;
     this.#parts.writer.set({ network, table, key }, value);
-    // The change reaches the roster by itself, but may be queued behind a large one.
-    this.refresh(key);
+    // The change has reached the roster, unless it is queued behind another.
+    if (this.#parts.state.watches.hasBacklog) this.refresh(key);
   }
 }
 

@@ -1,4 +1,5 @@
 import { StateError } from '../../runtime/index.ts';
+import { isCurrent } from '../store/entry.ts';
 import { checkName } from '../store/names.ts';
 import type { Notice } from '../watch/change.ts';
 import type { ChangeSink } from '../watch/watch.ts';
@@ -82,7 +83,8 @@ export class Topics implements ChangeSink {
     }
     // A roster that was built after the loss never had the entry.
     if (isLost && sequence <= topic.builtAfter) topic.apply(entry);
-    topic.refresh(entry.key);
+    if (kind !== 'delete' && isCurrent(entry)) topic.apply(entry);
+    else topic.refresh(entry.key);
     topic.stopIfUnused();
   }
 

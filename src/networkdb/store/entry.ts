@@ -280,6 +280,11 @@ export function isVisible(entry: StoredEntry | undefined): entry is StoredEntry 
   return entry !== undefined && entry.isLive && entry.group.state === 'present';
 }
 
+/** Whether readers still see this very entry. Cheaper than looking up its key. */
+export function isCurrent(entry: StoredEntry): boolean {
+  return entry.page !== null && isVisible(entry);
+}
+
 /** An entry read from the file. */
 export interface SavedEntry {
   readonly address: EntryAddress;

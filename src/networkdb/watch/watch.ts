@@ -87,6 +87,11 @@ export class WatchHub {
     this.state = state;
   }
 
+  /** Whether some changes have not been delivered yet. */
+  get hasBacklog(): boolean {
+    return this.#backlog.length > 0;
+  }
+
   /**
    * Starts a watch. Only a watch without a scope can report nodes.
    *
