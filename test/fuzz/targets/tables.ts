@@ -25,6 +25,7 @@ import {
 } from '../../../src/codec/index.ts';
 import { parseJoinTarget } from '../../../src/memberlist/join/join-targets.ts';
 import { decodeCapabilities, encodeCapabilities } from '../../../src/networkdb/index.ts';
+import { withDeadline } from '../../../src/networkdb/store/deadlines.ts';
 import { NETWORK_PUSH_PULL, TABLE_EVENTS, utf8 } from '../samples.ts';
 import type { FuzzTarget } from '../target.ts';
 
@@ -38,7 +39,14 @@ const networkEvents = [
   encodeNetworkEvent({ kind: 'join', time: 7, node: 'n1', network: 'prod' }),
   encodeNetworkEvent({ kind: 'leave', time: 2n ** 53n, node: 'n2', network: 'x'.repeat(255) }),
 ];
-const tableEvents = TABLE_EVENTS.map(encodeTableEvent);
+const lasting = { kind: 'create', time: 2 ** 38, owner: 'n1', table: 't', key: 'k' } as const;
+const tableEvents = [
+  ...TABLE_EVENTS,
+  { ...lasting, network: 'prod\0', value: utf8('blind'), residualReapSeconds: 0, seenBefore: 9 },
+  ...['prod\0\0', 'prod\0\0\0'].map((network) => {
+    return { ...lasting, network, value: withDeadline(utf8('v'), 2 ** 41), residualReapSeconds: 0 };
+  }),
+].map(encodeTableEvent);
 const pushPull = encodeNetworkPushPull(NETWORK_PUSH_PULL);
 
 function wrapped(type: GossipType, bodies: readonly Uint8Array[]): Uint8Array[] {
@@ -54,7 +62,7 @@ const compound = encodeCompoundMessage([...parts, new Uint8Array(0)]);
 const bulkSyncs = [
   encodeBulkSync({ time: 9, isRequest: true, node: 'n1', networks: ['prod'], payload: compound }),
   encodeBulkSync({
-    ...{ time: 2n ** 53n, isRequest: false, node: '' },
+    ...{ time: 2n ** 53n, isRequest: false, node: '', numbers: [1, 2 ** 32 - 1] },
     ...{ networks: Array.from({ length: 40 }, (_, i) => `net-${i}`), payload: new Uint8Array(0) },
   }),
 ];
