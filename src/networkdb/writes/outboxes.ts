@@ -24,8 +24,11 @@ type Context = ConstructorParameters<typeof Outbox>[0] &
   ConstructorParameters<typeof OneWayStreams>[0] &
   Uses<'life'>;
 
-/** Writes that follow each other closely are collected for this long. The first after a pause is not. */
-const COLLECT_MS = 5;
+/**
+ * Writes that follow each other closely are collected for this long, because waking a member costs more than
+ * applying ten writes. The first write after a pause does not wait, and neither does a flush.
+ */
+const COLLECT_MS = 15;
 
 const WATCH_MS = 1_000;
 
