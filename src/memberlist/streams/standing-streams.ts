@@ -8,7 +8,7 @@ import {
 } from '../../codec/index.ts';
 import type { RecordKey, StandingMessage } from '../../codec/index.ts';
 import type { Address, StreamConnection, StreamHandlers } from '../../runtime/index.ts';
-import { CodecError } from '../../runtime/index.ts';
+import { CodecError, CryptoError } from '../../runtime/index.ts';
 import type { MemberContext } from '../member-context.ts';
 import { callHook } from '../member-context.ts';
 import { isQuery } from '../queries/query.ts';
@@ -62,7 +62,8 @@ export class StandingStreams {
   ): () => void {
     const secret = this.#newSecret();
     const request = { type: 'standing', payload: concatBytes([secret, greeting]) } as const;
-    const keepOpen = (reply: StandingMessage, connection: StreamConnection): StreamHandlers => {
+    const keepOpen = (reply: StandingMessage, connection: StreamConnection, key: string | null): StreamHandlers => {
+      if (!this.#stillHas(key)) throw new CryptoError('ERR_KEY_MISMATCH', 'the key was removed during the handshake');
       const [theirs, answer] = splitSecret(reply.payload);
       const keys = standingKeys(secret, theirs);
       const { end, attach } = this.#seal(connection, keys.ofDialler, keys.ofAcceptor, node);
@@ -76,13 +77,13 @@ export class StandingStreams {
 
   /** Answers a request for a stream. Returns null to reject it. */
   serve({ payload }: StandingMessage, stream: ServedStream): StandingMessage | null {
-    if (payload.length < STANDING_SECRET_BYTES) return null;
+    if (payload.length < STANDING_SECRET_BYTES || !this.#stillHas(stream.keyFingerprint)) return null;
     const [theirs, greeting] = splitSecret(payload);
     const { delegates, queries } = this.#context;
     const secret = this.#newSecret();
     const keys = standingKeys(theirs, secret);
     const { end, attach } = this.#seal(stream.connection, keys.ofAcceptor, keys.ofDialler);
-    const asker = { host: stream.connection.remote.host, isSealed: stream.isSealed };
+    const asker = { host: stream.connection.remote.host, isSealed: stream.keyFingerprint !== null };
     const accept = () =>
       isQuery(greeting)
         ? queries.accept(greeting, end, asker)
@@ -159,6 +160,11 @@ export class StandingStreams {
     };
     this.#open.add(end);
     return { end, attach };
+  }
+
+  /** A peer can drag a handshake out until the key that it began with has been removed. */
+  #stillHas(key: string | null): boolean {
+    return key === null || this.#context.keyring.entries().some((each) => each.fingerprint === key);
   }
 
   #newSecret(): Uint8Array {

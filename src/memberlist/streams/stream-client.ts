@@ -21,7 +21,7 @@ export interface ExchangeOptions {
   /** Overall timeout, extended by one second per MiB transferred. */
   readonly timeoutMs: number;
   /** Takes over the connection if the peer agrees to keep it open. */
-  readonly keepOpen?: (reply: StandingMessage, connection: StreamConnection) => StreamHandlers;
+  readonly keepOpen?: (reply: StandingMessage, connection: StreamConnection, keyFingerprint: string | null) => StreamHandlers;
 }
 
 /** The client side of streams: one request, at most one reply, then the stream ends. */
@@ -106,7 +106,7 @@ export class StreamClient {
       if (reply.type !== 'standing') return settle(null, reply);
       if (keepOpen === undefined || connection === null) return settle(truncated(address));
       try {
-        stream.keepOpen(keepOpen(reply, connection));
+        stream.keepOpen(keepOpen(reply, connection, codec.reply.keyFingerprint));
       } catch (error) {
         return settle(error as GossipError);
       }

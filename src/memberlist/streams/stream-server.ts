@@ -16,8 +16,8 @@ export interface ServedStream {
   /** Registers a callback that runs once when the stream closes for any reason. */
   whenClosed(run: () => void): void;
   readonly connection: StreamConnection;
-  /** Whether the request was encrypted with a cluster key. */
-  readonly isSealed: boolean;
+  /** The cluster key that the request was encrypted with, or null. */
+  readonly keyFingerprint: string | null;
   /** Keeps the stream open after the reply and passes its events to these handlers. */
   keepOpen(handlers: StreamHandlers): void;
 }
@@ -78,7 +78,7 @@ export class StreamServer {
       reachability.reached('streams');
       const reply = this.#handle(request, {
         connection,
-        isSealed: codec.request.keyFingerprint !== null,
+        keyFingerprint: codec.request.keyFingerprint,
         whenClosed: (run) => closers.push(run),
         keepOpen: (handlers) => stream.keepOpen(handlers),
       });

@@ -92,6 +92,8 @@ export class Link {
       this.#silenceTimer ??= this.#checkSilenceLater();
       connections.connect();
     }
+    // First, so that a connection that this end keeps full still carries its acknowledgements.
+    if (this.#isStatusDue) this.#sendStatus();
     for (let sentBytes = 0; connections.isWritable;) {
       if (sentBytes >= TURN_BYTES) {
         this.#state.clock.afterPendingInput(() => this.#owner.flushSoon(this));
