@@ -10,10 +10,22 @@ import { ByteWriter } from './byte-writer.ts';
 
 const messages = new ByteWriter();
 const values = new ByteWriter(new Uint8Array(4_096));
+const encoder = new TextEncoder();
+const MAX_TEXT_BYTES = 6_144;
 
 /** Allocates zeroed bytes for a message that will be sent soon. */
 export function slabAlloc(length: number): Uint8Array {
   return messages.alloc(length);
+}
+
+/** Encodes text for a message that will be sent soon. Lone surrogates are replaced. */
+export function slabText(text: string): Uint8Array {
+  // A UTF-16 unit takes at most three bytes.
+  const maxBytes = 3 * text.length;
+  if (maxBytes > MAX_TEXT_BYTES) return encoder.encode(text);
+  messages.reserve(maxBytes);
+  messages.at += encoder.encodeInto(text, messages.bytes.subarray(messages.at)).written;
+  return messages.finish();
 }
 
 /** Copies a range for a caller that may retain it. The copy keeps up to 4 KiB alive. */

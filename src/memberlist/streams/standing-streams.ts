@@ -62,8 +62,13 @@ export class StandingStreams {
   ): () => void {
     const secret = this.#newSecret();
     const request = { type: 'standing', payload: concatBytes([secret, greeting]) } as const;
-    const keepOpen = (reply: StandingMessage, connection: StreamConnection, key: string | null): StreamHandlers => {
-      if (!this.#stillHas(key)) throw new CryptoError('ERR_KEY_MISMATCH', 'the key was removed during the handshake');
+    const keepOpen = (
+      reply: StandingMessage,
+      connection: StreamConnection,
+      key: string | null,
+    ): StreamHandlers => {
+      if (!this.#stillHas(key))
+        throw new CryptoError('ERR_KEY_MISMATCH', 'the key was removed during the handshake');
       const [theirs, answer] = splitSecret(reply.payload);
       const keys = standingKeys(secret, theirs);
       const { end, attach } = this.#seal(connection, keys.ofDialler, keys.ofAcceptor, node);
@@ -77,7 +82,8 @@ export class StandingStreams {
 
   /** Answers a request for a stream. Returns null to reject it. */
   serve({ payload }: StandingMessage, stream: ServedStream): StandingMessage | null {
-    if (payload.length < STANDING_SECRET_BYTES || !this.#stillHas(stream.keyFingerprint)) return null;
+    if (payload.length < STANDING_SECRET_BYTES || !this.#stillHas(stream.keyFingerprint))
+      return null;
     const [theirs, greeting] = splitSecret(payload);
     const { delegates, queries } = this.#context;
     const secret = this.#newSecret();

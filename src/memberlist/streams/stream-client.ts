@@ -21,7 +21,11 @@ export interface ExchangeOptions {
   /** Overall timeout, extended by one second per MiB transferred. */
   readonly timeoutMs: number;
   /** Takes over the connection if the peer agrees to keep it open. */
-  readonly keepOpen?: (reply: StandingMessage, connection: StreamConnection, keyFingerprint: string | null) => StreamHandlers;
+  readonly keepOpen?: (
+    reply: StandingMessage,
+    connection: StreamConnection,
+    keyFingerprint: string | null,
+  ) => StreamHandlers;
 }
 
 /** The client side of streams: one request, at most one reply, then the stream ends. */

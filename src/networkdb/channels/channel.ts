@@ -6,7 +6,7 @@ import { ANY, checkArgument, checkOptions, CODEC, either, FLAG, TEXT } from '../
 import type { Uses } from '../context.ts';
 import { checkName } from '../store/names.ts';
 import type { TableCodec } from '../values/codecs.ts';
-import { decodeValue, encodeValue } from '../values/codecs.ts';
+import { decodeValue, encodeMessage } from '../values/codecs.ts';
 import type { ChannelMessage } from './channel-feed.ts';
 import { ChannelWatch, TOPICS } from './channel-watch.ts';
 import type { Channels } from './channels.ts';
@@ -173,7 +173,7 @@ export class Channel<T> {
     options.signal?.throwIfAborted();
     this.#assertJoined();
     const { senders } = this.#parts.channels;
-    const sent = senders.send(this.#lane, destination, encodeValue(this.#codec, message));
+    const sent = senders.send(this.#lane, destination, encodeMessage(this.#codec, message));
     if (sent.crowded.length > 0) await senders.untilRoom(this.#lane, sent, options);
     const members = sent.route.without;
     if (members.length === 0) return;

@@ -65,7 +65,7 @@ export class OwnWatches {
     if (this.#isKnown(version)) return Promise.resolve();
     let waiter = this.#waiters.get(version);
     if (waiter === undefined) {
-      waiter = this.#state.waiters.create<void>('members to learn of a watch');
+      waiter = this.#state.waiters.create('members to learn of a watch');
       // Few callers await it, and closing must not raise an unhandled rejection.
       waiter.promise.catch(() => undefined);
       this.#waiters.set(version, waiter);

@@ -29,7 +29,7 @@ export interface LaneHandler {
   /** An item that arrived was larger than this node accepts. */
   refused?(from: string, lane: LaneId): void;
   /**
-   * Items of the lane may not have arrived. The lane has dropped its queue and its source.
+   * Items of the lane may not have arrived. They are marked `isLost`, and the lane has dropped its source.
    *
    * @param isFirst - false if this loss has been reported for another lane of the kind
    */
@@ -98,6 +98,12 @@ export class Lane {
   /** Whether a sender should go on without waiting. */
   get hasRoom(): boolean {
     return this.costBytes < HIGH_WATER_BYTES;
+  }
+
+  /** Starts afresh after everything that was on its way has been given up. */
+  forgetSent(): void {
+    this.unfinished = null;
+    this.flightBytes = this.#cutBytes = 0;
   }
 
   /** Returns the frame for a whole parcel, or for the next piece of a large one. */

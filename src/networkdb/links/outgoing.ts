@@ -1,5 +1,5 @@
 import type { LaneId, LinkRecordWriter, LinkStatus } from '../../codec/index.ts';
-import { MAX_LINK_FRAME_BYTES } from '../../codec/index.ts';
+import { LANE, MAX_LINK_FRAME_BYTES } from '../../codec/index.ts';
 import type { Clock } from '../../runtime/index.ts';
 import { CodecError, Fifo } from '../../runtime/index.ts';
 import type { Frame, Item, LaneSource } from './lane.ts';
@@ -120,19 +120,23 @@ export class Outgoing {
    * Numbers from 0 again, for a receiver that knows nothing of the frames so far.
    *
    * @param which - `begun` keeps the lanes of which nothing is on its way
-   * @returns the lanes that were dropped
+   * @returns the lanes that have lost items
    */
   restart(which: 'all' | 'begun'): readonly Lane[] {
     const lanes = [...this.lanes.values()].filter(
       (lane) => which === 'all' || lane.flightBytes > 0 || lane.unfinished !== null,
     );
-    for (const { parcel } of this.#frames) parcel.isLost = true;
+    for (const parcel of new Set([
+      ...this.#frames.map((each) => each.parcel),
+      ...this.#unfinished,
+    ])) {
+      parcel.isLost = true;
+      this.#settle(parcel);
+    }
     for (const lane of lanes) {
-      if (lane.unfinished !== null) lane.unfinished.isLost = true;
-      lane.unfinished = null;
-      this.#dropQueue(lane);
-      this.costBytes -= lane.costBytes;
-      this.lanes.delete(lane.id.key);
+      lane.forgetSent();
+      for (const waiter of lane.waiters ?? []) waiter.resolve(false);
+      if (which === 'all' || !SELF_CONTAINED.includes(lane.id.kind)) this.#dropQueue(lane);
     }
     this.#unfinished.clear();
     this.#frames = [];
@@ -241,4 +245,6 @@ export class Outgoing {
   }
 }
 
+/** On these lanes an item makes sense without those before it, so the unsent ones survive a restart. */
+const SELF_CONTAINED: readonly number[] = [LANE.channel, LANE.calls, LANE.replies];
 const NONE: ReadonlySet<string> = new Set();

@@ -7,7 +7,7 @@ import { checkMessageSize } from '../links/lane.ts';
 import { FEATURE } from '../peers/capabilities.ts';
 import { checkName } from '../store/names.ts';
 import type { TableCodec } from '../values/codecs.ts';
-import { decodeValue, encodeValue } from '../values/codecs.ts';
+import { decodeValue, encodeMessage } from '../values/codecs.ts';
 import { failedError, refusedError } from './call-errors.ts';
 import type { ServiceLanes } from './callers.ts';
 import type { CallContext } from './servers.ts';
@@ -130,7 +130,7 @@ export class Service<Request, Reply> {
 
   #encode<T>(codec: TableCodec<T>, value: T): Uint8Array {
     this.#parts.state.life.assertOpen();
-    const bytes = encodeValue(codec, value);
+    const bytes = encodeMessage(codec, value);
     checkMessageSize(bytes, this.#parts.state.membership.maxStreamMessageBytes);
     return bytes;
   }

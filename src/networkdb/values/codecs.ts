@@ -1,3 +1,4 @@
+import { slabText } from '../../codec/index.ts';
 import { StateError, utf8 as encodeUtf8 } from '../../runtime/index.ts';
 import type { Schema } from './schema.ts';
 import { checkOf } from './schema.ts';
@@ -29,15 +30,27 @@ export const bytes: TableCodec<Uint8Array> = Object.freeze({
 
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
+/** For each built-in codec of text, the step of `encode` that precedes UTF-8. */
+const TEXT_FORMS = new WeakMap<object, (value: never) => string>();
+
+function textCodec<T>(toText: (value: T) => string, fromText: (text: string) => T): TableCodec<T> {
+  const codec = Object.freeze({
+    encode: (value: T): Uint8Array => encodeUtf8(toText(value)),
+    decode: (value: Uint8Array): T => fromText(decoder.decode(value)),
+  });
+  TEXT_FORMS.set(codec, toText);
+  return codec;
+}
+
 // Codecs without parameters are created once, so that `Table.readsLike` can compare them.
 const PLAIN_JSON = createJson();
-const UTF8: TableCodec<string> = Object.freeze({
-  encode: (value: string): Uint8Array => {
-    if (typeof value === 'string') return encodeUtf8(value);
+const UTF8 = textCodec<string>(
+  (value) => {
+    if (typeof value === 'string') return value;
     throw new StateError('ERR_TABLE_CODEC', 'a value of a text table must be text');
   },
-  decode: (value: Uint8Array): string => decoder.decode(value),
-});
+  (text) => text,
+);
 
 /** Returns the codec for UTF-8 strings. */
 export function utf8(): TableCodec<string> {
@@ -56,20 +69,31 @@ export function json<T>(schema?: Schema<T>): TableCodec<T> {
 }
 
 function createJson<T>(check?: (value: unknown) => T): TableCodec<T> {
-  return Object.freeze({
-    encode: (value: T): Uint8Array => {
-      const encoded = JSON.stringify(value) as string | undefined;
-      if (encoded === undefined) {
+  return textCodec<T>(
+    (value) => {
+      const text = JSON.stringify(value) as string | undefined;
+      if (text === undefined) {
         throw new StateError('ERR_TABLE_CODEC', 'the value cannot be serialized as JSON');
       }
-      check?.(JSON.parse(encoded));
-      return encodeUtf8(encoded);
+      check?.(JSON.parse(text));
+      return text;
     },
-    decode: (value: Uint8Array): T => {
-      const parsed: unknown = JSON.parse(decoder.decode(value));
+    (text) => {
+      const parsed: unknown = JSON.parse(text);
       return check === undefined ? (parsed as T) : check(parsed);
     },
-  });
+  );
+}
+
+/** Like {@link encodeValue}, for bytes that are sent and not kept. They may be a view of a larger buffer. */
+export function encodeMessage<T>(codec: TableCodec<T>, value: T): Uint8Array {
+  const toText = TEXT_FORMS.get(codec) as ((value: T) => string) | undefined;
+  if (toText === undefined) return encodeValue(codec, value);
+  try {
+    return slabText(toText(value));
+  } catch (error) {
+    throw codecError('encode', error);
+  }
 }
 
 /** Encodes with the codec. @throws StateError `ERR_TABLE_CODEC`, caused by the codec's error */

@@ -47,6 +47,22 @@ test('multi-megabyte messages arrive intact and in order with small ones', async
   });
 });
 
+test('text of any script and length arrives unchanged', async () => {
+  await simulate({ seed: 1, nodes: 2 }, async (world) => {
+    const [first, second] = await talkers(world);
+    const texts = [0, 1, 500, 511, 512, 513, 9_000].flatMap((n) => [
+      '€'.repeat(4 * n),
+      'añ😀'.repeat(n),
+    ]);
+    for (const text of texts) await first!.channel.publish(text);
+    await world.until(() => second!.heard.length === texts.length);
+    assert.deepEqual(
+      second!.heard,
+      texts.map((text) => `n1: ${text}`),
+    );
+  });
+});
+
 test('channels are isolated, and every watch of a channel receives its messages', async () => {
   await simulate({ seed: 1, nodes: 2 }, async (world) => {
     const [first, second] = await talkers(world);

@@ -92,7 +92,7 @@ async function disturb(chat: Chat): Promise<void> {
 
 for (let seed = 1; seed <= SEEDS; seed += 1) {
   const declare = seed === 1 ? test : slow;
-  declare(
+  void declare(
     `seed ${seed}: messages arrive in order, at most once, and losses are reported`,
     async () => {
       await simulate({ seed, nodes: NODES }, async (world) => {
