@@ -44,7 +44,7 @@ export async function openKeyFile(path: string, member: Owner): Promise<SavedKey
  *
  * The file need not show our keys: it may be a read-only secret while the cluster rotates. So an edit means the
  * difference from what the file held before. A new first key starts a rotation to it, other new keys are added, and
- * keys that are gone are removed. The file is read before each write, so that no edit is overwritten unseen.
+ * keys that are gone are removed. The file is read before each write, so that an earlier edit is not lost.
  */
 export class KeyFile {
   readonly #context: MemberContext;

@@ -27,6 +27,9 @@ import { encodeKeyBody } from '../../../src/memberlist/keys/key-body.ts';
 import { keyFileText, parseKeyFile } from '../../../src/memberlist/keys/key-file-text.ts';
 import type { KeyMessage, Standing } from '../../../src/memberlist/keys/key-state.ts';
 import { compareSides, NO_ROTATION } from '../../../src/memberlist/keys/key-state.ts';
+import type { FileStore } from '../../../src/runtime/index.ts';
+import { GossipError } from '../../../src/runtime/index.ts';
+import { nodeFiles } from '../../../src/runtime/node/files.ts';
 import { createMemoryRuntime, MemoryFiles } from '../../../src/simulator/index.ts';
 import type { MemberNode } from '../../../testkit/memberlists.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';
@@ -254,7 +257,12 @@ slow(
     mount(A);
     const keyFile = join(folder, 'keys');
     symlinkSync(join('..data', 'keys'), keyFile);
+    // Such a volume is mounted read-only, which permissions cannot imitate for root.
+    const write: FileStore['write'] = (path, _, done) => {
+      queueMicrotask(() => done(new GossipError('ERR_FILE', `cannot write ${path}: EROFS`)));
+    };
     const member = await Memberlist.create({
+      runtime: { files: { ...nodeFiles(), write } },
       bindAddress: '127.0.0.1',
       bindPort: 0,
       encryption: { keyFile },
