@@ -55,6 +55,7 @@ export function diagnose(
   const members = answeredOf(survey);
   const all = [
     reach.findSplit(survey, pairs),
+    reach.findSilentGroup(survey),
     reach.findFailed(survey),
     reach.findUnanswered(survey),
     reach.findRefusals(survey),
@@ -103,7 +104,8 @@ function verdictOf(survey: Survey, problems: number): Pick<Diagnosis, 'verdict' 
     return { verdict: 'SPLIT', summary: `SPLIT${age}, ${size} in ${groups.length} groups` };
   }
   if (problems === 0) return { verdict: 'OK', summary: `OK, ${size}` };
-  return { verdict: 'DEGRADED', summary: `DEGRADED, ${size}, ${counted(problems, 'problem')}` };
+  const doubt = reach.findSilentGroup(survey).length > 0 ? ' and possibly split' : '';
+  return { verdict: 'DEGRADED', summary: `DEGRADED${doubt}, ${size}, ${counted(problems, 'problem')}` };
 }
 
 /** Says why members did not report their status, once per reason. */

@@ -9,8 +9,12 @@ import { setTimeout as wait } from 'node:timers/promises';
 import { cronCoordinator } from '../../src/cron/index.ts';
 import { diagnostics } from '../../src/diagnostics/index.ts';
 import { json } from '../../src/index.ts';
+import { QueryClient } from '../../src/memberlist/index.ts';
+import { Page, send, targetOf } from '../../src/page/index.ts';
+import { createMemoryRuntime } from '../../src/simulator/index.ts';
+import { Surveyor } from '../../src/survey/index.ts';
 import { openPage } from '../support/chromium.ts';
-import { Shop } from '../support/shop.ts';
+import { KEY, Shop } from '../support/shop.ts';
 
 /*
  * Drives the page of a simulated cluster in headless Chromium, and saves screenshots as
@@ -40,10 +44,21 @@ void test('in Chromium, the page follows a cluster through a split and back', as
   void cronCoordinator(network).run('send-invoices', () => undefined);
   await shop.sleep(200_000);
 
-  const server = createServer(diagnostics(shop.node(1).db, { showValues: true }));
+  // As `networkdb ui` does, this page asks from a machine that the split does not affect.
+  const runtime = createMemoryRuntime({ network: shop.network, host: '10.9.9.9', seed: 9 });
+  const client = await shop.settle(QueryClient.open({ encryption: { keys: [KEY] }, runtime }));
+  const surveyor = new Surveyor(client, () => [{ host: '10.1.0.1', port: 7946 }]);
+  const outside = new Page(surveyor, { label: '', showsValues: true });
+  const inside = diagnostics(shop.node(1).db);
+  const server = createServer((request, response) => {
+    const { name, query } = targetOf(request.url!);
+    if (request.url!.startsWith('/inside/')) inside(request, response);
+    else send(response, outside.file(name, query));
+  });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   t.after(() => server.close().closeAllConnections());
-  const call = await openPage(t, `http://127.0.0.1:${(server.address() as AddressInfo).port}/ops/`);
+  const origin = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const call = await openPage(t, `${origin}/outside/`);
   const evaluate = async (expression: string): Promise<unknown> =>
     (await call<{ result: { value?: unknown } }>('Runtime.evaluate', { expression })).result.value;
   /** Lets the cluster's time pass until a part of the page has the text. */
@@ -130,7 +145,12 @@ void test('in Chromium, the page follows a cluster through a split and back', as
     'performance.getEntriesByType("resource").filter(({ name }) => !name.startsWith(location.href))';
   assert.equal(await evaluate(`${foreign}.length`), 0);
 
+  await call('Page.navigate', { url: `${origin}/inside/` });
+  await shows('#tables', /Entries are hidden/);
+  shop.split(3);
+  await shows('#verdict', /possibly split.* api-4 api-5 api-6 api-8 fell silent together/);
   await shop.kill(1);
   await shows('body', /NO CONTACT .* the node is closed/);
+  await shop.settle(client.close());
   await shop.close();
 });

@@ -37,13 +37,37 @@ export function splitAgeMs({ members, groups }: Survey): number | null {
   return ages.length === 0 ? null : ages.reduce((a, b) => Math.max(a, b));
 }
 
+/** Members that all fell silent at about the same time. From inside one group, a split looks like that. */
+export function findSilentGroup(survey: Survey): Finding[] {
+  const silent = silentTogether(survey);
+  if (silent[0] === undefined) return [];
+  const names = named(silent.map(({ name }) => name), ' ');
+  return [
+    {
+      code: 'failed',
+      problem: `${names} fell silent together ${duration(silent[0].failedAgoMs ?? 0)} ago: their machines are down, or the cluster is split and they run on`,
+      fix: 'check the network to them, and run networkdb status from a machine that reaches both sides; if they are gone for good, use networkdb forget',
+    },
+  ];
+}
+
+function silentTogether({ members }: Survey): readonly Surveyed[] {
+  const silent = members.filter(
+    (one) => one.state === 'dead' && !one.isRunning && !one.isPortClosed && !one.isReplaced,
+  );
+  const latestMs = silent.reduce((least, one) => Math.min(least, one.failedAgoMs ?? Infinity), Infinity);
+  const together = silent.filter(({ failedAgoMs }) => failedAgoMs !== null && failedAgoMs - latestMs < TOGETHER_MS);
+  return together.length > 1 ? together : [];
+}
+
 /** Dead members. One that runs in another group is part of the split. */
 export function findFailed(survey: Survey): Finding[] {
   const isSplit = survey.groups.length > 1;
   const dead = survey.members.filter(
     ({ state, isRunning }) => state === 'dead' && !(isRunning && isSplit),
   );
-  const open = dead.filter(({ isReplaced }) => !isReplaced);
+  const together = new Set(silentTogether(survey));
+  const open = dead.filter((one) => !one.isReplaced && !together.has(one));
   const replaced = dead.filter((one) => one.isReplaced && (one.failedAgoMs ?? 0) < RECENT_MS);
   const findings = open.slice(0, MAX_NAMED).map(describeFailed);
   if (open.length > MAX_NAMED) {
@@ -162,6 +186,8 @@ function isAcross(groups: ReadonlyMap<string, number>, a: string, b: string): bo
 function placeOf({ name, address }: Surveyed): string {
   return `${name} at ${formatAddress(address)}`;
 }
+
+const TOGETHER_MS = 60_000;
 
 const PATH_FAULTS: Readonly<Record<PairFault, Omit<Finding, 'code'>>> = {
   'no path': {

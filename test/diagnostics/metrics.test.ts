@@ -1,0 +1,84 @@
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { test } from 'node:test';
+
+import { metrics as otel } from '@opentelemetry/api';
+import { MeterProvider, MetricReader } from '@opentelemetry/sdk-metrics';
+import { Counter, Gauge, register } from 'prom-client';
+import ts from 'typescript';
+
+import { diagnostics, metrics } from '../../src/diagnostics/index.ts';
+import { metricsText } from '../../src/diagnostics/metrics.ts';
+import { tsBlocks } from '../support/repo/doc-blocks.ts';
+import { KEY, Shop } from '../support/shop.ts';
+import { slow } from '../support/slow.ts';
+
+/** Runs the block of the manual that imports a package, with the given names in scope. */
+async function runRecipe(library: string, scope: Readonly<Record<string, unknown>>): Promise<void> {
+  const blocks = tsBlocks({ path: 'monitor.md', text: readFileSync('docs/monitor.md', 'utf8') });
+  const { code } = blocks.find((block) => block.code.includes(`from '${library}'`))!;
+  const body = ts.transpile(code.replace(/^(import|export) .*$/gm, ''), { target: ts.ScriptTarget.ES2023 });
+  const source = `export default ({ ${Object.keys(scope).join()} }) => { ${body} }`;
+  const recipe = (await import(`data:text/javascript,${encodeURIComponent(source)}`)) as {
+    default: (given: object) => void;
+  };
+  recipe.default(scope);
+}
+
+slow('the recipes for prom-client and OpenTelemetry report current values', async () => {
+  const shop = await Shop.of(2);
+  const { db } = shop.node(1);
+  const reader = new (class extends MetricReader {
+    protected onForceFlush = async (): Promise<void> => undefined;
+    protected onShutdown = async (): Promise<void> => undefined;
+  })();
+  otel.setGlobalMeterProvider(new MeterProvider({ readers: [reader] }));
+  await runRecipe('prom-client', { db, metrics, Counter, Gauge });
+  await runRecipe('@opentelemetry/api', { db, metrics, otel });
+  await register.metrics();
+  await shop.add();
+  await shop.sleep(5_000);
+  const lines = (text: string): string[] => text.split('\n').filter((line) => /^networkdb/.test(line));
+  assert.deepEqual(lines(await register.metrics()), lines(metricsText(db)));
+  const [scope] = (await reader.collect()).resourceMetrics.scopeMetrics;
+  const members = scope?.metrics.find(({ descriptor }) => descriptor.name === 'networkdb_members');
+  const [alive] = members?.dataPoints ?? [];
+  assert.deepEqual([alive?.attributes, alive?.value], [{ state: 'alive' }, 3]);
+  await shop.close();
+});
+
+test('labels are escaped, and the reports of add-ons are added up', async () => {
+  const shop = await Shop.of(1);
+  const { db } = shop.node(1);
+  const task = { kind: 'task', task: 'a"b\\c\nd', runs: 2 };
+  const remove = db.node.report(() => [task, task, { kind: 'gateway', agents: 7 }]);
+  db.node.report(() => assert.fail('a source that throws is skipped'));
+  assert.ok(metricsText(db).includes('networkdb_task_runs_total{task="a\\"b\\\\c\\nd"} 4\n'));
+  assert.match(metricsText(db), /^networkdb_agents 7$/m);
+  remove();
+  assert.match(metricsText(db), /^networkdb_agents 0$/m);
+  await shop.close();
+});
+
+test('a node that its seeds refuse says so at once, and is not ready until one admits it', async () => {
+  for (const wire of ['protobuf', 'memberlist'] as const) {
+    const shop = await Shop.of(1, { wire });
+    const { db, host } = await shop.spawnDb({ wire, encryption: { keys: ['09'.repeat(32)] } });
+    const warnings: string[] = [];
+    db.on('warning', ({ message }) => warnings.push(message));
+    const ready = (): number => {
+      let status = 0;
+      const request = { method: 'GET', url: '/ready', headers: {}, socket: {} };
+      diagnostics(db)(request, { writeHead: (code) => (status = code), end: () => undefined });
+      return status;
+    };
+    await shop.settle(db.join(async function* () { yield ['10.1.0.1', host]; }));
+    assert.match(warnings.join(), /its seeds refuse it/);
+    assert.equal(ready(), 503);
+    db.keyring.add(KEY);
+    db.keyring.use(KEY);
+    await shop.sleep(5_000);
+    assert.deepEqual([db.members().length, ready()], [2, 200]);
+    await shop.close();
+  }
+});
