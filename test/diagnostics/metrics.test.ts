@@ -18,7 +18,7 @@ async function runRecipe(library: string, scope: Readonly<Record<string, unknown
   const blocks = tsBlocks({ path: 'monitor.md', text: readFileSync('docs/monitor.md', 'utf8') });
   const { code } = blocks.find((block) => block.code.includes(`from '${library}'`))!;
   const body = ts.transpile(code.replace(/^(import|export) .*$/gm, ''), { target: ts.ScriptTarget.ES2023 });
-  const source = `export default ({ ${Object.keys(scope).join()} }) => { ${body} }`;
+  const source = `export default (scope) => { const { ${Object.keys(scope).join()} } = scope; ${body} }`;
   const recipe = (await import(`data:text/javascript,${encodeURIComponent(source)}`)) as {
     default: (given: object) => void;
   };

@@ -64,7 +64,7 @@ void test('in Chromium, the page follows a cluster through a split and back', as
   /** Lets the cluster's time pass until a part of the page has the text. */
   const shows = async (selector: string, pattern: RegExp): Promise<void> => {
     let text = '';
-    for (let tries = 0; tries < 600 && !pattern.test(text); tries += 1) {
+    for (let tries = 0; tries < 400 && !pattern.test(text); tries += 1) {
       await Promise.all([wait(100), shop.sleep(500)]);
       text = String(await evaluate(`document.querySelector('${selector}')?.innerText`)).replace(
         /\s+/g,

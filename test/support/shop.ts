@@ -9,6 +9,8 @@ export const KEY = '07'.repeat(32);
 
 /** A simulated, encrypted cluster whose members are on the network `shop`, and its operator. */
 export class Shop extends Cluster {
+  readonly #killed = new Set<ClusterNode>();
+
   static async of(count: number, options: NetworkDBOptions = {}): Promise<Shop> {
     const shop = new Shop();
     for (let at = 0; at < count; at += 1) await shop.add(options);
@@ -18,7 +20,7 @@ export class Shop extends Cluster {
 
   /** Starts a member, which joins through all others that still run. */
   async add(options: NetworkDBOptions = {}): Promise<ClusterNode> {
-    const seeds = this.dbs.filter(({ db }) => db.node.isOpen).map(({ host }) => host);
+    const seeds = this.dbs.filter((node) => !this.#killed.has(node)).map(({ host }) => host);
     const node = await this.spawnDb({ encryption: { keys: [KEY] }, hostname: 'host', ...options });
     if (seeds.length > 0) await this.settle(node.db.join(seeds));
     await this.settle(node.db.joinNetwork('shop'));
@@ -36,6 +38,7 @@ export class Shop extends Cluster {
 
   /** Ends a member without a leave. */
   async kill(number: number): Promise<void> {
+    this.#killed.add(this.node(number));
     await this.settle(this.node(number).db.close());
   }
 
@@ -53,7 +56,7 @@ export class Shop extends Cluster {
 
   /** Runs the command with the key, by default against the first member that still runs. */
   run(args: readonly string[], options: CommandOptions = {}): Promise<CommandResult> {
-    const first = this.dbs.find(({ db }) => db.node.isOpen)!.host;
+    const first = this.dbs.find((node) => !this.#killed.has(node))!.host;
     const seed = args.includes('--seed') ? [] : ['--seed', first];
     return runCommand(this, [...args, ...seed, '--key-file', '-'], { ...options, piped: KEY });
   }

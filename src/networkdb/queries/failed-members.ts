@@ -40,7 +40,10 @@ export class FailedMembers {
   }
 
   joined(member: Member): void {
-    if (this.#failures.delete(member.name)) return;
+    // A member that returns after it was replaced is one more, like a newcomer.
+    const own = this.#failures.get(member.name);
+    this.#failures.delete(member.name);
+    if (own?.isReplaced === false) return;
     const open = [...this.#failures].filter(([, { isReplaced }]) => !isReplaced);
     const [, failure] =
       open.find(([, { address }]) => address === formatAddress(member)) ??
