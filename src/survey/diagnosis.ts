@@ -105,7 +105,10 @@ function verdictOf(survey: Survey, problems: number): Pick<Diagnosis, 'verdict' 
   }
   if (problems === 0) return { verdict: 'OK', summary: `OK, ${size}` };
   const doubt = reach.findSilentGroup(survey).length > 0 ? ' and possibly split' : '';
-  return { verdict: 'DEGRADED', summary: `DEGRADED${doubt}, ${size}, ${counted(problems, 'problem')}` };
+  return {
+    verdict: 'DEGRADED',
+    summary: `DEGRADED${doubt}, ${size}, ${counted(problems, 'problem')}`,
+  };
 }
 
 /** Says why members did not report their status, once per reason. */

@@ -38,10 +38,12 @@ export async function findDifferences(
     .map(([network, held]) => ({ network, kinds: [...groupBy(held, ({ sum }) => sum).values()] }))
     .filter(({ kinds }) => kinds.length > 1)
     .slice(0, MAX_NETWORKS);
+  // In a split, each side hides the entries that belong to the members of the other.
+  const onlyLasting = survey.groups.length > 1;
   const found = await mapSome(differing, 4, async ({ network, kinds }) => {
     const members = kinds.sort((a, b) => b.length - a.length).map(([{ member }]) => member);
     // A member that stops answering is a finding of its own.
-    return compare(client, network, choose(survey, members)).catch(() => []);
+    return compare(client, { network, onlyLasting }, choose(survey, members)).catch(() => []);
   });
   return found.flat();
 }
@@ -59,11 +61,15 @@ function choose(survey: Survey, members: readonly Answered[]): readonly Answered
 
 async function compare(
   client: MemberQueries,
-  network: string,
+  { network, onlyLasting }: { readonly network: string; readonly onlyLasting: boolean },
   members: readonly Answered[],
 ): Promise<Difference[]> {
   const askAll = (query: { ask: string; buckets?: readonly number[] }) =>
-    Promise.all(members.map(({ via }) => collect(client.ask(via, { ...query, network }, ASK_MS))));
+    Promise.all(
+      members.map(({ via }) =>
+        collect(client.ask(via, { ...query, network, onlyLasting }, ASK_MS)),
+      ),
+    );
   const digests = (await askAll({ ask: 'digest' })).map(([line]) => readBuckets(line?.['buckets']));
   const unequal = (digests[0] ?? []).flatMap((sum, at) =>
     digests.some((digest) => digest[at] !== sum) ? at : [],

@@ -57,45 +57,57 @@ for (const wire of ['protobuf', 'memberlist'] as const) {
   });
 }
 
-slow('members of 0.2 are surveyed, and the commands say what they cannot do', needs('0.2'), async () => {
-  const released = await loadRelease('0.2');
-  const { cronCoordinator } = await loadRelease<typeof Cron>('0.2', 'cron/index.js');
-  const shop = new Shop();
-  for (const at of [1, 2]) {
-    const host = `10.2.0.${at}`;
-    const runtime = createMemoryRuntime({ network: shop.network, host, seed: at });
-    const options = { nodeName: `old${at}`, bindAddress: host, encryption: { keys: [KEY] }, runtime };
-    const db = await shop.settle(released.NetworkDB.create(options));
-    shop.dbs.push({ db, runtime, host });
-    await shop.settle(db.join(['10.2.0.1']));
-    await shop.settle(db.joinNetwork('shop'));
-  }
-  const network = shop.node(1).db.network('shop')!;
-  void cronCoordinator(network).run('report', () => undefined);
-  network.presence('room', released.json()).track('ada', 1);
-  await shop.sleep(3_000);
-  const status = await shop.run(['status']);
-  assert.equal(status.output, 'shop: OK, 2 members\n');
-  assert.match(status.told.join(), /members of 0\.2 \(old1, old2\) do not report table checksums/);
-  assert.match((await shop.run(['cron'])).output, /^shop +report +old1 +\S+Z +- /m);
-  assert.match((await shop.run(['presence', 'shop', 'room'])).output, /^ada +old1 +1$/m);
-  const set = ['set', 'shop', 'flags', 'a', '1'];
-  for (const args of [set, ['export']]) {
-    const { exitCode, output, told } = await shop.run(args);
-    assert.deepEqual([exitCode, output], [1, '']);
-    assert.match(told.join(), /run 0\.2, which cannot do this/);
-  }
-  await shop.add();
-  await shop.sleep(2_000);
-  assert.match((await shop.run(set)).output, /3 of 3 members hold the change/);
-  const flags = network.table('flags', released.json(), { lifetime: 'network' });
-  assert.equal(flags.get('a'), 1);
-  shop.split(1);
-  await shop.sleep(90_000);
-  const split = await shop.run(['status', '--seed', '10.2.0.1,10.2.0.2']);
-  assert.match(split.output, /SPLIT.*\n {2}d1 old2 \| old1 +UDP and TCP are blocked/);
-  await shop.close();
-});
+slow(
+  'members of 0.2 are surveyed, and the commands say what they cannot do',
+  needs('0.2'),
+  async () => {
+    const released = await loadRelease('0.2');
+    const { cronCoordinator } = await loadRelease<typeof Cron>('0.2', 'cron/index.js');
+    const shop = new Shop();
+    for (const at of [1, 2]) {
+      const host = `10.2.0.${at}`;
+      const runtime = createMemoryRuntime({ network: shop.network, host, seed: at });
+      const options = {
+        nodeName: `old${at}`,
+        bindAddress: host,
+        encryption: { keys: [KEY] },
+        runtime,
+      };
+      const db = await shop.settle(released.NetworkDB.create(options));
+      shop.dbs.push({ db, runtime, host });
+      await shop.settle(db.join(['10.2.0.1']));
+      await shop.settle(db.joinNetwork('shop'));
+    }
+    const network = shop.node(1).db.network('shop')!;
+    void cronCoordinator(network).run('report', () => undefined);
+    network.presence('room', released.json()).track('ada', 1);
+    await shop.sleep(3_000);
+    const status = await shop.run(['status']);
+    assert.equal(status.output, 'shop: OK, 2 members\n');
+    assert.match(
+      status.told.join(),
+      /members of 0\.2 \(old1, old2\) do not report table checksums/,
+    );
+    assert.match((await shop.run(['cron'])).output, /^shop +report +old1 +\S+Z +- /m);
+    assert.match((await shop.run(['presence', 'shop', 'room'])).output, /^ada +old1 +1$/m);
+    const set = ['set', 'shop', 'flags', 'a', '1'];
+    for (const args of [set, ['export']]) {
+      const { exitCode, output, told } = await shop.run(args);
+      assert.deepEqual([exitCode, output], [1, '']);
+      assert.match(told.join(), /run 0\.2, which cannot do this/);
+    }
+    await shop.add();
+    await shop.sleep(2_000);
+    assert.match((await shop.run(set)).output, /3 of 3 members hold the change/);
+    const flags = network.table('flags', released.json(), { lifetime: 'network' });
+    assert.equal(flags.get('a'), 1);
+    shop.split(1);
+    await shop.sleep(90_000);
+    const split = await shop.run(['status', '--seed', '10.2.0.1,10.2.0.2']);
+    assert.match(split.output, /SPLIT.*\n {2}d1 old2 \| old1 +UDP and TCP are blocked/);
+    await shop.close();
+  },
+);
 
 slow("the command line of 0.2 works with today's members", needs('0.2'), async () => {
   const { run } = await loadRelease<typeof Run>('0.2', 'cli/run.js');
@@ -118,7 +130,11 @@ slow("the command line of 0.2 works with today's members", needs('0.2'), async (
     const all = [...args.split(' '), '--seed', '10.1.0.1', '--key-file', '-'];
     const { terminal, output } = recordingTerminal(all, { input: KEY });
     const makeRuntime = () =>
-      createMemoryRuntime({ network: shop.network, host: `10.8.0.${(seed += 1)}`, seed: 900 + seed });
+      createMemoryRuntime({
+        network: shop.network,
+        host: `10.8.0.${(seed += 1)}`,
+        seed: 900 + seed,
+      });
     assert.equal(await settleFully(shop, run(terminal, makeRuntime)), 0, args);
     assert.match(output(), pattern);
   }

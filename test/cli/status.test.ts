@@ -26,6 +26,7 @@ test('an even split is found from one seed, with its cause and the keys that dif
   const shop = await Shop.of(4);
   shop.flags(1).set('checkout', 'old');
   shop.flags(1).set('search', 'same');
+  shop.node(1).db.network('shop')!.table('services', json()).set('d1', 80);
   await shop.sleep(2_000);
   shop.split(2);
   shop.flags(4).set('checkout', 'new');

@@ -44,7 +44,9 @@ class Scraped {
   async pass(seconds: number): Promise<void> {
     for (let ms = 0; ms < seconds * 1_000; ms += STEP_MS) {
       for (const { db } of this.shop.dbs.filter((node) => node.db.node.isOpen)) {
-        for (const [, name, labels = '', value] of metricsText(db).matchAll(/^(\w+)(?:\{(.*)\})? (\S+)$/gm)) {
+        for (const [, name, labels = '', value] of metricsText(db).matchAll(
+          /^(\w+)(?:\{(.*)\})? (\S+)$/gm,
+        )) {
           const series = `${name!}{job="shop",instance="${db.name}",${labels}}`;
           const values = this.#samples.get(series) ?? [];
           values[this.#steps] = value!;
@@ -62,7 +64,12 @@ class Scraped {
       .filter(([series]) => only.test(series))
       .map(([series, values]) => {
         const missing = (at: number): string => (values[at - 1] === undefined ? '_' : 'stale');
-        return { series, values: Array.from({ length: this.#steps }, (_, at) => values[at] ?? missing(at)).join(' ') };
+        return {
+          series,
+          values: Array.from({ length: this.#steps }, (_, at) => values[at] ?? missing(at)).join(
+            ' ',
+          ),
+        };
       });
     const fired = {
       expr: 'group by (alertname) (max_over_time(ALERTS{alertstate="firing"}[1h]))',
@@ -73,7 +80,9 @@ class Scraped {
     const folder = mkdtempSync(join(tmpdir(), 'networkdb-alerts-'));
     const file = join(folder, 'test.yaml');
     writeFileSync(file, JSON.stringify({ rule_files: [RULES], evaluation_interval: '15s', tests }));
-    const { status, stdout, stderr, error } = spawnSync('promtool', ['test', 'rules', file], { encoding: 'utf8' });
+    const { status, stdout, stderr, error } = spawnSync('promtool', ['test', 'rules', file], {
+      encoding: 'utf8',
+    });
     rmSync(folder, { recursive: true });
     assert.equal(status, 0, error?.message ?? stdout + stderr);
     for (const name of alerts) covered.add(name);
@@ -83,7 +92,12 @@ class Scraped {
 /** The one metric of 0.2 that tells of members. */
 const AS_0_2 = /^networkdb_members\{/;
 
-for (const [size, cuts] of [[6, [3]], [2, [1]], [3, [1, 2]], [5, [1]]] as const) {
+for (const [size, cuts] of [
+  [6, [3]],
+  [2, [1]],
+  [3, [1, 2]],
+  [5, [1]],
+] as const) {
   void test(`a split of ${size} members after ${cuts.join(' and ')} fires, also with the metrics of 0.2`, async () => {
     const scraped = await Scraped.of(size);
     for (const cut of cuts) scraped.shop.split(cut);
@@ -112,7 +126,9 @@ for (const leaves of [true, false]) {
         // A new member is scraped while it is still alone.
         const { db } = await shop.spawnDb({ encryption: { keys: [KEY] }, hostname: 'host' });
         await scraped.pass(15);
-        await shop.settle(db.join([shop.dbs.at(-2)!.host]).catch(() => db.join([shop.dbs.at(-3)!.host])));
+        await shop.settle(
+          db.join([shop.dbs.at(-2)!.host]).catch(() => db.join([shop.dbs.at(-3)!.host])),
+        );
         await shop.settle(db.joinNetwork('shop'));
         await scraped.pass(15);
       };
@@ -135,11 +151,20 @@ void test('each fault of a single member fires its alert', async () => {
   const { shop } = scraped;
   const pause = (ms: number) => new Promise<void>((done) => shop.clock.schedule(ms, done));
   const repeat = async (ms: number, step: () => unknown): Promise<void> => {
-    for (;;) await pause(ms).then(step).catch(() => undefined);
+    for (;;)
+      await pause(ms)
+        .then(step)
+        .catch(() => undefined);
   };
   const runtime = createMemoryRuntime({ network: shop.network, host: '10.1.0.4', seed: 4 });
-  const files: { -readonly [Name in keyof FileStore]: FileStore[Name] } = new MemoryFiles().store(runtime.clock);
-  await shop.add({ runtime: { ...runtime, files }, tables: { file: 'tables.db' }, limits: { maxEntries: 20 } });
+  const files: { -readonly [Name in keyof FileStore]: FileStore[Name] } = new MemoryFiles().store(
+    runtime.clock,
+  );
+  await shop.add({
+    runtime: { ...runtime, files },
+    tables: { file: 'tables.db' },
+    limits: { maxEntries: 20 },
+  });
   files.append = files.write = (_path, _text, done) => {
     runtime.clock.schedule(0, () => done(new TransportError('ERR_FILE', 'no space left')));
   };
@@ -172,7 +197,9 @@ void test('a node with the wrong key fires', async () => {
   await assert.rejects(scraped.shop.settle(db.join(['10.1.0.1'])));
   await scraped.pass(270);
   scraped.expect(['ClusterNodeRefused', 'ClusterSplit']);
-  const { status, stderr } = spawnSync('promtool', ['check', 'metrics'], { input: metricsText(db) });
+  const { status, stderr } = spawnSync('promtool', ['check', 'metrics'], {
+    input: metricsText(db),
+  });
   assert.equal(status, 0, String(stderr));
 });
 

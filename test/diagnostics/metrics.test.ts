@@ -17,7 +17,9 @@ import { slow } from '../support/slow.ts';
 async function runRecipe(library: string, scope: Readonly<Record<string, unknown>>): Promise<void> {
   const blocks = tsBlocks({ path: 'monitor.md', text: readFileSync('docs/monitor.md', 'utf8') });
   const { code } = blocks.find((block) => block.code.includes(`from '${library}'`))!;
-  const body = ts.transpile(code.replace(/^(import|export) .*$/gm, ''), { target: ts.ScriptTarget.ES2023 });
+  const body = ts.transpile(code.replace(/^(import|export) .*$/gm, ''), {
+    target: ts.ScriptTarget.ES2023,
+  });
   const source = `export default (scope) => { const { ${Object.keys(scope).join()} } = scope; ${body} }`;
   const recipe = (await import(`data:text/javascript,${encodeURIComponent(source)}`)) as {
     default: (given: object) => void;
@@ -38,7 +40,8 @@ slow('the recipes for prom-client and OpenTelemetry report current values', asyn
   await register.metrics();
   await shop.add();
   await shop.sleep(5_000);
-  const lines = (text: string): string[] => text.split('\n').filter((line) => /^networkdb/.test(line));
+  const lines = (text: string): string[] =>
+    text.split('\n').filter((line) => /^networkdb/.test(line));
   assert.deepEqual(lines(await register.metrics()), lines(metricsText(db)));
   const [scope] = (await reader.collect()).resourceMetrics.scopeMetrics;
   const members = scope?.metrics.find(({ descriptor }) => descriptor.name === 'networkdb_members');
@@ -72,7 +75,11 @@ test('a node that its seeds refuse says so at once, and is not ready until one a
       diagnostics(db)(request, { writeHead: (code) => (status = code), end: () => undefined });
       return status;
     };
-    await shop.settle(db.join(async function* () { yield ['10.1.0.1', host]; }));
+    await shop.settle(
+      db.join(async function* () {
+        yield ['10.1.0.1', host];
+      }),
+    );
     assert.match(warnings.join(), /its seeds refuse it/);
     assert.equal(ready(), 503);
     db.keyring.add(KEY);

@@ -92,7 +92,10 @@ slow('ui serves the page under its token only, and only reads', async (t) => {
     await fetch(url, { method: 'POST' }),
     await fetch(url, { headers: { 'x-forwarded-for': '10.0.0.1' } }),
   ];
-  assert.deepEqual(refused.map(({ status }) => status), [404, 404, 405, 403]);
+  assert.deepEqual(
+    refused.map(({ status }) => status),
+    [404, 404, 405, 403],
+  );
   ui.kill();
   assert.deepEqual(await once(ui, 'close'), [0, null]);
 });

@@ -14,8 +14,16 @@ import { Shop } from '../support/shop.ts';
  */
 
 function get(shop: Shop, handler: DiagnosticsHandler, url: string): Promise<string> {
-  const request = { method: 'GET', url, headers: { host: 'localhost' }, socket: { remoteAddress: '::1' } };
-  return settleFully(shop, new Promise((end) => handler(request, { writeHead: () => undefined, end })));
+  const request = {
+    method: 'GET',
+    url,
+    headers: { host: 'localhost' },
+    socket: { remoteAddress: '::1' },
+  };
+  return settleFully(
+    shop,
+    new Promise((end) => handler(request, { writeHead: () => undefined, end })),
+  );
 }
 
 async function viewOf(shop: Shop, handler: DiagnosticsHandler): Promise<View> {
@@ -44,7 +52,8 @@ test('entries come in pages, from a member on their network, with invisible char
   const shop = await Shop.of(2);
   const other = await shop.settle(shop.node(2).db.joinNetwork('other'));
   const table = other.table('a&b\u202e', json());
-  for (let at = 1_000; at < 2_200; at += 1) table.set(`\u202e${at}`, 'x'.repeat(at === 2_199 ? 5_000 : 1));
+  for (let at = 1_000; at < 2_200; at += 1)
+    table.set(`\u202e${at}`, 'x'.repeat(at === 2_199 ? 5_000 : 1));
   const handler = diagnostics(shop.node(1).db, { showValues: true });
   const [listed] = (await viewOf(shop, handler)).tables;
   assert.equal(listed?.table, 'a&b\\u{202e}');
@@ -61,7 +70,8 @@ test('entries come in pages, from a member on their network, with invisible char
 test('viewers share one survey, and a page that nobody opens asks nothing', async () => {
   const shop = await Shop.of(2);
   const handler = diagnostics(shop.node(1).db);
-  const asked = (): number => shop.node(2).db.stats().membership.counters['questions.answered'] ?? 0;
+  const asked = (): number =>
+    shop.node(2).db.stats().membership.counters['questions.answered'] ?? 0;
   await shop.sleep(10_000);
   assert.equal(asked(), 0);
   for (let viewer = 0; viewer < 20; viewer += 1) await get(shop, handler, '/view.json');

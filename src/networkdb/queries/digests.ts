@@ -3,7 +3,7 @@ import { textHash } from '../../runtime/index.ts';
 import type { Uses } from '../context.ts';
 import type { StoredEntry } from '../store/entry.ts';
 import { isVisible } from '../store/entry.ts';
-import { spacesOf } from '../store/spaces.ts';
+import { isLasting, spacesOf } from '../store/spaces.ts';
 import { addSum, hashOf, noSum } from '../store/sums.ts';
 import { walk } from './walk.ts';
 
@@ -28,11 +28,11 @@ export function networkSum({ store }: Context, network: string): string {
 /** Answers `digest` with the sum of each bucket. */
 export async function digestLines(
   state: Context,
-  { network }: Query,
+  query: Query,
   signal: AbortSignal,
 ): Promise<AnswerLine[]> {
   const buckets = new Int32Array(BUCKETS);
-  await walk({ ...state, signal }, storedIn(state, String(network)), (entry) => {
+  await walk({ ...state, signal }, storedIn(state, query), (entry) => {
     const at = bucketOf(entry);
     if (isVisible(entry)) buckets[at] = (buckets[at] ?? 0) + valueHash(entry);
     return true;
@@ -43,12 +43,13 @@ export async function digestLines(
 /** Answers `versions` with the time and hash of each entry in the buckets. The hash is null if readers do not see it. */
 export async function versionLines(
   state: Context,
-  { network, buckets }: Query,
+  query: Query,
   signal: AbortSignal,
 ): Promise<AnswerLine[]> {
+  const { buckets } = query;
   const wanted = new Set<unknown>(Array.isArray(buckets) ? buckets : []);
   const lines: AnswerLine[] = [];
-  await walk({ ...state, signal }, storedIn(state, String(network)), (entry) => {
+  await walk({ ...state, signal }, storedIn(state, query), (entry) => {
     if (!wanted.has(bucketOf(entry))) return true;
     const { table, key, time } = entry;
     const hash = valueHash(entry);
@@ -59,8 +60,14 @@ export async function versionLines(
   return lines;
 }
 
-function* storedIn({ store }: Context, network: string): Generator<StoredEntry, void> {
-  const tables = spacesOf(network).flatMap((space) => store.snapshot({ network: space }));
+function* storedIn(
+  { store }: Context,
+  { network, onlyLasting }: Query,
+): Generator<StoredEntry, void> {
+  const spaces = spacesOf(String(network)).filter(
+    (space) => onlyLasting !== true || isLasting(space),
+  );
+  const tables = spaces.flatMap((space) => store.snapshot({ network: space }));
   for (const { entries } of tables) yield* entries.range();
 }
 

@@ -66,7 +66,7 @@ const TASKS: readonly Column<ViewTask>[] = [
 ];
 
 const EVENTS: readonly Column<ViewEvent>[] = [
-  { title: 'When', cell: ({ agoMs }) => `${duration(Math.max(1_000, agoMs))} ago`, kind: 'number' },
+  { title: 'When', cell: ({ agoMs }) => `${duration(Math.max(1_000, agoMs))} ago` },
   { title: 'Event', cell: ({ kind }) => badge(kind) },
   { title: 'What', cell: ({ text }) => text, kind: 'wide' },
   { title: 'Seen by', cell: ({ by }) => by },

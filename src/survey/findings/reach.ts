@@ -41,7 +41,10 @@ export function splitAgeMs({ members, groups }: Survey): number | null {
 export function findSilentGroup(survey: Survey): Finding[] {
   const silent = silentTogether(survey);
   if (silent[0] === undefined) return [];
-  const names = named(silent.map(({ name }) => name), ' ');
+  const names = named(
+    silent.map(({ name }) => name),
+    ' ',
+  );
   return [
     {
       code: 'failed',
@@ -55,8 +58,13 @@ function silentTogether({ members }: Survey): readonly Surveyed[] {
   const silent = members.filter(
     (one) => one.state === 'dead' && !one.isRunning && !one.isPortClosed && !one.isReplaced,
   );
-  const latestMs = silent.reduce((least, one) => Math.min(least, one.failedAgoMs ?? Infinity), Infinity);
-  const together = silent.filter(({ failedAgoMs }) => failedAgoMs !== null && failedAgoMs - latestMs < TOGETHER_MS);
+  const latestMs = silent.reduce(
+    (least, one) => Math.min(least, one.failedAgoMs ?? Infinity),
+    Infinity,
+  );
+  const together = silent.filter(
+    ({ failedAgoMs }) => failedAgoMs !== null && failedAgoMs - latestMs < TOGETHER_MS,
+  );
   return together.length > 1 ? together : [];
 }
 
