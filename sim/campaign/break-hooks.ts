@@ -30,13 +30,17 @@ export const load: LoadHook = async (url, context, nextLoad) => {
   const loaded = await nextLoad(url, context);
   if (breakage === null || !url.endsWith(`/src/${breakage.file}`)) return loaded;
   const source = Buffer.from(loaded.source as Uint8Array).toString();
-  const pattern = new RegExp(breakage.find.split(/\s+/).map(escaped).join('\\s+'), 'g');
+  return { ...loaded, source: patched(source, breakage) };
+};
+
+/** Takes a rule out of its compiled file. @throws Error unless the file has the rule's text exactly once */
+export function patched(source: string, { file, find, replace }: Breakage): string {
+  const pattern = new RegExp(find.split(/\s+/).map(escaped).join('\\s+'), 'g');
   const count = source.match(pattern)?.length ?? 0;
   if (count !== 1)
-    throw new Error(`"${breakage.find}" occurs ${count} times in ${breakage.file}, expected once`);
-  const { replace } = breakage;
-  return { ...loaded, source: source.replace(pattern, () => replace) };
-};
+    throw new Error(`"${find}" occurs ${count} times in ${file}, expected once`);
+  return source.replace(pattern, () => replace);
+}
 
 function escaped(text: string): string {
   return text.replace(/[.*+?^${}()|[\]\\]/g, '\\$&');

@@ -42,7 +42,7 @@ export const BREAKAGES: readonly Breakage[] = [
     find: 'const residualMs = residualOf(state, write);',
     replace:
       'const residualMs = residualOf(state, write); if (held === undefined && isDeleted) return;',
-    noticedBy: 'networkdb/events/handlers',
+    noticedBy: 'networkdb/inbound/handlers',
   },
   {
     name: 'early events are not kept',
@@ -70,7 +70,7 @@ export const BREAKAGES: readonly Breakage[] = [
     file: 'networkdb/reaper.js',
     find: '#reinstate(record) {',
     replace: '#reinstate(record) { return;',
-    noticedBy: 'networkdb/sync/reinstatement',
+    noticedBy: 'networkdb/reaper-reinstatement',
   },
   {
     name: 'entries that claim to be ours are not answered',
@@ -103,16 +103,16 @@ export const BREAKAGES: readonly Breakage[] = [
   {
     name: 'tombstones are passed on without what is left of their time',
     file: 'networkdb/sync/sync-content.js',
-    find: 'residualReapSeconds: isExpiring ? Math.max(1, Math.floor(leftMs / 1000)) : 0,',
+    find: 'residualReapSeconds: hasRetention ? Math.max(1, Math.floor(leftMs / 1000)) : 0,',
     replace: 'residualReapSeconds: 0,',
-    noticedBy: 'networkdb/events/handlers',
+    noticedBy: 'networkdb/inbound/handlers',
   },
   {
     name: 'writes of others are not passed on',
     file: 'networkdb/gossip/gossip.js',
     find: 'relay(event, path, from) {',
     replace: 'relay(event, path, from) { return;',
-    noticedBy: 'networkdb/events/handlers',
+    noticedBy: 'networkdb/inbound/handlers',
   },
   {
     name: 'what a member wrote stays when it leaves the network',
@@ -126,7 +126,7 @@ export const BREAKAGES: readonly Breakage[] = [
     file: 'networkdb/reaper.js',
     find: 'state.replica.activate(record);',
     replace: 'return;',
-    noticedBy: 'networkdb/sync/reinstatement',
+    noticedBy: 'networkdb/reaper-reinstatement',
   },
   {
     name: 'who joins a network alone does not catch up on meeting others',
@@ -138,8 +138,8 @@ export const BREAKAGES: readonly Breakage[] = [
   {
     name: 'watchers do not hear that a group of entries goes',
     file: 'networkdb/watch/watch.js',
-    find: 'if (entry.isDeleted) return null;',
-    replace: "if (entry.isDeleted || kind === 'delete') return null;",
+    find: 'if (!entry.isLive) return null;',
+    replace: "if (!entry.isLive || kind === 'delete') return null;",
     noticedBy: 5,
   },
   {
@@ -225,6 +225,48 @@ export const BREAKAGES: readonly Breakage[] = [
     find: 'if (this.length > this.#maxEvents) this.#dropOne();',
     replace: '',
     noticedBy: 8,
+  },
+  {
+    name: 'lasting writes ignore the date',
+    file: 'networkdb/stamps.js',
+    find: 'Math.max(date, (held',
+    replace: 'Math.max(0, (held',
+    noticedBy: 1,
+  },
+  {
+    name: 'a leave hands nothing over',
+    file: 'networkdb/writes/hand-over.js',
+    find: 'store.sizeOf(lastingSpaces(network)) > 0',
+    replace: 'false',
+    noticedBy: 1,
+  },
+  {
+    name: 'failed members do not count in a majority',
+    file: 'networkdb/writes/vacancies.js',
+    find: 'memberFailed(name) {',
+    replace: 'memberFailed(name) { return;',
+    noticedBy: 1,
+  },
+  {
+    name: 'messages that leave out a failed member are not reported',
+    file: 'networkdb/channels/losses.js',
+    find: 'leftOut(members) {',
+    replace: 'leftOut(members) { return;',
+    noticedBy: 1,
+  },
+  {
+    name: 'a send that nobody reads is not reported',
+    file: 'networkdb/channels/losses.js',
+    find: 'notRead(from) {',
+    replace: 'notRead(from) { return;',
+    noticedBy: 1,
+  },
+  {
+    name: 'keys of operators may be sent',
+    file: 'memberlist/keys/held-keys.js',
+    find: 'isSendable({ bytes }) {',
+    replace: 'isSendable({ bytes }) { return true;',
+    noticedBy: 1,
   },
 ];
 

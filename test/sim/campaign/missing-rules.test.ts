@@ -1,8 +1,11 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
+import { existsSync, readFileSync } from 'node:fs';
+import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 
+import { patched } from '../../../sim/campaign/break-hooks.ts';
 import { BREAKAGES } from '../../../sim/campaign/breakages.ts';
 import { ordersOf } from '../../../sim/campaign/orders.ts';
 import { slow } from '../../support/slow.ts';
@@ -38,6 +41,16 @@ async function isNoticedByTest(name: string, path: string): Promise<boolean> {
   return /^not ok/m.test(await outputOf(['--input-type=module', '--eval', script]));
 }
 
+test('every rule that --break can remove is still in the code, and its test exists', () => {
+  for (const breakage of BREAKAGES) {
+    const { name, file, noticedBy } = breakage;
+    const source = readFileSync(new URL(`../../../src/${file}`, import.meta.url), 'utf8');
+    assert.notEqual(patched(source, breakage), source, name);
+    if (typeof noticedBy === 'number') continue;
+    assert.ok(existsSync(new URL(`../../${noticedBy}.test.js`, import.meta.url)), noticedBy);
+  }
+});
+
 for (const { name, noticedBy } of BREAKAGES) {
   slow(`the tests fail when ${name}`, async () => {
     if (typeof noticedBy === 'string') return assert.ok(await isNoticedByTest(name, noticedBy));
@@ -45,7 +58,7 @@ for (const { name, noticedBy } of BREAKAGES) {
       (await isNoticedBySeeds(name, noticedBy, 1)) || (await isNoticedBySeeds(name, 1, 150));
     assert.ok(
       isNoticed,
-      'no seed from 1 to 150 detects the missing rule: see --break in CONTRIBUTING.md',
+      'no seed from 1 to 150 detects the missing rule: see docs/internals/campaigns.md',
     );
   });
 }
