@@ -1,14 +1,17 @@
-import type { Event } from '../history/events.ts';
+import type { Event, Place } from '../history/events.ts';
 import { isOwned, placeText } from '../history/events.ts';
 import type { History, Stay } from '../history/history.ts';
-import { during, lastsUntil } from '../history/history.ts';
+import { during, lastsUntil, peersAt } from '../history/history.ts';
 import type { Seen } from './model.ts';
 import { Model } from './model.ts';
 import type { Rule } from './rule.ts';
-import { when } from './rule.ts';
+import { KNOWN_MS, when } from './rule.ts';
 import { entryIn, entryText } from './versions.ts';
 
 /* Promises about tables with `lifetime: 'owner'`. */
+
+/** A write takes milliseconds. This leaves time to repair one that random gossip has missed. */
+const QUICK_MS = 5_000;
 
 export const OWNED_RULES: readonly Rule[] = [
   {
@@ -27,6 +30,38 @@ export const OWNED_RULES: readonly Rule[] = [
             if (should.includes(is)) continue;
             yield `${life} reads ${is} at ${placeText(place)}, not ${should.join(' or ')}`;
           }
+        }
+      }
+    },
+  },
+  {
+    name: 'quick',
+    promise: 'on a healthy network, the other members receive a write at once',
+    isEventual: true,
+    *check(history) {
+      if (history.conditions.isCramped) return;
+      for (const stay of history.stays) {
+        const seen = new Map(during(stay, 'saw').toReversed().map((saw) => [idOf(saw, saw.entry?.time), saw]));
+        for (const following of during(stay, 'following')) {
+          for (const write of history.of('wrote')) {
+            const { network, table, atMs } = write;
+            if (network !== stay.network || table !== following.table) continue;
+            if (following.atMs > atMs - KNOWN_MS || !isExpected(history, write, stay)) continue;
+            if ((seen.get(idOf(write, write.time))?.atMs ?? Infinity) <= atMs + QUICK_MS) continue;
+            yield `${stay.life.id} did not see ${placeText(write)}, written ${when(write)}, within ${QUICK_MS} ms`;
+          }
+        }
+      }
+    },
+  },
+  {
+    name: 'hidden',
+    promise: 'a member shows no entry of an owner that it counts as failed or gone',
+    *check(history) {
+      for (const read of history.of('read')) {
+        for (const table of Object.keys(read.tables).filter(isOwned)) {
+          const entry = read.tables[table]?.find(({ owner }) => !read.peers.includes(owner));
+          if (entry !== undefined) yield `${read.life} read ${entryText(entry)} ${when(read)}`;
         }
       }
     },
@@ -81,6 +116,21 @@ export const OWNED_RULES: readonly Rule[] = [
 /** Whether only processes of one name write the key. */
 export function isPrivate({ table, key }: { table: string; key: string }): boolean {
   return isOwned(table) && !key.startsWith('shared');
+}
+
+/** Whether a stay must see a write: the last to its key, by an established peer, in a calm cluster. */
+function isExpected(history: History, write: Event<'wrote'>, stay: Stay): boolean {
+  if (write.value === null || !isPrivate(write) || !history.isCalmAt(write)) return false;
+  const writer = history.stayOf(write);
+  if (writer === undefined || history.writesTo(write).at(-1) !== write) return false;
+  const isStaying = ({ entered, over }: Stay): boolean =>
+    (entered?.atMs ?? Infinity) < write.atMs - KNOWN_MS && (over?.atMs ?? Infinity) > write.atMs + QUICK_MS;
+  const isChanged = write.before?.time !== write.time;
+  return isChanged && [writer, stay].every(isStaying) && peersAt(writer, write.n).includes(stay.life.name);
+}
+
+function idOf(place: Place, time: number | undefined): string {
+  return `${placeText(place)} ${time}`;
 }
 
 /** Values that a stay saw, then read as deleted while it listed their owner, and then saw again. */

@@ -145,6 +145,16 @@ const STORIES: Readonly<Record<string, (s: Story, isKept: boolean) => void>> = {
     const entry = s.set('a', 't0', 'v');
     s.rest(() => ({ tables: { t0: isKept ? [entry] : [] } }));
   },
+  'quick: a write takes a minute': (s, isKept) => {
+    s.tell('b', { kind: 'following', network, table: 't0' });
+    s.wait(5_000);
+    const entry = s.set('a', 't0', 'v');
+    s.wait(isKept ? 10 : 60_000);
+    s.saw('b', 't0', entry);
+  },
+  'hidden: the entry of a failed owner shows': (s, isKept) => {
+    s.read('b', { t0: [s.set('a', 't0', 'v')] }, { peers: isKept ? ALL : ['b', 'c'] });
+  },
   'own: an old value overrides a new one': (s, isKept) => {
     const [old, last] = [s.set('a', 't0', 'old'), s.set('a', 't0', 'new')];
     s.read('a', { t0: [isKept ? last : old] });
