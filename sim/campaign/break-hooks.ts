@@ -37,8 +37,7 @@ export const load: LoadHook = async (url, context, nextLoad) => {
 export function patched(source: string, { file, find, replace }: Breakage): string {
   const pattern = new RegExp(find.split(/\s+/).map(escaped).join('\\s+'), 'g');
   const count = source.match(pattern)?.length ?? 0;
-  if (count !== 1)
-    throw new Error(`"${find}" occurs ${count} times in ${file}, expected once`);
+  if (count !== 1) throw new Error(`"${find}" occurs ${count} times in ${file}, expected once`);
   return source.replace(pattern, () => replace);
 }
 

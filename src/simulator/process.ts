@@ -295,8 +295,7 @@ export class SimNode extends SimProcess {
       this.#closed();
     });
     this.#port = db.localMember.port;
-    const ownNow = (): number => this.runtime.clock.now();
-    this.#life = this.#checks?.started(db, { ...base, runtime: {} }, ownNow) ?? null;
+    this.#life = this.#checks?.started(db, { ...base, runtime: {} }, this.runtime.clock) ?? null;
     const { name } = this;
     if (this.#trace.hasWrites) this.#traceWrites(db);
     const report = (what: string) => (member: { readonly name: string }) => {

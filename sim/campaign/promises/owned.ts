@@ -41,7 +41,11 @@ export const OWNED_RULES: readonly Rule[] = [
     *check(history) {
       if (history.conditions.isCramped) return;
       for (const stay of history.stays) {
-        const seen = new Map(during(stay, 'saw').toReversed().map((saw) => [idOf(saw, saw.entry?.time), saw]));
+        const seen = new Map(
+          during(stay, 'saw')
+            .toReversed()
+            .map((saw) => [idOf(saw, saw.entry?.time), saw]),
+        );
         for (const following of during(stay, 'following')) {
           for (const write of history.of('wrote')) {
             const { network, table, atMs } = write;
@@ -124,9 +128,14 @@ function isExpected(history: History, write: Event<'wrote'>, stay: Stay): boolea
   const writer = history.stayOf(write);
   if (writer === undefined || history.writesTo(write).at(-1) !== write) return false;
   const isStaying = ({ entered, over }: Stay): boolean =>
-    (entered?.atMs ?? Infinity) < write.atMs - KNOWN_MS && (over?.atMs ?? Infinity) > write.atMs + QUICK_MS;
+    (entered?.atMs ?? Infinity) < write.atMs - KNOWN_MS &&
+    (over?.atMs ?? Infinity) > write.atMs + QUICK_MS;
   const isChanged = write.before?.time !== write.time;
-  return isChanged && [writer, stay].every(isStaying) && peersAt(writer, write.n).includes(stay.life.name);
+  return (
+    isChanged &&
+    [writer, stay].every(isStaying) &&
+    peersAt(writer, write.n).includes(stay.life.name)
+  );
 }
 
 function idOf(place: Place, time: number | undefined): string {

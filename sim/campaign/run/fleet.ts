@@ -274,6 +274,7 @@ export class Fleet {
     if (release === TODAY || checks === null) return;
     this.count(`processes of ${release}`);
     this.world.note(`${node.name} runs ${release}`);
+    checks.expiring.exempt(checks.lifeOf(node.db));
     if (release !== '0.1') return;
     checks.tables.departures.allowEarlyEviction(checks.lifeOf(node.db));
     checks.lasting.exempt(checks.lifeOf(node.db));

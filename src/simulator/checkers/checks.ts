@@ -1,8 +1,10 @@
 import type { NetworkDB, NetworkDBConfig, NetworkDBOptions } from '../../networkdb/index.ts';
 import { inspect } from '../../networkdb/index.ts';
+import type { Clock } from '../../runtime/index.ts';
 import type { Checker } from './checker.ts';
 import { CheckError } from './checker.ts';
 import { convergenceBoundMs } from './convergence-bound.ts';
+import { ExpiringChecker } from './expiring.ts';
 import type { Fact } from './facts.ts';
 import { factText, isRelated } from './facts.ts';
 import { LastingChecker } from './lasting.ts';
@@ -27,6 +29,7 @@ interface Watched {
   readonly config: NetworkDBConfig;
   readonly endpoint: string;
   readonly sums: SumSampler;
+  readonly clock: Clock;
 }
 
 /** A node's record of a peer that may be a guest. */
@@ -49,6 +52,7 @@ export class Checks {
   readonly membership: MembershipChecker = new MembershipChecker();
   readonly tables: TablesChecker = new TablesChecker();
   readonly lasting: LastingChecker = new LastingChecker();
+  readonly expiring: ExpiringChecker = new ExpiringChecker();
   readonly sizes: SizesChecker = new SizesChecker();
   readonly #checkers: readonly Checker[];
   readonly #parts: ChecksParts;
@@ -75,6 +79,7 @@ export class Checks {
       this.membership,
       this.tables,
       this.lasting,
+      this.expiring,
       this.sizes,
       new SumsChecker(),
       new LeaksChecker(),
@@ -94,10 +99,11 @@ export class Checks {
   /**
    * Starts watching a node.
    *
-   * @param ownNow - the node's own clock
+   * @param clock - the node's own clock
    * @returns the id of its life
    */
-  started(db: NetworkDB, options: NetworkDBOptions, ownNow: () => number): string {
+  started(db: NetworkDB, options: NetworkDBOptions, clock: Clock): string {
+    const ownNow = (): number => clock.now();
     const { name } = db.localMember;
     const endpoint = endpointText(db.localMember);
     const before = this.#counts.get(`lives of ${name}`) ?? 0;
@@ -105,7 +111,7 @@ export class Checks {
     const life = before === 0 ? name : `${name}'${before + 1}`;
     const config = configOf(options);
     const sums = new SumSampler();
-    this.#watched.set(life, { db, config, endpoint, sums });
+    this.#watched.set(life, { db, config, endpoint, sums, clock });
     this.#gone.delete(name);
     this.#noteEndpoints();
     const report = (fact: Fact): void => {
@@ -220,6 +226,10 @@ export class Checks {
       ...this.membership.problems(isGuest),
       ...this.tables.problems(networks, guests),
       ...this.lasting.problems(networks),
+      ...this.expiring.problems(
+        networks,
+        (life) => this.#watched.get(life)?.clock.wallTime?.() ?? 0,
+      ),
     ];
   }
 
@@ -260,6 +270,7 @@ export class Checks {
       this.#ownNetworks.set(id, fact.state);
       return before !== fact.state;
     }
+    if (fact.kind === 'expiring') return true;
     const isWrite = fact.kind === 'entry' || fact.kind === 'lasting';
     return isWrite && fact.owner === this.#watched.get(fact.life)?.db.name;
   }

@@ -88,6 +88,15 @@ export interface LastingFact extends At, Place, Version {
   readonly isForgotten: boolean;
 }
 
+/** A process stored an entry of a table with `ttlMs`. */
+export interface ExpiringFact extends At, Place, Version {
+  readonly kind: 'expiring';
+  /** In milliseconds since 1970; 0 for a delete. */
+  readonly deadline: number;
+  /** Whether it has the process's name as its owner. */
+  readonly isOwn: boolean;
+}
+
 /** A process showed, hid or dropped all of an owner's entries in a network. */
 export interface OwnerFact extends AtOwn {
   readonly kind: 'owner';
@@ -177,6 +186,7 @@ export type Fact =
   | EntryFact
   | EntryForgottenFact
   | LastingFact
+  | ExpiringFact
   | OwnerFact
   | AttachmentFact
   | FarewellFact
@@ -210,6 +220,8 @@ function saidOf(fact: Fact): string {
       return `forgets ${placeText(fact)} ${versionText(fact)}`;
     case 'lasting':
       return `${fact.isForgotten ? 'forgets' : 'holds'} ${placeText(fact)} ${versionText(fact)}, owned by the network`;
+    case 'expiring':
+      return `holds ${placeText(fact)} ${versionText(fact)} until ${fact.deadline}`;
     case 'owner':
       return `has ${fact.owner} ${fact.state} on ${fact.network}`;
     case 'attachment': {

@@ -13,7 +13,7 @@ import {
   networkOf,
   resolveNetworkDBConfig,
 } from '../../networkdb/index.ts';
-import type { AttachmentFact, Fact, LastingFact, SizeFact } from './facts.ts';
+import type { AttachmentFact, ExpiringFact, Fact, LastingFact, SizeFact } from './facts.ts';
 import { Growth } from './growth.ts';
 import type { SumSampler } from './sums.ts';
 
@@ -57,7 +57,17 @@ export function watchNode(
     const network = networkOf(entry.network);
     return { kind: 'lasting', atMs: now(), life, ...entryOf(entry), network, isForgotten };
   };
-  // The checkers' rules are those of entries that stay. Of expiring ones, only sums and sizes are checked.
+  const expiring = (entry: StoredEntry): ExpiringFact => {
+    const more = { deadline: entry.deadline ?? 0, isOwn: entry.owner === name };
+    return {
+      kind: 'expiring',
+      ...at(),
+      ...entryOf(entry),
+      network: networkOf(entry.network),
+      ...more,
+    };
+  };
+  // The checkers' rules are those of entries that stay. Of expiring ones, only the spread, sums and sizes are checked.
   const reportOn = (space: string, fact: Fact): void => {
     if (!isExpiring(space)) report(fact);
   };
@@ -96,15 +106,9 @@ export function watchNode(
       stored: (entry, isNew, occupied) => {
         sums.changed(entry.network);
         const isHidden = entry.group.state === 'hidden';
-        if (isLasting(entry.network)) reportOn(entry.network, lasting(entry, false));
-        else
-          reportOn(entry.network, {
-            kind: 'entry',
-            atMs: now(),
-            life,
-            ...entryOf(entry),
-            isHidden,
-          });
+        if (isExpiring(entry.network)) report(expiring(entry));
+        else if (isLasting(entry.network)) report(lasting(entry, false));
+        else report({ kind: 'entry', atMs: now(), life, ...entryOf(entry), isHidden });
         for (const size of growth.stored(at(), entry, isNew, occupied)) report(size);
       },
       removed: (entry) => {

@@ -1,0 +1,59 @@
+import type { Checker } from './checker.ts';
+import type { ExpiringFact, Fact } from './facts.ts';
+import { placeText, versionText } from './facts.ts';
+
+/*
+ * Tells when the entries of tables with `ttlMs` have spread. Each member expires them by its own date, so members
+ * need not hold the same ones. But each must have stored what a running member wrote, if it has not expired there.
+ */
+
+/** Follows the entries that expire. */
+export class ExpiringChecker implements Checker {
+  readonly name = 'expiring';
+  /** The last version that each life stored, by place. */
+  readonly #stored = new Map<string, Map<string, ExpiringFact>>();
+  readonly #exempt = new Set<string>();
+
+  /** Leaves out a process whose release has no such tables. */
+  exempt(life: string): void {
+    this.#exempt.add(life);
+  }
+
+  see(fact: Fact): void {
+    if (fact.kind === 'start') this.#stored.set(fact.life, new Map());
+    else if (fact.kind === 'end') this.#stored.delete(fact.life);
+    else if (fact.kind === 'expiring') this.#stored.get(fact.life)?.set(idOf(fact), fact);
+    else if (fact.kind === 'attachment' && fact.isOwn && fact.state === 'left') {
+      const stored = this.#stored.get(fact.life);
+      for (const [id, { network }] of stored ?? [])
+        if (network === fact.network) stored?.delete(id);
+    }
+  }
+
+  /**
+   * Lists the writes that have not reached a member.
+   *
+   * @param networks - the networks that each running process has joined
+   * @param dateOf - the date of a process, in milliseconds since 1970
+   */
+  problems(
+    networks: ReadonlyMap<string, readonly string[]>,
+    dateOf: (life: string) => number,
+  ): string[] {
+    const written = [...this.#stored.values()].flatMap((stored) =>
+      [...stored].filter(([, fact]) => fact.isOwn && fact.deadline > dateOf(fact.life)),
+    );
+    return [...networks].flatMap(([life, joined]) =>
+      written.flatMap(([id, fact]) => {
+        const isWanted = joined.includes(fact.network) && fact.deadline > dateOf(life);
+        const hasIt = (this.#stored.get(life)?.get(id)?.time ?? -1) >= fact.time;
+        if (!isWanted || hasIt || this.#exempt.has(life)) return [];
+        return [`${placeText(fact)}: ${life} has not got it ${versionText(fact)}`];
+      }),
+    );
+  }
+}
+
+function idOf({ network, table, key }: ExpiringFact): string {
+  return JSON.stringify([network, table, key]);
+}

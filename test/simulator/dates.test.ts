@@ -1,0 +1,48 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { utf8 } from '../../src/index.ts';
+import { simulate } from '../../src/simulator/index.ts';
+
+test('a date offset changes the date of one process, and not its timers', async () => {
+  await simulate({}, async (world) => {
+    const node = await world.spawn({ dateOffsetMs: -180_000 });
+    const offset = (): number => (node.runtime.clock.wallTime?.() ?? NaN) - world.date;
+    assert.equal(offset(), -180_000);
+    const [startMs, slept] = [world.now, node.sleep(1_000)];
+    node.setDateOffset(60_000);
+    await slept;
+    assert.deepEqual([offset(), world.now - startMs], [60_000, 1_000]);
+    assert.throws(() => node.setDateOffset(NaN), { code: 'ERR_ARGUMENT_INVALID' });
+  });
+});
+
+test('converge() waits for entries that expire, except where the date is past them', async () => {
+  await simulate({ nodes: 3, checks: true }, async (world) => {
+    const networks = await Promise.all(world.nodes.map(({ db }) => db.joinNetwork('n')));
+    const tables = networks.map((network) => network.table('t', utf8(), { ttlMs: 60_000 }));
+    world.node('n3').setDateOffset(3_600_000);
+    await world.converge();
+    world.clog('n1', 'n2', 500);
+    world.clog('n3', 'n2', 500);
+    tables[0]?.set('k', 'v');
+    await world.converge();
+    assert.deepEqual(
+      tables.map((table) => table.get('k')),
+      ['v', 'v', undefined],
+    );
+  });
+});
+
+test('while links are refused, tables still spread and requests fail', async () => {
+  await simulate({ nodes: 2, checks: true }, async (world) => {
+    world.network.refusesLinks = true;
+    const [a, b] = await Promise.all(world.nodes.map(({ db }) => db.joinNetwork('n')));
+    assert.ok(a !== undefined && b !== undefined);
+    b.service('echo', utf8()).serve((text) => text);
+    a.table('t').set('k', new Uint8Array(9_000));
+    await world.converge();
+    assert.ok(b.table('t').has('k'));
+    await assert.rejects(a.service('echo', utf8()).call('n2', 'hello', { timeoutMs: 2_000 }));
+  });
+});
