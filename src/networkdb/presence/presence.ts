@@ -150,13 +150,17 @@ class PresenceFeed<T> extends Feed<PresenceChanges<T>> {
     this.onReadable();
   }
 
-  /** Handles one slot per call, so that the watch can yield in between. */
+  /** Handles a few slots per call, so that the watch can yield in between. */
   take(): PresenceChanges<T> | typeof SKIPPED | null {
-    const slot = (this.#cursor ??= this.#changed.values()).next().value;
-    if (slot !== undefined) this.#note(slot);
-    if (slot === undefined || this.#changed.size === 0) this.#cursor = null;
     const { joins, updates, leaves } = this.#next;
-    const count = joins.length + updates.length + leaves.length;
+    let count = joins.length + updates.length + leaves.length;
+    for (let left = TAKE_BYTES; left > 0 && count < MAX_CHANGES && this.#changed.size > 0;) {
+      const slot = (this.#cursor ??= this.#changed.values()).next().value as Slot;
+      left -= SLOT_BYTES + slot.entry.value.length;
+      this.#note(slot);
+      count = joins.length + updates.length + leaves.length;
+    }
+    if (this.#changed.size === 0) this.#cursor = null;
     if (this.#changed.size > 0 && count < MAX_CHANGES) return SKIPPED;
     if (count === 0) return null;
     const changes = this.#next;
@@ -193,6 +197,10 @@ function noChanges<T>(): Record<keyof PresenceChanges<T>, PresenceEntry<T>[]> {
 }
 
 const MAX_CHANGES = 100;
+
+/** The work of one `take`: about eight small states, or one large one. A reader must keep up with a burst of joins. */
+const TAKE_BYTES = 1_024;
+const SLOT_BYTES = 112;
 
 /** A custom codec may accept `undefined`, so the codec decides whether a state is required. */
 function encodeState<T>(codec: TableCodec<T>, state: T): Uint8Array {
