@@ -126,6 +126,11 @@ export class Broadcasts {
     target.put(event);
   }
 
+  /** Drops the events for a key whose newer write travels another way. In a lane they would take its place. */
+  forget(place: Place): void {
+    for (const each of this.#all) each.delete(place);
+  }
+
   /** Stops retransmitting an event to a neighbour that has sent us a copy. */
   acknowledge(place: Place, from: Address): void {
     const side = this.#sideOf(from);

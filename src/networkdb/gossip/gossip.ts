@@ -144,7 +144,7 @@ export class TableGossip {
     const { circle, heavy } = queue;
     if (message.length <= this.eventRoomBytes) {
       heavy.count();
-      if (heavy.sendIfBusy(address, message, circle)) return;
+      if (heavy.sendIfBusy(address, message, circle)) return queue.forget(address);
       const isFirst = queue.lists.own.length === 0;
       queue.add('own', address, message);
       this.outboxes.noteGossiped(address);
@@ -153,6 +153,7 @@ export class TableGossip {
     } else if (options.oversize === 'reliable') {
       this.#lateJoiners.noteLargeWrite();
       if (circle.peers.length > 0) counters.add('tables.oversize.events');
+      queue.forget(address);
       heavy.sendLarge(address, message, circle);
     } else {
       counters.add('tables.oversize.bulkOnly');
@@ -180,6 +181,7 @@ export class TableGossip {
     const message = wrapGossip(GOSSIP_TYPE.tableEvent, event.encoded());
     if (path === 'relay-link' && queue.heavy.canRelay(queue.circle)) {
       counters.add('tables.relayed');
+      queue.forget(event);
       queue.heavy.send([writeOf(event, message, clock.now())], queue.circle, false);
     } else if (message.length <= this.eventRoomBytes) {
       queue.add(path === 'gossip' ? 'relay' : 'streamed', event, message, from);
