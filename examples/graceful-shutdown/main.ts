@@ -8,7 +8,7 @@ import { json, NetworkDB } from 'networkdb';
 /*
  * An HTTP service that stops without failing a request.
  *
- *   SIGTERM -> withdraw its address -> finish the running requests -> leave -> close
+ *   SIGTERM -> drain, withdraw its address -> finish the running requests -> leave -> close
  *
  * The node closes last, because requests may still read its tables. It leaves no open handles, so the process then
  * ends by itself. The overall timeout covers requests that never finish.
@@ -49,10 +49,11 @@ async function stop(signal: NodeJS.Signals): Promise<void> {
   isStopping = true;
   console.log(`stopping on ${signal}`);
   setTimeout(() => process.exit(1), STOP_LIMIT_MS).unref();
+  db.drain();
   services.delete(db.name);
   await prod.flush({ timeoutMs: TELL_LIMIT_MS }).catch(console.error);
   await once(server.close(), 'close');
-  await db.leave({ timeoutMs: TELL_LIMIT_MS }).catch(console.error);
+  await db.leave().catch(console.error);
   await db.close();
   console.log('stopped');
 }

@@ -38,6 +38,6 @@ process.send?.('ready');
 await Promise.race([once(process, 'SIGINT'), once(process, 'SIGTERM')]);
 db.drain();
 await once(server.close(), 'close'); // the node closes last, because requests read from it
-await db.leave({ timeoutMs: 2_000 }).catch(console.error);
+await db.leave().catch(console.error);
 await db.close();
 process.exit(); // pm2's channel would keep the process alive

@@ -43,5 +43,5 @@ await Promise.race([once(process, 'SIGINT'), once(process, 'SIGTERM')]);
 db.drain(); // the others take the shards while this worker finishes its batches
 for (const { controller } of shards.values()) controller.abort();
 await Promise.all([...shards.values()].map(({ done }) => done));
-await db.leave({ timeoutMs: 2_000 }).catch(console.error);
+await db.leave().catch(console.error);
 await db.close();
