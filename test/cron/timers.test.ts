@@ -165,6 +165,35 @@ test('a job that blocks its process runs once', async () => {
   });
 });
 
+test('a draining member hands its task over, and misses no run', async () => {
+  await simulate({ seed: 1, nodes: 2 }, async (world) => {
+    const job = new Job(world);
+    await Promise.all(world.nodes.map((node) => job.cron(node)));
+    await world.sleep(2 * PERIOD_MS);
+    const { runner } = job;
+    runner.db.drain();
+    await world.sleep(2.5 * PERIOD_MS);
+    job.assertGaps(0.9, 1.1);
+    assert.notEqual(job.runner, runner);
+    assert.equal(runner.db.node.reports()[0]!['missed'], 0);
+  });
+});
+
+test('a claim passes a backlog of writes to other tables', async () => {
+  const network = { bytesPerSecond: 2_000_000 };
+  await simulate({ seed: 1, nodes: 2, network }, async (world) => {
+    const job = new Job(world);
+    job.blockMs = 2_000;
+    await Promise.all(world.nodes.map((node) => job.cron(node)));
+    await world.sleep(untilMultiple(world.node('n1')) + PERIOD_MS - 200);
+    const bulk = job.runner.db.network('jobs')!.table('bulk');
+    for (let key = 0; key < 200; key += 1) bulk.set(`${key}`, new Uint8Array(20_000));
+    await world.sleep(PERIOD_MS / 2);
+    assert.equal(job.starts.length, 2);
+    job.assertGaps(0.9, 1.1);
+  });
+});
+
 test('a single call does not wait long for the next run of a daily task', async () => {
   await simulate({ seed: 1, nodes: 2 }, async (world) => {
     const [first, second] = await Promise.all(
