@@ -180,12 +180,12 @@ test('a draining member hands its task over, and misses no run', async () => {
 });
 
 test('a claim passes a backlog of writes to other tables', async () => {
-  const network = { bytesPerSecond: 2_000_000 };
-  await simulate({ seed: 1, nodes: 2, network }, async (world) => {
+  await simulate({ seed: 1, nodes: 2 }, async (world) => {
     const job = new Job(world);
     job.blockMs = 2_000;
     await Promise.all(world.nodes.map((node) => job.cron(node)));
     await world.sleep(untilMultiple(world.node('n1')) + PERIOD_MS - 200);
+    world.network.setBandwidth(job.runner.host, 2_000_000);
     const bulk = job.runner.db.network('jobs')!.table('bulk');
     for (let key = 0; key < 200; key += 1) bulk.set(`${key}`, new Uint8Array(20_000));
     await world.sleep(PERIOD_MS / 2);
