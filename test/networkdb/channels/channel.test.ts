@@ -93,6 +93,28 @@ test('a key rotation reopens streams without losing or duplicating messages', as
   });
 });
 
+for (const when of ['while it is open', 'during its handshake']) {
+  test(`a link carries nothing once its key is removed ${when}`, async () => {
+    const config = { encryption: { keys: [KEY] }, probe: { intervalMs: false } } as const;
+    await simulate({ seed: 1, nodes: 2, config }, async (world) => {
+      const [first, second] = await talkers(world);
+      if (when === 'during its handshake') world.clog(second!.node, first!.node, 300, 'oneWay');
+      await first!.channel.publish('before');
+      await world.sleep(100);
+      const heard = [...second!.heard];
+      const { keyring } = first!.node.db;
+      const next = new Uint8Array(32).fill(8);
+      keyring.add(next);
+      keyring.use(next);
+      keyring.remove(KEY);
+      await first!.channel.publish('after');
+      await second!.channel.publish('after');
+      await world.sleep(3_000);
+      assert.deepEqual([first!.heard, second!.heard], [[], heard]);
+    });
+  });
+}
+
 test('a watch that starts aborted rejects once and is not subscribed', async () => {
   await simulate({ seed: 1, nodes: 2 }, async (world) => {
     const [first, second] = await talkers(world);

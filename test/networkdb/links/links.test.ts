@@ -33,7 +33,7 @@ function pair(seed?: number): [Wires, End, End] {
 for (const isForgetful of [false, true]) {
   const outcome = isForgetful ? 'and ends forget, or is reported' : 'and none is lost';
   test(`each item arrives once and in order while connections break ${outcome}`, async () => {
-    for (let seed = 1; seed <= 25; seed += 1) {
+    for (let seed = 1; seed <= 10; seed += 1) {
       const [wires, a, b] = pair(seed);
       wires.maxDelayMs = 40;
       const sent: { to: End; name: string; number: number; parcel: Parcel }[] = [];

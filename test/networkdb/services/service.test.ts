@@ -7,6 +7,7 @@ import { json, utf8 } from '../../../src/index.ts';
 import type { World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
 import { talker, talkers } from '../../support/channels.ts';
+import { slow } from '../../support/slow.ts';
 
 type Any = Service<unknown, unknown>;
 
@@ -143,7 +144,7 @@ test('a crash fails a running call as in doubt and later ones as safe, and none 
   });
 });
 
-test('a member refuses calls beyond what it may run at once', async () => {
+slow('a member refuses calls beyond what it may run at once', async () => {
   await withPair(async (a, b) => {
     b.serve(never);
     const request = 'x'.repeat(8_400_000);
