@@ -171,18 +171,22 @@ export class FeedIterator<T> implements AsyncIterableIterator<T, undefined>, Asy
 
 /** Compact after this many items are taken, to release their slots. */
 const COMPACT_AT = 1024;
+/** A short queue keeps its array, because many are emptied after every item. */
+const KEPT_SLOTS = 64;
 
 /** A queue that, unlike `Array.shift`, does not move the other items on every removal. */
 export class Fifo<T> {
   #items: (T | undefined)[] = [];
   #head = 0;
+  #tail = 0;
 
   get length(): number {
-    return this.#items.length - this.#head;
+    return this.#tail - this.#head;
   }
 
   push(item: T): void {
-    this.#items.push(item);
+    this.#items[this.#tail] = item;
+    this.#tail += 1;
   }
 
   /** Returns the oldest item without removing it. */
@@ -196,9 +200,12 @@ export class Fifo<T> {
     if (item === undefined) return undefined;
     this.#items[this.#head] = undefined;
     this.#head += 1;
-    if (this.#head === this.#items.length) this.clear();
-    else if (this.#head >= COMPACT_AT && 2 * this.#head >= this.#items.length) {
+    if (this.#head === this.#tail) {
+      if (this.#items.length > KEPT_SLOTS) this.#items = [];
+      this.#head = this.#tail = 0;
+    } else if (this.#head >= COMPACT_AT && 2 * this.#head >= this.#tail) {
       this.#items = this.#items.slice(this.#head);
+      this.#tail -= this.#head;
       this.#head = 0;
     }
     return item;
@@ -206,6 +213,6 @@ export class Fifo<T> {
 
   clear(): void {
     this.#items = [];
-    this.#head = 0;
+    this.#head = this.#tail = 0;
   }
 }

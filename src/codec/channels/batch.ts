@@ -1,5 +1,6 @@
 import type { ByteWriter } from '../bytes/byte-writer.ts';
-import { FieldReader } from '../bytes/field-reader.ts';
+import { NO_BYTES } from '../bytes/bytes.ts';
+import type { FieldReader } from '../bytes/field-reader.ts';
 import { CopyingReader } from '../bytes/protobuf.ts';
 import { encodeText } from '../bytes/text.ts';
 import { asCodecError } from '../errors.ts';
@@ -52,10 +53,12 @@ export function writeBatchHead(out: ByteWriter, { isDirect, topics }: BatchHead)
   }
 }
 
+const shared = new CopyingReader(NO_BYTES);
+
 /** Decodes a batch and validates all its lengths. @throws CodecError */
 export function decodeMessageBatch(item: Uint8Array): MessageBatch {
   try {
-    const reader = new CopyingReader(item).reset(item, 1);
+    const reader = shared.reset(item, 1);
     const topics: string[] = [];
     for (let left = reader.uint32(); left > 0; left -= 1) topics.push(reader.stringVerify());
     const isDirect = ((item[0] ?? 0) & DIRECT) !== 0;
@@ -70,11 +73,30 @@ export function messagesFrom(reader: FieldReader): BatchMessages {
   const { buf: bytes, pos: start } = reader;
   let count = 0;
   for (; reader.pos < reader.len; count += 1) reader.pass();
-  return { count, sizeBytes: bytes.length, open: () => new BatchReader(bytes).reset(bytes, start) };
+  return new Messages(bytes, start, count);
 }
 
-class BatchReader extends FieldReader implements MessageReader {
+class Messages implements BatchMessages, MessageReader {
+  readonly count: number;
+  readonly sizeBytes: number;
+  readonly #bytes: Uint8Array;
+  #at: number;
+
+  constructor(bytes: Uint8Array, start: number, count: number) {
+    this.count = count;
+    this.sizeBytes = bytes.length;
+    this.#bytes = bytes;
+    this.#at = start;
+  }
+
+  open(): MessageReader {
+    return new Messages(this.#bytes, this.#at, this.count);
+  }
+
   next(): Uint8Array | null {
-    return this.pos === this.len ? null : this.buf.subarray(this.pass(), this.pos);
+    if (this.#at === this.sizeBytes) return null;
+    const start = shared.reset(this.#bytes, this.#at).pass();
+    this.#at = shared.pos;
+    return this.#bytes.subarray(start, this.#at);
   }
 }

@@ -67,6 +67,14 @@ export class Readers {
     return false;
   }
 
+  /** Whether the channel has watches, and they have read everything. */
+  keepUp({ key }: LaneId): boolean {
+    const watched = this.#watched.get(key);
+    if (watched === undefined) return false;
+    for (const { bufferedCount } of watched.feeds) if (bufferedCount > 0) return false;
+    return true;
+  }
+
   /** @param pause - pauses the sender, and returns the function that ends the pause */
   deliver(from: string, lane: LaneId, batch: MessageBatch, pause?: () => () => void): void {
     const arrival = { from, batch, readerCount: 0 };
@@ -77,7 +85,7 @@ export class Readers {
       if (batch.isDirect) this.#losses.notRead(from);
       return;
     }
-    this.#push([...watched.feeds], arrival);
+    this.#push(watched.feeds, arrival);
     if (!isFull(watched)) return;
     if (pause === undefined) {
       // This node's own callers need not wait for room, so only a limit stops them.
@@ -109,16 +117,26 @@ export class Readers {
     for (const { feeds } of this.#watched.values()) for (const feed of feeds) feed.end();
   }
 
-  #push(feeds: readonly ChannelFeed<unknown>[], arrival: Arrival): void {
-    const { isDirect, topics } = arrival.batch;
+  #push(feeds: Iterable<ChannelFeed<unknown>>, arrival: Arrival): void {
     const isOwn = arrival.from === this.#state.localName;
-    const wants = ({ isLocal, topics: listed }: ChannelFeed<unknown>): boolean =>
-      (isLocal || !isOwn) &&
-      (listed === null || topics.length === 0 || topics.some((topic) => listed.has(topic)));
-    const readers = isDirect ? feeds : feeds.filter(wants);
-    arrival.readerCount = readers.length;
-    for (const feed of readers) feed.push(arrival);
+    for (const feed of feeds) {
+      if (!wants(feed, arrival.batch, isOwn)) continue;
+      arrival.readerCount += 1;
+      feed.push(arrival);
+    }
   }
+}
+
+function wants(
+  { isLocal, topics }: ChannelFeed<unknown>,
+  batch: MessageBatch,
+  isOwn: boolean,
+): boolean {
+  if (batch.isDirect) return true;
+  if (isOwn && !isLocal) return false;
+  return (
+    topics === null || batch.topics.length === 0 || batch.topics.some((topic) => topics.has(topic))
+  );
 }
 
 function isFull({ feeds }: Watched): boolean {
