@@ -69,11 +69,9 @@ export class Peer {
     this.#nextId += 1;
     const isReply = (fields: Fields): boolean =>
       fields['id'] === id && typeof fields['event'] !== 'string';
-    const reply = (await this.#child
-      .ask({ ...request, id } as Request, isReply, REPLY_LIMIT_MS)
-      .catch(() => {
-        return { id, error: this.#child.isOver ? 'the process ended' : 'no answer' };
-      })) as Reply;
+    const reply = (await this.#child.ask({ ...request, id }, isReply, REPLY_LIMIT_MS).catch(() => {
+      return { id, error: this.#child.isOver ? 'the process ended' : 'no answer' };
+    })) as Reply;
     if (reply.error !== undefined) throw new RequestFailed(request.do, request.node, reply);
     return reply;
   }

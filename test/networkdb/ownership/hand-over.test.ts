@@ -108,7 +108,7 @@ test('a member that is cut off loses its keys to the majority, and gets them bac
   assertOneOwner([b, c]);
   cluster.network.heal();
   await pass(cluster, 60_000);
-  assert.ok(a.owned.size > 0);
+  assert.notEqual(a.owned.size, 0);
   assertOneOwner(workers);
   await cluster.close();
 });
