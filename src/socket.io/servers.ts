@@ -246,7 +246,7 @@ export class Servers {
       this.answer(from, { nsp, type: MessageType.ADAPTER_CLOSE, data: { requestId } });
     } catch (error) {
       // An error of a user's listener stays unhandled, as with other adapters, and does not stop the loop.
-      void Promise.reject(error as Error);
+      void Promise.reject(error instanceof Error ? error : new Error(String(error)));
     }
   }
 
