@@ -71,6 +71,7 @@ export default defineConfig(
       'dist/',
       '.test-dist/',
       'coverage/',
+      'site/',
       'node_modules/',
       // Applications with their own packages and compilers. `npm run test:apps` builds them.
       'test/apps/toolchains/',

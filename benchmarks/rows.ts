@@ -227,7 +227,7 @@ const writes = rowsOf({ bench: 'writes', size: 10_000, runs: 5, unit: 'ns' }, [
   ['create by bulk sync, one of 10,000', 'bulk-create', null],
 ]);
 
-/** The rows that are compared with the first release, which has no guards. No time may be longer than its. */
+/** The rows that are compared with 0.1, which has no guards. No time may be longer than its. */
 export const RELEASED_ROWS: readonly Row[] = [...codec, ...tables, ...writes]
   .filter(({ bench }) => bench !== 'guards')
   .map((row) => ({ ...row, target: row.unit === 'bytes' ? null : 1, runs: 5 }));

@@ -20,21 +20,20 @@ import { RELEASED_ROWS, ROWS } from './rows.ts';
 import { SWIM_ROWS } from './swim/rows.ts';
 
 /**
- * `npm run bench`: measures this library, optionally against another program or its first release. Every benchmark runs
+ * `npm run bench`: measures this library, optionally against another program or 0.1. Every benchmark runs
  * in its own process. The two sides alternate, so that other load on the machine affects both.
  */
 
 const BENCH: Command = {
   name: 'bench',
-  summary:
-    'Measures time, memory and traffic, optionally against Go, swim, Redis, NATS or the first release.',
+  summary: 'Measures time, memory and traffic, optionally against Go, swim, Redis, NATS or 0.1.',
   help: `  --against go    compare with Go's memberlist and NetworkDB; builds benchmarks/go, needs Go
   --against swim  compare process clusters with the npm package swim, which it downloads
   --against redis, --against nats
                   compare tables, presence, channels and socket.io under load; starts a server
                   with TLS on loopback, and downloads its client
   --against released
-                  compare the codec and tables with the first release, which it builds from git
+                  compare the codec and tables with 0.1, which it builds from git
   --rows WORDS    comma-separated rows to run: part of a row name, a benchmark (lzw),
                   or a benchmark and its size or part (creates:10000, load-tables:flood)
   --runs N        runs per benchmark and side (default 1 to 5, fewer for slow benchmarks)

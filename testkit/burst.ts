@@ -2,7 +2,7 @@ import type { NetworkDB, Table } from '../src/networkdb/index.ts';
 
 /*
  * One member creates a burst of entries, to measure convergence time and traffic. The events match the
- * scoreboard's: names of 25, 14 and 64 bytes and a value of 100, or 241 bytes on the wire.
+ * simulations': names of 25, 14 and 64 bytes and a value of 100, or 241 bytes on the wire.
  */
 
 export const BURST_NETWORK = 'n'.repeat(25);

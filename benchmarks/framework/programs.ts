@@ -83,7 +83,7 @@ export async function findBroker(
 }
 
 /**
- * Builds the first release from git history. It runs its own benchmarks, except that it has no `writes` and its `get`
+ * Builds 0.1 from git history. It runs its own benchmarks, except that it has no `writes` and its `get`
  * bypasses the table handle.
  *
  * @throws UsageError if its commit is missing

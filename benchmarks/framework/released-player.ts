@@ -6,7 +6,7 @@ import { get } from '../networkdb/get.bench.ts';
 import { writes } from '../networkdb/writes.bench.ts';
 
 /*
- * Like `player.ts`, but runs one of today's benchmarks on the first release:
+ * Like `player.ts`, but runs one of today's benchmarks on 0.1:
  * `released-player.js FOLDER NAME SIZE BUDGET_MS`.
  */
 

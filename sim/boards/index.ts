@@ -10,7 +10,7 @@ import { rapid } from './rapid/index.ts';
 import { repair } from './repair/index.ts';
 import { starved } from './starved/index.ts';
 
-/** All boards, in scoreboard order. */
+/** All boards, in the order of the help. */
 export const BOARDS: readonly Board[] = [
   lifeguard,
   rapid,

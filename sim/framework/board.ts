@@ -3,7 +3,7 @@ import type { Report } from '../../testkit/report/report.ts';
 import type { Tell } from './telling.ts';
 
 /**
- * A board is one experiment of the scoreboard: a list of independent runs, a function that simulates one, and a report
+ * A board is one simulated experiment: a list of independent runs, a function that simulates one, and a report
  * over all outcomes. Runs are plain data, so they can be reordered, repeated and spread over processes.
  */
 

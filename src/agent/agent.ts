@@ -63,6 +63,7 @@ export interface Agent<State = unknown> {
   request<T>(body: unknown, options?: { readonly signal?: AbortSignal | undefined }): Promise<T>;
   /** Adds a listener. @returns a function that removes it */
   listen(listener: (event: AgentEvent) => void): () => void;
+  /** Disconnects, and stops reconnecting. */
   close(): void;
 }
 

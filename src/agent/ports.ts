@@ -4,11 +4,17 @@
 
 /** The part of a WebSocket that an agent uses. */
 export interface AgentSocket {
+  /** Called once connected. */
   onopen: ((event: never) => void) | null;
+  /** Called for each message. */
   onmessage: ((event: { readonly data: unknown }) => void) | null;
+  /** Called when the connection has ended. */
   onclose: ((event: { readonly code: number; readonly reason: string }) => void) | null;
+  /** Called when the connection fails. */
   onerror: ((event: never) => void) | null;
+  /** Sends a text message. */
   send(text: string): void;
+  /** Closes the connection. */
   close(code?: number): void;
 }
 

@@ -63,6 +63,7 @@ export interface ReadPacket extends OpenedPacket {
 export interface PacketEnvelope {
   /** Returns the most bytes that `seal` currently adds to a message. */
   overheadBytes(options?: PacketOptions): number;
+  /** Wraps a message in a datagram. */
   seal(message: Uint8Array, options?: PacketOptions): Uint8Array;
   /** @throws CodecError, CryptoError if the datagram is unreadable or belongs to another cluster */
   open(datagram: Uint8Array): OpenedPacket;
@@ -127,6 +128,8 @@ export interface AcceptedStream {
 
 /** Frames and seals streams. */
 export interface StreamEnvelope {
+  /** Starts the dialler's side of a stream. */
   initiate(): InitiatedStream;
+  /** Starts the acceptor's side of a stream. */
   accept(): AcceptedStream;
 }

@@ -54,6 +54,7 @@ export interface IndirectPingMessage extends MessageSource {
   readonly wantsNack: boolean;
 }
 
+/** Answers a ping. */
 export interface AckMessage {
   readonly type: 'ack';
   readonly seq: number;
@@ -61,11 +62,13 @@ export interface AckMessage {
   readonly payload: Uint8Array;
 }
 
+/** Says that a ping on behalf of another member got no answer. */
 export interface NackMessage {
   readonly type: 'nack';
   readonly seq: number;
 }
 
+/** Claims that a member has missed a probe. */
 export interface SuspectMessage {
   readonly type: 'suspect';
   /** uint32 */
@@ -82,6 +85,7 @@ export interface DeadMessage {
   readonly from: string;
 }
 
+/** Claims that a member is alive at an address. */
 export interface AliveMessage {
   readonly type: 'alive';
   readonly incarnation: number;
@@ -107,6 +111,7 @@ export type PacketMessage =
 
 /** Member states as push/pull carries them: 0 alive, 1 suspect, 2 dead, 3 left. */
 export const NODE_STATES = ['alive', 'suspect', 'dead', 'left'] as const;
+/** The state of a member's record. */
 export type NodeState = (typeof NODE_STATES)[number];
 
 /** One record of a push/pull. */
@@ -121,6 +126,7 @@ export interface PushPullNode {
   readonly startId: Uint8Array;
 }
 
+/** One side's member records and user state in an exchange. */
 export interface PushPullMessage {
   readonly type: 'pushPull';
   readonly join: boolean;
@@ -140,14 +146,17 @@ export interface PushPullSums {
 
 /** Why a peer refused a stream. Code acts only on the reason, never on the accompanying text. */
 export const REFUSAL_REASONS = ['unknown', 'label', 'key', 'malformed', 'busy', 'refused'] as const;
+/** Why a request on a stream was refused. */
 export type RefusalReason = (typeof REFUSAL_REASONS)[number];
 
+/** Refuses a request on a stream. */
 export interface ErrorMessage {
   readonly type: 'error';
   readonly reason: RefusalReason;
   readonly text: string;
 }
 
+/** Carries the application's bytes. */
 export interface UserMessage {
   readonly type: 'user';
   readonly payload: Uint8Array;

@@ -42,7 +42,7 @@ export interface Wire {
   inflateMessage(bytes: Uint8Array, maxBytes: number): Uint8Array;
   /** Encodes a message as stream plaintext, in pieces of at most 64 KiB. */
   encodeStreamMessage(message: StreamMessage): Iterable<Uint8Array>;
-  /** Returns the given list. It exists for programs of the first release, which cached lists. */
+  /** Returns the given list. It exists for programs of 0.1, which cached lists. */
   sharedNodes(nodes: readonly PushPullNode[]): readonly PushPullNode[];
   /** Reads one message from the plaintext of a stream. */
   createStreamReader(limits?: Partial<StreamReaderLimits>): StreamReader;

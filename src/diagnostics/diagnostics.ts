@@ -53,7 +53,9 @@ export interface DiagnosticsRequest {
 
 /** The response methods that the handler calls. */
 export interface DiagnosticsResponse {
+  /** Sends the status and the headers. */
   writeHead(status: number, headers: Record<string, string>): unknown;
+  /** Sends the body and ends the response. */
   end(body: string): unknown;
 }
 

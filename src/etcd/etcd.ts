@@ -227,6 +227,7 @@ export class Etcd implements AsyncDisposable {
     this.#parts.rpc.close();
   }
 
+  /** Closes the store, for `await using`. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.close();
     await Promise.resolve();

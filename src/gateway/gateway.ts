@@ -351,6 +351,7 @@ export class Gateway<State = unknown, Request = unknown> implements AsyncDisposa
     }
   }
 
+  /** Closes the gateway, for `await using`. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.close();
     await Promise.resolve();

@@ -19,6 +19,7 @@ export interface AgentRecording {
 
 /** A store for agent statuses: `networkdb/etcd`, or your own. */
 export interface AgentStore {
+  /** Stores the statuses of agents. */
   recordAgents(
     agents: readonly AgentRecording[],
     options: { readonly signal: AbortSignal },

@@ -55,7 +55,7 @@ import type {
 import type { Watch } from './watch/watch.ts';
 import { handOver, lastingNetworks } from './writes/hand-over.ts';
 
-/** The result of {@membership NetworkDB.stats}. */
+/** The result of {@link NetworkDB.stats}. */
 export interface NetworkDBStats {
   readonly membership: MemberlistStats;
   readonly tables: TableStats;
@@ -230,7 +230,7 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
    * The targets are remembered, and contacted again if they later go missing. The next `join` or
    * `setBootstrap` replaces them.
    *
-   * `targets` may be a function that yields lists for the node's lifetime: see {@membership Seeds} and
+   * `targets` may be a function that yields lists for the node's lifetime: see {@link Seeds} and
    * `networkdb/discovery`. Finding no peers is then not an error: the node is the first, and keeps looking.
    *
    * @param targets - `host`, `host:port`, `[v6]:port`; names are resolved to all their addresses

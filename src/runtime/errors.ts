@@ -110,6 +110,7 @@ export class GossipError extends Error {
     Object.defineProperty(this, BRAND, { value: true });
   }
 
+  /** Lets `instanceof GossipError` work across copies of this package. */
   static override [Symbol.hasInstance](value: unknown): boolean {
     if (this !== GossipError) return Function.prototype[Symbol.hasInstance].call(this, value);
     return typeof value === 'object' && value !== null && BRAND in value;
@@ -120,7 +121,7 @@ export class GossipError extends Error {
 export interface ConfigProblem {
   /** The option's path, such as `probe.timeoutMs`. */
   readonly path: string;
-  /** The supplied value, or a {@link Withheld} if it may be a key. */
+  /** The supplied value, or a placeholder if it may be a key. */
   readonly value: unknown;
   /** The requirement, such as `a number of milliseconds above 0`. */
   readonly rule: string;

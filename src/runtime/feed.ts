@@ -109,10 +109,12 @@ export class FeedIterator<T> implements AsyncIterableIterator<T, undefined>, Asy
     return Promise.reject(reason);
   }
 
+  /** Ends the iteration, for `await using`. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.return();
   }
 
+  /** Returns itself, for `for await`. */
   [Symbol.asyncIterator](): this {
     return this;
   }

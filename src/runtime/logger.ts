@@ -10,9 +10,13 @@ export type LogFields = Readonly<Record<string, unknown>>;
  * Nothing is logged unless you supply a logger.
  */
 export interface Logger {
+  /** Details for finding a fault. */
   debug(fields: LogFields, message: string): void;
+  /** Ordinary events. */
   info(fields: LogFields, message: string): void;
+  /** Something that an operator should look at. */
   warn(fields: LogFields, message: string): void;
+  /** A failure inside the node or in a listener. */
   error(fields: LogFields, message: string): void;
 }
 

@@ -290,9 +290,9 @@ export class World {
    * Waits until all running nodes agree on members and tables, and their send queues are empty. A cut
    * link between running processes prevents convergence. Call it after writes have stopped.
    *
-   * Afterwards, held state must not grow until the next write or change; see docs/internals/campaigns.md.
+   * Afterwards, held state must not grow until the next write or change.
    *
-   * @param options - `withinMs`: defaults to a bound derived from the configuration; see docs/internals/campaigns.md
+   * @param options - `withinMs`: defaults to a bound derived from the configuration
    * @returns virtual milliseconds that it took
    * @throws CheckError with `ERR_CHECK_FAILED`, listing the disagreements
    * @throws StateError with `ERR_ARGUMENT_INVALID`, also if `checks` is off or no node is running

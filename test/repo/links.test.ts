@@ -1,13 +1,16 @@
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { posix } from 'node:path';
 import { test } from 'node:test';
 
 import type { SourceFile } from '../support/repo/source-files.ts';
 import { readFiles } from '../support/repo/source-files.ts';
+import { slow } from '../support/slow.ts';
 
 /*
  * Every relative link in a Markdown file must lead to an existing file, and its anchor to a heading.
+ * In a page that the package ships, the file must be shipped too.
  */
 
 const CODE_BLOCK = /^ *```[^]*?^ *```/gm;
@@ -47,13 +50,30 @@ function brokenLinks(page: SourceFile): string[] {
 }
 
 test('relative links and anchors in Markdown files resolve', () => {
-  const roots = readdirSync('.').filter((name) => !name.startsWith('.') && name !== 'node_modules');
+  const roots = readdirSync('.').filter((name) => !/^(\.|node_modules$|site$)/.test(name));
   const pages = readFiles(roots, ['.md']).filter(({ path }) => !path.includes('/node_modules/'));
   assert.ok(pages.flatMap(({ text }) => relativeLinks(text)).length > 0);
   assert.deepEqual(
     pages.flatMap((page) => brokenLinks(page).map((link) => `${page.path}: ${link}`)),
     [],
   );
+});
+
+slow('the pages in the package link only to files in the package', () => {
+  const output = execFileSync('npm', ['pack', '--dry-run', '--json', '--ignore-scripts'], {
+    encoding: 'utf8',
+  });
+  const [packed] = JSON.parse(output.slice(output.indexOf('['))) as [{ files: { path: string }[] }];
+  const paths = packed.files.map(({ path }) => path);
+  const pages = readFiles(paths, ['.md']);
+  assert.ok(pages.some(({ path }) => path === 'docs/guide.md'));
+  const dead = pages.flatMap(({ path, text }) =>
+    relativeLinks(text)
+      .map((link) => link.replace(/#.*/, ''))
+      .filter((file) => file !== '' && !paths.includes(posix.join(posix.dirname(path), file)))
+      .map((file) => `${path}: ${file}`),
+  );
+  assert.deepEqual(dead, []);
 });
 
 test('a missing file or heading is found, and code and URLs are ignored', () => {

@@ -4,11 +4,12 @@ import { test } from 'node:test';
 import { readFiles } from '../support/repo/source-files.ts';
 
 /*
- * Each documented guarantee links to the tests that show it. A link's title is the test's name, which must exist.
+ * Each documented guarantee cites the tests that show it, as `<abbr title="name">file</abbr>`. They must exist.
+ * These are not links, because the package ships the pages without the tests.
  */
 
 const docs = readFiles(['docs/guarantees.md', 'SECURITY.md'], ['.md']);
-const tests = new Map(readFiles(['test'], ['.test.ts']).map((file) => [file.path, file.text]));
+const tests = readFiles(['test'], ['.test.ts']);
 
 interface Promised {
   readonly row: string;
@@ -20,8 +21,8 @@ function promisesOf(text: string): Promised[] {
   const tables = text.split('\n\n').filter((part) => /^\|.*\| shown by +\|\n/.test(part));
   const rows = tables.flatMap((table) => table.trimEnd().split('\n').slice(2));
   return rows.map((row) => {
-    const named = row.matchAll(/\[test\]\((?:\.\.\/)?test\/(\S+) ['"](.+?)['"]\)/g);
-    return { row, shownBy: [...named].map(([, file = '', name = '']) => ({ file, name })) };
+    const named = row.matchAll(/<abbr title="(.+?)">(\S+?)<\/abbr>/g);
+    return { row, shownBy: [...named].map(([, name = '', file = '']) => ({ file, name })) };
   });
 }
 
@@ -40,7 +41,11 @@ test('every promise and every claim names tests that exist', () => {
     for (const { row, shownBy } of promises) {
       assert.ok(shownBy.length > 0, row);
       for (const { file, name } of shownBy) {
-        assert.ok(hasTest(tests.get(`test/${file}`) ?? '', name), `${file}: ${name}`);
+        const candidates = tests.filter(({ path }) => path.endsWith(`/${file}.test.ts`));
+        assert.ok(
+          candidates.some(({ text }) => hasTest(text, name)),
+          `${file}: ${name}`,
+        );
       }
     }
   }
@@ -48,15 +53,15 @@ test('every promise and every claim names tests that exist', () => {
 
 test('a promise without a test, or with one that is gone, is found', () => {
   const found = promisesOf(
-    '| promise | shown by |\n| --- | --- |\n| a | b |\n| a | [test](test/x.test.ts "y"), [test](../test/z.test.ts "w") |\n\n| need | use |\n| --- | --- |\n| a | b |',
+    '| promise | shown by |\n| --- | --- |\n| a | b |\n| a | <abbr title="y">x</abbr>, <abbr title="w">z</abbr> |\n\n| need | use |\n| --- | --- |\n| a | b |',
   );
   assert.deepEqual(
     found.map(({ shownBy }) => shownBy),
     [
       [],
       [
-        { file: 'x.test.ts', name: 'y' },
-        { file: 'z.test.ts', name: 'w' },
+        { file: 'x', name: 'y' },
+        { file: 'z', name: 'w' },
       ],
     ],
   );

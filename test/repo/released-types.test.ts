@@ -6,7 +6,7 @@ import type { DnsOptions, EncryptionOptions, Member, TableTimings } from '../../
 import type { MemberObserver, PingDelegate } from '../../src/memberlist/public.ts';
 import { resolveNetworkDBConfig } from '../../src/networkdb/config.ts';
 
-test('complete option groups of the first release need no new fields', () => {
+test('complete option groups of 0.1 need no new fields', () => {
   const dns: DnsOptions = { tcpFirst: false, configPath: 'a', tcpTimeoutMs: 1, timeoutMs: 2 };
   const tables: TableTimings = {
     bulkSyncIntervalMs: false,
@@ -18,7 +18,7 @@ test('complete option groups of the first release need no new fields', () => {
   assert.equal(resolveNetworkDBConfig({ dns, tables }).tables.file, null);
 });
 
-test('a program can call hooks with the arguments of the first release', () => {
+test('a program can call hooks with the arguments of 0.1', () => {
   const seen: Member[] = [];
   const note = (member: Member) => seen.push(member);
   const observer: MemberObserver = { onJoin: note, onLeave: note };
@@ -28,7 +28,7 @@ test('a program can call hooks with the arguments of the first release', () => {
   assert.deepEqual(ping.ackPayload?.(), Uint8Array.of(2));
 });
 
-test('a program reads keys and tcpFirst with the types of the first release', () => {
+test('a program reads keys and tcpFirst with the types of 0.1', () => {
   const encryption: EncryptionOptions = { keys: [new Uint8Array(32)] };
   const dns: DnsOptions = { tcpFirst: false, configPath: 'a', tcpTimeoutMs: 1, timeoutMs: 2 };
   const read: [readonly Uint8Array[], boolean] = [encryption.keys, dns.tcpFirst];

@@ -47,7 +47,7 @@ export interface FakeClusterOptions {
   readonly dateOf?: (name: string) => number;
 }
 
-/** The features that members of the first release announce. */
+/** The features that members of 0.1 announce. */
 export const FIRST_FEATURES: number = FEATURE.ownOnlySync;
 
 const PACKET_ROOM_BYTES = 1_398;

@@ -10,7 +10,7 @@ import { convergenceReport } from './report.ts';
 
 const NAMES: readonly string[] = [...CHANGES.map(({ name }) => name), ...CHURN_CHANGES];
 
-/** Section 4 of the scoreboard. */
+/** Times how long a change takes to reach all members. */
 export const convergence: Board = {
   name: 'convergence',
   summary: 'time for one table or network change to reach every node',

@@ -1,7 +1,8 @@
 /*
  * Results of upstream's tests, run on one machine: `TestNetworkDBConvergenceLatency` and `…UnderChurn` of
- * github.com/moby/moby/v2 v2.0.0-beta.24, in virtual time, links without latency. The command is in
- * docs/internals/scoreboard-tables.md. A change that needs no timer takes no time there.
+ * github.com/moby/moby/v2 v2.0.0-beta.24, in virtual time, links without latency. To repeat them, run
+ * `go test ./daemon/libnetwork/networkdb -count=20 -run TestNetworkDBConvergence` in a copy of the module, which
+ * saves the samples in `testdata/`. A change that needs no timer takes no time there.
  */
 
 /** Upstream's figures of one change at one size, in milliseconds. */

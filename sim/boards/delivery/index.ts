@@ -14,7 +14,7 @@ const CARRIERS = {
   memberlist: { way: 'tables', wire: 'memberlist' },
 } as const;
 
-/** Section 3 of the scoreboard. */
+/** Follows single events to all members. */
 export const delivery: Board = {
   name: 'delivery',
   summary: 'miss rate, send count and latency of a single event',

@@ -12,7 +12,7 @@ import { quietReport } from './report.ts';
 /** Limit on nodes x entries in the default plan, so that it finishes in minutes. */
 const USUAL_ENTRIES = 120_000;
 
-/** Section 6 of the scoreboard. */
+/** Counts the traffic of an idle cluster. */
 export const quiet: Board = {
   name: 'quiet',
   summary: 'idle traffic per node, in bytes and packets, by purpose',

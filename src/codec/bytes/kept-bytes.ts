@@ -3,10 +3,9 @@ import { Buffer } from 'node:buffer';
 import { byteText } from './bytes.ts';
 
 /*
- * Compact storage for large numbers of byte values, such as table values. On Node 20, a 100-byte array
- * costs 1 us, 300 bytes of overhead and three objects for the garbage collector to trace. The same bytes
- * as a string cost a tenth of the time, 16 bytes and one leaf object. GC pauses grow with the surviving
- * objects, so table values decide how long the event loop stalls when many entries arrive.
+ * Compact storage for large numbers of byte values, such as table values. A small array has several times its size in
+ * overhead, and three objects for the garbage collector to trace. A string is one leaf object. GC pauses grow with
+ * the surviving objects, so table values decide how long the event loop stalls when many entries arrive.
  *
  * Invariant: each character is one byte (at most U+00FF). In both forms `length` is the byte count.
  * A stored array is never modified.

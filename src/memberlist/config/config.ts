@@ -34,15 +34,21 @@ import * as tuning from './tuning.ts';
 export interface MemberlistOptions {
   /**
    * Node name, unique in the cluster: 1 to 255 bytes of UTF-8, without control characters or surrounding whitespace.
-   * Default: twelve random hex digits.
+   *
+   * @defaultValue twelve random hex digits
    */
   readonly nodeName?: string;
   /**
-   * IP address to listen on. `0.0.0.0` is all of IPv4, `::` all of both families. Default `0.0.0.0`; `::` if an IPv6
-   * address is advertised or the machine's only routable addresses are IPv6.
+   * IP address to listen on. `0.0.0.0` is all of IPv4, `::` all of both families.
+   *
+   * @defaultValue `0.0.0.0`; `::` if an IPv6 address is advertised or the machine's only routable addresses are IPv6
    */
   readonly bindAddress?: string;
-  /** Port for packets and streams; 0 picks a free one. Default 7946. */
+  /**
+   * Port for packets and streams; 0 picks a free one.
+   *
+   * @defaultValue 7946
+   */
   readonly bindPort?: number;
   /**
    * Ports for several workers on one host, instead of `bindPort`. The node takes the first free one, and looks for
@@ -53,44 +59,65 @@ export interface MemberlistOptions {
    */
   readonly bindPorts?: PortRange | null;
   /**
-   * IP address advertised to peers, in a family that `bindAddress` listens on. Default: the bound address, or a private
-   * address of this machine.
+   * IP address advertised to peers, in a family that `bindAddress` listens on.
+   *
+   * @defaultValue the bound address, or a private address of this machine
    */
   readonly advertiseAddress?: string;
-  /** Port advertised to peers. Default: the bound port. */
+  /**
+   * Port advertised to peers.
+   *
+   * @defaultValue the bound port
+   */
   readonly advertisePort?: number;
   /**
-   * Wire format, which also determines the cipher. A running cluster cannot change it. Use `memberlist` to
-   * join clusters of Go memberlist nodes. Default `protobuf`.
+   * Wire format, which also determines the cipher. A running cluster cannot change it. Use `memberlist` to join
+   * clusters of Go memberlist nodes.
+   *
+   * @defaultValue `protobuf`
    */
   readonly wire?: WireName;
   /**
    * Protocol version that this node speaks, 1 to 5; relevant on the memberlist wire. Below 2, peers' advertised
-   * ports are ignored and encrypted payloads are padded, as old Go nodes expect. Default 2.
+   * ports are ignored and encrypted payloads are padded, as old Go nodes expect.
+   *
+   * @defaultValue 2
    */
   readonly protocolVersion?: number;
   /**
    * Application protocol versions, advertised to peers and checked at every push/pull. Members whose ranges do not
-   * overlap exchange nothing, so raise `max` everywhere before raising `current`. Default all 0, which checks nothing.
+   * overlap exchange nothing, so raise `max` everywhere before raising `current`.
+   *
+   * @defaultValue all 0, which checks nothing
    */
   readonly delegateVersion?: DelegateVersion;
   /**
-   * Compress streams, and on the memberlist wire also packets, when that makes them smaller. This saves
-   * bandwidth with many members or large tables, but costs CPU time, and sizes can leak information about
-   * the content. Compressed input is always accepted. Default true.
+   * Compress streams, and on the memberlist wire also packets, when that makes them smaller. This saves bandwidth
+   * with many members or large tables, but costs CPU time, and sizes can leak information about the content.
+   * Compressed input is always accepted.
+   *
+   * @defaultValue true
    */
   readonly compression?: boolean;
-  /** Tag that separates clusters sharing a network; up to 255 bytes, sent unencrypted. Default none. */
+  /**
+   * Tag that separates clusters sharing a network; up to 255 bytes, sent unencrypted.
+   *
+   * @defaultValue none
+   */
   readonly label?: string;
   /**
-   * Set this if a proxy strips the label from incoming traffic. Unlabelled packets and streams are then
-   * accepted, and labelled ones are rejected. Outgoing traffic still carries the label. Default false.
+   * Set this if a proxy strips the label from incoming traffic. Unlabelled packets and streams are then accepted,
+   * and labelled ones are rejected. Outgoing traffic still carries the label.
+   *
+   * @defaultValue false
    */
   readonly skipInboundLabelCheck?: boolean;
   /**
    * Require a node name with every destination: `name/host:port` in `join`, `name` with `host` and `port` in
-   * messages, and a name in every ping. Without one, a call fails with `ERR_NODE_NAME_REQUIRED` and a
-   * peer's request is silently dropped. Default false.
+   * messages, and a name in every ping. Without one, a call fails with `ERR_NODE_NAME_REQUIRED` and a peer's request
+   * is silently dropped.
+   *
+   * @defaultValue false
    */
   readonly requireNodeNames?: boolean;
   /**
@@ -101,44 +128,65 @@ export interface MemberlistOptions {
    */
   readonly allowUnencrypted?: boolean;
   /**
-   * The first incarnation is this number plus one; 0 to 4294901758. With Unix time in seconds, a restarted
-   * process outranks all claims about its previous run and need not refute them. If the clock was set
-   * back, the only cost is a refutation. Default 0.
+   * The first incarnation is this number plus one; 0 to 4294901758. With Unix time in seconds, a restarted process
+   * outranks all claims about its previous run and need not refute them. If the clock was set back, the only cost is
+   * a refutation.
+   *
+   * @defaultValue 0
    */
   readonly initialIncarnation?: number;
   /**
    * CIDR blocks (`10.0.0.0/8`) from which members are accepted. Alive claims about or from other addresses are
-   * ignored. IPv4 addresses match only IPv4 blocks. A list that is too narrow hides members that peers can
-   * see. This does not replace encryption, since source addresses can be forged. Default: all.
+   * ignored. IPv4 addresses match only IPv4 blocks. A list that is too narrow hides members that peers can see. This
+   * does not replace encryption, since source addresses can be forged.
+   *
+   * @defaultValue all
    */
   readonly allowedNetworks?: readonly string[];
   /**
-   * Maximum UDP payload, 512 to 65507 bytes. Larger packets carry more gossip, but one lost fragment loses
-   * the whole packet. Packets shrink automatically if the path to a member has a smaller MTU.
-   * Default 1400: fits any Ethernet path.
+   * Maximum UDP payload, 512 to 65507 bytes. Larger packets carry more gossip, but one lost fragment loses the whole
+   * packet. Packets shrink automatically if the path to a member has a smaller MTU.
+   *
+   * @defaultValue 1400: fits any Ethernet path
    */
   readonly maxPacketBytes?: number;
   /**
-   * Maximum bytes in a packet sent with `sendBestEffort`, `maxPacketBytes` to 65507. Packets above the path
-   * MTU are fragmented and lost more often. Default: same as `maxPacketBytes`.
+   * Maximum bytes in a packet sent with `sendBestEffort`, `maxPacketBytes` to 65507. Packets above the path MTU are
+   * fragmented and lost more often.
+   *
+   * @defaultValue same as `maxPacketBytes`
    */
   readonly maxDirectPacketBytes?: number;
   /**
-   * Delivery order of queued user messages from packets: oldest first (`fifo`) or newest first (`lifo`, as
-   * in Go). Messages queue only when more arrive than one turn of the event loop delivers.
-   * Default `fifo`.
+   * Delivery order of queued user messages from packets: oldest first (`fifo`) or newest first (`lifo`, as in Go).
+   * Messages queue only when more arrive than one turn of the event loop delivers.
+   *
+   * @defaultValue `fifo`
    */
   readonly userMessageOrder?: 'fifo' | 'lifo';
-  /** Timing preset; individual options override it. Default `lan`. */
+  /**
+   * Timing preset; individual options override it.
+   *
+   * @defaultValue `lan`
+   */
   readonly profile?: tuning.Profile;
+  /** Keys. Without them, anyone who can reach the port is a member. */
   readonly encryption?: EncryptionInput;
+  /** How members check that the others are alive. */
   readonly probe?: Partial<tuning.ProbeOptions>;
+  /** How long a member that does not answer may stay. */
   readonly suspicion?: Partial<tuning.SuspicionOptions>;
+  /** How a slow node avoids accusing healthy members. */
   readonly awareness?: Partial<tuning.AwarenessOptions>;
+  /** How news spreads. */
   readonly gossip?: Partial<tuning.GossipOptions>;
+  /** The periodic exchange of member lists. */
   readonly pushPull?: Partial<tuning.PushPullOptions>;
+  /** How members find each other again after a partition or a restart. */
   readonly rejoin?: Partial<tuning.RejoinOptions>;
+  /** How host names are looked up. */
   readonly dns?: Partial<tuning.DnsOptions>;
+  /** Caps on what peers can make this node hold or do. */
   readonly limits?: Partial<tuning.MemberlistLimits>;
   /**
    * Receives log lines; pino fits as it is. The same as `runtime.logger`.
@@ -294,7 +342,9 @@ export interface EncryptionOptions extends EncryptionInput {
 export interface EncryptionInput {
   /**
    * Keys of 32 bytes (16, 24 or 32 on the memberlist wire). The first encrypts; all of them decrypt. A string is
-   * `hex:…` or `base64:…`; the prefix is optional if only one encoding gives a key. Required unless `keyFile` exists.
+   * `hex:…` or `base64:…`; the prefix is optional if only one encoding gives a key.
+   *
+   * @defaultValue none; required unless `keyFile` exists
    */
   readonly keys?: readonly (Uint8Array | string)[];
   /**
@@ -313,9 +363,17 @@ export interface EncryptionInput {
    * @defaultValue false
    */
   readonly rotateEveryMs?: number | false;
-  /** Reject unencrypted traffic. Use `false` only while migrating a running cluster to encryption. Default true. */
+  /**
+   * Reject unencrypted traffic. Use `false` only while migrating a running cluster to encryption.
+   *
+   * @defaultValue true
+   */
   readonly verifyIncoming?: boolean;
-  /** Encrypt outgoing traffic. Use `false` only while migrating a running cluster to encryption. Default true. */
+  /**
+   * Encrypt outgoing traffic. Use `false` only while migrating a running cluster to encryption.
+   *
+   * @defaultValue true
+   */
   readonly verifyOutgoing?: boolean;
   /**
    * File that logs each key as a line of hex, at startup and when it is added, for decrypting captured
@@ -370,12 +428,19 @@ const KEYS_TEXT = 'a list of one key or more, unless encryption.keyFile is set';
 
 /** Overrides for the system services an instance uses, as in the simulator. Unknown fields are rejected. */
 export interface RuntimeOptions {
+  /** Timers, monotonic time and the date. @defaultValue Node's timers */
   readonly clock?: Clock;
+  /** Random choices, such as whom to probe. @defaultValue a generator with a random seed */
   readonly random?: Random;
+  /** Random bytes for keys and nonces. @defaultValue `node:crypto` */
   readonly entropy?: Entropy;
+  /** Packets and streams. @defaultValue UDP and TCP */
   readonly transport?: Transport;
+  /** Looks up host names. @defaultValue the system resolver, with the `dns` options */
   readonly resolver?: Resolver;
+  /** Holds the key file, the peers file and the tables file. @defaultValue the file system */
   readonly files?: FileStore;
+  /** Receives log lines. @defaultValue the option `logger` */
   readonly logger?: Logger;
   /** Receives errors thrown by listeners, which are also logged. Used to fail a simulation. @internal */
   readonly onListenerThrow?: ((error: unknown) => void) | undefined;

@@ -262,7 +262,7 @@ export interface DnsOptions {
    * @defaultValue true
    */
   readonly tcp?: boolean;
-  /** The former name of `tcp`. */
+  /** The former name of `tcp`. @defaultValue true */
   readonly tcpFirst: boolean;
   /**
    * The resolv.conf that names the server, optionally with a port (`nameserver 10.0.0.2:5353`). If this is

@@ -12,7 +12,7 @@ type Context = MemberContext & { readonly sender: PacketSender };
  *
  * New updates are batched for {@link PROMPT_MS}, so that a burst shares packets, and go to random members.
  * The ticker then repeats them up to the retransmit limit. Newcomer announcements go to our neighbours first
- * (`join-announcements.ts` has the rules and the measured savings). Both share one rate limit: excess updates wait for
+ * (`join-announcements.ts` has the rules). Both share one rate limit: excess updates wait for
  * the next slot or round and are never dropped here.
  *
  * @remarks memberlist gossip, plus an immediate first send (Go waits for the next tick)

@@ -9,8 +9,6 @@ import type { ClaimHandler } from '../claims/claims.ts';
  * gossiping it would send every record to every member. But a node that joins through several seeds
  * may bridge separate clusters, and each cluster then needs the records that its seed did not send.
  *
- * Without this, starting 300 nodes sends 18 MB instead of 13 (`npm run sim -- speed`).
- *
  * Invariant: a record that one seed sent and another did not is gossiped.
  */
 export class InitialExchanges {

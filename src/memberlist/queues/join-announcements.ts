@@ -23,8 +23,7 @@ import { COMPOUND_PART_BYTES } from '../../codec/index.ts';
  * record. It is kept for a while after sending, to reach a new neighbour or answer a repeat. It is sent
  * no more often than a claim in the broadcast queue. Claims dropped at the queue cap are left to push/pull.
  *
- * Correctness does not need the circle. But with random gossip alone, starting 300 nodes sends 47 MB instead
- * of 13 and takes 1.8 times the CPU (`npm run sim -- speed` with `usesCircleRelay` returning false).
+ * Correctness does not need the circle. It saves most of the traffic when many nodes start together.
  *
  * Only newcomers are announced this way. Accusations and refutations race a timer, so they use random gossip.
  *

@@ -45,7 +45,7 @@ export class OwnerNotices {
 
   /**
    * Sends a hidden entry to the owner of a live write that lost to it (see `unknown-owners.ts`). Only members
-   * of the first release need this. The others get the entry when they compare tables.
+   * of 0.1 need this. The others get the entry when they compare tables.
    */
   writeLost(owner: string, winner: StoredEntry): void {
     if (winner.group.state !== 'hidden' || winner.owner === owner) return;

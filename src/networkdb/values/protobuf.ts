@@ -11,7 +11,9 @@ import type { TableCodec } from './codecs.ts';
 export interface ProtobufType {
   /** Why a value cannot be encoded, or null. */
   verify(message: Record<string, unknown>): string | null;
+  /** Returns a writer that holds the encoded message. */
   encode(message: object): { finish(): Uint8Array };
+  /** Returns the message, or throws if the bytes are malformed. */
   decode(bytes: Uint8Array): object;
 }
 

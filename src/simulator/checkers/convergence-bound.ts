@@ -12,7 +12,7 @@ export interface RingSize {
 export type BoundTerms = Readonly<Record<string, number>>;
 
 /**
- * The terms whose sum is {@link convergenceBoundMs}, in milliseconds, by name. docs/internals/campaigns.md derives each.
+ * The terms whose sum is {@link convergenceBoundMs}, in milliseconds, by name.
  *
  * @param config - the configuration of the slowest node
  */

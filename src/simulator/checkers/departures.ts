@@ -73,7 +73,7 @@ export class Departures {
     this.#guests.add(guest);
   }
 
-  /** Lets a process drop a node as soon as another name has its address, as the first release does. */
+  /** Lets a process drop a node as soon as another name has its address, as 0.1 does. */
   allowEarlyEviction(life: string): void {
     this.#earlyEvictors.add(life);
   }

@@ -47,7 +47,7 @@ export class SumsChecker implements Checker {
 
 /** Reads the sums of one node's tables, members and attachments. */
 export class SumSampler {
-  /** Stays null for a node of the first release, which has no sums. */
+  /** Stays null for a node of 0.1, which has no sums. */
   store: EntryStore | null = null;
   /** The last sampled sum of each space, or null if its entries have changed since. */
   readonly #sampled = new Map<string, string | null>();

@@ -128,7 +128,7 @@ export function watchNode(
   });
 }
 
-/** Returns the capped sizes (docs/limits.md) that `stats()` exposes. docs/internals/campaigns.md lists them. */
+/** Returns the capped sizes (docs/limits.md) that `stats()` exposes. */
 export function sizesOf(
   db: NetworkDB,
   at: { readonly life: string; readonly atMs: number },

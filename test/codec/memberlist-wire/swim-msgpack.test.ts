@@ -195,7 +195,7 @@ test('a mutated message is read or refused with a typed error', () => {
   );
 });
 
-test('a damaged field after an unknown key has the error code of the first release', () => {
+test('a damaged field after an unknown key has the error code of 0.1', () => {
   // {"X": a number that is cut off}
   assert.throws(() => decodeGoPacketMessage(fromHex('0b81a158ce')), { code: 'ERR_CODEC_LIMIT' });
   // {"X": 1, "SeqNo": the same}, then with text in place of the number

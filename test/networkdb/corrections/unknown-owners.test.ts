@@ -84,7 +84,7 @@ for (const [deed, name] of [
   });
 }
 
-test('a node that skips a write notifies a first-release owner at most once per 30 s', () => {
+test('a node that skips a write notifies an owner of 0.1 at most once per 30 s', () => {
   const { cluster, witnesses, newcomer } = scene('sets', ['k'], { features: FIRST_FEATURES });
   const [w1] = witnesses;
   assert.ok(w1);

@@ -29,7 +29,7 @@ function heardBy({ engine }: FakeNode): Uint8Array[] {
   return heard;
 }
 
-test('first-release and Go members receive no lasting entries and keep working', () => {
+test('members of 0.1 and Go members receive no lasting entries and keep working', () => {
   const cluster = new FakeCluster({ loss: 0.2 });
   const nodes = ['a', 'b', 'c', 'd', 'e'].map((name) => cluster.start(name));
   const [a, first, c, go, e] = nodes;

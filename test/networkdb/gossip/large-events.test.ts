@@ -107,7 +107,7 @@ test('a large value written right after rejoining a network reaches all members'
   }
 });
 
-test('a writer sends its entries to late joiners of the first release two at a time', () => {
+test('a writer sends its entries to late joiners of 0.1 two at a time', () => {
   const cluster = new FakeCluster({
     features: FIRST_FEATURES,
     delayMs: 50,

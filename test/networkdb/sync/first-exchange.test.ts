@@ -155,7 +155,7 @@ test('a joiner receives every write of live members despite crashes and packet l
 });
 
 test('a reply with less than was requested does not complete a sync, but one with more does', () => {
-  // Members on the first release get both kinds of request at once.
+  // Members on 0.1 get both kinds of request at once.
   const cluster = new FakeCluster({
     tables: { ...OFF, bulkSyncTimeoutMs: 500 },
     features: FIRST_FEATURES,

@@ -97,7 +97,7 @@ test('a repair whose last chunk has no entries does not end the join of another 
 
 for (const [release, options] of [
   ['this release', {}],
-  ['the first release', { features: FIRST_FEATURES }],
+  ['0.1', { features: FIRST_FEATURES }],
 ] as const) {
   test(`a request for another network does not end a join, with the features of ${release}`, () => {
     const { b, join } = unknownMember(options);

@@ -174,7 +174,7 @@ test('constant writes do not trigger constant comparisons', () => {
   killAll(nodes);
 });
 
-test('entries fetched by a comparison are gossiped to members on the first release', () => {
+test('entries fetched by a comparison are gossiped to members on 0.1', () => {
   const cluster = new FakeCluster({ tables: { bulkSyncIntervalMs: 3_600_000 } });
   const nodes = cluster.startAll(['a', 'b', 'c', 'old']);
   const [a, b, , old] = nodes as [FakeNode, FakeNode, FakeNode, FakeNode];

@@ -67,7 +67,7 @@ test('converged waits for an unreachable member until it fails, and comes again 
   );
 });
 
-test('Go members and members on the first release are unverified and have no lag', () => {
+test('Go members and members on 0.1 are unverified and have no lag', () => {
   const cluster = new FakeCluster();
   const nodes = ['a', 'b', 'go', 'old'].map((name) => cluster.start(name));
   const [a, , go, old] = nodes as [FakeNode, FakeNode, FakeNode, FakeNode];

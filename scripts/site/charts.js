@@ -1,0 +1,61 @@
+// Draws the charts of docs/performance.md from the page's own tables. An image `charts/NAME.svg` shows the column
+// "ratio" of the table after it. `npm run docs:charts` writes them.
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+
+const CHART_AND_TABLE = /^!\[(.+)\]\((charts\/\w+\.svg)\)\n\n((?:\|.*\n)+)/gm;
+const WIDTH = 860;
+const ROW = 24;
+const LABELS_END = 400;
+/** Bars start at the ratio 1, and the scale is logarithmic. Bars beyond the ticks are cut. */
+const TICKS = [0.01, 0.1, 1, 10];
+const xOf = (ratio) =>
+  Math.round(LABELS_END + 56 + 115 * Math.log10(Math.min(Math.max(ratio, 0.01), 10) / 0.01));
+
+const escape = (text) => text.replaceAll('&', '&amp;').replaceAll('<', '&lt;');
+
+function rowsOf(table) {
+  const cellsOf = (line) => line.split('|').map((cell) => cell.replace(/[`*]/g, '').trim());
+  const [head, , ...lines] = table.trim().split('\n').map(cellsOf);
+  return lines
+    .map((cells) => ({ label: cells[1], ratio: Number.parseFloat(cells[head.indexOf('ratio')]) }))
+    .filter(({ ratio }) => Number.isFinite(ratio));
+}
+
+function bar({ label, ratio }, at) {
+  const [y, end, one] = [52 + at * ROW, xOf(ratio), xOf(1)];
+  const [fill, anchor, gap] = ratio <= 1 ? ['#1f6fb2', 'end', -6] : ['#c8551b', 'start', 6];
+  return `<text x="${LABELS_END}" y="${y + 12}" text-anchor="end">${escape(label)}</text>
+<rect x="${Math.min(end, one)}" y="${y}" width="${Math.max(1, Math.abs(end - one))}" height="16" fill="${fill}"/>
+<text x="${end + gap}" y="${y + 12}" text-anchor="${anchor}">${ratio}</text>`;
+}
+
+function draw(title, rows) {
+  const height = 60 + rows.length * ROW;
+  const ticks = TICKS.map(
+    (tick) => `<path d="M${xOf(tick)} 46V${height - 8}" stroke="${tick === 1 ? '#555' : '#ddd'}"/>
+<text x="${xOf(tick)}" y="40" text-anchor="middle" fill="#555">${tick}</text>`,
+  );
+  return `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${WIDTH} ${height}" width="${WIDTH}" font-family="sans-serif" font-size="13">
+<rect width="100%" height="100%" fill="#fff"/>
+<text x="12" y="20" font-weight="bold">${escape(title)}. Left of 1, networkdb is better.</text>
+${[...ticks, ...rows.map(bar)].join('\n')}
+</svg>
+`;
+}
+
+function charts() {
+  const found = readFileSync('docs/performance.md', 'utf8').matchAll(CHART_AND_TABLE);
+  return [...found].map(([, title, path, table]) => [`docs/${path}`, draw(title, rowsOf(table))]);
+}
+
+/** Returns a line for each chart that no longer shows its table. */
+export function staleCharts() {
+  return charts()
+    .filter(([path, svg]) => !existsSync(path) || readFileSync(path, 'utf8') !== svg)
+    .map(([path]) => `${path} is outdated: run npm run docs:charts`);
+}
+
+if (process.argv.includes('--write')) {
+  mkdirSync('docs/charts', { recursive: true });
+  for (const [path, svg] of charts()) writeFileSync(path, svg);
+}
