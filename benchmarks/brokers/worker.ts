@@ -5,7 +5,7 @@ import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promi
 
 import type { Server } from 'socket.io';
 
-import type { Client, Online, Payload, Place, Routing, Send } from './clients/client.ts';
+import type { Client, Online, Payload, Place, Routing } from './clients/client.ts';
 import { HOST } from './clients/client.ts';
 import type { Broker } from './server.ts';
 
@@ -74,13 +74,13 @@ async function untilProgress(isDone: () => boolean): Promise<void> {
 /** Runs an action `count` times. @returns when it began */
 async function repeat(
   { count, perSecond }: Omit<Load, 'bytes'>,
-  act: (n: number) => ReturnType<Send>,
+  act: (n: number) => unknown,
 ): Promise<number> {
   const start = now();
-  let earlier: Promise<unknown> | undefined;
+  let earlier: unknown;
   for (let n = 0; n < count;) {
     const due = perSecond === undefined ? n + WINDOW : ((now() - start) * perSecond) / 1_000;
-    let latest: Promise<unknown> | undefined;
+    let latest: unknown;
     for (const end = Math.min(count, due); n < end; n += 1) latest = act(n);
     if (perSecond === undefined) await Promise.all([earlier, nextTurn()]);
     else await pause(Math.max(1, start + (1_000 * n) / perSecond - now()));
@@ -141,7 +141,7 @@ const COMMANDS = {
     const [setLarge, setSmall] = [await client.writer(large), await client.writer(small)];
     return repeat(load, (n) => {
       // No round has this number, so only the small write is timed.
-      void setLarge('key', { ...payloadOf(n, load.bytes), n: -1 });
+      setLarge('key', { ...payloadOf(n, load.bytes), n: -1 });
       return setSmall(`key-${n}`, payloadOf(n, 100));
     });
   },
@@ -164,9 +164,9 @@ const COMMANDS = {
     online = await client.online(() => onProgress());
   },
   bringOnline: (count: number): Promise<number> =>
-    repeat({ count }, (n) => void leaves.push(online.track(`user-${process.pid}-${count}-${n}`))),
+    repeat({ count }, (n) => leaves.push(online.track(`user-${process.pid}-${count}-${n}`))),
   async takeOffline(): Promise<void> {
-    await repeat({ count: leaves.length }, (n) => void leaves[n]?.());
+    await repeat({ count: leaves.length }, (n) => leaves[n]?.());
     leaves = [];
   },
   untilOnline: (count: number): Promise<void> => untilProgress(() => online.count() === count),
@@ -183,7 +183,7 @@ const COMMANDS = {
     await joined;
   },
   emit: (room: string, load: Load): Promise<number> =>
-    repeat(load, (n) => void io.to(room).emit('news', payloadOf(n, load.bytes))),
+    repeat(load, (n) => io.to(room).emit('news', payloadOf(n, load.bytes))),
   /** Has ten loops call `fetchSockets()` for a while. */
   async fetchSockets(
     durationMs: number,

@@ -109,8 +109,14 @@ async function comeAndGo(processes: Processes, users: number): Promise<Figures> 
   return { joinCpu, joinMs, leaveCpu, leaveMs };
 }
 
+interface Audience {
+  readonly channels?: number;
+  readonly listeners?: number;
+  readonly routing?: Routing;
+}
+
 const messages =
-  (full: Load, { channels = 1, listeners = Infinity, routing = 'all' as Routing } = {}): Part =>
+  (full: Load, { channels = 1, listeners = Infinity, routing = 'all' }: Audience = {}): Part =>
   async (processes, scale) => {
     const load = scaled(full, scale);
     const subjects = Array.from({ length: channels }, freshName);

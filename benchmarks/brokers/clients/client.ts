@@ -26,8 +26,8 @@ export interface Place {
   readonly packages: string;
 }
 
-/** A promise stands for work in progress, which a writer at full speed must not pile up. */
-export type Send = (key: string, payload: Payload) => Promise<unknown> | undefined;
+/** If it returns a promise, that stands for work in progress, which a writer at full speed must not pile up. */
+export type Send = (key: string, payload: Payload) => unknown;
 
 /** The users that are online. */
 export interface Online {
@@ -48,7 +48,7 @@ export interface Client {
   /** Returns a function that writes to a table. */
   writer(table: string): Promise<Send>;
   /** Resolves when the writes are safe from a crash of this process. */
-  confirm(written: Promise<unknown> | undefined): Promise<unknown>;
+  confirm(written: unknown): Promise<unknown>;
   /** Hears the values that are written to a table from now on. */
   follow(table: string, hear: (payload: Payload) => void): Promise<void>;
   /** Returns a function that publishes on the channel that its first argument names. */

@@ -61,9 +61,9 @@ export async function openNats({ port, certificate, packages }: Place): Promise<
       const bucket = await open(table);
       return (key, payload) => bucket.put(key, JSON.stringify(payload));
     },
-    confirm: async (written) => written,
+    confirm: (written) => Promise.resolve(written),
     follow: async (table, hear) => watch(await open(table), (entry) => hear(entry.json())),
-    publisher: () => (subject, payload) => void nats.publish(subject, JSON.stringify(payload)),
+    publisher: () => (subject, payload) => nats.publish(subject, JSON.stringify(payload)),
     subscribe: (subject, _routing, hear) => subscribe(subject, (message) => hear(message.json())),
     online: async (onChange) => {
       const bucket = await open('online');

@@ -29,7 +29,7 @@ export async function openOurs({ index, size, port }: Place): Promise<Client> {
     ready: () => until(() => network.peers().length === size, 'all members'),
     writer: (name) => {
       const table = network.table(name, codec);
-      return Promise.resolve((key, payload) => void table.set(key, payload));
+      return Promise.resolve((key, payload) => table.set(key, payload));
     },
     confirm: () => network.flush(),
     follow: (name, hear) => {

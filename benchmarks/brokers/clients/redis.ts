@@ -51,7 +51,7 @@ export async function openRedis({ index, port, certificate, packages }: Place): 
         commands.set(`${table}:${key}`, JSON.stringify(payload)),
       );
     },
-    confirm: async (written) => written,
+    confirm: (written) => Promise.resolve(written),
     follow: async (table, hear) => {
       const pattern = `${KEYSPACE}${table}:*`;
       hearers.set(pattern, (text) => hear(JSON.parse(text) as Payload));
