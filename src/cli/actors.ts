@@ -62,7 +62,7 @@ export class Actor {
         throw new Failure(EXIT.problem, `${this.member.name} has left the network`);
       if (typeof line['key'] !== 'string') continue;
       const { key, value, expiresAt } = line as unknown as Change;
-      yield { table, key, value, ...(expiresAt === undefined ? {} : { expiresAt }) } as Change;
+      yield { table, key, value, ...(expiresAt === undefined ? {} : { expiresAt }) };
     }
   }
 

@@ -145,7 +145,7 @@ function checkedHosts(options: DiagnosticsOptions): ReadonlySet<string> {
     showValues = false,
     authorize,
     ...others
-  }: Record<string, unknown> = { ...options };
+  }: Record<string, unknown> = Object.fromEntries(Object.entries(options));
   const refuse = (text: string): never => {
     throw new StateError('ERR_ARGUMENT_INVALID', text);
   };

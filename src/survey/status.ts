@@ -89,7 +89,7 @@ export function readStatus([head, ...lines]: readonly AnswerLine[]): Status {
     suspects: having('suspect', shape({ suspect: text, by: listOf(text) })),
     networks: having('network', shape({ network: text, entries: number, sum: optional(text) })),
     lags: under('lag', shape({ name: text, missingEntries: number, behindMs: number })),
-    failed: under('gone', shape({ name: text, address: text, agoMs: number, isReplaced: flag })),
+    failed: under('gone', readFailed),
     files: under('file', shape({ path: text, error: optional(text), sinceMs: number })),
     backlogs: under('backlog', readBacklog),
     ...readReports(under('report', (report) => (report ?? {}) as AddOnReport)),
@@ -120,6 +120,15 @@ const readHead = shape<Head>({
   traffic: shape({ packetsIn: number, packetsOut: number, bytesIn: number, bytesOut: number }),
   timings: recordOf(number),
   keys: listOf(shape({ fingerprint: text, isPrimary: flag })),
+});
+
+const readFailed = shape<FailedMember>({
+  name: text,
+  address: text,
+  hostname: text,
+  tags: recordOf(text),
+  agoMs: number,
+  isReplaced: flag,
 });
 
 const readWarning = shape<PastWarning>({

@@ -150,13 +150,16 @@ class Search {
 
   #addVisit({ name }: ListedNode, visit: Visit): void {
     this.#visits.set(name, visit);
-    for (const failed of visit.status?.failed ?? []) {
-      if (this.#nodes.has(failed.name)) continue;
+    for (const { name: failed, address, hostname, tags } of visit.status?.failed ?? []) {
+      if (this.#nodes.has(failed)) continue;
+      const unknown = { metadata: new Uint8Array(0), isDraining: false };
       this.#note({
-        name: failed.name,
-        ...addressIn(failed.address),
+        name: failed,
+        ...addressIn(address),
         state: 'dead',
-        ...NOTHING_KNOWN,
+        hostname,
+        tags,
+        ...unknown,
       });
     }
   }
@@ -283,7 +286,6 @@ function addressIn(text: string): Address {
   return { host: '', port: 0 };
 }
 
-const NOTHING_KNOWN = { metadata: new Uint8Array(0), hostname: '', tags: {}, isDraining: false };
 const SILENT = {
   roundTripMs: null,
   status: null,

@@ -84,7 +84,7 @@ test('a killed member is a finding until it is replaced, and listed until it is 
     /^cured: failed and replaced by new members: d1$/m,
   );
   const listed = await shop.run(['members']);
-  assert.match(listed.output, /^d1 .* dead .* failed \d min ago, replaced/m);
+  assert.match(listed.output, /^d1 .* dead .* failed \d min ago, replaced +host$/m);
   assert.equal(listed.exitCode, 0);
   const { output: events } = await shop.run(['events']);
   assert.match(events, /Z {2}fail +d1 {2}\(2 members\)\n.*Z {2}join +d4 /);
@@ -172,7 +172,8 @@ slow(
       }
     };
     void (async () => {
-      for await (const message of orders(3).watch()) if (faults.last && message) await pause(2_000);
+      for await (const message of orders(3).watch())
+        if (faults.last && message.from === 'd1') await pause(2_000);
     })();
     void repeat(200, () => faults.last && orders(1).publish('x'.repeat(50_000)));
     void repeat(5_000, () => faults.last && shop.node(2).runtime.pause(600));
@@ -221,6 +222,21 @@ test('watch moves on when the machine of its member vanishes', async () => {
   assert.match(output, /before.*\n=\n\+ shop flags after/);
   assert.equal(told[0], 'note: d1 has stopped; watching at d2');
   await shop.close();
+});
+
+test('top and events --follow carry on when their seed stops', async () => {
+  for (const [args, expected] of [
+    [['top'], /2 members: 1 alive, 1 dead/],
+    [['events', '--follow'], /^\S+ +join +d1 [^]*\n\S+ +fail +d1 {2}\(d2\)\n$/],
+  ] as const) {
+    const shop = await Shop.of(2);
+    shop.clock.schedule(3_000, () => void shop.node(1).db.close());
+    shop.clock.schedule(20_000, () => void shop.node(2).db.close());
+    const { output, exitCode } = await shop.run(args, { columns: 100 });
+    assert.match(output, expected);
+    assert.equal(exitCode, 3);
+    await shop.close();
+  }
 });
 
 test('presence lists topics and decodes users, without those who left', async () => {

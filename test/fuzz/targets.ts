@@ -3,6 +3,7 @@ import { channelTargets } from './targets/channels.ts';
 import { goTargets } from './targets/go.ts';
 import { lookupTargets } from './targets/lookups.ts';
 import { nodeTargets } from './targets/nodes.ts';
+import { operatorTargets } from './targets/operators.ts';
 import { packetTargets } from './targets/packets.ts';
 import { streamTargets } from './targets/streams.ts';
 import { storeTargets } from './targets/store.ts';
@@ -24,5 +25,6 @@ export function allTargets(): FuzzTarget[] {
     ...lookupTargets(),
     ...nodeTargets(),
     ...storeTargets(),
+    ...operatorTargets(),
   ];
 }

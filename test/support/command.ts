@@ -81,8 +81,9 @@ export async function settleFully<T>({ clock }: MemberCluster, promise: Promise<
   const mark = (): boolean => (wait.isOver = true);
   promise.then(mark, mark);
   const limit = clock.now() + 3_600_000;
-  for (await turn(); !wait.isOver; await turn()) {
+  for (;;) {
+    await turn();
+    if (wait.isOver) return promise;
     if (clock.now() > limit || !clock.runNext()) throw new Error('it did not end in virtual time');
   }
-  return promise;
 }

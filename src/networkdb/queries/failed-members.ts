@@ -1,4 +1,4 @@
-import { NO_BYTES, startOf } from '../../codec/index.ts';
+import { NO_BYTES, profileOf, startOf } from '../../codec/index.ts';
 import type { Member } from '../../memberlist/index.ts';
 import { formatAddress } from '../../runtime/index.ts';
 import type { Uses } from '../context.ts';
@@ -18,6 +18,9 @@ export interface FailedMember {
   readonly name: string;
   /** `host:port` or `[v6]:port`. */
   readonly address: string;
+  /** As it last announced them. */
+  readonly hostname: string;
+  readonly tags: Readonly<Record<string, string>>;
   /** Time since the failure. */
   readonly agoMs: number;
   /** Whether a new member has taken its place. */
@@ -79,7 +82,10 @@ export class FailedMembers {
     const now = this.#state.clock.now();
     return [...this.#failures]
       .filter(([name]) => this.#state.nodes.isFailed(name))
-      .map(([name, { at, ...failure }]) => ({ name, ...failure, agoMs: Math.round(now - at) }))
+      .map(([name, { at, ...failure }]) => {
+        const { hostname, tags } = profileOf(this.#state.nodes.get(name)?.metadata ?? NO_BYTES);
+        return { name, hostname, tags, ...failure, agoMs: Math.round(now - at) };
+      })
       .sort((a, b) => Number(a.isReplaced) - Number(b.isReplaced) || a.agoMs - b.agoMs);
   }
 

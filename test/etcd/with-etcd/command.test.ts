@@ -9,7 +9,7 @@ import { EtcdServer } from '../../support/etcd/etcd-server.ts';
 import { withEtcd } from '../../support/etcd/with-etcd.ts';
 
 /*
- * Tests `networkdb nodes` against a real etcd.
+ * Tests `networkdb nodes` and `forget` against a real etcd.
  */
 
 withEtcd('nodes lists registered nodes, including those that are down', async (t) => {
@@ -31,6 +31,21 @@ withEtcd('nodes lists registered nodes, including those that are down', async (t
   assert.equal(await run(down.terminal), 1);
   const { nodes } = JSON.parse(down.output()) as { nodes: { name: string; status: string }[] };
   assert.deepEqual([nodes[0]?.name, nodes[0]?.status], ['n1', 'down']);
+  const stale = recordingTerminal(['nodes', `${server.url}/shop`, '--stale']);
+  await run(stale.terminal);
+  assert.match(stale.output(), /possibly out of date/);
+  await using other = await NetworkDB.create({ bindAddress: '127.0.0.1', bindPort: 0 });
+  const seed = `127.0.0.1:${other.localMember.port}`;
+  const forget = recordingTerminal([
+    'forget',
+    'n1',
+    '--seed',
+    seed,
+    '--etcd',
+    `${server.url}/shop`,
+  ]);
+  assert.equal(await run(forget.terminal), 0);
+  assert.equal((await store.nodes()).length, 0);
 });
 
 withEtcd('nodes prints a usage hint for a missing or invalid etcd URL', async () => {
