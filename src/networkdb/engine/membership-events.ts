@@ -122,7 +122,7 @@ function nodeJoined(parts: EngineParts, node: ClusterNode): void {
     state.replica.renew(known, node);
     known.isMember = true;
     if (known.state === 'active') return;
-    parts.links.memberBack(node.name);
+    parts.links.memberBack(node.name, isRestart);
     if (isRestart) state.replica.restart(node.name);
     state.replica.activate(known);
     state.logger.info(described(node), 'tables: node is back');

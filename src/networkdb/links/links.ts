@@ -1,5 +1,11 @@
 import type { LaneId, LaneKind } from '../../codec/index.ts';
-import { decodeLinkGreeting, LinkRecordWriter, parseLaneKey } from '../../codec/index.ts';
+import {
+  decodeLinkGreeting,
+  LANE,
+  laneId,
+  LinkRecordWriter,
+  parseLaneKey,
+} from '../../codec/index.ts';
 import type { StandingAcceptor } from '../../memberlist/index.ts';
 import type { Timer, Waiter, WaitOptions } from '../../runtime/index.ts';
 import { randomBelow } from '../../runtime/index.ts';
@@ -38,6 +44,8 @@ export class Links {
   readonly #unreachable = new Map<string, Timer>();
   /** Members that have left, with the timer that ends their link. */
   readonly #leaving = new Map<string, Timer>();
+  /** Failed members that may still hold their end of a link that has ended here. */
+  readonly #abandoned = new Set<string>();
   readonly #beforeFlush = new Set<() => void>();
   readonly #toFlush = new Set<Link>();
   #process: number | null = null;
@@ -156,12 +164,19 @@ export class Links {
   /** Ends a member's link. One that left may still be sending its last items, so it gets a moment. */
   memberGone(member: string, hasLeft: boolean): void {
     this.#stopTimer(this.#leaving, member);
+    if (this.#links.has(member)) this.#abandoned.add(member);
+    for (const name of this.#abandoned) {
+      if (!this.#state.nodes.isFailed(name)) this.#abandoned.delete(name);
+    }
     const end = (): void => this.#links.get(member)?.end('gone');
     if (hasLeft) this.#startTimer(this.#leaving, member, LEAVING_MS, end);
     else end();
   }
 
-  memberBack(member: string): void {
+  /** Shows a returning member the new link at once. Otherwise its next item would go to the old one, and be in doubt. */
+  memberBack(member: string, isRestart: boolean): void {
+    const mustGreet = this.#abandoned.delete(member) && !isRestart && this.supports(member);
+    if (mustGreet) this.send(member, GREETING_LANE, []);
     this.#stopTimer(this.#unreachable, member);
     this.#stopTimer(this.#leaving, member);
   }
@@ -292,6 +307,8 @@ export class Links {
   }
 }
 
+/** Its items mean nothing, and only make the link open. */
+const GREETING_LANE = laneId(LANE.notices, '', 'back');
 /** A record is sealed before the next one begins, so all nodes of a process share one buffer. */
 const WRITER = new LinkRecordWriter();
 /** What may wait on one link, for callers that do not wait for room. */

@@ -153,6 +153,16 @@ test('an idle link closes its connection, resumes without loss, and is released 
   assert.deepEqual([a.links.stats(), b.links.stats(), a.lost, b.lost], [{}, {}, [], []]);
 });
 
+test('a member that returns learns of the new link before it sends on the old one', async () => {
+  const [wires, a, b] = pair();
+  a.links.send('b', X, numbered(1));
+  await wires.run(500, 5);
+  b.links.memberGone('a', false);
+  b.links.memberBack('a', false);
+  await wires.run(500, 5);
+  assert.deepEqual([a.links.isOpen('b'), a.counters.get('links.opened'), a.lost], [true, 2, []]);
+});
+
 test('above 64 MiB the largest lane is dropped, and the others stay', async () => {
   const [wires, a, b] = pair();
   const large = numbered(1, 1_000_000);

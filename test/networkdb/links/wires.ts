@@ -59,7 +59,7 @@ export class Wires {
       ...{ clock, random, counters, localName, logger: silentLogger },
       life: new Lifecycle(clock),
       waiters: new Waiters(clock),
-      nodes: { announces: () => true },
+      nodes: { announces: () => true, isFailed: () => true },
       membership: { maxStreamMessageBytes: 4_000_000, openStream },
     } as unknown as TableContext);
     const end: End = { links, counters, received: [], lost: [] };
