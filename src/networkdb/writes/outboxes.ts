@@ -36,6 +36,9 @@ const WATCH_MS = 1_000;
 const OPENING_MS = 500;
 const REDIAL_MS = 60_000;
 
+/** More writes wait until the dial ends. It is probably slow from overload, which packets would make worse. */
+const MAX_HANDED_BACK = 250;
+
 /** Maximum number of gossiped writes that are remembered per network. */
 const MAX_GOSSIPED = 256;
 
@@ -108,7 +111,8 @@ export class Outboxes implements OutboxOwner {
       if (waitedMs < REDIAL_MS) return false;
       outbox.dialledAt = clock.now();
       life.after(OPENING_MS, () => {
-        if (this.links.isOpen(member)) outbox.dialledAt = -Infinity;
+        const queued = [...outbox.lanes.values()].reduce((sum, { queue }) => sum + queue.length, 0);
+        if (this.links.isOpen(member) || queued > MAX_HANDED_BACK) outbox.dialledAt = -Infinity;
         else this.#streams.abandonSmall(outbox);
       });
     }
