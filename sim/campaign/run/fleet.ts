@@ -177,7 +177,8 @@ export class Fleet {
         if (others.length > 0)
           await vessel.node.db.join(settings.usesNames ? [SEED_NAME] : vessel.seeds);
         vessel.isMember = true;
-        return this.record({ kind: 'member' }, vessel);
+        this.record({ kind: 'member' }, vessel);
+        return;
       } catch {
         this.count('joins that failed');
         await world.sleep(JOIN_AGAIN_MS);
