@@ -67,7 +67,7 @@ const EVENTS: Weights = [
   ['clog', 5],
   ['dns', 4],
   ['pause', 5],
-  ['crash', 5],
+  ['crash', 7],
   ['vanish', 4],
   ['leave', 7],
   ['start', 6],
@@ -75,11 +75,11 @@ const EVENTS: Weights = [
   ['twin', 3],
   ['deploy', 3],
   ['blackout', 3],
-  ['idle', 4],
+  ['idle', 6],
   ['clockRate', 3],
   ['clockJump', 3],
   ['date', 3],
-  ['forge', 8],
+  ['forge', 12],
   ['rotate', 18],
   ['rekey', 6],
   ['revoke', 4],
@@ -92,6 +92,9 @@ export const CALM_KINDS: readonly StepKind[] = ['knock', 'stray', 'leak'];
 const AT_MOST: Partial<Record<StepKind, number>> = {
   ...{ burst: 4, flood: 1, deploy: 1, blackout: 2, idle: 1, isolate: 3, rekey: 3, revoke: 1 },
 };
+
+/** The `key` of the largest burst to a table with `lifetime: 'owner'`. */
+const OWNED_BURST = 7;
 
 /** The steps of a run. */
 export function scriptOf(stage: Stage, below: Below): readonly Step[] {
@@ -153,10 +156,23 @@ class Script {
       if (this.#oneIn(2)) return;
       this.#sleep(0, 3_000);
       this.add('sweep', burst);
-      if (!this.#stage.isOn('idle')) return;
+    },
+    // A failure comes when everybody has forgotten the deletes of a burst.
+    idle: () => {
+      if (this.#oneIn(3)) return void this.add('idle');
+      const burst = this.add('burst', { key: OWNED_BURST, other: 1 });
+      this.#sleep(1_000, 1_000);
+      this.add('sweep', burst);
       this.#sleep(2_000, 1_000);
       this.add('idle');
-      this.add('crash');
+      this.add('crash', { node: burst.node + 1 });
+      this.#sleep(8_000, 4_000);
+    },
+    // Only a restart shows what a second start has done to the file.
+    twin: () => {
+      this.add('twin');
+      this.#sleep(4_000, 2_000);
+      this.add('blackout');
     },
     // The key is written again while the flush waits, and the writer may die as soon as it is told.
     flush: () => {
@@ -174,7 +190,7 @@ class Script {
       if (this.#oneIn(2)) this.add('start');
     },
     bounce: () => {
-      this.add('burst', { key: 7, other: 1 });
+      this.add('burst', { key: OWNED_BURST, other: 1 });
       this.#sleep(1_200, 1_000);
       this.add('bounce');
     },
