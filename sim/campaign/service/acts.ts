@@ -82,7 +82,7 @@ export function perform(
 export async function arrive(service: Service, network: string, draw: number): Promise<void> {
   const isPatient = draw % 2 === 0;
   const site = await service.enter(network, isPatient, draw >> 1);
-  if (site === null) return;
+  if (site === null || service.site(network) !== site) return;
   const { caller } = service;
   // Several writes at once may reach others before they know that their owner is on the network.
   const count = isPatient ? 1 : 1 + ((draw >> 2) % 4);

@@ -68,7 +68,9 @@ export class Service {
     return this.#watches;
   }
 
+  /** Null unless it is on the network, and can still work there. */
   site(network: string | undefined): Site | null {
+    if (this.#isStopping) return null;
     return this.#sites.get(network ?? '') ?? null;
   }
 

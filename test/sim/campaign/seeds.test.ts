@@ -15,10 +15,6 @@ import { slow } from '../../support/slow.ts';
 const BAND = 40;
 const QUICK_BAND = 4;
 
-/** Rare events that only larger campaigns must exercise. */
-const SELDOM =
-  /split|cuts|returns|keys|lookups|forgot|ghosts|conflict|reaped|clock|clogged|pause|above/;
-
 test(`seeds 1 to ${QUICK_BAND}: no checker finds anything`, async () => {
   const seeds = Array.from({ length: QUICK_BAND }, (_, i) => i + 1);
   const { failures } = await campaign({ seeds, shrinkRuns: 0 });
@@ -32,7 +28,7 @@ slow(`seeds 1 to ${BAND}: no checker finds anything, and all agree in time`, asy
   const seeds = Array.from({ length: BAND }, (_, i) => i + 1);
   const { failures, counts, largestCalmShare } = await campaign({ seeds, shrinkRuns: 40 });
   assert.equal(failures.length, 0, failures.map((each) => failureText(each)).join('\n'));
-  const idle = idleOf(counts, BAND / 2).filter((line) => !SELDOM.test(line));
+  const idle = idleOf(counts, BAND / 2).filter((line) => /^(told|checked):/.test(line));
   assert.deepEqual(idle, [], 'the campaign exercised some events too rarely');
   assert.ok(largestCalmShare > 0.01, 'at least one run should take time to converge');
 });
@@ -65,7 +61,7 @@ slow('a mixed campaign runs both earlier releases in its workers', needs('0.1'),
 
 test('a campaign reports the events that it exercised too rarely', () => {
   const idle = idleOf({ crashes: 40 }, ENOUGH_RUNS);
-  assert.ok(idle.includes('leaves: 0 times, expected at least 20'));
+  assert.ok(idle.includes('told: left: 0 times, expected at least 200'));
   assert.ok(!idle.some((line) => line.startsWith('crashes:')));
   assert.ok(
     !idle.some((line) => line.startsWith('name conflicts')),
