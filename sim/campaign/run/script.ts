@@ -235,6 +235,13 @@ class Script {
     vanish: () => this.#fault('vanish', {}, 'start'),
     split: () => this.#fault('split', {}, 'heal'),
     cut: () => this.#fault('cut', {}, 'heal'),
+    rotate: () => {
+      for (let i = 0; i < 3; i += 1) {
+        this.add('rotate');
+        this.#act();
+        this.#sleep(10, 300);
+      }
+    },
     cron: () => {
       for (let i = this.#below(3); i >= 0; i -= 1) {
         this.add('cron');

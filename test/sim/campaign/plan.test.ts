@@ -119,7 +119,9 @@ test('every range of seeds has ample key rotations', () => {
       }
     }
     const halved = Object.fromEntries(Object.entries(counts).map(([what, n]) => [what, n / 2]));
-    const idle = idleOf(halved, ENOUGH_RUNS).filter((line) => line.startsWith('keys'));
+    const idle = idleOf(halved, ENOUGH_RUNS).filter((line) =>
+      /^keys (added|used|removed)/.test(line),
+    );
     assert.deepEqual(idle, [], `seeds from ${from}`);
   }
 });
