@@ -12,6 +12,8 @@ interface Head {
   /** The longest stall of the event loop since the start, and the age of the latest. */
   readonly stalls: { readonly longestMs: number; readonly agoMs: number };
   readonly lastMinute: { readonly share: number; readonly longestMs: number } | null;
+  /** The latest stall of half a second or more; null if there was none. */
+  readonly lastLong: { readonly stallMs: number; readonly agoMs: number } | null;
   readonly members: number;
   readonly membersChecksum: number | null;
   readonly hasLeft: boolean;
@@ -113,6 +115,7 @@ const readHead = shape<Head>({
   loopDelayMs: number,
   stalls: shape({ longestMs: number, agoMs: number }),
   lastMinute: optional(shape({ share: number, longestMs: number })),
+  lastLong: optional(shape({ stallMs: number, agoMs: number })),
   members: number,
   membersChecksum: optional(number),
   hasLeft: flag,

@@ -22,6 +22,8 @@ export class LoopHealth {
   lastStallAt = 0;
   /** Whether timers must keep running for stalls to be detected. Set by {@link observedClock}. */
   needsTimers = false;
+  /** The latest stall of half a second or more. */
+  lastLong: { readonly endedAt: number; readonly stallMs: number } | null = null;
   /** The stalls that ended within the last minute. */
   #recent: { readonly endedAt: number; readonly stallMs: number }[] = [];
   readonly #onStall: (stallMs: number, now: number) => void;
@@ -39,6 +41,7 @@ export class LoopHealth {
     this.stalls.count += 1;
     this.stalls.longestMs = Math.max(this.stalls.longestMs, stallMs);
     this.#recent = this.#recent.filter(({ endedAt }) => ranAt - endedAt < MINUTE_MS);
+    if (stallMs >= LONG_STALL_MS) this.lastLong = { endedAt: ranAt, stallMs };
     this.#recent.push({ endedAt: ranAt, stallMs });
     this.#onStall(stallMs, ranAt);
   }
@@ -80,4 +83,5 @@ export function observedClock(clock: Clock, health: LoopHealth): Clock {
 
 /** Minimum lateness that counts as a stall. Anything less is normal jitter in a busy process. */
 const STALL_MS = 100;
+const LONG_STALL_MS = 500;
 const MINUTE_MS = 60_000;

@@ -21,6 +21,7 @@ export function statusReporter(
 
   function* lines(loopDelayMs: number): Generator<AnswerLine, void> {
     const { healthScore, limits, members, refusedBy, suspects } = collectStats(context);
+    const { lastLong } = loopHealth;
     const now = clock.now();
     const { probe, gossip, suspicion } = config;
     yield {
@@ -30,6 +31,7 @@ export function statusReporter(
       loopDelayMs: Math.round(loopDelayMs),
       stalls: { ...loopHealth.stalls, agoMs: Math.round(now - loopHealth.lastStallAt) },
       lastMinute: loopHealth.lastMinute(now),
+      lastLong: lastLong && { stallMs: lastLong.stallMs, agoMs: now - lastLong.endedAt },
       healthScore,
       members,
       membersChecksum: namesChecksum(table.all().filter(isMember)),

@@ -14,7 +14,7 @@ export function findStalls(members: readonly Answered[]): Finding[] {
   const fix =
     'find long synchronous work in that process (node --cpu-prof) and move it into a worker thread';
   return members.flatMap(({ name, status }): Finding | [] => {
-    const { loopDelayMs, stalls, lastMinute } = status;
+    const { loopDelayMs, stalls, lastMinute, lastLong } = status;
     const recentMs = lastMinute?.longestMs ?? (stalls.agoMs < MINUTE_MS ? stalls.longestMs : 0);
     const longestMs = Math.max(recentMs, loopDelayMs);
     const share = lastMinute?.share ?? 0;
@@ -23,8 +23,8 @@ export function findStalls(members: readonly Answered[]): Finding[] {
       const part = lastMinute === null ? '' : `, ${Math.ceil(100 * share)} % of the last minute`;
       return { code: 'stall', problem: `${loop} stalls: up to ${duration(longestMs)}${part}`, fix };
     }
-    if (stalls.longestMs < LONG_STALL_MS || stalls.agoMs >= RECENT_MS) return [];
-    const problem = `${loop} stalled for up to ${duration(stalls.longestMs)}, last ${duration(stalls.agoMs)} ago`;
+    if (lastLong === null || lastLong.agoMs >= RECENT_MS) return [];
+    const problem = `${loop} stalled for ${duration(lastLong.stallMs)}, ${duration(lastLong.agoMs)} ago`;
     return { code: 'stall', problem, fix, isCured: true };
   });
 }
