@@ -61,6 +61,6 @@ test('counter names are found in every form that the code uses', () => {
   ].join('\n');
   const found = counterNames([{ path: 'src/memberlist/a.ts', text }]);
   assert.deepEqual(found, ['a computed name: name', 'a.b', 'c.d', 'e.f', 'g.*']);
-  const table = '| `a.b` | x |\n| `g.*`  | y |\n| `WARN_X` | z |\n| a | `b.c` |\n';
-  assert.deepEqual(documentedCounters({ path: 'doc', text: table }), ['a.b', 'g.*']);
+  const table = '| `a.b`, `a.c` | x |\n| `g.*`  | y |\n| `WARN_X` | z |\n| a | `b.c` |\n';
+  assert.deepEqual(documentedCounters({ path: 'doc', text: table }), ['a.b', 'a.c', 'g.*']);
 });

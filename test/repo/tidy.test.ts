@@ -154,15 +154,15 @@ test('every error code is documented, and nothing else is', () => {
 });
 
 test('a missing, unknown, duplicate or incomplete error entry is found', () => {
-  const full = (code: string): string => `| \`${code}\` | now | unchanged | no |`;
+  const full = (code: string): string => `| \`${code}\` | now | no |`;
   const check = (...lines: string[]): string[] =>
     checkErrorDocs(['ERR_A'], sample('doc', ...lines));
   assert.deepEqual(check('# Errors', '', full('ERR_A')), []);
   assert.equal(check('# Errors').length, 1);
   assert.equal(check(full('ERR_A'), full('ERR_B')).length, 1);
   assert.equal(check(full('ERR_A'), full('ERR_A')).length, 1);
-  assert.equal(check('| `ERR_A` | now | unchanged |').length, 1);
-  assert.equal(check('| `ERR_A` | | unchanged | no |').length, 1);
+  assert.equal(check('| `ERR_A` | now |').length, 1);
+  assert.equal(check('| `ERR_A` | | no |').length, 1);
 });
 
 test('there are no to-do markers or machine-specific paths', () => {

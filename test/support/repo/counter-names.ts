@@ -36,5 +36,6 @@ function namesIn(expression: ts.Expression): string[] {
 
 /** Returns the counter names in the first column of a document's tables. */
 export function documentedCounters(doc: SourceFile): string[] {
-  return [...doc.text.matchAll(/^\| *`([a-z][\w.*]*)` *\|/gm)].map(([, name]) => name as string);
+  const cells = doc.text.match(/(?<=^\| *)(`[a-z][\w.*]*`,? *)+(?=\|)/gm) ?? [];
+  return cells.flatMap((cell) => cell.match(/[\w.*]+/g) ?? []);
 }

@@ -217,7 +217,7 @@ function ambientName(node: ts.Node): string | null {
   return isUse ? node.text : null;
 }
 
-const COLUMNS = ['when', 'state', 'retry'];
+const COLUMNS = ['when', 'retry'];
 
 /** Finds undocumented error codes, and unknown, duplicate or incomplete entries. */
 export function checkErrorDocs(codes: readonly string[], doc: SourceFile): string[] {
