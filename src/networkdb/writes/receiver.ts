@@ -32,7 +32,15 @@ import type { Outboxes } from './outboxes.ts';
  */
 
 type Context = Uses<
-  'attachments' | 'clock' | 'drop' | 'forgotten' | 'life' | 'options' | 'slices' | 'store'
+  | 'attachments'
+  | 'clock'
+  | 'drop'
+  | 'expiry'
+  | 'forgotten'
+  | 'life'
+  | 'options'
+  | 'slices'
+  | 'store'
 >;
 
 /** Merges a write into the tables. */
@@ -164,7 +172,7 @@ export class WriteReceiver {
   /** Applies an event, unless it is only offered. @returns whether we now have it, or a write that beats it */
   #isHeld(from: string, event: TableEventReader, kind: WritesItem['kind']): boolean {
     const isOffer = kind === WRITES_KIND.offer;
-    const { attachments, forgotten, options, store } = this.#state;
+    const { attachments, expiry, forgotten, options, store } = this.#state;
     if (!isOffer) {
       const { putCount } = store;
       this.#apply(event, kind === WRITES_KIND.relayed ? RELAYED : { path: 'link', sender: from });
@@ -180,6 +188,8 @@ export class WriteReceiver {
       if (order === 0 && isOffer) return compareKept(keepBytes(digestOf(held)), event.value) === 0;
       if (order === 0) return compareVersions(held, event as EntryVersion) >= 0;
     }
+    // It has ended by our date, and nothing older stands in its place. An offer does not show the deadline.
+    if (held === undefined && !isOffer && expiry.isOver(space, event as EntryVersion)) return true;
     if (isLasting(space))
       return held === undefined && isDeleted && forgotten.isForgotten(space, time);
     // An entry that beat the sender's write is gone here, together with its owner.

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { utf8 } from '../../../src/index.ts';
 import { counted, fill, memberOf, withMembers } from './members.ts';
 
 const TIMEOUT = { code: 'ERR_TIMEOUT' };
@@ -131,4 +132,15 @@ test('a flush refuses wrong values of majorityOf and tables', async () => {
       await assert.rejects(network.flush(options as never), { code: 'ERR_ARGUMENT_INVALID' });
     }
   });
+});
+
+test('a member by whose date an entry has long expired does not hold up a flush', async () => {
+  for (const lifetime of ['owner', 'network'] as const) {
+    await withMembers(2, async (_, [a, b]) => {
+      b.node.setDateOffset(86_400_000);
+      a.network.table('leases', utf8(), { lifetime, ttlMs: 2_000 }).set('key', 'value');
+      const { holders } = await a.network.flush({ timeoutMs: 2_000 });
+      assert.deepEqual(holders, [b.node.name]);
+    });
+  }
 });
