@@ -68,38 +68,41 @@ test('seeds that never met are a split, and a seed with another key is named', a
   await shop.close();
 });
 
-test('a killed member is a finding until it is replaced, and listed until it is forgotten', async () => {
-  const shop = await Shop.of(3);
-  await shop.kill(1);
-  await shop.sleep(FIVE_MINUTES);
-  assert.match(
-    (await shop.run(['status'])).output,
-    /\n {2}d1 at \S+ is dead for 4 min: nobody listens/,
-  );
-  await shop.add();
-  await shop.sleep(2_000);
-  await assertFine(shop);
-  assert.match(
-    (await shop.run(['doctor'])).output,
-    /^cured: failed and replaced by new members: d1$/m,
-  );
-  const listed = await shop.run(['members']);
-  assert.match(listed.output, /^d1 .* dead .* failed \d min ago, replaced +host$/m);
-  assert.equal(listed.exitCode, 0);
-  const { output: events } = await shop.run(['events']);
-  assert.match(events, /Z {2}fail +d1 {2}\(2 members\)\n.*Z {2}join +d4 /);
-  assert.equal(events.match(/ join +d2 /g)?.length, 1);
-  assert.equal((await shop.run(['forget', 'd1'])).output, 'd1 was forgotten by 2 members\n');
-  assert.doesNotMatch((await shop.run(['members'])).output, /^d1/m);
-  // Seeds are called again whatever the members remember.
-  for (const at of [2, 3, 4]) shop.node(at).db.setBootstrap([]);
-  let calls = 0;
-  shop.network.dropDial = (_from, to) => (calls += Number(to.host === '10.1.0.1')) < 0;
-  await shop.sleep(30_000);
-  assert.equal(calls, 0);
-  assert.match((await shop.run(['forget', 'd1'])).told.join(), /no failed member "d1"/);
-  await shop.close();
-});
+slow(
+  'a killed member is a finding until it is replaced, and listed until it is forgotten',
+  async () => {
+    const shop = await Shop.of(3);
+    await shop.kill(1);
+    await shop.sleep(FIVE_MINUTES);
+    assert.match(
+      (await shop.run(['status'])).output,
+      /\n {2}d1 at \S+ is dead for 4 min: nobody listens/,
+    );
+    await shop.add();
+    await shop.sleep(2_000);
+    await assertFine(shop);
+    assert.match(
+      (await shop.run(['doctor'])).output,
+      /^cured: failed and replaced by new members: d1$/m,
+    );
+    const listed = await shop.run(['members']);
+    assert.match(listed.output, /^d1 .* dead .* failed \d min ago, replaced +host$/m);
+    assert.equal(listed.exitCode, 0);
+    const { output: events } = await shop.run(['events']);
+    assert.match(events, /Z {2}fail +d1 {2}\(2 members\)\n.*Z {2}join +d4 /);
+    assert.equal(events.match(/ join +d2 /g)?.length, 1);
+    assert.equal((await shop.run(['forget', 'd1'])).output, 'd1 was forgotten by 2 members\n');
+    assert.doesNotMatch((await shop.run(['members'])).output, /^d1/m);
+    // Seeds are called again whatever the members remember.
+    for (const at of [2, 3, 4]) shop.node(at).db.setBootstrap([]);
+    let calls = 0;
+    shop.network.dropDial = (_from, to) => (calls += Number(to.host === '10.1.0.1')) < 0;
+    await shop.sleep(30_000);
+    assert.equal(calls, 0);
+    assert.match((await shop.run(['forget', 'd1'])).told.join(), /no failed member "d1"/);
+    await shop.close();
+  },
+);
 
 slow('a deploy that starts each new member first and kills the old one ends healthy', async () => {
   const shop = await Shop.of(3);
@@ -210,7 +213,7 @@ slow(
   },
 );
 
-test('watch moves on when the machine of its member vanishes', async () => {
+slow('watch moves on when the machine of its member vanishes', async () => {
   const shop = await Shop.of(2);
   shop.flags(2).set('before', 1);
   shop.clock.schedule(2_000, () => {
@@ -224,7 +227,7 @@ test('watch moves on when the machine of its member vanishes', async () => {
   await shop.close();
 });
 
-test('top and events --follow carry on when their seed stops', async () => {
+slow('top and events --follow carry on when their seed stops', async () => {
   for (const [args, expected] of [
     [['top'], /2 members: 1 alive, 1 dead/],
     [['events', '--follow'], /^\S+ +join +d1 [^]*\n\S+ +fail +d1 {2}\(d2\)\n$/],

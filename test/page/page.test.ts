@@ -8,6 +8,7 @@ import { pageOfMembers } from '../../src/page/describe.ts';
 import type { EntriesAnswer, View, ViewAnswer, ViewMember } from '../../src/page/view.ts';
 import { settleFully } from '../support/command.ts';
 import { Shop } from '../support/shop.ts';
+import { slow } from '../support/slow.ts';
 
 /*
  * Tests the data of the page. `page-in-chromium.ts` tests what a browser makes of it.
@@ -48,24 +49,29 @@ test('keys and values stay hidden unless asked for, also in findings', async () 
   await shop.close();
 });
 
-test('entries come in pages, from a member on their network, with invisible characters spelled out', async () => {
-  const shop = await Shop.of(2);
-  const other = await shop.settle(shop.node(2).db.joinNetwork('other'));
-  const table = other.table('a&b\u202e', json());
-  for (let at = 1_000; at < 2_200; at += 1)
-    table.set(`\u202e${at}`, 'x'.repeat(at === 2_199 ? 5_000 : 1));
-  const handler = diagnostics(shop.node(1).db, { showValues: true });
-  const [listed] = (await viewOf(shop, handler)).tables;
-  assert.equal(listed?.table, 'a&b\\u{202e}');
-  const read = async (more: string) =>
-    JSON.parse(await get(shop, handler, `/entries.json?${listed.query}&${more}`)) as EntriesAnswer;
-  const first = await read('');
-  assert.deepEqual([first.member, first.entries.length], ['d2', 50]);
-  assert.equal((await read(first.next!)).entries[0]?.key, '\\u{202e}1050');
-  const { entries, next } = await read('search=2199');
-  assert.deepEqual([entries.length, entries[0]?.isCut, next], [1, true, null]);
-  await shop.close();
-});
+slow(
+  'entries come in pages, from a member on their network, with invisible characters spelled out',
+  async () => {
+    const shop = await Shop.of(2);
+    const other = await shop.settle(shop.node(2).db.joinNetwork('other'));
+    const table = other.table('a&b\u202e', json());
+    for (let at = 1_000; at < 2_200; at += 1)
+      table.set(`\u202e${at}`, 'x'.repeat(at === 2_199 ? 5_000 : 1));
+    const handler = diagnostics(shop.node(1).db, { showValues: true });
+    const [listed] = (await viewOf(shop, handler)).tables;
+    assert.equal(listed?.table, 'a&b\\u{202e}');
+    const read = async (more: string) =>
+      JSON.parse(
+        await get(shop, handler, `/entries.json?${listed.query}&${more}`),
+      ) as EntriesAnswer;
+    const first = await read('');
+    assert.deepEqual([first.member, first.entries.length], ['d2', 50]);
+    assert.equal((await read(first.next!)).entries[0]?.key, '\\u{202e}1050');
+    const { entries, next } = await read('search=2199');
+    assert.deepEqual([entries.length, entries[0]?.isCut, next], [1, true, null]);
+    await shop.close();
+  },
+);
 
 test('viewers share one survey, and a page that nobody opens asks nothing', async () => {
   const shop = await Shop.of(2);
