@@ -116,7 +116,7 @@ slow('runs stay about a period apart while members with skewed clocks are replac
   }
 });
 
-test('a backup keeps the rhythm of a runner that is gone', async () => {
+slow('a backup keeps the rhythm of a runner that is gone', async () => {
   await simulate({ seed: 1, nodes: 2 }, async (world) => {
     const job = new Job(world);
     await job.interval(world.node('n1'), 3_300);
@@ -144,7 +144,7 @@ test('a late run does not suppress the next punctual one, even if it is the firs
   }
 });
 
-test('a member that is most of a period late does not repeat the run', async () => {
+slow('a member that is most of a period late does not repeat the run', async () => {
   await simulate({ seed: 1, nodes: 2 }, async (world) => {
     const job = new Job(world);
     await Promise.all(world.nodes.map((node) => job.cron(node)));
@@ -165,7 +165,7 @@ test('a job that blocks its process runs once', async () => {
   });
 });
 
-test('a draining member hands its task over, and misses no run', async () => {
+slow('a draining member hands its task over, and misses no run', async () => {
   await simulate({ seed: 1, nodes: 2 }, async (world) => {
     const job = new Job(world);
     await Promise.all(world.nodes.map((node) => job.cron(node)));
@@ -179,7 +179,7 @@ test('a draining member hands its task over, and misses no run', async () => {
   });
 });
 
-test('a claim passes a backlog of writes to other tables', async () => {
+slow('a claim passes a backlog of writes to other tables', async () => {
   await simulate({ seed: 1, nodes: 2 }, async (world) => {
     const job = new Job(world);
     job.blockMs = 2_000;
