@@ -18,6 +18,7 @@ const app = await Application.bootstrap(
     entryPoints: subpaths.map(([, target]) => sourceOf(target)),
     readme: `${STAGE}/README.md`,
     customCss: 'scripts/site/site.css',
+    markdownItOptions: { linkify: false }, // "socket.io" is a name, not an address
     disableSources: true,
     excludeExternals: true,
     excludeInternal: true,
@@ -61,5 +62,11 @@ app.converter.on(Converter.EVENT_END, ({ project }) => {
 
 const project = app.converter.convert(entries);
 app.validate(project);
+for (const type of project.getReflectionsByKind(ReflectionKind.Interface)) {
+  if (!type.name.endsWith('Options')) continue;
+  for (const option of type.getChildrenByKind(ReflectionKind.Property)) {
+    if (!option.hasComment()) app.logger.warn(`${option.getFriendlyFullName()} has no description`);
+  }
+}
 await app.generateDocs(project, 'site');
 if (app.logger.hasErrors() || app.logger.hasWarnings()) process.exitCode = 1;

@@ -43,7 +43,8 @@ export function optionsPage(program, entryFile) {
     }
   }
 
-  const intro = 'The options of other calls are under their types in the API reference.';
+  const intro =
+    'The options of other calls are under their types in the API reference.\n\n## General';
   visit(checker.getDeclaredTypeOfSymbol(root), '', intro);
   const parts = [...sections].map(
     ([group, { intro: text, options }]) =>

@@ -21,6 +21,7 @@ export interface EnvelopeOptions {
   readonly label: Uint8Array;
   /** Labels are stripped upstream. Incoming traffic that still has one is rejected. */
   readonly skipInboundLabelCheck?: boolean;
+  /** Random bytes for nonces and salts. */
   readonly entropy: EntropySource;
   /** Reject unencrypted traffic when the keyring has keys. */
   readonly verifyIncoming: boolean;

@@ -32,6 +32,7 @@ import { registeredSeeds } from './seeds.ts';
 
 /** Options for cancelling an iteration or a task. */
 export interface EndOptions {
+  /** Ends the call when it aborts. */
   readonly signal?: AbortSignal;
 }
 

@@ -14,11 +14,13 @@ export interface EtcdOptions {
   readonly prefix?: string;
   /** Credentials, if etcd requires them. Over `http:` they are sent only to this machine. */
   readonly user?: string;
+  /** The password of `user`. */
   readonly password?: string;
   /** PEM of the authority that signed the server's certificate. Default: those that Node trusts. */
   readonly ca?: string;
-  /** The client certificate and key in PEM, if etcd requires them. */
+  /** The client certificate in PEM, if etcd requires one. */
   readonly cert?: string;
+  /** The private key of `cert`, as PEM text. */
   readonly key?: string;
   /** Logs failures that the store retries. Silent by default. */
   readonly logger?: Logger;

@@ -206,6 +206,7 @@ export interface NetworkDBOptions extends Omit<MemberlistOptions, 'limits'> {
   readonly logging?: Partial<LoggingOptions>;
   /** Replication and retention of tables. */
   readonly tables?: Partial<TableTimings>;
+  /** Caps on what peers can make this node hold or do. */
   readonly limits?: Partial<MemberlistLimits & TableLimits>;
 }
 

@@ -16,6 +16,7 @@ export interface WorldOptions {
   readonly config: NetworkDBOptions;
   /** Settings of every link. */
   readonly network: Partial<LinkSettings>;
+  /** What the trace records. */
   readonly trace: TraceOptions;
   /** Whether checkers watch every node. Default false. */
   readonly checks?: boolean;

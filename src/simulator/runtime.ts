@@ -33,11 +33,13 @@ export interface MemoryRuntime {
 
 /** Options of {@link createMemoryRuntime}. */
 export interface MemoryRuntimeOptions {
+  /** The network that the runtime is on. */
   readonly network: MemoryNetwork;
   /** IP literal of the host it runs on. */
   readonly host: string;
   /** Seeds the process's random choices and entropy; any integer. */
   readonly seed: number;
+  /** Receives log lines. */
   readonly logger?: Logger;
   /** Its disk; empty by default. */
   readonly files?: MemoryFiles;

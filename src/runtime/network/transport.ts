@@ -78,6 +78,7 @@ export interface ListenOptions {
   readonly bindAddress: string;
   /** 0 picks a port that is free for both packets and streams. */
   readonly bindPort: number;
+  /** Caps on inbound streams. */
   readonly limits: StreamLimits;
 }
 

@@ -6,7 +6,7 @@ import { SeededRandom } from '../random.ts';
 /**
  * The system's entropy, for keys, nonces, salts and start ids.
  *
- * Each system request takes a few microseconds, a fifth of the cost of a small packet. So small requests
+ * A request to the system is a large part of the cost of a small packet. So small requests
  * are served from a pool. Each byte is used once and then erased from the pool.
  */
 export function nodeEntropy(): Entropy {
