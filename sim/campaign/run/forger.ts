@@ -5,7 +5,7 @@ import { utf8 } from '../../../src/networkdb/index.ts';
 import type { SimProcess } from '../../../src/simulator/index.ts';
 import { isPrivate } from '../promises/owned.ts';
 import { nth } from '../service/caller.ts';
-import type { Fleet, Vessel } from './fleet.ts';
+import type { Fleet } from './fleet.ts';
 import type { Step } from './script.ts';
 
 /**
@@ -31,12 +31,13 @@ export function startForger(fleet: Fleet): void {
 }
 
 /** The old peer sends a member a tombstone for another member's live key, often the newest. */
-export function forge(fleet: Fleet, victim: Vessel, { key: draw }: Step): void {
+export function forge(fleet: Fleet, { node, key: draw }: Step): void {
   const { vessels, forger, history, world } = fleet;
   const writes = history.of('wrote').filter((write) => isPrivate(write) && write.value !== null);
   const write = draw % 4 !== 0 ? writes.at(-1) : nth(writes, draw);
   const owner = vessels.find(({ service }) => service.caller.life === write?.life);
-  if (forger === null || write === undefined || owner === undefined || owner === victim) return;
+  const victim = nth(vessels.filter((vessel) => vessel !== owner), node);
+  if (forger === null || write === undefined || owner === undefined || victim === undefined) return;
   const { network, table, key } = write;
   const entry = owner.service
     .site(network)

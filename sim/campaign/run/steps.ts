@@ -79,7 +79,7 @@ const HANDLERS: Readonly<Record<Exclude<StepKind, Act>, Handler>> = {
     fleet.record({ kind: 'wrongClock' }, vessel);
     vessel.node.setDateOffset(wrongDate(fleet, other));
   }),
-  forge: byOne(forge),
+  forge,
   rotate: rotateByHand,
   rekey: byOne(rekey),
   revoke: byOne(revoke),
