@@ -36,7 +36,10 @@ export function forge(fleet: Fleet, { node, key: draw }: Step): void {
   const writes = history.of('wrote').filter((write) => isPrivate(write) && write.value !== null);
   const write = draw % 4 !== 0 ? writes.at(-1) : nth(writes, draw);
   const owner = vessels.find(({ service }) => service.caller.life === write?.life);
-  const victim = nth(vessels.filter((vessel) => vessel !== owner), node);
+  const victim = nth(
+    vessels.filter((vessel) => vessel !== owner),
+    node,
+  );
   if (forger === null || write === undefined || owner === undefined || victim === undefined) return;
   const { network, table, key } = write;
   const entry = owner.service

@@ -189,7 +189,7 @@ export class WriteReceiver {
       if (order === 0) return compareVersions(held, event as EntryVersion) >= 0;
     }
     // It has ended by our date, and nothing older stands in its place. An offer does not show the deadline.
-    if (held === undefined && !isOffer && expiry.isOver(space, event as EntryVersion)) return true;
+    if (held === undefined && !isOffer && expiry.isOver(space, event)) return true;
     if (isLasting(space))
       return held === undefined && isDeleted && forgotten.isForgotten(space, time);
     // An entry that beat the sender's write is gone here, together with its owner.
