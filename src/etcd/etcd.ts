@@ -38,7 +38,11 @@ export interface EndOptions {
 
 /** Options of {@link Etcd.lead}. */
 export interface LeadOptions extends EndOptions {
-  /** Name of the candidate, as `nodes()` shows it. Default: the node that joined with `seeds()` of this store. */
+  /**
+   * Name of the candidate, as `nodes()` shows it.
+   *
+   * @defaultValue the node that joined with `seeds()` of this store; the campaign then ends when that node stops
+   */
   readonly as?: string;
   /**
    * Milliseconds after which an unresponsive leader loses its office; 2000 or more.
@@ -69,7 +73,10 @@ export class Etcd implements AsyncDisposable {
   readonly #tasks = new Set<AbortController>();
   /** The leader of each office, or null while they are not watched. */
   #leaders: ReadonlyMap<string, string> | null = null;
-  #node: string | null = null;
+  /** The node that joined with `seeds()`. Its signal aborts when it leaves or closes. */
+  #node: { readonly name: string; readonly stopped: AbortSignal } | null = null;
+  /** A source that failed is started again with the same signal. */
+  #source: AbortSignal | null = null;
   #isClosed = false;
 
   /** @internal */
@@ -87,7 +94,8 @@ export class Etcd implements AsyncDisposable {
     checkFields('seeds', options, ['heartbeatMs', 'ttlMs']);
     const find = registeredSeeds(this.#parts, resolveHeartbeat(options));
     return (node, signal) => {
-      this.#node = node.name;
+      if (this.#source !== signal) this.#node = { name: node.name, stopped: nodeStopped(signal) };
+      this.#source = signal;
       return this.#until({ signal }, (end) => find(node, end));
     };
   }
@@ -114,10 +122,14 @@ export class Etcd implements AsyncDisposable {
   lead(office: string, options: LeadOptions = {}): AsyncIterable<Term> {
     checkFields('lead', options, ['as', 'ttlMs', 'signal']);
     checkName('office', office);
-    const { as = this.#node, ttlMs = 15_000 } = options;
+    const { as = this.#node?.name, ttlMs = 15_000 } = options;
     checkName('as', as, ': join with seeds() of this store first, or name the candidate');
     checkDuration('ttlMs', ttlMs, 2_000);
-    return this.#until(options, (signal) => lead(this.#parts, { office, as, ttlMs }, signal));
+    // A stopped node answers no requests, so it must not keep the office from the others.
+    const ends = options.as === undefined && this.#node !== null ? [this.#node.stopped] : [];
+    return this.#until(options, (signal) =>
+      lead(this.#parts, { office, as, ttlMs }, AbortSignal.any([signal, ...ends])),
+    );
   }
 
   /**
@@ -300,6 +312,17 @@ export function etcd(url: string | readonly string[], options: EtcdOptions = {})
       logger.warn({ code, error }, 'etcd failed, trying again');
     },
   });
+}
+
+/** Returns a signal that aborts if the node stops, but not if it only replaces its seed source. */
+function nodeStopped(source: AbortSignal): AbortSignal {
+  const stopped = new AbortController();
+  source.addEventListener('abort', () => {
+    const reason: unknown = source.reason;
+    const isStopped = reason instanceof GossipError && reason.fields['isNodeStopped'] === true;
+    if (isStopped) stopped.abort(reason);
+  });
+  return stopped.signal;
 }
 
 function checkName(argument: string, value: unknown, hint = ''): asserts value is string {

@@ -508,12 +508,12 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
       },
     });
     const sent = this.#engine.channels.drained();
-    await Promise.all([this.#memberlist.leave(limited), told, sent, this.#seeds?.end()]);
+    await Promise.all([this.#memberlist.leave(limited), told, sent, this.#seeds?.end(true)]);
   }
 
   async #close(): Promise<void> {
     await this.#leaving?.catch(ignore);
-    if (this.#seeds !== null) await this.#seeds.end().catch(ignore);
+    if (this.#seeds !== null) await this.#seeds.end(true).catch(ignore);
     if (this.#engine.state.life.death !== null) return;
     this.#engine.stop();
     await this.#file?.close();

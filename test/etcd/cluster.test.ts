@@ -282,3 +282,25 @@ test('a second compactor in the process waits for the first to stop', async () =
     two.close();
   });
 });
+
+for (const how of ['leave', 'close'] as const) {
+  test(`a node gives up its office and its campaign on ${how}(), but not with other seeds`, async () => {
+    await simulate({}, async (world) => {
+      const fake = new FakeEtcd(world.network.clock);
+      const [first, second] = [await spawn(world, fake), await spawn(world, fake)];
+      const campaign = async (store: Etcd): Promise<void> => {
+        for await (const { signal } of store.lead('jobs')) {
+          await new Promise((resolve) => signal.addEventListener('abort', resolve));
+        }
+      };
+      const leader = (): string | null => fake.get('networkdb/leader/jobs');
+      const leading = campaign(first.store);
+      await world.until(() => leader() === 'n1');
+      void campaign(second.store);
+      await second.node.db.join([first.node.host]);
+      await first.node.db[how]();
+      await world.until(() => leader() === 'n2', { withinMs: 1_000 });
+      await leading;
+    });
+  });
+}

@@ -21,5 +21,6 @@ export interface Seeker {
  * A seed source. It yields its full address list whenever the list may have changed, until the signal aborts.
  *
  * Usually an async generator. Lists only suggest targets: a member missing from a list stays a member.
+ * If the signal aborts because the node leaves or closes, its reason has `fields.isNodeStopped`.
  */
 export type Seeds = (node: Seeker, signal: AbortSignal) => AsyncIterable<readonly JoinTarget[]>;

@@ -62,9 +62,15 @@ export class SeedFollower {
     this.#ended = Promise.allSettled([follow(), this.#contactAgain(), this.#keepDeadlines(first)]);
   }
 
-  /** Stops the source. @returns once it has cleaned up, or after one second */
-  async end(): Promise<void> {
-    const reason = new StateError('ERR_CLOSED', 'this seed source is no longer in use');
+  /**
+   * Stops the source.
+   *
+   * @param isNodeStopped - whether the node leaves or closes, which the source reads from its signal's reason
+   * @returns once it has cleaned up, or after one second
+   */
+  async end(isNodeStopped = false): Promise<void> {
+    const text = isNodeStopped ? 'the node has stopped' : 'this seed source is no longer in use';
+    const reason = new StateError('ERR_CLOSED', text, { isNodeStopped });
     this.#stop.abort(reason);
     this.#first?.reject(reason);
     await new Promise<void>((resolve) => {
