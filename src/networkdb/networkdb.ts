@@ -294,7 +294,7 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
    *
    * @param options - the default timeout is 60 s
    * @returns once all members have switched, or on timeout if the new key is in use; lists any members that
-   * have not switched
+   * have not switched, including failed ones that no new member has replaced
    * @throws StateError with `ERR_ROTATION_BLOCKED` if the members in `fields.members` cannot switch; TimeoutError
    * with `ERR_TIMEOUT` and `fields.missing`; the signal's reason. The old key stays in use, unless the new one
    * was already in use when the signal aborted
@@ -302,7 +302,11 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
    */
   async rotateKey(options: RotateKeyOptions = {}): Promise<KeyRotationResult> {
     this.#assertActive();
-    return this.#memberlist.rotateKey(options);
+    const { fingerprint, missing } = await this.#memberlist.rotateKey(options);
+    // The rotation knows only the members that were up while it ran, and not those behind a partition.
+    const failed = this.#health.failed.list().filter(({ isReplaced }) => !isReplaced);
+    const names = new Set([...missing, ...failed.map(({ name }) => name)]);
+    return Object.freeze({ fingerprint, missing: Object.freeze([...names].sort()) });
   }
 
   /**

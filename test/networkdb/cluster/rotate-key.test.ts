@@ -1,0 +1,28 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { simulate } from '../../../src/simulator/index.ts';
+
+const config = { encryption: { keys: [new Uint8Array(32).fill(1)] } };
+
+test('a rotation names the members behind a partition as missing', async () => {
+  await simulate({ nodes: 3, config }, async (world) => {
+    const { db } = world.node('n1');
+    world.partition([['n1'], ['n2', 'n3']]);
+    await world.until(() => db.members().length === 1);
+    const { missing } = await db.rotateKey({ key: new Uint8Array(32).fill(2), revoke: true });
+    assert.deepEqual(missing, ['n2', 'n3']);
+  });
+});
+
+test('a rotation does not miss a member that has left or was replaced', async () => {
+  await simulate({ nodes: 3, config }, async (world) => {
+    const { db } = world.node('n1');
+    await world.node('n2').stop();
+    world.node('n3').crash();
+    await world.until(() => db.members().length === 1);
+    await world.spawn({ name: 'n4' });
+    await world.until(() => db.members().length === 2);
+    assert.deepEqual((await db.rotateKey()).missing, []);
+  });
+});
