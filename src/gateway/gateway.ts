@@ -241,6 +241,7 @@ export class Gateway<State = unknown, Request = unknown> implements AsyncDisposa
    * Sets the weight to 0 and gradually moves all agents to other gateways. Call it before `close()`.
    * `db.drain()` starts the same move, but cannot be awaited.
    * Each agent first gets its pending answers, which time out after 30 s. Its next gateway runs newer requests.
+   * It also waits for the requests that this node, as the leader, is running for other gateways.
    *
    * @throws StateError `ERR_CLOSED`, `ERR_ARGUMENT_INVALID`; ConfigError; the signal's reason (the weight stays 0)
    */
@@ -296,6 +297,9 @@ export class Gateway<State = unknown, Request = unknown> implements AsyncDisposa
       this.#sessions.drain(id);
     }
     while (this.#sessions.isDraining) await sleep(clock, DRAIN_POLL_MS, signal);
+    // A node that is still the leader keeps getting requests, so later ones are not awaited.
+    const isServing = this.#requests.watchServed();
+    while (isServing()) await sleep(clock, DRAIN_POLL_MS, signal);
   }
 
   /**

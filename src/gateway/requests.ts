@@ -49,6 +49,8 @@ export class RequestRouter {
   readonly #parts: RequestParts;
   readonly #pending = new Set<Pending>();
   readonly #held = new Set<Pending>();
+  /** Requests of other gateways' agents that run here. */
+  readonly #served = new Map<Promise<Answer>, Timer>();
   #count = 0;
   #retryTimer: Timer | null = null;
 
@@ -80,12 +82,29 @@ export class RequestRouter {
 
   /** Answers a request that another gateway has relayed. */
   serve(id: string, body: unknown): Promise<Answer> | Answer {
-    return this.#leader() === this.#parts.network.node.name ? this.#handle(id, body) : NOT_RUN;
+    if (this.#leader() !== this.#parts.network.node.name) return NOT_RUN;
+    const answer = this.#handle(id, body);
+    const forget = (): void => {
+      this.#served.get(answer)?.cancel();
+      this.#served.delete(answer);
+    };
+    // After this time the other gateway no longer waits.
+    this.#served.set(answer, this.#parts.network.node.clock.schedule(TIMEOUT_MS, forget));
+    void answer.then(forget);
+    return answer;
+  }
+
+  /** Returns a function that tells whether one of the relayed requests that run now still runs. */
+  watchServed(): () => boolean {
+    const running = [...this.#served.keys()];
+    return () => running.some((answer) => this.#served.has(answer));
   }
 
   /** Fails all pending requests. */
   stop(): void {
     this.#retryTimer?.cancel();
+    for (const timer of this.#served.values()) timer.cancel();
+    this.#served.clear();
     for (const pending of this.#pending) this.#end(pending, LOST);
   }
 

@@ -212,3 +212,28 @@ test('a draining member gives up its agents and takes none until it resumes, unl
     await Promise.all(work);
   });
 });
+
+test('a former leader drains only once it has answered the requests of other gateways', async () => {
+  await simulate({ nodes: 2 }, async (world) => {
+    let office = 'n2';
+    const fleet = new SimFleet(world, {
+      leader: () => office,
+      onRequest: (_, body) =>
+        body === 'hang' ? new Promise(() => undefined) : world.sleep(3_000).then(() => body),
+    });
+    await fleet.serve(world.node('n1'));
+    const agent = fleet.connect('ann');
+    const { gateway, node } = await fleet.serve(world.node('n2'));
+    await world.sleep(1_000);
+    const hanging = assert.rejects(agent.request('hang'), { code: 'ERR_REQUEST_LOST' });
+    await world.sleep(29_000);
+    const answer = agent.request('work');
+    await world.sleep(100);
+    office = 'n1';
+    await gateway.drain();
+    gateway.close();
+    await node.stop();
+    assert.equal(await answer, 'work');
+    await hanging;
+  });
+});
