@@ -264,8 +264,8 @@ export class Sessions<State> {
    */
   #scheduleExpiry(session: Session<State>, validForMs: number): void {
     const { clock, directory } = this.#parts;
-    // If the agent comes back with the same token, it keeps that connection until the end.
-    const earlyMs = validForMs > RENEW_MS ? Math.min(RENEW_MS, validForMs / 2) : 0;
+    // An agent that comes back with the same token gets the next chance, and after the last one stays to the end.
+    const earlyMs = Math.min(RENEW_MS.find((ms) => ms < validForMs) ?? 0, validForMs / 2);
     session.expiryTimer = clock.schedule(Math.min(validForMs - earlyMs, MAX_TIMER_MS), () => {
       session.expiryTimer = clock.schedule(earlyMs, () => this.#evict(session, 'expired'));
       // One agent need not wait for a crowd.
@@ -462,8 +462,8 @@ const STALL_MS = 1_000;
 /** Moves per sweep that are published without delay. */
 const PROMPT_MOVES = 32;
 const MAX_PUBLISH_DELAY_MS = 1_000;
-/** As long as a request may take. */
-const RENEW_MS = 30_000;
+/** When an agent is asked for a fresh token, before the expiry. The first is as long as a request may take. */
+const RENEW_MS = [30_000, 5_000];
 const MAX_TIMER_MS = 2 ** 31 - 1;
 const HANDOVER_MS = 2_000;
 const REPLACE_MS = 6_000;

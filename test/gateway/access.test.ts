@@ -197,3 +197,24 @@ test('a connection counts against the limit until it is really closed and author
     assert.equal(waiting(), 0);
   });
 });
+
+test('no request is lost with tokens that are short-lived, or cached until their last seconds', async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const today = (): number => world.node('n1').runtime.clock.wallTime?.() ?? world.now;
+    const fleet = new SimFleet(world, {
+      authorize: ({ id = '', token }) => ({ id, expiresAt: Number(token) }),
+      onRequest: (_, body) => world.sleep(700).then(() => body),
+    });
+    await fleet.serve(world.node('n1'));
+    let cached = 0;
+    const tokens = {
+      short: () => today() + 15_000,
+      cached: () => (cached = cached - today() < 10_000 ? today() + 60_000 : cached),
+    };
+    const work = Object.entries(tokens).map(async ([id, token]) => {
+      const agent = fleet.connect('', { id, token: () => String(token()) });
+      for (let step = 0; step < 100; step += 1) assert.equal(await agent.request(step), step);
+    });
+    await Promise.all(work);
+  });
+});
