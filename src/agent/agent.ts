@@ -261,7 +261,7 @@ export function startAgent<State>(options: AgentOptions<State>, ports: AgentPort
     else emit({ kind: 'table', table, keys: [...keys] });
   };
 
-  /** All snapshots arrive before the first heartbeat's answer. The agent has lost any other table. */
+  /** All snapshots arrive before the second `next`. The agent has lost any other table. */
   const clearRevoked = (): void => {
     for (const [table, map] of tables) {
       if (map.size > 0 && !synced.has(table)) update(table, { all: [] });

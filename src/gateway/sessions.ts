@@ -144,6 +144,8 @@ export class Sessions<State> {
       for (const view of session.views) this.#parts.subscriptions.subscribe(socket, view);
     });
     session.snapshotBytes = socket.waitingBytes;
+    // A second `next` tells the agent that it has all snapshots, so it empties the tables that it has lost.
+    if (dial > 1 && session.socket === socket) this.#sendPace(socket);
     return {
       message: (text) => {
         if (session.socket === socket)
@@ -325,9 +327,8 @@ export class Sessions<State> {
 
   /** Renews the agent's deadlines and tells it when to send the next heartbeat. */
   #scheduleHeartbeat(session: Session<State>): void {
-    const { clock, random, directory } = this.#parts;
+    const { clock, directory } = this.#parts;
     const beatMs = directory.heartbeatMs;
-    const next = Math.round(beatMs * (1 - JITTER + 2 * JITTER * randomFraction(random)));
     this.#sessions.delete(session.id);
     this.#sessions.set(session.id, session);
     session.probeAt = clock.now() + PROBE_AFTER * beatMs;
@@ -336,7 +337,14 @@ export class Sessions<State> {
     // Do not queue more messages for an agent that is not reading.
     if (session.socket === null || session.socket.waitingBytes > MAX_UNREAD_BYTES) return;
     this.sendGatewayList(session.id);
-    session.socket.send(`{"next":${next},"spread":${reconnectWindowMs(this.#sessions.size)}}`);
+    this.#sendPace(session.socket);
+  }
+
+  #sendPace(socket: TextSocket): void {
+    const { random, directory } = this.#parts;
+    const factor = 1 - JITTER + 2 * JITTER * randomFraction(random);
+    const next = Math.round(directory.heartbeatMs * factor);
+    socket.send(`{"next":${next},"spread":${reconnectWindowMs(this.#sessions.size)}}`);
   }
 
   #isAllowed({ messages }: Session<State>): boolean {

@@ -34,7 +34,7 @@ export function checkViews(
   };
   const rule = 'tables must return an array of { table, prefix }';
   if (!(Symbol.iterator in views)) refuse(`${rule}, and cannot be async`);
-  return Array.from(views, (view) => {
+  const checked = Array.from(views, (view) => {
     const { table, prefix, ...others } = view;
     const isPrefix = prefix === undefined || typeof prefix === 'string';
     if (!(table instanceof Table) || !isPrefix) refuse(`${rule}, and cannot be async`);
@@ -45,6 +45,24 @@ export function checkViews(
       node.warnOfUsage(text, { table: table.name });
     }
     return { table, prefix };
+  });
+  const table = findClash(checked)?.table.name;
+  if (table !== undefined) {
+    const text = `gateway: views of different tables named ${table} overlap, so an agent misses entries: give them distinct names or prefixes`;
+    node.warnOfUsage(text, { table });
+  }
+  return checked;
+}
+
+/** An agent keeps one map per table name, in which a snapshot replaces all keys with its prefix. */
+function findClash(views: readonly TableView[]): TableView | undefined {
+  const byName = new Map(views.map(({ table }) => [table.name, table]));
+  return views.find(({ table, prefix = '' }) => {
+    if (table.readsLike(byName.get(table.name) ?? table)) return false;
+    return views.some(({ table: other, prefix: theirs = '' }) => {
+      const isRival = other.name === table.name && !other.readsLike(table);
+      return isRival && (prefix.startsWith(theirs) || theirs.startsWith(prefix));
+    });
   });
 }
 

@@ -218,3 +218,41 @@ test('no request is lost with tokens that are short-lived, or cached until their
     await Promise.all(work);
   });
 });
+
+test('an agent empties a table that it has lost as soon as it reconnects', async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const network = await world.node('n1').db.joinNetwork('prod');
+    const [kept, lost] = [network.table('kept', json()), network.table('lost', json())];
+    for (const table of [kept, lost]) table.set('key', 1);
+    let views = [{ table: kept }, { table: lost }];
+    const fleet = new SimFleet(world, { tables: () => views, heartbeatMs: 60_000 });
+    const { gateway } = await fleet.serve(world.node('n1'));
+    const agent = fleet.connect('ann', { token: () => 'ann' });
+    await world.until(() => agent.table('lost').size === 1);
+    views = [{ table: kept }];
+    await gateway.disconnect('ann');
+    await world.until(() => agent.table('lost').size === 0, { withinMs: 1_000 });
+    assert.deepEqual([agent.status, agent.table('kept').size], ['connected', 1]);
+  });
+});
+
+test('views that would overwrite each other at the agent warn', async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const { db } = world.node('n1');
+    const warnings: string[] = [];
+    db.on('warning', ({ code, message }) => warnings.push(`${code} ${message}`));
+    const one = (await db.joinNetwork('one')).table('orders', json());
+    const two = (await db.joinNetwork('two')).table('orders', json());
+    const { enter } = await gatewayOf(world, {
+      tables: ({ id }) => [
+        { table: one, prefix: 'a/' },
+        { table: one, prefix: 'a/b' },
+        { table: two, prefix: id },
+      ],
+    });
+    await enter('b');
+    assert.deepEqual(warnings, []);
+    await enter('a');
+    assert.match(warnings.join(), /^WARN_USAGE .*orders overlap/);
+  });
+});
