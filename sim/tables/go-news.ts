@@ -12,37 +12,37 @@ import { Hosts, joinAll } from './hosts.ts';
  * gossip, whose results can be compared with a model of Go's.
  */
 
-/** Options of a {@link GoRing}. */
-export interface GoRingOptions extends HostsOptions {
+/** Options of a {@link GoCluster}. */
+export interface GoClusterOptions extends HostsOptions {
   readonly nodes: number;
 }
 
 const RETRANSMIT_MULT = 4;
 
-/** A circle of members that spread messages by Go's rules. */
-export class GoRing extends Hosts {
+/** A cluster of members that spread messages by Go's rules. */
+export class GoCluster extends Hosts {
   readonly #members: GoMember[] = [];
   /** Messages still queued, over all members. */
   #waiting = 0;
 
-  static async form({ nodes, ...made }: GoRingOptions, tell: Tell = untold): Promise<GoRing> {
-    const circle = new GoRing(made);
-    for (let i = 0; i < nodes; i += 1) await circle.#spawn();
-    const members = circle.#members;
-    await joinAll(circle, members, tell);
+  static async form({ nodes, ...made }: GoClusterOptions, tell: Tell = untold): Promise<GoCluster> {
+    const cluster = new GoCluster(made);
+    for (let i = 0; i < nodes; i += 1) await cluster.#spawn();
+    const members = cluster.#members;
+    await joinAll(cluster, members, tell);
     const isWhole = (): boolean => members.every((each) => each.memberCount === nodes);
     // Gossip without repair sometimes misses a member, so members with an incomplete view join again.
     for (
       let tries = 0;
-      tries < MAX_JOINS && !circle.clock.runUntil(isWhole, FORMING_MS);
+      tries < MAX_JOINS && !cluster.clock.runUntil(isWhole, FORMING_MS);
       tries += 1
     ) {
       const [seed, ...others] = members;
       const lacking = others.filter((each) => each.memberCount < nodes);
-      await joinAll(circle, seed === undefined ? [] : [seed, ...lacking]);
+      await joinAll(cluster, seed === undefined ? [] : [seed, ...lacking]);
     }
     if (!isWhole()) throw new Error(`a cluster of ${nodes} did not form`);
-    return circle;
+    return cluster;
   }
 
   get size(): number {

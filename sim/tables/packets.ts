@@ -41,7 +41,7 @@ export interface SeenPacket {
   readonly writes: readonly SeenWrite[];
 }
 
-/** Settings for decoding a circle's packets. */
+/** Settings for decoding a cluster's packets. */
 export interface PacketReaderOptions {
   readonly wire: WireName;
   readonly keys?: readonly Uint8Array[];
@@ -50,7 +50,7 @@ export interface PacketReaderOptions {
 
 const MAX_INFLATED_BYTES = 1_048_576;
 
-/** Reads the packets of one circle. */
+/** Reads the packets of one cluster. */
 export class PacketReader {
   readonly #wire: Wire;
 
@@ -58,7 +58,7 @@ export class PacketReader {
     this.#wire = readingWire(options);
   }
 
-  /** Decodes a packet. @throws CodecError or CryptoError if it belongs to another circle */
+  /** Decodes a packet. @throws CodecError or CryptoError if it belongs to another cluster */
   read(datagram: Uint8Array): SeenPacket {
     const sizes = emptyKinds();
     const writes: SeenWrite[] = [];

@@ -24,7 +24,7 @@ export interface Traffic {
   readonly streams: Readonly<Record<StreamKind, number>>;
 }
 
-/** Counts the traffic of a circle. */
+/** Counts the traffic of a cluster. */
 export class TrafficMeter {
   readonly #reader: PacketReader;
   readonly #wire: Wire;

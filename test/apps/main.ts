@@ -29,6 +29,10 @@ const APPS = {
   runtimes,
 };
 
+const NO_RUNTIMES =
+  `${process.platform} ${process.arch}` !== 'linux x64' &&
+  'the locked runtimes are for Linux on x64';
+
 const names = process.argv.slice(2);
 const unknown = names.filter((name) => !Object.hasOwn(APPS, name));
 if (unknown.length > 0) {
@@ -44,5 +48,6 @@ execFileSync('npm', ['pack', '--silent', '--pack-destination', folder], { stdio:
 const tarball = join(folder, readdirSync(folder)[0]!);
 
 for (const [name, play] of Object.entries(APPS)) {
-  if (names.length === 0 || names.includes(name)) await test(name, (t) => play(t, tarball));
+  if (names.length === 0 || names.includes(name))
+    await test(name, { skip: play === runtimes && NO_RUNTIMES }, (t) => play(t, tarball));
 }

@@ -17,10 +17,6 @@ const CLI = 'node_modules/networkdb/dist/cli/networkdb.js';
 
 /** Uses every entry point on other runtimes, and runs copies of the TypeScript examples without a compiler. */
 export async function runtimes(t: TestContext, tarball: string): Promise<void> {
-  if (process.platform !== 'linux' || process.arch !== 'x64') {
-    t.skip('the locked runtimes are for Linux on x64');
-    return;
-  }
   const app = await App.install(t, 'test/apps/runtimes', tarball);
   const hasEtcd = spawnSync('etcd', ['--version']).status === 0;
   const env = { ETCD_URL: hasEtcd ? (await EtcdServer.start(t)).url : '' };

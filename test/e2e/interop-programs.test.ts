@@ -13,7 +13,7 @@ test('a program that fails or times out gives an error with its output', async (
   await assert.rejects(run(node("console.error('bad'); process.exit(3)")), /ended with 3:\nbad/);
   await assert.rejects(
     run(node("console.log('on'); setInterval(() => 1, 1000)"), 500),
-    /timed out after/,
+    /still runs after 500 ms/,
   );
   await assert.rejects(run(['./no-such-program-here']), /ENOENT/);
 });

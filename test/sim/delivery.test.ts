@@ -94,17 +94,17 @@ test("Go's rules miss one of nine nodes as often as the model predicts", async (
 });
 
 test('table events reach every node at 25 % loss, and arrive promptly without loss', async () => {
-  const circle = { way: 'tables', wire: 'protobuf', nodes: 5, seed: 1, events: 15 } as const;
-  const lossy = await playDelivery({ ...circle, lossPercent: 25 });
+  const cluster = { way: 'tables', wire: 'protobuf', nodes: 5, seed: 1, events: 15 } as const;
+  const lossy = await playDelivery({ ...cluster, lossPercent: 25 });
   assert.deepEqual([lossy.missed, lossy.allMs.length], [0, 15]);
-  const calm = await playDelivery({ ...circle, lossPercent: 0 });
+  const calm = await playDelivery({ ...cluster, lossPercent: 0 });
   assert.ok(Math.max(...calm.allMs) < 50);
   const copies = [lossy, calm].map((each) => histogramMean(each.copies));
   assert.ok((copies[0] ?? 0) > (copies[1] ?? 0) && (copies[1] ?? 0) >= 2, copies.join(' '));
   assert.ok(calm.bytes.tables > 0 && calm.bytes.probe > 0);
 });
 
-test('the events of a cell are divided among its rings', () => {
+test('the events of a cell are divided among its clusters', () => {
   const tasks = delivery.plan({ nodes: '5', loss: '0', events: '10', seeds: '4' }, 3);
   const inputs = tasks.map(({ input }) => input as unknown as DeliveryInput);
   const go = inputs.filter(({ way }) => way === 'go');

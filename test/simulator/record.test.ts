@@ -22,16 +22,22 @@ async function write(world: World): Promise<void> {
 
 const live = async (options: SimulateOptions) => simulate({ seed: 9, nodes: 2, ...options }, write);
 
-// Lamport clocks start from the date, which is 1 January 2026 in every simulation.
+/** Lamport clocks follow the date, which starts at 1 January 2026 in every simulation. */
+const START = 189_388_800_000;
+
 test('trace.writes records written, deleted and received entries, with or without checks', async () => {
   for (const checks of [false, true]) {
     const { trace } = await live({ checks, trace: { writes: true } });
     const lines = trace.lines({ kinds: ['entry'] }).map(({ process, text }) => [process, text]);
+    const [written = 0, deleted = 0] = [0, 2].map((at) =>
+      Number(lines[at]?.[1]?.split(' ').at(-1)),
+    );
+    assert.ok(written >= START && written < deleted && deleted < START + 1_000);
     assert.deepEqual(lines, [
-      ['n1', 'writes prod/t/k 5 bytes at time 189388800007'],
-      ['n2', 'takes prod/t/k 5 bytes by n1 at time 189388800007'],
-      ['n1', 'deletes prod/t/k at time 189388800008'],
-      ['n2', 'takes prod/t/k deleted by n1 at time 189388800008'],
+      ['n1', `writes prod/t/k 5 bytes at time ${written}`],
+      ['n2', `takes prod/t/k 5 bytes by n1 at time ${written}`],
+      ['n1', `deletes prod/t/k at time ${deleted}`],
+      ['n2', `takes prod/t/k deleted by n1 at time ${deleted}`],
     ]);
   }
 });

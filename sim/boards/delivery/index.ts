@@ -35,15 +35,15 @@ export const delivery: Board = {
   plan(values: CommandValues, seed: number): readonly Task[] {
     const sizes = numbersOf(values, 'nodes', [5, 9, 25, 99, 128], { min: 2, max: 2000 });
     const losses = numbersOf(values, 'loss', [0, 10, 25], { min: 0, max: 90, isWhole: false });
-    const rings = numberOf(values, 'seeds', 4, { min: 1, max: 1000 });
+    const clusters = numberOf(values, 'seeds', 4, { min: 1, max: 1000 });
     return sizes.flatMap((nodes) =>
       carriersOf(values).flatMap(({ way, wire }) =>
         losses.flatMap((lossPercent) => {
           const fallback = usualEvents(nodes) / (way === 'tables' && wire === 'memberlist' ? 4 : 1);
           const range = { min: 1, max: 1_000_000 };
           const events = numberOf(values, 'events', Math.ceil(fallback), range);
-          return Array.from({ length: Math.min(rings, events) }, (_, at): Task => {
-            const share = Math.floor(events / rings) + (at < events % rings ? 1 : 0);
+          return Array.from({ length: Math.min(clusters, events) }, (_, at): Task => {
+            const share = Math.floor(events / clusters) + (at < events % clusters ? 1 : 0);
             const input = { way, wire, nodes, lossPercent, events: share, seed: seed + at };
             const title = `${way} on ${wire}, ${nodes} nodes, ${lossPercent} % lost`;
             return { title, cost: nodes * (share * (way === 'go' ? 1 : 3) + 100), input };

@@ -3,7 +3,7 @@
  * 4 x ceil(log10(N + 1)) sends (one per recipient); no help from piggyback or push/pull.
  */
 
-/** The model's predictions for one circle size. */
+/** The model's predictions for one cluster size. */
 export interface ModelRow {
   readonly nodes: number;
   /** Share of runs in which a live node never learns of the event, by percent of packets lost. */
@@ -32,7 +32,7 @@ export const MODEL: readonly ModelRow[] = [
   },
 ];
 
-/** The row for a circle size, if there is one. */
+/** The row for a cluster size, if there is one. */
 export function modelOf(nodes: number): ModelRow | undefined {
   return MODEL.find((each) => each.nodes === nodes);
 }

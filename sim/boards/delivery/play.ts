@@ -2,7 +2,7 @@ import type { WireName } from '../../../src/codec/index.ts';
 import { randomBelow, randomFraction } from '../../../src/runtime/index.ts';
 import type { TableNode } from '../../tables/cluster.ts';
 import { TableCluster, tableOf } from '../../tables/cluster.ts';
-import { GoRing } from '../../tables/go-news.ts';
+import { GoCluster } from '../../tables/go-news.ts';
 import type { Histogram } from '../../tables/histogram.ts';
 import { count } from '../../tables/histogram.ts';
 import type { PacketKind } from '../../tables/packets.ts';
@@ -10,12 +10,12 @@ import { emptyKinds, PACKET_KINDS, PacketReader } from '../../tables/packets.ts'
 import type { Tell } from '../../framework/telling.ts';
 import { stage, untold } from '../../framework/telling.ts';
 
-/** Sends events through one circle, each after the previous one has finished spreading. */
+/** Sends events through one cluster, each after the previous one has finished spreading. */
 
 /** How events travel: by Go's rules alone, or as writes to a table with everything on. */
 export type Way = 'go' | 'tables';
 
-/** One circle with its events. */
+/** One cluster with its events. */
 export interface DeliveryInput {
   readonly way: Way;
   readonly wire: WireName;
@@ -26,7 +26,7 @@ export interface DeliveryInput {
   readonly seed: number;
 }
 
-/** The outcome for one circle. */
+/** The outcome for one cluster. */
 export interface DeliveryOutcome {
   readonly events: number;
   /** Events that a live node missed: permanently under Go's rules, or for five seconds in a table. */
@@ -41,7 +41,7 @@ export interface DeliveryOutcome {
   readonly seconds: number;
 }
 
-/** Simulates the events of one circle. */
+/** Simulates the events of one cluster. */
 export async function playDelivery(
   input: DeliveryInput,
   tell: Tell = untold,
@@ -52,34 +52,34 @@ export async function playDelivery(
 async function playGo(input: DeliveryInput, tell: Tell): Promise<DeliveryOutcome> {
   const { nodes, lossPercent, events, seed } = input;
   const formedAt = nodes / (nodes + events);
-  const circle = await GoRing.form({ nodes, seed }, stage(tell, 0, formedAt));
+  const cluster = await GoCluster.form({ nodes, seed }, stage(tell, 0, formedAt));
   const telling = stage(tell, formedAt, 1);
-  circle.clock.runFor(SETTLE_MS);
-  circle.network.setLoss(lossPercent / 100);
+  cluster.clock.runFor(SETTLE_MS);
+  cluster.network.setLoss(lossPercent / 100);
   const copies = new CopyCount(nodes);
   let message = 0;
-  // This circle sends no other packets.
-  circle.network.onPacket = ({ host }) => {
+  // This cluster sends no other packets.
+  cluster.network.onPacket = ({ host }) => {
     copies.add(String(message), host);
   };
   const allMs: number[] = [];
   for (; message < events; message += 1) {
     telling(message / events, `event ${message + 1} of ${events}`);
     // Gossip ticks have fixed phases, so start each event at a random offset.
-    circle.clock.runFor(randomFraction(circle.random) * TICK_MS);
+    cluster.clock.runFor(randomFraction(cluster.random) * TICK_MS);
     copies.open(String(message));
-    const heardMs = circle.tell(randomBelow(circle.random, nodes), message);
+    const heardMs = cluster.tell(randomBelow(cluster.random, nodes), message);
     if (heardMs.every((ms) => ms !== null)) allMs.push(Math.max(...heardMs));
   }
   telling(1, 'done');
-  circle.crash();
+  cluster.crash();
   const missed = events - allMs.length;
   return { events, missed, allMs, copies: copies.close(), bytes: emptyKinds(), seconds: 0 };
 }
 
 async function playTables(input: DeliveryInput, tell: Tell): Promise<DeliveryOutcome> {
   const { wire, nodes, lossPercent, events, seed } = input;
-  // In a large circle, startup is most of the work.
+  // In a large cluster, startup is most of the work.
   const formedAt = nodes / (nodes + events / 4);
   const made = { nodes, seed, config: { wire } };
   const cluster = await TableCluster.form(made, stage(tell, 0, 0.3 * formedAt));

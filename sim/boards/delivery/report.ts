@@ -8,13 +8,13 @@ import { PACKET_KINDS } from '../../tables/packets.ts';
 import { goTableSends, modelOf } from './model.ts';
 import type { DeliveryInput, DeliveryOutcome, Way } from './play.ts';
 
-/** One circle and its outcome. */
+/** One cluster and its outcome. */
 export interface PlayedRing {
   readonly input: DeliveryInput;
   readonly outcome: DeliveryOutcome;
 }
 
-/** All rings of one carrier, size and loss. */
+/** All clusters of one carrier, size and loss. */
 interface CellOfRings {
   readonly way: Way;
   readonly wire: WireName;
@@ -30,8 +30,8 @@ interface CellOfRings {
 }
 
 /** Builds the report. */
-export function deliveryReport(rings: readonly PlayedRing[]): Report {
-  const cells = cellsOf(rings);
+export function deliveryReport(clusters: readonly PlayedRing[]): Report {
+  const cells = cellsOf(clusters);
   const of = (way: Way, wire: WireName): readonly CellOfRings[] =>
     cells.filter((cell) => cell.way === way && cell.wire === wire);
   const ours = of('tables', 'protobuf');
@@ -46,12 +46,12 @@ export function deliveryReport(rings: readonly PlayedRing[]): Report {
   };
 }
 
-function cellsOf(rings: readonly PlayedRing[]): readonly CellOfRings[] {
+function cellsOf(clusters: readonly PlayedRing[]): readonly CellOfRings[] {
   const groups = new Map<string, PlayedRing[]>();
-  for (const circle of rings) {
-    const { way, wire, nodes, lossPercent } = circle.input;
+  for (const cluster of clusters) {
+    const { way, wire, nodes, lossPercent } = cluster.input;
     const key = [way, wire, nodes, lossPercent].join(' ');
-    groups.set(key, [...(groups.get(key) ?? []), circle]);
+    groups.set(key, [...(groups.get(key) ?? []), cluster]);
   }
   return [...groups.values()].map((group) => {
     const [{ input }] = group as [PlayedRing, ...PlayedRing[]];

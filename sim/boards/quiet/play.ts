@@ -51,5 +51,5 @@ function syncBytes(cluster: TableCluster): number {
   );
 }
 
-/** Long enough for membership retransmissions to finish. */
-const REST_MS = 5_000;
+/** Long enough for retransmissions to finish, and for the links that carried the entries to close. */
+const REST_MS = 20_000;

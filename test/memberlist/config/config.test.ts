@@ -248,7 +248,10 @@ test('addresses are accepted in any common form and stored in canonical form', (
 
 test('the comment of each tuning option names its real default', () => {
   const source = readFileSync('src/memberlist/config/tuning.ts', 'utf8');
-  const documented = [...source.matchAll(/@defaultValue (.*)\s+\*\/\s+readonly (\w+)/g)];
+  // `tcpFirst` is only another name for `tcp`.
+  const documented = [
+    ...source.matchAll(/@defaultValue (.*)\s+\*\/\s+readonly (?!tcpFirst)(\w+)/g),
+  ];
   for (const profile of ['lan', 'wan', 'local'] as const) {
     const { probe, suspicion, awareness, gossip, pushPull, rejoin, dns, limits } =
       resolveMemberlistConfig({ profile });
