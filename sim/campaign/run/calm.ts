@@ -1,3 +1,4 @@
+import { during } from '../history/history.ts';
 import type { Breach } from '../promises/index.ts';
 import { breachesOf, BreachError, RULES } from '../promises/index.ts';
 import { useEverything } from '../service/acts.ts';
@@ -90,9 +91,12 @@ function promptMs({ pushPullMs }: Settings): number {
 
 /** A node of 0.1 that joined a network alone cancels its first sync, and catches up only at a periodic one. */
 function mayHaveSkippedSync({ history }: Fleet): boolean {
-  return history.stays.some(({ life, entering, over }) => {
+  return history.stays.some((stay) => {
+    const { life, entering, over } = stay;
     const member = history.of('member').find((event) => event.life === life.id);
-    return life.release === '0.1' && over === null && entering.n < (member?.n ?? Infinity);
+    const wasAlone =
+      entering.n < (member?.n ?? Infinity) || during(stay, 'peers')[0]?.names.length === 1;
+    return life.release === '0.1' && over === null && wasAlone;
   });
 }
 
