@@ -1,5 +1,5 @@
 import type { Event } from '../history/events.ts';
-import { LASTING, placeText } from '../history/events.ts';
+import { EXPIRING, LASTING, placeText } from '../history/events.ts';
 import type { History, Stay } from '../history/history.ts';
 import { during, lastsUntil, peersAt } from '../history/history.ts';
 import { lacks, versionsIn } from './lasting.ts';
@@ -70,8 +70,9 @@ export const CONFIRMATION_RULES: readonly Rule[] = [
             asked.majorityOf ?? Math.max(peers.length + 1, sizeOf(history, stay, result));
           if (2 * (holders.length + 1) <= size) yield `${text}, in a network of ${size}`;
         } else {
+          const release = hasExpiringWrites(history, stay, asked.n) ? '0.3' : '0.2';
           for (const { life } of history.staysDuring(asked.network, asked.n, result.n)) {
-            const isDue = peers.includes(life.name) && keepsName(history, '0.2', life.name);
+            const isDue = peers.includes(life.name) && keepsName(history, release, life.name);
             if (isDue && !holders.includes(life.name)) yield `${text}, without ${life.id}`;
           }
         }
@@ -170,8 +171,19 @@ function lastingKeys(history: History, { network, n }: Event<'read'>): number {
   return new Set(writes.map(({ key }) => key)).size;
 }
 
+/** Whether a stay's name has written entries that members of 0.2 cannot hold. They outlast a restart. */
+function hasExpiringWrites(history: History, { life, network }: Stay, before: number): boolean {
+  return history.of('wrote').some(
+    (write) =>
+      write.n < before &&
+      write.network === network &&
+      EXPIRING.some((table) => table === write.table) &&
+      history.lifeOf(write).name === life.name,
+  );
+}
+
 /** Whether all processes with a name must keep the promises of a release. */
-function keepsName(history: History, release: '0.2', name: string): boolean {
+function keepsName(history: History, release: '0.2' | '0.3', name: string): boolean {
   return keep(release, ...[...history.lives.values()].filter((life) => life.name === name));
 }
 

@@ -3,13 +3,14 @@ import { checkWait, StateError, TimeoutError } from '../../runtime/index.ts';
 import type { Rule } from '../arguments.ts';
 import { ANY, checkOptions, integer } from '../arguments.ts';
 import type { Uses } from '../context.ts';
+import { isExpiring, spacesOf } from '../store/spaces.ts';
 import type { Vacancies } from '../writes/vacancies.ts';
 import { othersOn } from '../sync/peers.ts';
 import type { Confirmations } from '../writes/confirmations.ts';
 
 /** The parts of the engine that a flush uses. */
 export interface FlushParts {
-  readonly state: Uses<'attachments' | 'clock' | 'localName' | 'nodes' | 'waiters'>;
+  readonly state: Uses<'attachments' | 'clock' | 'localName' | 'nodes' | 'store' | 'waiters'>;
   readonly confirmations: Confirmations;
   readonly vacancies: Vacancies;
 }
@@ -42,7 +43,7 @@ export interface FlushOptions extends WaitOptions {
 export interface FlushResult {
   /** Names of the other members that have all the writes. */
   readonly holders: readonly string[];
-  /** Members that lack some writes, have not answered yet, or run a version that cannot confirm. */
+  /** Members that lack some writes, have not answered yet, or run a version that cannot hold or confirm them. */
   readonly missing: readonly string[];
   readonly tookMs: number;
 }
@@ -70,13 +71,16 @@ export async function flush(
 ): Promise<FlushResult> {
   checkFlush(options);
   const { members = 'all', majorityOf, signal, timeoutMs = TIMEOUT_MS } = options;
-  const { attachments, clock, waiters } = state;
+  const { attachments, clock, nodes, waiters } = state;
   attachments.requireJoined(network);
   const startedAt = clock.now();
+  // A member of 0.2 confirms only the spaces that it knows.
+  const expiring = expiringSpaces(state, network, options.tables);
 
+  const hasConfirmed = (name: string): boolean => confirmation.verdicts.get(name) === 'holds';
   const result = (): FlushResult => {
     const others = othersOn(state, network);
-    const holds = (name: string): boolean => confirmation.verdicts.get(name) === 'holds';
+    const holds = (name: string): boolean => hasConfirmed(name) && expiring.every((space) => nodes.holds(name, space));
     const [holders, missing] = [others.filter(holds), others.filter((name) => !holds(name))];
     return Object.freeze({ holders, missing, tookMs: clock.now() - startedAt });
   };
@@ -85,7 +89,7 @@ export async function flush(
       return 2 * (holders.length + 1) > (majorityOf ?? vacancies.fullSize(network));
     }
     if (members !== 'all') return holders.length >= members;
-    return !missing.some((name) => confirmations.canConfirm(name));
+    return !missing.some((name) => confirmations.canConfirm(name) && !hasConfirmed(name));
   };
   const confirmation = confirmations.create({
     network,
@@ -107,6 +111,18 @@ export async function flush(
   });
   if (waiter.isOpen) confirmation.start();
   return waiter.promise;
+}
+
+/** The expiring spaces that have one of the named tables, or else writes of this node. */
+function expiringSpaces(
+  { localName, store }: FlushParts['state'],
+  network: string,
+  tables: readonly string[] | undefined,
+): readonly string[] {
+  const isCovered = (space: string): boolean =>
+    tables?.some((table) => store.frozen(space, table) !== undefined) ??
+    store.groupsOf(space).some(({ owner, entries }) => owner === localName && entries.size > 0);
+  return spacesOf(network).filter((space) => isExpiring(space) && isCovered(space));
 }
 
 function checkFlush(options: FlushOptions): void {

@@ -7,7 +7,8 @@ import type { Confirmation, Confirmations } from './confirmations.ts';
 /*
  * Before a node leaves, one member that stays must hold all its lasting entries, whoever wrote them. The
  * others fetch from that one what they lack. A member that is leaving too does not count: it may have
- * finished its own hand-over already.
+ * finished its own hand-over already. A member of 0.2 confirms only the spaces that it knows, so it does
+ * not count for expiring entries.
  */
 
 type Context = Uses<
@@ -35,17 +36,22 @@ export async function handOver(
   network: string,
   wait: WaitOptions,
 ): Promise<void> {
-  const { clock, localName, options, store, waiters, warn } = state;
+  const { clock, localName, nodes, options, store, waiters, warn } = state;
   const startedAt = clock.now();
-  // Members that leave at the same time start with different successors.
+  const spaces = lastingSpaces(network).filter((space) => store.sizeOf([space]) > 0);
+  const takers = (space: string, names: readonly string[]): string[] =>
+    names.filter((name) => nodes.holds(name, space));
+  // Members that can take everything come first. Those that leave together start with different successors.
   const candidates = (): string[] => {
     const staying = othersOn(state, network).filter(
       (name) => confirmations.canConfirm(name) && confirmation.verdicts.get(name) !== 'leaving',
     );
-    return [
+    const inTurn = [
       ...staying.filter((name) => name > localName),
       ...staying.filter((name) => name < localName),
     ];
+    const takesAll = (name: string): boolean => spaces.every((space) => nodes.holds(name, space));
+    return [...inTurn.filter(takesAll), ...inTurn.filter((name) => !takesAll(name))];
   };
   const confirmation: Confirmation = confirmations.create({
     network,
@@ -53,13 +59,12 @@ export async function handOver(
     members: () => candidates().slice(0, FIRST_ASKED + (clock.now() - startedAt) / WIDEN_MS),
     onProgress: () => {
       const staying = candidates();
-      if (staying.some((name) => confirmation.verdicts.has(name))) return waiter.resolve(undefined);
-      if (staying.length > 0) return;
-      const groups = lastingSpaces(network).flatMap((space) => store.groupsOf(space));
-      const entries = groups.reduce(
-        (sum, each) => sum + each.entries.size - each.tombstoneCount,
-        0,
-      );
+      const holders = staying.filter((name) => confirmation.verdicts.has(name));
+      const unheld = spaces.filter((space) => takers(space, holders).length === 0);
+      if (unheld.some((space) => takers(space, staying).length > 0)) return;
+      const entries = unheld
+        .flatMap((space) => store.groupsOf(space))
+        .reduce((sum, each) => sum + each.entries.size - each.tombstoneCount, 0);
       if (entries > 0 && options.file === null) warn.lastingEntriesLost(network, entries);
       waiter.resolve(undefined);
     },
