@@ -35,6 +35,11 @@ export interface FileStore {
   write(path: string, text: string, done: (error: GossipError | null) => void): void;
   /** Creates a lock for a file, not yet acquired. Without this method, processes must not share a file. */
   lock?(path: string): FileLock;
+  /**
+   * Finds a file's size in bytes: 0 if it does not exist, null if that cannot be told. Without this method,
+   * a node does not notice that its tables file was removed or replaced.
+   */
+  size?(path: string, done: (bytes: number | null) => void): void;
 }
 
 /** The right to write a file, which one process has at a time. It ends with that process. */

@@ -18,9 +18,10 @@ import { logHead, LogReader, LogWriter } from './tables-file-text.ts';
  *
  * Every write is one pass of `#save`:
  *
- *   confirm the lock ─▶ read the file, if another process has had it ─▶ rewrite it, or append the changes
+ *   confirm the lock ─▶ read the file, if somebody else has had it ─▶ rewrite it, or append the changes
  *
  * So during a deploy the second process waits, then takes over with everything that the first has saved.
+ * A file that was removed or replaced shows by its size. Appending to it would keep only the latest changes.
  *
  * A failure at startup is an error, because a service that configures a file relies on it. Later
  * failures are warnings: every member still has the entries in memory, and the pass is repeated.
@@ -47,6 +48,8 @@ export class TablesFile {
   /** A damaged file, until it has been backed up. */
   #damage: { readonly text: string; readonly lines: readonly number[] } | null = null;
   #bytes = 0;
+  /** The size in which our last write left the file. Null before the first, and after one that failed. */
+  #leftBytes: number | null = null;
   /** Negative until this process has written the whole file. */
   #rewriteAbove = -1;
   /** Whether the file may hold writes of another process that we lack. */
@@ -93,6 +96,7 @@ export class TablesFile {
     this.#phase = 'closing';
     this.#timer?.cancel();
     await this.#pass;
+    if (await this.#wasReplaced()) this.#isIncomplete = true;
     let obstacle = this.#hasUnsaved ? await this.#save() : null;
     // A rewrite needs the folder and an append needs the file, so one may work where the other fails.
     if (obstacle instanceof Error && !this.#isIncomplete) {
@@ -154,6 +158,7 @@ export class TablesFile {
   async #save(): Promise<Obstacle | null> {
     try {
       if (!(await this.#acquire())) return (this.#obstacle = 'locked');
+      if (await this.#wasReplaced()) this.#isUnread = this.#isIncomplete = true;
       if (this.#isUnread) await this.#read();
       this.#obstacle = null;
       if (this.#isIncomplete) await this.#rewrite();
@@ -171,8 +176,21 @@ export class TablesFile {
     const lock = this.#lock;
     if (lock === undefined) return true;
     const outcome = await new Promise<string>((done) => lock.acquire(done));
-    if (outcome !== 'kept') this.#isUnread = true;
+    if (outcome !== 'kept') [this.#isUnread, this.#leftBytes] = [true, null];
     return outcome !== 'busy';
+  }
+
+  /** Whether the file is not as we left it. Never rejects. */
+  async #wasReplaced(): Promise<boolean> {
+    if (this.#leftBytes === null) return false;
+    return ((await this.#size()) ?? this.#leftBytes) !== this.#leftBytes;
+  }
+
+  async #size(): Promise<number | null> {
+    return new Promise<number | null>((done) => {
+      if (this.#files.size === undefined) done(null);
+      else this.#files.size(this.#path, done);
+    }).catch(() => null);
   }
 
   /** Merges the file into the store. */
@@ -234,7 +252,11 @@ export class TablesFile {
   }
 
   async #appendText(text: string): Promise<void> {
-    return settled((done) => this.#files.append(this.#path, text, done));
+    const before = this.#leftBytes;
+    this.#leftBytes = null;
+    await settled((done) => this.#files.append(this.#path, text, done));
+    if (before !== null) this.#leftBytes = before + utf8Length(text);
+    else if (text !== '') this.#leftBytes = await this.#size();
   }
 
   /** A rewrite that only saves space. If it fails, appending goes on. */
@@ -256,7 +278,9 @@ export class TablesFile {
       this.#isIncomplete = true;
       return;
     }
-    await settled((done) => this.#files.write(this.#path, writer.asFile(this.#label), done));
+    const text = writer.asFile(this.#label);
+    await settled((done) => this.#files.write(this.#path, text, done));
+    this.#leftBytes = utf8Length(text);
     for (const [place, entry] of covered) {
       if (this.#changed.get(place) === entry) this.#changed.delete(place);
     }

@@ -44,6 +44,12 @@ export function nodeFiles(): FileStore {
       settle(replace(path, text), path, done);
     },
     lock: (path) => new NodeFileLock(path),
+    size: (path, done) => {
+      void stat(path).then(
+        ({ size }) => done(size),
+        (error: unknown) => done(systemCode(error) === 'ENOENT' ? 0 : null),
+      );
+    },
   };
 }
 
