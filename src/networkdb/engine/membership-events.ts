@@ -61,6 +61,7 @@ export function membershipHandler(parts: EngineParts): MembershipHandler {
     nodeUpdated: (node) => {
       const record = state.nodes.get(node.name);
       if (record !== undefined) state.replica.renew(record, node);
+      parts.channels.older.memberUpdated(node.name);
     },
     probedBy: (node) => (state.life.isClosed ? NO_BYTES : comparison.sumFor(node)),
     probeAnswered: (node, payload) => {

@@ -109,3 +109,18 @@ slow(
     });
   },
 );
+
+slow('a quick upgrade in place brings no old message behind a new one', needs('0.2'), async () => {
+  const spawnReleased = await releasedSpawner();
+  await simulate({ seed: 1, nodes: 1, config, checks: false }, async (world) => {
+    const sender = await talker(world.node('n1'));
+    const old = await talker(await spawnReleased(world, 'old'));
+    await sender.channel.publish('before');
+    await world.until(() => old.heard.length === 1);
+    const upgraded = await talker(await world.restart(old.node));
+    await sender.channel.publish('after');
+    await world.sleep(2_000);
+    assert.deepEqual(upgraded.heard, ['n1: after']);
+    assert.deepEqual(sender.lost, [{ from: 'n1', to: 'old', reason: 'gone' }]);
+  });
+});

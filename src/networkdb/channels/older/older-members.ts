@@ -76,8 +76,16 @@ export class OlderMembers {
   }
 
   memberBack(member: string): void {
-    if (this.#state.nodes.announces(member, FEATURE.links)) this.#outboxes.delete(member);
-    else this.#outboxes.get(member)?.memberBack();
+    this.memberUpdated(member);
+    this.#outboxes.get(member)?.memberBack();
+  }
+
+  /** Drops the queue of a member that has restarted with links. It would arrive behind later messages. */
+  memberUpdated(member: string): void {
+    const outbox = this.#outboxes.get(member);
+    if (outbox === undefined || !this.#state.nodes.announces(member, FEATURE.links)) return;
+    this.#outboxes.delete(member);
+    outbox.stop('gone');
   }
 
   stop(): void {
