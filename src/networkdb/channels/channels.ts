@@ -80,11 +80,15 @@ export class Channels {
     });
   }
 
-  /** Acknowledges what has arrived, then waits up to a second until all that was sent is acknowledged or lost. */
+  /**
+   * Acknowledges what has arrived, then waits up to a second until all that was sent is acknowledged or lost.
+   * What a slow reader has not taken by then is given up, while this node can still tell it so.
+   */
   async drained(): Promise<void> {
     this.senders.closeAll();
     const wait = { timeoutMs: DRAIN_MS };
     await Promise.all([this.#links.drained(wait), this.older.drained(wait)]);
+    if (this.#links.dropUnsent(LANE.channel)) await this.#links.drained({ timeoutMs: NOTICE_MS });
   }
 
   memberGone(member: string, hasLeft: boolean): void {
@@ -114,3 +118,4 @@ export class Channels {
 }
 
 const DRAIN_MS = 1_000;
+const NOTICE_MS = 250;

@@ -151,6 +151,13 @@ export class Links {
     await Promise.allSettled([...this.#links.values()].map((link) => link.drained(wait)));
   }
 
+  /** Gives up the unsent items of a kind of lane, and reports them as lost. @returns whether there were any */
+  dropUnsent(kind: LaneKind): boolean {
+    const losses = [...this.#links].map(([member, l]) => [member, l.outgoing.dropUnsent(kind)] as const);
+    for (const [member, lanes] of losses) this.#report(member, lanes, 'closed');
+    return losses.some(([, lanes]) => lanes.length > 0);
+  }
+
   /** Accepts a connection, also from a member that this node has not heard of yet. */
   readonly accept: StandingAcceptor = (bytes, stream) => {
     const { life, localName } = this.#state;

@@ -1,4 +1,4 @@
-import type { LaneId, LinkRecordWriter, LinkStatus } from '../../codec/index.ts';
+import type { LaneId, LaneKind, LinkRecordWriter, LinkStatus } from '../../codec/index.ts';
 import { LANE, MAX_LINK_FRAME_BYTES } from '../../codec/index.ts';
 import type { Clock } from '../../runtime/index.ts';
 import { CodecError, Fifo } from '../../runtime/index.ts';
@@ -114,6 +114,14 @@ export class Outgoing {
     this.#dropQueue(lane);
     this.#reviewLanes();
     return lane;
+  }
+
+  /** Drops the unsent parcels of a kind of lane. @returns the lanes that had some, or a half-sent one */
+  dropUnsent(kind: LaneKind): readonly Lane[] {
+    const lanes = [...this.lanes.values()].filter(({ id, hasUnsent }) => id.kind === kind && hasUnsent);
+    for (const lane of lanes) this.#dropQueue(lane);
+    this.#reviewLanes();
+    return lanes;
   }
 
   /**

@@ -87,3 +87,15 @@ test('both ends release a link when the other process goes, and the last message
     assert.deepEqual([a!.heard.length, a!.lost, b!.lost], [31, [], []]);
   });
 });
+
+test('a slow reader hears that a sender has left with messages for it', async () => {
+  await simulate({ seed: 1, nodes: 2 }, async (world) => {
+    const [a, b] = await talkers(world);
+    const [out, into] = [a!, b!].map(({ node }) => node.db.network('n')!.channel('files'));
+    into!.watch();
+    for (let at = 0; at < 60; at += 1) await out!.publish(new Uint8Array(50_000));
+    await a!.node.stop();
+    assert.deepEqual(a!.lost, [{ from: 'n1', to: 'n2', reason: 'closed' }]);
+    assert.deepEqual(b!.lost, [{ from: 'n1', to: 'n2', reason: 'missed' }]);
+  });
+});
