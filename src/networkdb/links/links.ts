@@ -153,7 +153,9 @@ export class Links {
 
   /** Gives up the unsent items of a kind of lane, and reports them as lost. @returns whether there were any */
   dropUnsent(kind: LaneKind): boolean {
-    const losses = [...this.#links].map(([member, l]) => [member, l.outgoing.dropUnsent(kind)] as const);
+    const losses = [...this.#links].map(
+      ([member, l]) => [member, l.outgoing.dropUnsent(kind)] as const,
+    );
     for (const [member, lanes] of losses) this.#report(member, lanes, 'closed');
     return losses.some(([, lanes]) => lanes.length > 0);
   }

@@ -118,7 +118,9 @@ export class Outgoing {
 
   /** Drops the unsent parcels of a kind of lane. @returns the lanes that had some, or a half-sent one */
   dropUnsent(kind: LaneKind): readonly Lane[] {
-    const lanes = [...this.lanes.values()].filter(({ id, hasUnsent }) => id.kind === kind && hasUnsent);
+    const lanes = [...this.lanes.values()].filter(
+      ({ id, hasUnsent }) => id.kind === kind && hasUnsent,
+    );
     for (const lane of lanes) this.#dropQueue(lane);
     this.#reviewLanes();
     return lanes;

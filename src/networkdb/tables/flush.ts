@@ -80,7 +80,8 @@ export async function flush(
   const hasConfirmed = (name: string): boolean => confirmation.verdicts.get(name) === 'holds';
   const result = (): FlushResult => {
     const others = othersOn(state, network);
-    const holds = (name: string): boolean => hasConfirmed(name) && expiring.every((space) => nodes.holds(name, space));
+    const holds = (name: string): boolean =>
+      hasConfirmed(name) && expiring.every((space) => nodes.holds(name, space));
     const [holders, missing] = [others.filter(holds), others.filter((name) => !holds(name))];
     return Object.freeze({ holders, missing, tookMs: clock.now() - startedAt });
   };

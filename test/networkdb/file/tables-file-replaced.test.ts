@@ -43,7 +43,11 @@ for (const [what, happen] of Object.entries(ACCIDENTS)) {
         happen(file, backup);
         for (const key of later) table.set(key, 'x');
       });
-      assert.deepEqual(await run(file, (table) => [...table.keys()]), ['first', ...later, 'second']);
+      assert.deepEqual(await run(file, (table) => [...table.keys()]), [
+        'first',
+        ...later,
+        'second',
+      ]);
     });
   }
 }
