@@ -108,7 +108,7 @@ slow('npm run test:property runs the campaign with its own option names', async 
   const missing = ['--break', 'a tombstone', '--no-shrink'];
   const [whole, broken, refused] = await Promise.all([
     sim('property', '--runs', '1', '--seed', '9'),
-    sim('property', '--runs', '3', ...missing),
+    sim('property', '--runs', '3', '--seed', '121', ...missing),
     sim('property', '--runs', 'none'),
   ]);
   assert.deepEqual([whole.code, /^1 run, 0 failed/.test(whole.out)], [0, true]);
