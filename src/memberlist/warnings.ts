@@ -269,7 +269,8 @@ export class Warnings {
 
   /** Passes on a limit in the words of a feature built on networks. */
   featureLimit(message: string, fields: LogFields): void {
-    if (this.#burst.tryTake()) this.#raise('WARN_LIMIT', message, fields);
+    if (this.#throttle.isDue('featureLimit', message) && this.#burst.tryTake())
+      this.#raise('WARN_LIMIT', message, fields);
   }
 
   /** Passes on a likely mistake in how a feature built on networks is called. */

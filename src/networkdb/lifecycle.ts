@@ -13,6 +13,8 @@ export class Lifecycle {
   death: (() => StateError) | null = null;
   /** Called when closing has finished. */
   onClosed: (() => void) | null = null;
+  /** Called when a leave begins, while the node can still write and send. None may throw. */
+  readonly beforeLeave: Set<() => void> = new Set();
   readonly #clock: Clock;
   readonly #timers = new Set<Timer>();
 
@@ -32,6 +34,14 @@ export class Lifecycle {
       if (this.#timers.delete(timer)) timer.cancel();
     };
     return { cancel };
+  }
+
+  /** Refuses writes and messages from now on, after add-ons have made their last ones. */
+  beginLeave(): void {
+    const listeners = [...this.beforeLeave];
+    this.beforeLeave.clear();
+    for (const listener of listeners) listener();
+    this.hasLeft = true;
   }
 
   /** Cancels all timers, and refuses new ones. */

@@ -29,7 +29,14 @@ export interface LocalNode {
   readonly isDraining: boolean;
   /** Whether a member has missed its probes and may soon be declared failed. */
   isSuspect(member: string): boolean;
-  /** Raises the warning `WARN_LIMIT` on the node, for a limit of the add-on. A burst of them is throttled. */
+  /**
+   * Calls a function when `db.leave()` begins. What it writes or publishes before it returns is still sent, so an
+   * add-on that collects changes can pass on its last ones. If it throws, the node raises `WARN_LISTENER`.
+   *
+   * @returns a function that removes the listener
+   */
+  beforeLeave(listener: () => void): () => void;
+  /** Raises the warning `WARN_LIMIT` on the node, for a limit of the add-on. Each text appears once a minute at most. */
   warnOfLimit(message: string, fields: LogFields): void;
   /** Raises the warning `WARN_USAGE` on the node, for a likely mistake of the caller. Each text appears once a minute. */
   warnOfUsage(message: string, fields: LogFields): void;
@@ -71,6 +78,17 @@ export function localNode(
       return profileOf(nodes.get(localName)?.metadata ?? NO_BYTES).isDraining;
     },
     isSuspect: (member) => membership.isSuspect(member),
+    beforeLeave: (listener) => {
+      const guarded = (): void => {
+        try {
+          listener();
+        } catch (error) {
+          warn.listenerThrew('beforeLeave', error);
+        }
+      };
+      life.beforeLeave.add(guarded);
+      return () => void life.beforeLeave.delete(guarded);
+    },
     warnOfLimit: (message, fields) => warn.featureLimit(message, fields),
     warnOfUsage: (message, fields) => warn.featureUsage(message, fields),
     report: (source) => {

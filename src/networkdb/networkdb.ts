@@ -490,7 +490,7 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
   async #leave(wait: WaitOptions): Promise<void> {
     const { state, confirmations } = this.#engine;
     const { timeoutMs = LEAVE_TIMEOUT_MS } = wait;
-    state.life.hasLeft = true;
+    state.life.beginLeave();
     const networks = lastingNetworks(state);
     if (networks.length === 0) return this.#announceLeave({ ...wait, timeoutMs });
     const endsAt = state.clock.now() + timeoutMs;

@@ -54,16 +54,14 @@ export class Counts {
   }
 
   total(counter: string): number {
-    let total = 0;
-    for (const { hits, refunds } of this.#counts.get(counter)?.shares ?? [])
-      total += hits - refunds;
-    return Math.max(0, total);
+    return Math.max(0, balanceOf(this.#counts.get(counter)?.shares ?? []));
   }
 
-  /** Adds to a process's share. */
+  /** Adds to a process's share. Members that refunded the same hits at once leave no credit for later ones. */
   add(counter: string, process: string, hits: number, refunds: number): void {
-    const share = shareOf(this.#countOf(counter), process);
-    share.hits += hits;
+    const count = this.#countOf(counter);
+    const share = shareOf(count, process);
+    share.hits += hits + Math.max(0, -balanceOf(count.shares));
     share.refunds += refunds;
   }
 
@@ -110,6 +108,12 @@ export class Counts {
     if (count === undefined) this.#counts.set(counter, (count = { round: 0, shares: [] }));
     return count;
   }
+}
+
+function balanceOf(shares: readonly Share[]): number {
+  let balance = 0;
+  for (const { hits, refunds } of shares) balance += hits - refunds;
+  return balance;
 }
 
 function shareOf(count: Count, process: string): Share {

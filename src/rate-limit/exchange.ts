@@ -39,7 +39,10 @@ export class Exchange {
   readonly #stop = new AbortController();
   readonly #peers = new Map<string, Peer>();
   readonly #answering = new Set<string>();
+  readonly #removeLeaveListener: () => void;
   #changed = new Set<string>();
+  /** The counters of the news that is being sent. */
+  #underWay: ReadonlySet<string> = new Set();
   #seq = 0;
   #sentAt = -Infinity;
   #batch: Timer | null = null;
@@ -53,6 +56,7 @@ export class Exchange {
     this.#windows = windows;
     this.#channel = network.channel(name, MESSAGES, { route: 'watchers' });
     this.ready = this.#listen();
+    this.#removeLeaveListener = network.node.beforeLeave(() => this.sendNow());
   }
 
   get isOpen(): boolean {
@@ -66,14 +70,22 @@ export class Exchange {
     this.#sendSoon();
   }
 
-  /** Sends the last changes and stops. */
-  async close(): Promise<void> {
-    await this.#sending;
-    if (this.isOpen && this.#changed.size > 0) await this.#sendNews();
-    this.#end();
+  /** Publishes every change that has not left yet, in one step, because there may be no later one. */
+  sendNow(): void {
+    if (!this.isOpen) return;
+    const time = this.#windows.time;
+    const counts = this.#windows.countsAt(time);
+    const rows = [...new Set([...this.#underWay, ...this.#changed])].flatMap((counter) =>
+      counts.rowsOf(counter, (process) => process === this.process),
+    );
+    this.#changed.clear();
+    for (let at = 0; at < rows.length; at += MAX_ROWS)
+      void this.#send(null, 'news', rows.slice(at, at + MAX_ROWS), time);
   }
 
-  #end(): void {
+  /** Stops sending and receiving. */
+  end(): void {
+    this.#removeLeaveListener();
     this.#stop.abort();
     this.#batch?.cancel();
     this.#heartbeat?.cancel();
@@ -89,9 +101,9 @@ export class Exchange {
       } catch {
         if (this.isOpen) return this.#listen();
       }
-      this.#end();
+      this.end();
     };
-    read().catch(() => this.#end());
+    read().catch(() => this.end());
     return watch.ready.then(
       () => this.#send(null, 'ask'),
       () => undefined,
@@ -157,11 +169,12 @@ export class Exchange {
   }
 
   async #sendNews(): Promise<void> {
-    const changed = this.#changed;
+    this.#underWay = this.#changed;
     this.#changed = new Set();
     this.#sentAt = this.#network.node.clock.now();
     this.#beatLater();
-    await this.#sendRows(null, changed, (process) => process === this.process);
+    await this.#sendRows(null, this.#underWay, (process) => process === this.process);
+    this.#underWay = new Set();
   }
 
   /** Sends shares in pieces, with a turn of the event loop between them. The end of the window ends that. */

@@ -1,18 +1,20 @@
 import type { Network } from '../networkdb/index.ts';
 import { rule, StateError, Validator } from '../runtime/index.ts';
-import { Exchange } from './exchange.ts';
+import type { Exchange } from './exchange.ts';
 import { MAX_KEY_LENGTH } from './message.ts';
-import { Windows } from './windows.ts';
+import { share } from './shared.ts';
+import type { Windows } from './windows.ts';
 
 /** Options of {@link rateLimiter}. */
 export interface RateLimitOptions {
-  /** Limiters with the same name and window on one network share their counts. At most 200 bytes. */
+  /** Limiters with the same name and window on one network share their counts, on one member too. At most 200 bytes. */
   readonly name: string;
   /** The length of a window, in whole milliseconds. All counts start again at 0 when it ends. */
   readonly windowMs: number;
   /**
    * Keys that are counted one by one in a window, at about 300 bytes each. Further keys share 65,536 counters, so
-   * they can be counted too high but never escape the limit. A warning says when that begins.
+   * they can be counted too high but never escape the limit. A warning says when that begins. Among a member's
+   * limiters that share their counts, the first one's value holds.
    *
    * @defaultValue 100000
    */
@@ -35,14 +37,17 @@ export class RateLimiter implements AsyncDisposable {
   readonly #name: string;
   readonly #windows: Windows;
   readonly #exchange: Exchange;
+  readonly #release: (user: object) => void;
 
   /** Use {@link rateLimiter}. */
   constructor(network: Network, options: RateLimitOptions) {
-    const { name, windowMs, maxKeys } = readOptions(options);
+    const settings = readOptions(options);
+    const { windows, exchange, release } = share(this, network, settings);
     this.#network = network;
-    this.#name = name;
-    this.#windows = new Windows(network.node.clock, windowMs, maxKeys);
-    this.#exchange = new Exchange(network, `rate-limit:${windowMs}:${name}`, this.#windows);
+    this.#name = settings.name;
+    this.#windows = windows;
+    this.#exchange = exchange;
+    this.#release = release;
     this.ready = this.#exchange.ready;
   }
 
@@ -82,9 +87,13 @@ export class RateLimiter implements AsyncDisposable {
     this.#exchange.changed(counter);
   }
 
-  /** Sends the last hits, and stops sharing counts. Closing the node stops that too. */
+  /**
+   * Sends the last hits, as `db.leave()` does. The member stops sharing these counts once it has closed all limiters
+   * that use them, or its node.
+   */
   close(): Promise<void> {
-    return this.#exchange.close();
+    this.#release(this);
+    return Promise.resolve();
   }
 
   /** Closes the limiter. */
@@ -96,7 +105,7 @@ export class RateLimiter implements AsyncDisposable {
     const counts = this.#windows.countsAt();
     const counter = counts.counterOf(checkKey(key));
     if (counter !== key && counts.total(counter) === 0) {
-      const text = 'rate limit: the window has more keys than maxKeys, so new keys share counters';
+      const text = `rate limit ${this.#name}: the window has more keys than maxKeys, so new keys share counters`;
       this.#network.node.warnOfLimit(text, { limit: 'maxKeys', name: this.#name });
     }
     counts.add(counter, this.#exchange.process, hits, refunds);
@@ -134,7 +143,7 @@ function readOptions(options: RateLimitOptions): Required<RateLimitOptions> {
 
 function checkKey(key: string): string {
   if (typeof key === 'string' && key.length <= MAX_KEY_LENGTH && key.isWellFormed()) return key;
-  const text = `a key of a rate limit must be text of at most ${MAX_KEY_LENGTH} characters`;
+  const text = `a key of a rate limit must be well-formed text of at most ${MAX_KEY_LENGTH} characters`;
   throw new StateError('ERR_ARGUMENT_INVALID', text, { limit: MAX_KEY_LENGTH });
 }
 

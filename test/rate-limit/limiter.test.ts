@@ -73,6 +73,61 @@ test("a dead member's hits count on, also for members that start later, and afte
   });
 });
 
+test('hits and resets from the last moments before a leave count', async () => {
+  await simulate({ seed: 8, nodes: 3 }, async (world) => {
+    const [a, b, c] = await limitersOf(world);
+    const [first, second] = world.nodes;
+    c.hit('bob', 9);
+    await world.sleep(100);
+    a.hit('ann', 5);
+    a.reset('bob');
+    await first!.stop();
+    assert.deepEqual([c.get('ann'), c.get('bob')], [5, 0]);
+
+    // These take several turns to send, and the leave comes after the first.
+    const keys = Array.from({ length: 3_000 }, (_, at) => `k${at}`);
+    for (const key of keys) b.hit(key);
+    await new Promise<void>((resolve) => second!.db.node.clock.afterPendingInput(resolve));
+    await second!.stop();
+    assert.equal(keys.filter((key) => c.get(key) === 1).length, keys.length);
+  });
+});
+
+test('limiters of one name on one member share their counts, until the last is closed', async () => {
+  await simulate({ seed: 9, nodes: 2 }, async (world) => {
+    const [a, b] = await limitersOf(world);
+    const admin = await limiterOn(world.nodes[0]!.db);
+    assert.deepEqual([a.hit('ann'), admin.hit('ann')], [1, 2]);
+    admin.reset('ann');
+    await admin.close();
+    await admin.close();
+    assert.equal(a.hit('ann'), 1);
+    await world.sleep(100);
+    assert.equal(b.hit('ann'), 2);
+    a.hit('ann');
+    await a.close();
+    await world.sleep(100);
+    assert.deepEqual([a.get('ann'), b.get('ann')], [2, 3]);
+    const reopened = await limiterOn(world.nodes[0]!.db);
+    await world.sleep(100);
+    assert.equal(reopened.get('ann'), 3);
+  });
+});
+
+test('refunds of the same hits on several members leave no credit', async () => {
+  await simulate({ seed: 10, nodes: 3 }, async (world) => {
+    const limiters = await limitersOf(world);
+    const [a, b] = limiters;
+    a.hit('ann', 4);
+    await world.sleep(100);
+    for (const limiter of limiters) limiter.refund('ann', 4);
+    await world.sleep(100);
+    assert.deepEqual([a.hit('ann'), a.hit('ann')], [1, 2]);
+    await world.sleep(100);
+    assert.equal(b.get('ann'), 2);
+  });
+});
+
 test('each side of a partition counts on, and the counts add up when it heals', async () => {
   await simulate({ seed: 4, nodes: 3 }, async (world) => {
     const [a, b, c] = await limitersOf(world);
@@ -123,7 +178,7 @@ test('a flood of keys stays bounded, is reported, and lets no key escape', async
     assert.equal(b.get('ann'), 1);
     assert.ok(b.get('late') >= 200 && b.get('late') < 205);
     assert.match(warnings[0] ?? '', /more keys than maxKeys/);
-    assert.ok(warnings.length <= 5);
+    assert.equal(warnings.length, 1);
   });
 });
 

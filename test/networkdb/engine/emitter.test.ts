@@ -72,6 +72,24 @@ test('a warning that nobody hears is printed once, and one that is heard is not'
   );
 });
 
+test('an add-on can write as a leave begins, and one that throws does not stop it', async () => {
+  const cluster = new Cluster();
+  const [leaver, stayer] = [await cluster.spawnDb(), await cluster.spawnDb()];
+  await cluster.settle(leaver.db.join([stayer.host]));
+  const open = async ({ db }: typeof leaver) =>
+    (await cluster.settle(db.joinNetwork('shop'))).table('t', utf8(), { lifetime: 'network' });
+  const [written, read] = [await open(leaver), await open(stayer)];
+  const { node } = leaver.db;
+  const codes: string[] = [];
+  leaver.db.on('warning', ({ code }) => codes.push(code));
+  node.beforeLeave(() => assert.fail('broken add-on'));
+  node.beforeLeave(() => written.set('last', 'word'));
+  node.beforeLeave(() => written.set('removed', 'word'))();
+  await cluster.settle(leaver.db.leave());
+  assert.deepEqual([[...read.keys()], codes], [['last'], ['WARN_LISTENER']]);
+  await cluster.close();
+});
+
 test('statistics are logged for each network, and the health score only while it is not 0', async () => {
   const cluster = new Cluster();
   const logger = recordingLogger();
