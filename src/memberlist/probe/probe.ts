@@ -103,7 +103,7 @@ export class Prober {
   }
 
   #tick(): void {
-    const { config, table } = this.#context;
+    const { awareness, config, table } = this.#context;
     this.#hasMissedTick = this.#current !== null;
     if (this.#hasMissedTick || config.probe.intervalMs === false) return;
     const next = this.#next;
@@ -111,6 +111,8 @@ export class Prober {
     const isInTurn = next === undefined || !isMember(next);
     const record = isInTurn ? table.nextProbeTarget(() => this.#reap()) : next;
     if (record !== null) this.#begin(record, config.probe.intervalMs);
+    // Only answers lower the score, so a node that is alone would keep it for ever.
+    else awareness.apply(-1);
   }
 
   /** Removes expired records, one batch per turn of the event loop. */

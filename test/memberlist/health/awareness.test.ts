@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { Awareness } from '../../../src/memberlist/health/awareness.ts';
+import { simulate } from '../../../src/simulator/index.ts';
 import { readVectors } from '../../../testkit/peers/vectors.ts';
 
 interface Vectors {
@@ -53,4 +54,13 @@ test('a maximum multiplier of one never scales a duration', () => {
   const awareness = new Awareness(1);
   awareness.apply(5);
   assert.equal(awareness.scale(700), 700);
+});
+
+test('a member whose only peer has vanished becomes healthy again', async () => {
+  await simulate({ seed: 1, nodes: 2 }, async (world) => {
+    const { db } = world.node('n1');
+    world.partition([['n1'], ['n2']]);
+    await world.until(() => db.healthScore > 0);
+    await world.until(() => db.members().length === 1 && db.healthScore === 0);
+  });
 });
