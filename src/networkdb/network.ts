@@ -203,7 +203,8 @@ export class Network {
 
   /**
    * Ranks the active members for a key, best first. Members that see the same peers get the same
-   * ranking. When one of n members leaves, one key in n gets a new first member. Draining members are left out.
+   * ranking. When one of n members leaves, one key in n gets a new first member. Draining members are left out,
+   * and so is this node after `db.leave()`, unless nobody else remains.
    *
    * @throws StateError `ERR_ARGUMENT_INVALID`, `ERR_CLOSED`
    * @remarks Rendezvous hashing. Scores every member, which takes under a millisecond for a thousand.

@@ -28,7 +28,7 @@ export interface WatchOwnedOptions extends OwnerOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** The members of a network have changed, or their tags, or one of them drains or resumes. */
+/** The members of a network have changed, or their tags, or one of them drains or resumes, or this node has left. */
 export interface PeersChanged {
   /** The network's name. */
   readonly network: string;
@@ -52,6 +52,8 @@ export class Ownership {
   readonly #feeds = new Map<string, Set<OwnedFeed>>();
   readonly #changed = new Set<string>();
   #report: Timer | null = null;
+  /** Whether the others have been told that this node is gone. */
+  #isReleased = false;
 
   constructor(context: Context, audience: PeersAudience) {
     this.#context = context;
@@ -66,7 +68,9 @@ export class Ownership {
     this.#context.life.assertOpen();
     checkArgument('membersFor', 'key', key, TEXT);
     checkOptions('membersFor', options, { count: integer(1), ...OWNER_RULES });
-    return membersFor(key, candidates(this.#context, network, options), options.count);
+    const all = candidates(this.#context, network, options);
+    const others = this.#isReleased ? all.filter((name) => name !== this.#context.localName) : all;
+    return membersFor(key, others.length > 0 ? others : all, options.count);
   }
 
   /** See `Network.watchOwned`. */
@@ -87,8 +91,10 @@ export class Ownership {
     return new Watch(feed, options.signal, clock);
   }
 
-  /** Takes every key from the watches, once this node has left or stopped. A stop ends them too. */
+  /** Gives up every key, once this node has left or stopped. A stop ends the watches too. */
   release(): void {
+    this.#isReleased = true;
+    for (const network of this.#context.attachments.joinedNetworks()) this.#note(network);
     for (const feed of [...this.#feeds.values()].flatMap((feeds) => [...feeds])) {
       feed.review();
       if (this.#context.life.isClosed) feed.end();

@@ -193,3 +193,17 @@ slow(
     await cluster.close();
   },
 );
+
+test('a member that has left ranks the others as they do, and says so with a peers event', async () => {
+  const cluster = new Cluster();
+  const [a, b] = [await startWorker(cluster), await startWorker(cluster)];
+  await pass(cluster, 1_000);
+  const seen: (readonly string[])[] = [];
+  a.db.on('peers', () => seen.push(a.network.membersFor('key')));
+  await cluster.settle(a.db.leave());
+  await pass(cluster, 100);
+  assert.deepEqual(seen, [[b.db.name]]);
+  await cluster.settle(b.db.leave());
+  assert.deepEqual(b.network.membersFor('key'), [b.db.name]);
+  await cluster.close();
+});
