@@ -89,3 +89,19 @@ test('a node that its seeds refuse says so at once, and is not ready until one a
     await shop.close();
   }
 });
+
+test('a seed that is down refuses nobody: the first node is ready, and status names no wrong key', async () => {
+  const shop = await Shop.of(1);
+  await shop.kill(1);
+  const { db, host } = await shop.spawnDb({ encryption: { keys: [KEY] } });
+  const seeds = [shop.node(1).host, host];
+  await shop.settle(db.join(seeds));
+  let status = 0;
+  const request = { method: 'GET', url: '/ready', headers: {}, socket: {} };
+  diagnostics(db)(request, { writeHead: (code) => (status = code), end: () => undefined });
+  assert.equal(status, 200);
+  assert.match(metricsText(db), /^networkdb_refused 0$/m);
+  const { exitCode, output } = await shop.run(['status', '--seed', seeds.join()]);
+  assert.equal(exitCode, 0, output);
+  await shop.close();
+});

@@ -35,6 +35,8 @@ export class Refusals {
 
 /** Whether a peer turned a request down. The memberlist wire names a wrong key only in its text. */
 export function isRefusal({ code, fields }: GossipError): boolean {
+  // A closed port has the reason `refused` too, but no peer is there.
+  if (code === 'ERR_DIAL_FAILED') return false;
   return [code, fields['remoteText'], fields['reason']].some((cause) => CAUSES.has(cause));
 }
 
