@@ -191,6 +191,15 @@ void test('each fault of a single member fires its alert', async () => {
   ]);
 });
 
+void test('a task whose only run fails fires', async () => {
+  const scraped = await Scraped.of(1);
+  const { shop } = scraped;
+  const coordinator = cronCoordinator(shop.node(1).db.network('shop')!);
+  await assert.rejects(shop.settle(coordinator.run('backup', () => assert.fail('no disk'))));
+  await scraped.pass(60);
+  scraped.expect(['ClusterTaskFailed'], /^networkdb_task/);
+});
+
 void test('a node with the wrong key fires', async () => {
   const scraped = await Scraped.of(2);
   const { db } = await scraped.shop.spawnDb({ encryption: { keys: ['09'.repeat(32)] } });

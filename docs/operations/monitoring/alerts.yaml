@@ -79,8 +79,13 @@ groups:
         annotations:
           summary: No member took the latest run of the task {{ $labels.task }}.
           description: Too few members are present for its majorityOf. See networkdb cron.
+      # A task's series starts with its first run, so increase() does not see that run fail.
       - alert: ClusterTaskFailed
-        expr: sum by (job, task) (increase(networkdb_task_failures_total[10m])) > 0
+        expr: >
+          sum by (job, task) (
+            (networkdb_task_failures_total unless networkdb_task_failures_total offset 10m)
+            or increase(networkdb_task_failures_total[10m])
+          ) > 0
         labels:
           severity: ticket
         annotations:
