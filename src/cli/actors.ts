@@ -1,7 +1,16 @@
 import type { AnswerLine } from '../memberlist/index.ts';
 import type { Terminal } from '../runtime/index.ts';
 import type { Answered, Survey } from '../survey/index.ts';
-import { answeredOf, collect, counted, field, named, queryNotes } from '../survey/index.ts';
+import {
+  answeredOf,
+  collect,
+  counted,
+  field,
+  groupBy,
+  mapSome,
+  named,
+  queryNotes,
+} from '../survey/index.ts';
 import type { Cluster } from './connect.ts';
 import { EXIT, Failure } from './failure.ts';
 import { tellNotes } from './output.ts';
@@ -25,6 +34,8 @@ export interface Spread {
   readonly members: number;
   /** Those that the acting member sees but that did not confirm. */
   readonly missing: readonly string[];
+  /** Members of 0.2, if entries that expire were written. They are not counted. */
+  readonly tooOld?: readonly string[];
 }
 
 /** The member that acts for the command on one network. */
@@ -32,23 +43,32 @@ export class Actor {
   readonly network: string;
   readonly member: Answered;
   readonly #client: Cluster['client'];
-  readonly #memberCount: number;
+  /** The running members of the network, in all groups. */
+  readonly #members: readonly Answered[];
+  #hasWrittenExpiring = false;
 
-  /** Chooses a member of 0.3, in the largest group that has one. @throws Failure if there is none */
+  /**
+   * Chooses the member of 0.3 with the fullest copy, in the largest group that has one.
+   *
+   * @throws Failure if there is none
+   */
   constructor({ client }: Cluster, survey: Survey, network: string) {
     const on = answeredOf(survey).filter(
       ({ isRunning, status }) =>
         isRunning && status.networks.some((one) => one.network === network),
     );
-    const able = on.filter(({ canAct }) => canAct);
+    const copyOf = ({ status }: Answered) => status.networks.find((one) => one.network === network);
+    const able = on
+      .filter((one) => one.canAct && copyOf(one)?.isSynced !== false)
+      .sort((a, b) => (copyOf(b)?.entries ?? 0) - (copyOf(a)?.entries ?? 0));
     const [member] = survey.groups.flatMap(
       (group) => able.find(({ name }) => group.includes(name)) ?? [],
     );
-    if (member === undefined) throw noActor(survey, network, on.length);
+    if (member === undefined) throw noActor(survey, network, on);
     this.network = network;
     this.member = member;
     this.#client = client;
-    this.#memberCount = on.length;
+    this.#members = on;
   }
 
   /** The entries of a table, or the one of a key. */
@@ -67,6 +87,33 @@ export class Actor {
   }
 
   /**
+   * Has the other members check the kind of each table. While a table is empty, only those that have opened it
+   * know whether it lasts and expires.
+   *
+   * @returns the first change that one of them refuses, and why
+   */
+  async findMisfit<One extends Change>(
+    changes: readonly One[],
+  ): Promise<{ change: One | undefined; problem: string } | null> {
+    const others = this.#members.filter((one) => one.canAct && one !== this.member);
+    const firsts = [...groupBy(changes, ({ table }) => table).values()].map(([first]) => first);
+    const query = { ask: 'write', network: this.network, isDryRun: true };
+    for (let at = 0; at < firsts.length; at += CHECKED_TABLES) {
+      const some = firsts.slice(at, at + CHECKED_TABLES);
+      const body = some.map(({ table, key, expiresAt }) => ({ table, key, value: '', expiresAt }));
+      const answers = await mapSome(others, WIDTH, ({ via }) =>
+        // A member that does not answer is reported when it does not confirm the change.
+        collect(this.#client.ask(via, query, CHECK_MS, { body })).catch(() => []),
+      );
+      const line = answers.flat().find(({ bad }) => bad !== undefined);
+      if (line !== undefined) {
+        return { change: some[field.number(line['bad'])], problem: field.text(line['problem']) };
+      }
+    }
+    return null;
+  }
+
+  /**
    * Checks the changes and, unless it is a dry run, makes them.
    *
    * @returns one line per change, or one line with `bad` and `problem` if none was made
@@ -77,6 +124,7 @@ export class Actor {
   ): Promise<AnswerLine[]> {
     const query = { ask: 'write', network: this.network, ...how };
     const body = changes.map((change) => ({ ...change }));
+    this.#hasWrittenExpiring ||= changes.some(({ expiresAt }) => expiresAt !== undefined);
     return collect(this.#client.ask(this.member.via, query, LONGEST_MS, { body }));
   }
 
@@ -85,28 +133,56 @@ export class Actor {
     const query = { ask: 'flush', network: this.network };
     const [line] = await collect(this.#client.ask(this.member.via, query));
     const { holders, missing } = readFlush(line);
-    return { holders, members: Math.max(this.#memberCount, holders + missing.length), missing };
+    const members = Math.max(this.#members.length, holders + missing.length);
+    // Members of 0.2 take no part in tables whose entries expire, and confirm without holding them.
+    const old = this.#members.flatMap(({ canAct, name }) => (canAct ? [] : name));
+    if (!this.#hasWrittenExpiring || old.length === 0) return { holders, members, missing };
+    const unconfirmed = missing.filter((name) => !old.includes(name));
+    const confirmedOld = old.length - (missing.length - unconfirmed.length);
+    return {
+      holders: Math.max(1, holders - confirmedOld),
+      members: members - old.length,
+      missing: unconfirmed,
+      tooOld: old,
+    };
   }
 }
 
-/** Surveys the cluster before acting on it, and warns of a split. */
+/** Surveys the cluster before acting on it, and warns of a split, also of one that hides its other side. */
 export async function surveyToAct({ surveyor }: Cluster, terminal: Terminal): Promise<Survey> {
   const survey = await surveyor.survey();
   if (survey.groups.length > 1) {
     tellNotes(terminal, ['the cluster is split: this command works with the largest group only']);
   }
+  const silent = survey.members.flatMap(({ name, state, isRunning, isPortClosed, isReplaced }) =>
+    state === 'dead' && !isRunning && !isPortClosed && !isReplaced ? name : [],
+  );
+  if (silent.length > 0) {
+    const text = `no answer from ${named(silent)}: if the cluster is split, this command works with one side only`;
+    tellNotes(terminal, [text]);
+  }
   return survey;
 }
 
 /** `3 of 4 members hold it`. */
-export function spreadText({ holders, members, missing }: Spread, what: string): string {
+export function spreadText({ holders, members, missing, tooOld }: Spread, what: string): string {
   const others = missing.length === 0 ? '' : `; not confirmed by ${named(missing)}`;
-  return `${holders} of ${counted(members, 'member holds', 'members hold')} ${what}${others}`;
+  const old =
+    tooOld === undefined
+      ? ''
+      : `; members of 0.2 (${named(tooOld)}) do not see entries that expire`;
+  return `${holders} of ${counted(members, 'member holds', 'members hold')} ${what}${others}${old}`;
 }
 
-function noActor(survey: Survey, network: string, memberCount: number): Failure {
+function noActor(survey: Survey, network: string, on: readonly Answered[]): Failure {
   const name = JSON.stringify(network);
-  if (memberCount > 0) {
+  if (on.some(({ canAct }) => canAct)) {
+    return new Failure(
+      EXIT.problem,
+      `the members on the network ${name} still fetch its tables: try again`,
+    );
+  }
+  if (on.length > 0) {
     const text = `the members on the network ${name} run 0.2, which cannot do this: upgrade one of them`;
     return new Failure(EXIT.problem, text);
   }
@@ -117,3 +193,6 @@ function noActor(survey: Survey, network: string, memberCount: number): Failure 
 
 const readFlush = field.shape({ holders: field.number, missing: field.listOf(field.text) });
 const LONGEST_MS = 600_000;
+const CHECK_MS = 5_000;
+const CHECKED_TABLES = 1_000;
+const WIDTH = 64;

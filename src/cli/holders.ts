@@ -9,13 +9,19 @@ import { EXIT, Failure } from './failure.ts';
 export interface Holder {
   readonly name: string;
   readonly via: Address;
+  /** Whether it is known to run 0.3 or later. */
+  readonly canAct: boolean;
 }
 
 /** Returns the members that support queries, seed first. @throws Failure when there are none */
 export function holdersOf({ nodes, seed }: Pick<Session, 'nodes' | 'seed'>): readonly Holder[] {
   const holders = nodes
     .filter((node) => isPresent(node) && traitsOf(node).canAnswer)
-    .map(({ name, host, port }) => ({ name, via: { host, port } }));
+    .map((node) => ({
+      name: node.name,
+      via: { host: node.host, port: node.port },
+      canAct: traitsOf(node).canAct,
+    }));
   if (holders.length === 0) {
     throw new Failure(
       EXIT.problem,
@@ -24,27 +30,37 @@ export function holdersOf({ nodes, seed }: Pick<Session, 'nodes' | 'seed'>): rea
   }
   // Without a key, a member answers over loopback but not at the address that it advertises.
   const isListed = nodes.some((node) => sameAddress(node, seed));
-  if (!isListed) return [{ name: formatAddress(seed), via: seed }, ...holders];
+  if (!isListed) return [{ name: formatAddress(seed), via: seed, canAct: false }, ...holders];
   const isSeed = ({ via }: Holder): number => Number(sameAddress(via, seed));
   return holders.sort((a, b) => isSeed(b) - isSeed(a));
 }
 
 /**
- * Finds a member that is on a network.
+ * Finds a member that is on a network. If it can, it passes over those that may lack the table: one that still
+ * fetches the tables, and one of 0.2 without entries in it, since these get no tables whose entries expire.
  *
  * @throws Failure when none is, or none answers
  */
-export async function findOnNetwork(session: Session, network: string): Promise<Holder> {
+export async function findOnNetwork(
+  session: Session,
+  network: string,
+  table = '',
+): Promise<Holder> {
+  let doubtful: Holder | null = null;
   let refusal: string | null = null;
   for (const holder of holdersOf(session)) {
+    if (doubtful !== null && !holder.canAct) continue;
     try {
-      for await (const { isHere } of askEntries(session, holder, { network, limit: 0 })) {
-        if (isHere === true) return holder;
+      for await (const line of askEntries(session, holder, { network, table, limit: 0 })) {
+        if (line['isHere'] !== true) continue;
+        if ((line['isSynced'] ?? Number(line['entries']) > 0) === true) return holder;
+        doubtful ??= holder;
       }
     } catch (error) {
       refusal ??= (error as Error).message;
     }
   }
+  if (doubtful !== null) return doubtful;
   const why = refusal === null ? '' : `, of those that answered: ${refusal}`;
   throw new Failure(
     refusal === null ? EXIT.problem : EXIT.noAnswer,
@@ -55,7 +71,7 @@ export async function findOnNetwork(session: Session, network: string): Promise<
 /** Fetches one member's copy of a table. The first line says whether the member is on the network. */
 export function askEntries(
   { client }: Session,
-  { via }: Holder,
+  { via }: Pick<Holder, 'via'>,
   about: Readonly<Record<string, unknown>>,
 ): AsyncGenerator<AnswerLine, void> {
   return client.ask(via, { table: '', ...about, ask: 'entries' });

@@ -67,6 +67,7 @@ export class Network {
     // Avoid an unhandled rejection if the caller never awaits it.
     this.synced.catch(() => undefined);
     engine.joinNetwork(name, { done: settle });
+    engine.openedTables.set(name, this.#spaces);
   }
 
   /** Whether the initial sync with the network's members has ended. */

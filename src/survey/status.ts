@@ -67,7 +67,13 @@ export interface Status extends Head {
   readonly limits: readonly Readonly<{ limit: string; used: number; allowed: number }>[];
   readonly warnings: readonly PastWarning[];
   readonly suspects: readonly Readonly<{ suspect: string; by: readonly string[] }>[];
-  readonly networks: readonly Readonly<{ network: string; entries: number; sum: string | null }>[];
+  readonly networks: readonly Readonly<{
+    network: string;
+    entries: number;
+    sum: string | null;
+    /** False while it still fetches the tables; null from a member of 0.2. */
+    isSynced: boolean | null;
+  }>[];
   /** Members that lack entries which this one has. */
   readonly lags: readonly Readonly<{ name: string; missingEntries: number; behindMs: number }>[];
   readonly failed: readonly FailedMember[];
@@ -89,7 +95,10 @@ export function readStatus([head, ...lines]: readonly AnswerLine[]): Status {
     limits: having('limit', shape({ limit: text, used: number, allowed: number })),
     warnings: having('warning', readWarning),
     suspects: having('suspect', shape({ suspect: text, by: listOf(text) })),
-    networks: having('network', shape({ network: text, entries: number, sum: optional(text) })),
+    networks: having(
+      'network',
+      shape({ network: text, entries: number, sum: optional(text), isSynced: optional(flag) }),
+    ),
     lags: under('lag', shape({ name: text, missingEntries: number, behindMs: number })),
     failed: under('gone', readFailed),
     files: under('file', shape({ path: text, error: optional(text), sinceMs: number })),

@@ -6,7 +6,7 @@ import { readExport } from '../../src/cli/export-format.ts';
 import { bytes, json } from '../../src/index.ts';
 import { Cluster } from '../../testkit/cluster.ts';
 import { runCommand } from '../support/command.ts';
-import { Shop } from '../support/shop.ts';
+import { KEY, Shop } from '../support/shop.ts';
 import { slow } from '../support/slow.ts';
 
 /*
@@ -76,6 +76,78 @@ test('a change that would do harm is refused with its cause', async () => {
     assert.match(result.told.join(), told);
   }
   assert.deepEqual([shop.flags(1).size, shop.flags(1).get('checkout')], [1, true]);
+  await shop.close();
+});
+
+test('an empty table keeps the kind with which any member has opened it', async () => {
+  const shop = await Shop.of(2);
+  for (const at of [1, 2]) {
+    const network = shop.node(at).db.network('shop')!;
+    const bans = network.table(`bans${at}`, json(), { ...lasting, ttlMs: 600_000 });
+    network.table(`services${at}`, json());
+    for (const [table, why] of [
+      [`bans${at}`, /needs an expiry/],
+      [`services${at}`, /only lasting tables/],
+    ] as const) {
+      const set = await shop.run(['set', 'shop', table, 'a', '1']);
+      const input = fileOf(flag('a', '1'), { ...flag('a', '1'), table });
+      const restored = await shop.run(['import', 'backup'], { input });
+      assert.deepEqual([set.exitCode, restored.exitCode], [1, 2]);
+      assert.match(set.told.join(), why);
+      assert.match(restored.told.join(), new RegExp(`line 3: .*${why.source}`));
+    }
+    assert.equal(network.tables().size, 0);
+    await shop.run(['set', 'shop', `bans${at}`, 'a', '1', '--ttl-ms', '3000000000000']);
+    assert.equal(bans.get('a'), 1);
+    bans.delete('a');
+    await shop.sleep(1_000);
+  }
+  await shop.close();
+});
+
+test('import refuses text in a table of JSON, unless it is meant', async () => {
+  const shop = await Shop.of(1);
+  shop.flags(1).set('checkout', true);
+  const input = fileOf(flag('checkout', 'False'));
+  const { exitCode, told } = await shop.run(['import', 'backup'], { input });
+  assert.deepEqual([exitCode, shop.flags(1).get('checkout')], [2, true]);
+  assert.match(told.join(), /line 2: the table holds JSON/);
+  assert.equal((await shop.run(['import', 'backup', '--text'], { input })).exitCode, 0);
+  await shop.close();
+});
+
+slow('export and get pass over a member that lacks entries', async () => {
+  const shop = await Shop.of(1, { limits: { maxEntries: 2 } });
+  await shop.add();
+  for (const key of ['a', 'b', 'c', 'd']) shop.flags(2).set(key, 1);
+  await shop.sleep(1_000);
+  assert.equal(shop.flags(1).size, 2);
+  assert.deepEqual((await shop.run(['export'])).told, ['shop/flags: 4 entries from d2']);
+  // d3 waits for the tables of a member that it cannot reach.
+  await shop.kill(1);
+  const { db, host } = await shop.spawnDb({ encryption: { keys: [KEY] } });
+  await shop.settle(db.join([shop.node(2).host]));
+  shop.network.cut(host, shop.node(2).host);
+  const network = await shop.settle(db.joinNetwork('shop', { waitForSync: false }));
+  const got = await shop.run(['get', 'shop', 'flags', 'd', '--seed', host]);
+  assert.deepEqual([network.isSynced, got.output], [false, '1\n']);
+  await shop.close();
+});
+
+slow('an export that is empty or of one side of a split does not pass for a backup', async () => {
+  const shop = await Shop.of(3);
+  const empty = await shop.run(['export']);
+  assert.deepEqual([empty.exitCode, empty.output], [1, '']);
+  shop.flags(1).set('a', 1);
+  await shop.sleep(1_000);
+  shop.split(1);
+  await shop.sleep(40_000);
+  const partial = await shop.run(['export']);
+  assert.deepEqual([partial.exitCode, readExport(Buffer.from(partial.output)).length], [1, 1]);
+  const tables = await shop.run(['tables']);
+  assert.deepEqual([tables.exitCode, tables.told], [1, ['note: the cluster is split in 2 groups']]);
+  for (const at of [2, 3]) shop.node(at).runtime.pause(600_000);
+  assert.match((await shop.run(['export'])).told.join(), /no answer from d2, d3/);
   await shop.close();
 });
 

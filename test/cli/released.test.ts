@@ -101,6 +101,9 @@ slow(
     assert.match((await shop.run(set)).output, /3 of 3 members hold the change/);
     const flags = network.table('flags', released.json(), { lifetime: 'network' });
     assert.equal(flags.get('a'), 1);
+    const ban = await shop.run(['set', 'shop', 'bans', 'ada', '1', '--ttl-ms', '3000000000000']);
+    assert.match(ban.output, /1 of 1 member holds the change; members of 0\.2 \(old1, old2\)/);
+    assert.equal((await shop.run(['get', 'shop', 'bans', 'ada'])).output, '1\n');
     shop.split(1);
     await shop.sleep(90_000);
     const split = await shop.run(['status', '--seed', '10.2.0.1,10.2.0.2']);

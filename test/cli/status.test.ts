@@ -227,6 +227,20 @@ slow('watch moves on when the machine of its member vanishes', async () => {
   await shop.close();
 });
 
+slow('watch moves on, and shows no deletes, when its member leaves the network', async () => {
+  for (const isEmpty of [false, true]) {
+    const shop = await Shop.of(2);
+    if (!isEmpty) shop.flags(2).set('before', 1);
+    shop.clock.schedule(2_000, () => shop.node(1).db.network('shop')!.leave());
+    shop.clock.schedule(3_000, () => shop.flags(2).set('after', 2));
+    shop.clock.schedule(8_000, () => void shop.node(2).db.close());
+    const { output } = await shop.run(['watch', 'shop', 'flags']);
+    assert.match(output, /^\+ shop flags after/m);
+    assert.doesNotMatch(output, /^-/m);
+    await shop.close();
+  }
+});
+
 slow('top and events --follow carry on when their seed stops', async () => {
   for (const [args, expected] of [
     [['top'], /2 members: 1 alive, 1 dead/],

@@ -31,8 +31,10 @@ export const exportTables: Command = {
         if (isWanted && table !== null && isLasting === true) tables.push({ actor, table });
       }
     }
-    if (onlyTable !== undefined && tables.length === 0) {
-      throw new Failure(EXIT.problem, `there is no lasting table ${JSON.stringify(onlyTable)}`);
+    // A member that has started alone has no tables, and its export must not pass for a backup.
+    if (tables.length === 0) {
+      const which = onlyTable === undefined ? '' : ` ${JSON.stringify(onlyTable)}`;
+      throw new Failure(EXIT.problem, `there is no lasting table${which} with entries`);
     }
     await terminal.write(FIRST_LINE);
     for (const { actor, table } of tables) {
@@ -54,7 +56,7 @@ export const exportTables: Command = {
       progress(count, ` from ${actor.member.name}`);
     }
     await terminal.write(LAST_LINE);
-    return EXIT.fine;
+    return survey.groups.length > 1 ? EXIT.problem : EXIT.fine;
   },
 };
 

@@ -12,7 +12,7 @@ export const get: Command = {
   run: async ({ session: connect, options, terminal }) => {
     const session = await connect();
     const [network = '', table = '', key] = options.words;
-    const holder = await findOnNetwork(session, network);
+    const holder = await findOnNetwork(session, network, table);
     const rows: Entry[] = [];
     let entries = 0;
     for await (const line of askEntries(session, holder, { network, table, key })) {

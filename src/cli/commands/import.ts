@@ -6,6 +6,7 @@ import type { Command, CommandContext } from '../command.ts';
 import type { NumberedEntry } from '../export-format.ts';
 import { readExport } from '../export-format.ts';
 import { EXIT, Failure } from '../failure.ts';
+import { contentOf, isJson, NOT_JSON } from '../json-tables.ts';
 import { printResult } from '../output.ts';
 
 /*
@@ -22,6 +23,7 @@ export const importTables: Command = {
   flags: {
     'dry-run': 'check the file and count the changes, but make none',
     prune: 'in the tables of the file, delete the keys that the file lacks',
+    text: 'accept values that are not JSON, in tables of JSON',
   },
   run: async (context) => {
     const { options, terminal } = context;
@@ -32,6 +34,9 @@ export const importTables: Command = {
     const plans: Plan[] = [];
     for (const [network, saved] of groupBy(entries, (entry) => entry.network)) {
       const actor = new Actor(cluster, survey, network);
+      const misfit = await actor.findMisfit(saved);
+      if (misfit !== null) throw badLine(misfit.change, misfit.problem);
+      if (options.flags.text !== true) await checkJson(actor, saved);
       const surplus = options.flags.prune === true ? await surplusOf(actor, saved) : [];
       plans.push({ actor, batches: batchesOf([...saved, ...surplus]) });
     }
@@ -75,6 +80,18 @@ async function readFile({ options, terminal }: CommandContext): Promise<readonly
   } catch (error) {
     const source = path === '-' ? 'standard input' : path;
     throw new Failure(EXIT.usage, `${source}: ${(error as Error).message}; nothing was imported`);
+  }
+}
+
+/** @throws Failure if a table of JSON would get a value that is none */
+async function checkJson(actor: Actor, saved: readonly NumberedEntry[]): Promise<void> {
+  for (const [table, entries] of groupBy(saved, (entry) => entry.table)) {
+    const odd = entries.find(({ value }) => typeof value === 'string' && !isJson(value));
+    if (odd === undefined || (await contentOf(actor, table)) !== 'json') continue;
+    // The table may hold both, and the backup then has a value that is there already.
+    let isHeld = false;
+    for await (const { value } of actor.entries(table, { key: odd.key })) isHeld = !isJson(value);
+    if (!isHeld) throw badLine(odd, `${NOT_JSON}: correct it, or add --text`);
   }
 }
 
@@ -134,14 +151,14 @@ function badLine(step: Step | undefined, problem: string): Failure {
   return new Failure(EXIT.usage, `${where}: ${problem}; nothing was imported`);
 }
 
-function resultText({ network, holders, members, missing, ...counts }: Result): string {
+function resultText({ network, holders, members, missing, tooOld, ...counts }: Result): string {
   const parts = Object.entries(counts)
     .filter(([outcome, count]) => outcome !== 'expired' || count > 0)
     .map(([outcome, count]) => `${count} ${outcome}`);
   const spread =
     holders === undefined
       ? ''
-      : `; ${spreadText({ holders, members: members ?? 0, missing: missing ?? [] }, 'them')}`;
+      : `; ${spreadText({ holders, members: members ?? 0, missing: missing ?? [], ...(tooOld && { tooOld }) }, 'them')}`;
   return `${network}: ${parts.join(', ')}${spread}`;
 }
 

@@ -42,7 +42,7 @@ async function listTopics(context: CommandContext, only: string | undefined): Pr
 
 async function listUsers(context: CommandContext, network: string, topic: string): Promise<number> {
   const session = await context.session();
-  const holder = await findOnNetwork(session, network);
+  const holder = await findOnNetwork(session, network, PREFIX + topic);
   const users: User[] = [];
   const about = { network, table: PREFIX + topic, isWhole: true };
   for await (const { key, owner, value } of askEntries(session, holder, about)) {

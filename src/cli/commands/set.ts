@@ -5,6 +5,7 @@ import { Actor, surveyToAct } from '../actors.ts';
 import { changeEntry } from '../change-entry.ts';
 import type { Command, CommandContext } from '../command.ts';
 import { EXIT, Failure } from '../failure.ts';
+import { contentOf, isJson, NOT_JSON } from '../json-tables.ts';
 import { integerOf } from '../options.ts';
 import { tellNotes } from '../output.ts';
 
@@ -28,16 +29,18 @@ A VALUE of - is read from standard input. Put -- before a negative number.`,
     const value = await valueOf(context);
     const cluster = await context.session();
     const actor = new Actor(cluster, await surveyToAct(cluster, terminal), network);
-    const samples: (Value | null)[] = [];
-    for await (const entry of actor.entries(table, { limit: SAMPLES })) samples.push(entry.value);
-    if (samples.length === 0) tellNotes(terminal, [`the table ${JSON.stringify(table)} was empty`]);
-    const isChecked = samples.length > 0 && !options.flags.text && !options.flags.hex;
-    if (isChecked && samples.every(isJson) && !isJson(value)) {
-      const text = `the table holds JSON, and members could not read this value: write text as '"text"', or add --text`;
-      throw new Failure(EXIT.usage, text);
+    const content = await contentOf(actor, table);
+    if (content === 'json' && !options.flags.text && !options.flags.hex && !isJson(value)) {
+      throw new Failure(EXIT.usage, `${NOT_JSON}: write text as '"text"', or add --text`);
     }
     const expiry = ttlMs === null ? {} : { expiresAt: nodeWallClock() + ttlMs };
-    return changeEntry(context, actor, { table, key, value, ...expiry });
+    const change = { table, key, value, ...expiry };
+    if (content === 'none') {
+      tellNotes(terminal, [`the table ${JSON.stringify(table)} was empty`]);
+      const misfit = await actor.findMisfit([change]);
+      if (misfit !== null) throw new Failure(EXIT.problem, misfit.problem);
+    }
+    return changeEntry(context, actor, change);
   },
 };
 
@@ -60,16 +63,5 @@ async function valueOf({ options, terminal }: CommandContext): Promise<Value> {
   return options.flags.hex === true ? { hex: text.trim().replace(/^hex:/, '') } : text;
 }
 
-function isJson(value: Value | null): boolean {
-  try {
-    JSON.parse(typeof value === 'string' ? value : '');
-    return true;
-  } catch {
-    return false;
-  }
-}
-
-/** Entries that are read to tell whether a table holds JSON. */
-const SAMPLES = 10;
 /** A hundred years. */
 const MAX_TTL_MS = 3_155_760_000_000;

@@ -35,9 +35,11 @@ export const tables: Command = {
         rows,
       );
     }
-    tellNotes(context.terminal, [...failures, ...versionNotes(survey)]);
+    const isSplit = survey.groups.length > 1;
+    const split = isSplit ? [`the cluster is split in ${survey.groups.length} groups`] : [];
+    tellNotes(context.terminal, [...failures, ...split, ...versionNotes(survey)]);
     if (isUnanswered) return EXIT.noAnswer;
-    return differs || rows.some(({ missing }) => missing > 0) ? EXIT.problem : EXIT.fine;
+    return isSplit || differs || rows.some(({ missing }) => missing > 0) ? EXIT.problem : EXIT.fine;
   },
 };
 

@@ -1,5 +1,6 @@
 import type { AnswerLine } from '../../memberlist/index.ts';
 import { GossipError, printable } from '../../runtime/index.ts';
+import { collect } from '../../survey/index.ts';
 import type { Command, CommandContext } from '../command.ts';
 import type { Cluster } from '../connect.ts';
 import { EXIT, Failure } from '../failure.ts';
@@ -17,31 +18,39 @@ export const watch: Command = {
   run: async (context) => {
     const cluster = await context.session();
     const [network, table] = context.options.words;
-    let holder = await holderFor(cluster, network);
+    let holder = await holderFor(cluster, { network, table });
     for (;;) {
       await follow(context, cluster, holder, { network, table });
       const former = holder.name;
-      holder = await nextHolder(cluster, network, former);
+      holder = await nextHolder(cluster, { network, table }, former);
       tellNotes(context.terminal, [`${former} has stopped; watching at ${holder.name}`]);
       await print(context, { change: 'resync' });
     }
   },
 };
 
-function holderFor(session: Cluster, network: string | undefined): Promise<Holder> | Holder {
+type Scope = Readonly<Record<'network' | 'table', string | undefined>>;
+
+function holderFor(session: Cluster, { network, table }: Scope): Promise<Holder> | Holder {
   return network === undefined
     ? (holdersOf(session)[0] as Holder)
-    : findOnNetwork(session, network);
+    : findOnNetwork(session, network, table);
 }
 
-/** Prints changes until the member goes away. @throws GossipError if it refuses */
+/** Prints changes until the member goes away or leaves the network. @throws GossipError if it refuses */
 async function follow(
   context: CommandContext,
   { client }: Cluster,
   { via }: Holder,
-  about: Readonly<Record<string, unknown>>,
+  about: Scope,
 ): Promise<void> {
   const over = new AbortController();
+  const hasLeft = async (): Promise<boolean> => {
+    if (about.network === undefined) return false;
+    const query = { ask: 'entries', network: about.network, table: '', limit: 0 };
+    const [line] = await collect(client.ask(via, query, CHECK_MS)).catch(() => []);
+    return line?.['isHere'] === false;
+  };
   // A machine that vanishes closes no connection, and a quiet table sends nothing.
   const guard = async (): Promise<void> => {
     for (let misses = 0; misses < MAX_MISSES;) {
@@ -49,6 +58,7 @@ async function follow(
       if (over.signal.aborted) return;
       const outcome = await client.streamPing({ name: '', address: via }, CHECK_MS);
       misses = outcome === 'answered' ? 0 : misses + 1;
+      if (misses === 0 && (await hasLeft())) break;
     }
     over.abort();
   };
@@ -64,11 +74,7 @@ async function follow(
 }
 
 /** Looks for another member for a while, since a deploy may be under way. */
-async function nextHolder(
-  cluster: Cluster,
-  network: string | undefined,
-  former: string,
-): Promise<Holder> {
+async function nextHolder(cluster: Cluster, scope: Scope, former: string): Promise<Holder> {
   const { client, surveyor } = cluster;
   const endsAt = client.now() + SEARCH_MS;
   while (client.now() < endsAt) {
@@ -76,7 +82,7 @@ async function nextHolder(
     try {
       const [list] = (await surveyor.lists()).lists;
       if (list !== undefined) {
-        return await holderFor({ ...cluster, seed: list.from, nodes: list.nodes }, network);
+        return await holderFor({ ...cluster, seed: list.from, nodes: list.nodes }, scope);
       }
     } catch (error) {
       if (!(error instanceof GossipError) && !(error instanceof Failure)) throw error;

@@ -73,6 +73,8 @@ export class TableEngine {
   readonly reaper: Reaper;
   readonly channels: Channels;
   readonly services: Services;
+  /** For each joined network, the space of each table that this process has opened. */
+  readonly openedTables: Map<string, ReadonlyMap<string, string>> = new Map();
   /** Handlers that the membership layer calls. */
   readonly events: MembershipHandler;
 
@@ -209,6 +211,7 @@ export class TableEngine {
     const own = this.state.attachments.requireJoined(network);
     const time = this.state.networkClock.increment();
     this.state.attachments.stampOwn(own, time, true);
+    this.openedTables.delete(network);
     own.expiresAt = this.state.countdown.after(attachmentRetentionMs(this.state.options));
     this.state.slices.start(this.state.replica.leaveNetwork(network));
     this.clusterGossip.announceNetwork('leave', network, time);

@@ -64,7 +64,8 @@ function* statusLines(engine: TableEngine, node: Node): Generator<AnswerLine, vo
     let entries = 0;
     for (const [, count] of engine.state.store.visibleCounts(network)) entries += count;
     const sum = networkSum(engine.state, network);
-    yield { network, members: engine.peers(network).length, entries, sum };
+    const isSynced = engine.state.attachments.joined(network)?.isSynced;
+    yield { network, members: engine.peers(network).length, entries, sum, isSynced };
   }
   const lagging = Object.entries(tables.lag).filter(([, { behindMs }]) => behindMs > 0);
   for (const [name, lag] of lagging.slice(0, MAX_ROWS)) yield { lag: { name, ...lag } };
@@ -102,7 +103,9 @@ function* entryLines(
     yield { isHere };
     return;
   }
-  yield { isHere, entries: engine.state.store.visibleCounts(network).get(table) ?? 0 };
+  const { attachments, store } = engine.state;
+  const isSynced = attachments.joined(network)?.isSynced;
+  yield { isHere, isSynced, entries: store.visibleCounts(network).get(table) ?? 0 };
   const range = { prefix: textOf(prefix) };
   const most = isWhole === true ? Infinity : MAX_ENTRIES;
   let left = Math.min(typeof limit === 'number' ? limit : most, most);
@@ -166,6 +169,8 @@ async function* changeLines(
       const { kind, owner } = change;
       const value = kind === 'delete' ? null : valueText(change.value);
       const { network: at, table: within, key } = change;
+      // A node that leaves a network drops its copy, but the entries stay on the others.
+      if (engine.state.attachments.joined(at) === undefined) return;
       yield { change: kind, network: at, table: within, key, owner, value };
     }
   } catch (error) {

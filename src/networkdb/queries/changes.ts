@@ -27,6 +27,7 @@ export interface ChangeParts {
     'attachments' | 'clock' | 'expiry' | 'life' | 'localName' | 'logger' | 'options' | 'store'
   >;
   readonly writer: Writer;
+  readonly openedTables: ReadonlyMap<string, ReadonlyMap<string, string>>;
 }
 
 interface Change {
@@ -96,13 +97,20 @@ function apply({ writer }: ChangeParts, { address, value }: Change): void {
 }
 
 /** @throws StateError if the writer would refuse the change */
-function readChange({ state, writer }: ChangeParts, network: string, line: AnswerLine): Change {
+function readChange(
+  { state, writer, openedTables }: ChangeParts,
+  network: string,
+  line: AnswerLine,
+): Change {
   const { table, key } = line as { table: string; key: string };
   checkName('table', table, state.options.allowSlash);
   checkName('key', key, state.options.allowSlash);
   const { expiresAt } = line;
   const expires = expiresAt !== undefined;
-  const known = spacesOf(network).find((space) => state.store.visibleCount(space, table) > 0);
+  // An entry of another kind would be hidden from the program, and stop it from opening the table again.
+  const known =
+    spacesOf(network).find((space) => state.store.visibleCount(space, table) > 0) ??
+    openedTables.get(network)?.get(table);
   const address = { network: known ?? spaceOf(network, 'network', expires), table, key };
   const refuse = (why: string): never => {
     throw new StateError(

@@ -1,0 +1,26 @@
+import type { Actor, Value } from './actors.ts';
+
+/*
+ * Members skip a value that they cannot decode, so text in a table of JSON acts like a delete. The command
+ * does not know a table's codec, and judges by its first entries.
+ */
+
+/** What the first entries of a table look like. */
+export async function contentOf(actor: Actor, table: string): Promise<'none' | 'json' | 'other'> {
+  const samples: (Value | null)[] = [];
+  for await (const { value } of actor.entries(table, { limit: SAMPLES })) samples.push(value);
+  return samples.length === 0 ? 'none' : samples.every(isJson) ? 'json' : 'other';
+}
+
+export function isJson(value: Value | null): boolean {
+  try {
+    JSON.parse(typeof value === 'string' ? value : '');
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+export const NOT_JSON = 'the table holds JSON, and members could not read this value';
+
+const SAMPLES = 10;
