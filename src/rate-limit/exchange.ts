@@ -10,12 +10,15 @@ import { SKEW_MS } from './windows.ts';
  * Keeps the counts of one name equal on all members. A process publishes its changed shares in numbered messages,
  * and at least one a second while the window has counts. A receiver that sees a gap asks the sender for everything.
  * That one rule covers a lost message, a healed partition and a new member. An answer also has the shares of
- * processes that have gone, so their hits count until the window ends.
+ * processes that have gone, so their hits count until the window ends. It is repeated if a process turns out to have
+ * gone at about that time, since that one may not have answered for itself.
  */
 
 /** Changes wait this long for others to share their message, unless they are the first in a while. */
 const BATCH_MS = 10;
 const HEARTBEAT_MS = 1_000;
+/** A process that spoke this long after a member asked has had time to answer it. */
+const ANSWER_MS = 5 * HEARTBEAT_MS;
 /** A slow member may hold up the news to the others for this long. */
 const WAIT = { timeoutMs: 100 };
 
@@ -24,7 +27,10 @@ interface Peer {
   seq: number;
   /** Whether we have all its news up to `seq`. */
   isWhole: boolean;
+  /** When we last asked it, it last asked us, and we last heard from it. */
   askedAt: number;
+  askedUsAt: number;
+  heardAt: number;
 }
 
 /** Sends and receives the counts of one limiter. */
@@ -38,7 +44,8 @@ export class Exchange {
   readonly #channel: Channel<Message>;
   readonly #stop = new AbortController();
   readonly #peers = new Map<string, Peer>();
-  readonly #answering = new Set<string>();
+  /** The members that are being answered, and whether that answer is outdated. */
+  readonly #answering = new Map<string, boolean>();
   readonly #removeLeaveListener: () => void;
   #changed = new Set<string>();
   /** The counters of the news that is being sent. */
@@ -56,7 +63,10 @@ export class Exchange {
     this.#windows = windows;
     this.#channel = network.channel(name, MESSAGES, { route: 'watchers' });
     this.ready = this.#listen();
-    this.#removeLeaveListener = network.node.beforeLeave(() => this.sendNow());
+    this.#removeLeaveListener = network.node.beforeLeave(() => {
+      this.#forgetGone();
+      this.sendNow();
+    });
   }
 
   get isOpen(): boolean {
@@ -119,13 +129,20 @@ export class Exchange {
     if (this.#windows.isCurrent(time)) this.#merge(rows);
     let peer = this.#peers.get(from);
     if (peer?.process !== process) {
-      peer = { process, seq: 0, isWhole: true, askedAt: -Infinity };
+      this.#forget(from);
+      const never = { askedAt: -Infinity, askedUsAt: -Infinity, heardAt: -Infinity };
+      peer = { process, seq: 0, isWhole: true, ...never };
       this.#peers.set(from, peer);
     }
+    peer.heardAt = clock.now();
     if (seq > peer.seq + (kind === 'news' ? 1 : 0) || isBehind) peer.isWhole = false;
     if (kind === 'last' && !isBehind) peer.isWhole = true;
     peer.seq = seq;
-    if (kind === 'ask') void this.#answer(from);
+    if (kind === 'ask') {
+      this.#forgetGone();
+      peer.askedUsAt = clock.now();
+      void this.#answer(from);
+    }
     if (!peer.isWhole && kind !== 'part' && clock.now() - peer.askedAt >= HEARTBEAT_MS) {
       peer.askedAt = clock.now();
       void this.#send(from, 'ask');
@@ -146,11 +163,12 @@ export class Exchange {
   /** Sends our shares, and those of processes that cannot answer for themselves. */
   async #answer(member: string): Promise<void> {
     if (this.#answering.has(member)) return;
-    this.#answering.add(member);
-    this.#forgetGone();
-    const living = new Set([...this.#peers.values()].map(({ process }) => process));
-    const counters = this.#windows.countsAt().counters();
-    await this.#sendRows(member, counters, (process) => !living.has(process));
+    do {
+      this.#answering.set(member, false);
+      const living = new Set([...this.#peers.values()].map(({ process }) => process));
+      const counters = this.#windows.countsAt().counters();
+      await this.#sendRows(member, counters, (process) => !living.has(process));
+    } while (this.#answering.get(member) === true && this.isOpen);
     this.#answering.delete(member);
   }
 
@@ -233,6 +251,18 @@ export class Exchange {
 
   #forgetGone(): void {
     const members = new Set(this.#network.node.isOpen ? this.#network.peers() : []);
-    for (const name of this.#peers.keys()) if (!members.has(name)) this.#peers.delete(name);
+    for (const name of this.#peers.keys()) if (!members.has(name)) this.#forget(name);
+  }
+
+  /** Forgets a member's process, and passes its shares to those that may have asked it in vain. */
+  #forget(member: string): void {
+    const gone = this.#peers.get(member);
+    if (gone === undefined) return;
+    this.#peers.delete(member);
+    for (const [name, { askedUsAt }] of this.#peers) {
+      if (askedUsAt < gone.heardAt - ANSWER_MS) continue;
+      if (this.#answering.has(name)) this.#answering.set(name, true);
+      else void this.#answer(name);
+    }
   }
 }

@@ -5,7 +5,7 @@ import type { NetworkDB } from '../../src/index.ts';
 import { json } from '../../src/index.ts';
 import type { RateLimiter, RateLimitOptions } from '../../src/rate-limit/index.ts';
 import { rateLimiter } from '../../src/rate-limit/index.ts';
-import type { World } from '../../src/simulator/index.ts';
+import type { SimNode, World } from '../../src/simulator/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
 
 const HOUR = { name: 'api', windowMs: 3_600_000 };
@@ -71,6 +71,25 @@ test("a dead member's hits count on, also for members that start later, and afte
       await world.sleep(100);
     }
   });
+});
+
+test('a member that starts just as another goes gets its hits from the rest', async () => {
+  const ends: Record<string, (world: World, node: SimNode) => unknown> = {
+    leave: (_, node) => node.stop(),
+    vanish: (world, node) => world.partition([[node]]),
+    restart: async (world, node) => limiterOn((await world.restart(node)).db),
+  };
+  for (const [how, end] of Object.entries(ends)) {
+    await simulate({ seed: 11, nodes: 3 }, async (world) => {
+      const [a] = await limitersOf(world);
+      a.hit('ann', 5);
+      await world.sleep(100);
+      const network = await (await world.spawn({})).db.joinNetwork('web');
+      const late = rateLimiter(network, HOUR);
+      await end(world, world.node('n1'));
+      await world.until(() => late.get('ann') === 5, { what: `the hits after a ${how}` });
+    });
+  }
 });
 
 test('hits and resets from the last moments before a leave count', async () => {
