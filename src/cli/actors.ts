@@ -25,6 +25,8 @@ export interface Change {
   readonly value: Value | null;
   /** Milliseconds since 1970, in a table whose entries expire. */
   readonly expiresAt?: number;
+  /** In place of `expiresAt`: counts by the member's clock, since this machine's may be wrong. */
+  readonly ttlMs?: number;
 }
 
 /** How far the changes have spread. */
@@ -100,7 +102,7 @@ export class Actor {
     const query = { ask: 'write', network: this.network, isDryRun: true };
     for (let at = 0; at < firsts.length; at += CHECKED_TABLES) {
       const some = firsts.slice(at, at + CHECKED_TABLES);
-      const body = some.map(({ table, key, expiresAt }) => ({ table, key, value: '', expiresAt }));
+      const body = some.map((change: Change) => ({ ...change, value: '' }));
       const answers = await mapSome(others, WIDTH, ({ via }) =>
         // A member that does not answer is reported when it does not confirm the change.
         collect(this.#client.ask(via, query, CHECK_MS, { body })).catch(() => []),
@@ -124,7 +126,9 @@ export class Actor {
   ): Promise<AnswerLine[]> {
     const query = { ask: 'write', network: this.network, ...how };
     const body = changes.map((change) => ({ ...change }));
-    this.#hasWrittenExpiring ||= changes.some(({ expiresAt }) => expiresAt !== undefined);
+    this.#hasWrittenExpiring ||= changes.some(
+      ({ expiresAt, ttlMs }) => (expiresAt ?? ttlMs) !== undefined,
+    );
     return collect(this.#client.ask(this.member.via, query, LONGEST_MS, { body }));
   }
 

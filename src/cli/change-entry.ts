@@ -13,7 +13,9 @@ export async function changeEntry(
   change: Change,
 ): Promise<number> {
   const { table, key, value } = change;
-  const [{ problem, done, old = null } = {}] = await actor.write([change], { wantsOld: true });
+  const [{ problem, done, old = null, expiresAt } = {}] = await actor.write([change], {
+    wantsOld: true,
+  });
   if (problem !== undefined) throw new Failure(EXIT.problem, field.text(problem));
   if (done === 'expired') {
     throw new Failure(
@@ -27,10 +29,10 @@ export async function changeEntry(
   }
   const spread = await actor.flush();
   const shown = (one: unknown): string => (one === null ? '(none)' : valueShown(one));
-  await printResult(context, { network: actor.network, ...change, old, ...spread }, [
-    `old: ${shown(old)}`,
-    `new: ${shown(value)}`,
-    spreadText(spread, 'the change'),
-  ]);
+  await printResult(
+    context,
+    { network: actor.network, table, key, value, expiresAt, old, ...spread },
+    [`old: ${shown(old)}`, `new: ${shown(value)}`, spreadText(spread, 'the change')],
+  );
   return spread.holders >= spread.members ? EXIT.fine : EXIT.problem;
 }

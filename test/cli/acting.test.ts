@@ -97,10 +97,11 @@ test('an empty table keeps the kind with which any member has opened it', async 
       assert.match(restored.told.join(), new RegExp(`line 3: .*${why.source}`));
     }
     assert.equal(network.tables().size, 0);
-    await shop.run(['set', 'shop', `bans${at}`, 'a', '1', '--ttl-ms', '3000000000000']);
+    // The command's clock is the real one, and so years from the members'.
+    await shop.run(['set', 'shop', `bans${at}`, 'a', '1', '--ttl-ms', '3000']);
     assert.equal(bans.get('a'), 1);
-    bans.delete('a');
-    await shop.sleep(1_000);
+    await shop.sleep(3_500);
+    assert.equal(bans.has('a'), false);
   }
   await shop.close();
 });

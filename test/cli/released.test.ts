@@ -101,7 +101,7 @@ slow(
     assert.match((await shop.run(set)).output, /3 of 3 members hold the change/);
     const flags = network.table('flags', released.json(), { lifetime: 'network' });
     assert.equal(flags.get('a'), 1);
-    const ban = await shop.run(['set', 'shop', 'bans', 'ada', '1', '--ttl-ms', '3000000000000']);
+    const ban = await shop.run(['set', 'shop', 'bans', 'ada', '1', '--ttl-ms', '60000']);
     assert.match(ban.output, /1 of 1 member holds the change; members of 0\.2 \(old1, old2\)/);
     assert.equal((await shop.run(['get', 'shop', 'bans', 'ada'])).output, '1\n');
     shop.split(1);

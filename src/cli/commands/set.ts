@@ -1,5 +1,4 @@
 import { toHex } from '../../codec/index.ts';
-import { nodeWallClock } from '../../runtime/node/index.ts';
 import type { Value } from '../actors.ts';
 import { Actor, surveyToAct } from '../actors.ts';
 import { changeEntry } from '../change-entry.ts';
@@ -33,7 +32,7 @@ A VALUE of - is read from standard input. Put -- before a negative number.`,
     if (content === 'json' && !options.flags.text && !options.flags.hex && !isJson(value)) {
       throw new Failure(EXIT.usage, `${NOT_JSON}: write text as '"text"', or add --text`);
     }
-    const expiry = ttlMs === null ? {} : { expiresAt: nodeWallClock() + ttlMs };
+    const expiry = ttlMs === null ? {} : { ttlMs };
     const change = { table, key, value, ...expiry };
     if (content === 'none') {
       tellNotes(terminal, [`the table ${JSON.stringify(table)} was empty`]);

@@ -17,8 +17,9 @@ import { walk } from './walk.ts';
  *
  *   {"table":"flags","key":"checkout","value":"true"}      a value is text or {"hex":"…"}; null deletes
  *
- * In a table whose entries expire, a value has `expiresAt` too. All lines are checked before the first is written, and with `isDryRun` none is. The answer has one
- * line per change, or a single line that names the first bad one.
+ * In a table whose entries expire, a value has `expiresAt` too, or `ttlMs` to count by this node's clock. All lines
+ * are checked before the first is written, and with `isDryRun` none is. The answer has one line per change,
+ * or a single line that names the first bad one.
  */
 
 /** What changes need of a node. */
@@ -34,7 +35,7 @@ interface Change {
   readonly address: EntryAddress;
   /** As it is stored, so with its deadline. */
   readonly value: Uint8Array | null;
-  readonly hasExpired: boolean;
+  readonly expiresAt: number | undefined;
 }
 
 /** Answers `write`. */
@@ -57,8 +58,9 @@ export async function writeLines(
   }
   const lines: AnswerLine[] = [];
   await walk(pace, changes, (change) => {
-    const { address, value, hasExpired } = change;
-    if (hasExpired) return lines.push({ done: 'expired' }) > 0;
+    const { address, value, expiresAt } = change;
+    if (expiresAt !== undefined && expiresAt <= state.expiry.now())
+      return lines.push({ done: 'expired' }) > 0;
     const stored = state.expiry.current(address.network, address.table, address.key);
     const held = isVisible(stored) ? stored : null;
     const isSame = held && value ? equalBytes(bytesOf(held.value), value) : held === value;
@@ -67,7 +69,7 @@ export async function writeLines(
     if (isDryRun !== true && isDue) apply(parts, change);
     const done = isSame ? 'same' : value === null ? 'delete' : held === null ? 'create' : 'update';
     const old = held && valueText(payloadOf(held));
-    return lines.push(wantsOld === true ? { done, old } : { done }) > 0;
+    return lines.push(wantsOld === true ? { done, old, expiresAt } : { done }) > 0;
   });
   if (isDryRun !== true) {
     state.logger.info({ network, changes: changes.length }, 'tables: an operator changed entries');
@@ -105,7 +107,9 @@ function readChange(
   const { table, key } = line as { table: string; key: string };
   checkName('table', table, state.options.allowSlash);
   checkName('key', key, state.options.allowSlash);
-  const { expiresAt } = line;
+  const { ttlMs } = line;
+  const expiresAt =
+    typeof ttlMs === 'number' ? Math.ceil(state.expiry.now() + ttlMs) : line['expiresAt'];
   const expires = expiresAt !== undefined;
   // An entry of another kind would be hidden from the program, and stop it from opening the table again.
   const known =
@@ -121,14 +125,14 @@ function readChange(
   if (!isLasting(address.network)) {
     refuse('belong to the members that wrote them; only lasting tables can be changed');
   }
-  if (line['value'] === null) return { address, value: null, hasExpired: false };
+  if (line['value'] === null) return { address, value: null, expiresAt: undefined };
   if (isExpiring(address.network) !== expires) {
     refuse(expires ? 'do not expire' : 'expire, so this one needs an expiry too');
   }
   const payload = readValue(line['value']);
   const value = expires ? withDeadline(payload, readDeadline(expiresAt)) : payload;
   writer.checkSize(address, value);
-  return { address, value, hasExpired: expires && Number(expiresAt) <= state.expiry.now() };
+  return { address, value, expiresAt: expires ? Number(expiresAt) : undefined };
 }
 
 function readDeadline(given: unknown): number {
