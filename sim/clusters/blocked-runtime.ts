@@ -73,7 +73,7 @@ export function blockedRuntime(runtime: MemoryRuntime, options: BlockedOptions):
         input.stream(() => handlers),
       ),
     interfaceAddresses: () => transport.interfaceAddresses(),
-    isSimulated: transport.isSimulated === true,
+    isSimulated: transport.isSimulated ?? false,
     counters: () => transport.counters(),
     close: (done) => transport.close(done),
   };

@@ -87,7 +87,10 @@ slow('processes rotate the cluster key without losing a member', async (t) => {
   assert.match(said, /^all use a new key$/m);
   assert.match(said, /^b was killed, and the others finished the rotation$/m);
   assert.match(said, /^d had the configured key, and was given the current one$/m);
-  assert.match(said, /^e could not join: .* shares no key with this node$/m);
+  assert.match(
+    said,
+    /^e could not join: .* shares no key with this node: no key in the key file .* encryption.keys$/m,
+  );
   assert.match(said, /^all have the same key as before, from their files\n$/m);
 });
 

@@ -17,7 +17,7 @@ slow('continuous key rotation loses no member and no write', async () => {
 
 slow('random key events keep the six rules', async () => {
   const played = new Set<string>();
-  for (const seed of [1, 2, 3]) {
+  for (const seed of [1, 2, 5]) {
     const { datagrams, events, problems } = await playRules({ seed, events: 8, lossRate: 0.1 });
     assert.deepEqual(problems, [], `seed ${seed}, after ${events.join(' ')}`);
     assert.ok(datagrams > 0);

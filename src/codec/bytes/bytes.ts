@@ -112,7 +112,7 @@ interface ByteText {
   latin1Write(this: Uint8Array, text: string, at: number, length: number): number;
 }
 
-export const byteText: ByteText = Buffer.prototype as unknown as ByteText;
+export const byteText = Buffer.prototype as unknown as ByteText;
 
 /** A byte range that is valid only while its message is being handled. */
 export interface BytePlace {

@@ -9,6 +9,8 @@ import type { SharedKeys } from './shared-keys.ts';
 interface KeyRequest {
   readonly to: Address;
   readonly waiting: ((isShared: boolean) => void)[];
+  /** Whether we are joining the peer, as a seed. */
+  isJoin: boolean;
   /** Whether the peer has answered in today's format. */
   isCurrent: boolean;
   timer?: Timer;
@@ -33,13 +35,18 @@ export class KeyRequests {
     this.#post = post;
   }
 
-  /** @param done - called with whether we now share a current key with the peer */
-  ask(to: Address, done?: (isShared: boolean) => void): void {
+  /**
+   * @param done - called with whether we now share a current key with the peer
+   * @param isJoin - whether we are joining the peer, as a seed
+   */
+  ask(to: Address, done?: (isShared: boolean) => void, isJoin = false): void {
     const waiting = done === undefined ? [] : [done];
     const open = [...this.#open.values()].find((request) => sameAddress(request.to, to));
-    if (open !== undefined) open.waiting.push(...waiting);
-    else if (this.#open.size >= MAX_OPEN || this.#candidates().length === 0) done?.(false);
-    else this.#begin({ to, waiting, isCurrent: false });
+    if (open !== undefined) {
+      open.waiting.push(...waiting);
+      open.isJoin ||= isJoin;
+    } else if (this.#open.size >= MAX_OPEN || this.#candidates(isJoin).length === 0) done?.(false);
+    else this.#begin({ to, waiting, isJoin, isCurrent: false });
   }
 
   /** Notes an answer. @returns whether it belongs to a request that is open */
@@ -69,7 +76,7 @@ export class KeyRequests {
     this.#context.counters.add('keys.asked');
     const send = (attempts: number): void => {
       if (attempts === MAX_ATTEMPTS) return this.end(token, false);
-      for (const key of this.#candidates()) {
+      for (const key of this.#candidates(request.isJoin)) {
         this.#post.send(request.to, { key, version: 2 }, 'ask', token);
         if (attempts === 0 || request.isCurrent) continue;
         this.#post.send(request.to, { key, version: 1 }, 'ask', token);
@@ -79,11 +86,16 @@ export class KeyRequests {
     send(0);
   }
 
-  /** A configured key that the key file lacks may be a leaked one, so it is tried only when we have no peer. */
-  #candidates(): readonly RingKey[] {
+  /**
+   * A configured key that the key file lacks may be a leaked one. So once we have a peer, it is tried only on the
+   * seeds that the operator named, and never on a lost member, which may be the thief.
+   */
+  #candidates(isJoin: boolean): readonly RingKey[] {
     const { awaited, held, isRotating } = this.#keys;
     if (awaited !== null) return isRotating ? [awaited] : [];
-    return this.#context.table.memberCount() <= 1 ? [...held.all, ...held.spare] : held.all;
+    return isJoin || this.#context.table.memberCount() <= 1
+      ? [...held.all, ...held.spare]
+      : held.all;
   }
 
   /** Tokens are random, so that the recorded answer to an earlier request is not taken for this one's. */

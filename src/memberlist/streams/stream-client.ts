@@ -62,11 +62,12 @@ export class StreamClient {
         } else if (error !== null && isOtherKey(error) && !hasAsked) {
           // We may have missed a key rotation, so ask the peer for the current key.
           hasAsked = true;
-          clusterKeys.requests.ask(to, (isShared) => {
+          const retry = (isShared: boolean): void => {
             if (isCancelled) return;
             if (isShared) abandon = attempt();
             else done(clusterKeys.explain(error), null);
-          });
+          };
+          clusterKeys.requests.ask(to, retry, request.type === 'pushPull' && request.join);
         } else done(error, reply);
       });
     let abandon = attempt();

@@ -79,7 +79,7 @@ const plays = {
 
 for (const [title, { count, aliveMs, isEarly, wire }] of Object.entries(plays)) {
   const declare = wire === 'memberlist' ? slow : test;
-  declare(title, async () => {
+  void declare(title, async () => {
     const cluster = new Cluster({ lossRate: 0.1 });
     const readers: Reader[] = [];
     for (const node of await cluster.spawnJoinedDbs(count, { wire })) {

@@ -8,6 +8,7 @@ import { BREAKAGES } from '../../../sim/campaign/breakages.ts';
 import { ordersOf } from '../../../sim/campaign/orders.ts';
 import { PLAIN } from '../../../sim/campaign/run/plan.ts';
 import { UsageError } from '../../../testkit/report/command.ts';
+import { planOf } from '../../../sim/campaign/run/plan.ts';
 import { slow } from '../../support/slow.ts';
 
 /* The campaign from the command line, under both of its names. */
@@ -67,7 +68,8 @@ async function sim(...args: readonly string[]): Promise<Ended> {
 }
 
 slow('the command replays part of a seed as text or JSON, and rejects unknown values', async () => {
-  const part = ['--seed', '31', '--nodes', '2', '--keep', 'none', '--off', 'loss'];
+  const [fault = ''] = planOf(31).settings.faults;
+  const part = ['--seed', '31', '--nodes', '2', '--keep', 'none', '--off', fault];
   const [text, json, unknown, rules] = await Promise.all([
     sim('campaign', ...part),
     sim('campaign', ...part, '--json'),
@@ -76,7 +78,7 @@ slow('the command replays part of a seed as text or JSON, and rejects unknown va
   ]);
   assert.deepEqual([text.code, /^seed 31: passed/.test(text.out)], [0, true]);
   const { seed, again, outcome } = JSON.parse(json.out) as Record<string, unknown>;
-  const line = 'npm run sim -- campaign --seed 31 --seeds 1 --nodes 2 --off loss --keep none';
+  const line = `npm run sim -- campaign --seed 31 --seeds 1 --nodes 2 --off ${fault} --keep none`;
   assert.deepEqual([seed, again], [31, line]);
   assert.equal((outcome as Record<string, unknown>)['problem'], null);
   assert.equal(unknown.code, 2);
@@ -105,13 +107,13 @@ slow('a campaign with a broken rule prints a command that reproduces the failure
 });
 
 slow('npm run test:property runs the campaign with its own option names', async () => {
-  const missing = ['--break', 'a tombstone', '--no-shrink'];
+  const missing = ['--break', 'next tick', '--no-shrink'];
   const [whole, broken, refused] = await Promise.all([
     sim('property', '--runs', '1', '--seed', '9'),
-    sim('property', '--runs', '3', '--seed', '121', ...missing),
+    sim('property', '--runs', '3', '--seed', '1', ...missing),
     sim('property', '--runs', 'none'),
   ]);
   assert.deepEqual([whole.code, /^1 run, 0 failed/.test(whole.out)], [0, true]);
-  assert.match(broken.out, /^noticed after \d runs: a tombstone beats the live entry/);
+  assert.match(broken.out, /^noticed after \d runs: tombstones are forgotten with the next tick/);
   assert.deepEqual([refused.code, /^--runs must be an integer/.test(refused.err)], [2, true]);
 });

@@ -38,7 +38,9 @@ async function isNoticedByTest(name: string, path: string): Promise<boolean> {
   const script = `import { breakRule } from '${RULES}';
     breakRule(${JSON.stringify(name)});
     await import('${file}');`;
-  return /^not ok/m.test(await outputOf(['--input-type=module', '--eval', script]));
+  return /^not ok/m.test(
+    await outputOf(['--test-reporter=tap', '--input-type=module', '--eval', script]),
+  );
 }
 
 test('every rule that --break can remove is still in the code, and its test exists', () => {
