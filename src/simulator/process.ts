@@ -374,6 +374,7 @@ export class SimNode extends SimProcess {
     const left = { timers: timers - this.ownTimers, ...held, ...this.#inspector?.leftBehind() };
     if (this.#life !== null) this.#checks?.closed(this.#life, left);
     this.ended();
+    this.runtime.finishDeferred();
   }
 
   #lifeEnds(): void {

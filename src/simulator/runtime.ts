@@ -27,6 +27,8 @@ export interface MemoryRuntime {
   jumpClock(ms: number): void;
   /** Sets its date `ms` ahead of the world's, or behind it if `ms` is negative. */
   setDateOffset(ms: number): void;
+  /** Lets readers finish their closed watches, which pause between batches, although the process has ended. @internal */
+  finishDeferred(): void;
   /** Counts the timers, streams and ports that it holds. @internal */
   held(): Readonly<Record<string, number>>;
 }
@@ -92,6 +94,10 @@ class ProcessRuntime implements MemoryRuntime {
     this.#view?.stop();
     this.#disk.unlock(this.clock);
     this.transport.crash();
+  }
+
+  finishDeferred(): void {
+    this.#view?.finishDeferred();
   }
 
   pause(durationMs: number): void {

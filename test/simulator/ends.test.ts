@@ -334,3 +334,17 @@ test('a finished world cannot be changed', async () => {
   assert.equal(trace.lines().length, node);
   assert.deepEqual(value.names.find('a'), []);
 });
+
+test('a watch with many unread changes ends after its node has closed', async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const { db } = world.nodes[0]!;
+    const table = (await db.joinNetwork('prod')).table('t');
+    const watch = table.watch({ local: true });
+    for (let i = 0; i < 500; i += 1) table.set(`k${i}`, Uint8Array.of(1));
+    await world.sleep(10);
+    await db.close();
+    const keys: string[] = [];
+    for await (const change of watch) if (change.kind === 'create') keys.push(change.key);
+    assert.equal(keys.length, 500);
+  });
+});

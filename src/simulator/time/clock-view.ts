@@ -128,6 +128,7 @@ export class ClockView implements Clock {
   readonly #clock: EventClock;
   readonly #pending = new PendingCalls();
   #isStopped = false;
+  #finishesDeferred = false;
   /** Neither stopped nor paused. The fast path for every timer. */
   #runsFreely = true;
   #pausedUntil = -Infinity;
@@ -202,6 +203,11 @@ export class ClockView implements Clock {
     this.#pending.clear();
   }
 
+  /** Still runs deferred calls after `stop`, as a real process does before it exits by itself. @internal */
+  finishDeferred(): void {
+    this.#finishesDeferred = true;
+  }
+
   /**
    * Sets this clock's speed relative to the world's.
    *
@@ -265,7 +271,7 @@ export class ClockView implements Clock {
 
   /** Runs a call deferred to the end of the instant. @internal */
   fireDeferred(call: DeferredCall): void {
-    if (this.#runsFreely || this.#mayRun(call)) call.run();
+    if (this.#runsFreely || this.#finishesDeferred || this.#mayRun(call)) call.run();
   }
 
   /** Reports the end of a stall, unless the process is still paused. @internal */
