@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
 
 import type { Child } from '../../testkit/child.ts';
 import { freePort } from '../interop/system/ports.ts';
@@ -10,6 +11,7 @@ import { ask, startLoad } from './load.ts';
 
 const NEXT = [process.execPath, 'node_modules/next/dist/bin/next'];
 const REVALIDATE_TOKEN = 'token';
+const STORING_MS = 500;
 
 interface Instance {
   readonly child: Child;
@@ -25,12 +27,22 @@ async function loadedAt({ child, url }: Instance, id: number): Promise<number> {
 
 /** Revalidates a product on one instance, and waits until all others show it anew. @returns when it began */
 async function revalidate(at: Instance, id: number, others: readonly Instance[]): Promise<number> {
+  for (const other of others) await untilCached(other, id);
   const since = Date.now();
   const headers = { authorization: `Bearer ${REVALIDATE_TOKEN}` };
   const { status } = await ask(`${at.url}/revalidate?tag=product-${id}`, 'POST', headers);
   assert.equal(status, 204, at.child.tail());
   for (const other of others) await untilFresh(other, id, since);
   return since;
+}
+
+/**
+ * Next.js stores a page after it has answered, and dates it then. A page that is still being stored when its tag is
+ * revalidated therefore counts as fresh, also on a single server.
+ */
+async function untilCached(instance: Instance, id: number): Promise<void> {
+  await loadedAt(instance, id);
+  await delay(STORING_MS);
 }
 
 async function untilFresh(instance: Instance, id: number, since: number): Promise<void> {
