@@ -151,8 +151,8 @@ test('a write goes through symbolic links, also to a file that does not exist ye
     new Promise<GossipError | null>((done) => nodeFiles().write(at(path), text, done));
   mkdirSync(at('releases/1'), { recursive: true });
   symlinkSync('releases/1', at('current'));
-  symlinkSync('../shared', at('releases/1/tables'));
-  symlinkSync(at('target'), at('releases/shared'));
+  symlinkSync('../common', at('releases/1/tables'));
+  symlinkSync(at('target'), at('releases/common'));
   for (const text of ['created', 'replaced']) {
     assert.equal(await write('current/tables', text), null);
     assert.equal(readFileSync(at('target'), 'utf8'), text);
