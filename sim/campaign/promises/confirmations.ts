@@ -44,7 +44,13 @@ export const CONFIRMATION_RULES: readonly Rule[] = [
     promise: 'a member that flush() names holds every earlier write, or one that beats it',
     *check(history) {
       for (const [asked, result, stay] of flushesOf(history)) {
-        const written = writesOf(stay, asked.n);
+        // Release 0.2 stops waiting for a key that is written again during the flush.
+        const rewritten = keep('0.3', stay.life)
+          ? []
+          : during(stay, 'wrote').filter(({ n }) => n > asked.n && n < result.n);
+        const written = writesOf(stay, asked.n).filter(({ table, key }) =>
+          rewritten.every((write) => write.table !== table || write.key !== key),
+        );
         for (const holder of history.staysDuring(asked.network, asked.n, result.n)) {
           const read = during(holder, 'read').find(({ n }) => n > result.n);
           if (!result.holders.includes(holder.life.name) || read === undefined) continue;

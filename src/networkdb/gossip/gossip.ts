@@ -58,8 +58,8 @@ const MAX_RELAYED_ON_SYNC = 16_384;
 
 /**
  * How an event arrived: gossip by packet or stream, over a link from its writer or from a relay, a bulk sync,
- * a repair after a table comparison, or a push/pull. What a writer sent to every member itself is not relayed.
- * Repairs are relayed only if some member cannot compare tables.
+ * a repair after a table comparison, or a push/pull. What came from its writer by link or in a repair is relayed
+ * only if some member cannot compare tables. The copy in a packet is then stale here, and would go no further.
  */
 export type EventPath =
   'gossip' | 'stream' | 'link' | 'relay-link' | 'bulk-sync' | 'repair' | 'push-pull';
@@ -170,10 +170,9 @@ export class TableGossip {
   relay(event: TableEventReader, path: EventPath, from?: Address): void {
     const { clock, counters, nodes, options } = this.#state;
     const queue = this.#queueOf(event.network);
-    if (path === 'repair' && queue.circle.allCompare) return;
     const isSynced = path === 'bulk-sync';
     if (!isSynced && path !== 'repair') queue.heavy.count();
-    if (path === 'link') return;
+    if ((path === 'repair' || path === 'link') && queue.circle.allCompare) return;
     if (isSynced && queue.relayLength > MAX_RELAYED_ON_SYNC) {
       counters.add('tables.relay.skipped');
       return;
