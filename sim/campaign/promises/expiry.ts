@@ -10,6 +10,8 @@ import { entryIn, entryText } from './versions.ts';
 /** A real process records a read some time after it began. */
 const SLACK_MS = 500;
 
+const [LEASES] = EXPIRING;
+
 export const EXPIRY_RULES: readonly Rule[] = [
   {
     name: 'expired',
@@ -42,6 +44,8 @@ export const EXPIRY_RULES: readonly Rule[] = [
         for (const read of history.finalReads) {
           if (read.network !== write.network || !(write.table in read.tables)) continue;
           if (!isOnTime(history, read) || read.atMs > deadlineOf(write) - SLACK_MS) continue;
+          // An owner that has freed its entry by a wrong date deletes the copies of the others.
+          if (write.table === LEASES && stay.life.wrongSince < read.n) continue;
           const entry = entryIn(read, write);
           if ((entry?.value ?? null) === write.value) continue;
           yield `${read.life} reads ${entryText(entry)} at ${placeText(write)}, not '${write.value}'`;

@@ -210,6 +210,11 @@ const STORIES: Readonly<Record<string, (s: Story, isKept: boolean) => void>> = {
     s.wait(isKept ? 3_000 : 1_000);
     s.rest(() => ({ tables: { leases: [] } }));
   },
+  'unexpired: an entry goes early, and only a reader has a wrong clock': (s, isKept) => {
+    s.set('a', 'leases', 'v', { ttlMs: 60_000 });
+    s.tell(isKept ? 'a' : 'b', { kind: 'wrongClock' });
+    s.rest(() => ({ tables: { leases: [] } }));
+  },
   'joined: half a table': (s, isKept) => {
     const entry = s.set('a', 't0', 'v');
     s.tell('b', { kind: 'exited', network });
