@@ -5,6 +5,7 @@ import { BreachError } from '../promises/index.ts';
 import { SLOW_READ_MS } from '../service/messages.ts';
 import type { Recovery } from './calm.ts';
 import { breachesIn, encore, recover, rest } from './calm.ts';
+import type { Vessel } from './fleet.ts';
 import { Fleet } from './fleet.ts';
 import { startForger } from './forger.ts';
 import { recordKeys } from './key-steps.ts';
@@ -118,14 +119,23 @@ async function quiet(fleet: Fleet): Promise<void> {
   world.checks?.calm(false);
   if (!forgets) return;
   fleet.count('runs that forgot');
-  for (const { node } of fleet.vessels) {
-    const { hidden } = node.db.stats().tables;
+  for (const vessel of fleet.vessels) {
+    const { node } = vessel;
+    const hidden = hiddenIn(fleet, vessel);
     const tombstones = world.checks?.tables.tombstonesOf(world.checks.lifeOf(node.db)) ?? 0;
     if (tombstones + hidden === 0) continue;
     throw new Error(
       `${node.name} still holds ${tombstones} tombstones and ${hidden} hidden entries`,
     );
   }
+}
+
+/** Counts hidden entries, apart from the lasting ones that a file keeps for networks that the node is not on. */
+function hiddenIn({ history, networks, world }: Fleet, { node, service }: Vessel): number {
+  const hasFile = typeof history.lives.get(service.caller.life)?.start.disk === 'string';
+  const isAway = networks.some((network) => service.site(network) === null);
+  if (!hasFile || !isAway) return node.db.stats().tables.hidden;
+  return world.checks?.tables.hiddenOf(world.checks.lifeOf(node.db)) ?? 0;
 }
 
 async function close(fleet: Fleet): Promise<void> {

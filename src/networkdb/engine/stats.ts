@@ -12,7 +12,7 @@ export interface TableStats {
   /** Entries held: live, hidden and tombstones. */
   readonly entries: number;
   readonly tombstones: number;
-  /** Entries of failed nodes. */
+  /** Entries of failed nodes, and those that `tables.file` keeps for networks that this node is not on. */
   readonly hidden: number;
   /** Usage of each of the `limits` except `maxValueBytes`. Raise a limit before it is reached. */
   readonly limits: Readonly<Record<CountedLimit, LimitUse>>;

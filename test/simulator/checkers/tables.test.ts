@@ -100,6 +100,16 @@ test("a present owner's lost write is detected, on peers and on the owner", () =
   feed(make(), hidden, forgets('a', 'b', { time: 1 }, 50_000));
 });
 
+test('the entries of a failed owner count as hidden until they are forgotten', () => {
+  const checker = make();
+  feed(checker, lives, entry('b', 'b', { time: 1 }), entry('a', 'b', { time: 1 }));
+  assert.equal(checker.hiddenOf('a'), 0);
+  feed(checker, ownerIs('a', 'b', 'hidden', 1_000));
+  assert.equal(checker.hiddenOf('a'), 1);
+  feed(checker, forgets('a', 'b', { time: 1 }, 50_000));
+  assert.equal(checker.hiddenOf('a'), 0);
+});
+
 test('nodes that disagree on entries are listed', () => {
   const checker = make();
   feed(checker, lives, entry('b', 'b', { time: 1 }));
