@@ -30,6 +30,16 @@ export function startForger(fleet: Fleet): void {
   world.start(NAME, main, { host: fleet.nextHost() });
 }
 
+/**
+ * Has the old peer join the members that do not know it, such as those that restarted together. Convergence does not
+ * wait for it, so it could otherwise reach them at any later time.
+ */
+export async function introduceForger({ forger, vessels }: Fleet): Promise<void> {
+  const strangers = vessels.filter(({ node }) => node.db.member(NAME) === undefined);
+  if (forger === null || strangers.length === 0) return;
+  await forger.join(strangers.map(({ node }) => node.host)).catch(() => undefined);
+}
+
 /** The old peer sends a member a tombstone for another member's live key, often the newest. */
 export function forge(fleet: Fleet, { node, key: draw }: Step): void {
   const { vessels, forger, history, world } = fleet;

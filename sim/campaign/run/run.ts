@@ -7,7 +7,7 @@ import type { Recovery } from './calm.ts';
 import { breachesIn, encore, recover, rest } from './calm.ts';
 import type { Vessel } from './fleet.ts';
 import { Fleet } from './fleet.ts';
-import { startForger } from './forger.ts';
+import { introduceForger, startForger } from './forger.ts';
 import { recordKeys } from './key-steps.ts';
 import type { Plan } from './plan.ts';
 import { programsOf } from './released.ts';
@@ -111,6 +111,7 @@ async function form(fleet: Fleet): Promise<void> {
 async function quiet(fleet: Fleet): Promise<void> {
   const { world, settings } = fleet;
   const forgets = settings.isForgetting && !fleet.has('idle');
+  await introduceForger(fleet);
   await world.converge({ withinMs: SPREAD_MS });
   world.checks?.calm(true);
   await world.sleep(forgets ? settings.reapEntryMs + 20_000 : QUIET_MS);
