@@ -28,7 +28,7 @@ export function commonOptions(name: string, options: NodeOptions): MemberlistOpt
     protocolVersion: options.protocolVersion,
     ...(label === '' ? {} : { label }),
     ...(keys.length === 0
-      ? {}
+      ? { allowUnencrypted: true }
       : { encryption: { keys: keys.map((key) => new Uint8Array(Buffer.from(key, 'hex'))) } }),
   };
 }

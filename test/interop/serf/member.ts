@@ -43,7 +43,9 @@ export async function startPeer(
       profile: 'local',
       wire: 'memberlist',
       delegateVersion: SERF_VERSIONS,
-      ...(options.key === null ? {} : { encryption: { keys: [options.key] } }),
+      ...(options.key === null
+        ? { allowUnencrypted: true }
+        : { encryption: { keys: [options.key] } }),
     },
     {
       user: {

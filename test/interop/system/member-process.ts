@@ -23,7 +23,7 @@ const { keys, nodeName, ...options } = setup;
 const db = await NetworkDB.create({
   ...options,
   ...(nodeName === undefined ? {} : { nodeName }),
-  ...(keys.length === 0 ? {} : { encryption: { keys: keys.map(fromHex) } }),
+  ...(keys.length === 0 ? { allowUnencrypted: true } : { encryption: { keys: keys.map(fromHex) } }),
 });
 const networks = new Map<string, Network>();
 const events: string[] = [];

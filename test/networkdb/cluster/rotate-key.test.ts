@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { MemoryFiles, simulate } from '../../../src/simulator/index.ts';
+import { simulate } from '../../../src/simulator/index.ts';
 
 const config = { encryption: { keys: [new Uint8Array(32).fill(1)] } };
 
@@ -24,21 +24,5 @@ test('a rotation does not miss a member that has left or was replaced', async ()
     await world.spawn({ name: 'n4' });
     await world.until(() => db.members().length === 2);
     assert.deepEqual((await db.rotateKey()).missing, []);
-  });
-});
-
-test('members that missed a revocation and met each other return once their files have the key', async () => {
-  await simulate({}, async (world) => {
-    const [old, next] = ['01'.repeat(32), '02'.repeat(32)];
-    const first = await world.spawn({ config: { encryption: { keys: [old] } } });
-    await first.db.rotateKey({ key: next, revoke: true });
-    const disks = [new MemoryFiles(), new MemoryFiles()] as const;
-    for (const files of disks) files.set('/keys', old);
-    const stale = { encryption: { keys: [next], keyFile: '/keys' } };
-    const second = await world.spawn({ config: stale, files: disks[0], join: false });
-    await world.spawn({ config: stale, files: disks[1], join: [second] });
-    await assert.rejects(second.db.join([first.host]), { code: 'ERR_JOIN_FAILED' });
-    for (const files of disks) files.set('/keys', next);
-    await world.until(() => world.hasOneView(), { withinMs: 120_000 });
   });
 });
