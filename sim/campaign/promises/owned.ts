@@ -104,6 +104,8 @@ export const OWNED_RULES: readonly Rule[] = [
         // The leave of an earlier process with the owner's name may arrive late.
         const stay = history.stayOf(last);
         if (stay === undefined || !lastsUntil(stay, saw.n) || isRestart(history, stay)) continue;
+        // So may the owner's own leave, after a write of its next stay. The entry then returns.
+        if (hasJustLeft(stay, saw)) continue;
         yield `${placeText(saw)} vanished for ${saw.life} ${when(saw)}`;
       }
     },
@@ -177,6 +179,14 @@ function hasLost(stay: Stay, owner: Stay, n: number): boolean {
 
 function isRestart({ lives }: History, { life }: Stay): boolean {
   return [...lives.values()].some((other) => other !== life && other.name === life.name);
+}
+
+/** Whether the life of a stay left the same network so shortly before an event that the news may still travel. */
+function hasJustLeft({ life, network }: Stay, { n, atMs }: Event): boolean {
+  return life.stays.some(
+    ({ over, ...stay }) =>
+      stay.network === network && over !== null && over.n < n && atMs - over.atMs < KNOWN_MS,
+  );
 }
 
 function isFirstStay({ stays }: History, stay: Stay | undefined): boolean {

@@ -164,6 +164,13 @@ const STORIES: Readonly<Record<string, (s: Story, isKept: boolean) => void>> = {
     if (isKept) s.delete('a', 't0', entry);
     s.saw('b', 't0', null, 'v');
   },
+  'steady: an entry vanishes long after its owner left and came back': (s, isKept) => {
+    s.tell('a', { kind: 'exited', network });
+    s.enter('a');
+    s.set('a', 't0', 'v');
+    s.wait(isKept ? 10 : 2_000);
+    s.saw('b', 't0', null, 'v');
+  },
   'deleted: an old batch comes again': (s, isKept) => {
     const entry = s.set('a', 't0', 'v');
     s.delete('a', 't0', entry);
