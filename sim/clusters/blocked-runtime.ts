@@ -73,7 +73,7 @@ export function blockedRuntime(runtime: MemoryRuntime, options: BlockedOptions):
         input.stream(() => handlers),
       ),
     interfaceAddresses: () => transport.interfaceAddresses(),
-    isSimulated: transport.isSimulated ?? false,
+    isSimulated: transport.isSimulated,
     counters: () => transport.counters(),
     close: (done) => transport.close(done),
   };
