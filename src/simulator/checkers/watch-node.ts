@@ -122,7 +122,8 @@ export function watchNode(
           reportOn(network, { kind: 'owner', ...at(), network, owner, state });
         // These entries were kept in a file while the node was off the network.
         else if (state === 'present')
-          for (const entry of entries) reportOn(network, lasting(entry, false));
+          for (const entry of entries)
+            report(isExpiring(network) ? expiring(entry) : lasting(entry, false));
       },
     },
   });

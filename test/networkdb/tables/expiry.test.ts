@@ -163,6 +163,19 @@ test('deadlines hold across a restart from the file, and expiry adds nothing to 
   });
 });
 
+test('a member with a file still has an entry when it joins its network again', async () => {
+  await simulate({ nodes: 2, config: { tables: { file: PATH } }, checks: true }, async (world) => {
+    const [a] = await openAll(world);
+    a!.set('k', 'v', { ttlMs: 3_600_000 });
+    await world.sleep(1_000);
+    const { db } = world.node('n2');
+    await db.network('prod')!.leave();
+    assert.equal((await open(db)).get('k'), 'v');
+    await world.sleep(1_000);
+    assert.deepEqual(world.checks!.disagreements(), []);
+  });
+});
+
 test('the kept sample of tables file 2 opens whole', async () => {
   const files = new MemoryFiles();
   files.set(PATH, readFileSync('test/golden/tables-file-2.txt', 'utf8'));
