@@ -170,6 +170,8 @@ export class Departures {
       return;
     }
     const mayEvict = !isThere(view.members.get(node)) || this.#earlyEvictors.has(fact.life);
+    // The observer has its own address for as long as it runs, even after it has announced its leave.
+    if (mayEvict && view.start.endpoint === endpoint) return;
     for (const [name, member] of view.members) {
       if (!mayEvict || name === node || member.endpoint !== endpoint || !isThere(member)) continue;
       if (!this.isWatched(name) || this.#endpoints.get(name)?.has(endpoint) === true) return;

@@ -127,6 +127,15 @@ test('a failed node may be dropped if another name really runs at its address', 
   assertRefused(make, refused, start('c', address), written, alive, there, gone);
 });
 
+test('a node that is leaving may drop a failed node whose address it has', () => {
+  const refused = /nor failed and lost its address/;
+  const [heir, leaving] = [start('c', '10.0.0.2:7946'), own('c', 1, 'left')];
+  const [dead, gone] = [holds('c', 'b', 'dead', 1), sees('c', 'b', 'left')];
+  feed(make(), start('b'), heir, leaving, dead, gone);
+  assertRefused(make, refused, start('b'), start('c'), leaving, dead, gone);
+  assertRefused(make, refused, start('b'), heir, leaving, holds('c', 'b', 'suspect', 1), gone);
+});
+
 test("a failed process's entries may be dropped once another process has its name", () => {
   const failed = [sees('a', 'b', 'failed'), ownerIs('a', 'b', 'hidden')];
   assertRefused(make, expected, written, failed, dropped);
