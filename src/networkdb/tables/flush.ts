@@ -72,7 +72,7 @@ export async function flush(
   checkFlush(options);
   const { members = 'all', majorityOf, signal, timeoutMs = TIMEOUT_MS } = options;
   const { attachments, clock, nodes, waiters } = state;
-  attachments.requireJoined(network);
+  const own = attachments.requireJoined(network);
   const startedAt = clock.now();
   // A member of 0.2 confirms only the spaces that it knows.
   const expiring = expiringSpaces(state, network, options.tables);
@@ -87,7 +87,9 @@ export async function flush(
   };
   const isEnough = ({ holders, missing }: FlushResult): boolean => {
     if (members === 'majority') {
-      return 2 * (holders.length + 1) > (majorityOf ?? vacancies.fullSize(network));
+      // Leaving the network drops this node's copy, and takes the node out of the size.
+      const copies = holders.length + (own.isLeaving ? 0 : 1);
+      return 2 * copies > (majorityOf ?? vacancies.fullSize(network));
     }
     if (members !== 'all') return holders.length >= members;
     return !missing.some((name) => confirmations.canConfirm(name) && !hasConfirmed(name));

@@ -105,6 +105,16 @@ test('failed members count for a majority until new ones have replaced them', as
   });
 });
 
+test('a node that leaves the network during its flush does not count for the majority', async () => {
+  await withMembers(2, async (world, [a]) => {
+    world.partition([[a.node]]);
+    a.lasting.set('key', 'value');
+    const flushed = a.network.flush({ members: 'majority', timeoutMs: 500 });
+    a.network.leave();
+    await assert.rejects(flushed, TIMEOUT);
+  });
+});
+
 test('a failed member stops counting after reapEntryMs, and one that left never counts', async () => {
   const run: Parameters<typeof withMembers>[1] = async (world, [a, b, c]) => {
     await b.node.stop();
