@@ -1,6 +1,7 @@
 import type { Uses } from './context.ts';
 import { startOfClocks } from './store/clocks.ts';
 import type { StoredEntry } from './store/entry.ts';
+import { SEEN_NOTHING, SEEN_ONLY_OWN } from './store/entry.ts';
 import { endOfStep, isExpiring, isLasting, networkOf } from './store/spaces.ts';
 
 /*
@@ -38,6 +39,7 @@ export function seenBeforeOf(
 ): number {
   if (!isLasting(space) || isExpiring(space)) return 0;
   if (attachments.joined(networkOf(space))?.hasMetPeers !== false) return 0;
+  if (held === undefined) return SEEN_NOTHING;
   // A second blind write has seen no more of the cluster than the first.
-  return held === undefined ? 1 : held.seenBefore || held.time + 1;
+  return held.seenBefore === SEEN_NOTHING ? SEEN_ONLY_OWN : held.seenBefore || held.time + 1;
 }

@@ -290,3 +290,9 @@ export interface SavedEntry {
   readonly address: EntryAddress;
   readonly version: EntryVersion;
 }
+
+/** The `seenBefore` of a blind write whose writer held no version of the key. */
+export const SEEN_NOTHING = 1;
+
+/** The `seenBefore` of the blind writes that follow such a write. */
+export const SEEN_ONLY_OWN = 2;

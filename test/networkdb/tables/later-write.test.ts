@@ -135,3 +135,21 @@ test('a blind write of a new key or of the same value raises no warning', async 
   });
   assert.deepEqual(warnings, []);
 });
+
+test('a blind write raises a warning if it replaces one of an earlier process with its name', async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const { db, host } = world.node('n1');
+    const flags = await flagsOf(db);
+    const codes: string[] = [];
+    db.on('warning', ({ code }) => codes.push(code));
+    for (const value of ['off', 'on']) {
+      const lone = await world.spawn({ name: 'lone', join: false });
+      (await flagsOf(lone.db)).set('checkout', value);
+      await lone.db.join([host]);
+      await world.until(() => flags.get('checkout') === value);
+      assert.equal(codes.includes('WARN_BLIND_OVERWRITE'), value === 'on');
+      await lone.stop();
+      await world.sleep(5_000);
+    }
+  });
+});
