@@ -77,6 +77,8 @@ export interface EventFields {
   /** A write that the table must refuse; `isUnchanged` says whether the key read the same afterwards. */
   misused: Place & Ended & { isUnchanged: boolean };
   conflict: Place & { time: number; winner: string; loser: string };
+  /** The old peer sent a member a tombstone for the version with this time. An event of the runner. */
+  forged: Place & { time: number };
   following: OnNetwork & { table: string };
   /** A watch reported a change. `entry` is null for a delete, and `previous` for a create. */
   saw: Place & { entry: Entry | null; previous: string | null };

@@ -55,7 +55,10 @@ export const CONFIRMATION_RULES: readonly Rule[] = [
           const read = during(holder, 'read').find(({ n }) => n > result.n);
           if (!result.holders.includes(holder.life.name) || read === undefined) continue;
           const isShown = read.peers.includes(stay.life.name) && lastsUntil(stay, read.n);
-          const wanted = written.filter(({ table }) => table === LASTING || isShown);
+          const wanted = written.filter(
+            (version) =>
+              (version.table === LASTING || isShown) && !isForgedAway(history, read, version),
+          );
           yield* lacks(history, read, wanted, `the flush of ${asked.life} had confirmed`);
         }
       }
@@ -160,6 +163,13 @@ function writesOf(stay: Stay, n: number): readonly Version[] {
     if (write.table === LASTING || isPrivate(write)) last.set(placeText(write), version);
   }
   return [...last.values()];
+}
+
+/** Whether a read misses a version that a forged tombstone beats. That lasts until the owner answers it. */
+function isForgedAway(history: History, read: Event<'read'>, version: Version): boolean {
+  const beats = (forged: Event<'forged'>): boolean =>
+    forged.n < read.n && forged.time >= version.time && placeText(forged) === placeText(version);
+  return entryIn(read, version) === undefined && history.of('forged').some(beats);
 }
 
 /** Whether both processes had been in one cluster since a time. */

@@ -58,6 +58,7 @@ export function forge(fleet: Fleet, { node, key: draw }: Step): void {
     .get(key, { detail: true });
   if (entry === undefined) return;
   if (!sendForged(forger, victim.node.name, { network, table, key }, entry)) return;
+  history.add({ kind: 'forged', network, table, key, time: entry.time, life: '', atMs: world.now });
   fleet.count('forged tombstones');
   world.note(`forged for ${victim.node.name}: ${key} of ${entry.owner} is deleted`);
 }

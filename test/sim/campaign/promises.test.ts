@@ -233,6 +233,12 @@ const STORIES: Readonly<Record<string, (s: Story, isKept: boolean) => void>> = {
     s.flush('majority', ['b']);
     s.read('b', { settings: isKept ? [s.set('a', 'settings', 'second')] : [] });
   },
+  'holders: a forged tombstone that is older than the write': (s, isKept) => {
+    const { key, time } = s.set('a', 'settings', 'v');
+    s.tell('', { kind: 'forged', network, table: 'settings', key, time: isKept ? time : time - 1 });
+    s.flush('majority', ['b']);
+    s.read('b', { settings: [] });
+  },
   'enough: a majority of one': (s, isKept) => {
     for (const names of [ALL, ['a']]) s.tell('a', { kind: 'peers', network, names });
     s.flush('majority', isKept ? ['b'] : [], []);
