@@ -169,7 +169,7 @@ test('a member with a file still has an entry when it joins its network again', 
     a!.set('k', 'v', { ttlMs: 3_600_000 });
     await world.sleep(1_000);
     const { db } = world.node('n2');
-    await db.network('prod')!.leave();
+    db.network('prod')!.leave();
     assert.equal((await open(db)).get('k'), 'v');
     await world.sleep(1_000);
     assert.deepEqual(world.checks!.disagreements(), []);
