@@ -41,7 +41,8 @@ export async function playRepair(input: RepairInput): Promise<RepairOutcome> {
   const cluster = await TableCluster.form({ nodes, seed });
   await cluster.joinNetwork();
   fill(cluster, entries, cluster.random);
-  cluster.clock.runFor(10_000);
+  // The links that carried the entries must close, or they would carry the writes that a member is to miss.
+  cluster.clock.runFor(300_000);
   try {
     if (scenario === 'join') return await join(cluster);
     return scenario === 'load' ? load(cluster, input.writes) : repair(cluster, input);
