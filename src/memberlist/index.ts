@@ -21,6 +21,6 @@ export type { MemberlistConfig } from './config/config.ts';
 export type * from './queries/query.ts';
 export { isRefusal } from './join/refusals.ts';
 export type { SeedRefusal } from './join/refusals.ts';
-export type { ListedNode, MemberQueries } from './query-client.ts';
-export { QueryClient } from './query-client.ts';
+export type { ListedNode, MemberQueries } from './queries/query-client.ts';
+export { QueryClient } from './queries/query-client.ts';
 export type * from './streams/standing.ts';

@@ -29,13 +29,13 @@ import { FORWARDED_EVENTS } from './engine/event-map.ts';
 import { delegatesOf } from './engine/membership-events.ts';
 import { startPeriodicLog } from './engine/periodic-log.ts';
 import type { TableStats } from './engine/stats.ts';
-import { TablesFile } from './file/tables-file.ts';
+import { TablesFile } from './tables-file/tables-file.ts';
 import { inspectorOf, setInspector } from './inspector.ts';
 import type { LocalNode } from './local-node.ts';
 import { Network } from './network.ts';
-import { LOCAL_GO_LEVEL } from './peers/capabilities.ts';
+import { LOCAL_FEATURES, LOCAL_GO_LEVEL } from './peers/capabilities.ts';
 import { MembershipBridge } from './peers/membership.ts';
-import { machineName, OwnProfile } from './peers/own-profile.ts';
+import { machineName, OwnProfile } from './tags/own-profile.ts';
 import { tableAnswers } from './queries/answers.ts';
 import type { FailedMember } from './queries/failed-members.ts';
 import { FailedMembers } from './queries/failed-members.ts';
@@ -43,8 +43,8 @@ import type { FileTrouble } from './queries/file-health.ts';
 import { FileHealth } from './queries/file-health.ts';
 import { SeedFollower } from './seeds/seed-follower.ts';
 import { seedsFromEnvironment } from './seeds/seeds-variable.ts';
-import type { Tags } from './tags.ts';
-import { copyTags, TAGS } from './tags.ts';
+import type { Tags } from './tags/tags.ts';
+import { copyTags, TAGS } from './tags/tags.ts';
 import type { ClusterChange } from './watch/change.ts';
 import { readBytes } from './watch/change.ts';
 import type {
@@ -53,7 +53,7 @@ import type {
   FilteredWatchOptions,
 } from './watch/watch-options.ts';
 import type { Watch } from './watch/watch.ts';
-import { handOver, lastingNetworks } from './writes/hand-over.ts';
+import { handOver, lastingNetworks } from './leave/hand-over.ts';
 
 /** The result of {@link NetworkDB.stats}. */
 export interface NetworkDBStats {
@@ -169,8 +169,7 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
     const hostname = config.hostname ?? machineName(ports.transport);
     const profile = new OwnProfile(
       { hostname, tags: config.tags, isDraining: false },
-      goLevel,
-      ports.clock.wallTime?.(),
+      { features: LOCAL_FEATURES, goLevel, startedAt: ports.clock.wallTime?.() },
     );
     const hearsWarnings = (): boolean => engine.listeners.isHeard('warning');
     const memberlist = await Memberlist.start({ ...config.memberlist, nodeName }, ports, {

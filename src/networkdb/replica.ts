@@ -2,7 +2,7 @@ import { equalBytes, NO_BYTES } from '../codec/index.ts';
 import type { Timer } from '../runtime/index.ts';
 import { sameAddress } from '../runtime/index.ts';
 import { attachmentRetentionMs, NODE_RETENTION_MS } from './config.ts';
-import { Expiry } from './expiry.ts';
+import { Expiry } from './expiry/expiry.ts';
 import type { NodeServices } from './node-services.ts';
 import { Attachments } from './peers/attachments.ts';
 import { featuresOf } from './peers/capabilities.ts';

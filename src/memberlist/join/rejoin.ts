@@ -3,7 +3,7 @@ import { sample, Ticker } from '../../runtime/index.ts';
 import { withoutMembers } from '../members/endpoint-index.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { isMember } from '../members/member.ts';
-import type { OwnAddress } from '../own-address.ts';
+import type { OwnAddress } from '../config/own-address.ts';
 import type { PingContext } from '../probe/pinger.ts';
 import type { PushPull, PushPullCallback } from '../push-pull/push-pull.ts';
 import type { JoinTarget } from './join-targets.ts';

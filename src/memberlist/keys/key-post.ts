@@ -3,7 +3,7 @@ import { KeyMessageCodec, wireKeyLengths } from '../../codec/index.ts';
 import type { Address } from '../../runtime/index.ts';
 import type { MemberContext } from '../member-context.ts';
 import { includesKey } from './held-keys.ts';
-import { decodeKeys, encodeKeys, fromBody1, toBody1 } from './key-body-1.ts';
+import { decodeKeys, encodeKeys, fromBody1, toBody1 } from './older-key-body.ts';
 import { decodeKeyBody, encodeKeyBody, isKeyBody } from './key-body.ts';
 import type { KeyMessage } from './key-state.ts';
 import type { SharedKeys } from './shared-keys.ts';

@@ -1,7 +1,7 @@
 import type { MemberEventMap } from '../../memberlist/index.ts';
 import { StateError } from '../../runtime/index.ts';
 import type { MessagesLost } from '../channels/losses.ts';
-import type { WriteConflict } from '../corrections/conflicts.ts';
+import type { WriteConflict } from '../conflicts/conflicts.ts';
 import type { PeersChanged } from '../ownership/ownership.ts';
 import type { Converged } from '../sync/compare/convergence.ts';
 

@@ -13,7 +13,7 @@ import { announces, FEATURE } from '../peers/capabilities.ts';
 import type { NodeRecord } from '../peers/nodes.ts';
 import type { Services } from '../services/services.ts';
 import type { SyncRounds } from '../sync/sync-rounds.ts';
-import type { Vacancies } from '../writes/vacancies.ts';
+import type { Vacancies } from '../flush/vacancies.ts';
 
 /*
  * Handles calls from the membership layer: node changes, incoming messages and piggybacked data.

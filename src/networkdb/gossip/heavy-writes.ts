@@ -2,8 +2,8 @@ import { randomBelow, TokenBucket } from '../../runtime/index.ts';
 import type { Uses } from '../context.ts';
 import type { EntryAddress } from '../store/entry.ts';
 import { networkOf } from '../store/spaces.ts';
-import type { Outboxes } from '../writes/outboxes.ts';
-import type { Write } from '../writes/write.ts';
+import type { Outboxes } from '../replication/outboxes.ts';
+import type { Write } from '../replication/write.ts';
 import type { Circle } from './name-order.ts';
 
 /*

@@ -3,13 +3,13 @@ import { decodeNetworkEvent, encodeNetworkEvent, TableEventReader } from '../../
 import type { Address } from '../../runtime/index.ts';
 import { MAX_RESIDUAL_MS } from '../config.ts';
 import type { Uses } from '../context.ts';
-import { reportIfBlind } from '../corrections/blind-writes.ts';
-import type { Conflicts } from '../corrections/conflicts.ts';
-import { resolveCollision } from '../corrections/equal-times.ts';
-import type { OwnerNotices } from '../corrections/owner-notices.ts';
-import type { Reassertions } from '../corrections/reassertions.ts';
-import type { StaleStateRefuter } from '../corrections/refutations.ts';
-import { handleUnknownOwner } from '../corrections/unknown-owners.ts';
+import { reportIfBlind } from '../conflicts/blind-writes.ts';
+import type { Conflicts } from '../conflicts/conflicts.ts';
+import { resolveCollision } from '../conflicts/equal-times.ts';
+import type { OwnerNotices } from '../conflicts/owner-notices.ts';
+import type { Reassertions } from '../conflicts/reassertions.ts';
+import type { StaleStateRefuter } from '../conflicts/refutations.ts';
+import { handleUnknownOwner } from '../conflicts/unknown-owners.ts';
 import type { ClusterGossip } from '../gossip/cluster-gossip.ts';
 import type { EventPath, TableGossip } from '../gossip/gossip.ts';
 import type { DropReason } from '../node-services.ts';
@@ -21,7 +21,7 @@ import { isValidName } from '../store/names.ts';
 import { isExpiring, isLasting, lastingExpiry, networkOf } from '../store/spaces.ts';
 import type { BulkSync } from '../sync/bulk-sync.ts';
 import type { TableComparison } from '../sync/compare/comparison.ts';
-import type { Writer } from '../writer.ts';
+import type { Writer } from '../local-writes/writer.ts';
 import type { EarlyEvents } from './early-events.ts';
 
 /*

@@ -2,7 +2,7 @@ import { bytesOf, NO_BYTES } from '../../codec/index.ts';
 import { ExpiringSet, StateError } from '../../runtime/index.ts';
 import type { Uses } from '../context.ts';
 import type { StoredEntry } from '../store/entry.ts';
-import type { Writer } from '../writer.ts';
+import type { Writer } from '../local-writes/writer.ts';
 import { Roster } from './roster.ts';
 
 /*

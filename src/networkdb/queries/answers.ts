@@ -1,7 +1,7 @@
 import type { Answerer, AnswerLine, AnswersAbove, Query } from '../../memberlist/index.ts';
 import type { TableEngine } from '../engine/engine.ts';
 import type { TableStats } from '../engine/stats.ts';
-import { valueText } from '../file/tables-file-text.ts';
+import { valueText } from '../tables-file/tables-file-text.ts';
 import type { Network } from '../network.ts';
 import { spacesFor, spacesOf } from '../store/spaces.ts';
 import { TableSnapshot } from '../tables/table-snapshot.ts';

@@ -2,14 +2,14 @@ import { bytesOf, equalBytes, fromDigits } from '../../codec/index.ts';
 import type { AnswerLine, Query } from '../../memberlist/index.ts';
 import { GossipError, StateError, utf8 } from '../../runtime/index.ts';
 import type { Uses } from '../context.ts';
-import { valueText } from '../file/tables-file-text.ts';
+import { valueText } from '../tables-file/tables-file-text.ts';
 import type { Network } from '../network.ts';
 import { MAX_DEADLINE, payloadOf, withDeadline } from '../store/deadlines.ts';
 import type { EntryAddress } from '../store/entry.ts';
 import { isVisible } from '../store/entry.ts';
 import { checkName } from '../store/names.ts';
 import { isExpiring, isLasting, spaceOf, spacesOf } from '../store/spaces.ts';
-import type { Writer } from '../writer.ts';
+import type { Writer } from '../local-writes/writer.ts';
 import { walk } from './walk.ts';
 
 /*

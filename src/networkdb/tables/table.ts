@@ -24,7 +24,7 @@ import type { Change, Unreadable, ValueReader } from '../watch/change.ts';
 import { ABSENT, readWith } from '../watch/change.ts';
 import type { AnyWatchOptions, BatchWatchOptions, WatchOptions } from '../watch/watch-options.ts';
 import type { Watch } from '../watch/watch.ts';
-import type { Writer, WritersPolicy } from '../writer.ts';
+import type { Writer, WritersPolicy } from '../local-writes/writer.ts';
 import { cached } from './table-cache.ts';
 import type { KeyRange, TableEntry } from './table-snapshot.ts';
 import { checkRange, readEntries, readEntry, TableSnapshot } from './table-snapshot.ts';

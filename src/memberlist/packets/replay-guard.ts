@@ -1,0 +1,172 @@
+import type { EntropySource } from '../../codec/index.ts';
+import { dateNonce, isNonceTime, dateOfNonce, nonceId } from '../../codec/index.ts';
+import type { Address, Clock } from '../../runtime/index.ts';
+
+/**
+ * Rejects replays of sealed packets and sealed stream requests.
+ *
+ * Nonces from the last minute or two are kept in two sets, and the older set is dropped periodically.
+ * Invariant: any forgotten nonce has a timestamp at or before `#forgottenAt`, and those are rejected.
+ *
+ * A replayed nonce without a timestamp is detected only while it is still remembered.
+ */
+export class ReplayGuard {
+  readonly #clock: Clock;
+  readonly #time: ClusterTime;
+  #recent = new NonceSet();
+  #older = new NonceSet();
+  /** When the period of `#recent` began, in clock time and in cluster time. */
+  #begunAt: number;
+  #begunTime: number;
+  #forgottenAt: number;
+
+  constructor(clock: Clock, time: ClusterTime) {
+    this.#clock = clock;
+    this.#time = time;
+    this.#begunAt = clock.now();
+    this.#begunTime = time.now() ?? 0;
+    this.#forgottenAt = this.#begunTime - REMEMBERED_MS;
+  }
+
+  /** Checks the nonce of a decrypted message. @returns whether to accept the message */
+  admits(nonce: Uint8Array, from: Address): boolean {
+    this.#rotateIfDue();
+    const sealedAt = dateOfNonce(nonce);
+    if (sealedAt !== null) {
+      if (sealedAt <= this.#forgottenAt) return false;
+      this.#time.follow(sealedAt, from);
+    }
+    const id = nonceId(nonce);
+    return !this.#older.has(id) && this.#recent.add(id);
+  }
+
+  /** Advances cluster time from the reply to our request. @returns whether our time was behind */
+  followAnswer(nonce: Uint8Array, from: Address): boolean {
+    this.#rotateIfDue();
+    const sealedAt = dateOfNonce(nonce);
+    return sealedAt !== null && this.#time.follow(sealedAt, from);
+  }
+
+  /**
+   * Drops the older set. The cutoff is when that set ended, so a later jump in cluster time locks no peer out.
+   * A late rotation is backdated to when it was due; otherwise a quiet member would accept older messages.
+   */
+  #rotateIfDue(): void {
+    const overdueMs = this.#clock.now() - this.#begunAt - REMEMBERED_MS;
+    if (overdueMs < 0 && this.#recent.size < MAX_REMEMBERED) return;
+    const now = this.#time.now() ?? 0;
+    const wasIdle = overdueMs >= REMEMBERED_MS;
+    const backdateMs = wasIdle ? 0 : Math.max(0, overdueMs);
+    this.#forgottenAt = wasIdle ? now - REMEMBERED_MS : this.#begunTime;
+    this.#older = this.#recent;
+    this.#recent = new NonceSet();
+    this.#begunAt = this.#clock.now() - backdateMs;
+    this.#begunTime = now - backdateMs;
+  }
+}
+
+/** How long a nonce is remembered, at minimum. Longer than a request may take to arrive. */
+const REMEMBERED_MS = 60_000;
+/** Maximum nonces per set. Above this many packets a minute, nonces are forgotten sooner. */
+const MAX_REMEMBERED = 65_536;
+
+/** Called when a peer's time is at least half a minute ahead of ours. */
+export type AheadObserver = (from: Address, aheadMs: number) => void;
+
+/**
+ * The shared time used to timestamp sealed messages, in milliseconds since 1970.
+ *
+ * It starts at this machine's wall clock and then follows the latest timestamp from any member. Clocks need
+ * not agree, and a wrong clock locks no one out. Replayed traffic cannot move it, since its timestamps are old.
+ */
+export class ClusterTime {
+  readonly #clock: Clock;
+  readonly #onAhead: AheadObserver;
+  /** Offset from the monotonic clock; null if there is no wall clock. */
+  #offsetMs: number | null;
+
+  constructor(clock: Clock, onAhead: AheadObserver) {
+    this.#clock = clock;
+    this.#onAhead = onAhead;
+    const date = clock.wallTime?.() ?? NaN;
+    this.#offsetMs = isNonceTime(date) ? date - clock.now() : null;
+  }
+
+  /** Returns null if the wall clock is missing or out of range. Nonces then carry no timestamp. */
+  now(): number | null {
+    return this.#offsetMs === null ? null : this.#clock.now() + this.#offsetMs;
+  }
+
+  /** Advances to a peer's timestamp if it is later. @returns whether our time was behind */
+  follow(time: number, from: Address): boolean {
+    const now = this.now();
+    if (now === null || time <= now) return false;
+    const aheadMs = time - now;
+    this.#offsetMs = (this.#offsetMs ?? 0) + aheadMs;
+    if (aheadMs >= REPORTED_SKEW_MS) this.#onAhead(from, aheadMs);
+    return true;
+  }
+
+  /** Wraps an entropy source so that its nonces carry a timestamp. */
+  dated(entropy: EntropySource): EntropySource {
+    return {
+      fill: (nonce) => {
+        entropy.fill(nonce);
+        const now = this.now();
+        if (now !== null) dateNonce(nonce, Math.floor(now));
+      },
+    };
+  }
+}
+
+/** The smallest clock skew that raises a warning. */
+const REPORTED_SKEW_MS = 30_000;
+
+/**
+ * A set of nonces, each represented by six of its random bytes.
+ *
+ * Every packet adds one. A `Set` of tens of thousands of numbers is several times slower, because each
+ * number is allocated separately. This is a hash table in one typed array, indexed by the low bits,
+ * with linear probing and a load factor of at most one half.
+ */
+export class NonceSet {
+  #slots = new Float64Array(MIN_SLOTS);
+  #size = 0;
+
+  get size(): number {
+    return this.#size;
+  }
+
+  has(nonce: number): boolean {
+    return this.#slots[this.#slotOf(nonce + 1)] !== FREE;
+  }
+
+  /** @param nonce - an integer from 0 to 2^48 - 1 @returns whether it is new */
+  add(nonce: number): boolean {
+    const slot = this.#slotOf(nonce + 1);
+    if (this.#slots[slot] !== FREE) return false;
+    this.#slots[slot] = nonce + 1;
+    this.#size += 1;
+    if (this.#size * 2 > this.#slots.length) this.#grow();
+    return true;
+  }
+
+  /** Returns the slot that holds the value, or the free slot where it belongs. */
+  #slotOf(value: number): number {
+    const slots = this.#slots;
+    const last = slots.length - 1;
+    let slot = value & last;
+    while (slots[slot] !== FREE && slots[slot] !== value) slot = (slot + 1) & last;
+    return slot;
+  }
+
+  #grow(): void {
+    const before = this.#slots;
+    this.#slots = new Float64Array(before.length * 2);
+    for (const value of before) if (value !== FREE) this.#slots[this.#slotOf(value)] = value;
+  }
+}
+
+const FREE = 0;
+/** The capacity must always be a power of two. */
+const MIN_SLOTS = 64;

@@ -1,0 +1,46 @@
+import type { MemberProfile } from '../../codec/index.ts';
+import { encodeCapabilities, encodeProfile } from '../../codec/index.ts';
+import type { Transport } from '../../runtime/index.ts';
+
+/** What a node says about itself that never changes. */
+interface Constants {
+  /** Its feature bits. */
+  readonly features: number;
+  /** The Go NetworkDB level to announce, or null if no Go node reads it. */
+  readonly goLevel: number | null;
+  readonly startedAt: number | undefined;
+}
+
+/** What this node says about itself: its hostname, its tags and whether it drains. */
+export class OwnProfile {
+  #profile: MemberProfile;
+  readonly #constants: Constants;
+
+  constructor(profile: MemberProfile, constants: Constants) {
+    this.#profile = profile;
+    this.#constants = constants;
+  }
+
+  /** The node's metadata. */
+  metadata(): Uint8Array {
+    const { features, goLevel, startedAt } = this.#constants;
+    return encodeCapabilities(features, encodeProfile(this.#profile, startedAt), goLevel);
+  }
+
+  /** Changes the profile. @param announce - tells the cluster; if it throws, nothing has changed */
+  change(changes: Partial<MemberProfile>, announce: () => void): void {
+    const before = this.#profile;
+    this.#profile = { ...before, ...changes };
+    try {
+      announce();
+    } catch (error) {
+      this.#profile = before;
+      throw error;
+    }
+  }
+}
+
+/** The default hostname. Only the first 64 printable ASCII characters count, so it always fits. */
+export function machineName(transport: Transport): string {
+  return (transport.hostname?.() ?? '').replace(/[^ -~]/g, '?').slice(0, 64);
+}
