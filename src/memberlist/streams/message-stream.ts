@@ -26,7 +26,8 @@ export interface MessageStreamEvents {
  *
  * It reads and writes one chunk per turn of the event loop and respects backpressure, so a large message neither
  * blocks the loop nor piles up in memory. The transport drops idle streams. The deadline here drops slow ones:
- * it allows a base time plus one second per MiB transferred.
+ * it allows a base time plus one second per MiB transferred. Stalls of this process are not the peer's fault,
+ * and do not count.
  */
 export class MessageStream {
   readonly reader: StreamReader;
@@ -66,7 +67,7 @@ export class MessageStream {
       if (!this.#reading.isOver) this.#arrived.push(bytes);
       this.#reading.resume();
     };
-    this.#deadline = this.#armDeadline(ports.clock.now() + timeoutMs, events.onTimeout);
+    this.#deadline = this.#armDeadline(this.#runningMs() + timeoutMs, events.onTimeout);
     this.handlers = {
       onData: (bytes) => {
         if (this.#standing !== null) return this.#standing.onData(bytes);
@@ -177,10 +178,16 @@ export class MessageStream {
     }
   }
 
+  /** A clock that stands still while the event loop does. */
+  #runningMs(): number {
+    const { loopHealth, ports } = this.#context;
+    return ports.clock.now() - loopHealth.lostMs;
+  }
+
   #armDeadline(baseAt: number, onTimeout: () => void): Timer {
     const { clock } = this.#context.ports;
     const leftMs = (): number =>
-      baseAt + (this.receivedBytes + this.#sentBytes) * MS_PER_BYTE - clock.now();
+      baseAt + (this.receivedBytes + this.#sentBytes) * MS_PER_BYTE - this.#runningMs();
     return clock.schedule(Math.max(1, leftMs()), () => {
       if (leftMs() > 0) this.#deadline = this.#armDeadline(baseAt, onTimeout);
       else this.#deadline = clock.afterPendingInput(onTimeout);
