@@ -211,6 +211,11 @@ export class Warnings {
     this.#limit('maxConcurrentPushPulls', text, { limit });
   }
 
+  linksFull(limit: number): void {
+    const text = `peers hold ${limit} links open; more are refused`;
+    this.#limit('maxInboundLinks', text, { limit });
+  }
+
   inboxFull(limit: number): void {
     const text = `the inbound queue of ${limit} user messages is full; the oldest are dropped`;
     this.#limit('maxWaitingUserMessages', text, { limit });

@@ -30,8 +30,8 @@ export function optionsOf(
   const { wire, profile, label, compression, retransmitMult, faults } = settings;
   const { pushPullMs, bulkSyncMs, bootstrapMs, reapEntryMs, hasDisk, hasKeyFile } = settings;
   const { release, keys, hasFile } = o;
-  // Each link takes one of these for as long as it is open.
-  const maxInboundStreams = settings.nodes + 4;
+  // In 0.2, each member's channels take one of these for as long as their stream is open.
+  const maxInboundStreams = release === '0.2' ? settings.nodes + 4 : 3;
   const keyFile = hasKeyFile && release !== '0.1' ? { keyFile: KEY_FILE } : {};
   return {
     wire,

@@ -330,11 +330,18 @@ export interface MemberlistLimits {
    */
   readonly maxQueuedBroadcasts: number;
   /**
-   * Streams that peers may hold open at once.
+   * Streams that peers may hold open at once, for joins, syncs and handshakes. Established links and queries do
+   * not count.
    *
    * @defaultValue 512
    */
   readonly maxInboundStreams: number;
+  /**
+   * Connections of links that peers may hold open at once. The channel streams of 0.2 count too.
+   *
+   * @defaultValue 4096
+   */
+  readonly maxInboundLinks: number;
   /**
    * Push/pulls served at once.
    *
@@ -375,6 +382,7 @@ export function limitsRule(profile: Profile, wire: WireName): Rule<MemberlistLim
     maxMetadataBytes: rule.integer(65_536, 512, 65_536),
     maxQueuedBroadcasts: rule.integer(131_072, 64),
     maxInboundStreams: rule.integer(512, 1, 65_536),
+    maxInboundLinks: rule.integer(4_096, 1, 65_536),
     maxConcurrentPushPulls: rule.integer(127, 1, 65_536),
     maxStreamMessageBytes: rule.integer(maxUserMessageBytes, 65_536, maxUserMessageBytes),
     streamTimeoutMs: rule.duration({ lan: 10_000, wan: 30_000, local: 1000 }[profile]),

@@ -28,6 +28,9 @@ import type { StreamClient } from './stream-client.ts';
  *
  * After a keyring change, or when its own key is spent, a stream closes instead of carrying its next record.
  * The layer above then reopens it under the current key. So no stream outlives the key that opened it.
+ *
+ * An accepted stream gives up its place among the inbound streams, which joins and syncs need. Queries and the
+ * streams of the layer above each have a limit of their own, so that neither can shut out the other.
  */
 
 interface Context extends MemberContext {
@@ -40,6 +43,7 @@ interface Context extends MemberContext {
 export class StandingStreams {
   readonly #context: Context;
   readonly #open = new Set<StandingStream>();
+  readonly #inboundCounts = { links: 0, queries: 0 };
 
   constructor(context: Context) {
     this.#context = context;
@@ -48,6 +52,11 @@ export class StandingStreams {
   /** Maximum size of one message, across all of its records. */
   get maxMessageBytes(): number {
     return this.#context.config.limits.maxStreamMessageBytes;
+  }
+
+  /** Streams that count against `maxInboundLinks`. */
+  get inboundLinkCount(): number {
+    return this.#inboundCounts.links;
   }
 
   /**
@@ -85,13 +94,15 @@ export class StandingStreams {
     if (payload.length < STANDING_SECRET_BYTES || !this.#stillHas(stream.keyFingerprint))
       return null;
     const [theirs, greeting] = splitSecret(payload);
+    const kind = isQuery(greeting) ? 'queries' : 'links';
+    if (!this.#admit(kind, stream)) return null;
     const { delegates, queries } = this.#context;
     const secret = this.#newSecret();
     const keys = standingKeys(theirs, secret);
     const { end, attach } = this.#seal(stream.connection, keys.ofAcceptor, keys.ofDialler);
     const asker = { host: stream.connection.remote.host, isSealed: stream.keyFingerprint !== null };
     const accept = () =>
-      isQuery(greeting)
+      kind === 'queries'
         ? queries.accept(greeting, end, asker)
         : delegates.standing?.(greeting, end);
     const accepted = callHook(this.#context, 'standing', accept, null);
@@ -106,6 +117,20 @@ export class StandingStreams {
   /** Closes all streams without calling their handlers. */
   stop(): void {
     for (const end of [...this.#open]) end.close();
+  }
+
+  /** Counts an inbound stream until it closes. @returns false if its kind is at the limit */
+  #admit(kind: 'links' | 'queries', stream: ServedStream): boolean {
+    const { config, counters, warn } = this.#context;
+    const limit = kind === 'links' ? config.limits.maxInboundLinks : MAX_QUERY_STREAMS;
+    if (this.#inboundCounts[kind] >= limit) {
+      counters.add(`streams.rejected.${kind}`);
+      if (kind === 'links') warn.linksFull(limit);
+      return false;
+    }
+    this.#inboundCounts[kind] += 1;
+    stream.whenClosed(() => (this.#inboundCounts[kind] -= 1));
+    return true;
   }
 
   /** Returns our end of the stream, and a function that makes the connection's handlers from those for records. */
@@ -180,6 +205,8 @@ export class StandingStreams {
 
 /** Covers connecting and the handshake: two small round trips. */
 const DIAL_TIMEOUT_MS = 5_000;
+/** Far more than are answered at once, because a refused query stays open for its client to read why. */
+const MAX_QUERY_STREAMS = 512;
 
 function splitSecret(payload: Uint8Array): [secret: Uint8Array, rest: Uint8Array] {
   if (payload.length < STANDING_SECRET_BYTES) {

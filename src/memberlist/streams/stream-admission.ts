@@ -33,6 +33,10 @@ export class StreamAdmission<Stream> {
     return this.#heldBytes;
   }
 
+  get size(): number {
+    return this.#usage.size;
+  }
+
   /** Registers a new stream. @returns the stream to evict, or null */
   enter(stream: Stream): Stream | null {
     this.#usage.set(stream, 0);
@@ -65,7 +69,7 @@ export class StreamAdmission<Stream> {
     return sizeBytes <= ADMITTED_BYTES || this.#heldBytes <= this.#limits.maxBytes;
   }
 
-  /** Releases a closed stream. */
+  /** Releases a stream that has closed, or is kept open under another limit. */
   leave(stream: Stream): void {
     this.#heldBytes -= this.#usage.get(stream) ?? 0;
     this.#usage.delete(stream);

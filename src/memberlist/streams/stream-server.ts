@@ -18,7 +18,7 @@ export interface ServedStream {
   readonly connection: StreamConnection;
   /** The cluster key that the request was encrypted with, or null. */
   readonly keyFingerprint: string | null;
-  /** Keeps the stream open after the reply and passes its events to these handlers. */
+  /** Keeps the stream open after the reply and passes its events to these handlers. The caller must limit such streams. */
   keepOpen(handlers: StreamHandlers): void;
 }
 
@@ -80,7 +80,10 @@ export class StreamServer {
         connection,
         keyFingerprint: codec.request.keyFingerprint,
         whenClosed: (run) => closers.push(run),
-        keepOpen: (handlers) => stream.keepOpen(handlers),
+        keepOpen: (handlers) => {
+          this.#admission.leave(connection);
+          stream.keepOpen(handlers);
+        },
       });
       if (reply === null) return connection.end();
       stream.write(connection, codec.reply, reply, (error) => {
@@ -126,9 +129,9 @@ export class StreamServer {
     return stream.handlers;
   }
 
-  /** Streams that peers hold open. */
+  /** Streams that count against `maxInboundStreams`. */
   get openCount(): number {
-    return this.#open.size;
+    return this.#admission.size;
   }
 
   /** Closes all streams and rejects new ones. */

@@ -34,8 +34,8 @@ export interface StreamConnection {
   /** Closes our direction after the queued bytes. The peer may still send. */
   end(): void;
   /**
-   * Lifts the idle timeout and the size limit. If a transport omits this method, the caller opens a new
-   * stream whenever a limit closes one.
+   * Lifts the idle timeout and the size limit, and frees the stream's place among the inbound ones. If a
+   * transport omits this method, the caller opens a new stream whenever a limit closes one.
    */
   keepOpen?(): void;
   /** Resets the connection immediately and discards queued bytes. `onClose` follows. */
@@ -52,7 +52,7 @@ export interface TransportHandlers {
 
 /** Limits that apply to streams, whatever the peer does. */
 export interface StreamLimits {
-  /** Maximum concurrent inbound streams. Further ones are refused. Default 512. */
+  /** Maximum concurrent inbound streams, not counting those kept open. Further ones are refused. Default 512. */
   readonly maxInboundStreams: number;
   /** Bytes accepted on one stream. Default 64 MiB + 1 MiB for framing. */
   readonly maxStreamBytes: number;

@@ -34,6 +34,8 @@ const RETRY_MS = 200;
 export interface StreamOwner {
   readonly host: string;
   readonly limits: StreamLimits;
+  /** Called when the limit on inbound streams no longer applies to the stream. */
+  keptOpen(stream: MemoryStream): void;
   /** Called after the stream has closed and its handler has been notified. */
   forget(stream: MemoryStream): void;
 }
@@ -164,6 +166,7 @@ export class MemoryStream implements StreamConnection {
 
   keepOpen(): void {
     this.#isKeptOpen = true;
+    this.#owner.keptOpen(this);
     this.#limitTimer?.cancel();
     if (!this.#fabric.refusesLinks) return;
     this.#fabric.counters.add('streams.linksRefused');

@@ -256,6 +256,7 @@ export class MemoryTransport implements Transport, StreamAcceptor {
     return {
       host: this.host,
       limits: this.#limits,
+      keptOpen: (stream) => void this.#inbound.delete(stream),
       forget: (stream) => {
         this.#streams.delete(stream);
         this.#inbound.delete(stream);

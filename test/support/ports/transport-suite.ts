@@ -416,6 +416,16 @@ function streamLimits(check: Check): void {
     await harness.run(() => b.accepted.length === 3 && next.has('open'));
   });
 
+  check('does not count a stream that is kept open', async (harness, cluster) => {
+    const [a, b] = [await cluster.start(), await cluster.start({ maxInboundStreams: 1 })];
+    b.onAccept = (log) => log.connection?.keepOpen?.();
+    for (const count of [1, 2, 3]) {
+      const log = a.dial(b.address);
+      await harness.run(() => b.accepted.length === count || log.isClosed);
+      assert.equal(b.accepted.length, count);
+    }
+  });
+
   check('drops an idle stream', async (harness, cluster) => {
     const [a, b] = [await cluster.start(), await cluster.start({ streamIdleMs: 40 })];
     const log = a.dial(b.address);

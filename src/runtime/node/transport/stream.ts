@@ -35,6 +35,8 @@ export interface StreamOwner {
   readonly limits: StreamLimits;
   /** Runs a handler. If it throws, counts the error and returns false. */
   guard(run: () => void): boolean;
+  /** Called when the limit on inbound streams no longer applies to the stream. */
+  keptOpen(stream: NodeStream): void;
   /** Called after the stream has closed and its handler has been notified. */
   forget(stream: NodeStream): void;
 }
@@ -117,6 +119,7 @@ export class NodeStream implements StreamConnection {
 
   keepOpen(): void {
     this.#isKeptOpen = true;
+    this.#owner.keptOpen(this);
     this.#socket.setTimeout(0);
   }
 

@@ -223,6 +223,7 @@ export class NodeTransport implements Transport {
     return {
       limits: this.#limits,
       guard: (run) => this.#guard(run),
+      keptOpen: (stream) => void this.#inbound.delete(stream),
       forget: (stream) => {
         this.#streams.delete(stream);
         this.#inbound.delete(stream);
