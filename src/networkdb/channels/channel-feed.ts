@@ -1,6 +1,6 @@
 import type { MessageBatch, MessageReader } from '../../codec/index.ts';
-import type { Clock, SKIPPED, Timer } from '../../runtime/index.ts';
-import { Feed, Fifo, StateError } from '../../runtime/index.ts';
+import type { Clock, Timer } from '../../runtime/index.ts';
+import { Feed, Fifo, SKIPPED, StateError } from '../../runtime/index.ts';
 import { ITEM_COST_BYTES } from '../links/lane.ts';
 
 /*
@@ -23,15 +23,17 @@ export type MessageDecoder<T> = (bytes: Uint8Array, from: string) => T | typeof 
 export interface Arrival {
   readonly from: string;
   readonly batch: MessageBatch;
-  /** The feeds that have read all of it, or still may. */
+  /** The feeds that got it. */
   readerCount: number;
+  /** For each message of a `send()`: the feeds that could not decode it, or ended before it. Made on demand. */
+  missCounts?: Uint32Array;
 }
 
 /** What a feed tells the channel's other parts. */
 export interface FeedEvents {
   /** The queue is no longer full. */
   resume(): void;
-  /** Messages of this member were discarded, and it should hear of that. */
+  /** Messages of this member were discarded or undecodable, and it should hear of that. */
   unread(from: string): void;
 }
 
@@ -91,6 +93,7 @@ export class ChannelFeed<T> extends Feed<T> {
       this.#leftCount = messages.count;
     }
     const message = this.#reader.next() as Uint8Array;
+    const at = messages.count - this.#leftCount;
     this.bufferedCount -= 1;
     this.#leftCount -= 1;
     if (this.#leftCount === 0) {
@@ -98,7 +101,9 @@ export class ChannelFeed<T> extends Feed<T> {
       this.#queue.take();
       this.#release(messages.sizeBytes + ITEM_COST_BYTES);
     }
-    return this.#decode(message, arrival.from);
+    const decoded = this.#decode(message, arrival.from);
+    if (decoded === SKIPPED && miss(arrival, at, at + 1)) this.#events.unread(arrival.from);
+    return decoded;
   }
 
   override end(): void {
@@ -109,11 +114,11 @@ export class ChannelFeed<T> extends Feed<T> {
   clear(): void {
     const senders = new Set<string>();
     for (let arrival = this.#queue.take(); arrival !== undefined; arrival = this.#queue.take()) {
-      arrival.readerCount -= 1;
-      const isUnread = arrival.batch.isDirect && arrival.readerCount === 0;
+      const { count } = arrival.batch.messages;
+      const isUnread = miss(arrival, this.#reader === null ? 0 : count - this.#leftCount, count);
       if (isUnread || this.#hasOverflowed) senders.add(arrival.from);
+      this.#reader = null;
     }
-    this.#reader = null;
     this.bufferedCount = 0;
     this.#release(this.#queuedBytes);
     for (const from of senders) this.#events.unread(from);
@@ -140,6 +145,15 @@ export class ChannelFeed<T> extends Feed<T> {
       else this.overflow('a channel watch was not read for 10 s while a megabyte was queued');
     });
   }
+}
+
+/** Notes that one feed does not read a range of a batch. @returns whether no feed reads some message of a `send()` */
+function miss(arrival: Arrival, start: number, end: number): boolean {
+  const { batch, readerCount } = arrival;
+  if (!batch.isDirect) return false;
+  const counts = (arrival.missCounts ??= new Uint32Array(batch.messages.count));
+  for (let at = start; at < end; at += 1) counts[at] = (counts[at] ?? 0) + 1;
+  return counts.subarray(start, end).includes(readerCount);
 }
 
 const FULL_BYTES = 1_048_576;

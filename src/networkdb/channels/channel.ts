@@ -111,7 +111,7 @@ export class Channel<T> {
 
   /**
    * Sends a message to all watches of one member, which may be this node, in order with published messages. If
-   * none reads it, this node emits `messagesLost`.
+   * none reads it, or none can decode it, this node emits `messagesLost`.
    *
    * @throws StateError `ERR_MEMBER_UNKNOWN`, and the errors of {@link Channel.publish}
    */

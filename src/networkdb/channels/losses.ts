@@ -20,7 +20,7 @@ export interface MessagesLost {
   /**
    * On the sender: `silent` (no acknowledgement for 10 s), `gone` (the receiver failed, left or restarted), `full`
    * (64 MiB were queued for it), `closed` (this node closed first) or `unread` (they arrived, but no watch read
-   * them). On the receiver: `missed`.
+   * or could decode them). On the receiver: `missed`.
    */
   readonly reason: 'silent' | 'gone' | 'full' | 'closed' | 'unread' | 'missed';
 }

@@ -119,11 +119,10 @@ export class Readers {
 
   #push(feeds: Iterable<ChannelFeed<unknown>>, arrival: Arrival): void {
     const isOwn = arrival.from === this.#state.localName;
-    for (const feed of feeds) {
-      if (!wants(feed, arrival.batch, isOwn)) continue;
-      arrival.readerCount += 1;
-      feed.push(arrival);
-    }
+    // Counted first, because a feed may read during the push.
+    const readers = [...feeds].filter((feed) => wants(feed, arrival.batch, isOwn));
+    arrival.readerCount = readers.length;
+    for (const feed of readers) feed.push(arrival);
   }
 }
 

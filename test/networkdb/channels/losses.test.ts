@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { json } from '../../../src/index.ts';
+import { json, utf8 } from '../../../src/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
 import { gather, talker, talkers } from '../../support/channels.ts';
 
@@ -51,6 +51,35 @@ test('a send that nobody reads is reported to its sender, and a publish is not',
     await world.sleep(100);
     const told = a!.lost.map(({ to, reason }) => `${to} ${reason}`);
     assert.deepEqual([told, b!.lost], [['n2 unread', 'n2 unread', 'n1 unread'], []]);
+  });
+});
+
+test('a send that no watch can decode is reported to its sender', async () => {
+  await simulate({ seed: 1, nodes: 2 }, async (world) => {
+    const [a, b] = await talkers(world);
+    const out = a!.node.db.network('n')!.channel('chat', utf8());
+    const lostAfter = async (...calls: Promise<void>[]): Promise<string[]> => {
+      await Promise.all([...calls, world.sleep(500)]);
+      return a!.lost.splice(0).map(({ to, reason }) => `${to} ${reason}`);
+    };
+    assert.deepEqual(await lostAfter(out.send('n2', '{'), out.send('n2', '1')), ['n2 unread']);
+    assert.deepEqual(await lostAfter(out.send('n1', '{')), ['n1 unread']);
+    assert.deepEqual(await lostAfter(out.publish('{')), []);
+
+    // Each of two watches reads what the other cannot.
+    const decode = (bytes: Uint8Array): string => (bytes[0] === 0x7b ? 'brace' : assert.fail());
+    const braces = b!.node.db.network('n')!.channel('chat', { ...utf8(), decode });
+    const watch = braces.watch();
+    const heard = gather(watch);
+    assert.deepEqual(await lostAfter(out.send('n2', '{'), out.send('n2', '2')), []);
+    assert.deepEqual([b!.heard, heard], [['n1: 1', 'n1: 2'], ['n1: brace']]);
+    await watch.return();
+
+    // The only watch that could have read it ends first.
+    const idle = braces.watch();
+    assert.deepEqual(await lostAfter(out.send('n2', '{')), []);
+    await idle.return();
+    assert.deepEqual(await lostAfter(), ['n2 unread']);
   });
 });
 
