@@ -192,9 +192,10 @@ export class TableEngine {
     attachments.setOwn(own);
     this.state.replica.joinNetwork(network);
     this.clusterGossip.announceNetwork('join', network, time);
-    const joined = this.channels.readers.early.begin(network);
+    const early = [this.channels.readers.early, this.services.servers.early];
+    const onJoined = early.map((items) => items.begin(network));
     this.rounds.joinSync(network, (reason) => {
-      joined();
+      for (const joined of onJoined) joined();
       own.isSynced = true;
       options.done?.(reason);
     });

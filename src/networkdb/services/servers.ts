@@ -1,8 +1,9 @@
 import type { CallMessage, LaneId } from '../../codec/index.ts';
-import { NO_BYTES } from '../../codec/index.ts';
+import { LANE, laneId, NO_BYTES } from '../../codec/index.ts';
 import type { Timer } from '../../runtime/index.ts';
 import { closedError, StateError, TimeoutError } from '../../runtime/index.ts';
 import type { Uses } from '../context.ts';
+import { EarlyItems } from '../links/early-items.ts';
 import { encodeError } from './call-errors.ts';
 import type { Post, ServiceLanes } from './callers.ts';
 
@@ -23,7 +24,7 @@ export interface Server {
   prepare(body: Uint8Array): (call: CallContext) => Promise<Uint8Array | null>;
 }
 
-/** A call whose handler runs. Its signal and timer are made on demand, since they cost more than the call. */
+/** A call whose handler runs, or that waits for one. Its signal and timer are made on demand, since they cost more than the call. */
 class RunningCall implements CallContext {
   readonly from: string;
   readonly #state: Context;
@@ -52,6 +53,11 @@ class RunningCall implements CallContext {
     return this.#controller.signal;
   }
 
+  /** Whether nobody waits for its reply any more. */
+  static isAbandoned(call: RunningCall): boolean {
+    return call.#reason !== null || call.#state.clock.now() > call.#deadline;
+  }
+
   abort(reason: Error): void {
     this.#reason ??= reason;
     this.#timer?.cancel();
@@ -64,19 +70,30 @@ class RunningCall implements CallContext {
   }
 }
 
+/** A request that has arrived and has no answer yet. */
+interface Request {
+  readonly lane: LaneId;
+  readonly id: number;
+  readonly body: Uint8Array;
+  readonly call: RunningCall;
+}
+
 /** The services that this node serves, and their running calls. */
 export class Servers {
+  /** Requests that arrive during a join wait here for `serve()`. */
+  readonly early: EarlyItems<Request>;
   readonly #state: Context;
   readonly #post: Post;
   /** By the key of the lane of calls. */
   readonly #servers = new Map<string, Server>();
-  /** By caller, then by the number of the call. */
+  /** Unanswered calls: by caller, then by the number of the call. */
   readonly #running = new Map<string, Map<number, RunningCall>>();
   #runningBytes = 0;
 
   constructor(state: Context, post: Post) {
     this.#state = state;
     this.#post = post;
+    this.early = new EarlyItems(state, (request) => this.#beginLate(request));
   }
 
   /** @returns the function that stops serving @throws StateError `ERR_ARGUMENT_INVALID` */
@@ -87,28 +104,23 @@ export class Servers {
       throw new StateError('ERR_ARGUMENT_INVALID', text, { service: name });
     }
     this.#servers.set(key, server);
+    // Later, so that no handler runs inside `serve()`.
+    this.#state.life.after(0, () => this.#beginKept(server.lanes.calls));
     return () => this.#servers.delete(key);
   }
 
-  /** @param replies - makes the lane for the answer, if no server has it */
-  request(from: string, lane: LaneId, request: CallMessage, replies: () => LaneId): void {
-    const { attachments, counters } = this.#state;
-    const server = attachments.joined(lane.network) && this.#servers.get(lane.key);
-    const answer = (kind: CallMessage['kind'], body: Uint8Array = NO_BYTES): void => {
-      const message = { kind, id: request.id, timeoutMs: 0, body };
-      this.#post(from, server?.lanes.replies ?? replies(), message);
-    };
-    const refuse: typeof answer = (kind, body) => {
-      counters.add('services.refused');
-      answer(kind, body);
-    };
-    if (server === undefined) return refuse('unserved');
-    if (this.#runningBytes >= MAX_RUNNING_BYTES) return refuse('busy');
-    try {
-      void this.#run(from, request, server.prepare(request.body), answer);
-    } catch (error) {
-      refuse('unreadable', encodeError((error as Error).cause ?? error));
+  request(from: string, lane: LaneId, { id, timeoutMs, body }: CallMessage): void {
+    const call = new RunningCall(this.#state, from, timeoutMs);
+    const calls = this.#running.get(from) ?? new Map<number, RunningCall>();
+    this.#running.set(from, calls.set(id, call));
+    const kept = this.early.of(lane.network);
+    if (this.#servers.has(lane.key)) this.#beginKept(lane);
+    else if (kept?.isFull === false) {
+      // A view would keep its whole record alive.
+      const request = { lane, id, body: new Uint8Array(body), call };
+      return kept.add(lane, request, body.length + CALL_COST_BYTES);
     }
+    this.#begin({ lane, id, body, call });
   }
 
   cancel(from: string, id: number): void {
@@ -129,29 +141,55 @@ export class Servers {
     }
   }
 
-  async #run(
-    from: string,
-    { id, timeoutMs, body }: CallMessage,
-    handle: ReturnType<Server['prepare']>,
-    answer: (kind: CallMessage['kind'], body?: Uint8Array) => void,
-  ): Promise<void> {
+  #beginKept(lane: LaneId): void {
+    for (const request of this.early.of(lane.network)?.take(lane) ?? []) this.#beginLate(request);
+  }
+
+  #beginLate(request: Request): void {
+    if (RunningCall.isAbandoned(request.call)) this.#refuse(request, 'unserved');
+    else this.#begin(request);
+  }
+
+  #begin(request: Request): void {
+    const { lane, body } = request;
+    const server = this.#state.attachments.joined(lane.network) && this.#servers.get(lane.key);
+    if (server === undefined) return this.#refuse(request, 'unserved');
+    if (this.#runningBytes >= MAX_RUNNING_BYTES) return this.#refuse(request, 'busy');
+    try {
+      void this.#run(request, server.prepare(body));
+    } catch (error) {
+      this.#refuse(request, 'unreadable', encodeError((error as Error).cause ?? error));
+    }
+  }
+
+  async #run(request: Request, handle: ReturnType<Server['prepare']>): Promise<void> {
     const { counters } = this.#state;
-    const call = new RunningCall(this.#state, from, timeoutMs);
-    const calls = this.#running.get(from) ?? new Map<number, RunningCall>();
-    this.#running.set(from, calls.set(id, call));
-    this.#runningBytes += body.length + CALL_COST_BYTES;
+    const costBytes = request.body.length + CALL_COST_BYTES;
+    this.#runningBytes += costBytes;
     counters.add('services.served');
     try {
-      const reply = await handle(call);
-      answer(reply === null ? 'empty' : 'reply', reply ?? NO_BYTES);
+      const reply = await handle(request.call);
+      this.#answer(request, reply === null ? 'empty' : 'reply', reply ?? NO_BYTES);
     } catch (error) {
       counters.add('services.failed');
-      answer('failed', encodeError(error));
+      this.#answer(request, 'failed', encodeError(error));
     }
+    this.#runningBytes -= costBytes;
+  }
+
+  #refuse(request: Request, kind: CallMessage['kind'], body: Uint8Array = NO_BYTES): void {
+    this.#state.counters.add('services.refused');
+    this.#answer(request, kind, body);
+  }
+
+  #answer({ lane, id, call }: Request, kind: CallMessage['kind'], body: Uint8Array): void {
+    const replies =
+      this.#servers.get(lane.key)?.lanes.replies ?? laneId(LANE.replies, lane.network, lane.name);
+    this.#post(call.from, replies, { kind, id, timeoutMs: 0, body });
     call.finish();
-    this.#runningBytes -= body.length + CALL_COST_BYTES;
-    calls.delete(id);
-    if (calls.size === 0 && this.#running.get(from) === calls) this.#running.delete(from);
+    const calls = this.#running.get(call.from);
+    calls?.delete(id);
+    if (calls?.size === 0) this.#running.delete(call.from);
   }
 }
 

@@ -68,7 +68,8 @@ export class Service<Request, Reply> {
   }
 
   /**
-   * Answers the calls that reach this node. Calls begin in each caller's order, and run concurrently.
+   * Answers the calls that reach this node. Calls begin in each caller's order, and run concurrently. Calls that
+   * arrive during `joinNetwork()` wait for this until a second after it.
    *
    * @throws StateError `ERR_ARGUMENT_INVALID`, also if this node already serves it; `ERR_NETWORK_NOT_JOINED`,
    * `ERR_LEFT`, `ERR_CLOSED`

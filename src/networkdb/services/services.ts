@@ -1,5 +1,5 @@
 import type { CallMessage, LaneId } from '../../codec/index.ts';
-import { decodeCallMessage, encodeCallMessage, LANE, laneId } from '../../codec/index.ts';
+import { decodeCallMessage, encodeCallMessage, LANE } from '../../codec/index.ts';
 import type { Uses } from '../context.ts';
 import type { LaneHandler, Parcel } from '../links/lane.ts';
 import type { Links } from '../links/links.ts';
@@ -57,10 +57,8 @@ export class Services {
 
   #receive(from: string, lane: LaneId, message: CallMessage): void {
     if (this.#state.life.isClosed) return;
-    if (message.kind === 'request') {
-      const replies = (): LaneId => laneId(LANE.replies, lane.network, lane.name);
-      this.servers.request(from, lane, message, replies);
-    } else if (message.kind === 'cancel') this.servers.cancel(from, message.id);
+    if (message.kind === 'request') this.servers.request(from, lane, message);
+    else if (message.kind === 'cancel') this.servers.cancel(from, message.id);
     else this.callers.answered(from, message);
   }
 }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { test } from 'node:test';
 
-import type { GossipError, Service } from '../../../src/index.ts';
+import type { GossipError, Network, Service } from '../../../src/index.ts';
 import { json, utf8 } from '../../../src/index.ts';
 import type { World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
@@ -57,6 +57,7 @@ test('each call gets its own reply, of any size, from another member or this one
 
 test('a call that reaches no handler fails at once, and is safe to retry', async () => {
   await withPair(async (a, b, world) => {
+    await world.sleep(2_000);
     const startedAt = world.now;
     assert.equal(await outcome(a.call('n9', 1)), 'ERR_CALL_REFUSED unknown false');
     assert.equal(await outcome(a.call('n1', 1)), 'ERR_CALL_REFUSED unserved false');
@@ -72,6 +73,48 @@ test('a call that reaches no handler fails at once, and is safe to retry', async
     serving.abort();
     assert.equal(await outcome(a.call('n2', 1)), 'ERR_CALL_REFUSED unserved false');
     assert.ok(world.now - startedAt < 100);
+  });
+});
+
+/** Runs a test while n3 is inside `joinNetwork()`, which a member that does not answer keeps waiting. */
+async function withJoiner(
+  run: (network: Network, joining: Promise<Network>, world: World) => Promise<void>,
+): Promise<void> {
+  await simulate({ seed: 1, nodes: 3 }, async (world) => {
+    const [a, b] = await Promise.all([talker(world.node('n1')), talker(world.node('n2'))]);
+    const network = a.node.db.network('n')!;
+    b.node.pause(3_000);
+    const joining = world.node('n3').db.joinNetwork('n');
+    await world.until(() => network.peers().includes('n3'));
+    await run(network, joining, world);
+  });
+}
+
+test('calls to a member that is joining wait for serve(), unless their caller gives up', async () => {
+  await withJoiner(async (network, joining) => {
+    const service = network.service('s', json());
+    const caller = new AbortController();
+    const replies = Promise.all([service.call('n3', 1), service.call('n3', 2)]);
+    const cancelled = assert.rejects(service.call('n3', 'cancelled', { signal: caller.signal }));
+    const unserved = outcome(network.service('other', json()).call('n3', 1));
+    assert.equal(await outcome(service.call('n3', 'late', { timeoutMs: 200 })), 'ERR_TIMEOUT true');
+    caller.abort();
+    await cancelled;
+    const ran: unknown[] = [];
+    (await joining).service('s', json()).serve((request) => ran.push(request));
+    assert.deepEqual(ran, []);
+    assert.deepEqual([await service.call('n3', 3), await replies, ran], [3, [1, 2], [1, 2, 3]]);
+    assert.equal(await unserved, 'ERR_CALL_REFUSED unserved false');
+  });
+});
+
+test('a member that is joining keeps 8 MiB of calls, and refuses the rest', async () => {
+  await withJoiner(async (network, joining) => {
+    const service = network.service('s', utf8());
+    const kept = [1, 2].map(() => service.call('n3', 'x'.repeat(4_200_000)));
+    assert.equal(await outcome(service.call('n3', 'x')), 'ERR_CALL_REFUSED unserved false');
+    (await joining).service('s', utf8()).serve(() => 'ok');
+    assert.deepEqual(await Promise.all(kept), ['ok', 'ok']);
   });
 });
 

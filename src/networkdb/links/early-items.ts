@@ -1,0 +1,77 @@
+import type { LaneId } from '../../codec/index.ts';
+import type { Uses } from '../context.ts';
+
+/*
+ * Members send to a node as soon as they see it on a network, while its caller still awaits `joinNetwork()` and
+ * can neither watch nor serve yet. What arrives meanwhile is kept for whoever first takes its lane, until a
+ * second after the join.
+ */
+
+/** What is kept during one join. */
+export class KeptItems<T> {
+  /** Whether the join itself has ended. */
+  isSynced = false;
+  /** By the name of the lane. */
+  readonly #items = new Map<string, T[]>();
+  #costBytes = 0;
+
+  get isFull(): boolean {
+    return this.#costBytes >= MAX_KEPT_BYTES;
+  }
+
+  has({ name }: LaneId): boolean {
+    return this.#items.has(name);
+  }
+
+  add({ name }: LaneId, item: T, costBytes: number): void {
+    const items = this.#items.get(name) ?? [];
+    items.push(item);
+    this.#items.set(name, items);
+    this.#costBytes += costBytes;
+  }
+
+  take({ name }: LaneId): readonly T[] {
+    const items = this.#items.get(name) ?? [];
+    this.#items.delete(name);
+    return items;
+  }
+
+  all(): readonly T[] {
+    return [...this.#items.values()].flat();
+  }
+}
+
+/** Keeps the items of one kind of lane for users that cannot exist yet. */
+export class EarlyItems<T> {
+  readonly #state: Uses<'life'>;
+  readonly #onUntaken: (item: T) => void;
+  readonly #joining = new Map<string, KeptItems<T>>();
+
+  /** @param onUntaken - called with each item that is left when the time is up */
+  constructor(state: Uses<'life'>, onUntaken: (item: T) => void) {
+    this.#state = state;
+    this.#onUntaken = onUntaken;
+  }
+
+  /** Starts to keep a network's items. @returns the function to call when its first sync has ended */
+  begin(network: string): () => void {
+    const kept = new KeptItems<T>();
+    this.#joining.set(network, kept);
+    return () => {
+      kept.isSynced = true;
+      this.#state.life.after(CHANCE_MS, () => {
+        if (this.#joining.get(network) === kept) this.#joining.delete(network);
+        for (const item of kept.all()) this.#onUntaken(item);
+      });
+    };
+  }
+
+  /** Undefined once the network's time is up. */
+  of(network: string): KeptItems<T> | undefined {
+    return this.#joining.get(network);
+  }
+}
+
+const CHANCE_MS = 1_000;
+/** For all lanes of one kind on a network. */
+const MAX_KEPT_BYTES = 8_388_608;
