@@ -19,7 +19,7 @@ import { Tasks } from './tasks.ts';
  * One member keeps running a task while it lives. When it is gone, the next in rank takes over one
  * step later. Ranks come from `membersFor` and exclude the previous runner, so members agree on
  * them even if they disagree on whether it is alive. A late member also waits, because another may
- * have taken over while it was blocked.
+ * have taken over while it was blocked. Draining members come after all others, as a last resort.
  */
 
 /** Options of {@link cronCoordinator}. */
@@ -172,19 +172,22 @@ export class CronCoordinator {
     return (await this.#isTaken(call, waitMs)) ? null : movedTo(call, nextAt);
   }
 
-  /** Waits for this member's turn. It is barred from one while it drains or lacks a majority. */
+  /** Waits for this member's turn. It is barred from one while it lacks a majority. */
   async #untilTurn(call: Call): Promise<'ours' | 'taken' | 'barred'> {
     const { name: localName } = this.#network.node;
     const holder = this.#latest(call)?.member;
     const isLate = !call.isPunctual && this.#now() - call.plannedAt > this.#stepMs / 2;
-    if (holder === localName && !isLate) {
-      return this.#members(call).includes(localName) ? 'ours' : 'barred';
-    }
+    if (holder === localName && !isLate && this.#members(call).includes(localName)) return 'ours';
     // Recompute ranks each time, because membership changes. A member that missed its turn gets another.
     for (let halves = 0; ; halves += 1) {
       if (await this.#isTaken(call, halves === 0 ? this.#stepMs : this.#stepMs / 2)) return 'taken';
-      const all = this.#members(call).filter((name) => name === localName || name !== holder);
-      if (!all.includes(localName)) return 'barred';
+      const working = this.#members(call);
+      if (!working.includes(localName)) {
+        if (working.length === 0 || !this.#network.node.isDraining) return 'barred';
+        if (halves >= this.#lastResortTurn(call, working)) return 'ours';
+        continue;
+      }
+      const all = working.filter((name) => name === localName || name !== holder);
       const listed = all.filter(
         (name) => name === localName || this.#tasks.isScheduledBy(call.task, name),
       );
@@ -193,6 +196,19 @@ export class CronCoordinator {
       const turn = Math.min(2 * all.indexOf(localName), 2 * listed.indexOf(localName) + 3);
       if (turn === halves % Math.min(2 * all.length, 2 * listed.length + 2)) return 'ours';
     }
+  }
+
+  /** The half step at which this draining member takes a run: when all working members have had their turns. */
+  #lastResortTurn(call: Call, working: readonly string[]): number {
+    const schedules = (name: string): boolean => this.#tasks.isScheduledBy(call.task, name);
+    const listedCount = working.filter(schedules).length;
+    // A working member's interval timer may fire up to half a period after this one.
+    const phaseMs = listedCount > 0 && !call.isPunctual ? call.periodMs / 2 : 0;
+    const rank = this.#network
+      .peers()
+      .filter((name) => schedules(name) && !working.includes(name))
+      .indexOf(this.#network.node.name);
+    return 2 * (listedCount + 2 + Math.max(0, rank) + phaseMs / this.#stepMs);
   }
 
   /** Claims the run and tells the others, because the job may block this process. @returns whether the claim stands */
