@@ -7,6 +7,8 @@ import type { AgentInfo } from './agents.ts';
  *
  * Each gateway records its own agents. If a gateway is gone, `membersFor` picks a replacement per agent.
  * The gateway may only be cut off, so the replacement takes back what it wrote if the agent is up again.
+ *
+ * A store can lose its data or go back to a snapshot, so each gateway also compares its own records now and then.
  */
 
 /** A status change of an agent. */
@@ -30,7 +32,7 @@ export interface AgentStore {
     forMs: number,
     options: { readonly signal: AbortSignal },
   ): Promise<void>;
-  /** Lists the recorded agents. The list may include nodes with other roles. */
+  /** Lists the recorded agents. Gateways call it about once a minute, to restore lost records. The list may include nodes with other roles. */
   nodes(): Promise<
     Iterable<{
       readonly name: string;
@@ -75,6 +77,7 @@ export class Recorder {
     this.#signal = signal;
     void this.#supervise(this.#follow());
     void this.#supervise(this.#expireOrphans());
+    void this.#supervise(this.#restoreRecords());
   }
 
   /** Logs the failure of a background task, unless the gateway was closed. */
@@ -200,6 +203,47 @@ export class Recorder {
       }
     }
   }
+
+  async #restoreRecords(): Promise<void> {
+    const { clock, logger } = this.#parts.network.node;
+    for (let recordCount = 0; ;) {
+      await sleep(clock, Math.max(COMPARE_MS, recordCount * COMPARE_MS_PER_RECORD), this.#signal);
+      try {
+        recordCount = await this.#compare();
+      } catch (error) {
+        this.#signal.throwIfAborted();
+        logger.warn({ error }, 'gateway: failed to read the recorded agents');
+      }
+    }
+  }
+
+  /**
+   * Rewrites the records of this gateway's agents that are missing or wrong. Those of other gateways stay, or
+   * the sides of a partition would keep overwriting each other.
+   *
+   * @returns the length of the store's list
+   */
+  async #compare(): Promise<number> {
+    const { store, network, agents } = this.#parts;
+    const { name: own } = network.node;
+    const missing = new Set(this.#written.keys());
+    // The list may be older than these writes.
+    const unsettled = new Set(this.#pending.keys());
+    const records = [...(await store.nodes())];
+    for (const { name: id, role, status, gateway } of records) {
+      if (role !== 'agent' || status === 'down' || (gateway ?? own) !== own) continue;
+      if (missing.delete(id) || unsettled.has(id) || this.#pending.has(id)) continue;
+      // A record that names no gateway may be another's.
+      if (gateway === own && agents.get(id) === undefined)
+        this.#add({ id, status: 'down', gateway, since: 0 });
+    }
+    for (const id of missing) {
+      const agent = agents.get(id);
+      if (agent?.status !== 'up' || agent.gateway !== own) continue;
+      this.#add({ id, status: 'up', gateway: own, since: agent.since });
+    }
+    return records.length;
+  }
 }
 
 const BATCH_MS = 100;
@@ -208,3 +252,6 @@ const MAX_PENDING = 10_000;
 /** Time to record the agents of a lost gateway as down. */
 const MARK_MARGIN_MS = 60_000;
 const MAX_PAUSE_MS = 30_000;
+const COMPARE_MS = 60_000;
+/** Long lists are read less often. */
+const COMPARE_MS_PER_RECORD = 5;

@@ -180,31 +180,34 @@ slow('a draining member hands its task over, and misses no run', async () => {
 });
 
 for (const timer of ['cron', 'interval'] as const) {
-  (timer === 'cron' ? test : slow)(`draining members run a task that nobody else schedules, until one does: ${timer}`, async () => {
-    await simulate({ seed: 1, nodes: 3 }, async (world) => {
-      const job = new Job(world);
-      const start = (name: string, phaseMs: number): Promise<void> =>
-        timer === 'cron' ? job.cron(world.node(name)) : job.interval(world.node(name), phaseMs);
-      await world.node('n3').db.joinNetwork('jobs');
-      await Promise.all([start('n1', 1_300), start('n2', 15_100)]);
-      await world.sleep(2 * PERIOD_MS);
-      for (const name of ['n1', 'n2']) world.node(name).db.drain();
-      await world.sleep(4 * PERIOD_MS);
-      job.assertGaps(0.85, 1.15);
-      assert.equal(world.node('n1').db.node.reports()[0]!['missed'], 0);
+  (timer === 'cron' ? test : slow)(
+    `draining members run a task that nobody else schedules, until one does: ${timer}`,
+    async () => {
+      await simulate({ seed: 1, nodes: 3 }, async (world) => {
+        const job = new Job(world);
+        const start = (name: string, phaseMs: number): Promise<void> =>
+          timer === 'cron' ? job.cron(world.node(name)) : job.interval(world.node(name), phaseMs);
+        await world.node('n3').db.joinNetwork('jobs');
+        await Promise.all([start('n1', 1_300), start('n2', 15_100)]);
+        await world.sleep(2 * PERIOD_MS);
+        for (const name of ['n1', 'n2']) world.node(name).db.drain();
+        await world.sleep(4 * PERIOD_MS);
+        job.assertGaps(0.85, 1.15);
+        assert.equal(world.node('n1').db.node.reports()[0]!['missed'], 0);
 
-      await start('n3', (job.starts.at(-1)!.at + 1.3 * PERIOD_MS - world.now) % PERIOD_MS);
-      await world.sleep(3 * PERIOD_MS);
-      assert.equal(job.runner.name, 'n3');
-      job.assertGaps(0.5, 1.5);
+        await start('n3', (job.starts.at(-1)!.at + 1.3 * PERIOD_MS - world.now) % PERIOD_MS);
+        await world.sleep(3 * PERIOD_MS);
+        assert.equal(job.runner.name, 'n3');
+        job.assertGaps(0.5, 1.5);
 
-      // It dies just before a run, so the others still count on it.
-      await world.sleep(job.starts.at(-1)!.at + PERIOD_MS - 200 - world.now);
-      world.node('n3').crash();
-      await world.sleep(2 * PERIOD_MS);
-      job.assertGaps(0.5, 1.65);
-    });
-  });
+        // It dies just before a run, so the others still count on it.
+        await world.sleep(job.starts.at(-1)!.at + PERIOD_MS - 200 - world.now);
+        world.node('n3').crash();
+        await world.sleep(2 * PERIOD_MS);
+        job.assertGaps(0.5, 1.65);
+      });
+    },
+  );
 }
 
 slow('a claim passes a backlog of writes to other tables', async () => {

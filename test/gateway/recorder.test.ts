@@ -136,3 +136,31 @@ test('the store shows the agents of a lost gateway as unknown, then down, and up
     assert.equal(await statusAfter(70_000), 'up');
   });
 });
+
+test('a store that has lost its data, or went back to older data, is put right', async () => {
+  await simulate({ nodes: 2 }, async (world) => {
+    const fake = new FakeEtcd(world.network.clock);
+    const { clock, random } = world.node('n1').runtime;
+    const parts = { clock, random, rpc: fake.connect(), prefix: 'networkdb/' };
+    const store = new Etcd({ ...parts, today: () => 0, onProblem: () => undefined });
+    const fleet = new SimFleet(world);
+    for (const node of world.nodes) await fleet.serve(node, { store });
+    fleet.connect('ann', { gateways: [fleet.gateways[0]!.url] });
+    fleet.connect('bob', { gateways: [fleet.gateways[1]!.url] });
+    await world.sleep(30_000);
+    const before = [...(await store.nodes())];
+    assert.equal(before.length, 2);
+    fake.wipe();
+    await world.sleep(61_000);
+    assert.deepEqual([...(await store.nodes())], before);
+
+    await store.recordAgents([
+      { id: 'ann', status: 'down', gateway: 'n1', since: 1 },
+      { id: 'bob', status: 'up', gateway: 'n9', since: 1 },
+      { id: 'cy', status: 'up', gateway: 'n2', since: 1 },
+    ]);
+    await world.sleep(61_000);
+    const [ann, bob, cy] = await store.nodes();
+    assert.deepEqual([ann, bob, cy?.status], [...before, 'down']);
+  });
+});

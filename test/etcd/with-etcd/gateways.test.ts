@@ -77,3 +77,22 @@ withEtcd('agents behind nginx do not notice that the leader dies', async (t) => 
   assert.deepEqual(await Promise.all(held), ['second', 'second', 'second']);
   assert.deepEqual(ran, [0, 1, 2, 3]);
 });
+
+withEtcd('a connected agent is recorded again after etcd has lost its data', async (t) => {
+  const server = await EtcdServer.start(t);
+  const { store, url } = await startGateway(t, 'only', server.url, []);
+  const agent = connectAgent({ id: 'ann', gateways: [url], WebSocket });
+  t.after(() => agent.close());
+  const untilUp = async (): Promise<void> => {
+    for (let tries = 0; !/ann +up/.test(await store.nodes().then(String, String)); tries += 1) {
+      assert.ok(tries < 400, 'the agent is not listed');
+      await wait(200);
+    }
+  };
+  await untilUp();
+  await server.kill();
+  server.wipe();
+  server.run();
+  await server.ready();
+  await untilUp();
+});
