@@ -49,7 +49,8 @@ export type WarningCode =
   | 'WARN_USAGE'
   | 'WARN_MEMBER_BEHIND'
   | 'WARN_LASTING_LOST'
-  | 'WARN_LISTENER';
+  | 'WARN_LISTENER'
+  | 'WARN_TABLE_LIFETIME';
 
 type Raise = (code: WarningCode, message: string, fields: LogFields) => void;
 type Way = 'packets' | 'streams';
@@ -353,6 +354,14 @@ export class Warnings {
       `${writer} wrote ${network}/${table}/${key} before it had met its cluster, and so replaced a value ` +
       `from ${replacedWriter} that it had not seen: check the value, and read defaults with get(key) ?? default`;
     this.#throttled('WARN_BLIND_OVERWRITE', text, write, `${network}/${table}`);
+  }
+
+  tableKindsDiffer(clash: Readonly<Record<'network' | 'table' | 'ours' | 'theirs', string>>): void {
+    const { network, table, ours, theirs } = clash;
+    const text =
+      `this member opened ${network}/${table} with ${ours}, and cannot see the entries that were written with ` +
+      `${theirs}: open it the same way everywhere, or give each kind its own name`;
+    this.#throttled('WARN_TABLE_LIFETIME', text, { network, table }, `${network}/${table}`);
   }
 
   tablesFileLocked(path: string): void {

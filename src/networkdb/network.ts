@@ -1,4 +1,4 @@
-import { checkFields, StateError, Validator } from '../runtime/index.ts';
+import { checkFields, Validator } from '../runtime/index.ts';
 import type { ChannelOptions } from './channels/channel.ts';
 import { Channel } from './channels/channel.ts';
 import type { TableEngine } from './engine/engine.ts';
@@ -10,7 +10,7 @@ import { Presence } from './presence/presence.ts';
 import { Topics } from './presence/topics.ts';
 import type { ServiceCodec } from './services/service.ts';
 import { Service } from './services/service.ts';
-import { isExpiring, isLasting, spaceOf, spacesOf } from './store/spaces.ts';
+import { spaceOf, spacesOf } from './store/spaces.ts';
 import type { FlushOptions, FlushResult } from './flush/flush.ts';
 import { flush } from './flush/flush.ts';
 import type { TableOptions } from './tables/table.ts';
@@ -42,8 +42,6 @@ export class Network {
   readonly #engine: TableEngine;
   readonly #onLeave: (() => void) | undefined;
   #isSynced = false;
-  /** The space of each opened table. */
-  readonly #spaces = new Map<string, string>();
   readonly #topics: Topics;
 
   /**
@@ -67,7 +65,6 @@ export class Network {
     // Avoid an unhandled rejection if the caller never awaits it.
     this.synced.catch(() => undefined);
     engine.joinNetwork(name, { done: settle });
-    engine.openedTables.set(name, this.#spaces);
   }
 
   /** Whether the initial sync with the network's members has ended. */
@@ -96,23 +93,8 @@ export class Network {
   ): Table<unknown> {
     const table = new Table(this.#engine, this.name, name, codec, options);
     const { lifetime = 'owner', ttlMs } = options;
-    this.#checkSpace(name, spaceOf(this.name, lifetime, ttlMs !== undefined));
+    this.#engine.kinds.open(this.name, name, spaceOf(this.name, lifetime, ttlMs !== undefined));
     return table;
-  }
-
-  /** A table's kind is fixed by its existing entries, or else when it is first opened. */
-  #checkSpace(table: string, wanted: string): void {
-    const { store } = this.#engine.state;
-    const isOther = (space: string): boolean =>
-      space !== wanted && store.visibleCount(space, table) > 0;
-    const known = this.#spaces.get(table) ?? spacesOf(this.name).find(isOther) ?? wanted;
-    if (known === wanted) return void this.#spaces.set(table, wanted);
-    const lifetime = isLasting(known) ? 'network' : 'owner';
-    const expires = isExpiring(known);
-    const ttl = expires ? ' and ttlMs' : isExpiring(wanted) ? ' and no ttlMs' : '';
-    const text = `the table ${JSON.stringify(table)} has the lifetime '${lifetime}'${ttl} in this network`;
-    const fields = { network: this.name, table, lifetime, ...(expires && { isExpiring: true }) };
-    throw new StateError('ERR_TABLE_LIFETIME', text, fields);
   }
 
   /**

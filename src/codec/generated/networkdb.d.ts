@@ -427,6 +427,9 @@ export namespace networkdb {
         /** TableEvent seenBefore. */
         seenBefore: (number|Long);
 
+        /** TableEvent blindSince. */
+        blindSince: (number|Long);
+
         /**
          * Encodes the specified TableEvent message. Does not implicitly {@link networkdb.TableEvent.verify|verify} messages.
          * @param message TableEvent message or plain object to encode
@@ -477,6 +480,9 @@ export namespace networkdb {
 
             /** TableEvent seenBefore */
             seenBefore?: (number|Long|null);
+
+            /** TableEvent blindSince */
+            blindSince?: (number|Long|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

@@ -606,6 +606,8 @@ export const networkdb = $root.networkdb = (() => {
 
         TableEvent.prototype.seenBefore = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 
+        TableEvent.prototype.blindSince = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+
         TableEvent.encode = function (message, writer, _depth) {
             if (!writer)
                 writer = $Writer.create();
@@ -631,6 +633,8 @@ export const networkdb = $root.networkdb = (() => {
                 writer.uint32(/* id 8, wireType 0 =*/64).int32(message.residualReapTime);
             if (message.seenBefore != null && $Object.hasOwnProperty.call(message, "seenBefore") && (typeof message.seenBefore === "object" ? message.seenBefore.low || message.seenBefore.high : message.seenBefore !== 0))
                 writer.uint32(/* id 16, wireType 0 =*/128).uint64(message.seenBefore);
+            if (message.blindSince != null && $Object.hasOwnProperty.call(message, "blindSince") && (typeof message.blindSince === "object" ? message.blindSince.low || message.blindSince.high : message.blindSince !== 0))
+                writer.uint32(/* id 17, wireType 0 =*/136).uint64(message.blindSince);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -743,6 +747,15 @@ export const networkdb = $root.networkdb = (() => {
                             message.seenBefore = value;
                         else
                             delete message.seenBefore;
+                        continue;
+                    }
+                case 17: {
+                        if (wireType !== 0)
+                            break;
+                        if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+                            message.blindSince = value;
+                        else
+                            delete message.blindSince;
                         continue;
                     }
                 }

@@ -18,7 +18,7 @@ import { beginGossip, fieldBytes, GOSSIP_TYPE, numberBytes, varintAt } from './e
  * The message in which a write travels:
  *
  *   TableEvent  08 kind  10 time  1a owner  22 network  2a table  32 key  3a value  40 residual time
- *               80 01 seen before
+ *               80 01 seen before  88 01 blind since
  *
  * A bulk sync can hold 100,000 events, so this file avoids the generated code, which allocates for each.
  * `test/codec/tables/table-event.test.ts` checks that the results match those of the generated code.
@@ -38,6 +38,8 @@ export interface TableEvent {
   readonly residualReapSeconds: number;
   /** Our extension for blind writes to lasting tables; otherwise 0 or absent. */
   readonly seenBefore?: number;
+  /** For a blind write that follows others to its key: the time of the first. Otherwise 0 or absent. */
+  readonly blindSince?: number;
 }
 
 /** A table event whose value is in the form that tables store. */
@@ -59,6 +61,7 @@ const KEY_TAG = 0x32;
 const VALUE_TAG = 0x3a;
 const RESIDUAL_TAG = 0x40;
 const SEEN_TAG = 0x80;
+const BLIND_SINCE_TAG = 0x88;
 const TABLE_KINDS = ['invalid', 'create', 'update', 'delete'] as const;
 
 /**
@@ -97,7 +100,12 @@ export function writeTableEvent(
   const { time, owner, network, table, key, value, residualReapSeconds: seconds } = event;
   const kind = TABLE_KINDS.indexOf(event.kind);
   const isSafe = typeof time === 'number' && Number.isSafeInteger(time) && time >= 0;
-  if (!isSafe || seconds !== (seconds & 0x7fff_ffff) || !ASCII.test(key)) {
+  if (
+    !isSafe ||
+    (event.seenBefore ?? 0) > 0 ||
+    seconds !== (seconds & 0x7fff_ffff) ||
+    !ASCII.test(key)
+  ) {
     const body = encodeGeneral(event);
     return begin(body.length).put(body);
   }
@@ -107,20 +115,16 @@ export function writeTableEvent(
   }
   const numbersBytes = numberBytes(kind) + numberBytes(time) + numberBytes(seconds);
   const entryBytes = names.fields.length + fieldBytes(key.length) + fieldBytes(value.length);
-  const { seenBefore = 0 } = event;
-  // Its tag has two bytes.
-  const seenBytes = seenBefore === 0 ? 0 : 1 + numberBytes(seenBefore);
-  const out = begin(numbersBytes + entryBytes + seenBytes)
+  return begin(numbersBytes + entryBytes)
     .numberField(KIND_TAG, kind)
     .numberField(TIME_TAG, time)
     .put(names.fields)
     .bytesField(KEY_TAG, key)
     .bytesField(VALUE_TAG, value)
     .numberField(RESIDUAL_TAG, seconds);
-  return seenBefore === 0 ? out : out.varint(SEEN_TAG).varint(seenBefore);
 }
 
-/** Uses the generated code, for 64-bit numbers and for keys beyond ASCII. */
+/** Uses the generated code, for 64-bit numbers, keys beyond ASCII and blind writes. */
 function encodeGeneral(event: KeptTableEvent): Uint8Array {
   const { owner, network, table, key, residualReapSeconds } = event;
   if (residualReapSeconds !== (residualReapSeconds | 0)) {
@@ -129,7 +133,8 @@ function encodeGeneral(event: KeptTableEvent): Uint8Array {
   const head = { type: TABLE_KINDS.indexOf(event.kind), lTime: toWireTime(event.time) };
   const place = { nodeName: owner, networkId: network, tableName: table, key };
   const content = { value: arrayOf(event.value), residualReapTime: residualReapSeconds };
-  const seen = { seenBefore: toWireTime(event.seenBefore ?? 0) };
+  const { seenBefore = 0, blindSince = 0 } = event;
+  const seen = { seenBefore: toWireTime(seenBefore), blindSince: toWireTime(blindSince) };
   return encodeBody(schema.TableEvent, Object.assign(head, place, content, seen));
 }
 
@@ -146,7 +151,9 @@ export function decodeTableEvent(data: Uint8Array): TableEvent {
     const { bytes, start, end } = reader.valuePlace;
     const value = slabCopy(bytes, start, end);
     const event = { kind, time, owner, network, table, key, value, residualReapSeconds };
-    return reader.seenBefore === 0 ? event : { ...event, seenBefore: reader.seenBefore };
+    const { seenBefore, blindSince } = reader;
+    if (seenBefore === 0) return event;
+    return blindSince === 0 ? { ...event, seenBefore } : { ...event, seenBefore, blindSince };
   } finally {
     sharedReader.releaseInput();
   }
@@ -162,6 +169,7 @@ export class TableEventReader implements ReadTableEvent {
   key = '';
   residualReapSeconds = 0;
   seenBefore = 0;
+  blindSince = 0;
   readonly #value = { bytes: NO_BYTES, start: 0, end: 0 };
   readonly #reader = new FieldReader(NO_BYTES);
   #start = 0;
@@ -211,7 +219,7 @@ export class TableEventReader implements ReadTableEvent {
     reader.pos = this.#start = start;
     reader.len = this.#value.start = this.#value.end = end;
     this.kind = 'invalid';
-    this.time = this.residualReapSeconds = this.seenBefore = 0;
+    this.time = this.residualReapSeconds = this.seenBefore = this.blindSince = 0;
     this.owner = this.network = this.table = this.key = '';
     try {
       while (reader.pos < end) {
@@ -223,8 +231,8 @@ export class TableEventReader implements ReadTableEvent {
         else if (tag === TABLE_TAG) this.table = tables.read(reader);
         else if (tag === KEY_TAG) this.key = readKey(reader);
         else if (tag === RESIDUAL_TAG) this.residualReapSeconds = reader.int32();
-        else if (tag === SEEN_TAG)
-          this.seenBefore = Math.min(Number(readTime(reader)), Number.MAX_SAFE_INTEGER);
+        else if (tag === SEEN_TAG) this.seenBefore = readSafeTime(reader);
+        else if (tag === BLIND_SINCE_TAG) this.blindSince = readSafeTime(reader);
         else if (tag === VALUE_TAG) {
           this.#value.start = reader.pass();
           this.#value.end = reader.pos;
@@ -245,6 +253,10 @@ function readTime(reader: FieldReader): WireTime {
   if (reader.skip().pos - start <= 7) return varintAt(reader.buf, start, reader.pos);
   reader.pos = start;
   return fromWireTime(reader.uint64());
+}
+
+function readSafeTime(reader: FieldReader): number {
+  return Math.min(Number(readTime(reader)), Number.MAX_SAFE_INTEGER);
 }
 
 /** A name is usually that of the last event, and comparing with it is cheaper than the cache. */

@@ -1,7 +1,6 @@
 import { compareKept } from '../../codec/index.ts';
 import type { Uses } from '../context.ts';
 import type { EntryAddress, EntryVersion } from '../store/entry.ts';
-import { SEEN_NOTHING, SEEN_ONLY_OWN } from '../store/entry.ts';
 import { networkOf } from '../store/spaces.ts';
 
 /*
@@ -20,18 +19,12 @@ export function reportIfBlind(
   winner: EntryVersion,
   loser: EntryVersion,
 ): void {
-  const { seenBefore = 0, owner } = winner;
+  const { seenBefore = 0, blindSince = 0, owner } = winner;
   if (seenBefore === 0 || loser.time < seenBefore || loser.isDeleted) return;
-  if (isRewrite(winner, loser)) return;
+  // The writer has seen its own blind writes, but not those of an earlier process with its name.
+  if (blindSince > 0 && loser.owner === owner && loser.time >= blindSince) return;
   if (!winner.isDeleted && compareKept(winner.value, loser.value) === 0) return;
   counters.add('tables.blindOverwrites');
   const place = { network: networkOf(network), table, key };
   warn.blindOverwrite({ ...place, writer: owner, replacedWriter: loser.owner });
-}
-
-/** Whether both are of one series of blind writes. A write that saw nothing starts a new one, as after a restart. */
-function isRewrite({ owner, seenBefore }: EntryVersion, loser: EntryVersion): boolean {
-  if (loser.owner !== owner || seenBefore === SEEN_NOTHING) return false;
-  if (loser.seenBefore === SEEN_NOTHING) return seenBefore === SEEN_ONLY_OWN;
-  return loser.seenBefore === seenBefore;
 }

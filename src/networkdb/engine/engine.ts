@@ -37,6 +37,7 @@ import type { NetworkDBEventMap } from './event-map.ts';
 import type { MembershipHandler } from './membership-events.ts';
 import { membershipHandler } from './membership-events.ts';
 import type { TableStats } from './stats.ts';
+import { TableKinds } from '../tables/table-kinds.ts';
 import { collectStats } from './stats.ts';
 
 /*
@@ -73,8 +74,7 @@ export class TableEngine {
   readonly reaper: Reaper;
   readonly channels: Channels;
   readonly services: Services;
-  /** For each joined network, the space of each table that this process has opened. */
-  readonly openedTables: Map<string, ReadonlyMap<string, string>> = new Map();
+  readonly kinds: TableKinds;
   /** Handlers that the membership layer calls. */
   readonly events: MembershipHandler;
 
@@ -114,10 +114,14 @@ export class TableEngine {
       handleTableEvent(this, event, source),
     );
     this.rounds = new SyncRounds(this);
-    this.reaper = new Reaper(state, this.gossip, (name) => {
-      this.rounds.nodeReturned(name);
-      replay(this, name);
-      this.bulkSync.nodeJoined(name);
+    this.kinds = new TableKinds(state);
+    this.reaper = new Reaper(state, this.gossip, {
+      onTick: () => this.kinds.check(),
+      onReinstated: (name) => {
+        this.rounds.nodeReturned(name);
+        replay(this, name);
+        this.bulkSync.nodeJoined(name);
+      },
     });
     this.channels = new Channels(state, this.links, (loss) => {
       state.counters.add('channels.lost');
@@ -212,7 +216,7 @@ export class TableEngine {
     const own = this.state.attachments.requireJoined(network);
     const time = this.state.networkClock.increment();
     this.state.attachments.stampOwn(own, time, true);
-    this.openedTables.delete(network);
+    this.kinds.forget(network);
     own.expiresAt = this.state.countdown.after(attachmentRetentionMs(this.state.options));
     this.state.slices.start(this.state.replica.leaveNetwork(network));
     this.clusterGossip.announceNetwork('leave', network, time);

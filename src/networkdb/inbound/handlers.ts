@@ -226,8 +226,9 @@ function mergeOwned(parts: HandlerParts, write: Write, source: Source): boolean 
 /** Like `mergeOwned` for a network-owned entry. The writer may be any node, even a departed one or this one. */
 function mergeLasting(parts: HandlerParts, write: Write, source: Source): boolean {
   const { state } = parts;
-  const { network, table, key, owner, time, isDeleted, seenBefore } = write;
-  const version = { time, owner, isDeleted, value: isDeleted ? '' : write.value, seenBefore };
+  const { network, table, key, owner, time, isDeleted, seenBefore, blindSince } = write;
+  const value = isDeleted ? '' : write.value;
+  const version = { time, owner, isDeleted, value, seenBefore, blindSince };
   const held = state.store.get(network, table, key);
   const order = rank(parts, write, version, held);
   if (order === 0) acknowledge(parts, write, source);

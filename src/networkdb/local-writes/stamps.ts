@@ -1,7 +1,6 @@
 import type { Uses } from '../context.ts';
 import { startOfClocks } from '../store/clocks.ts';
 import type { StoredEntry } from '../store/entry.ts';
-import { SEEN_NOTHING, SEEN_ONLY_OWN } from '../store/entry.ts';
 import { endOfStep, isExpiring, isLasting, networkOf } from '../store/spaces.ts';
 
 /*
@@ -31,15 +30,20 @@ export function stampOf(state: Context, space: string, held: StoredEntry | undef
   return time;
 }
 
-/** The `seenBefore` of a local write: 0, unless it is blind (`conflicts/blind-writes.ts`). */
-export function seenBeforeOf(
-  { attachments }: Uses<'attachments'>,
+/** What a local write says of its writer's knowledge. Both numbers are 0 unless it is blind (`conflicts/blind-writes.ts`). */
+export function blindnessOf(
+  { attachments, localName }: Uses<'attachments' | 'localName'>,
   space: string,
   held: StoredEntry | undefined,
-): number {
-  if (!isLasting(space) || isExpiring(space)) return 0;
-  if (attachments.joined(networkOf(space))?.hasMetPeers !== false) return 0;
-  if (held === undefined) return SEEN_NOTHING;
+): Blindness {
+  if (!isLasting(space) || isExpiring(space)) return SIGHTED;
+  if (attachments.joined(networkOf(space))?.hasMetPeers !== false) return SIGHTED;
   // A second blind write has seen no more of the cluster than the first.
-  return held.seenBefore === SEEN_NOTHING ? SEEN_ONLY_OWN : held.seenBefore || held.time + 1;
+  if (held?.owner === localName && held.seenBefore > 0)
+    return { seenBefore: held.seenBefore, blindSince: held.blindSince || held.time };
+  return { seenBefore: (held?.time ?? 0) + 1, blindSince: 0 };
 }
+
+type Blindness = Pick<StoredEntry, 'seenBefore' | 'blindSince'>;
+
+const SIGHTED: Blindness = { seenBefore: 0, blindSince: 0 };

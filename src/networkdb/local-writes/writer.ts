@@ -3,7 +3,7 @@ import type { ErrorCode } from '../../runtime/index.ts';
 import { StateError } from '../../runtime/index.ts';
 import type { Uses } from '../context.ts';
 import type { TableGossip } from '../gossip/gossip.ts';
-import { seenBeforeOf, stampOf } from './stamps.ts';
+import { blindnessOf, stampOf } from './stamps.ts';
 import type { EntryAddress, EntryVersion, StoredEntry } from '../store/entry.ts';
 import { isVisible } from '../store/entry.ts';
 import { checkName } from '../store/names.ts';
@@ -88,8 +88,8 @@ export class Writer {
   ): void {
     const { countdown, localName, options } = this.#state;
     const time = stampOf(this.#state, address.network, held);
-    const seenBefore = seenBeforeOf(this.#state, address.network, held);
-    const version = { time, owner: localName, isDeleted, value, seenBefore };
+    const { seenBefore, blindSince } = blindnessOf(this.#state, address.network, held);
+    const version = { time, owner: localName, isDeleted, value, seenBefore, blindSince };
     const expiry = isLasting(address.network)
       ? lastingExpiry(time)
       : countdown.after(options.reapEntryMs);
@@ -109,7 +109,7 @@ export class Writer {
 
   /** Encodes a new write. A tombstone gets the full retention time. */
   encode(kind: WriteKind, address: EntryAddress, version: EntryVersion): Uint8Array {
-    const { time, owner, value, seenBefore = 0 } = version;
+    const { time, owner, value, seenBefore = 0, blindSince = 0 } = version;
     const { network, table, key } = address;
     const residualReapSeconds =
       kind === 'delete' ? Math.max(1, Math.floor(this.#state.options.reapEntryMs / 1000)) : 0;
@@ -123,6 +123,7 @@ export class Writer {
       value,
       residualReapSeconds,
       seenBefore,
+      blindSince,
     };
     return encodeTableEventMessage(event);
   }
@@ -160,8 +161,8 @@ export class Writer {
     if (exists && held.owner === owner && compareKept(held.value, kept) === 0) return;
     checkSize(address, value.length, options.limits.maxValueBytes);
     const time = stampOf(this.#state, address.network, held);
-    const seenBefore = seenBeforeOf(this.#state, address.network, held);
-    const version = { time, owner, isDeleted: false, value: kept, seenBefore };
+    const { seenBefore, blindSince } = blindnessOf(this.#state, address.network, held);
+    const version = { time, owner, isDeleted: false, value: kept, seenBefore, blindSince };
     const message = this.encode(exists ? 'update' : 'create', address, version);
     if (options.oversize === 'reject') {
       // A later delete must fit too, and it adds the retention time.

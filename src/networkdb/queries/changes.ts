@@ -8,8 +8,9 @@ import { MAX_DEADLINE, payloadOf, withDeadline } from '../store/deadlines.ts';
 import type { EntryAddress } from '../store/entry.ts';
 import { isVisible } from '../store/entry.ts';
 import { checkName } from '../store/names.ts';
-import { isExpiring, isLasting, spaceOf, spacesOf } from '../store/spaces.ts';
+import { isExpiring, isLasting, spaceOf } from '../store/spaces.ts';
 import type { Writer } from '../local-writes/writer.ts';
+import type { TableKinds } from '../tables/table-kinds.ts';
 import { walk } from './walk.ts';
 
 /*
@@ -28,7 +29,7 @@ export interface ChangeParts {
     'attachments' | 'clock' | 'expiry' | 'life' | 'localName' | 'logger' | 'options' | 'store'
   >;
   readonly writer: Writer;
-  readonly openedTables: ReadonlyMap<string, ReadonlyMap<string, string>>;
+  readonly kinds: TableKinds;
 }
 
 interface Change {
@@ -100,7 +101,7 @@ function apply({ writer }: ChangeParts, { address, value }: Change): void {
 
 /** @throws StateError if the writer would refuse the change */
 function readChange(
-  { state, writer, openedTables }: ChangeParts,
+  { state, writer, kinds }: ChangeParts,
   network: string,
   line: AnswerLine,
 ): Change {
@@ -112,9 +113,7 @@ function readChange(
     typeof ttlMs === 'number' ? Math.ceil(state.expiry.now() + ttlMs) : line['expiresAt'];
   const expires = expiresAt !== undefined;
   // An entry of another kind would be hidden from the program, and stop it from opening the table again.
-  const known =
-    spacesOf(network).find((space) => state.store.visibleCount(space, table) > 0) ??
-    openedTables.get(network)?.get(table);
+  const known = kinds.spaceOf(network, table);
   const address = { network: known ?? spaceOf(network, 'network', expires), table, key };
   const refuse = (why: string): never => {
     throw new StateError(

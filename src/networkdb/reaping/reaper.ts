@@ -38,21 +38,28 @@ const LOOKED_AT_ONCE = 64;
 /** Reaper time within which a real leave should also have reached the membership layer. */
 const REINSTATE_MS = 10_000;
 
+/** What the reaper tells other parts. */
+interface ReaperHooks {
+  /** Lets other periodic checks share the reaper's timer. */
+  readonly onTick: () => void;
+  /** A node is active again, and its state must be fetched. */
+  readonly onReinstated: (node: string) => void;
+}
+
 /** The periodic clean-up. */
 export class Reaper {
   readonly #state: Context;
   readonly #gossip: TableGossip;
-  readonly #onReinstated: (node: string) => void;
+  readonly #hooks: ReaperHooks;
   readonly #ticker: Ticker;
   /** Reaper time of the next `ForgottenDeletes.settle`. */
   #settlesAt = 0;
   #isReaping = false;
 
-  /** @param onReinstated - called for a reactivated node, whose state must be fetched again */
-  constructor(state: Context, gossip: TableGossip, onReinstated: (node: string) => void) {
+  constructor(state: Context, gossip: TableGossip, hooks: ReaperHooks) {
     this.#state = state;
     this.#gossip = gossip;
-    this.#onReinstated = onReinstated;
+    this.#hooks = hooks;
     this.#ticker = new Ticker(state, {
       intervalMs: () => state.options.reapPeriodMs,
       onTick: () => this.tick(),
@@ -73,6 +80,7 @@ export class Reaper {
     state.countdown.advance(state.options.reapPeriodMs);
     this.#reapOwn();
     this.#settleForgotten();
+    this.#hooks.onTick();
     for (const record of [...state.nodes.inactive()]) {
       if (state.countdown.leftMs(record.expiresAt) > 0) this.#reinstate(record);
       else {
@@ -162,6 +170,6 @@ export class Reaper {
     if (record.state !== 'left' || !record.isMember || goneMs < REINSTATE_MS) return;
     state.replica.activate(record);
     state.counters.add('tables.strays');
-    this.#onReinstated(record.name);
+    this.#hooks.onReinstated(record.name);
   }
 }

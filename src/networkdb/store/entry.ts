@@ -26,6 +26,8 @@ export interface EntryVersion {
   readonly value: KeptBytes;
   /** Above 0 for a blind write: it was made knowing only the key's writes before this time. See `blind-writes.ts`. */
   readonly seenBefore?: number;
+  /** Above 0 if its writer has made blind writes to the key before: the time of the first. */
+  readonly blindSince?: number;
 }
 
 /** A write to be stored. */
@@ -147,6 +149,10 @@ export class StoredEntry implements EntryVersion, EntryAddress, Paged {
     return 0;
   }
 
+  get blindSince(): number {
+    return 0;
+  }
+
   get isCounted(): boolean {
     return true;
   }
@@ -190,14 +196,20 @@ export class TimedEntry extends OrphanEntry {
 /** A live entry from a blind write. */
 export class BlindEntry extends StoredEntry {
   readonly #seenBefore: number;
+  readonly #blindSince: number;
 
   constructor(...entry: EntryArguments) {
     super(...entry);
     this.#seenBefore = entry[2].seenBefore ?? 0;
+    this.#blindSince = entry[2].blindSince ?? 0;
   }
 
   override get seenBefore(): number {
     return this.#seenBefore;
+  }
+
+  override get blindSince(): number {
+    return this.#blindSince;
   }
 }
 
@@ -237,14 +249,20 @@ export class Tombstone extends StoredEntry {
 /** A tombstone from a blind write. */
 export class BlindTombstone extends Tombstone {
   readonly #seenBefore: number;
+  readonly #blindSince: number;
 
   constructor(expiresAt: number, ...entry: EntryArguments) {
     super(expiresAt, ...entry);
     this.#seenBefore = entry[2].seenBefore ?? 0;
+    this.#blindSince = entry[2].blindSince ?? 0;
   }
 
   override get seenBefore(): number {
     return this.#seenBefore;
+  }
+
+  override get blindSince(): number {
+    return this.#blindSince;
   }
 }
 
@@ -290,9 +308,3 @@ export interface SavedEntry {
   readonly address: EntryAddress;
   readonly version: EntryVersion;
 }
-
-/** The `seenBefore` of a blind write whose writer held no version of the key. */
-export const SEEN_NOTHING = 1;
-
-/** The `seenBefore` of the blind writes that follow such a write. */
-export const SEEN_ONLY_OWN = 2;

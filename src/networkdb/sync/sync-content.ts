@@ -138,7 +138,7 @@ export class SyncWalk {
 
 /** Converts an entry to an event that carries its remaining retention. */
 export function eventOf({ countdown, options }: Context, entry: StoredEntry): KeptTableEvent {
-  const { time, owner, network, table, key, value, isDeleted, expiresAt, seenBefore } = entry;
+  const { time, owner, network, table, key, value, isDeleted, expiresAt } = entry;
   const hasRetention = (isDeleted || (expiresAt > 0 && entry.isLive)) && !isLasting(network);
   // Retention shrinks only on reaper ticks, so an entry passed between nodes between ticks would never
   // expire. Each hop therefore subtracts one tick.
@@ -152,7 +152,8 @@ export function eventOf({ countdown, options }: Context, entry: StoredEntry): Ke
     key,
     value,
     residualReapSeconds: hasRetention ? Math.max(1, Math.floor(leftMs / 1000)) : 0,
-    seenBefore,
+    seenBefore: entry.seenBefore,
+    blindSince: entry.blindSince,
   };
 }
 

@@ -42,7 +42,14 @@ const networkEvents = [
 const lasting = { kind: 'create', time: 2 ** 38, owner: 'n1', table: 't', key: 'k' } as const;
 const tableEvents = [
   ...TABLE_EVENTS,
-  { ...lasting, network: 'prod\0', value: utf8('blind'), residualReapSeconds: 0, seenBefore: 9 },
+  {
+    ...lasting,
+    network: 'prod\0',
+    value: utf8('blind'),
+    residualReapSeconds: 0,
+    seenBefore: 9,
+    blindSince: 12,
+  },
   ...['prod\0\0', 'prod\0\0\0'].map((network) => {
     return { ...lasting, network, value: withDeadline(utf8('v'), 2 ** 41), residualReapSeconds: 0 };
   }),

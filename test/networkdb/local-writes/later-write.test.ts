@@ -4,6 +4,7 @@ import { test } from 'node:test';
 
 import type { NetworkDB, Table, Warning } from '../../../src/index.ts';
 import { utf8 } from '../../../src/index.ts';
+import { reportIfBlind } from '../../../src/networkdb/conflicts/blind-writes.ts';
 import type { World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
 
@@ -136,20 +137,41 @@ test('a blind write of a new key or of the same value raises no warning', async 
   assert.deepEqual(warnings, []);
 });
 
-test('a blind write raises a warning if it replaces one of an earlier process with its name', async () => {
-  await simulate({ nodes: 1 }, async (world) => {
-    const { db, host } = world.node('n1');
-    const flags = await flagsOf(db);
-    const codes: string[] = [];
-    db.on('warning', ({ code }) => codes.push(code));
-    for (const value of ['off', 'on']) {
-      const lone = await world.spawn({ name: 'lone', join: false });
-      (await flagsOf(lone.db)).set('checkout', value);
-      await lone.db.join([host]);
-      await world.until(() => flags.get('checkout') === value);
-      assert.equal(codes.includes('WARN_BLIND_OVERWRITE'), value === 'on');
-      await lone.stop();
-      await world.sleep(5_000);
-    }
+for (const values of [['on'], ['first', 'on']]) {
+  test(`${values.length} blind write(s) raise a warning if they replace one of an earlier process with the name`, async () => {
+    await simulate({ nodes: 1 }, async (world) => {
+      const { db, host } = world.node('n1');
+      const flags = await flagsOf(db);
+      const codes: string[] = [];
+      db.on('warning', ({ code }) => codes.push(code));
+      for (const written of [['off'], values]) {
+        const lone = await world.spawn({ name: 'lone', join: false });
+        for (const value of written) (await flagsOf(lone.db)).set('checkout', value);
+        await lone.db.join([host]);
+        await world.until(() => flags.get('checkout') === written.at(-1));
+        assert.equal(codes.includes('WARN_BLIND_OVERWRITE'), written === values);
+        await lone.stop();
+        await world.sleep(5_000);
+      }
+    });
   });
+}
+
+test('a blind write that replaces its own forerunner raises no warning', () => {
+  const warned: unknown[] = [];
+  const state = {
+    counters: { add: () => undefined },
+    warn: { blindOverwrite: warned.push.bind(warned) },
+  };
+  const report = (loserTime: number): void => {
+    const write = { owner: 'lone', isDeleted: false, seenBefore: 1 };
+    const winner = { ...write, value: 'on', time: 30, blindSince: 20 };
+    const place = { network: 'prod', table: 'flags', key: 'checkout' };
+    reportIfBlind(state as never, place, winner, { ...write, value: 'off', time: loserTime });
+  };
+  report(20);
+  report(25);
+  assert.equal(warned.length, 0);
+  report(19);
+  assert.equal(warned.length, 1);
 });

@@ -1,0 +1,77 @@
+import { StateError } from '../../runtime/index.ts';
+import type { Uses } from '../context.ts';
+import { isExpiring, isLasting, spacesOf } from '../store/spaces.ts';
+
+/*
+ * A table has one kind: a lifetime, and whether its entries expire. Each kind is stored in a space of its own, so a
+ * handle of one kind never sees the entries of another. A member refuses to open a table against the entries that
+ * it has. Two members that open an empty table differently cannot know, so each warns once it has the other's entries.
+ */
+
+type Context = Uses<'slices' | 'store' | 'warn'>;
+
+/** Slice budget charged for looking at one table. */
+const LOOK_BYTES = 128;
+
+/** The kind of each table that this process has opened. */
+export class TableKinds {
+  readonly #state: Context;
+  /** By network, the space of each table. */
+  readonly #opened = new Map<string, Map<string, string>>();
+
+  constructor(state: Context) {
+    this.#state = state;
+  }
+
+  /** The space of a table: the one it was opened in, or else one in which it has entries. */
+  spaceOf(network: string, table: string): string | undefined {
+    return this.#opened.get(network)?.get(table) ?? this.#spaceWithEntries(network, table);
+  }
+
+  /** Fixes the kind of a table. @throws StateError `ERR_TABLE_LIFETIME` if it has another */
+  open(network: string, table: string, wanted: string): void {
+    const opened = this.#opened.get(network) ?? new Map<string, string>();
+    const known = opened.get(table) ?? this.#spaceWithEntries(network, table, wanted) ?? wanted;
+    if (known === wanted) return void this.#opened.set(network, opened.set(table, wanted));
+    const text = `the table ${JSON.stringify(table)} has ${kindText(known, wanted)} in this network`;
+    const lifetime = isLasting(known) ? 'network' : 'owner';
+    const fields = { network, table, lifetime, ...(isExpiring(known) && { isExpiring: true }) };
+    throw new StateError('ERR_TABLE_LIFETIME', text, fields);
+  }
+
+  /** Warns of each opened table that has entries of another kind. */
+  check(): void {
+    this.#state.slices.start(this.#findClashes());
+  }
+
+  /** This node has left a network. */
+  forget(network: string): void {
+    this.#opened.delete(network);
+  }
+
+  #spaceWithEntries(network: string, table: string, except?: string): string | undefined {
+    const { store } = this.#state;
+    return spacesOf(network).find(
+      (space) => space !== except && store.visibleCount(space, table) > 0,
+    );
+  }
+
+  *#findClashes(): Generator<number, void> {
+    for (const [network, opened] of this.#opened) {
+      for (const [table, ours] of opened) {
+        const theirs = this.#spaceWithEntries(network, table, ours);
+        if (theirs !== undefined) {
+          const kinds = { ours: kindText(ours, theirs), theirs: kindText(theirs, ours) };
+          this.#state.warn.tableKindsDiffer({ network, table, ...kinds });
+        }
+        yield LOOK_BYTES;
+      }
+    }
+  }
+}
+
+/** Describes the kind of a space, as far as it matters beside another. */
+function kindText(space: string, other: string): string {
+  const ttl = isExpiring(space) ? ' and ttlMs' : isExpiring(other) ? ' and no ttlMs' : '';
+  return `the lifetime '${isLasting(space) ? 'network' : 'owner'}'${ttl}`;
+}
