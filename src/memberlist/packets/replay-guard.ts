@@ -65,6 +65,11 @@ export class ReplayGuard {
   }
 }
 
+/** Whether a message is dated in the first hour of 1970, as the command line's first is, to learn the time. */
+export function asksForTime(nonce: Uint8Array | null): boolean {
+  return nonce !== null && (dateOfNonce(nonce) ?? Infinity) < 3_600_000;
+}
+
 /** How long a nonce is remembered, at minimum. Longer than a request may take to arrive. */
 const REMEMBERED_MS = 60_000;
 /** Maximum nonces per set. Above this many packets a minute, nonces are forgotten sooner. */

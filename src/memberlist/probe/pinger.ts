@@ -1,5 +1,5 @@
 import type { PingMessage } from '../../codec/index.ts';
-import type { Address } from '../../runtime/index.ts';
+import type { Address, GossipError } from '../../runtime/index.ts';
 import type { PacketSender } from '../packets/packet-sender.ts';
 import type { MemberContext } from '../member-context.ts';
 import { callHook } from '../member-context.ts';
@@ -102,12 +102,12 @@ export class Pinger {
   }
 
   /** @returns a function that cancels the ping without calling `done` */
-  streamPing(peer: Peer, timeoutMs: number, done: (outcome: StreamOutcome) => void): () => void {
+  streamPing(peer: Peer, timeoutMs: number, done: (outcome: StreamOutcome, error: GossipError | null) => void): () => void {
     const { client, ports } = this.#context;
     const ping = this.message(ports.random.uint32(), peer.name);
     return client.exchange(peer.address, ping, { wantsReply: true, timeoutMs }, (error, reply) => {
-      if (reply?.type === 'ack' && reply.seq === ping.seq) done('answered');
-      else done(error?.fields['reason'] === 'refused' ? 'refused' : 'silent');
+      if (reply?.type === 'ack' && reply.seq === ping.seq) done('answered', null);
+      else done(error?.fields['reason'] === 'refused' ? 'refused' : 'silent', error);
     });
   }
 

@@ -2,6 +2,8 @@ import { keyFingerprint } from '../../codec/index.ts';
 import { sleep } from '../../runtime/index.ts';
 import type { KeysContext } from '../keys/cluster-keys.ts';
 import { newRotation } from '../keys/rotate-key.ts';
+import type { AskContext } from './ask-member.ts';
+import { askMember } from './ask-member.ts';
 import { Journal } from './journal.ts';
 import type { PathContext } from './path-tests.ts';
 import { probePaths } from './path-tests.ts';
@@ -10,18 +12,30 @@ import type { StatusContext } from './status.ts';
 import { statusReporter } from './status.ts';
 
 /** Answers membership queries and passes all others to the layer above. */
-export function createAnswerer(context: StatusContext & KeysContext & PathContext): Answerer {
+export function createAnswerer(context: StatusContext & KeysContext & PathContext & AskContext): Answerer {
   const journal = new Journal(context);
   const status = statusReporter(context, journal);
   return (query, signal, body) => {
     const { ask, members } = query;
     if (ask === 'status') return status();
+    if (ask === 'relay') return relay(context, String(query['name']), signal);
     if (ask === 'events') return journal.all();
     if (ask === 'probe') return probePaths(context, Array.isArray(members) ? members : []);
     if (ask === 'rotate') return rotate(context);
     const answer = context.delegates.above?.answer(query, signal, body) ?? null;
     return ask === 'forget' ? forget(context, String(query['name']), answer) : answer;
   };
+}
+
+/** Fetches the status of another member, for a client that cannot reach it. It calls nobody but members. */
+async function* relay(
+  context: PathContext & AskContext,
+  name: string,
+  signal: AbortSignal,
+): AsyncGenerator<AnswerLine, void> {
+  const record = context.table.get(name);
+  if (record === undefined || record.isLocal) return;
+  yield* askMember(context, record.address, { ask: 'status' }, RELAY_MS, { signal });
 }
 
 /** Stops calling a failed member, after the layer above has forgotten it. */
@@ -52,3 +66,4 @@ async function* rotate(context: KeysContext): AsyncGenerator<AnswerLine, void> {
 
 /** Time allowed for the client to read the new fingerprint. */
 const READ_GRACE_MS = 500;
+const RELAY_MS = 1_500;

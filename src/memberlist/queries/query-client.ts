@@ -1,27 +1,17 @@
 import type { PushPullNode } from '../../codec/index.ts';
 import { profileOf } from '../../codec/index.ts';
-import type { Address, Timer } from '../../runtime/index.ts';
-import {
-  addAbortListener,
-  formatAddress,
-  GossipError,
-  hostFromBytes,
-  removeAbortListener,
-  sameAddress,
-  sleep,
-  StateError,
-  utf8,
-} from '../../runtime/index.ts';
+import type { Address, Clock } from '../../runtime/index.ts';
+import { formatAddress, GossipError, hostFromBytes, sameAddress, sleep } from '../../runtime/index.ts';
 import { MemberComponents } from '../components.ts';
 import { resolvePorts, runtimeOf } from '../config/ports.ts';
 import { resolveMemberlistConfig } from '../config/config.ts';
 import type { MemberlistOptions } from '../config/config.ts';
+import { isRefusal } from '../join/refusals.ts';
 import type { Member } from '../members/member.ts';
 import { Inbound } from '../packets/inbound.ts';
 import type { StreamOutcome } from '../probe/pinger.ts';
-import type { StandingHandlers, StandingStream } from '../streams/standing.ts';
+import { askMember } from './ask-member.ts';
 import type { AnswerLine, Query } from './query.ts';
-import { BODY_RECORD, LineReader, readLine, RECORD_BYTES } from './query.ts';
 
 /** An empty name matches any node at the address. */
 type Peer = { readonly name: string; readonly address: Address };
@@ -69,8 +59,9 @@ export class QueryClient {
    */
   static async open(options: MemberlistOptions): Promise<QueryClient> {
     const config = resolveMemberlistConfig(options);
+    const ports = resolvePorts(runtimeOf(options), config.dns);
     const client = new QueryClient(
-      new MemberComponents(config, resolvePorts(runtimeOf(options), config.dns), {
+      new MemberComponents(config, { ...ports, clock: undated(ports.clock) }, {
         hearsWarnings: () => true,
       }),
     );
@@ -106,9 +97,13 @@ export class QueryClient {
     return new Promise((resolve) => this.#parts.pinger.ping(peer, timeoutMs, resolve));
   }
 
-  /** Pings the member over a stream. */
-  async streamPing(peer: Peer, timeoutMs: number): Promise<StreamOutcome> {
-    return new Promise((resolve) => this.#parts.pinger.streamPing(peer, timeoutMs, resolve));
+  /** Pings the member over a stream. `foreign` means that the process there has another key or label. */
+  async streamPing(peer: Peer, timeoutMs: number): Promise<StreamOutcome | 'foreign'> {
+    return new Promise((resolve) => {
+      this.#parts.pinger.streamPing(peer, timeoutMs, (outcome, error) => {
+        resolve(error !== null && isRefusal(error) ? 'foreign' : outcome);
+      });
+    });
   }
 
   /**
@@ -126,67 +121,7 @@ export class QueryClient {
     { body = [], signal }: { body?: readonly AnswerLine[]; signal?: AbortSignal } = {},
   ): AsyncGenerator<AnswerLine, void> {
     if (this.#isHere(at)) return yield* this.#parts.queries.answerHere(query, body);
-    const { ports, queries, standing } = this.#parts;
-    const ends = [signal, queries.stopped];
-    queries.stopped.throwIfAborted();
-    const address = formatAddress(at);
-    const fault = (what: string) => new StateError('ERR_REMOTE', `${address} ${what}`, { address });
-    // An error waits behind the lines that arrived before it.
-    const arrived: (AnswerLine | GossipError)[] = [];
-    let wake: (() => void) | undefined;
-    let stream: StandingStream | undefined;
-    let keepalive: Timer | undefined;
-    const put = (item: AnswerLine | GossipError): void => {
-      arrived.push(item);
-      wake?.();
-    };
-    // The member answers after the first keepalive, and disconnects after 30 s without one.
-    const sendKeepalive = (): void => {
-      stream?.write([new Uint8Array(1)]);
-      keepalive = ports.clock.schedule(KEEPALIVE_MS, sendKeepalive);
-    };
-    const reader = new LineReader();
-    const onRecord = (record: Uint8Array): void => {
-      reader.push(record).forEach(put);
-      if (arrived.length <= MAX_WAITING_LINES) return;
-      stream?.close();
-      onClose(fault('sends lines faster than they can be shown'));
-    };
-    const onClose = (error: GossipError | null): void => {
-      keepalive?.cancel();
-      put(error ?? fault('closed the stream before its answer was complete'));
-    };
-    const onAnswer = (reply: Uint8Array, opened: StandingStream): StandingHandlers => {
-      stream = opened;
-      const { refused } = readLine(new TextDecoder().decode(reply));
-      if (refused === undefined) {
-        sendBody(opened, body);
-        sendKeepalive();
-      } else put(fault(`refuses to answer: ${JSON.stringify(refused)}`));
-      return { onRecord, onClose };
-    };
-    const onTimeout = (): void => put(fault('did not answer in time'));
-    const timeout = timeoutMs === null ? null : ports.clock.schedule(timeoutMs, onTimeout);
-    for (const each of ends) addAbortListener(each, onTimeout);
-    const greeting = utf8(JSON.stringify(query));
-    const cancel = standing.dial({ endpoint: at }, greeting, { onAnswer, onFailed: put });
-    try {
-      for (;;) {
-        if (arrived.length === 0) await new Promise<void>((resolve) => (wake = resolve));
-        for (const line of arrived.splice(0)) {
-          if (line instanceof GossipError) throw line;
-          if ('failed' in line) throw fault(`failed to answer: ${JSON.stringify(line['failed'])}`);
-          if (line['end'] === true) return;
-          yield line;
-        }
-      }
-    } finally {
-      cancel();
-      for (const each of ends) removeAbortListener(each, onTimeout);
-      timeout?.cancel();
-      keepalive?.cancel();
-      stream?.close();
-    }
+    yield* askMember(this.#parts, at, query, timeoutMs, { body, signal });
   }
 
   /** Returns the client's clock time in milliseconds. */
@@ -244,13 +179,17 @@ function listed({ name, address, port, state, metadata }: PushPullNode): ListedN
   };
 }
 
-function sendBody(stream: StandingStream, body: readonly AnswerLine[]): void {
-  const bytes = utf8(body.map((line) => `${JSON.stringify(line)}\n`).join(''));
-  for (let at = 0; at < bytes.length; at += RECORD_BYTES) {
-    stream.write([Uint8Array.of(BODY_RECORD), bytes.subarray(at, at + RECORD_BYTES)]);
-  }
+/**
+ * Hides this machine's date. Members adopt the latest time that they hear, so an operator's fast clock would move
+ * theirs. The first member refuses a request from 1970 and sends its own time, which the client then keeps.
+ */
+function undated(clock: Clock): Clock {
+  return {
+    now: () => clock.now(),
+    wallTime: () => 0,
+    schedule: (delayMs, run) => clock.schedule(delayMs, run),
+    afterPendingInput: (run) => clock.afterPendingInput(run),
+  };
 }
 
 const ANSWER_MS = 60_000;
-const KEEPALIVE_MS = 10_000;
-const MAX_WAITING_LINES = 1_000_000;

@@ -8,6 +8,7 @@ import type {
 } from '../../runtime/index.ts';
 import { CodecError, CryptoError, StateError } from '../../runtime/index.ts';
 import type { KeysContext } from '../keys/cluster-keys.ts';
+import { asksForTime } from '../packets/replay-guard.ts';
 import { MessageStream } from './message-stream.ts';
 import { StreamAdmission } from './stream-admission.ts';
 
@@ -68,7 +69,8 @@ export class StreamServer {
     const refuse = (error: GossipError): void => {
       const { code } = error;
       stream.stopReading();
-      counters.add(`streams.rejected.${code}`);
+      const isRoutine = code === 'ERR_REPLAYED' && asksForTime(codec.request.nonce);
+      if (!isRoutine) counters.add(`streams.rejected.${code}`);
       clusterKeys.refused('streams', connection.remote, new Refusal(code, () => error));
       const reply = { type: 'error', reason: REASONS[code] ?? 'malformed', text: code } as const;
       for (const chunk of codec.refuse(reply)) connection.write(chunk);
