@@ -1,5 +1,4 @@
 import type { AnswerLine } from '../memberlist/index.ts';
-import type { Terminal } from '../runtime/index.ts';
 import type { Answered, Survey } from '../survey/index.ts';
 import {
   answeredOf,
@@ -13,7 +12,7 @@ import {
 } from '../survey/index.ts';
 import type { Cluster } from './connect.ts';
 import { EXIT, Failure } from './failure.ts';
-import { tellNotes } from './output.ts';
+import type { Sight } from './sight.ts';
 
 /** A value as answers and exports hold it: text, or bytes that are not UTF-8. */
 export type Value = string | { readonly hex: string };
@@ -152,20 +151,9 @@ export class Actor {
   }
 }
 
-/** Surveys the cluster before acting on it, and warns of a split, also of one that hides its other side. */
-export async function surveyToAct({ surveyor }: Cluster, terminal: Terminal): Promise<Survey> {
-  const survey = await surveyor.survey();
-  if (survey.groups.length > 1) {
-    tellNotes(terminal, ['the cluster is split: this command works with the largest group only']);
-  }
-  const silent = survey.members.flatMap(({ name, state, isRunning, isPortClosed, isReplaced }) =>
-    state === 'dead' && !isRunning && !isPortClosed && !isReplaced ? name : [],
-  );
-  if (silent.length > 0) {
-    const text = `no answer from ${named(silent)}: if the cluster is split, this command works with one side only`;
-    tellNotes(terminal, [text]);
-  }
-  return survey;
+/** Surveys the cluster before acting on it. */
+export function surveyToAct(sight: Sight): Promise<Survey> {
+  return sight.survey('this command works with the largest group only');
 }
 
 /** `3 of 4 members hold it`. */

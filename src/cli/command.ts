@@ -1,6 +1,7 @@
 import type { Terminal } from '../runtime/index.ts';
 import type { Cluster } from './connect.ts';
 import type { FlagName, Options } from './options.ts';
+import type { Sight } from './sight.ts';
 
 /** The inputs of a command. */
 export interface CommandContext {
@@ -8,6 +9,7 @@ export interface CommandContext {
   readonly terminal: Terminal;
   /** Connects to a member on first use. @throws Failure */
   readonly session: () => Promise<Cluster>;
+  readonly sight: Sight;
 }
 
 /** One command. */

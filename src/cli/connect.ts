@@ -1,17 +1,17 @@
 import type { WireName } from '../codec/index.ts';
 import { WIRE_NAMES, wireKeyLengths } from '../codec/index.ts';
 import { env } from '../discovery/index.ts';
-import type { JoinTarget, ListedNode, RuntimeOptions } from '../memberlist/index.ts';
+import type { JoinTarget, ListedNode, QueryClient, RuntimeOptions } from '../memberlist/index.ts';
 import {
   parseJoinTarget,
   resolveJoinTarget,
   resolvePorts,
-  QueryClient,
 } from '../memberlist/index.ts';
 import type { Address, Terminal } from '../runtime/index.ts';
 import { formatAddress, GossipError } from '../runtime/index.ts';
 import { nodeEnvironment } from '../runtime/node/index.ts';
 import { Surveyor } from '../survey/index.ts';
+import { Clients, firstOf } from './attempts.ts';
 import { EXIT, Failure } from './failure.ts';
 import type { Secrets } from './keys.ts';
 import { readSecrets } from './keys.ts';
@@ -53,53 +53,58 @@ export async function connect(
     const wire = options.wire ?? WIRE_NAMES.join(' or ');
     throw new Failure(EXIT.usage, `the key has the wrong length for the ${wire} wire`);
   }
+  // A first seed that is no address is a mistake. A later one is, only if no other answers.
+  targets.slice(0, 1).forEach(endpointOf);
   const failures: string[] = [];
-  for (const target of targets) {
-    for (const seed of await addressesOf(target, ports.resolver, failures)) {
-      for (const { secrets, wires } of tries.filter((each) => each.wires.length > 0)) {
-        const session = await tryWires(seed, wires, secrets, makeRuntime);
-        if (typeof session !== 'string') return withSeeds(session, targets, ports.resolver);
-        if (!failures.includes(session)) failures.push(session);
-      }
+  const resolving = targets.map((target) =>
+    addressesOf(target, ports.resolver, failures).catch(() => []),
+  );
+  const all = (await Promise.all(resolving)).flat();
+  const seeds = [...new Map(all.map((seed) => [formatAddress(seed), seed])).values()].slice(0, MAX_SEEDS);
+  const clients = new Clients(makeRuntime);
+  const reasons = seeds.map((): string[] => []);
+  const attempts = seeds.map((seed, at) => async () => {
+    for (const { secrets, wires } of tries.filter((each) => each.wires.length > 0)) {
+      const result = await tryWires(seed, wires, secrets, clients);
+      if (typeof result !== 'string') return result;
+      reasons[at]?.push(result);
     }
+    return null;
+  });
+  let session: Session | null = null;
+  try {
+    session = await firstOf(attempts, ports.clock);
+  } finally {
+    await clients.closeAllBut(session?.client);
   }
-  throw new Failure(EXIT.noAnswer, failures.slice(0, MAX_SHOWN_FAILURES).join('\n'));
-}
-
-async function withSeeds(
-  session: Session,
-  targets: readonly JoinTarget[],
-  resolver: Parameters<typeof resolveJoinTarget>[0],
-): Promise<Cluster> {
-  // A seed that is no address cannot be asked, and another one has answered.
-  const resolving = targets.map((target) => addressesOf(target, resolver, []).catch(() => []));
-  const all = [session.seed, ...(await Promise.all(resolving)).flat()];
-  const seeds = [...new Map(all.map((seed) => [formatAddress(seed), seed])).values()];
-  return {
-    ...session,
-    surveyor: new Surveyor(session.client, () => seeds.slice(0, MAX_SEEDS), session.nodes),
-  };
+  if (session !== null) {
+    const inOrder = [...new Set([session.seed, ...seeds])];
+    return { ...session, surveyor: new Surveyor(session.client, () => inOrder, session.nodes) };
+  }
+  targets.forEach(endpointOf);
+  const shown = [...new Set([...failures, ...reasons.flat()])].slice(0, MAX_SHOWN_FAILURES);
+  throw new Failure(EXIT.noAnswer, shown.join('\n'));
 }
 
 async function tryWires(
   seed: Address,
   wires: readonly WireName[],
   secrets: Secrets,
-  makeRuntime: MakeRuntime,
+  clients: Clients,
 ): Promise<Session | string> {
   const errors: GossipError[] = [];
   for (const wire of wires) {
-    const client = await QueryClient.open({
+    const client = await clients.open({
       wire,
       label: secrets.label,
       ...(secrets.keys.length === 0 ? {} : { encryption: { keys: secrets.keys } }),
       limits: { streamTimeoutMs: TIMEOUT_MS },
-      runtime: makeRuntime(),
     });
+    if (client === null) break;
     try {
       return { client, wire, secrets, seed, nodes: await client.members(seed) };
     } catch (error) {
-      await client.close();
+      await clients.close(client);
       if (!(error instanceof GossipError)) throw error;
       errors.push(error);
       // Nothing is listening, so another wire format would not help.
@@ -171,21 +176,24 @@ async function addressesOf(
   resolver: Parameters<typeof resolveJoinTarget>[0],
   failures: string[],
 ): Promise<readonly Address[]> {
-  let endpoint: Address;
-  try {
-    endpoint = parseJoinTarget(target, DEFAULT_PORT);
-  } catch {
-    throw new Failure(
-      EXIT.usage,
-      `${JSON.stringify(target)} is not an address: HOST, HOST:PORT or [IPv6]:PORT`,
-    );
-  }
+  const endpoint = endpointOf(target);
   return new Promise((resolve) => {
     resolveJoinTarget(resolver, endpoint, (error, endpoints) => {
       if (error !== null) failures.push(error.message);
       resolve(endpoints);
     });
   });
+}
+
+function endpointOf(target: JoinTarget): Address {
+  try {
+    return parseJoinTarget(target, DEFAULT_PORT);
+  } catch {
+    throw new Failure(
+      EXIT.usage,
+      `${JSON.stringify(target)} is not an address: HOST, HOST:PORT or [IPv6]:PORT`,
+    );
+  }
 }
 
 /** The environment variable that lists seeds, for members and for the CLI. */

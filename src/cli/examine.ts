@@ -10,7 +10,7 @@ export async function examine({
   terminal,
 }: CommandContext): Promise<Diagnosis & { readonly survey: Survey }> {
   const { client, secrets, surveyor } = await session();
-  const survey = await surveyor.survey();
+  const survey = await surveyor.inquire();
   const tests = await runTests(client, survey);
   const diagnosis = diagnose(survey, tests, { label: secrets.label, showsKeys: true });
   const notes = [...diagnosis.notes, ...untestedNotes(survey)];

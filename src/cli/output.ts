@@ -9,12 +9,17 @@ import type { CommandContext } from './command.ts';
 
 /** Prints a result as JSON if that was asked for, and else as lines of text. */
 export async function printResult(
-  { options, terminal }: CommandContext,
+  context: CommandContext,
   result: object,
   lines: readonly string[],
 ): Promise<void> {
-  const text = options.isJson ? JSON.stringify(result, null, 2) : lines.map(printable).join('\n');
-  await terminal.write(`${text}\n`);
+  if (context.options.isJson) await printJson(context, result);
+  else await context.terminal.write(`${lines.map(printable).join('\n')}\n`);
+}
+
+/** Prints a result as JSON. */
+export function printJson({ sight, terminal }: CommandContext, result: object): Promise<void> {
+  return terminal.write(`${JSON.stringify(sight.marked(result), null, 2)}\n`);
 }
 
 /** Prints rows as JSON under `name`, or as a table, or `ifNone` if there are none. */

@@ -28,6 +28,7 @@ import { EXIT, Failure } from './failure.ts';
 import { commandHelp, generalHelp, usageOf } from './help.ts';
 import type { Options } from './options.ts';
 import { readOptions } from './options.ts';
+import { Sight } from './sight.ts';
 
 const COMMANDS: ReadonlyMap<string, Command> = new Map([
   ['status', status],
@@ -74,11 +75,8 @@ export async function run(terminal: Terminal, makeRuntime?: MakeRuntime): Promis
       return EXIT.fine;
     }
     const command = commandOf(options);
-    return await command.run({
-      options,
-      terminal,
-      session: () => (session ??= connect(options, terminal, makeRuntime)),
-    });
+    const open = (): Promise<Cluster> => (session ??= connect(options, terminal, makeRuntime));
+    return await command.run({ options, terminal, session: open, sight: new Sight(open, terminal) });
   } catch (error) {
     if (!(error instanceof Failure) && !(error instanceof GossipError)) throw error;
     for (const line of error.message.split('\n')) terminal.tell(`networkdb: ${printable(line)}`);

@@ -1,7 +1,7 @@
 import { duration, formatAddress } from '../runtime/index.ts';
-import type { Survey, Surveyed } from '../survey/index.ts';
+import type { Finding, Survey, Surveyed } from '../survey/index.ts';
 import { accusersOf, answeredOf, backlogsOf, chooseForPaths, diagnose } from '../survey/index.ts';
-import { faultOf, groupNumbers, isStuck, named, tasksOf } from '../survey/index.ts';
+import { cutOffOf, faultOf, groupBy, groupNumbers, isStuck, named, tasksOf } from '../survey/index.ts';
 import type { Observation } from './monitor.ts';
 import { MAX_PROBED } from './monitor.ts';
 import type { View, ViewMember, ViewReach, ViewTable } from './view.ts';
@@ -25,11 +25,14 @@ export function describe(
 ): Description {
   const { at, survey, tests } = observation;
   const gateways = answeredOf(survey).flatMap(({ status }) => status.agents ?? []);
+  const diagnosis = diagnose(survey, tests, { label, showsKeys: showsValues });
+  const members = membersOf(survey, diagnosis.findings);
   return {
-    ...diagnose(survey, tests, { label, showsKeys: showsValues }),
+    ...diagnosis,
     showsValues,
     agents: gateways.length === 0 ? null : gateways.reduce((sum, count) => sum + count),
-    members: membersOf(survey),
+    members,
+    states: [...groupBy(members, ({ state }) => state)].map(([state, { length }]) => ({ state, count: length })),
     reach: reachOf(observation),
     history: observation.history.map(({ at: then, ...sample }) => ({
       agoMs: Math.round(at - then),
@@ -50,15 +53,16 @@ export function describe(
   };
 }
 
-/** Selects one page of the members whose row contains the filter. */
+/** Selects one page of the members whose row contains the filter. @param only - a state; empty for all */
 export function pageOfMembers(
   members: readonly ViewMember[],
   filter: string,
   start: number,
+  only = '',
 ): View['members'] {
   const wanted = filter.trim().toLowerCase();
   const found = members.filter(({ name, state, address, hostname, tags, version }) =>
-    [name, state, address, hostname, ...tags, version].join('\n').toLowerCase().includes(wanted),
+    (only === '' || only === state) && [name, state, address, hostname, ...tags, version].join('\n').toLowerCase().includes(wanted),
   );
   const from = start > 0 && start < found.length ? Math.floor(start) : 0;
   return {
@@ -69,26 +73,33 @@ export function pageOfMembers(
   };
 }
 
-function membersOf(survey: Survey): readonly ViewMember[] {
+function membersOf(survey: Survey, findings: readonly Finding[]): readonly ViewMember[] {
+  const problems = groupBy(findings, ({ member }) => member);
   const groups = groupNumbers(survey);
+  const far = new Set(cutOffOf(survey).members);
   const accusers = accusersOf(survey);
   const lags = new Map<string, number>();
   for (const { name, behindMs } of answeredOf(survey).flatMap(({ status }) => status.lags)) {
     lags.set(name, Math.max(lags.get(name) ?? 0, behindMs));
   }
   const rows = survey.members.map((member): ViewMember => {
-    const { name, status, failedAgoMs, isRunning } = member;
+    const { name, failedAgoMs, isRunning, hearsay } = member;
+    const through = hearsay?.through ?? null;
+    const status = member.status ?? (through === null ? null : (hearsay?.status ?? null));
     const group = survey.groups.length > 1 ? groups.get(name) : undefined;
     const by = accusers.get(name);
+    const ills = [...new Set(problems.get(name)?.map(({ code }) => ILLS[code] ?? code))];
+    const state = far.has(member) ? 'unreachable' : stateOf(member, group);
     const remarks = [
       group === undefined ? null : `group ${group}`,
       failedAgoMs === null || isRunning ? null : `${duration(failedAgoMs)} ago`,
+      through === null ? null : `checked through ${through}`,
       by === undefined ? null : `by ${named(by)}`,
     ];
     return {
       name,
-      state: stateOf(member, group),
-      remark: remarks.find((remark) => remark !== null) ?? '',
+      state: state === 'alive' && ills.length > 0 ? 'unwell' : state,
+      remark: [...ills, remarks.find((remark) => remark !== null) ?? []].flat().join(', '),
       address: formatAddress(member.address),
       hostname: member.hostname,
       tags: Object.entries(member.tags).map((tag) => tag.join('=')),
@@ -115,6 +126,7 @@ function stateOf(member: Surveyed, group: number | undefined): ViewMember['state
 
 function reachOf({ survey, tests }: Observation): ViewReach {
   const groups = groupNumbers(survey);
+  const far = new Set(cutOffOf(survey).members.map(({ name }) => name));
   const failed = survey.members.filter(
     (one) => one.state === 'dead' && !one.isRunning && !one.isReplaced,
   );
@@ -126,7 +138,11 @@ function reachOf({ survey, tests }: Observation): ViewReach {
     const [a, b] = [places.get(pair.a), places.get(pair.b)];
     return a === undefined || b === undefined ? [] : [{ a, b, fault: faultOf(pair) }];
   });
-  return { nodes, paths };
+  // The members call those that they have lost again and again, and would list them if one call got through.
+  const lost = nodes.flatMap((near, a) =>
+    nodes.flatMap(({ name }, b) => (near.group > 0 && far.has(name) ? { a, b, fault: 'no path' } : [])),
+  );
+  return { nodes, paths: [...paths, ...lost] };
 }
 
 function tablesOf({ tables, tests }: Observation): readonly ViewTable[] {
@@ -143,13 +159,21 @@ function tablesOf({ tables, tests }: Observation): readonly ViewTable[] {
 const ORDER: readonly ViewMember['state'][] = [
   'failed',
   'cut off',
+  'unreachable',
   'suspect',
   'silent',
+  'unwell',
   'draining',
   'alive',
   'replaced',
   'left',
 ];
+const ILLS: Readonly<Record<string, string>> = {
+  file: 'cannot write',
+  limit: 'near a limit',
+  reader: 'slow reader',
+  stall: 'stalls',
+};
 const PAGE_MEMBERS = 25;
 const MAX_DRAWN_FAILED = 4;
 const MAX_ROWS = 100;

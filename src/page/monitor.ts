@@ -7,7 +7,7 @@ import type {
   Tests,
 } from '../survey/index.ts';
 import { answeredOf, countTables, faultOf, groupBy, pauseAfter } from '../survey/index.ts';
-import { ratesOf, runTests, Timeline } from '../survey/index.ts';
+import { ratesOf, runTests, testable, Timeline } from '../survey/index.ts';
 import type { ViewSample } from './view.ts';
 
 /*
@@ -67,7 +67,7 @@ export class Monitor {
 
   async #observe(): Promise<Observation> {
     const { client } = this.#surveyor;
-    const survey = await this.#surveyor.survey();
+    const survey = await this.#surveyor.inquire();
     const sample = sampleOf(survey, this.#latest?.survey);
     const answered = answeredOf(survey);
     const [tests, { rows }] = await Promise.all([
@@ -96,7 +96,7 @@ export class Monitor {
   async #test(survey: Survey): Promise<Tests> {
     const { client } = this.#surveyor;
     const former = this.#latest?.tests;
-    const shape = JSON.stringify(survey.groups);
+    const shape = JSON.stringify([survey.groups, testable(survey).length]);
     if (former !== undefined && shape === this.#tested.shape) {
       const hasFault =
         former.differences.length > 0 || former.pairs.some((pair) => faultOf(pair) !== null);

@@ -52,6 +52,7 @@ export class Page {
       described.members,
       query.get('filter') ?? '',
       Number(query.get('from')),
+      query.get('state') ?? '',
     );
     const ageMs = Math.round(this.#surveyor.client.now() - observation.at);
     return { view: { ...described, members, ageMs }, error };

@@ -13,8 +13,8 @@ export interface ViewFinding {
 export interface ViewMember {
   readonly name: string;
   readonly state:
-    'failed' | 'cut off' | 'suspect' | 'silent' | 'replaced' | 'draining' | 'alive' | 'left';
-  /** Its group in a split, its accusers, or the age of its failure. */
+    'failed' | 'cut off' | 'unreachable' | 'suspect' | 'silent' | 'unwell' | 'replaced' | 'draining' | 'alive' | 'left';
+  /** Its problems, its group in a split, its accusers, or the age of its failure. */
   readonly remark: string;
   readonly address: string;
   readonly hostname: string | null;
@@ -86,10 +86,12 @@ export interface ViewEvent {
 /** Everything on the page but the entries. */
 export interface View {
   readonly name: string;
-  readonly verdict: 'OK' | 'DEGRADED' | 'SPLIT';
+  readonly verdict: 'OK' | 'UNKNOWN' | 'DEGRADED' | 'CUT OFF' | 'SPLIT';
   readonly summary: string;
   readonly findings: readonly ViewFinding[];
   readonly cured: readonly ViewFinding[];
+  /** The problems of members that no longer answer, with the age of their last answer. */
+  readonly lastKnown: readonly (ViewFinding & { readonly ageMs: number })[];
   readonly notes: readonly string[];
   /** Age of the survey. */
   readonly ageMs: number;
@@ -103,6 +105,8 @@ export interface View {
     size: number;
     rows: readonly ViewMember[];
   }>;
+  /** How many members are in each state, whatever the filter. */
+  readonly states: readonly Readonly<{ state: ViewMember['state']; count: number }>[];
   readonly reach: ViewReach;
   /** Oldest first. */
   readonly history: readonly ViewSample[];

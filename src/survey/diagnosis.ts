@@ -10,7 +10,7 @@ import * as reach from './findings/reach.ts';
 import type { Pair } from './paths.ts';
 import { chooseForPaths, tryPaths } from './paths.ts';
 import type { Survey, Surveyed } from './surveyed.ts';
-import { answeredOf, isPresent } from './surveyed.ts';
+import { answeredOf, isOutOfReach, isPresent } from './surveyed.ts';
 
 /** The results of the tests that cost more than a survey. */
 export interface Tests {
@@ -22,13 +22,16 @@ export interface Tests {
 export interface Diagnosis {
   /** The cluster's label, or else the names of its networks. */
   readonly name: string;
-  readonly verdict: 'OK' | 'DEGRADED' | 'SPLIT';
+  /** `CUT OFF` is a split seen from one side, or machines that are down. `UNKNOWN` is no problem, but unchecked members. */
+  readonly verdict: 'OK' | 'UNKNOWN' | 'DEGRADED' | 'CUT OFF' | 'SPLIT';
   /** The verdict, with its age and the size of the cluster. */
   readonly summary: string;
   /** Current problems, the gravest kinds first. */
   readonly findings: readonly Finding[];
   /** Problems that ended within the last ten minutes. */
   readonly cured: readonly Finding[];
+  /** The problems that members had when they last answered, if they do not now. */
+  readonly lastKnown: readonly (Finding & { readonly ageMs: number })[];
   /** What could not be checked. */
   readonly notes: readonly string[];
 }
@@ -52,18 +55,22 @@ export function diagnose(
   { pairs, differences }: Tests,
   { label, showsKeys }: { readonly label: string; readonly showsKeys: boolean },
 ): Diagnosis {
-  const members = answeredOf(survey);
+  const heard = survey.members.map((one) =>
+    typeof one.hearsay?.through === 'string' ? { ...one, status: one.hearsay.status } : one,
+  );
+  const known = { ...survey, members: heard };
+  const members = answeredOf(known);
   const all = [
     reach.findSplit(survey, pairs),
-    reach.findSilentGroup(survey),
+    reach.findCutOff(survey),
     reach.findFailed(survey),
     reach.findUnanswered(survey),
     reach.findRefusals(survey),
     reach.findBadPaths(survey, pairs),
     data.findDiffering(survey, differences, showsKeys),
     health.findUnwritable(members),
-    data.findSlowReaders(survey),
-    data.findBadTasks(survey),
+    data.findSlowReaders(known),
+    data.findBadTasks(known),
     health.findStalls(members),
     health.findOddSettings(members),
     health.findFullLimits(members),
@@ -72,7 +79,7 @@ export function diagnose(
   const select = (wantsCured: boolean): Finding[] =>
     all
       .flatMap((kind) => shortened(kind.filter(({ isCured = false }) => isCured === wantsCured)))
-      .map(({ code, problem, fix }) => ({ code, problem, fix }));
+      .map(({ code, member, problem, fix }) => ({ code, ...(member === undefined ? {} : { member }), problem, fix }));
   const findings = select(false);
   const networks = new Set(
     members.flatMap(({ status }) => status.networks.map((on) => on.network)),
@@ -84,8 +91,40 @@ export function diagnose(
     ...verdictOf(survey, findings.length),
     findings,
     cured: select(true),
-    notes: [...queryNotes(survey.members.filter(reach.isUnasked)), ...versionNotes(survey)],
+    lastKnown: lastKnownOf(survey),
+    notes: [
+      ...sightNotes(survey),
+      ...queryNotes(survey.members.filter(reach.isUnasked)),
+      ...versionNotes(survey),
+    ],
   };
+}
+
+function lastKnownOf(survey: Survey): Diagnosis['lastKnown'] {
+  const found = survey.members.flatMap(({ hearsay, ...member }) => {
+    if (hearsay?.through !== null) return [];
+    const members = [{ ...member, hearsay, status: hearsay.status }];
+    return [
+      ...health.findUnwritable(members),
+      ...data.findSlowReaders({ ...survey, members }),
+      ...health.findStalls(members),
+      ...health.findFullLimits(members),
+    ]
+      .filter(({ isCured }) => isCured !== true)
+      .map(({ code, problem, fix }) => ({ code, problem, fix, ageMs: Math.round(hearsay.ageMs) }));
+  });
+  return found.slice(0, MAX_PER_KIND);
+}
+
+/** Names those that may be running where this machine cannot see them. */
+function sightNotes({ members }: Survey): string[] {
+  const namesOf = (some: readonly Surveyed[]): string => named(some.map(({ name }) => name));
+  const far = namesOf(members.filter(isOutOfReach));
+  const replaced = namesOf(members.filter((one) => one.absence === 'silent' && one.isReplaced));
+  return [
+    far && `${far}: out of reach, so the state of disks, event loops and tables there is unknown`,
+    replaced && `${replaced}: replaced by new members, but may still run behind a split`,
+  ].filter((note) => note !== '');
 }
 
 function shortened(findings: readonly Finding[]): readonly Finding[] {
@@ -97,18 +136,26 @@ function shortened(findings: readonly Finding[]): readonly Finding[] {
 
 function verdictOf(survey: Survey, problems: number): Pick<Diagnosis, 'verdict' | 'summary'> {
   const { groups, members } = survey;
-  const size = counted(members.filter((one) => isPresent(one) || one.isRunning).length, 'member');
+  const running = members.filter((one) => isPresent(one) || one.isRunning).length;
+  const size = counted(running, 'member');
   if (groups.length > 1) {
     const ageMs = reach.splitAgeMs(survey);
     const age = ageMs === null ? '' : ` for ${duration(ageMs)}`;
     return { verdict: 'SPLIT', summary: `SPLIT${age}, ${size} in ${groups.length} groups` };
   }
-  if (problems === 0) return { verdict: 'OK', summary: `OK, ${size}` };
-  const doubt = reach.findSilentGroup(survey).length > 0 ? ' and possibly split' : '';
-  return {
-    verdict: 'DEGRADED',
-    summary: `DEGRADED${doubt}, ${size}, ${counted(problems, 'problem')}`,
-  };
+  const far = reach.cutOffOf(survey);
+  if (far.members.length > 0) {
+    const lost = `${far.members.length} of ${far.members.length + running} members`;
+    return { verdict: 'CUT OFF', summary: `CUT OFF from ${lost} for ${duration(far.agoMs)}` };
+  }
+  const unasked = members.filter(reach.isUnasked).length;
+  const doubt = unasked === 0 ? '' : `, ${unasked} not checked`;
+  if (problems > 0) {
+    const summary = `DEGRADED, ${size}, ${counted(problems, 'problem')}${doubt}`;
+    return { verdict: 'DEGRADED', summary };
+  }
+  const verdict = unasked === 0 ? 'OK' : 'UNKNOWN';
+  return { verdict, summary: `${verdict}, ${size}${doubt}` };
 }
 
 /** Says why members did not report their status, once per reason. */

@@ -9,18 +9,20 @@ export type { Difference } from './differences.ts';
 export { findDifferences } from './differences.ts';
 export * as field from './fields.ts';
 export type { Finding } from './findings/finding.ts';
+export { cutOffOf } from './findings/reach.ts';
 export type { Pair } from './paths.ts';
 export { chooseForPaths, faultOf, testable, tryPaths } from './paths.ts';
 export { entriesOf, ratesOf } from './rates.ts';
 export type { Status } from './status.ts';
 export { readReports, readStatus } from './status.ts';
-export { Surveyor } from './survey.ts';
+export { Surveyor } from './surveyor.ts';
 export type { Answered, Survey, Surveyed } from './surveyed.ts';
 export {
   accusersOf,
   answeredOf,
   groupNumbers,
   isAiling,
+  isOutOfReach,
   isPresent,
   pauseAfter,
   traitsOf,

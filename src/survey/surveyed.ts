@@ -11,7 +11,7 @@ export interface Surveyed {
   readonly address: Address;
   /** The address at which it is asked. A seed may be given by another one, such as loopback. */
   readonly via: Address;
-  /** The state according to the first seed or, if that does not list it, to another member. */
+  /** The state according to the first seed or, if that does not list it, to another member. In a split, to its own group. */
   readonly state: ListedNode['state'];
   readonly hostname: string | null;
   readonly tags: Readonly<Record<string, string>>;
@@ -27,12 +27,22 @@ export interface Surveyed {
   readonly queryError: string | null;
   /** Whether it gave any sign of life to this machine. */
   readonly isRunning: boolean;
-  /** Whether its machine said that nobody listens on its port. */
-  readonly isPortClosed: boolean;
+  /** For a dead member: nobody listens on its port, a process with another key or label does, or nothing answers. */
+  readonly absence: 'closed' | 'foreign' | 'silent' | null;
+  /** In place of a missing status: one that another member has fetched, or else the last that this surveyor got. */
+  readonly hearsay: Hearsay | null;
   /** How long ago a member saw it fail; null if none remembers that. */
   readonly failedAgoMs: number | null;
   /** Whether it has failed and a new member has taken its place. */
   readonly isReplaced: boolean;
+}
+
+/** The status of a member that this machine cannot ask. */
+export interface Hearsay {
+  readonly status: Status;
+  /** The member that has just fetched it; null if it is from an earlier survey. */
+  readonly through: string | null;
+  readonly ageMs: number;
 }
 
 /** A member that reported its status. */
@@ -68,6 +78,11 @@ export function isPresent({ state }: Pick<ListedNode, 'state'>): boolean {
 /** Whether a member needs attention: it is suspect, or dead and not replaced. */
 export function isAiling({ state, isReplaced }: Pick<Surveyed, 'state' | 'isReplaced'>): boolean {
   return state === 'suspect' || (state === 'dead' && !isReplaced);
+}
+
+/** Whether a member may be running out of sight: it is dead, and nothing answers at its address, not even a refusal. */
+export function isOutOfReach({ absence, isReplaced }: Surveyed): boolean {
+  return absence === 'silent' && !isReplaced;
 }
 
 /** What a node can do, by its metadata. */

@@ -137,9 +137,14 @@ void test('in Chromium, the page follows a cluster through a split and back', as
   shop.split(3, 'mend');
   await shop.add({ nodeName: 'api-8' });
   await shows('#verdict', /OK, 7 members \d cured/);
-  await evaluate('document.querySelector("#members input").focus()');
-  await call('Input.insertText', { text: 'replaced' });
+  await evaluate('document.querySelector(".states button:last-child").focus()');
+  await press('Enter', '\r');
   await shows('#members tbody', /^api-7 replaced (?!.*api-)/);
+  await evaluate('document.querySelector("#members input").focus()');
+  await call('Input.insertText', { text: 'node-1' });
+  await shows('#members', /No member matches/);
+  await evaluate('document.querySelector(".states button").click()');
+  await shows('#members tbody', /^api-1 alive (?!.*api-)/);
   assert.equal(await evaluate('window.isSamePage'), true);
   const foreign =
     'performance.getEntriesByType("resource").filter(({ name }) => !name.startsWith(location.href))';
@@ -148,7 +153,8 @@ void test('in Chromium, the page follows a cluster through a split and back', as
   await call('Page.navigate', { url: `${origin}/inside/` });
   await shows('#tables', /Entries are hidden/);
   shop.split(3);
-  await shows('#verdict', /possibly split.* api-4 api-5 api-6 api-8 fell silent together/);
+  await shows('#verdict', /CUT OFF from 4 of 7 .* api-4 api-5 api-6 api-8: .* the cluster is split/);
+  await photograph('inside', 1200, 'light');
   await shop.kill(1);
   await shows('body', /NO CONTACT .* the node is closed/);
   await shop.settle(client.close());

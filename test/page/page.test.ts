@@ -95,3 +95,67 @@ test('a long member list is filtered and cut into pages', () => {
   assert.deepEqual([total, from, rows.length, rows.at(-1)?.name], [1_000, 975, 25, 'm1999']);
   for (const start of [-1, NaN, 5_000]) assert.equal(pageOfMembers(members, '', start).from, 0);
 });
+
+/** A cluster of four whose last member has just stalled, and the page of the first. */
+async function withStallingMember(): Promise<{ shop: Shop; handler: DiagnosticsHandler }> {
+  const shop = await Shop.of(4);
+  shop.node(4).runtime.pause(900);
+  await shop.sleep(2_000);
+  return { shop, handler: diagnostics(shop.node(1).db) };
+}
+
+slow('from one side of a split, the page names both sides and what it last knew of the other', async () => {
+  const { shop, handler } = await withStallingMember();
+  const [first] = (await viewOf(shop, handler)).members.rows;
+  assert.deepEqual([first?.name, first?.state, first?.remark], ['d4', 'unwell', 'stalls']);
+  await shop.sleep(5_000);
+  shop.split(2);
+  await shop.sleep(300_000);
+  const { summary, findings, lastKnown, notes, states } = await viewOf(shop, handler);
+  assert.equal(summary, 'CUT OFF from 2 of 4 members for 4 min');
+  assert.match(findings.map(({ problem }) => problem).join('\n'), /^d1 d2 \| d3 d4 +the second group .* the cluster is split, unless.*$/);
+  assert.match(lastKnown[0]!.problem, /loop of d4 stalls/);
+  assert.ok(lastKnown[0]!.ageMs > 300_000);
+  assert.match(notes.join(), /d3, d4: out of reach/);
+  assert.deepEqual(states[0], { state: 'unreachable', count: 2 });
+  shop.split(2, 'mend');
+  await shop.sleep(100_000);
+  const cured = await viewOf(shop, handler);
+  assert.deepEqual([cured.verdict, cured.lastKnown, cured.notes], ['OK', [], []]);
+  await shop.close();
+});
+
+slow('a member that only others reach is checked through them', async () => {
+  const { shop, handler } = await withStallingMember();
+  shop.network.cut(shop.node(1).host, shop.node(4).host);
+  await viewOf(shop, handler);
+  const problems = (await viewOf(shop, handler)).findings.map(({ problem }) => problem).join('\n');
+  assert.match(problems, /d4 .* was checked through d[23][^]*loop of d4 stalls/);
+  await shop.close();
+});
+
+slow('members that crash together are no split, and members that are replaced in one are not forgotten', async () => {
+  const shop = await Shop.of(5);
+  const handler = diagnostics(shop.node(1).db);
+  for (const number of [4, 5]) await shop.kill(number);
+  await shop.sleep(60_000);
+  assert.equal((await viewOf(shop, handler)).summary, 'DEGRADED, 3 members, 2 problems');
+  for (const name of ['d4', 'd5']) await shop.run(['forget', name]);
+  shop.node(3).runtime.pause(200_000);
+  await shop.sleep(70_000);
+  await shop.add();
+  await shop.sleep(70_000);
+  assert.match((await viewOf(shop, handler)).notes.join(), /d3: replaced .* may still run/);
+  await shop.sleep(100_000);
+  await shop.close();
+});
+
+slow('members that may not be asked make the verdict unknown', async () => {
+  const shop = new Shop();
+  await shop.spawnDb();
+  for (let at = 0; at < 2; at += 1) await shop.settle((await shop.spawnDb()).db.join(['10.1.0.1']));
+  await shop.sleep(600_000);
+  const { summary } = await viewOf(shop, diagnostics(shop.node(1).db));
+  assert.equal(summary, 'UNKNOWN, 3 members, 2 not checked');
+  await shop.close();
+});

@@ -21,6 +21,8 @@ export interface CommandOptions {
   /** Standard input, if it differs from the files. */
   readonly piped?: string;
   readonly columns?: number;
+  /** How far the clock of the operator's machine is ahead. */
+  readonly aheadMs?: number;
 }
 
 /** A terminal or pipe that records its output. */
@@ -65,11 +67,13 @@ export async function runCommand(
   const { terminal, output, told } = recordingTerminal(args, options);
   const makeRuntime = (): ReturnType<typeof createMemoryRuntime> => {
     visits += 1;
-    return createMemoryRuntime({
+    const runtime = createMemoryRuntime({
       network: cluster.network,
       host: `10.9.${visits >> 8}.${visits & 255}`,
       seed: visits,
     });
+    runtime.setDateOffset(options.aheadMs ?? 0);
+    return runtime;
   };
   const exitCode = await settleFully(cluster, run(terminal, makeRuntime));
   return { exitCode, output: output(), told };

@@ -11,7 +11,7 @@ export const channels: Command = {
   summary: 'lists the channel messages that wait for each receiver',
   details: 'The exit code is 1 if a message has waited for 5 s or more.',
   run: async (context) => {
-    const survey = await (await context.session()).surveyor.survey();
+    const survey = await context.sight.survey();
     tellNotes(context.terminal, [...queryNotes(survey.members), ...versionNotes(survey)]);
     if (!answeredOf(survey).some(({ canAct }) => canAct)) {
       throw new Failure(EXIT.noAnswer, 'no member reports its channels');

@@ -13,9 +13,9 @@ export const exportTables: Command = {
   wordCount: [0, 2],
   details:
     'Each table is one snapshot from one member. Progress goes to standard error.\nExample: networkdb export > backup.jsonl',
-  run: async ({ session, options, terminal }) => {
+  run: async ({ session, sight, options, terminal }) => {
     const cluster = await session();
-    const survey = await surveyToAct(cluster, terminal);
+    const survey = await surveyToAct(sight);
     const [only, onlyTable] = options.words;
     const answered = answeredOf(survey);
     tellNotes(terminal, queryNotes(survey.members));

@@ -1,6 +1,7 @@
 import type { Command } from '../command.ts';
 import { EXIT, Failure } from '../failure.ts';
 import { askEntries, findOnNetwork, valueShown } from '../holders.ts';
+import { printJson } from '../output.ts';
 import type { Column } from '../columns.ts';
 import { tableText } from '../columns.ts';
 
@@ -9,10 +10,12 @@ export const get: Command = {
   summary: 'prints the value of a key, or the entries of a table',
   words: 'NETWORK TABLE [KEY]',
   wordCount: [2, 3],
-  run: async ({ session: connect, options, terminal }) => {
-    const session = await connect();
+  run: async (context) => {
+    const { options, terminal } = context;
+    const session = await context.session();
     const [network = '', table = '', key] = options.words;
     const holder = await findOnNetwork(session, network, table);
+    await context.sight.readsFrom(holder.name);
     const rows: Entry[] = [];
     let entries = 0;
     for await (const line of askEntries(session, holder, { network, table, key })) {
@@ -24,7 +27,7 @@ export const get: Command = {
       throw new Failure(EXIT.problem, `there is no ${what} in the table ${JSON.stringify(table)}`);
     }
     if (options.isJson) {
-      await terminal.write(`${JSON.stringify({ network, table, entries: rows }, null, 2)}\n`);
+      await printJson(context, { network, table, entries: rows });
     } else if (key === undefined) await terminal.write(tableText(COLUMNS, rows, terminal));
     else {
       const value = valueShown(rows[0]?.value);

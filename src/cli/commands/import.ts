@@ -26,11 +26,11 @@ export const importTables: Command = {
     text: 'accept values that are not JSON, in tables of JSON',
   },
   run: async (context) => {
-    const { options, terminal } = context;
+    const { options } = context;
     const isDryRun = options.flags['dry-run'] === true;
     const entries = await readFile(context);
     const cluster = await context.session();
-    const survey = await surveyToAct(cluster, terminal);
+    const survey = await surveyToAct(context.sight);
     const plans: Plan[] = [];
     for (const [network, saved] of groupBy(entries, (entry) => entry.network)) {
       const actor = new Actor(cluster, survey, network);

@@ -2,15 +2,16 @@ import type { Answered } from '../../survey/index.ts';
 import { answeredOf, queryNotes } from '../../survey/index.ts';
 import type { Command } from '../command.ts';
 import { EXIT, Failure } from '../failure.ts';
-import { tellNotes } from '../output.ts';
+import { printJson, tellNotes } from '../output.ts';
 import type { Column } from '../columns.ts';
 import { tableText } from '../columns.ts';
 
 /** `networkdb keys`: which keys each member has, by fingerprint. */
 export const keys: Command = {
   summary: 'lists the key fingerprints of each member',
-  run: async ({ session, options, terminal }) => {
-    const survey = await (await session()).surveyor.survey();
+  run: async (context) => {
+    const { options, terminal } = context;
+    const survey = await context.sight.survey();
     const rows = answeredOf(survey).map(describe);
     tellNotes(terminal, queryNotes(survey.members));
     if (rows.length === 0)
@@ -18,7 +19,7 @@ export const keys: Command = {
         EXIT.noAnswer,
         'no member reports its keys: only members that run networkdb can',
       );
-    if (options.isJson) await terminal.write(`${JSON.stringify({ members: rows }, null, 2)}\n`);
+    if (options.isJson) await printJson(context, { members: rows });
     else await terminal.write(tableText(COLUMNS, rows, terminal));
     const isSame =
       new Set(rows.map(({ encrypts, decrypts }) => `${encrypts ?? ''} ${decrypts.join()}`)).size ===

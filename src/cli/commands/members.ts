@@ -12,14 +12,13 @@ export const members: Command = {
   summary: 'lists the members and their health',
   details: 'A failed member is listed for a day, or until it returns or is forgotten.',
   run: async (context) => {
-    const survey = await (await context.session()).surveyor.survey();
+    const survey = await context.sight.survey();
     const rows = describe(survey);
     const isSplit = survey.groups.length > 1;
     const extras = EXTRAS.filter(({ cell }) => rows.some((row) => cell(row) !== null));
     const columns = [...COLUMNS.toSpliced(3, 0, ...(isSplit ? [GROUP] : [])), ...extras];
     await printRows(context, { name: 'members', columns, ifNone: 'no members' }, rows);
-    const notes = isSplit ? [`the cluster is split in ${survey.groups.length} groups`] : [];
-    tellNotes(context.terminal, [...notes, ...queryNotes(survey.members)]);
+    tellNotes(context.terminal, queryNotes(survey.members));
     return isSplit || rows.some(isAiling) ? EXIT.problem : EXIT.fine;
   },
 };

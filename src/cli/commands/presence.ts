@@ -21,8 +21,8 @@ export const presence: Command = {
 };
 
 async function listTopics(context: CommandContext, only: string | undefined): Promise<number> {
-  const { client, surveyor } = await context.session();
-  const survey = await surveyor.survey();
+  const { client } = await context.session();
+  const survey = await context.sight.survey('each counts its own users, and the highest count is shown');
   tellNotes(context.terminal, queryNotes(survey.members));
   if (answeredOf(survey).length === 0)
     throw new Failure(EXIT.noAnswer, 'no member answers queries');
@@ -43,6 +43,7 @@ async function listTopics(context: CommandContext, only: string | undefined): Pr
 async function listUsers(context: CommandContext, network: string, topic: string): Promise<number> {
   const session = await context.session();
   const holder = await findOnNetwork(session, network, PREFIX + topic);
+  await context.sight.readsFrom(holder.name);
   const users: User[] = [];
   const about = { network, table: PREFIX + topic, isWhole: true };
   for await (const { key, owner, value } of askEntries(session, holder, about)) {

@@ -2,7 +2,7 @@ import type { Pair } from '../../survey/index.ts';
 import { chooseForPaths, faultOf, queryNotes, testable, tryPaths } from '../../survey/index.ts';
 import type { Command } from '../command.ts';
 import { EXIT, Failure } from '../failure.ts';
-import { tellNotes, untestedNotes } from '../output.ts';
+import { printJson, tellNotes, untestedNotes } from '../output.ts';
 import type { Column } from '../columns.ts';
 import { tableText } from '../columns.ts';
 
@@ -11,9 +11,10 @@ export const reach: Command = {
   summary: 'tests pairs of members: UDP, TCP, round trip, largest packet',
   words: '[MEMBER ...]',
   wordCount: [0, 50],
-  run: async ({ session: connect, options, terminal }) => {
-    const { client, surveyor } = await connect();
-    const survey = await surveyor.survey();
+  run: async (context) => {
+    const { options, terminal } = context;
+    const { client } = await context.session();
+    const survey = await context.sight.survey();
     const { words } = options;
     const wanted = testable(survey).filter(({ name }) => words.includes(name));
     const unknown = words.find((word) => !wanted.some(({ name }) => name === word));
@@ -32,7 +33,7 @@ export const reach: Command = {
       .sort((a, b) => Number(a.fault === null) - Number(b.fault === null));
     const faults = rows.filter(({ fault }) => fault !== null).length;
     if (options.isJson) {
-      await terminal.write(`${JSON.stringify({ pairs: rows }, null, 2)}\n`);
+      await printJson(context, { pairs: rows });
     } else {
       const shown = rows.slice(0, Math.max(faults, MOST_FINE_ROWS));
       if (shown.length > 0) await terminal.write(tableText(COLUMNS, shown, terminal));

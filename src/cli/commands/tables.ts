@@ -13,7 +13,7 @@ export const tables: Command = {
   run: async (context) => {
     const session = await context.session();
     holdersOf(session);
-    const survey = await session.surveyor.survey();
+    const survey = await context.sight.survey();
     const [counts, differences] = await Promise.all([
       countTables(session.client, answeredOf(survey)),
       findDifferences(session.client, survey),
@@ -36,8 +36,7 @@ export const tables: Command = {
       );
     }
     const isSplit = survey.groups.length > 1;
-    const split = isSplit ? [`the cluster is split in ${survey.groups.length} groups`] : [];
-    tellNotes(context.terminal, [...failures, ...split, ...versionNotes(survey)]);
+    tellNotes(context.terminal, [...failures, ...versionNotes(survey)]);
     if (isUnanswered) return EXIT.noAnswer;
     return isSplit || differs || rows.some(({ missing }) => missing > 0) ? EXIT.problem : EXIT.fine;
   },

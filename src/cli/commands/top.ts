@@ -2,23 +2,25 @@ import type { Survey, Surveyed } from '../../survey/index.ts';
 import { entriesOf, isAiling, ratesOf } from '../../survey/index.ts';
 import type { Command } from '../command.ts';
 import { EXIT } from '../failure.ts';
+import { printJson } from '../output.ts';
 import type { Column } from '../columns.ts';
 import { tableText } from '../columns.ts';
 
 /** `networkdb top`: totals and the busiest members, refreshed every two seconds. Prints once in a pipe. */
 export const top: Command = {
   summary: 'shows totals and the busiest members, live',
-  run: async ({ session: connect, options, terminal }) => {
-    const session = await connect();
+  run: async (context) => {
+    const { options, sight, terminal } = context;
+    const session = await context.session();
     const isLive = terminal.columns !== null && !options.isJson;
-    let before = await session.surveyor.survey();
+    let before = await sight.survey();
     for (;;) {
       await session.client.pause(isLive ? EVERY_MS : SAMPLE_MS);
-      const survey = await session.surveyor.survey();
+      const survey = await sight.survey();
       const rows = describe(survey, before);
       before = survey;
       if (options.isJson) {
-        await terminal.write(`${JSON.stringify({ members: rows }, null, 2)}\n`);
+        await printJson(context, { members: rows });
       } else {
         const width = Math.min(terminal.columns ?? MAX_COLUMNS, MAX_COLUMNS);
         // Leave one line for the cursor.

@@ -41,7 +41,7 @@ function holderFor(session: Cluster, { network, table }: Scope): Promise<Holder>
 async function follow(
   context: CommandContext,
   { client }: Cluster,
-  { via }: Holder,
+  { name, via }: Holder,
   about: Scope,
 ): Promise<void> {
   const over = new AbortController();
@@ -62,7 +62,15 @@ async function follow(
     }
     over.abort();
   };
-  guard().catch(() => over.abort());
+  // A member that has stopped is the guard's business.
+  const lookForSplit = (): Promise<void> => context.sight.readsFrom(name).catch(() => undefined);
+  const keepLooking = async (): Promise<void> => {
+    for (await client.pause(GLANCE_MS); !over.signal.aborted; await client.pause(GLANCE_MS)) {
+      await lookForSplit();
+    }
+  };
+  await lookForSplit();
+  for (const task of [guard, keepLooking]) task().catch(() => over.abort());
   try {
     const changes = client.ask(via, { ask: 'watch', ...about }, null, { signal: over.signal });
     for await (const line of changes) await print(context, line);
@@ -91,8 +99,8 @@ async function nextHolder(cluster: Cluster, scope: Scope, former: string): Promi
   throw new Failure(EXIT.noAnswer, `${former} has ended the watch, and no other member takes it`);
 }
 
-function print({ options, terminal }: CommandContext, line: AnswerLine): Promise<void> {
-  if (options.isJson) return terminal.write(`${JSON.stringify(line)}\n`);
+function print({ options, sight, terminal }: CommandContext, line: AnswerLine): Promise<void> {
+  if (options.isJson) return terminal.write(`${JSON.stringify(sight.marked(line))}\n`);
   const { change, network, table, key, owner, value } = line;
   const place = [network, table, key].map((name) => printable(textOf(name))).join(' ');
   const mark = MARKS.get(change) ?? '?';
@@ -118,3 +126,4 @@ const CHECK_MS = 3_000;
 const MAX_MISSES = 2;
 const RETRY_MS = 250;
 const SEARCH_MS = 30_000;
+const GLANCE_MS = 10_000;

@@ -19,8 +19,8 @@ import { TONES, Verdict } from './verdict.tsx';
  */
 
 function App(): JSX.Element {
-  const [choice, choose] = useState<MemberChoice>({ filter: '', from: 0 });
-  const query = new URLSearchParams({ filter: choice.filter, from: String(choice.from) });
+  const [choice, choose] = useState<MemberChoice>({ filter: '', state: '', from: 0 });
+  const query = new URLSearchParams({ ...choice, from: String(choice.from) });
   const polled = usePolled<ViewAnswer>(`view.json?${query.toString()}`, (data) =>
     data?.view === null ? 300 : 1_000,
   );
@@ -62,7 +62,7 @@ function App(): JSX.Element {
       ) : (
         <main class={error === null ? '' : 'stale'}>
           <Verdict view={view} />
-          <Members members={view.members} choice={choice} choose={choose} />
+          <Members members={view.members} states={view.states} choice={choice} choose={choose} />
           <div class="pair">
             <Reach reach={view.reach} />
             <Charts history={view.history} />

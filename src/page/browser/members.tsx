@@ -7,26 +7,44 @@ import { Badge, count, Pager, Rows, Search, Section, time } from './parts.tsx';
 /** The page of members that the viewer wants. */
 export interface MemberChoice {
   readonly filter: string;
+  /** Empty for all. */
+  readonly state: string;
   readonly from: number;
 }
 
 export function Members(props: {
   members: View['members'];
+  states: View['states'];
   choice: MemberChoice;
   choose: (choice: MemberChoice) => void;
 }): JSX.Element {
   const { total, from, size, rows } = props.members;
-  const { filter } = props.choice;
-  const goTo = (start: number) => (): void => props.choose({ filter, from: Math.max(0, start) });
+  const { choice, states } = props;
+  const goTo = (start: number) => (): void => props.choose({ ...choice, from: Math.max(0, start) });
   const search = (
     <Search
       label="Filter by name, host, tag or state"
-      value={filter}
-      onChange={(text) => props.choose({ filter: text, from: 0 })}
+      value={choice.filter}
+      onChange={(text) => props.choose({ ...choice, filter: text, from: 0 })}
     />
+  );
+  const button = (state: string, tone: Tone, members: number): JSX.Element => (
+    <button
+      key={state}
+      type="button"
+      class={tone}
+      aria-pressed={choice.state === state}
+      onClick={() => props.choose({ ...choice, state, from: 0 })}
+    >
+      <strong>{count(members)}</strong> {state || 'in all'}
+    </button>
   );
   return (
     <Section id="members" title="Members" aside={search}>
+      <div class="states" role="group" aria-label="Show members by state">
+        {button('', 'plain', states.reduce((sum, one) => sum + one.count, 0))}
+        {states.map((one) => button(one.state, TONES[one.state], one.count))}
+      </div>
       <Rows columns={COLUMNS} rows={rows} ifNone="No member matches." />
       <Pager
         text={`${count(from + 1)}–${count(from + rows.length)} of ${count(total)}`}
@@ -40,8 +58,10 @@ export function Members(props: {
 const TONES: Readonly<Record<ViewMember['state'], Tone>> = {
   failed: 'bad',
   'cut off': 'bad',
+  unreachable: 'bad',
   suspect: 'warn',
   silent: 'warn',
+  unwell: 'warn',
   draining: 'plain',
   alive: 'good',
   replaced: 'plain',

@@ -1,22 +1,25 @@
 import type { JSX } from 'preact';
 
+import { duration } from '../../runtime/text.ts';
 import type { View } from '../view.ts';
 import type { Tone } from './parts.tsx';
 
 export const TONES: Readonly<Record<View['verdict'], Tone>> = {
   OK: 'good',
+  UNKNOWN: 'plain',
   DEGRADED: 'warn',
+  'CUT OFF': 'bad',
   SPLIT: 'bad',
 };
 
 /** The verdict, the findings with their fixes, and what is cured. */
 export function Verdict({ view }: { view: View }): JSX.Element {
-  const { verdict, summary, findings, cured, notes, agents } = view;
+  const { verdict, summary, findings, lastKnown, cured, notes, agents } = view;
   return (
     <section id="verdict" class={`verdict ${TONES[verdict]}`} aria-label="Verdict">
       <h2>
         <span class="sign" aria-hidden="true">
-          {verdict === 'OK' ? '✓' : '!'}
+          {verdict === 'OK' ? '✓' : verdict === 'UNKNOWN' ? '?' : '!'}
         </span>
         <span>
           {summary}
@@ -29,6 +32,16 @@ export function Verdict({ view }: { view: View }): JSX.Element {
             <li>
               <p>{problem.replace(/ {4}/, ': ')}</p>
               <p class="dim">Fix: {fix}</p>
+            </li>
+          ))}
+        </ul>
+      )}
+      {lastKnown.length > 0 && (
+        <ul class="findings past">
+          {lastKnown.map(({ problem, ageMs }) => (
+            <li>
+              <p>{problem}</p>
+              <p class="dim">Last known, {duration(ageMs)} ago. That member no longer answers.</p>
             </li>
           ))}
         </ul>

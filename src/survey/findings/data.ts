@@ -42,6 +42,7 @@ export function findSlowReaders(survey: Survey): Finding[] {
     const senders = named(backlogs.map(({ from }) => from));
     return {
       code: 'reader',
+      member: to,
       problem: `${to} reads the channel ${network}/${channel} too slowly: ${kilobytes} KB have waited up to ${duration(waitedMs)} at ${senders}`,
       fix: 'make the loop that reads the channel faster, or hand its work to a queue; check the connection if the loop is idle',
     };

@@ -4,6 +4,8 @@ export interface Finding {
   readonly code: string;
   readonly problem: string;
   readonly fix: string;
+  /** The member whose reader, limit, file or event loop it is. */
+  readonly member?: string;
   /** Whether the problem is over. */
   readonly isCured?: boolean;
 }

@@ -21,7 +21,7 @@ export function findStalls(members: readonly Answered[]): Finding[] {
     const loop = `the event loop of ${name}`;
     if (longestMs >= LONG_STALL_MS || share >= STALLED_SHARE) {
       const part = lastMinute === null ? '' : `, ${Math.ceil(100 * share)} % of the last minute`;
-      return { code: 'stall', problem: `${loop} stalls: up to ${duration(longestMs)}${part}`, fix };
+      return { code: 'stall', member: name, problem: `${loop} stalls: up to ${duration(longestMs)}${part}`, fix };
     }
     if (lastLong === null || lastLong.agoMs >= RECENT_MS) return [];
     const problem = `${loop} stalled for ${duration(lastLong.stallMs)}, ${duration(lastLong.agoMs)} ago`;
@@ -67,6 +67,7 @@ export function findFullLimits(members: readonly Answered[]): Finding[] {
       .filter(({ used, allowed }) => used >= NEAR_LIMIT * allowed)
       .map(({ limit, used, allowed }) => ({
         code: 'limit',
+        member: name,
         problem: `${name} has used ${used} of ${allowed} of limits.${limit}`,
         fix: `raise limits.${limit} on all members, or find the member that causes the load; docs/limits.md says what happens at the limit`,
       })),
@@ -81,7 +82,7 @@ export function findUnwritable(members: readonly Answered[]): Finding[] {
     status.files.flatMap(({ path, error, sinceMs }): Finding | [] => {
       if (error !== null) {
         const problem = `${name} has been unable to write ${path} for ${duration(sinceMs)}: ${error}`;
-        return { code: 'file', problem, fix };
+        return { code: 'file', member: name, problem, fix };
       }
       const problem = `${name} could not write ${path} until ${duration(sinceMs)} ago`;
       return sinceMs < RECENT_MS ? { code: 'file', problem, fix, isCured: true } : [];

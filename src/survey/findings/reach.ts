@@ -3,7 +3,7 @@ import { counted, groupBy, MAX_NAMED, named } from '../asking.ts';
 import type { Pair, PairFault } from '../paths.ts';
 import { faultOf } from '../paths.ts';
 import type { Survey, Surveyed } from '../surveyed.ts';
-import { answeredOf, groupNumbers, isPresent, NOT_ASKED } from '../surveyed.ts';
+import { answeredOf, groupNumbers, isOutOfReach, isPresent, NOT_ASKED } from '../surveyed.ts';
 import type { Finding } from './finding.ts';
 import { RECENT_MS } from './finding.ts';
 
@@ -37,44 +37,45 @@ export function splitAgeMs({ members, groups }: Survey): number | null {
   return ages.length === 0 ? null : ages.reduce((a, b) => Math.max(a, b));
 }
 
-/** Members that all fell silent at about the same time. From inside one group, a split looks like that. */
-export function findSilentGroup(survey: Survey): Finding[] {
-  const silent = silentTogether(survey);
-  if (silent[0] === undefined) return [];
-  const names = named(
-    silent.map(({ name }) => name),
-    ' ',
-  );
+/** A split as it looks from one side. Nothing on that side can tell it from machines that are down. */
+export function findCutOff(survey: Survey): Finding[] {
+  const { members, agoMs } = cutOffOf(survey);
+  if (members.length === 0) return [];
+  const far = named(members.map(({ name }) => name), ' ');
+  const near = named(survey.groups.flat(), ' ');
+  const [fell, their] = members.length === 1 ? ['went silent', 'its machine is'] : ['went silent together', 'their machines are'];
   return [
     {
-      code: 'failed',
-      problem: `${names} fell silent together ${duration(silent[0].failedAgoMs ?? 0)} ago: their machines are down, or the cluster is split and they run on`,
-      fix: 'check the network to them, and run networkdb status from a machine that reaches both sides; if they are gone for good, use networkdb forget',
+      code: 'cut-off',
+      problem: `${near} | ${far}    the second group ${fell} ${duration(agoMs)} ago, so the cluster is split, unless ${their} down or frozen`,
+      fix: 'check the network, since a crashed process would refuse connections; run networkdb status from a machine that reaches both sides; if they are gone for good, use networkdb forget',
     },
   ];
 }
 
-function silentTogether({ members }: Survey): readonly Surveyed[] {
-  const silent = members.filter(
-    (one) => one.state === 'dead' && !one.isRunning && !one.isPortClosed && !one.isReplaced,
-  );
-  const latestMs = silent.reduce(
-    (least, one) => Math.min(least, one.failedAgoMs ?? Infinity),
-    Infinity,
-  );
-  const together = silent.filter(
-    ({ failedAgoMs }) => failedAgoMs !== null && failedAgoMs - latestMs < TOGETHER_MS,
-  );
-  return together.length > 1 ? together : [];
+/**
+ * The members beyond a split that this machine cannot see across: those out of reach, if several failed at about
+ * the same time, or if they are as many as the rest.
+ */
+export function cutOffOf({ members, groups }: Survey): { members: readonly Surveyed[]; agoMs: number } {
+  const ageOf = ({ failedAgoMs }: Surveyed): number => failedAgoMs ?? 0;
+  const silent = members
+    .filter((one) => isOutOfReach(one) && one.failedAgoMs !== null)
+    .sort((a, b) => ageOf(a) - ageOf(b));
+  const isNear = (one: Surveyed, other: Surveyed | undefined): boolean =>
+    other !== undefined && Math.abs(ageOf(one) - ageOf(other)) < TOGETHER_MS;
+  const isHalf = silent.length >= groups.flat().length;
+  const far = silent.filter((one, at) => isHalf || isNear(one, silent[at - 1]) || isNear(one, silent[at + 1]));
+  return {
+    members: far.toSorted((a, b) => (a.name < b.name ? -1 : 1)),
+    agoMs: far.at(-1)?.failedAgoMs ?? 0,
+  };
 }
 
 /** Dead members. One that runs in another group is part of the split. */
 export function findFailed(survey: Survey): Finding[] {
-  const isSplit = survey.groups.length > 1;
-  const dead = survey.members.filter(
-    ({ state, isRunning }) => state === 'dead' && !(isRunning && isSplit),
-  );
-  const together = new Set(silentTogether(survey));
+  const dead = survey.members.filter(({ state }) => state === 'dead');
+  const together = new Set(cutOffOf(survey).members);
   const open = dead.filter((one) => !one.isReplaced && !together.has(one));
   const replaced = dead.filter((one) => one.isReplaced && (one.failedAgoMs ?? 0) < RECENT_MS);
   const findings = open.slice(0, MAX_NAMED).map(describeFailed);
@@ -91,7 +92,7 @@ export function findFailed(survey: Survey): Finding[] {
 }
 
 function describeFailed(member: Surveyed): Finding {
-  const { isRunning, isPortClosed, failedAgoMs } = member;
+  const { isRunning, absence, failedAgoMs } = member;
   if (isRunning) {
     return {
       code: 'failed',
@@ -100,12 +101,7 @@ function describeFailed(member: Surveyed): Finding {
     };
   }
   const since = failedAgoMs === null ? '' : ` for ${duration(failedAgoMs)}`;
-  const sign = isPortClosed
-    ? 'nobody listens there'
-    : 'neither the members nor this machine get an answer';
-  const start = isPortClosed
-    ? 'start it again'
-    : 'start its machine, or resume a stopped process (kill -CONT)';
+  const [sign, start] = ABSENCES[absence ?? 'silent'];
   return {
     code: 'failed',
     problem: `${placeOf(member)} is dead${since}: ${sign}`,
@@ -128,6 +124,13 @@ export function findUnanswered({ members }: Survey): Finding[] {
       );
     }
     if (queryError === null) return [];
+    const through = member.hearsay?.through ?? null;
+    if (through !== null) {
+      return found(
+        `does not answer this machine, but runs: it was checked through ${through}`,
+        'allow inbound UDP and TCP on that port from this machine',
+      );
+    }
     if (queryError.includes('in time') && roundTripMs === null) {
       return found(
         'accepts connections but does not answer: its process is stopped, or its event loop is blocked',
@@ -194,6 +197,15 @@ function isAcross(groups: ReadonlyMap<string, number>, a: string, b: string): bo
 function placeOf({ name, address }: Surveyed): string {
   return `${name} at ${formatAddress(address)}`;
 }
+
+const ABSENCES = {
+  closed: ['nobody listens there', 'start it again, or remove a firewall rule that rejects connections to it'],
+  foreign: ['the process there has another key or label', 'give it the key and label of the cluster'],
+  silent: [
+    'neither the members nor this machine get an answer, so its machine is down or cut off, or its event loop is blocked',
+    'start its machine, look for an endless loop, or resume a stopped process (kill -CONT)',
+  ],
+} as const;
 
 const TOGETHER_MS = 60_000;
 

@@ -25,57 +25,21 @@ export interface MemberList {
   readonly nodes: readonly ListedNode[];
 }
 
-/** Surveys a cluster, once or again and again. If its seeds are gone, it turns to the members that it has seen. */
-export class Surveyor {
-  readonly client: MemberQueries;
-  readonly #seeds: () => readonly Address[];
-  #former: readonly Address[] = [];
-
-  /** @param known - a list that the caller has fetched already */
-  constructor(
-    client: MemberQueries,
-    seeds: () => readonly Address[],
-    known: readonly ListedNode[] = [],
-  ) {
-    this.#remember(known);
-    this.client = client;
-    this.#seeds = seeds;
-  }
-
-  /** Asks all seeds and all members. @throws GossipError if nobody answers */
-  async survey(): Promise<Survey> {
-    const { lists, silentSeeds } = await this.lists();
-    const found = await new Search(this.client, lists).run();
-    return { ...found, silentSeeds };
-  }
-
-  /** The lists of the seeds that answer, in their order. @throws GossipError if nobody answers */
-  async lists(): Promise<{ lists: readonly MemberList[]; silentSeeds: readonly SilentSeed[] }> {
-    const results = await this.#fetch(this.#seeds());
-    const silentSeeds = results.filter((result) => 'message' in result);
-    let lists = results.filter((result) => 'nodes' in result);
-    if (lists.length === 0) {
-      lists = (await this.#fetch(this.#former)).filter((result) => 'nodes' in result);
-    }
-    if (lists[0] === undefined) {
-      const why = silentSeeds.slice(0, 5).map(({ message }) => message);
-      throw new GossipError('ERR_REMOTE', ['no member answers', ...why].join('\n'));
-    }
-    this.#remember(lists[0].nodes);
-    return { lists, silentSeeds };
-  }
-
-  #remember(nodes: readonly ListedNode[]): void {
-    const present = nodes.filter(isPresent).slice(0, MAX_FORMER);
-    this.#former = present.map(({ host, port }) => ({ host, port }));
-  }
-
-  #fetch(addresses: readonly Address[]): Promise<(MemberList | SilentSeed)[]> {
-    return mapSome(addresses, WIDTH, (address) => fetchList(this.client, address));
-  }
+/**
+ * Surveys the cluster of these lists.
+ *
+ * @param isBrief - whether to ask only the seeds and the failed members, and trust the lists about all others
+ */
+export function search(
+  client: MemberQueries,
+  lists: readonly MemberList[],
+  isBrief: boolean,
+): Promise<Pick<Survey, 'members' | 'groups'>> {
+  return new Search(client, lists, isBrief).run();
 }
 
-async function fetchList(client: MemberQueries, from: Address): Promise<MemberList | SilentSeed> {
+/** Asks a member for its list. */
+export async function fetchList(client: MemberQueries, from: Address): Promise<MemberList | SilentSeed> {
   try {
     return { from, nodes: await client.members(from) };
   } catch (error) {
@@ -86,13 +50,14 @@ async function fetchList(client: MemberQueries, from: Address): Promise<MemberLi
 
 type Visit = Pick<
   Surveyed,
-  'via' | 'roundTripMs' | 'status' | 'queryError' | 'isRunning' | 'isPortClosed'
+  'via' | 'roundTripMs' | 'status' | 'queryError' | 'isRunning' | 'absence'
 >;
 
 /** One survey in progress. */
 class Search {
   readonly #client: MemberQueries;
   readonly #endsAt: number;
+  readonly #isBrief: boolean;
   readonly #lists: MemberList[] = [];
   readonly #nodes = new Map<string, ListedNode>();
   /** Names whose record is the first seed's. */
@@ -100,8 +65,9 @@ class Search {
   readonly #visits = new Map<string, Visit>();
   readonly #via = new Map<string, Address>();
 
-  constructor(client: MemberQueries, lists: readonly MemberList[]) {
+  constructor(client: MemberQueries, lists: readonly MemberList[], isBrief: boolean) {
     this.#client = client;
+    this.#isBrief = isBrief;
     this.#endsAt = client.now() + LIMIT_MS;
     for (const { nodes } of lists.slice(0, 1)) for (const node of nodes) this.#note(node);
     this.#fixed = new Set(this.#nodes.keys());
@@ -120,7 +86,12 @@ class Search {
       for (const list of lists) if ('nodes' in list) this.#addList(list);
     }
     const members = withFailures(this.#sorted().map((node) => this.#surveyed(node)));
-    return { members, groups: groupsOf(members, this.#lists) };
+    const groups = groupsOf(members, this.#lists);
+    const grouped = new Set(groups.length > 1 ? groups.flat() : []);
+    // Each side of a split holds the other dead, and the seed's side is no more right.
+    const judged = (one: Surveyed): Surveyed =>
+      one.state === 'dead' && grouped.has(one.name) ? { ...one, state: 'alive' } : one;
+    return { members: members.map(judged), groups };
   }
 
   #sorted(): ListedNode[] {
@@ -130,9 +101,14 @@ class Search {
   /** A member that was known only as failed is visited again once a list says what it can do. */
   #isDue(node: ListedNode): boolean {
     const visit = this.#visits.get(node.name);
-    if (visit === undefined) return true;
+    if (visit === undefined) return !this.#isTrusted(node);
     const wasAsked = visit.status !== null || visit.queryError !== null;
     return visit.isRunning && !wasAsked && traitsOf(node).canAnswer;
+  }
+
+  #isTrusted(node: ListedNode): boolean {
+    if (!this.#isBrief || !isPresent(node) || this.#via.has(node.name)) return false;
+    return !this.#lists.some(({ from }) => sameAddress(from, node));
   }
 
   #addList(list: MemberList): void {
@@ -172,8 +148,8 @@ class Search {
     if (status !== null) this.#via.set(status.member, from);
   }
 
-  async #status(at: Address): Promise<Status> {
-    return readStatus(await collect(this.#client.ask(at, { ask: 'status' }, STATUS_MS)));
+  async #status(at: Address, timeoutMs = STATUS_MS): Promise<Status> {
+    return readStatus(await collect(this.#client.ask(at, { ask: 'status' }, timeoutMs)));
   }
 
   async #visit(node: ListedNode): Promise<Visit> {
@@ -186,7 +162,7 @@ class Search {
     if (state === 'dead') {
       // This also checks the name: another process may have the address by now.
       const outcome = await this.#client.streamPing(peer, STREAM_PING_MS);
-      if (outcome !== 'answered') return { ...silent, isPortClosed: outcome === 'refused' };
+      if (outcome !== 'answered') return { ...silent, absence: outcome === 'refused' ? 'closed' : outcome };
     }
     // Take the faster of two pings: the first may be lost or delayed by our own work.
     const pings = [await this.#client.ping(peer, PING_MS), await this.#client.ping(peer, PING_MS)];
@@ -195,7 +171,7 @@ class Search {
     const pinged = { ...silent, roundTripMs, isRunning: state === 'dead' || times.length > 0 };
     if (!traitsOf(node).canAnswer) return pinged;
     try {
-      const status = await this.#status(via);
+      const status = await this.#status(via, roundTripMs === null ? UNPINGED_STATUS_MS : STATUS_MS);
       if (status.member === name) return { ...pinged, status, isRunning: !status.hasLeft };
       return { ...pinged, queryError: `its address now belongs to ${status.member}` };
     } catch (error) {
@@ -225,7 +201,7 @@ class Search {
   #surveyed(node: ListedNode): Surveyed {
     const { name, host, port, state, hostname, tags, isDraining } = node;
     const address = { host, port };
-    const visit = this.#visits.get(name) ?? { ...SILENT, via: address, queryError: NOT_ASKED };
+    const visit = this.#visits.get(name) ?? { ...SILENT, via: address, queryError: NOT_ASKED, isRunning: this.#isTrusted(node) };
     return {
       name,
       address,
@@ -235,6 +211,7 @@ class Search {
       isDraining,
       ...traitsOf(node),
       ...visit,
+      hearsay: null,
       failedAgoMs: null,
       isReplaced: false,
     };
@@ -291,7 +268,7 @@ const SILENT = {
   status: null,
   queryError: null,
   isRunning: false,
-  isPortClosed: false,
+  absence: null,
 } as const;
 /** Number of members asked at once. */
 const WIDTH = 128;
@@ -300,7 +277,8 @@ const LIMIT_MS = 10_000;
 const MAX_ROUNDS = 5;
 const MAX_LISTS_PER_ROUND = 32;
 const MAX_NODES = 100_000;
-const MAX_FORMER = 16;
 const STATUS_MS = 5_000;
+/** A member that has missed two pings is probably frozen. */
+const UNPINGED_STATUS_MS = 2_000;
 const STREAM_PING_MS = 1_000;
 const PING_MS = 500;

@@ -1,0 +1,54 @@
+import type { Terminal } from '../runtime/index.ts';
+import { printable } from '../runtime/index.ts';
+import type { Survey } from '../survey/index.ts';
+import { isOutOfReach, named } from '../survey/index.ts';
+import type { Cluster } from './connect.ts';
+
+/**
+ * What a command sees of the cluster. Commands survey through it, so that none shows one side of a split without
+ * saying so: in a note whenever that changes, and in the field `split` of its JSON.
+ */
+export class Sight {
+  readonly #session: () => Promise<Cluster>;
+  readonly #terminal: Terminal;
+  #split: 'certain' | 'possible' | null = null;
+  #told = '';
+
+  constructor(session: () => Promise<Cluster>, terminal: Terminal) {
+    this.#session = session;
+    this.#terminal = terminal;
+  }
+
+  /** Asks all members. @param effect - what a split means for this command */
+  async survey(effect = ''): Promise<Survey> {
+    return this.#note(await (await this.#session()).surveyor.survey(), effect);
+  }
+
+  /** Looks for a split, at the cost of a few queries, for a command that reads from one member. */
+  async readsFrom(member: string): Promise<void> {
+    const survey = await (await this.#session()).surveyor.glance();
+    this.#note(survey, `this is what ${member} sees`);
+  }
+
+  /** Adds the field `split` to a result, if there may be one. */
+  marked(result: object): object {
+    return this.#split === null ? result : { ...result, split: this.#split };
+  }
+
+  #note(survey: Survey, effect: string): Survey {
+    const silent = survey.members.filter(isOutOfReach).map(({ name }) => name);
+    const isSplit = survey.groups.length > 1;
+    this.#split = isSplit ? 'certain' : silent.length > 0 ? 'possible' : null;
+    const notes = [
+      isSplit && `the cluster is split in ${survey.groups.length} groups${effect && `: ${effect}`}`,
+      silent.length > 0 &&
+        `no answer from ${named(silent)}: if the cluster is split, this command sees one side only`,
+    ].filter((note) => note !== false);
+    if (notes.join() !== this.#told) {
+      for (const note of notes.length > 0 ? notes : ['there is no sign of a split any more'])
+        this.#terminal.tell(`note: ${printable(note)}`);
+    }
+    this.#told = notes.join();
+    return survey;
+  }
+}

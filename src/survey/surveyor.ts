@@ -1,0 +1,97 @@
+import type { ListedNode, MemberQueries } from '../memberlist/index.ts';
+import type { Address } from '../runtime/index.ts';
+import { GossipError } from '../runtime/index.ts';
+import { HearsayBook } from './hearsay.ts';
+import type { MemberList } from './search.ts';
+import { fetchList, search } from './search.ts';
+import type { SilentSeed, Survey } from './surveyed.ts';
+import { isPresent } from './surveyed.ts';
+
+/** Surveys a cluster, once or again and again. If its seeds are gone, it turns to the members that it has seen. */
+export class Surveyor {
+  readonly client: MemberQueries;
+  readonly #seeds: () => readonly Address[];
+  readonly #hearsay: HearsayBook;
+  #former: readonly Address[] = [];
+
+  /** @param known - a list that the caller has fetched already */
+  constructor(
+    client: MemberQueries,
+    seeds: () => readonly Address[],
+    known: readonly ListedNode[] = [],
+  ) {
+    this.#remember(known);
+    this.client = client;
+    this.#seeds = seeds;
+    this.#hearsay = new HearsayBook(client);
+  }
+
+  /** Asks all seeds and all members. @throws GossipError if nobody answers */
+  async survey(): Promise<Survey> {
+    const { lists, all } = await this.lists();
+    const found = await search(this.client, lists, false);
+    const results = await all;
+    const whole = results.filter((result) => 'nodes' in result);
+    // A slow seed may be the only way to another group.
+    const latest = whole.length > lists.length ? await search(this.client, whole, false) : found;
+    return { ...latest, silentSeeds: results.filter((result) => 'message' in result) };
+  }
+
+  /** Surveys, and adds what can be learned of the members that did not answer. @throws as {@link survey} */
+  async inquire(): Promise<Survey> {
+    return this.#hearsay.complete(await this.survey());
+  }
+
+  /** Asks only the seeds and the members that they have lost, which is enough to find a split. @throws as {@link survey} */
+  async glance(): Promise<Survey> {
+    const { lists } = await this.lists();
+    return { ...(await search(this.client, lists, true)), silentSeeds: [] };
+  }
+
+  /**
+   * Asks all seeds together.
+   *
+   * @returns the lists that have come a second after the first, in the order of the seeds, and all outcomes
+   * @throws GossipError if nobody answers
+   */
+  async lists(): Promise<Fetched> {
+    const { lists: given, all } = await this.#fetch(this.#seeds());
+    const { lists } = given.length > 0 ? { lists: given } : await this.#fetch(this.#former);
+    if (lists[0] === undefined) {
+      const why = (await all).flatMap((result) => ('message' in result ? result.message : []));
+      throw new GossipError('ERR_REMOTE', ['no member answers', ...why.slice(0, 5)].join('\n'));
+    }
+    this.#remember(lists[0].nodes);
+    return { lists, all };
+  }
+
+  #remember(nodes: readonly ListedNode[]): void {
+    const present = nodes.filter(isPresent).slice(0, MAX_FORMER);
+    this.#former = present.map(({ host, port }) => ({ host, port }));
+  }
+
+  async #fetch(addresses: readonly Address[]): Promise<Fetched> {
+    const lists: (MemberList | undefined)[] = [];
+    let goOn = (): void => undefined;
+    let grace: Promise<void> | undefined;
+    const all = Promise.all(
+      addresses.map(async (address, at) => {
+        const result = await fetchList(this.client, address);
+        if ('message' in result) return result;
+        lists[at] = result;
+        if (addresses.length > 1) grace ??= this.client.pause(GRACE_MS).then(goOn, goOn);
+        return result;
+      }),
+    );
+    await Promise.race([all, new Promise<void>((resolve) => (goOn = resolve))]);
+    return { lists: lists.filter((list) => list !== undefined), all };
+  }
+}
+
+interface Fetched {
+  readonly lists: readonly MemberList[];
+  readonly all: Promise<readonly (MemberList | SilentSeed)[]>;
+}
+
+const MAX_FORMER = 16;
+const GRACE_MS = 1_000;
