@@ -16,7 +16,9 @@ export async function firstOf<T>(
     const start = (count: number): void => {
       for (const attempt of waiting.splice(0, count)) {
         running += 1;
-        attempt().finally(() => headStart.cancel()).then(onResult, reject);
+        attempt()
+          .finally(() => headStart.cancel())
+          .then(onResult, reject);
       }
       if (running > 0) return;
       headStart.cancel();

@@ -2,11 +2,7 @@ import type { WireName } from '../codec/index.ts';
 import { WIRE_NAMES, wireKeyLengths } from '../codec/index.ts';
 import { env } from '../discovery/index.ts';
 import type { JoinTarget, ListedNode, QueryClient, RuntimeOptions } from '../memberlist/index.ts';
-import {
-  parseJoinTarget,
-  resolveJoinTarget,
-  resolvePorts,
-} from '../memberlist/index.ts';
+import { parseJoinTarget, resolveJoinTarget, resolvePorts } from '../memberlist/index.ts';
 import type { Address, Terminal } from '../runtime/index.ts';
 import { formatAddress, GossipError } from '../runtime/index.ts';
 import { nodeEnvironment } from '../runtime/node/index.ts';
@@ -60,7 +56,10 @@ export async function connect(
     addressesOf(target, ports.resolver, failures).catch(() => []),
   );
   const all = (await Promise.all(resolving)).flat();
-  const seeds = [...new Map(all.map((seed) => [formatAddress(seed), seed])).values()].slice(0, MAX_SEEDS);
+  const seeds = [...new Map(all.map((seed) => [formatAddress(seed), seed])).values()].slice(
+    0,
+    MAX_SEEDS,
+  );
   const clients = new Clients(makeRuntime);
   const reasons = seeds.map((): string[] => []);
   const attempts = seeds.map((seed, at) => async () => {

@@ -76,7 +76,12 @@ export async function run(terminal: Terminal, makeRuntime?: MakeRuntime): Promis
     }
     const command = commandOf(options);
     const open = (): Promise<Cluster> => (session ??= connect(options, terminal, makeRuntime));
-    return await command.run({ options, terminal, session: open, sight: new Sight(open, terminal) });
+    return await command.run({
+      options,
+      terminal,
+      session: open,
+      sight: new Sight(open, terminal),
+    });
   } catch (error) {
     if (!(error instanceof Failure) && !(error instanceof GossipError)) throw error;
     for (const line of error.message.split('\n')) terminal.tell(`networkdb: ${printable(line)}`);

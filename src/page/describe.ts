@@ -1,7 +1,15 @@
 import { duration, formatAddress } from '../runtime/index.ts';
 import type { Finding, Survey, Surveyed } from '../survey/index.ts';
 import { accusersOf, answeredOf, backlogsOf, chooseForPaths, diagnose } from '../survey/index.ts';
-import { cutOffOf, faultOf, groupBy, groupNumbers, isStuck, named, tasksOf } from '../survey/index.ts';
+import {
+  cutOffOf,
+  faultOf,
+  groupBy,
+  groupNumbers,
+  isStuck,
+  named,
+  tasksOf,
+} from '../survey/index.ts';
 import type { Observation } from './monitor.ts';
 import { MAX_PROBED } from './monitor.ts';
 import type { View, ViewMember, ViewReach, ViewTable } from './view.ts';
@@ -32,7 +40,10 @@ export function describe(
     showsValues,
     agents: gateways.length === 0 ? null : gateways.reduce((sum, count) => sum + count),
     members,
-    states: [...groupBy(members, ({ state }) => state)].map(([state, { length }]) => ({ state, count: length })),
+    states: [...groupBy(members, ({ state }) => state)].map(([state, { length }]) => ({
+      state,
+      count: length,
+    })),
     reach: reachOf(observation),
     history: observation.history.map(({ at: then, ...sample }) => ({
       agoMs: Math.round(at - then),
@@ -61,8 +72,10 @@ export function pageOfMembers(
   only = '',
 ): View['members'] {
   const wanted = filter.trim().toLowerCase();
-  const found = members.filter(({ name, state, address, hostname, tags, version }) =>
-    (only === '' || only === state) && [name, state, address, hostname, ...tags, version].join('\n').toLowerCase().includes(wanted),
+  const found = members.filter(
+    ({ name, state, address, hostname, tags, version }) =>
+      (only === '' || only === state) &&
+      [name, state, address, hostname, ...tags, version].join('\n').toLowerCase().includes(wanted),
   );
   const from = start > 0 && start < found.length ? Math.floor(start) : 0;
   return {
@@ -140,7 +153,9 @@ function reachOf({ survey, tests }: Observation): ViewReach {
   });
   // The members call those that they have lost again and again, and would list them if one call got through.
   const lost = nodes.flatMap((near, a) =>
-    nodes.flatMap(({ name }, b) => (near.group > 0 && far.has(name) ? { a, b, fault: 'no path' } : [])),
+    nodes.flatMap(({ name }, b) =>
+      near.group > 0 && far.has(name) ? { a, b, fault: 'no path' } : [],
+    ),
   );
   return { nodes, paths: [...paths, ...lost] };
 }

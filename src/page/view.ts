@@ -13,7 +13,16 @@ export interface ViewFinding {
 export interface ViewMember {
   readonly name: string;
   readonly state:
-    'failed' | 'cut off' | 'unreachable' | 'suspect' | 'silent' | 'unwell' | 'replaced' | 'draining' | 'alive' | 'left';
+    | 'failed'
+    | 'cut off'
+    | 'unreachable'
+    | 'suspect'
+    | 'silent'
+    | 'unwell'
+    | 'replaced'
+    | 'draining'
+    | 'alive'
+    | 'left';
   /** Its problems, its group in a split, its accusers, or the age of its failure. */
   readonly remark: string;
   readonly address: string;

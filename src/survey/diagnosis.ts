@@ -79,7 +79,12 @@ export function diagnose(
   const select = (wantsCured: boolean): Finding[] =>
     all
       .flatMap((kind) => shortened(kind.filter(({ isCured = false }) => isCured === wantsCured)))
-      .map(({ code, member, problem, fix }) => ({ code, ...(member === undefined ? {} : { member }), problem, fix }));
+      .map(({ code, member, problem, fix }) => ({
+        code,
+        ...(member === undefined ? {} : { member }),
+        problem,
+        fix,
+      }));
   const findings = select(false);
   const networks = new Set(
     members.flatMap(({ status }) => status.networks.map((on) => on.network)),

@@ -39,7 +39,10 @@ export function search(
 }
 
 /** Asks a member for its list. */
-export async function fetchList(client: MemberQueries, from: Address): Promise<MemberList | SilentSeed> {
+export async function fetchList(
+  client: MemberQueries,
+  from: Address,
+): Promise<MemberList | SilentSeed> {
   try {
     return { from, nodes: await client.members(from) };
   } catch (error) {
@@ -162,7 +165,8 @@ class Search {
     if (state === 'dead') {
       // This also checks the name: another process may have the address by now.
       const outcome = await this.#client.streamPing(peer, STREAM_PING_MS);
-      if (outcome !== 'answered') return { ...silent, absence: outcome === 'refused' ? 'closed' : outcome };
+      if (outcome !== 'answered')
+        return { ...silent, absence: outcome === 'refused' ? 'closed' : outcome };
     }
     // Take the faster of two pings: the first may be lost or delayed by our own work.
     const pings = [await this.#client.ping(peer, PING_MS), await this.#client.ping(peer, PING_MS)];
@@ -201,7 +205,12 @@ class Search {
   #surveyed(node: ListedNode): Surveyed {
     const { name, host, port, state, hostname, tags, isDraining } = node;
     const address = { host, port };
-    const visit = this.#visits.get(name) ?? { ...SILENT, via: address, queryError: NOT_ASKED, isRunning: this.#isTrusted(node) };
+    const visit = this.#visits.get(name) ?? {
+      ...SILENT,
+      via: address,
+      queryError: NOT_ASKED,
+      isRunning: this.#isTrusted(node),
+    };
     return {
       name,
       address,

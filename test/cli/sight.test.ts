@@ -21,11 +21,23 @@ test('every command that reads says that the cluster is split, and all call both
     output: '"old"\n',
     told: ['note: the cluster is split in 2 groups: this is what d1 sees'],
   });
-  for (const line of ['members', 'top', 'get shop flags', 'presence', 'presence shop room', 'cron', 'channels', 'keys', 'events', 'tables']) {
+  for (const line of [
+    'members',
+    'top',
+    'get shop flags',
+    'presence',
+    'presence shop room',
+    'cron',
+    'channels',
+    'keys',
+    'events',
+    'tables',
+  ]) {
     const { output, told } = await shop.run([...line.split(' '), '--json']);
     assert.match(output, /"split": ?"certain"/, line);
     assert.equal(told.filter((note) => note.includes('is split')).length, 1, line);
-    if (line === 'members' || line === 'top') assert.equal(output.match(/"state": "alive"/g)?.length, 4, line);
+    if (line === 'members' || line === 'top')
+      assert.equal(output.match(/"state": "alive"/g)?.length, 4, line);
   }
   await shop.close();
 });
@@ -65,7 +77,14 @@ test('a frozen first seed is not waited for', async () => {
   shop.flags(2).set('checkout', 'old');
   shop.node(1).runtime.pause(20_000);
   const began = shop.clock.now();
-  const { output } = await shop.run(['get', 'shop', 'flags', 'checkout', '--seed', '10.1.0.1,10.1.0.2']);
+  const { output } = await shop.run([
+    'get',
+    'shop',
+    'flags',
+    'checkout',
+    '--seed',
+    '10.1.0.1,10.1.0.2',
+  ]);
   assert.equal(output, '"old"\n');
   assert.ok(shop.clock.now() - began < 2_000, `${shop.clock.now() - began} ms`);
   await shop.sleep(20_000);

@@ -153,7 +153,10 @@ void test('in Chromium, the page follows a cluster through a split and back', as
   await call('Page.navigate', { url: `${origin}/inside/` });
   await shows('#tables', /Entries are hidden/);
   shop.split(3);
-  await shows('#verdict', /CUT OFF from 4 of 7 .* api-4 api-5 api-6 api-8: .* the cluster is split/);
+  await shows(
+    '#verdict',
+    /CUT OFF from 4 of 7 .* api-4 api-5 api-6 api-8: .* the cluster is split/,
+  );
   await photograph('inside', 1200, 'light');
   await shop.kill(1);
   await shows('body', /NO CONTACT .* the node is closed/);

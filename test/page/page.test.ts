@@ -104,26 +104,32 @@ async function withStallingMember(): Promise<{ shop: Shop; handler: DiagnosticsH
   return { shop, handler: diagnostics(shop.node(1).db) };
 }
 
-slow('from one side of a split, the page names both sides and what it last knew of the other', async () => {
-  const { shop, handler } = await withStallingMember();
-  const [first] = (await viewOf(shop, handler)).members.rows;
-  assert.deepEqual([first?.name, first?.state, first?.remark], ['d4', 'unwell', 'stalls']);
-  await shop.sleep(5_000);
-  shop.split(2);
-  await shop.sleep(300_000);
-  const { summary, findings, lastKnown, notes, states } = await viewOf(shop, handler);
-  assert.equal(summary, 'CUT OFF from 2 of 4 members for 4 min');
-  assert.match(findings.map(({ problem }) => problem).join('\n'), /^d1 d2 \| d3 d4 +the second group .* the cluster is split, unless.*$/);
-  assert.match(lastKnown[0]!.problem, /loop of d4 stalls/);
-  assert.ok(lastKnown[0]!.ageMs > 300_000);
-  assert.match(notes.join(), /d3, d4: out of reach/);
-  assert.deepEqual(states[0], { state: 'unreachable', count: 2 });
-  shop.split(2, 'mend');
-  await shop.sleep(100_000);
-  const cured = await viewOf(shop, handler);
-  assert.deepEqual([cured.verdict, cured.lastKnown, cured.notes], ['OK', [], []]);
-  await shop.close();
-});
+slow(
+  'from one side of a split, the page names both sides and what it last knew of the other',
+  async () => {
+    const { shop, handler } = await withStallingMember();
+    const [first] = (await viewOf(shop, handler)).members.rows;
+    assert.deepEqual([first?.name, first?.state, first?.remark], ['d4', 'unwell', 'stalls']);
+    await shop.sleep(5_000);
+    shop.split(2);
+    await shop.sleep(300_000);
+    const { summary, findings, lastKnown, notes, states } = await viewOf(shop, handler);
+    assert.equal(summary, 'CUT OFF from 2 of 4 members for 4 min');
+    assert.match(
+      findings.map(({ problem }) => problem).join('\n'),
+      /^d1 d2 \| d3 d4 +the second group .* the cluster is split, unless.*$/,
+    );
+    assert.match(lastKnown[0]!.problem, /loop of d4 stalls/);
+    assert.ok(lastKnown[0]!.ageMs > 300_000);
+    assert.match(notes.join(), /d3, d4: out of reach/);
+    assert.deepEqual(states[0], { state: 'unreachable', count: 2 });
+    shop.split(2, 'mend');
+    await shop.sleep(100_000);
+    const cured = await viewOf(shop, handler);
+    assert.deepEqual([cured.verdict, cured.lastKnown, cured.notes], ['OK', [], []]);
+    await shop.close();
+  },
+);
 
 slow('a member that only others reach is checked through them', async () => {
   const { shop, handler } = await withStallingMember();
@@ -134,21 +140,24 @@ slow('a member that only others reach is checked through them', async () => {
   await shop.close();
 });
 
-slow('members that crash together are no split, and members that are replaced in one are not forgotten', async () => {
-  const shop = await Shop.of(5);
-  const handler = diagnostics(shop.node(1).db);
-  for (const number of [4, 5]) await shop.kill(number);
-  await shop.sleep(60_000);
-  assert.equal((await viewOf(shop, handler)).summary, 'DEGRADED, 3 members, 2 problems');
-  for (const name of ['d4', 'd5']) await shop.run(['forget', name]);
-  shop.node(3).runtime.pause(200_000);
-  await shop.sleep(70_000);
-  await shop.add();
-  await shop.sleep(70_000);
-  assert.match((await viewOf(shop, handler)).notes.join(), /d3: replaced .* may still run/);
-  await shop.sleep(100_000);
-  await shop.close();
-});
+slow(
+  'members that crash together are no split, and members that are replaced in one are not forgotten',
+  async () => {
+    const shop = await Shop.of(5);
+    const handler = diagnostics(shop.node(1).db);
+    for (const number of [4, 5]) await shop.kill(number);
+    await shop.sleep(60_000);
+    assert.equal((await viewOf(shop, handler)).summary, 'DEGRADED, 3 members, 2 problems');
+    for (const name of ['d4', 'd5']) await shop.run(['forget', name]);
+    shop.node(3).runtime.pause(200_000);
+    await shop.sleep(70_000);
+    await shop.add();
+    await shop.sleep(70_000);
+    assert.match((await viewOf(shop, handler)).notes.join(), /d3: replaced .* may still run/);
+    await shop.sleep(100_000);
+    await shop.close();
+  },
+);
 
 slow('members that may not be asked make the verdict unknown', async () => {
   const shop = new Shop();

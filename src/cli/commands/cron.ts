@@ -16,7 +16,9 @@ export const cron: Command = {
     'A task is listed from its first run. The exit code is 1 if the latest run of one failed or was missed.',
   run: async (context) => {
     const cluster = await context.session();
-    const survey = await context.sight.survey('a task may run in each, and its latest run is shown');
+    const survey = await context.sight.survey(
+      'a task may run in each, and its latest run is shown',
+    );
     tellNotes(context.terminal, [...queryNotes(survey.members), ...versionNotes(survey)]);
     if (answeredOf(survey).length === 0)
       throw new Failure(EXIT.noAnswer, 'no member answers queries');

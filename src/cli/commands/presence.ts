@@ -22,7 +22,9 @@ export const presence: Command = {
 
 async function listTopics(context: CommandContext, only: string | undefined): Promise<number> {
   const { client } = await context.session();
-  const survey = await context.sight.survey('each counts its own users, and the highest count is shown');
+  const survey = await context.sight.survey(
+    'each counts its own users, and the highest count is shown',
+  );
   tellNotes(context.terminal, queryNotes(survey.members));
   if (answeredOf(survey).length === 0)
     throw new Failure(EXIT.noAnswer, 'no member answers queries');

@@ -102,7 +102,11 @@ export class Pinger {
   }
 
   /** @returns a function that cancels the ping without calling `done` */
-  streamPing(peer: Peer, timeoutMs: number, done: (outcome: StreamOutcome, error: GossipError | null) => void): () => void {
+  streamPing(
+    peer: Peer,
+    timeoutMs: number,
+    done: (outcome: StreamOutcome, error: GossipError | null) => void,
+  ): () => void {
     const { client, ports } = this.#context;
     const ping = this.message(ports.random.uint32(), peer.name);
     return client.exchange(peer.address, ping, { wantsReply: true, timeoutMs }, (error, reply) => {

@@ -12,7 +12,9 @@ import type { StatusContext } from './status.ts';
 import { statusReporter } from './status.ts';
 
 /** Answers membership queries and passes all others to the layer above. */
-export function createAnswerer(context: StatusContext & KeysContext & PathContext & AskContext): Answerer {
+export function createAnswerer(
+  context: StatusContext & KeysContext & PathContext & AskContext,
+): Answerer {
   const journal = new Journal(context);
   const status = statusReporter(context, journal);
   return (query, signal, body) => {

@@ -1,5 +1,12 @@
 import type { Address, Timer } from '../../runtime/index.ts';
-import { addAbortListener, formatAddress, GossipError, removeAbortListener, StateError, utf8 } from '../../runtime/index.ts';
+import {
+  addAbortListener,
+  formatAddress,
+  GossipError,
+  removeAbortListener,
+  StateError,
+  utf8,
+} from '../../runtime/index.ts';
 import type { MemberContext } from '../member-context.ts';
 import type { StandingStreams } from '../streams/standing-streams.ts';
 import type { StandingHandlers, StandingStream } from '../streams/standing.ts';
@@ -19,66 +26,66 @@ export async function* askMember(
   timeoutMs: number | null,
   { body = [], signal }: { body?: readonly AnswerLine[]; signal: AbortSignal | undefined },
 ): AsyncGenerator<AnswerLine, void> {
-    const ends = [signal, queries.stopped];
-    queries.stopped.throwIfAborted();
-    const address = formatAddress(at);
-    const fault = (what: string) => new StateError('ERR_REMOTE', `${address} ${what}`, { address });
-    // An error waits behind the lines that arrived before it.
-    const arrived: (AnswerLine | GossipError)[] = [];
-    let wake: (() => void) | undefined;
-    let stream: StandingStream | undefined;
-    let keepalive: Timer | undefined;
-    const put = (item: AnswerLine | GossipError): void => {
-      arrived.push(item);
-      wake?.();
-    };
-    // The member answers after the first keepalive, and disconnects after 30 s without one.
-    const sendKeepalive = (): void => {
-      stream?.write([new Uint8Array(1)]);
-      keepalive = ports.clock.schedule(KEEPALIVE_MS, sendKeepalive);
-    };
-    const reader = new LineReader();
-    const onRecord = (record: Uint8Array): void => {
-      reader.push(record).forEach(put);
-      if (arrived.length <= MAX_WAITING_LINES) return;
-      stream?.close();
-      onClose(fault('sends lines faster than they can be shown'));
-    };
-    const onClose = (error: GossipError | null): void => {
-      keepalive?.cancel();
-      put(error ?? fault('closed the stream before its answer was complete'));
-    };
-    const onAnswer = (reply: Uint8Array, opened: StandingStream): StandingHandlers => {
-      stream = opened;
-      const { refused } = readLine(new TextDecoder().decode(reply));
-      if (refused === undefined) {
-        sendBody(opened, body);
-        sendKeepalive();
-      } else put(fault(`refuses to answer: ${JSON.stringify(refused)}`));
-      return { onRecord, onClose };
-    };
-    const onTimeout = (): void => put(fault('did not answer in time'));
-    const timeout = timeoutMs === null ? null : ports.clock.schedule(timeoutMs, onTimeout);
-    for (const each of ends) addAbortListener(each, onTimeout);
-    const greeting = utf8(JSON.stringify(query));
-    const cancel = standing.dial({ endpoint: at }, greeting, { onAnswer, onFailed: put });
-    try {
-      for (;;) {
-        if (arrived.length === 0) await new Promise<void>((resolve) => (wake = resolve));
-        for (const line of arrived.splice(0)) {
-          if (line instanceof GossipError) throw line;
-          if ('failed' in line) throw fault(`failed to answer: ${JSON.stringify(line['failed'])}`);
-          if (line['end'] === true) return;
-          yield line;
-        }
+  const ends = [signal, queries.stopped];
+  queries.stopped.throwIfAborted();
+  const address = formatAddress(at);
+  const fault = (what: string) => new StateError('ERR_REMOTE', `${address} ${what}`, { address });
+  // An error waits behind the lines that arrived before it.
+  const arrived: (AnswerLine | GossipError)[] = [];
+  let wake: (() => void) | undefined;
+  let stream: StandingStream | undefined;
+  let keepalive: Timer | undefined;
+  const put = (item: AnswerLine | GossipError): void => {
+    arrived.push(item);
+    wake?.();
+  };
+  // The member answers after the first keepalive, and disconnects after 30 s without one.
+  const sendKeepalive = (): void => {
+    stream?.write([new Uint8Array(1)]);
+    keepalive = ports.clock.schedule(KEEPALIVE_MS, sendKeepalive);
+  };
+  const reader = new LineReader();
+  const onRecord = (record: Uint8Array): void => {
+    reader.push(record).forEach(put);
+    if (arrived.length <= MAX_WAITING_LINES) return;
+    stream?.close();
+    onClose(fault('sends lines faster than they can be shown'));
+  };
+  const onClose = (error: GossipError | null): void => {
+    keepalive?.cancel();
+    put(error ?? fault('closed the stream before its answer was complete'));
+  };
+  const onAnswer = (reply: Uint8Array, opened: StandingStream): StandingHandlers => {
+    stream = opened;
+    const { refused } = readLine(new TextDecoder().decode(reply));
+    if (refused === undefined) {
+      sendBody(opened, body);
+      sendKeepalive();
+    } else put(fault(`refuses to answer: ${JSON.stringify(refused)}`));
+    return { onRecord, onClose };
+  };
+  const onTimeout = (): void => put(fault('did not answer in time'));
+  const timeout = timeoutMs === null ? null : ports.clock.schedule(timeoutMs, onTimeout);
+  for (const each of ends) addAbortListener(each, onTimeout);
+  const greeting = utf8(JSON.stringify(query));
+  const cancel = standing.dial({ endpoint: at }, greeting, { onAnswer, onFailed: put });
+  try {
+    for (;;) {
+      if (arrived.length === 0) await new Promise<void>((resolve) => (wake = resolve));
+      for (const line of arrived.splice(0)) {
+        if (line instanceof GossipError) throw line;
+        if ('failed' in line) throw fault(`failed to answer: ${JSON.stringify(line['failed'])}`);
+        if (line['end'] === true) return;
+        yield line;
       }
-    } finally {
-      cancel();
-      for (const each of ends) removeAbortListener(each, onTimeout);
-      timeout?.cancel();
-      keepalive?.cancel();
-      stream?.close();
     }
+  } finally {
+    cancel();
+    for (const each of ends) removeAbortListener(each, onTimeout);
+    timeout?.cancel();
+    keepalive?.cancel();
+    stream?.close();
+  }
 }
 
 function sendBody(stream: StandingStream, body: readonly AnswerLine[]): void {

@@ -1,7 +1,13 @@
 import type { PushPullNode } from '../../codec/index.ts';
 import { profileOf } from '../../codec/index.ts';
 import type { Address, Clock } from '../../runtime/index.ts';
-import { formatAddress, GossipError, hostFromBytes, sameAddress, sleep } from '../../runtime/index.ts';
+import {
+  formatAddress,
+  GossipError,
+  hostFromBytes,
+  sameAddress,
+  sleep,
+} from '../../runtime/index.ts';
 import { MemberComponents } from '../components.ts';
 import { resolvePorts, runtimeOf } from '../config/ports.ts';
 import { resolveMemberlistConfig } from '../config/config.ts';
@@ -61,9 +67,13 @@ export class QueryClient {
     const config = resolveMemberlistConfig(options);
     const ports = resolvePorts(runtimeOf(options), config.dns);
     const client = new QueryClient(
-      new MemberComponents(config, { ...ports, clock: undated(ports.clock) }, {
-        hearsWarnings: () => true,
-      }),
+      new MemberComponents(
+        config,
+        { ...ports, clock: undated(ports.clock) },
+        {
+          hearsWarnings: () => true,
+        },
+      ),
     );
     await client.#listen();
     return client;

@@ -42,7 +42,11 @@ export function Members(props: {
   return (
     <Section id="members" title="Members" aside={search}>
       <div class="states" role="group" aria-label="Show members by state">
-        {button('', 'plain', states.reduce((sum, one) => sum + one.count, 0))}
+        {button(
+          '',
+          'plain',
+          states.reduce((sum, one) => sum + one.count, 0),
+        )}
         {states.map((one) => button(one.state, TONES[one.state], one.count))}
       </div>
       <Rows columns={COLUMNS} rows={rows} ifNone="No member matches." />

@@ -21,7 +21,12 @@ export function findStalls(members: readonly Answered[]): Finding[] {
     const loop = `the event loop of ${name}`;
     if (longestMs >= LONG_STALL_MS || share >= STALLED_SHARE) {
       const part = lastMinute === null ? '' : `, ${Math.ceil(100 * share)} % of the last minute`;
-      return { code: 'stall', member: name, problem: `${loop} stalls: up to ${duration(longestMs)}${part}`, fix };
+      return {
+        code: 'stall',
+        member: name,
+        problem: `${loop} stalls: up to ${duration(longestMs)}${part}`,
+        fix,
+      };
     }
     if (lastLong === null || lastLong.agoMs >= RECENT_MS) return [];
     const problem = `${loop} stalled for ${duration(lastLong.stallMs)}, ${duration(lastLong.agoMs)} ago`;

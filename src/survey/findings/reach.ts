@@ -41,9 +41,15 @@ export function splitAgeMs({ members, groups }: Survey): number | null {
 export function findCutOff(survey: Survey): Finding[] {
   const { members, agoMs } = cutOffOf(survey);
   if (members.length === 0) return [];
-  const far = named(members.map(({ name }) => name), ' ');
+  const far = named(
+    members.map(({ name }) => name),
+    ' ',
+  );
   const near = named(survey.groups.flat(), ' ');
-  const [fell, their] = members.length === 1 ? ['went silent', 'its machine is'] : ['went silent together', 'their machines are'];
+  const [fell, their] =
+    members.length === 1
+      ? ['went silent', 'its machine is']
+      : ['went silent together', 'their machines are'];
   return [
     {
       code: 'cut-off',
@@ -57,7 +63,10 @@ export function findCutOff(survey: Survey): Finding[] {
  * The members beyond a split that this machine cannot see across: those out of reach, if several failed at about
  * the same time, or if they are as many as the rest.
  */
-export function cutOffOf({ members, groups }: Survey): { members: readonly Surveyed[]; agoMs: number } {
+export function cutOffOf({ members, groups }: Survey): {
+  members: readonly Surveyed[];
+  agoMs: number;
+} {
   const ageOf = ({ failedAgoMs }: Surveyed): number => failedAgoMs ?? 0;
   const silent = members
     .filter((one) => isOutOfReach(one) && one.failedAgoMs !== null)
@@ -65,7 +74,9 @@ export function cutOffOf({ members, groups }: Survey): { members: readonly Surve
   const isNear = (one: Surveyed, other: Surveyed | undefined): boolean =>
     other !== undefined && Math.abs(ageOf(one) - ageOf(other)) < TOGETHER_MS;
   const isHalf = silent.length >= groups.flat().length;
-  const far = silent.filter((one, at) => isHalf || isNear(one, silent[at - 1]) || isNear(one, silent[at + 1]));
+  const far = silent.filter(
+    (one, at) => isHalf || isNear(one, silent[at - 1]) || isNear(one, silent[at + 1]),
+  );
   return {
     members: far.toSorted((a, b) => (a.name < b.name ? -1 : 1)),
     agoMs: far.at(-1)?.failedAgoMs ?? 0,
@@ -199,8 +210,14 @@ function placeOf({ name, address }: Surveyed): string {
 }
 
 const ABSENCES = {
-  closed: ['nobody listens there', 'start it again, or remove a firewall rule that rejects connections to it'],
-  foreign: ['the process there has another key or label', 'give it the key and label of the cluster'],
+  closed: [
+    'nobody listens there',
+    'start it again, or remove a firewall rule that rejects connections to it',
+  ],
+  foreign: [
+    'the process there has another key or label',
+    'give it the key and label of the cluster',
+  ],
   silent: [
     'neither the members nor this machine get an answer, so its machine is down or cut off, or its event loop is blocked',
     'start its machine, look for an endless loop, or resume a stopped process (kill -CONT)',
