@@ -1,8 +1,8 @@
 import type { LinkGreeting } from '../../codec/index.ts';
 import { decodeLinkGreeting, encodeLinkGreeting } from '../../codec/index.ts';
 import type { AcceptedStream, StandingHandlers, StandingStream } from '../../memberlist/index.ts';
-import type { Timer } from '../../runtime/index.ts';
-import { CodecError } from '../../runtime/index.ts';
+import type { GossipError, Timer } from '../../runtime/index.ts';
+import { CodecError, randomBelow } from '../../runtime/index.ts';
 import type { Uses } from '../context.ts';
 
 /*
@@ -13,7 +13,7 @@ import type { Uses } from '../context.ts';
  * The dialler writes first. Until then the acceptor ignores the connection, which may be an abandoned dial.
  */
 
-type Context = Uses<'clock' | 'counters' | 'life' | 'membership'>;
+type Context = Uses<'clock' | 'counters' | 'life' | 'membership' | 'random'>;
 
 /** What the connections tell their link. */
 export interface ConnectionEvents {
@@ -107,16 +107,20 @@ export class Connections {
   }
 
   #dial(): void {
-    const { clock, counters, life, membership } = this.#state;
+    const { clock, counters, life, membership, random } = this.#state;
     const { from, to } = this.#own;
     const known = this.#peer;
     this.#dialledAt = clock.now();
-    const onFailed = (): void => {
+    const onFailed = (error?: GossipError): void => {
       this.#cancelDial = null;
       if (this.#current !== null) return;
+      // A member whose inbound streams are all taken for a moment accepts a connection and drops it.
+      const mayBeBusy = error?.code === 'ERR_STREAM_CLOSED' && this.#retryMs <= MAX_BUSY_RETRY_MS;
       this.#retryMs = Math.min(2 * this.#retryMs, MAX_RETRY_MS);
       counters.add('links.failedDials');
-      this.#events.dialFailed();
+      // Members that dialled together should not meet again.
+      if (mayBeBusy) this.#dialledAt -= randomBelow(random, this.#retryMs / 2);
+      else this.#events.dialFailed();
       this.#reconnect();
     };
     if (!this.#events.mayDial()) {
@@ -190,5 +194,7 @@ export class Connections {
 const SIDES = ['dialled', 'accepted'] as const;
 type Side = (typeof SIDES)[number];
 const MIN_RETRY_MS = 125;
+/** Allows two more dials before the link's users hear of a failure. */
+const MAX_BUSY_RETRY_MS = 250;
 const MAX_RETRY_MS = 1_000;
 const MAX_UNPROVEN = 2;

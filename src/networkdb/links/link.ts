@@ -18,7 +18,7 @@ import { Outgoing } from './outgoing.ts';
  * given up, so idleness never puts a frame in doubt.
  */
 
-export type LinkContext = Uses<'clock' | 'counters' | 'life' | 'membership' | 'waiters'>;
+export type LinkContext = Uses<'clock' | 'counters' | 'life' | 'membership' | 'random' | 'waiters'>;
 
 /** What a link needs of the node's other links. */
 export interface LinkOwner {

@@ -29,7 +29,7 @@ import { Link } from './link.ts';
  * Each item is handled once and in its lane's order, or its lane is reported as lost to the sender.
  */
 
-type Context = LinkContext & Uses<'localName' | 'logger' | 'nodes' | 'random'>;
+type Context = LinkContext & Uses<'localName' | 'logger' | 'nodes'>;
 
 /** The links of one node. */
 export class Links {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { json } from '../../../src/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
 import { talker, talkers } from '../../support/channels.ts';
 
@@ -16,6 +17,19 @@ test('open links leave the inbound streams free for joins and syncs', async () =
     assert.deepEqual([limits['maxInboundStreams']?.used, limits['maxInboundLinks']?.used], [0, 5]);
     const late = await talker(await world.spawn({ join: [hub!.node] }));
     assert.equal(late.node.db.network('n')!.table('t').size, 1);
+  });
+});
+
+test('calls do not fail because their dials met at a member with few inbound streams', async () => {
+  const config = { limits: { maxInboundStreams: 3 } };
+  await simulate({ seed: 1, nodes: 6, config, network: { latencyMs: 10 } }, async (world) => {
+    const [hub, ...others] = (await talkers(world)).map(({ node }) =>
+      node.db.network('n')!.service('s', json()),
+    );
+    hub!.serve((request) => request);
+    await world.sleep(5_000);
+    const replies = await Promise.all(others.map((service, at) => service.call('n1', at)));
+    assert.deepEqual(replies, [0, 1, 2, 3, 4]);
   });
 });
 
