@@ -14,7 +14,7 @@ test('open links leave the inbound streams free for joins and syncs', async () =
     await world.sleep(5_000);
     assert.equal(hub!.heard.length, 5);
     const { limits } = hub!.node.db.stats().membership;
-    assert.deepEqual([limits['maxInboundStreams']?.used, limits['maxInboundLinks']?.used], [0, 5]);
+    assert.deepEqual([limits.maxInboundStreams.used, limits.maxInboundLinks.used], [0, 5]);
     const late = await talker(await world.spawn({ join: [hub!.node] }));
     assert.equal(late.node.db.network('n')!.table('t').size, 1);
   });
