@@ -112,3 +112,11 @@ slow('a member that is back with another key is no split', async () => {
   assert.match(output, /^shop: DEGRADED.*\n {2}d2 .* the process there has another key or label/);
   await shop.close();
 });
+
+slow('a large group is counted, so that the members apart from it stand out', async () => {
+  const shop = await Shop.of(12);
+  shop.split(11);
+  await shop.sleep(40_000);
+  assert.match((await shop.run(['status'])).output, /^ {2}11 members \| d12 {4}UDP/m);
+  await shop.close();
+});

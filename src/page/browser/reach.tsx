@@ -13,7 +13,8 @@ export function Reach({ reach: { nodes, paths } }: { reach: ViewReach }): JSX.El
     return { x: -Math.sin(2 * Math.PI * turn), y: -Math.cos(2 * Math.PI * turn) };
   });
   const faults = paths.filter(({ fault }) => fault !== null).length;
-  const summary = `${paths.length - faults} of ${paths.length} tested paths work`;
+  const summary = `${paths.length - faults} of ${paths.length} paths among ${nodes.length} members work`;
+  const labels = labelsOf(nodes.map(({ name }) => name));
   return (
     <Section id="reach" title="Who reaches whom" aside={<span class="dim">{summary}</span>}>
       <svg class="reach" viewBox="-230 -125 460 250" role="img" aria-label={summary}>
@@ -36,7 +37,7 @@ export function Reach({ reach: { nodes, paths } }: { reach: ViewReach }): JSX.El
               <title>{name}</title>
               <circle cx={WIDE * x} cy={HIGH * y} r="7" />
               <text x={(WIDE + 14) * x} y={(HIGH + 17) * y + 4} text-anchor={anchor}>
-                {name.length > 15 ? `…${name.slice(-14)}` : name}
+                {labels[at]}
               </text>
             </g>
           );
@@ -49,6 +50,12 @@ export function Reach({ reach: { nodes, paths } }: { reach: ViewReach }): JSX.El
       </p>
     </Section>
   );
+}
+
+/** Long names, such as those of pods, differ at the end. Many labels need to be shorter. */
+function labelsOf(names: readonly string[]): string[] {
+  const most = names.length > 8 ? 7 : 15;
+  return names.map((name) => (name.length > most ? `…${name.slice(1 - most)}` : name));
 }
 
 const WIDE = 110;

@@ -17,10 +17,7 @@ export function findSplit(survey: Survey, pairs: readonly Pair[]): Finding[] {
   const groups = groupNumbers(survey);
   const across = pairs.filter(({ a, b }) => isAcross(groups, a, b)).map(faultOf);
   const fault = across.includes(null) ? null : (across[0] ?? null);
-  const sides = named(
-    survey.groups.map((names) => named(names, ' ')),
-    ' | ',
-  );
+  const sides = sidesOf(survey.groups);
   const [cause, fix] =
     fault !== null
       ? [`${PATH_FAULTS[fault].problem} between them`, PATH_FAULTS[fault].fix]
@@ -28,6 +25,14 @@ export function findSplit(survey: Survey, pairs: readonly Pair[]): Finding[] {
         ? ['they reach each other again', 'wait a few minutes for them to merge']
         : ['they do not know each other', 'give all members a common seed, and open their ports'];
   return [{ code: 'split', problem: `${sides}    ${cause}`, fix }];
+}
+
+/** `a b | c d`. A large first group is only counted, since the others are the ones to look at. */
+function sidesOf(groups: readonly (readonly string[])[]): string {
+  const sides = groups.map((names, at) =>
+    at === 0 && names.length > MAX_NAMED ? counted(names.length, 'member') : named(names, ' '),
+  );
+  return named(sides, ' | ');
 }
 
 /** How long the groups have been apart; null if they never met or do not remember. */
@@ -41,11 +46,7 @@ export function splitAgeMs({ members, groups }: Survey): number | null {
 export function findCutOff(survey: Survey): Finding[] {
   const { members, agoMs } = cutOffOf(survey);
   if (members.length === 0) return [];
-  const far = named(
-    members.map(({ name }) => name),
-    ' ',
-  );
-  const near = named(survey.groups.flat(), ' ');
+  const sides = sidesOf([survey.groups.flat(), members.map(({ name }) => name)]);
   const [fell, their] =
     members.length === 1
       ? ['went silent', 'its machine is']
@@ -53,7 +54,7 @@ export function findCutOff(survey: Survey): Finding[] {
   return [
     {
       code: 'cut-off',
-      problem: `${near} | ${far}    the second group ${fell} ${duration(agoMs)} ago, so the cluster is split, unless ${their} down or frozen`,
+      problem: `${sides}    the second group ${fell} ${duration(agoMs)} ago, so the cluster is split, unless ${their} down or frozen`,
       fix: 'check the network, since a crashed process would refuse connections; run networkdb status from a machine that reaches both sides; if they are gone for good, use networkdb forget',
     },
   ];
