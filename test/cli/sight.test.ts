@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { collect } from '../../src/survey/index.ts';
+import { settleFully } from '../support/command.ts';
 import { Shop } from '../support/shop.ts';
 import { slow } from '../support/slow.ts';
 
@@ -118,5 +120,15 @@ slow('a large group is counted, so that the members apart from it stand out', as
   shop.split(11);
   await shop.sleep(40_000);
   assert.match((await shop.run(['status'])).output, /^ {2}11 members \| d12 {4}UDP/m);
+  await shop.close();
+});
+
+test('a member relays the status of members only', async () => {
+  const shop = await Shop.of(2);
+  const { queries, localMember } = shop.node(1).db;
+  const relay = (name: string) =>
+    settleFully(shop, collect(queries.ask(localMember, { ask: 'relay', name })));
+  assert.equal((await relay('d2'))[0]?.['member'], 'd2');
+  for (const name of ['d1', 'nobody', shop.node(2).host]) assert.deepEqual(await relay(name), []);
   await shop.close();
 });

@@ -152,7 +152,9 @@ slow(
       (write: FileStore['write']): FileStore['write'] =>
       (path, text, done) => {
         if (!faults.last) return write(path, text, done);
-        runtime.clock.schedule(0, () => done(new TransportError('ERR_FILE', 'no space left')));
+        runtime.clock.schedule(0, () =>
+          done(new TransportError('ERR_FILE', `cannot write ${path}: no space left`)),
+        );
       };
     faults.last = false;
     const files = { ...disk, write: full(disk.write), append: full(disk.append) };

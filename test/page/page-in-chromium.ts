@@ -133,6 +133,13 @@ void test('in Chromium, the page follows a cluster through a split and back', as
   await photograph('phone', 390, 'light');
   await photograph('dark', 1200, 'dark');
   await photograph('light', 1200, 'light');
+  // The upper part is docs/page.png.
+  const height = await evaluate('document.querySelector("#tables").offsetTop - 2');
+  const { data } = await call<{ data: string }>('Page.captureScreenshot', {
+    captureBeyondViewport: true,
+    clip: { x: 0, y: 0, width: 1200, height, scale: 1 },
+  });
+  writeFileSync('.test-dist/page-manual.png', data, 'base64');
 
   shop.split(3, 'mend');
   await shop.add({ nodeName: 'api-8' });

@@ -65,7 +65,9 @@ async function follow(
   // A member that has stopped is the guard's business.
   const lookForSplit = (): Promise<void> => context.sight.readsFrom(name).catch(() => undefined);
   const keepLooking = async (): Promise<void> => {
-    for (await client.pause(GLANCE_MS); !over.signal.aborted; await client.pause(GLANCE_MS)) {
+    for (;;) {
+      await client.pause(GLANCE_MS);
+      if (over.signal.aborted) return;
       await lookForSplit();
     }
   };

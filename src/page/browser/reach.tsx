@@ -13,7 +13,7 @@ export function Reach({ reach: { nodes, paths } }: { reach: ViewReach }): JSX.El
     return { x: -Math.sin(2 * Math.PI * turn), y: -Math.cos(2 * Math.PI * turn) };
   });
   const faults = paths.filter(({ fault }) => fault !== null).length;
-  const summary = `${paths.length - faults} of ${paths.length} paths among ${nodes.length} members work`;
+  const summary = `${paths.length - faults} of ${paths.length} paths work`;
   const labels = labelsOf(nodes.map(({ name }) => name));
   return (
     <Section id="reach" title="Who reaches whom" aside={<span class="dim">{summary}</span>}>

@@ -86,7 +86,7 @@ export function findUnwritable(members: readonly Answered[]): Finding[] {
   return members.flatMap(({ name, status }) =>
     status.files.flatMap(({ path, error, sinceMs }): Finding | [] => {
       if (error !== null) {
-        const problem = `${name} has been unable to write ${path} for ${duration(sinceMs)}: ${error}`;
+        const problem = `${name} has been unable to write ${path} for ${duration(sinceMs)}: ${error.replace(`cannot write ${path}: `, '')}`;
         return { code: 'file', member: name, problem, fix };
       }
       const problem = `${name} could not write ${path} until ${duration(sinceMs)} ago`;
