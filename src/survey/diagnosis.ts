@@ -43,7 +43,10 @@ export async function runTests(
   mostProbed?: number,
 ): Promise<Tests> {
   const [pairs, differences] = await Promise.all([
-    tryPaths(client, chooseForPaths(survey, mostProbed)),
+    tryPaths(
+      client,
+      chooseForPaths(survey, mostProbed).filter((one) => !reach.isMute(one)),
+    ),
     findDifferences(client, survey),
   ]);
   return { pairs, differences };

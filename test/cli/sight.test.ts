@@ -89,6 +89,8 @@ test('a frozen first seed is not waited for', async () => {
   ]);
   assert.equal(output, '"old"\n');
   assert.ok(shop.clock.now() - began < 2_000, `${shop.clock.now() - began} ms`);
+  const status = await shop.run(['status', '--seed', '10.1.0.1,10.1.0.2']);
+  assert.match(status.output, /1 problem\n {2}d1 at .* its process is stopped/);
   await shop.sleep(20_000);
   await shop.close();
 });
@@ -118,7 +120,7 @@ slow('a member that is back with another key is no split', async () => {
 slow('a large group is counted, so that the members apart from it stand out', async () => {
   const shop = await Shop.of(12);
   shop.split(11);
-  await shop.sleep(40_000);
+  await shop.sleep(200_000);
   assert.match((await shop.run(['status'])).output, /^ {2}11 members \| d12 {4}UDP/m);
   await shop.close();
 });

@@ -143,9 +143,9 @@ export function findUnanswered({ members }: Survey): Finding[] {
         'allow inbound UDP and TCP on that port from this machine',
       );
     }
-    if (queryError.includes('in time') && roundTripMs === null) {
+    if (isMute(member)) {
       return found(
-        'accepts connections but does not answer: its process is stopped, or its event loop is blocked',
+        'does not answer: its process is stopped, or its event loop is blocked, or its machine is down or cut off',
         'look for long synchronous work in that process (node --cpu-prof), or resume it (kill -CONT)',
       );
     }
@@ -155,6 +155,12 @@ export function findUnanswered({ members }: Survey): Finding[] {
     );
   });
   return findings.slice(0, MAX_NAMED);
+}
+
+/** Whether a listed member lets pings and queries time out, also those through others. Its paths prove nothing. */
+export function isMute({ queryError, roundTripMs, hearsay }: Surveyed): boolean {
+  const isRelayed = typeof hearsay?.through === 'string';
+  return queryError?.includes('in time') === true && roundTripMs === null && !isRelayed;
 }
 
 /** Whether the status of a member is missing through no fault of the member. */
