@@ -84,6 +84,8 @@ export interface EventFields {
   saw: Place & { entry: Entry | null; previous: string | null };
   /** A watch of a table or of presence ended with an error. */
   watchFailed: OnNetwork & Ended;
+  /** A watch told its slow reader that it had fallen behind. */
+  overflowed: OnNetwork;
   /** Everything that the member can read on a network. */
   read: OnNetwork & {
     why: 'entered' | 'asked' | 'rest';
@@ -95,6 +97,10 @@ export interface EventFields {
     /** The keys that are this member's, by `membersFor()` and as rebuilt from `watchOwned()`. */
     owned?: readonly string[];
     ownedByWatch?: readonly string[];
+    /** The table {@link SLOWLY_WATCHED}, as a slow reader has rebuilt it from watches. */
+    bySlowWatch?: readonly string[];
+    /** The rate limit's count of each client. */
+    hits?: Readonly<Record<string, number>>;
     /** The tag of each peer. */
     tags?: Readonly<Record<string, string | undefined>>;
   };
@@ -123,6 +129,13 @@ export interface EventFields {
   elected: OnNetwork & { run: string; isOurs: boolean };
   drained: { isDraining: boolean };
   tagged: { tag: string };
+  /** `count` is what the rate limit answered. */
+  hit: OnNetwork & { key: string; cost: number; count: number };
+
+  /** `networkdb status` has ended. `apart` names the pairs within its reach that were no members to each other meanwhile. */
+  surveyed: { verdict: string | null; codes: readonly string[]; apart: readonly string[] };
+  /** `networkdb set` has ended and named `holders`. Of the network's `members`, `readers` then read the value. */
+  operated: OnNetwork & { exitCode: number; holders: number; readers: number; members: number };
 
   /** An operator distributes this key, and `rotateKey()` never gets it. */
   operatorKey: { key: string };
@@ -173,6 +186,12 @@ export function isOwned(table: string): boolean {
 export function isExpiring(table: string): boolean {
   return (EXPIRING as readonly string[]).includes(table);
 }
+
+/** The table that some members also watch with a slow reader. */
+export const SLOWLY_WATCHED = 't0';
+
+/** The keys of the rate limit. */
+export const CLIENTS: readonly string[] = ['ann', 'bob', 'cy'];
 
 /** The keys that members share out with `membersFor()`. */
 export const SHARDS: readonly string[] = Array.from({ length: 12 }, (_, i) => `shard ${i}`);

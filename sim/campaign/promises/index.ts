@@ -4,7 +4,9 @@ import { CONFIRMATION_RULES } from './confirmations.ts';
 import { EXPIRY_RULES } from './expiry.ts';
 import { KEY_RULES } from './keys.ts';
 import { LASTING_RULES } from './lasting.ts';
+import { LIMIT_RULES } from './limits.ts';
 import { MESSAGE_RULES } from './messages.ts';
+import { OPERATOR_RULES } from './operators.ts';
 import { OWNED_RULES } from './owned.ts';
 import type { Rule } from './rule.ts';
 import { WORK_RULES } from './work.ts';
@@ -20,7 +22,9 @@ export const RULES: readonly Rule[] = [
   ...MESSAGE_RULES,
   ...CALL_RULES,
   ...WORK_RULES,
+  ...LIMIT_RULES,
   ...KEY_RULES,
+  ...OPERATOR_RULES,
 ];
 
 /** A promise that a history breaks. */

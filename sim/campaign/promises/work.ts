@@ -82,10 +82,7 @@ export const WORK_RULES: readonly Rule[] = [
           .filter((one) => one.network === network && one.run === run && one.isOurs)
           .map(({ life }) => life);
         const text = `the run on ${network} ${when(first)} went to [${runners.join()}]`;
-        // A draining member leaves the run to the others, which may be paused.
-        const isWilling = (due: Event): boolean =>
-          history.stayOf(due)?.over === null &&
-          !history.of('drained').some(({ life }) => life === due.life);
+        const isWilling = (due: Event): boolean => history.stayOf(due)?.over === null;
         if (runners.length === 0 && dues.some(isWilling)) yield text;
         const isChanging = history.stays.some(
           ({ entering, entered, over, ...stay }) =>

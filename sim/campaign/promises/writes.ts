@@ -1,5 +1,5 @@
 import type { Entry, Place } from '../history/events.ts';
-import { isExpiring, placeText } from '../history/events.ts';
+import { isExpiring, placeText, SLOWLY_WATCHED } from '../history/events.ts';
 import type { History } from '../history/history.ts';
 import { during } from '../history/history.ts';
 import type { Rule } from './rule.ts';
@@ -94,6 +94,21 @@ export const WRITE_RULES: readonly Rule[] = [
             (read.tables[table] ?? []).map(({ key, value }) => `${key}: ${value}`),
           );
         }
+      }
+    },
+  },
+  {
+    name: 'slow',
+    promise: 'a watch that is read too slowly says so, and never loses changes silently',
+    isEventual: true,
+    *check(history) {
+      for (const { life, network, tables, bySlowWatch } of history.finalReads) {
+        if (bySlowWatch === undefined) continue;
+        yield* differences(
+          `the slow watch of ${life} on ${network}`,
+          bySlowWatch,
+          (tables[SLOWLY_WATCHED] ?? []).map(({ key, value }) => `${key}: ${value}`),
+        );
       }
     },
   },

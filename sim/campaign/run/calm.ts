@@ -1,7 +1,7 @@
 import { during } from '../history/history.ts';
 import type { Breach } from '../promises/index.ts';
 import { breachesOf, BreachError, RULES } from '../promises/index.ts';
-import { useEverything } from '../service/acts.ts';
+import { perform, useEverything } from '../service/acts.ts';
 import type { Fleet, Vessel } from './fleet.ts';
 import type { Settings } from './plan.ts';
 import { schedule } from './steps.ts';
@@ -16,6 +16,7 @@ export interface Recovery {
   readonly calmShare: number;
 }
 
+const NO_DRAWS = { node: 0, other: 0, key: 0 };
 const POLL_MS = 250;
 /** Once the nodes agree, this is ample for grace periods, repeated writes, slow readers and reports of losses. */
 const SETTLE_MS = 120_000;
@@ -76,6 +77,7 @@ export async function encore(fleet: Fleet): Promise<void> {
   fleet.record({ kind: 'calm' });
   await world.sleep(1_100);
   for (const { service } of fleet.vessels.slice(0, 4)) useEverything(service);
+  for (const { service } of fleet.vessels.slice(0, 1)) perform(service, 'flood', NO_DRAWS);
   for (const network of networks) schedule(fleet, network);
   await world.sleep(1_000);
   await world.converge();

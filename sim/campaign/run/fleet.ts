@@ -67,6 +67,8 @@ export class Fleet {
   keys: readonly Uint8Array[];
   /** The keys that were in it before a revocation. */
   revoked: readonly Uint8Array[] = [];
+  /** The hosts that a partition may have separated from any host that is added. */
+  cutOffFromNewHosts: readonly string[] = [];
   readonly #hosts: string[] = [];
   readonly #vanished: string[] = [];
   #started = 0;
@@ -228,6 +230,7 @@ export class Fleet {
   /** Ends cuts and partitions. Vanished machines stay away. */
   heal(): void {
     this.world.heal();
+    this.cutOffFromNewHosts = [];
     for (const host of this.#vanished) this.#cutOff(host);
   }
 

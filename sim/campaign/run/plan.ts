@@ -152,8 +152,8 @@ export interface Plan {
 const SIZES: readonly (readonly [percent: number, least: number, most: number])[] = [
   [40, 2, 3],
   [92, 3, 4],
-  [98, 5, 6],
-  [99, 7, 9],
+  [96, 5, 6],
+  [98, 7, 9],
   [100, 10, 16],
 ];
 
@@ -170,6 +170,8 @@ const SHARES: Partial<Record<Fault, number>> = {
   ...Object.fromEntries(FEATURES.map((feature) => [feature, 18])),
   ...{ tight: 3, rotate: 5, forge: 5, rekey: 7, noLinks: 3, blackout: 6, date: 8, narrow: 6 },
   ...{ idle: 8, deploy: 8, flood: 5, burst: 12 },
+  // A rate limit sends all the time, so it reports losses that would excuse those of other channels.
+  limits: 6,
 };
 
 /** Generates the plan for a seed. */

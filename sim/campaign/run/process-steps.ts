@@ -72,7 +72,7 @@ export function startTwin(fleet: Fleet, { node, disk, service }: Vessel, step: S
 export async function deploy(fleet: Fleet, step: Step): Promise<void> {
   const { world, settings } = fleet;
   const vanishes = fleet.has('vanish') && step.key % 2 === 0;
-  const isMarathon = vanishes && step.key % 8 === 0 && fleet.vessels.length <= 3;
+  const isMarathon = vanishes && step.key % 4 === 0 && fleet.vessels.length <= 4;
   const rounds = isMarathon ? MARATHON : Math.min(fleet.vessels.length, 5);
   fleet.count(isMarathon ? 'deploys of more than 128 processes' : 'deploys');
   for (let round = 0; round < rounds; round += 1) {

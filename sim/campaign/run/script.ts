@@ -1,5 +1,5 @@
 import type { Act, Draws } from '../service/acts.ts';
-import { DELETE } from '../service/acts.ts';
+import { DELETE, FOR_MAJORITY, ONE_MESSAGE } from '../service/acts.ts';
 
 /*
  * Draws the steps of a plan. Steps that are drawn one by one rarely meet in the order that loses data, so many come
@@ -13,6 +13,7 @@ export type StepKind =
   | ('cut' | 'split' | 'isolate' | 'clog' | 'heal' | 'dns')
   | ('pause' | 'crash' | 'vanish' | 'leave' | 'start' | 'lone' | 'twin' | 'deploy' | 'blackout')
   | ('clockRate' | 'clockJump' | 'date' | 'forge')
+  | ('survey' | 'verify' | 'operate')
   | ('rotate' | 'rekey' | 'revoke' | 'knock' | 'stray' | 'leak');
 
 /** One step. What a number means depends on the kind, but the same `node` is the same member. */
@@ -52,12 +53,14 @@ const ACTS: Weights = [
   ['lease', 10],
   ['drain', 3],
   ['tag', 3],
+  ['hit', 12],
 ];
 
 const EVENTS: Weights = [
   ['race', 8],
   ['cron', 6],
   ['read', 4],
+  ['survey', 3],
   ['enter', 10],
   ['exit', 4],
   ['bounce', 4],
@@ -86,11 +89,12 @@ const EVENTS: Weights = [
 ];
 
 /** Steps that need a calm cluster, and so come after all others. */
-export const CALM_KINDS: readonly StepKind[] = ['knock', 'stray', 'leak'];
+export const CALM_KINDS: readonly StepKind[] = ['knock', 'stray', 'leak', 'verify', 'operate'];
 
 /** Steps that take long, of which a run has only this many. */
 const AT_MOST: Partial<Record<StepKind, number>> = {
   ...{ burst: 4, flood: 1, deploy: 1, blackout: 2, idle: 1, isolate: 3, rekey: 3, revoke: 1 },
+  ...{ load: 1, survey: 2 },
 };
 
 /** The `key` of the largest burst to a table with `lifetime: 'owner'`. */
@@ -102,6 +106,8 @@ export function scriptOf(stage: Stage, below: Below): readonly Step[] {
   const script = new Script(stage, below);
   const count = nodes > (isPrompt ? 6 : 5) ? 10 + below(15) : 20 + below(50);
   while (script.steps.length < count) script.scene();
+  if (below(3) === 0) script.add('verify');
+  if (below(3) === 0) script.add('operate');
   for (let i = below(4); i >= 0; i -= 1) script.add(CALM_KINDS[below(3)] as StepKind);
   script.add('knock');
   return script.steps;
@@ -190,9 +196,9 @@ class Script {
       if (this.#oneIn(2)) this.add('start');
     },
     bounce: () => {
-      this.add('burst', { key: OWNED_BURST, other: 1 });
+      const { node } = this.add('load');
       this.#sleep(1_200, 1_000);
-      this.add('bounce');
+      this.add('bounce', { node: node + 1 });
     },
     // Others go on sending while the newcomer joins.
     start: () => {
@@ -205,6 +211,7 @@ class Script {
     // Both sides write one setting, long after they have given each other up.
     isolate: () => {
       const { node } = this.add('isolate');
+      if (this.#oneIn(3)) return this.#afterGivingUp(node);
       for (let i = this.#below(4); i > 0; i -= 1) this.#act({ node });
       const { key } = this.add('setting', { node });
       if (this.#oneIn(2)) this.add('flush', { node });
@@ -212,6 +219,7 @@ class Script {
       this.add('setting', { node: node + 1, key });
       this.add('publish', { node: node + 1 });
       for (let i = this.#below(4); i > 0; i -= 1) this.#act({ node: node + (i % 2) });
+      if (this.#oneIn(3)) this.add('survey');
       if (this.#oneIn(2)) for (const at of [node, node + 1]) this.add('rekey', { node: at });
       if (this.#oneIn(4)) this.add('idle');
       if (!this.#oneIn(4)) this.add('heal');
@@ -260,6 +268,16 @@ class Script {
       this.#act();
     }
     if (end !== undefined && !this.#oneIn(3)) this.add(end);
+  }
+
+  /** Nobody calls before both sides have given each other up, so no earlier loss has been reported. */
+  #afterGivingUp(node: number): void {
+    this.#sleep(20_000, 10_000);
+    this.add('publish', { ...ONE_MESSAGE, node: node + 1 });
+    this.add('setting', { node, other: 0 });
+    this.add('flush', { node, other: FOR_MAJORITY });
+    this.#sleep(100, 3_000);
+    this.add('heal');
   }
 
   /** Deletes so soon that the delete may overtake the write. */

@@ -5,6 +5,7 @@ import { nth } from '../service/caller.ts';
 import type { Fleet, Vessel } from './fleet.ts';
 import { forge } from './forger.ts';
 import { knock, leak, rekey, revoke, rotateByHand, stray } from './key-steps.ts';
+import { operate, survey } from './operator-steps.ts';
 import { blackout, deploy, startAlone, startOne, startTwin, wrongDate } from './process-steps.ts';
 import type { Step, StepKind } from './script.ts';
 
@@ -43,7 +44,7 @@ const HANDLERS: Readonly<Record<Exclude<StepKind, Act>, Handler>> = {
     const group = fleet.vessels.filter((_, i) => ((other >> (i % 12)) & 1) === 1);
     split(fleet, group, nth(MODES, key) as CutMode);
   },
-  isolate: byOne((fleet, vessel) => split(fleet, [vessel], 'all')),
+  isolate: byOne(isolate),
   heal: (fleet) => fleet.heal(),
   dns({ world: { names } }, { key, other, ms }) {
     names.setFailing(key % 5 < 3);
@@ -86,6 +87,9 @@ const HANDLERS: Readonly<Record<Exclude<StepKind, Act>, Handler>> = {
   knock,
   stray,
   leak,
+  survey,
+  verify: survey,
+  operate,
 };
 
 /** Executes a step, or skips it if it does not apply. */
@@ -133,7 +137,7 @@ async function bounce(fleet: Fleet, vessel: Vessel, step: Step): Promise<void> {
   const network = networkOf(service, step) ?? '';
   if (!service.exit(network)) return;
   await service.enter(network, false, step.key);
-  await fleet.world.sleep((step.ms % 8) * fleet.settings.latencyMs);
+  await fleet.world.sleep((step.ms % 16) * fleet.settings.latencyMs);
   service.exit(network);
   fleet.enter(vessel, network, 2 * step.other);
 }
@@ -151,7 +155,17 @@ function crash(fleet: Fleet, { kind, node, key }: Step): void {
 function split(fleet: Fleet, group: readonly Vessel[], mode: CutMode): void {
   if (group.length === 0 || group.length === fleet.vessels.length) return;
   fleet.count(`splits of ${mode}`);
+  fleet.cutOffFromNewHosts = [...fleet.cutOffFromNewHosts, ...group.map(({ node }) => node.host)];
   fleet.world.partition([group.map(({ node }) => node)], mode);
+}
+
+/** Cuts off a member: from everybody, or only from today's members, so that newcomers and operators reach both sides. */
+function isolate(fleet: Fleet, vessel: Vessel, { key }: Step): void {
+  if (key % 3 !== 0) return split(fleet, [vessel], 'all');
+  fleet.count('firewalls around a member');
+  for (const { node } of fleet.vessels) {
+    if (node !== vessel.node) fleet.world.cut(vessel.node, node, 'both');
+  }
 }
 
 function hinder(fleet: Fleet, vessel: Vessel, step: Step): void {

@@ -1,4 +1,4 @@
-import { EXPIRING, LASTING } from '../history/events.ts';
+import { CLIENTS, EXPIRING, LASTING } from '../history/events.ts';
 import type { Caller, Feature } from './caller.ts';
 import { nth } from './caller.ts';
 import { padded } from './labels.ts';
@@ -20,6 +20,12 @@ export interface Draws {
 
 /** These low bits of `other` turn a write into a delete. */
 export const DELETE = 15;
+
+/** An `other` that makes a flush wait long for a majority. */
+export const FOR_MAJORITY = 2 * 256 + 2;
+
+/** An `other` and a `key` that publish one short message to all. */
+export const ONE_MESSAGE = { other: 0, key: 18 };
 
 /** Lengths of values and messages. */
 const LENGTHS = [0, 0, 0, 0, 40, 40, 300, 1_100];
@@ -48,6 +54,8 @@ const ACTS = {
   lease: ['expiry', lease],
   drain: ['shards', drain],
   tag: ['shards', tag],
+  hit: ['limits', hit],
+  load: ['burst', load],
 } as const satisfies Record<string, readonly [Feature | null, Perform]>;
 
 export type Act = keyof typeof ACTS;
@@ -99,7 +107,7 @@ export async function arrive(service: Service, network: string, draw: number): P
 /** Uses every feature once on each network. */
 export function useEverything(service: Service): void {
   for (const network of service.networks) {
-    for (const act of ['write', 'setting', 'track', 'flush', 'call'] as const) {
+    for (const act of ['write', 'setting', 'track', 'flush', 'call', 'hit'] as const) {
       perform(service, act, { node: 0, other: 0, key: 2 }, network);
     }
     const { messages } = service.site(network) ?? {};
@@ -156,6 +164,13 @@ function burst(site: Site, draws: Draws, caller: Caller): void {
   const [table, keys] = rowsOf(draws, caller);
   const length = draws.other % 2 === 0 ? 0 : 250;
   for (const key of keys) site.tables.write(table, key, padded(caller.nextLabel(), length));
+}
+
+/** Writes so much that a sync needs many streams. */
+function load(site: Site, _: Draws, caller: Caller): void {
+  for (let i = 0; i < 24; i += 1) {
+    site.tables.write('t0', `${caller.db.name} file ${i}`, padded(caller.nextLabel(), 40_000));
+  }
 }
 
 /** Deletes what a burst with the same draws wrote. */
@@ -219,6 +234,10 @@ function lease({ tables }: Site, { key, other }: Draws, caller: Caller): void {
   const value = other % 16 > 13 ? null : padded(caller.nextLabel(), lengthOf(caller, other));
   const ttlMs = nth(TTLS_MS, key) as number;
   tables.write(nth(EXPIRING, key >> 8) as string, `${caller.db.name} ${ttlMs}`, value, { ttlMs });
+}
+
+function hit({ limits }: Site, { key, other }: Draws): void {
+  for (let i = other % 3; i >= 0; i -= 1) limits?.hit(nth(CLIENTS, key + i) as string, 1 + i);
 }
 
 function drain(_: Site, __: Draws, { db, record }: Caller): void {

@@ -14,6 +14,7 @@ export const FEATURES = [
   'calls',
   'expiry',
   'shards',
+  'limits',
 ] as const;
 
 export type Feature = (typeof FEATURES)[number];
@@ -30,6 +31,7 @@ export const SINCE: Readonly<Record<Feature, Release>> = {
   calls: '0.3',
   expiry: '0.3',
   shards: '0.3',
+  limits: '0.3',
 };
 
 /** What all members of a run agree on. */

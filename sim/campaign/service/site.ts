@@ -3,8 +3,10 @@ import type { Network } from '../../../src/networkdb/index.ts';
 import type { EventFields } from '../history/events.ts';
 import type { Caller } from './caller.ts';
 import { Calls } from './calls.ts';
+import { Limits } from './limits.ts';
 import { AUDIT, Messages } from './messages.ts';
 import { Shards } from './shards.ts';
+import { SlowWatch } from './slow-watch.ts';
 import { Tables } from './tables.ts';
 import { Visitors } from './visitors.ts';
 
@@ -15,6 +17,8 @@ export class Site {
   readonly messages: Messages | null;
   readonly visitors: Visitors | null;
   readonly calls: Calls | null;
+  readonly limits: Limits | null;
+  readonly #slowWatch: SlowWatch | null;
   readonly #shards: Shards | null;
   readonly #caller: Caller;
   readonly #cron: CronCoordinator | null;
@@ -31,12 +35,16 @@ export class Site {
     this.visitors = has('presence') ? new Visitors(caller, network, signal) : null;
     this.calls = has('calls') ? new Calls(caller, network) : null;
     this.#shards = has('shards') ? new Shards(caller, network, signal) : null;
+    this.limits = has('limits') ? new Limits(caller, network, signal) : null;
+    const overflow = draw % 8 === 0 ? 'end' : 'resync';
+    const isSlow = has('burst') && draw % 4 === 0;
+    this.#slowWatch = isSlow ? new SlowWatch(caller, network, overflow, signal) : null;
     if (draw % 11 !== 0) this.calls?.serve(signal);
     this.#cron = has('cron') ? (cronCoordinator?.(network) ?? null) : null;
     if (draw % 3 !== 0) this.tables.follow('t0');
     for (const [i, channel] of this.messages?.names.entries() ?? []) {
-      const isSlow = channel === AUDIT && has('flood') && draw % 5 < 3;
-      if ((draw + i) % 7 !== 0) this.messages?.listen(channel, isSlow);
+      const isSlowReader = channel === AUDIT && has('flood') && draw % 5 < 3;
+      if ((draw + i) % 7 !== 0) this.messages?.listen(channel, isSlowReader);
     }
   }
 
@@ -50,12 +58,13 @@ export class Site {
   }
 
   read(why: EventFields['read']['why']): void {
-    const { network, tables, visitors } = this;
+    const { network, tables } = this;
+    const parts = why === 'rest' ? [this.visitors, this.#shards, this.limits, this.#slowWatch] : [];
     this.#caller.record({
       ...{ kind: 'read', network: network.name, why },
       peers: network.peers(),
       tables: tables.read(),
-      ...(why === 'rest' ? { ...visitors?.read(), ...this.#shards?.read() } : {}),
+      ...parts.reduce((fields, part) => ({ ...fields, ...part?.read() }), {}),
     });
   }
 

@@ -315,6 +315,32 @@ const STORIES: Readonly<Record<string, (s: Story, isKept: boolean) => void>> = {
     s.tell('a', { kind: 'due', network, run: 'r' });
     s.tell('a', { kind: 'elected', network, run: 'r', isOurs: isKept });
   },
+  'slow: a change is lost without an overflow': (s, isKept) => {
+    const entry = s.set('a', 't0', 'v');
+    s.rest(() => ({ tables: { t0: [entry] }, bySlowWatch: isKept ? ['k: v'] : [] }));
+  },
+  'counted: a hit counts twice': (s, isKept) => {
+    s.tell('a', { kind: 'hit', network, key: 'ann', cost: 1, count: 1 });
+    s.tell('b', { kind: 'hit', network, key: 'ann', cost: 1, count: isKept ? 2 : 3 });
+  },
+  'counted: a hit is forgotten': (s, isKept) => {
+    s.tell('a', { kind: 'hit', network, key: 'ann', cost: 1, count: 1 });
+    s.tell('a', { kind: 'hit', network, key: 'ann', cost: 1, count: isKept ? 2 : 1 });
+  },
+  'limited: a member never hears of a hit': (s, isKept) => {
+    s.tell('a', { kind: 'hit', network, key: 'ann', cost: 1, count: 1 });
+    s.rest((life) => ({ hits: { ann: isKept || life !== 'c' ? 1 : 0 } }));
+  },
+  'truthful: a split is called healthy': (s, isKept) => {
+    s.tell('', { kind: 'surveyed', verdict: isKept ? 'SPLIT' : 'OK', codes: [], apart: ['a and b'] });
+  },
+  'truthful: a calm cluster is called split': (s, isKept) => {
+    s.tell('', { kind: 'calm' });
+    s.tell('', { kind: 'surveyed', verdict: 'SPLIT', codes: [isKept ? 'failed' : 'split'], apart: [] });
+  },
+  'operated: a holder lacks the value': (s, isKept) => {
+    s.tell('', { kind: 'operated', network, exitCode: 0, holders: 3, readers: isKept ? 3 : 2, members: 3 });
+  },
   'unsent: a member has a key that it was not given': (s, isKept) => {
     s.tell('', { kind: 'operatorKey', key: 'new' });
     s.tell(isKept ? 'b' : 'a', { kind: 'given', keys: ['new'] });

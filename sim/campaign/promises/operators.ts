@@ -1,0 +1,36 @@
+import type { Rule } from './rule.ts';
+import { when } from './rule.ts';
+
+/* Promises of the command line. */
+
+/** Findings that cannot be true of members that agree and reach each other. */
+const FAULTS_OF_NOW = ['split', 'path', 'tables', 'unanswered', 'reader'];
+
+export const OPERATOR_RULES: readonly Rule[] = [
+  {
+    name: 'truthful',
+    promise: 'status never calls a split cluster healthy, and finds no fault that has ended',
+    *check(history) {
+      const calmSince = history.of('calm')[0]?.n ?? Infinity;
+      for (const surveyed of history.of('surveyed')) {
+        const { verdict, codes, apart } = surveyed;
+        const text = `status said ${verdict} [${codes.join()}] ${when(surveyed)}`;
+        if (verdict === 'OK' && apart.length > 0) yield `${text}, although ${apart[0]} were apart`;
+        if (surveyed.n < calmSince) continue;
+        if (verdict === null || codes.some((code) => FAULTS_OF_NOW.includes(code)))
+          yield `${text}, of a calm cluster`;
+      }
+    },
+  },
+  {
+    name: 'operated',
+    promise: 'when set exits in a calm cluster, every member holds the value, as it says',
+    *check(history) {
+      for (const set of history.of('operated')) {
+        const { exitCode, holders, readers, members } = set;
+        if (members === 0 ? exitCode !== 0 : exitCode === 0 && holders === members && readers === members) continue;
+        yield `set on ${set.network} exited with ${exitCode} ${when(set)} and named ${holders} holders; ${readers} of ${members} members hold the value`;
+      }
+    },
+  },
+];
