@@ -14,7 +14,7 @@ import { Roster } from './roster.ts';
 
 /** What a topic uses of its node. */
 export interface TopicParts {
-  readonly state: Uses<'clock' | 'life' | 'localName' | 'store' | 'watches'>;
+  readonly state: Uses<'attachments' | 'clock' | 'life' | 'localName' | 'store' | 'watches'>;
   readonly writer: Writer;
 }
 
@@ -23,7 +23,7 @@ export interface Tracked<T> {
   /**
    * Replaces the state.
    *
-   * @throws StateError `ERR_ENTRY_NOT_FOUND` after `end`, and what `Table.set` throws
+   * @throws StateError `ERR_ENTRY_NOT_FOUND` after `end` or after a return to the network, and what `Table.set` throws
    */
   update(state: T): void;
   /** Removes the entry. Idempotent, and safe to call on a closed node. */
@@ -79,7 +79,9 @@ export class Topic {
     const key = this.#freeKey(id);
     let isEnded = false;
     const update = (state: T): void => {
-      if (!isEnded) return this.#write(key, valueOf(encode(state)));
+      // A topic with a tracked entry stops only when its node leaves the network or closes.
+      if (!isEnded && !this.#isStopped) return this.#write(key, valueOf(encode(state)));
+      if (!isEnded) this.#assertJoined();
       const text = `presence: ${JSON.stringify(id)} has ended; track it again`;
       throw new StateError('ERR_ENTRY_NOT_FOUND', text, { id });
     };
@@ -128,6 +130,12 @@ export class Topic {
     this.#isStopped = true;
     this.roster.stop();
     this.#ended.stop();
+  }
+
+  #assertJoined(): void {
+    const { network } = this.#options;
+    this.#parts.state.life.assertWritable();
+    this.#parts.state.attachments.requireJoined(network);
   }
 
   #freeKey(id: string): string {

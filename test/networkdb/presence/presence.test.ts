@@ -258,3 +258,15 @@ test('the handle of a topic that had become unused still sees entries that came 
     assert.equal(rooms[1]!.count(), 0);
   });
 });
+
+test('an entry ends when its node leaves the network, and a return does not revive it', async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const [network] = await joined(world);
+    const tracked = network!.presence('online', json<Tab>()).track('ann', { tab: 'a' });
+    network!.leave();
+    assert.throws(() => tracked.update({ tab: 'b' }), { code: 'ERR_NETWORK_NOT_JOINED' });
+    const [again] = online(await joined(world));
+    assert.throws(() => tracked.update({ tab: 'b' }), { code: 'ERR_ENTRY_NOT_FOUND' });
+    assert.equal(again!.count(), 0);
+  });
+});
