@@ -50,7 +50,8 @@ export type WarningCode =
   | 'WARN_MEMBER_BEHIND'
   | 'WARN_LASTING_LOST'
   | 'WARN_LISTENER'
-  | 'WARN_TABLE_LIFETIME';
+  | 'WARN_TABLE_LIFETIME'
+  | 'WARN_SYNC_INCOMPLETE';
 
 type Raise = (code: WarningCode, message: string, fields: LogFields) => void;
 type Way = 'packets' | 'streams';
@@ -354,6 +355,13 @@ export class Warnings {
       `${writer} wrote ${network}/${table}/${key} before it had met its cluster, and so replaced a value ` +
       `from ${replacedWriter} that it had not seen: check the value, and read defaults with get(key) ?? default`;
     this.#throttled('WARN_BLIND_OVERWRITE', text, write, `${network}/${table}`);
+  }
+
+  joinedWithoutTables(network: string, members: readonly string[]): void {
+    const text =
+      `${listed(members)} did not send the tables of network ${network}, so this member goes on without ` +
+      'their entries until it reaches them: check that they run and that TCP is open';
+    this.#throttled('WARN_SYNC_INCOMPLETE', text, { network, members }, network);
   }
 
   tableKindsDiffer(clash: Readonly<Record<'network' | 'table' | 'ours' | 'theirs', string>>): void {

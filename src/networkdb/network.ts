@@ -213,7 +213,7 @@ export class Network {
   }
 
   /**
-   * Leaves the network.
+   * Leaves the network at once. The last member raises `WARN_LASTING_LOST` if no file keeps the lasting entries.
    *
    * @throws StateError `ERR_NETWORK_NOT_JOINED`, `ERR_CLOSED`
    */

@@ -373,7 +373,7 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
    * Joins a network, so that this node can read and write its tables and receives the members' entries.
    *
    * @returns once the initial sync with all members has ended. Unreachable members do not fail it:
-   * later sync rounds fetch their entries
+   * later sync rounds fetch their entries. If none could send the tables, it raises `WARN_SYNC_INCOMPLETE`
    * @throws StateError with `ERR_NETWORK_JOINED`, `ERR_NAME_INVALID`, `ERR_LEFT` or `ERR_CLOSED`
    * @throws TimeoutError with `ERR_TIMEOUT` or the signal's reason; the network stays joined, see `network()`
    */

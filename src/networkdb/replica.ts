@@ -95,6 +95,8 @@ export class Replica {
   readonly expiry: Expiry;
   /** Set by the engine. Called when a node has become a participant of a network. */
   onParticipant: ((network: string, node: string) => void) | null = null;
+  /** Set by the engine. Called when another participant has left a network, or the cluster. */
+  onParticipantLeft: ((network: string) => void) | null = null;
   readonly #services: Services;
 
   constructor(services: Services) {
@@ -264,7 +266,7 @@ export class Replica {
     if (longestLeft !== undefined && left.size > maxNetworksPerNode) {
       this.attachments.dropPeer(node, longestLeft);
     }
-    this.attachments.removeParticipant(network, node);
+    this.#removeParticipant(network, node, 'left');
     for (const space of spacesFor(network, 'owner')) {
       const group = this.store.findGroup(space, node);
       if (group !== undefined) this.#setGroup(group, 'gone');
@@ -393,7 +395,13 @@ export class Replica {
     record.expiresAt = this.countdown.after(NODE_RETENTION_MS);
     this.watches.notifyNode('nodeGone', record);
     for (const network of this.attachments.networksOf(record.name)) {
-      this.attachments.removeParticipant(network, record.name);
+      this.#removeParticipant(network, record.name, state);
     }
+  }
+
+  #removeParticipant(network: string, node: string, state: 'failed' | 'left'): void {
+    const isLeave = state === 'left' && this.attachments.isParticipant(network, node);
+    this.attachments.removeParticipant(network, node);
+    if (isLeave) this.onParticipantLeft?.(network);
   }
 }

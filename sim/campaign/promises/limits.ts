@@ -31,7 +31,11 @@ export const LIMIT_RULES: readonly Rule[] = [
     *check(history) {
       for (const { life, network, hits = {} } of history.finalReads) {
         for (const [key, count] of Object.entries(hits)) {
-          const least = costOf(history, { network, key }, (hit) => history.stayOf(hit)?.over === null);
+          const least = costOf(
+            history,
+            { network, key },
+            (hit) => history.stayOf(hit)?.over === null,
+          );
           const most = costOf(history, { network, key }, () => true);
           if (count >= least && count <= most) continue;
           yield `${life} counts ${count} hits of ${key} on ${network}, not ${least} to ${most}`;

@@ -28,7 +28,12 @@ export const OPERATOR_RULES: readonly Rule[] = [
     *check(history) {
       for (const set of history.of('operated')) {
         const { exitCode, holders, readers, members } = set;
-        if (members === 0 ? exitCode !== 0 : exitCode === 0 && holders === members && readers === members) continue;
+        if (
+          members === 0
+            ? exitCode !== 0
+            : exitCode === 0 && holders === members && readers === members
+        )
+          continue;
         yield `set on ${set.network} exited with ${exitCode} ${when(set)} and named ${holders} holders; ${readers} of ${members} members hold the value`;
       }
     },

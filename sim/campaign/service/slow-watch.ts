@@ -32,7 +32,11 @@ export class SlowWatch {
     return { bySlowWatch: Array.from(this.#copy, ([key, value]) => `${key}: ${value}`) };
   }
 
-  async #follow(table: Table<string>, overflow: 'end' | 'resync', signal: AbortSignal): Promise<void> {
+  async #follow(
+    table: Table<string>,
+    overflow: 'end' | 'resync',
+    signal: AbortSignal,
+  ): Promise<void> {
     let count = 0;
     try {
       for await (const change of table.watch({ local: true, buffer: BUFFER, overflow, signal })) {

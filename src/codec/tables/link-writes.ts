@@ -5,7 +5,7 @@ import { malformedError, truncatedError } from '../errors.ts';
  * The items in which table writes and their receipts travel over links. Numbers are big-endian.
  *
  *   writes    kind (1) | number (4) | body
- *   receipt   number (4) | flags (1) | one bit per event of the item, lowest bit first: 1 if it is not held
+ *   receipt   number (4) | flags (1) | full size (2) | one bit per event of the item, lowest bit first: 1 if not held
  *
  * An item with a number gets a receipt with that number, once it and the items before it in its lane have
  * been applied. An item with the number 0 gets one only if one of its writes is not held.
@@ -42,6 +42,8 @@ export interface Receipt {
   readonly number: number;
   /** Whether the member has begun to leave the cluster, so that it will not keep anything. */
   readonly isLeaving: boolean;
+  /** How many members it counts for a majority, if that includes failed ones; otherwise 0. At most 65,535. */
+  readonly fullSize: number;
   /** Positions of the events that the member does not hold, in rising order. */
   readonly lacking: readonly number[];
 }
@@ -50,6 +52,7 @@ export interface Receipt {
 export const MAX_ITEM_EVENTS = 4_096;
 
 const HEADER_BYTES = 5;
+const RECEIPT_HEADER_BYTES = 7;
 const IS_LEAVING = 1;
 
 /** Encodes an item of writes as its parts. The body is not copied. */
@@ -69,11 +72,13 @@ export function decodeWritesItem(item: Uint8Array): WritesItem {
 }
 
 /** Encodes a receipt. Its positions must be below {@link MAX_ITEM_EVENTS}. */
-export function encodeReceipt({ number, isLeaving, lacking }: Receipt): Uint8Array {
-  const bytes = new Uint8Array(HEADER_BYTES + Math.ceil(((lacking.at(-1) ?? -1) + 1) / 8));
+export function encodeReceipt({ number, isLeaving, fullSize, lacking }: Receipt): Uint8Array {
+  const bytes = new Uint8Array(RECEIPT_HEADER_BYTES + Math.ceil(((lacking.at(-1) ?? -1) + 1) / 8));
   bytes.set([number >>> 24, number >>> 16, number >>> 8, number, isLeaving ? IS_LEAVING : 0]);
+  const size = Math.min(fullSize, 0xffff);
+  bytes.set([size >>> 8, size], 5);
   for (const position of lacking) {
-    const at = HEADER_BYTES + (position >>> 3);
+    const at = RECEIPT_HEADER_BYTES + (position >>> 3);
     bytes[at] = (bytes[at] as number) | (1 << (position & 7));
   }
   return bytes;
@@ -81,17 +86,18 @@ export function encodeReceipt({ number, isLeaving, lacking }: Receipt): Uint8Arr
 
 /** @throws CodecError for invalid input */
 export function decodeReceipt(item: Uint8Array): Receipt {
-  if (item.length < HEADER_BYTES) throw truncatedError('a receipt');
-  const bits = 8 * (item.length - HEADER_BYTES);
+  if (item.length < RECEIPT_HEADER_BYTES) throw truncatedError('a receipt');
+  const bits = 8 * (item.length - RECEIPT_HEADER_BYTES);
   if (bits > MAX_ITEM_EVENTS)
     throw malformedError('a receipt names more events than an item holds');
   const lacking: number[] = [];
   for (let position = 0; position < bits; position += 1) {
-    const byte = item[HEADER_BYTES + (position >>> 3)] as number;
+    const byte = item[RECEIPT_HEADER_BYTES + (position >>> 3)] as number;
     if ((byte & (1 << (position & 7))) !== 0) lacking.push(position);
   }
   const isLeaving = ((item[4] as number) & IS_LEAVING) !== 0;
-  return { number: uint32At(item, 0), isLeaving, lacking };
+  const fullSize = 256 * (item[5] as number) + (item[6] as number);
+  return { number: uint32At(item, 0), isLeaving, fullSize, lacking };
 }
 
 function uint32At(bytes: Uint8Array, start: number): number {

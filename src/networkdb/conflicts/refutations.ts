@@ -24,10 +24,13 @@ import type { Writer } from '../local-writes/writer.ts';
 type Context = Uses<
   | 'attachments'
   | 'clock'
+  | 'countdown'
   | 'counters'
   | 'life'
   | 'localName'
   | 'networkClock'
+  | 'options'
+  | 'replica'
   | 'slices'
   | 'store'
   | 'tableClock'
@@ -92,6 +95,7 @@ export class StaleStateRefuter {
       if (!isFromBeforeRestart || compareVersions(claimed, held) === 0) return;
     }
     state.tableClock.witness(time);
+    if (claimed.isDeleted && held === undefined) return this.#keepTombstone(event, claimed);
     if (claimed.isDeleted && !isOurs) return;
     if (!this.#mayAnswer()) return;
     const isDeleted = !isOurs || held.isDeleted;
@@ -115,6 +119,14 @@ export class StaleStateRefuter {
     }
     this.#clusterGossip.announceNetwork(isJoined ? 'join' : 'leave', event.network, answerTime);
     state.counters.add('tables.ghosts.attachments');
+  }
+
+  /** Keeps a delete of an earlier process for as long as the others do, so that all checksums agree. */
+  #keepTombstone(event: ReadTableEvent, tombstone: EntryVersion): void {
+    const { countdown, options, replica } = this.#state;
+    const leftMs = Math.min(1_000 * event.residualReapSeconds, options.reapEntryMs);
+    if (leftMs <= options.reapPeriodMs) return;
+    replica.write(event, tombstone, countdown.after(leftMs), 'remote', null);
   }
 
   #isHeld(bytes: number, answer: () => void): boolean {

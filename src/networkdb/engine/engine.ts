@@ -38,6 +38,7 @@ import type { MembershipHandler } from './membership-events.ts';
 import { membershipHandler } from './membership-events.ts';
 import type { TableStats } from './stats.ts';
 import { TableKinds } from '../tables/table-kinds.ts';
+import { warnIfLastHolder } from '../leave/last-holder.ts';
 import { collectStats } from './stats.ts';
 
 /*
@@ -85,6 +86,7 @@ export class TableEngine {
       this.gossip.participantAdded(network, node);
       this.rounds.participantAdded(network, node);
     };
+    state.replica.onParticipantLeft = (network) => this.vacancies.participantLeft(network);
     this.state = state;
     this.node = localNode(state);
     this.listeners = new Listeners((event, error) => this.listenerThrew(event, error));
@@ -110,9 +112,10 @@ export class TableEngine {
       this.listeners.emit('writeConflict', conflict);
     });
     this.inbound = new Inbound(this);
-    new WriteReceiver(state, this.gossip.outboxes, (event, source) =>
-      handleTableEvent(this, event, source),
-    );
+    new WriteReceiver(state, this.gossip.outboxes, {
+      apply: (event, source) => handleTableEvent(this, event, source),
+      fullSize: (network) => this.vacancies.sizeToReport(network),
+    });
     this.rounds = new SyncRounds(this);
     this.kinds = new TableKinds(state);
     this.reaper = new Reaper(state, this.gossip, {
@@ -214,6 +217,7 @@ export class TableEngine {
   leaveNetwork(network: string): void {
     this.state.life.assertOpen();
     const own = this.state.attachments.requireJoined(network);
+    warnIfLastHolder(this.state, network);
     const time = this.state.networkClock.increment();
     this.state.attachments.stampOwn(own, time, true);
     this.kinds.forget(network);

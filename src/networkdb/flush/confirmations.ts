@@ -42,6 +42,8 @@ export interface Task {
 export interface Confirmation {
   /** What the members have answered for good. */
   readonly verdicts: ReadonlyMap<string, Exclude<Verdict, 'unknown'>>;
+  /** The greatest size of the network that a member gave with its verdict, or 0. */
+  reportedSize(): number;
   start(): void;
   stop(): void;
 }
@@ -91,6 +93,7 @@ export class Confirmations {
       poll: null,
       isOver: false,
     };
+    let reportedSize = 0;
     const hear = (member: string, verdict: Verdict): void => {
       if (run.isOver || verdict === 'unknown') return;
       verdicts.set(member, verdict);
@@ -108,8 +111,10 @@ export class Confirmations {
         const isLinked = links.isUsable(member);
         if (isLinked && !asking.has(member)) {
           asking.add(member);
-          this.#confirm(this.#outboxes.of(network, member), scope, (verdict) => {
+          const outbox = this.#outboxes.of(network, member);
+          this.#confirm(outbox, scope, (verdict) => {
             asking.delete(member);
+            if (verdict === 'holds') reportedSize = Math.max(reportedSize, outbox.fullSize);
             hear(member, verdict);
           });
         }
@@ -127,7 +132,7 @@ export class Confirmations {
       run.poll?.stop();
       if (run.poll !== null) this.#polls.delete(run.poll);
     };
-    return { verdicts, start: () => round(MIN_BACKOFF_MS), stop };
+    return { verdicts, reportedSize: () => reportedSize, start: () => round(MIN_BACKOFF_MS), stop };
   }
 
   /** Makes one attempt over a link. */

@@ -89,7 +89,8 @@ export async function flush(
     if (members === 'majority') {
       // Leaving the network drops this node's copy, and takes the node out of the size.
       const copies = holders.length + (own.isLeaving ? 0 : 1);
-      return 2 * copies > (majorityOf ?? vacancies.fullSize(network));
+      const size = majorityOf ?? Math.max(vacancies.fullSize(network), confirmation.reportedSize());
+      return 2 * copies > size;
     }
     if (members !== 'all') return holders.length >= members;
     return !missing.some((name) => confirmations.canConfirm(name) && !hasConfirmed(name));

@@ -7,21 +7,34 @@ import type { Uses } from '../context.ts';
  *
  * Only a member that arrives after the failure fills it. In a young cluster every member is new, and the
  * smaller side of a partition would fill its vacancies with its own members.
+ *
+ * Nor does a member fill one if it only takes over from a member that leaves, shortly before or after. Each
+ * restart on the smaller side would otherwise bring that side one step nearer to a majority.
  */
 
 type Context = Uses<'attachments' | 'clock' | 'nodes' | 'options'>;
 
+/** An arrival and a leave that are at most this far apart count as one restart. */
+const RESTART_MS = 300_000;
+
 interface Vacancy {
   readonly endsAt: number;
   /** A filled vacancy is remembered, so that its member does not fill another one by returning. */
-  isFilled: boolean;
+  filledAt: number | null;
+}
+
+/** What is known of a network while it has vacancies. */
+interface Seats {
+  /** By member, oldest first. */
+  readonly vacancies: Map<string, Vacancy>;
+  /** When members left whose successors have not arrived, oldest first. */
+  leaves: number[];
 }
 
 /** The failed members of the networks that this node is on. */
 export class Vacancies {
   readonly #state: Context;
-  /** By network, then by member, oldest first. */
-  readonly #vacancies = new Map<string, Map<string, Vacancy>>();
+  readonly #networks = new Map<string, Seats>();
 
   constructor(state: Context) {
     this.#state = state;
@@ -33,43 +46,72 @@ export class Vacancies {
     const endsAt = clock.now() + options.reapEntryMs;
     for (const network of attachments.networksOf(name)) {
       if (!attachments.isParticipant(network, name) || !attachments.joined(network)) continue;
-      const vacancies = this.#current(network).set(name, { endsAt, isFilled: false });
-      this.#vacancies.set(network, vacancies);
+      const seats = this.#current(network) ?? { vacancies: new Map(), leaves: [] };
+      seats.vacancies.set(name, { endsAt, filledAt: null });
+      this.#networks.set(network, seats);
     }
   }
 
   participantAdded(network: string, name: string): void {
-    if (!this.#vacancies.has(network)) return;
-    const vacancies = this.#current(network);
-    if (vacancies.delete(name)) return;
-    const open = [...vacancies].filter(([, { isFilled }]) => !isFilled);
+    const seats = this.#current(network);
+    if (seats === undefined || seats.vacancies.delete(name)) return;
+    if (seats.leaves.shift() !== undefined) return;
+    const open = [...seats.vacancies].filter(([, { filledAt }]) => filledAt === null);
     // A member counts as left once a new process has taken its address. That is probably this one.
     const [, vacancy] = open.find(([failed]) => this.#hasLeft(failed)) ?? open[0] ?? [];
-    if (vacancy !== undefined) vacancy.isFilled = true;
+    if (vacancy !== undefined) vacancy.filledAt = this.#state.clock.now();
+  }
+
+  /** A live member has left the network or the cluster. */
+  participantLeft(network: string): void {
+    const seats = this.#current(network);
+    if (seats === undefined) return;
+    const now = this.#state.clock.now();
+    const [, justFilled] =
+      [...seats.vacancies].findLast(
+        ([name, { filledAt }]) =>
+          filledAt !== null && now - filledAt <= RESTART_MS && !this.#hasLeft(name),
+      ) ?? [];
+    if (justFilled !== undefined) justFilled.filledAt = null;
+    else if (this.#openCount(seats) > 0) seats.leaves.push(now);
   }
 
   /** The number of participants and open vacancies, this node included. */
   fullSize(network: string): number {
-    let size = this.#state.attachments.participantCount(network);
-    for (const [name, { isFilled }] of this.#current(network)) {
-      if (!isFilled && !this.#hasLeft(name)) size += 1;
+    const seats = this.#current(network);
+    const open = seats === undefined ? 0 : this.#openCount(seats);
+    return this.#state.attachments.participantCount(network) + open;
+  }
+
+  /** The full size if it includes vacancies, or else 0. A member that joined later has not seen those failures. */
+  sizeToReport(network: string): number {
+    const size = this.fullSize(network);
+    return size > this.#state.attachments.participantCount(network) ? size : 0;
+  }
+
+  #openCount({ vacancies }: Seats): number {
+    let count = 0;
+    for (const [name, { filledAt }] of vacancies) {
+      if (filledAt === null && !this.#hasLeft(name)) count += 1;
     }
-    return size;
+    return count;
   }
 
   #hasLeft(name: string): boolean {
     return this.#state.nodes.get(name)?.state === 'left';
   }
 
-  /** Drops a network's expired vacancies, and returns the rest. */
-  #current(network: string): Map<string, Vacancy> {
-    const vacancies = this.#vacancies.get(network) ?? new Map<string, Vacancy>();
+  /** Drops what has expired, and returns the rest if any vacancy is left. */
+  #current(network: string): Seats | undefined {
+    const seats = this.#networks.get(network);
+    if (seats === undefined) return undefined;
     const now = this.#state.clock.now();
-    for (const [name, { endsAt }] of vacancies) {
+    for (const [name, { endsAt }] of seats.vacancies) {
       if (endsAt > now) break;
-      vacancies.delete(name);
+      seats.vacancies.delete(name);
     }
-    if (vacancies.size === 0) this.#vacancies.delete(network);
-    return vacancies;
+    seats.leaves = seats.leaves.filter((leftAt) => now - leftAt <= RESTART_MS);
+    if (seats.vacancies.size === 0) this.#networks.delete(network);
+    return this.#networks.get(network);
   }
 }

@@ -43,6 +43,8 @@ export class Outbox implements LaneOwner {
   readonly audits: Map<string, AuditState> = new Map();
   /** When small writes last began to wait for the link to open. */
   dialledAt: number = -Infinity;
+  /** The `fullSize` of the member's latest receipt. */
+  fullSize: number = 0;
   readonly #state: Context;
   readonly #owner: OutboxOwner;
   readonly #awaited = new Map<number, OnReceipt>();
@@ -104,6 +106,7 @@ export class Outbox implements LaneOwner {
   }
 
   received(receipt: Receipt): void {
+    this.fullSize = receipt.fullSize;
     if (receipt.number === 0) return this.noteGap();
     const onReceipt = this.#awaited.get(receipt.number);
     this.#awaited.delete(receipt.number);

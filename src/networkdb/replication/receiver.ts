@@ -49,6 +49,13 @@ export type ApplyWrite = (
   source: { readonly path: 'link' | 'relay-link'; readonly sender?: string },
 ) => void;
 
+/** What the receiver needs from the parts above it. */
+export interface ReceiverHooks {
+  readonly apply: ApplyWrite;
+  /** The `fullSize` of a receipt. */
+  readonly fullSize: (network: string) => number;
+}
+
 const RELAYED = { path: 'relay-link' } as const;
 
 /** What may be applied at once in one turn of the event loop. */
@@ -61,7 +68,7 @@ const EVENT_BYTES = 32;
 export class WriteReceiver {
   readonly #state: Context;
   readonly #links: Links;
-  readonly #apply: ApplyWrite;
+  readonly #hooks: ReceiverHooks;
   /** The items that wait to be applied, by sender and lane. */
   readonly #backlogs = new Map<string, WritesItem[]>();
   /** Charged since the budget was last renewed. */
@@ -69,10 +76,10 @@ export class WriteReceiver {
   /** The current event. Safe to reuse because handlers never overlap. */
   readonly #event = new TableEventReader();
 
-  constructor(state: Context, outboxes: Outboxes, apply: ApplyWrite) {
+  constructor(state: Context, outboxes: Outboxes, hooks: ReceiverHooks) {
     this.#state = state;
     this.#links = outboxes.links;
-    this.#apply = apply;
+    this.#hooks = hooks;
     const failed = (member: string, { network }: LaneId): void =>
       outboxes.linkFailed(member, network);
     outboxes.links.handle(LANE.writes, {
@@ -165,7 +172,8 @@ export class WriteReceiver {
   }
 
   #answer(from: string, network: string, number: number, lacking: readonly number[]): void {
-    const receipt = encodeReceipt({ number, isLeaving: this.#state.life.hasLeft, lacking });
+    const [isLeaving, fullSize] = [this.#state.life.hasLeft, this.#hooks.fullSize(network)];
+    const receipt = encodeReceipt({ number, isLeaving, fullSize, lacking });
     this.#links.send(from, laneId(LANE.confirmations, network), [receipt]);
   }
 
@@ -175,7 +183,10 @@ export class WriteReceiver {
     const { attachments, expiry, forgotten, options, store } = this.#state;
     if (!isOffer) {
       const { putCount } = store;
-      this.#apply(event, kind === WRITES_KIND.relayed ? RELAYED : { path: 'link', sender: from });
+      this.#hooks.apply(
+        event,
+        kind === WRITES_KIND.relayed ? RELAYED : { path: 'link', sender: from },
+      );
       if (store.putCount > putCount) return true;
     }
     const { network: space, table, key, owner, time, isDeleted } = event;

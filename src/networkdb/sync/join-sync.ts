@@ -67,6 +67,8 @@ export class JoinSync {
   readonly #running = new Map<string, boolean>();
   /** Members that sent their own entries and could be asked for a full copy. */
   readonly #answered: string[] = [];
+  /** Members whose request failed. */
+  readonly #silent = new Set<string>();
   #hasCopy = false;
   /** Active until the full copy has arrived, failed or stalled. Confirmations wait for it. */
   #copyTimer: Timer | null = null;
@@ -112,6 +114,11 @@ export class JoinSync {
     this.#othersLeft -= 1;
     this.#unasked.push(member);
     this.#run();
+  }
+
+  /** The members that were asked in vain, unless another has sent a full copy. */
+  get missed(): readonly string[] {
+    return this.#hasCopy ? [] : [...this.#silent].sort();
   }
 
   /** Stops sending requests, without calling `done`. */
@@ -181,15 +188,18 @@ export class JoinSync {
     const { bulkSync, state } = this.#parts;
     const startedAt = state.clock.now();
     // Only a known member can supply the full copy.
-    const isCopy = this.#needsCopy && this.#isMember(peer);
+    const wasMember = this.#isMember(peer);
+    const isCopy = this.#needsCopy && wasMember;
     const scope = isCopy ? 'all' : bulkSync.ownScope(peer);
     this.#asked.add(peer);
     this.#running.set(peer, scope === 'all');
     if (isCopy) this.#awaitCopy(peer);
     bulkSync.request(peer, [this.#network], scope, (error) => {
       this.#running.delete(peer);
-      if (error !== null) this.#asked.delete(peer);
-      else if (this.#isMember(peer)) {
+      if (error !== null) {
+        this.#asked.delete(peer);
+        if (wasMember) this.#silent.add(peer);
+      } else if (this.#isMember(peer)) {
         const own = state.attachments.joined(this.#network);
         if (own !== undefined) own.hasMetPeers = true;
         if (scope === 'all') this.#hasCopy = true;

@@ -35,7 +35,7 @@ const RETURN_DELAY_MAX_MS = 5_000;
  */
 const REST_FACTOR = 9;
 
-type Context = Uses<'counters' | 'options'>;
+type Context = Uses<'counters' | 'options' | 'warn'>;
 type Parts = SyncParts & { readonly state: Context };
 
 /** Schedules bulk syncs. */
@@ -80,7 +80,7 @@ export class SyncRounds {
    * Exchanges a network with its members, so that we hold what each of them has written.
    *
    * @param done - called once, with null or an error if the node was closed. Unreachable members are
-   * only counted and left to later rounds
+   * left to later rounds, with a warning if no other member has sent the tables
    * @param asksOthers - whether to also ask nodes that are not known to be members
    */
   joinSync(
@@ -94,7 +94,16 @@ export class SyncRounds {
       if (this.#exchanges.get(network) === join) this.#exchanges.delete(network);
       done(reason);
     };
-    const join = new JoinSync(this.#parts, network, () => finish(null));
+    const join = new JoinSync(this.#parts, network, () => {
+      const { attachments, nodes, warn } = this.#parts.state;
+      // A member that has left has handed its entries over, or warned of their loss.
+      const missed = join.missed.filter(
+        (name) => nodes.isFailed(name) || attachments.isParticipant(network, name),
+      );
+      const isJoined = attachments.joined(network) !== undefined;
+      if (missed.length > 0 && isJoined) warn.joinedWithoutTables(network, missed);
+      finish(null);
+    });
     this.#joins.add(finish);
     this.#exchanges.set(network, join);
     // Received attachments may name further members.

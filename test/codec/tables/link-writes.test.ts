@@ -19,8 +19,8 @@ test('an item of writes has the bytes that 0.3 sends', () => {
 });
 
 test('a receipt has the bytes that 0.3 sends', () => {
-  const receipt = { number: 0xfe01_0203, isLeaving: true, lacking: [0, 2, 15] };
-  const bytes = Uint8Array.of(0xfe, 1, 2, 3, 1, 0x05, 0x80);
+  const receipt = { number: 0xfe01_0203, isLeaving: true, fullSize: 258, lacking: [0, 2, 15] };
+  const bytes = Uint8Array.of(0xfe, 1, 2, 3, 1, 1, 2, 0x05, 0x80);
   assert.deepEqual(encodeReceipt(receipt), bytes);
   assert.deepEqual(decodeReceipt(bytes), receipt);
 });
@@ -34,7 +34,7 @@ test('short items, unknown kinds and receipts for too many events are refused', 
     assert.throws(() => decodeWritesItem(Uint8Array.of(kind, 0, 0, 0, 0)), malformed);
   }
   const upTo = (last: number): Uint8Array => {
-    return encodeReceipt({ number: 1, isLeaving: false, lacking: [last] });
+    return encodeReceipt({ number: 1, isLeaving: false, fullSize: 0, lacking: [last] });
   };
   assert.deepEqual(decodeReceipt(upTo(MAX_ITEM_EVENTS - 1)).lacking, [MAX_ITEM_EVENTS - 1]);
   assert.throws(() => decodeReceipt(upTo(MAX_ITEM_EVENTS)), malformed);

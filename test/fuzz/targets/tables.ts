@@ -147,7 +147,7 @@ export function tableTargets(): FuzzTarget[] {
     {
       name: 'receipt for writes',
       seeds: [[], [0], [3, 900]].map((lacking) =>
-        encodeReceipt({ number: 7, isLeaving: true, lacking }),
+        encodeReceipt({ number: 7, isLeaving: true, fullSize: 5, lacking }),
       ),
       run: decodeReceipt,
       bound: { perByte: 200, base: 2048 },

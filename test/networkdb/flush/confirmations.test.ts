@@ -105,6 +105,45 @@ test('failed members count for a majority until new ones have replaced them', as
   });
 });
 
+for (const overlaps of [false, true]) {
+  test(`restarts on the smaller side make no majority, if the new member comes ${overlaps ? 'first' : 'last'}`, async () => {
+    await withMembers(5, async (world, [a, b, ...far]) => {
+      world.partition([far.map(({ node }) => node)]);
+      await world.until(() => a.network.peers().length === 2);
+      const majority = { members: 'majority', timeoutMs: 2_000 } as const;
+      let other = b;
+      for (let round = 0; round < 3; round += 1) {
+        if (!overlaps) await other.node.stop();
+        const next = await memberOf(await world.spawn({ join: [a.node] }));
+        if (overlaps) await other.node.stop();
+        other = next;
+        await world.sleep(2_000);
+        await assert.rejects(a.network.flush(majority), TIMEOUT);
+        // The new member has seen no failure itself.
+        await assert.rejects(next.network.flush(majority), TIMEOUT);
+      }
+      world.heal();
+      await world.until(() => other.network.peers().length === 5);
+      assert.ok((await other.network.flush(majority)).holders.length >= 2);
+    });
+  });
+}
+
+test('a flush without links ends although the peer holds a delete of an earlier process with our name', async () => {
+  await withMembers(2, async (world, [first, b]) => {
+    world.network.refusesLinks = true;
+    first.table.set('old', 'x');
+    let a = first;
+    for (let round = 0; round < 2; round += 1) {
+      await world.sleep(3_000);
+      a = await memberOf(await world.restart(a.node, { join: [b.node] }));
+    }
+    await world.sleep(3_000);
+    a.table.set('new', 'x');
+    assert.deepEqual((await a.network.flush({ timeoutMs: 5_000 })).holders, [b.node.name]);
+  });
+});
+
 test('a node that leaves the network during its flush does not count for the majority', async () => {
   await withMembers(2, async (world, [a]) => {
     world.partition([[a.node]]);

@@ -332,14 +332,31 @@ const STORIES: Readonly<Record<string, (s: Story, isKept: boolean) => void>> = {
     s.rest((life) => ({ hits: { ann: isKept || life !== 'c' ? 1 : 0 } }));
   },
   'truthful: a split is called healthy': (s, isKept) => {
-    s.tell('', { kind: 'surveyed', verdict: isKept ? 'SPLIT' : 'OK', codes: [], apart: ['a and b'] });
+    s.tell('', {
+      kind: 'surveyed',
+      verdict: isKept ? 'SPLIT' : 'OK',
+      codes: [],
+      apart: ['a and b'],
+    });
   },
   'truthful: a calm cluster is called split': (s, isKept) => {
     s.tell('', { kind: 'calm' });
-    s.tell('', { kind: 'surveyed', verdict: 'SPLIT', codes: [isKept ? 'failed' : 'split'], apart: [] });
+    s.tell('', {
+      kind: 'surveyed',
+      verdict: 'SPLIT',
+      codes: [isKept ? 'failed' : 'split'],
+      apart: [],
+    });
   },
   'operated: a holder lacks the value': (s, isKept) => {
-    s.tell('', { kind: 'operated', network, exitCode: 0, holders: 3, readers: isKept ? 3 : 2, members: 3 });
+    s.tell('', {
+      kind: 'operated',
+      network,
+      exitCode: 0,
+      holders: 3,
+      readers: isKept ? 3 : 2,
+      members: 3,
+    });
   },
   'unsent: a member has a key that it was not given': (s, isKept) => {
     s.tell('', { kind: 'operatorKey', key: 'new' });
