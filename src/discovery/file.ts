@@ -28,11 +28,10 @@ export function file(path: string, options: FileOptions = {}): Seeds {
   if (typeof (path as unknown) !== 'string' || path === '') {
     throw new StateError('ERR_ARGUMENT_INVALID', 'file needs a path', { path });
   }
+  const files = nodeFiles();
   return (node, signal) => {
     const find = async (): Promise<readonly string[]> => {
-      const text = await readText(path, (doubt) => {
-        node.warn(doubt, { source: path });
-      });
+      const text = await readText(path, (doubt) => node.warn(doubt, { source: path }), files);
       return readableSeeds(splitSeeds(text), path, node);
     };
     return every(everyMs, find)(node, signal);
@@ -43,9 +42,13 @@ export function file(path: string, options: FileOptions = {}): Seeds {
  * @param onDoubt - called if the file is world-readable
  * @throws TransportError with `ERR_FILE`
  */
-export function readText(path: string, onDoubt?: (doubt: string) => void): Promise<string> {
+export function readText(
+  path: string,
+  onDoubt?: (doubt: string) => void,
+  files: ReturnType<typeof nodeFiles> = nodeFiles(),
+): Promise<string> {
   return new Promise((resolve, reject) => {
-    nodeFiles().read(path, (error, text, doubt) => {
+    files.read(path, (error, text, doubt) => {
       if (doubt !== undefined) onDoubt?.(doubt);
       if (error !== null) reject(error);
       else if (text === null)

@@ -122,6 +122,7 @@ export class MemberComponents extends MemberContext {
     this.pinger.acks.clear();
     await new Promise<void>((resolve) => this.ports.transport.close(resolve));
     await keysSaved;
+    await rejoin.savePeers();
     this.events.listeners.clear();
     for (const queue of [this.queue, this.newcomers, this.userQueue]) queue.clear();
   }

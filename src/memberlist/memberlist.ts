@@ -134,6 +134,11 @@ export class Memberlist implements AsyncDisposable {
     });
   }
 
+  /** Calls back once the peers of `rejoin.peersFile` have been tried, or a join has succeeded. @internal */
+  afterSavedPeers(done: () => void): void {
+    this.#parts.rejoin.afterFirstSearch(done);
+  }
+
   /** This node's name. */
   get name(): string {
     return this.#parts.local.name;
@@ -554,6 +559,7 @@ export class Memberlist implements AsyncDisposable {
   #join(targets: readonly JoinTarget[], wait: WaitOptions, begin: () => void): Promise<number> {
     checkWait(wait);
     const joiner = createJoin(this.#parts, targets, (error, contacted) => {
+      if (error === null && this.memberCount > 1) this.#parts.rejoin.endFirstSearch();
       if (error === null) waiter.resolve(contacted);
       else waiter.reject(error);
     });
@@ -575,11 +581,15 @@ export class Memberlist implements AsyncDisposable {
     const enqueue = (done: () => void): void => {
       this.#parts.claims.leave(done);
     };
-    return this.untilGossiped(wait, {
-      what: 'the leave announcement to be gossiped',
-      enqueue,
-      onEnd,
+    const what = 'the leave announcement to be gossiped';
+    const gossiped = this.untilGossiped(wait, { what, enqueue, onEnd });
+    if (this.#parts.config.rejoin.peersFile === null) return gossiped;
+    const saved = this.#await('the peers file', wait, (done) => {
+      void this.#parts.rejoin.savePeers().then(() => done(null));
+      return null;
     });
+    // A slow disk does not fail the leave, and `close` waits for it.
+    await Promise.all([gossiped, saved.catch(() => undefined)]);
   }
 
   async #close(): Promise<void> {

@@ -51,6 +51,7 @@ export type {
   Entropy,
   ErrorCode,
   FileLock,
+  FileState,
   FileStore,
   InterfaceAddress,
   ListenOptions,

@@ -378,15 +378,15 @@ export class Warnings {
   }
 
   tablesFileUnsaved(path: string, reason: string): void {
-    const text = `the node is closing, and its latest changes are not in the tables file ${path}: ${reason}`;
+    const text = `the node is stopping, and its latest changes are not in the tables file ${path}: ${reason}`;
     this.#raise('WARN_TABLES_FILE', text, { path });
   }
 
-  tablesFileDamaged(path: string, lines: readonly number[], copy: string): void {
+  tablesFileDamaged(path: string, lines: readonly number[], copy: string | null): void {
     const others = lines.length > 1 ? ` (and ${lines.length - 1} more)` : '';
     const text =
       `the tables file ${path}: line ${String(lines[0])}${others} is damaged and was skipped; ` +
-      `all other lines were loaded. The original is in ${copy}`;
+      `all other lines were loaded${copy === null ? '' : `. The original is in ${copy}`}`;
     this.#raise('WARN_TABLES_FILE', text, { path });
   }
 

@@ -178,6 +178,7 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
       above: tableAnswers(engine, health.failed, () => db),
     }).catch(abort);
     membership.attach(memberlist);
+    engine.rounds.beforeJoinSync = (start) => memberlist.afterSavedPeers(start);
     engine.start();
     const db: NetworkDB = new NetworkDB(memberlist, engine, file, ports, config, health, profile);
     const logged = {
@@ -427,7 +428,7 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
   /**
    * Makes sure that a member that stays holds all lasting entries. Then announces that this node is leaving,
    * and waits for the message to spread. Peers drop its other entries. The last member of a network raises
-   * `WARN_LASTING_LOST` unless it has a tables file.
+   * `WARN_LASTING_LOST` unless it has a tables file. That file is brought up to date, or `WARN_TABLES_FILE` says why not.
    *
    * The node keeps responding until `close()`. A second call waits for the same leave. Leaving is final:
    * create a new instance to rejoin.
@@ -511,7 +512,8 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
       },
     });
     const sent = this.#engine.channels.drained();
-    await Promise.all([this.#memberlist.leave(limited), told, sent, this.#seeds?.end(true)]);
+    const saved = this.#file?.flush(this.#waiters, limited);
+    await Promise.all([this.#memberlist.leave(limited), told, sent, this.#seeds?.end(true), saved]);
   }
 
   async #close(): Promise<void> {

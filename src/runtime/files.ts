@@ -36,10 +36,18 @@ export interface FileStore {
   /** Creates a lock for a file, not yet acquired. Without this method, processes must not share a file. */
   lock?(path: string): FileLock;
   /**
-   * Finds a file's size in bytes: 0 if it does not exist, null if that cannot be told. Without this method,
-   * a node does not notice that its tables file was removed or replaced.
+   * Looks at a file, or gives null if that is not possible. Without this method, a node does not notice that its
+   * tables file was removed, replaced or edited.
    */
-  size?(path: string, done: (bytes: number | null) => void): void;
+  stat?(path: string, done: (state: FileState | null) => void): void;
+}
+
+/** What tells one state of a file from another. Both numbers are 0 if it does not exist. */
+export interface FileState {
+  /** Its size. */
+  readonly bytes: number;
+  /** When it was last written, in any unit. */
+  readonly changedAt: number;
 }
 
 /** The right to write a file, which one process has at a time. It ends with that process. */

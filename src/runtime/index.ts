@@ -27,7 +27,7 @@ export {
   TransportError,
   withheld,
 } from './errors.ts';
-export type { FileLock, FileStore, ReadingRules } from './files.ts';
+export type { FileLock, FileState, FileStore, ReadingRules } from './files.ts';
 export { fileText, parseJson } from './files.ts';
 export type { TextSocket, TextSocketHandlers } from './network/text-socket.ts';
 export type { LogFields, Logger } from './logger.ts';

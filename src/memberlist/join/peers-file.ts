@@ -4,37 +4,67 @@ import type { MemberContext } from '../member-context.ts';
 import { parseJoinTarget } from './join-targets.ts';
 import { isMember } from '../members/member.ts';
 
+/** A peers file in use. */
+export interface PeersFile {
+  /** Writes a pending change now. Resolves once all writes have ended, and never rejects. */
+  flush(): Promise<void>;
+  /** Like `flush`, and saves nothing afterwards. */
+  close(): Promise<void>;
+}
+
 /**
  * Saves the last known members to a file, so that a restarted process finds its cluster even when
  * every seed it was configured with has moved.
  *
- * The whole file is rewritten a few seconds after a membership change. An unreadable file is reported
- * once and then ignored, since the node can run without it.
+ * The whole file is rewritten a few seconds after a membership change, or when the node stops. An unreadable
+ * file is reported once and then ignored, since the node can run without it.
  *
  * @param onRead - gets the peers that an earlier process saved
- * @returns a function that stops saving
  */
 export function keepPeersFile(
   context: MemberContext,
   path: string,
   onRead: (peers: readonly Address[]) => void,
-): () => void {
+): PeersFile {
   const { counters, events, ports, table, warn } = context;
   let timer: Timer | null = null;
   let isOpen = true;
   let saved = '';
+  /** The first is being written. Two writes at once would share a temporary file. */
+  const writes: string[] = [];
+  let written = Promise.resolve();
+  const write = (text: string, done: () => void): void => {
+    if (text === saved) return done();
+    ports.files.write(path, text, (error) => {
+      if (error !== null) warn.peersFile(path, 'write', error);
+      else {
+        saved = text;
+        counters.add('rejoin.peersSaved');
+      }
+      done();
+    });
+  };
+  const writeAll = (done: () => void): void => {
+    const [text] = writes;
+    if (text === undefined) return done();
+    write(text, () => {
+      writes.splice(0, Math.max(1, writes.length - 1));
+      writeAll(done);
+    });
+  };
+  const failed = (error: unknown): void => {
+    writes.length = 0;
+    warn.peersFile(path, 'write', error);
+  };
   const save = (): void => {
+    timer?.cancel();
     timer = null;
     const members = table.all().filter((record) => !record.isLocal && isMember(record));
     const peers = members.map(({ address }) => formatAddress(address)).sort();
     const text = `${JSON.stringify({ version: 1, peers: peers.slice(0, MAX_PEERS) }, null, 2)}\n`;
     // Never save an empty list: this node may only be cut off.
-    if (peers.length === 0 || text === saved) return;
-    ports.files.write(path, text, (error) => {
-      if (error !== null) return warn.peersFile(path, 'write', error);
-      saved = text;
-      counters.add('rejoin.peersSaved');
-    });
+    if (peers.length === 0) return;
+    if (writes.push(text) === 1) written = new Promise<void>(writeAll).catch(failed);
   };
   const saveSoon = (): void => {
     if (isOpen) timer ??= ports.clock.schedule(SAVE_DELAY_MS, save);
@@ -44,12 +74,19 @@ export function keepPeersFile(
     if (warning !== undefined) warn.peersFileExposed(path, warning);
     if (error !== null) warn.peersFile(path, 'read', error);
     for (const name of ['join', 'fail', 'leave'] as const) events.listeners.on(name, saveSoon);
+    // A join may have been faster than the disk.
+    if (table.memberCount() > 1) saveSoon();
     onRead(text === null ? [] : parsePeers(context, path, text));
   });
-  return () => {
-    isOpen = false;
-    timer?.cancel();
+  const flush = async (): Promise<void> => {
+    if (timer !== null) save();
+    return written;
   };
+  const close = async (): Promise<void> => {
+    isOpen = false;
+    return flush();
+  };
+  return { flush, close };
 }
 
 /** Skips an invalid entry, so that one typo does not lose the other peers. */

@@ -10,6 +10,7 @@ import type { JoinTarget } from './join-targets.ts';
 import { checkJoinTargets } from './join-targets.ts';
 import { Joiner } from './join.ts';
 import { LostMembers } from './lost-members.ts';
+import type { PeersFile } from './peers-file.ts';
 import { keepPeersFile } from './peers-file.ts';
 import { emptyLocalPorts } from './same-host.ts';
 
@@ -34,7 +35,9 @@ export class Rejoin {
   readonly lost: LostMembers;
   readonly #context: Context;
   readonly #tickers: Ticker[] = [];
-  #stopSaving: (() => void) | null = null;
+  #file: PeersFile | null = null;
+  /** Until the saved peers have been tried once: the limit for that, and who waits for it. */
+  #firstSearch: { readonly timer: Timer; readonly waiting: (() => void)[] } | null = null;
   #targets: readonly JoinTarget[] = [];
   #saved: readonly Address[] = [];
   #search: Joiner | null = null;
@@ -82,8 +85,11 @@ export class Rejoin {
     });
     listeners.on('leave', ({ name }) => this.lost.delete(name));
     if (peersFile === null) return;
-    this.#stopSaving = keepPeersFile(this.#context, peersFile, (peers) => {
+    const timer = this.#context.ports.clock.schedule(FIRST_SEARCH_MS, () => this.endFirstSearch());
+    this.#firstSearch = { timer, waiting: [] };
+    this.#file = keepPeersFile(this.#context, peersFile, (peers) => {
       this.#saved = peers;
+      if (peers.length === 0) this.endFirstSearch();
       this.#findMissingSoon();
     });
   }
@@ -92,7 +98,27 @@ export class Rejoin {
     for (const ticker of this.#tickers) ticker.stop();
     this.#first?.cancel();
     this.#search?.abandon();
-    this.#stopSaving?.();
+    this.#firstSearch?.timer.cancel();
+    void this.#file?.close();
+  }
+
+  /** Writes the peers file now, if it is out of date. Never rejects. */
+  async savePeers(): Promise<void> {
+    return this.#file?.flush();
+  }
+
+  /** Calls back once a member has answered, or the saved peers have not. At once without a peers file. */
+  afterFirstSearch(done: () => void): void {
+    if (this.#firstSearch === null) done();
+    else this.#firstSearch.waiting.push(done);
+  }
+
+  /** Ends the wait for the saved peers. The search itself goes on. */
+  endFirstSearch(): void {
+    const search = this.#firstSearch;
+    this.#firstSearch = null;
+    search?.timer.cancel();
+    for (const done of search?.waiting ?? []) done();
   }
 
   /** Replaces the seeds. */
@@ -161,6 +187,9 @@ export class Rejoin {
         counters.add('rejoin.attempts');
         return this.#exchange(to, done);
       },
+      done: () => {
+        if (isAlone) this.endFirstSearch();
+      },
     });
     this.#search.run();
   }
@@ -168,10 +197,14 @@ export class Rejoin {
   #exchange(to: Address, done?: PushPullCallback): () => void {
     return this.#context.pushPull.exchange(to, true, (error) => {
       if (error === null) this.#context.counters.add('rejoin.contacts');
+      if (error === null && this.#context.table.memberCount() > 1) this.endFirstSearch();
       done?.(error);
     });
   }
 }
+
+/** Saved peers that neither answer nor refuse hold up the first sync of a network for this long. */
+const FIRST_SEARCH_MS = 3_000;
 
 /** Maximum members to contact when rejoining. One answer is enough. */
 const MAX_LAST_KNOWN = 8;

@@ -240,7 +240,12 @@ function mergeLasting(parts: HandlerParts, write: Write, source: Source): boolea
     if (isDeleted) return refuse(state, 'stale');
     // The sender was offline when the entry was deleted.
     if (time <= state.forgotten.recordOf(network)) {
-      parts.writer.rewrite({ network, table, key }, { isDeleted: true, value: '' });
+      parts.writer.rewrite(
+        { network, table, key },
+        { isDeleted: true, value: '' },
+        undefined,
+        true,
+      );
       return refuse(state, 'stale');
     }
   }

@@ -46,4 +46,4 @@ export function blindnessOf(
 
 type Blindness = Pick<StoredEntry, 'seenBefore' | 'blindSince'>;
 
-const SIGHTED: Blindness = { seenBefore: 0, blindSince: 0 };
+export const SIGHTED: Blindness = { seenBefore: 0, blindSince: 0 };

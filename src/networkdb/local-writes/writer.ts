@@ -3,7 +3,7 @@ import type { ErrorCode } from '../../runtime/index.ts';
 import { StateError } from '../../runtime/index.ts';
 import type { Uses } from '../context.ts';
 import type { TableGossip } from '../gossip/gossip.ts';
-import { blindnessOf, stampOf } from './stamps.ts';
+import { blindnessOf, SIGHTED, stampOf } from './stamps.ts';
 import type { EntryAddress, EntryVersion, StoredEntry } from '../store/entry.ts';
 import { isVisible } from '../store/entry.ts';
 import { checkName } from '../store/names.ts';
@@ -80,15 +80,22 @@ export class Writer {
     return true;
   }
 
-  /** Stores and publishes an entry or tombstone as ours, with a new Lamport time and without checks. */
+  /**
+   * Stores and publishes an entry or tombstone as ours, with a new Lamport time and without checks.
+   *
+   * @param isAnswer - whether it answers a peer's write, and so is never blind
+   */
   rewrite(
     address: EntryAddress,
     { isDeleted, value }: Pick<EntryVersion, 'isDeleted' | 'value'>,
     held?: StoredEntry,
+    isAnswer = false,
   ): void {
     const { countdown, localName, options } = this.#state;
     const time = stampOf(this.#state, address.network, held);
-    const { seenBefore, blindSince } = blindnessOf(this.#state, address.network, held);
+    const { seenBefore, blindSince } = isAnswer
+      ? SIGHTED
+      : blindnessOf(this.#state, address.network, held);
     const version = { time, owner: localName, isDeleted, value, seenBefore, blindSince };
     const expiry = isLasting(address.network)
       ? lastingExpiry(time)

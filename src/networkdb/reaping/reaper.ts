@@ -139,6 +139,8 @@ export class Reaper {
 
   #settleForgotten(): void {
     const { attachments, clock, countdown, forgotten, options, tableClock } = this.#state;
+    forgotten.ripen(startOfClocks(clock) - options.reapEntryMs);
+    forgotten.watcher?.onTick();
     if (countdown.leftMs(this.#settlesAt) > 0) return;
     this.#settlesAt = countdown.after(options.reapEntryMs);
     // Lasting writes follow the date, however far the table clock is ahead of it.

@@ -1,3 +1,5 @@
+import { isLasting } from './spaces.ts';
+
 /*
  * Deletes of network-owned entries must be remembered forever, because a member or file that was offline
  * for a year may still have the entry. Only the newest tombstones fit. The older ones are replaced by a
@@ -8,7 +10,19 @@
  * So an older entry that only a peer has must have been deleted. We assume that we had every entry once
  * syncs have run for one tombstone retention (half an hour), the interval at which `settle` is called.
  * Rejecting an entry at a limit voids the record.
+ *
+ * A process may stop before that. Its file then keeps the cutoff, and says up to where the process was sure
+ * to have every entry (`tables-file/saved-cutoffs.ts`). That part enters the record as it becomes one retention
+ * old by the date, so time without a process counts like time in which it ran.
  */
+
+/** What a file keeps of a space's evicted tombstones, besides the record. */
+export interface Cutoff {
+  /** Time of the newest evicted tombstone. */
+  readonly forgotten: number;
+  /** Up to this time its writer knew of no entry that it lacked. */
+  readonly sure: number;
+}
 
 interface Space {
   /** Time of the newest evicted tombstone. */
@@ -17,11 +31,15 @@ interface Space {
   agreed: number;
   /** The next value of `agreed`. */
   next: number;
+  /** From the file: see {@link Cutoff}. */
+  sure: number;
 }
 
 /** Summarizes the evicted tombstones of each network-owned space. */
 export class ForgottenDeletes {
   readonly #spaces = new Map<string, Space>();
+  /** Set by the tables file. `onVoid` is called by `drop`, and `onTick` at each reaper tick. */
+  watcher: { onVoid(): void; onTick(): void } | null = null;
 
   /** The time up to which any entry that we lack was deleted, or 0 if there is no record. */
   recordOf(space: string): number {
@@ -29,12 +47,9 @@ export class ForgottenDeletes {
     return Math.min(forgotten, agreed);
   }
 
-  /** All records, by space. */
-  *records(): Generator<readonly [space: string, record: number], void> {
-    for (const space of this.#spaces.keys()) {
-      const record = this.recordOf(space);
-      if (record > 0) yield [space, record];
-    }
+  /** All cutoffs, by space. */
+  cutoffs(): ReadonlyMap<string, Cutoff> {
+    return this.#spaces;
   }
 
   /** The time of the newest evicted tombstone, or 0. A new write must be later. */
@@ -49,21 +64,38 @@ export class ForgottenDeletes {
 
   /** Restores a record from the file. */
   restore(space: string, record: number): void {
+    if (record === 0) return;
     this.forget(space, record);
     const known = this.#spaces.get(space) as Space;
     known.agreed = Math.max(known.agreed, record);
   }
 
+  /** Restores a cutoff from the file. */
+  restoreCutoff(space: string, { forgotten, sure }: Cutoff): void {
+    if (forgotten === 0) return;
+    this.forget(space, forgotten);
+    const known = this.#spaces.get(space) as Space;
+    known.sure = Math.max(known.sure, sure);
+  }
+
+  /** Lets restored cutoffs count for entries up to a time. @param time - the date one retention ago */
+  ripen(time: number): void {
+    for (const known of this.#spaces.values())
+      known.agreed = Math.max(known.agreed, Math.min(known.sure, time));
+  }
+
   /** Records the eviction of a tombstone. */
   forget(space: string, time: number): void {
     const known = this.#spaces.get(space);
-    if (known === undefined) this.#spaces.set(space, { forgotten: time, agreed: 0, next: 0 });
+    if (known === undefined)
+      this.#spaces.set(space, { forgotten: time, agreed: 0, next: 0, sure: 0 });
     else known.forgotten = Math.max(known.forgotten, time);
   }
 
   /** Voids the record after we reject an entry or leave the network. Absence then proves nothing. */
   drop(space: string): void {
     this.#spaces.delete(space);
+    if (isLasting(space)) this.watcher?.onVoid();
   }
 
   /** Advances `agreed` after a full retention period of syncs. @param time - no later write is stamped below this */

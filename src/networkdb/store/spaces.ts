@@ -59,7 +59,7 @@ function zerosOf(space: string): number {
   return zeros;
 }
 
-/** The last Lamport time whose tombstones are evicted together with those of `time`. */
+/** The last Lamport time whose tombstones a member of 0.2 may evict before those of `time`. */
 export function endOfStep(time: number): number {
   return (Math.floor(time / EVENTS_PER_STEP) + 1) * EVENTS_PER_STEP - 1;
 }

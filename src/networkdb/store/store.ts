@@ -19,7 +19,7 @@ import { isExpiring, isLasting, spacesOf } from './spaces.ts';
 import type { Sum } from './sums.ts';
 import { addSum, noSum } from './sums.ts';
 import { compareText, sortedTexts } from './text-order.ts';
-import { Tombstones } from './tombstones.ts';
+import { LastingTombstones, Tombstones } from './tombstones.ts';
 
 /*
  * Stores the entries of each space in two indexes: by table and key (a radix tree per table, for reads
@@ -85,7 +85,7 @@ export class EntryStore {
   readonly #retired = new Set<OwnerGroup>();
   readonly #tombstones = new Tombstones();
   /** Tombstones of network-owned entries, which never expire. */
-  readonly #lastingTombstones = new Tombstones();
+  readonly #lastingTombstones = new LastingTombstones();
   readonly #slices: SliceScheduler | undefined;
   #occupied = 0;
 

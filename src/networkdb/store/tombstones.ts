@@ -9,7 +9,7 @@ import type { Tombstone } from './entry.ts';
  * into the gap. A large `Set` would pause for many milliseconds each time it grows.
  */
 
-/** A store's tombstones. They leave the sums shortly before expiry, since members reap at different times. */
+/** A store's expiring tombstones. They leave the sums shortly before expiry, since members reap at different times. */
 export class Tombstones {
   /** Earliest first. Bounded because times are whole seconds, at most a day ahead. */
   readonly #buckets: { readonly expiresAt: number; readonly list: Tombstone[] }[] = [];
@@ -64,4 +64,56 @@ export class Tombstones {
       }
     }
   }
+}
+
+/** A store's permanent tombstones, in an order that all members share, so that they evict the same ones. */
+export class LastingTombstones {
+  /** A binary heap. Each tombstone stores its index. */
+  readonly #heap: Tombstone[] = [];
+
+  get size(): number {
+    return this.#heap.length;
+  }
+
+  /** The oldest. */
+  get first(): Tombstone | undefined {
+    return this.#heap[0];
+  }
+
+  add(tombstone: Tombstone): void {
+    this.#settle(tombstone, this.#heap.length);
+  }
+
+  delete(tombstone: Tombstone): void {
+    if (this.#heap[tombstone.index] !== tombstone) return;
+    const last = this.#heap.pop() as Tombstone;
+    if (last !== tombstone) this.#settle(last, tombstone.index);
+  }
+
+  /** Puts a tombstone into a gap, after moving the gap up or down to where it belongs. */
+  #settle(tombstone: Tombstone, gap: number): void {
+    const heap = this.#heap;
+    let at = gap;
+    const moveGap = (to: number): void => {
+      const moved = heap[to] as Tombstone;
+      heap[at] = moved;
+      moved.index = at;
+      heap[to] = tombstone;
+      at = to;
+    };
+    while (at > 0 && isOlder(tombstone, heap[(at - 1) >> 1])) moveGap((at - 1) >> 1);
+    for (;;) {
+      const child = isOlder(heap[2 * at + 2], heap[2 * at + 1]) ? 2 * at + 2 : 2 * at + 1;
+      if (!isOlder(heap[child], tombstone)) break;
+      moveGap(child);
+    }
+    heap[at] = tombstone;
+    tombstone.index = at;
+  }
+}
+
+function isOlder(a: Tombstone | undefined, b: Tombstone | undefined): boolean {
+  if (a === undefined || b === undefined) return false;
+  if (a.time !== b.time) return a.time < b.time;
+  return a.key === b.key ? a.table < b.table : a.key < b.key;
 }

@@ -40,6 +40,8 @@ type Parts = SyncParts & { readonly state: Context };
 
 /** Schedules bulk syncs. */
 export class SyncRounds {
+  /** Delays initial syncs while the node is still looking for its cluster. */
+  beforeJoinSync: (start: () => void) => void = (start) => start();
   readonly #parts: Parts;
   readonly #goPeers: GoPeers;
   #ticker: Ticker | null = null;
@@ -107,8 +109,10 @@ export class SyncRounds {
     this.#joins.add(finish);
     this.#exchanges.set(network, join);
     // Received attachments may name further members.
-    this.#parts.inbound.whenMerged(() => {
-      if (this.#joins.has(finish)) join.start(asksOthers);
+    this.beforeJoinSync(() => {
+      this.#parts.inbound.whenMerged(() => {
+        if (this.#joins.has(finish)) join.start(asksOthers);
+      });
     });
   }
 

@@ -3,8 +3,10 @@ import { isWellFormed, utf8, utf8Length } from '../../runtime/index.ts';
 import { MAX_ACCEPTED_TIME } from '../store/clocks.ts';
 import { deadlineOf, MAX_DEADLINE, payloadOf, withDeadline } from '../store/deadlines.ts';
 import type { EntryAddress, EntryVersion, SavedEntry } from '../store/entry.ts';
+import type { Cutoff } from '../store/forgotten-deletes.ts';
 import { isValidName } from '../store/names.ts';
 import { isExpiring, networkOf, spaceOf } from '../store/spaces.ts';
+import type { SpaceCutoff } from './saved-cutoffs.ts';
 
 /*
  * The format of the tables file:
@@ -14,11 +16,14 @@ import { isExpiring, networkOf, spaceOf } from '../store/spaces.ts';
  *   5f3a1c20 ["prod","flags","dark-mode","true","api-1",2012345]   checksum, network, table, key, value, writer, time
  *   9a02bb11 ["prod","flags","old",null,"api-2",2012399]           a deleted entry
  *   0c5e77d2 ["prod",1500000]                                      a record, see `forgotten-deletes.ts`
+ *   #cutoff 41d0c3aa ["prod",1700000,1600000]                      a cutoff, and how far it is sure
  *
  * Binary values are written as {"hex":"00ff"}. `#` starts a comment. The usual version order picks a
  * key's newest write, regardless of line order. Incomplete lines and lines with a bad checksum are
  * skipped, so truncation or corruption loses only the affected lines. A record follows all the entries
- * that it covers, and is ignored in a damaged file.
+ * that it covers, and is ignored in a damaged file. So is the sure part of a cutoff. Of both, the last counts.
+ *
+ * A blind write ends with the item [seenBefore, blindSince]. 0.2 ignores that, and takes a cutoff for a comment.
  *
  * Version 2 adds one item to the lines of expiring tables: the entry's deadline in milliseconds since 1970,
  * or 0 for a delete or a record. Only text with such lines is marked as version 2, so a service that uses
@@ -40,7 +45,9 @@ export function entryLine(entry: EntryAddress & EntryVersion): string {
   const { network, table, key, value, owner, time, isDeleted } = entry;
   const shown = isDeleted ? null : valueText(payloadOf(entry));
   const deadline = isExpiring(network) ? [isDeleted ? 0 : deadlineOf(value)] : [];
-  return lineOf([networkOf(network), table, key, shown, owner, time, ...deadline]);
+  const { seenBefore = 0, blindSince = 0 } = entry;
+  const blindness = seenBefore > 0 && !isExpiring(network) ? [[seenBefore, blindSince]] : [];
+  return lineOf([networkOf(network), table, key, shown, owner, time, ...deadline, ...blindness]);
 }
 
 /** Formats a record, without a newline. */
@@ -65,8 +72,10 @@ export class LogWriter {
     return this.#add(entry.network, entryLine(entry));
   }
 
-  addRecord(space: string, record: number): void {
+  addCutoff({ space, record, forgotten, sure }: SpaceCutoff): void {
+    const line = lineOf([networkOf(space), forgotten, sure, ...(isExpiring(space) ? [0] : [])]);
     this.#add(space, recordLine(space, record));
+    this.#add(space, CUTOFF_MARK + line);
   }
 
   asFile(label: string): string {
@@ -93,6 +102,8 @@ export class LogReader {
   readonly #label: string;
   /** Line numbers of the first few unreadable lines. */
   readonly damaged: number[] = [];
+  /** By space. Final after `end`. */
+  readonly cutoffs: Map<string, Cutoff> = new Map();
   readonly #records = new Map<string, number>();
   #lines = 0;
   #entries = 0;
@@ -112,6 +123,7 @@ export class LogReader {
   read(written: string): SavedEntry | null {
     this.#lines += 1;
     const line = written.trim();
+    if (line.startsWith(CUTOFF_MARK)) this.#readCutoff(line.slice(CUTOFF_MARK.length));
     if (line === '' || line.startsWith('#')) return null;
     const [, word = '', rest = ''] = /^(\S+) (.*)$/s.exec(line) ?? [];
     if (word === VERSION_WORD) {
@@ -147,7 +159,18 @@ export class LogReader {
       );
     }
     if (this.#hasVersion && !this.#hasLabel) this.#checkLabel('', 'it');
-    return this.damaged.length === 0 ? this.#records : new Map();
+    if (this.damaged.length === 0) return this.#records;
+    for (const [space, { forgotten }] of this.cutoffs)
+      this.cutoffs.set(space, { forgotten, sure: 0 });
+    return new Map();
+  }
+
+  #readCutoff(line: string): void {
+    const [, checksum, text = ''] = /^(\S+) (.*)$/s.exec(line) ?? [];
+    const [network, forgotten, sure, mark] = checksumOf(text) === checksum ? parseList(text) : [];
+    if (typeof network === 'string' && isTime(forgotten) && isTime(sure))
+      this.cutoffs.set(spaceOf(network, 'network', mark === 0), { forgotten, sure });
+    else if (this.damaged.length < MAX_DAMAGED) this.damaged.push(this.#lines);
   }
 
   #checkLabel(label: string, place: string): void {
@@ -169,7 +192,7 @@ function isTime(time: unknown): time is number {
 }
 
 function parseEntry(list: readonly unknown[]): SavedEntry | null {
-  const [network, table, key, shown, owner, time, deadline] = list;
+  const [network, table, key, shown, owner, time, last] = list;
   if (typeof network !== 'string' || typeof table !== 'string' || typeof key !== 'string')
     return null;
   if (typeof owner !== 'string' || !isTime(time)) return null;
@@ -177,12 +200,15 @@ function parseEntry(list: readonly unknown[]): SavedEntry | null {
     isValidName('network', network) && isValidName('table', table) && isValidName('key', key);
   const bytes = shown === null ? NO_BYTES : readValue(shown);
   if (!isNamed || !isWellFormed(owner) || bytes === null) return null;
+  const [seenBefore, blindSince] = Array.isArray(last) ? (last as unknown[]) : [];
+  const blindness = isTime(seenBefore) && isTime(blindSince) ? { seenBefore, blindSince } : null;
+  const deadline = blindness === null ? last : undefined;
   const expires = deadline !== undefined;
   if (expires && !(isTime(deadline) && deadline <= MAX_DEADLINE)) return null;
   const value = keepBytes(expires && shown !== null ? withDeadline(bytes, deadline) : bytes);
   return {
     address: { network: spaceOf(network, 'network', expires), table, key },
-    version: { time, owner, isDeleted: shown === null, value },
+    version: { time, owner, isDeleted: shown === null, value, ...blindness },
   };
 }
 
@@ -220,5 +246,6 @@ function checksumOf(text: string): string {
 
 const VERSION_WORD = 'networkdb-tables';
 const LABEL_WORD = 'cluster';
+const CUTOFF_MARK = '#cutoff ';
 const MAX_DAMAGED = 16;
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });

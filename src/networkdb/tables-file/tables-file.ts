@@ -1,9 +1,17 @@
-import type { FileLock, FileStore, Timer } from '../../runtime/index.ts';
-import { SliceScheduler, TransportError, utf8Length } from '../../runtime/index.ts';
+import type {
+  FileLock,
+  FileState,
+  FileStore,
+  Timer,
+  Waiters,
+  WaitOptions,
+} from '../../runtime/index.ts';
+import { SliceScheduler, TimeoutError, TransportError, utf8Length } from '../../runtime/index.ts';
 import type { Uses } from '../context.ts';
 import type { StoredEntry } from '../store/entry.ts';
 import { placeKey } from '../store/map-keys.ts';
 import { isLasting } from '../store/spaces.ts';
+import { SavedCutoffs } from './saved-cutoffs.ts';
 import { logHead, LogReader, LogWriter } from './tables-file-text.ts';
 
 /*
@@ -13,21 +21,24 @@ import { logHead, LogReader, LogWriter } from './tables-file-text.ts';
  * manual changes to the file's encoding or permissions.
  *
  * The newest tombstones are saved too, so files of different ages can return in any order. Each key's
- * newest write or delete wins, and no file can revive an entry that another has deleted. A record covers
- * older deletes (`forgotten-deletes.ts`).
+ * newest write or delete wins, and no file can revive an entry that another has deleted. A cutoff covers
+ * older deletes (`saved-cutoffs.ts`).
  *
  * Every write is one pass of `#save`:
  *
  *   confirm the lock ─▶ read the file, if somebody else has had it ─▶ rewrite it, or append the changes
  *
  * So during a deploy the second process waits, then takes over with everything that the first has saved.
- * A file that was removed or replaced shows by its size. Appending to it would keep only the latest changes.
+ * A file that was removed, replaced or edited shows by its size or time. Appending to it would lose entries.
+ * No append takes the file past the size for a rewrite, so the rewrite's check of the limit covers all writes.
  *
  * A failure at startup is an error, because a service that configures a file relies on it. Later
  * failures are warnings: every member still has the entries in memory, and the pass is repeated.
  */
 
-type Context = Uses<'clock' | 'forgotten' | 'replica' | 'store' | 'warn'>;
+type Context = Uses<
+  'attachments' | 'clock' | 'forgotten' | 'options' | 'replica' | 'store' | 'warn'
+>;
 
 /** Why a pass left changes unsaved. */
 type Obstacle = 'locked' | 'full' | Error;
@@ -43,13 +54,14 @@ export class TablesFile {
   readonly #slices: SliceScheduler;
   /** Unsaved changes, by `placeKey`. */
   readonly #changed = new Map<string, StoredEntry>();
+  readonly #cutoffs: SavedCutoffs;
   /** Warnings that wait for the end of a pass. During `open`, nobody listens yet. */
   readonly #reports: (() => void)[] = [];
   /** A damaged file, until it has been backed up. */
   #damage: { readonly text: string; readonly lines: readonly number[] } | null = null;
   #bytes = 0;
-  /** The size in which our last write left the file. Null before the first, and after one that failed. */
-  #leftBytes: number | null = null;
+  /** How our last write left the file. Null before the first, and after one that failed. */
+  #left: FileState | null = null;
   /** Negative until this process has written the whole file. */
   #rewriteAbove = -1;
   /** Whether the file may hold writes of another process that we lack. */
@@ -68,6 +80,7 @@ export class TablesFile {
     this.#lock = files.lock?.(path);
     this.#path = path;
     this.#label = new TextDecoder().decode(label);
+    this.#cutoffs = new SavedCutoffs(state);
     this.#slices = new SliceScheduler(state.clock);
   }
 
@@ -82,6 +95,14 @@ export class TablesFile {
     await this.#read();
     this.#isUnread = !isOurs;
     this.#state.store.watchers.push({ stored: (entry) => this.#note(entry) });
+    const onTick = (): void => {
+      if (this.#cutoffs.unsaved().length > 0) this.#saveAfter(DELAY_MS);
+    };
+    const onVoid = (): void => {
+      this.#cutoffs.doubt();
+      onTick();
+    };
+    this.#state.forgotten.watcher = { onTick, onVoid };
     if (isOurs) await this.#appendText('').catch(() => this.#rewrite());
   }
 
@@ -91,20 +112,38 @@ export class TablesFile {
     this.#saveAfter(0);
   }
 
+  /**
+   * Writes pending changes now, or warns that it cannot, or has not in time.
+   *
+   * @throws the signal's reason
+   */
+  async flush(waiters: Waiters, wait: WaitOptions): Promise<void> {
+    const waiter = waiters.create<undefined>('the tables file', wait);
+    const before = this.#pass;
+    const pass = (async () => {
+      await before;
+      this.#timer?.cancel();
+      this.#timer = null;
+      await this.#saveOrWarn();
+    })();
+    this.#track(pass, () => {
+      waiter.resolve(undefined);
+      if (this.#hasUnsaved) this.#saveAfter(RETRY_MS);
+    });
+    await waiter.promise.catch((error: unknown) => {
+      if (!(error instanceof TimeoutError)) throw error;
+      this.#state.warn.tablesFileUnsaved(this.#path, 'the write has not finished');
+    });
+  }
+
   /** Writes pending changes, or warns that it cannot, and frees the file. Never rejects. */
   async close(): Promise<void> {
+    const wasStarted = this.#phase === 'running';
     this.#phase = 'closing';
     this.#timer?.cancel();
     await this.#pass;
-    if (await this.#wasReplaced()) this.#isIncomplete = true;
-    let obstacle = this.#hasUnsaved ? await this.#save() : null;
-    // A rewrite needs the folder and an append needs the file, so one may work where the other fails.
-    if (obstacle instanceof Error && !this.#isIncomplete) {
-      this.#isIncomplete = true;
-      obstacle = await this.#save();
-    }
-    this.#report();
-    if (obstacle !== null) this.#state.warn.tablesFileUnsaved(this.#path, reasonOf(obstacle));
+    if (wasStarted || this.#changed.size > 0) await this.#saveOrWarn();
+    else this.#report();
     const lock = this.#lock;
     if (lock !== undefined) await new Promise<void>((done) => lock.release(done)).catch(() => null);
   }
@@ -113,8 +152,33 @@ export class TablesFile {
     return this.#isIncomplete || this.#changed.size > 0;
   }
 
+  /** A pass after which the process may end. Never rejects. */
+  async #saveOrWarn(): Promise<void> {
+    if (await this.#wasReplaced()) this.#isIncomplete = true;
+    const hasCutoffs = this.#obstacle === null && this.#cutoffs.unsaved().length > 0;
+    let obstacle = this.#hasUnsaved || hasCutoffs ? await this.#save() : null;
+    // A rewrite needs the folder and an append needs the file, so one may work where the other fails.
+    if (obstacle instanceof Error && !this.#isIncomplete) {
+      this.#isIncomplete = true;
+      obstacle = await this.#save();
+    }
+    this.#report();
+    if (obstacle !== null) this.#state.warn.tablesFileUnsaved(this.#path, reasonOf(obstacle));
+  }
+
+  /** Keeps other passes from starting until this one has ended. */
+  #track<T>(work: Promise<T>, ended: (result: T) => void): void {
+    const pass = work.then((result) => {
+      if (this.#pass === pass) this.#pass = null;
+      ended(result);
+    });
+    this.#pass = pass;
+  }
+
   #note(entry: StoredEntry): void {
-    if (!isLasting(entry.network) || this.#obstacle === 'full') return;
+    if (!isLasting(entry.network)) return;
+    this.#cutoffs.stored(entry);
+    if (this.#obstacle === 'full') return;
     // Only the holder of the lock collects changes. Taking over rewrites the file anyway.
     if (this.#obstacle === 'locked') this.#isIncomplete = true;
     else this.#changed.set(placeKey(entry), entry);
@@ -126,8 +190,7 @@ export class TablesFile {
     this.#timer ??= this.#state.clock.schedule(delayMs, () => {
       this.#timer = null;
       const wasLocked = this.#obstacle === 'locked';
-      this.#pass = this.#save().then((obstacle) => {
-        this.#pass = null;
+      this.#track(this.#save(), (obstacle) => {
         if (this.#phase === 'running') this.#passEnded(obstacle, wasLocked);
       });
     });
@@ -162,10 +225,8 @@ export class TablesFile {
       if (this.#isUnread) await this.#read();
       this.#obstacle = null;
       if (this.#isIncomplete) await this.#rewrite();
-      else if (this.#bytes > this.#rewriteAbove) await this.#compact();
-      if (this.#isIncomplete) return (this.#obstacle = 'full');
-      await this.#appendChanges();
-      return null;
+      else if (!(await this.#appendChanges(this.#rewriteAbove))) await this.#compact();
+      return this.#isIncomplete ? (this.#obstacle = 'full') : null;
     } catch (error) {
       return (this.#obstacle = error instanceof Error ? error : new Error(String(error)));
     }
@@ -176,21 +237,30 @@ export class TablesFile {
     const lock = this.#lock;
     if (lock === undefined) return true;
     const outcome = await new Promise<string>((done) => lock.acquire(done));
-    if (outcome !== 'kept') [this.#isUnread, this.#leftBytes] = [true, null];
+    if (outcome !== 'kept') [this.#isUnread, this.#left] = [true, null];
     return outcome !== 'busy';
   }
 
   /** Whether the file is not as we left it. Never rejects. */
   async #wasReplaced(): Promise<boolean> {
-    if (this.#leftBytes === null) return false;
-    return ((await this.#size()) ?? this.#leftBytes) !== this.#leftBytes;
+    const left = this.#left;
+    if (left === null) return false;
+    const { bytes, changedAt } = (await this.#stat()) ?? left;
+    return bytes !== left.bytes || changedAt !== left.changedAt;
   }
 
-  async #size(): Promise<number | null> {
-    return new Promise<number | null>((done) => {
-      if (this.#files.size === undefined) done(null);
-      else this.#files.size(this.#path, done);
+  async #stat(): Promise<FileState | null> {
+    return new Promise<FileState | null>((done) => {
+      if (this.#files.stat === undefined) done(null);
+      else this.#files.stat(this.#path, done);
     }).catch(() => null);
+  }
+
+  /** @param bytes - the size that our write should have left, if known */
+  async #noteState(bytes: number | undefined): Promise<void> {
+    const found = await this.#stat();
+    this.#left = found && { bytes: bytes ?? found.bytes, changedAt: found.changedAt };
+    this.#bytes = this.#left?.bytes ?? this.#bytes;
   }
 
   /** Merges the file into the store. */
@@ -226,7 +296,8 @@ export class TablesFile {
         if (saved !== null) this.#state.replica.restore(saved);
         yield line.length;
       }
-      for (const [space, record] of reader.end()) this.#state.forgotten.restore(space, record);
+      this.#cutoffs.restore(reader.end(), reader.cutoffs);
+      if (reader.damaged.length > 0) this.#cutoffs.doubt();
     } catch (error) {
       if (!(error instanceof SyntaxError)) throw error;
       const path = this.#path;
@@ -234,79 +305,99 @@ export class TablesFile {
     }
   }
 
-  /** Appends the changes noted so far. Later ones wait for the next pass. */
-  async #appendChanges(): Promise<void> {
-    const changes = [...this.#changed];
-    for (let from = 0, to = 0; from < changes.length; from = to) {
-      const writer = new LogWriter();
+  /**
+   * Appends the changes noted so far, then the cutoffs that cover them. Later changes wait for the next pass.
+   *
+   * @returns false if it stopped because the file would exceed `maxBytes`
+   */
+  async #appendChanges(maxBytes: number): Promise<boolean> {
+    const [changes, cutoffs] = [[...this.#changed], this.#cutoffs.unsaved()];
+    let to = 0;
+    do {
+      const [from, writer] = [to, new LogWriter()];
       while (to < changes.length && writer.bytes <= BATCH_BYTES) {
         writer.addEntry((changes[to] as [string, StoredEntry])[1]);
         to += 1;
       }
-      await this.#appendText(writer.asAppendix());
-      this.#bytes += writer.bytes;
+      if (to === changes.length) for (const cutoff of cutoffs) writer.addCutoff(cutoff);
+      const text = writer.bytes === 0 ? '' : writer.asAppendix();
+      if (this.#bytes + utf8Length(text) > maxBytes) return false;
+      if (text !== '') await this.#appendText(text);
       for (const [place, entry] of changes.slice(from, to)) {
         if (this.#changed.get(place) === entry) this.#changed.delete(place);
       }
-    }
+    } while (to < changes.length);
+    this.#cutoffs.written(cutoffs, 'appended');
+    return true;
   }
 
   async #appendText(text: string): Promise<void> {
-    const before = this.#leftBytes;
-    this.#leftBytes = null;
+    const [before, bytes] = [this.#left, utf8Length(text)];
+    this.#left = null;
     await settled((done) => this.#files.append(this.#path, text, done));
-    if (before !== null) this.#leftBytes = before + utf8Length(text);
-    else if (text !== '') this.#leftBytes = await this.#size();
+    this.#bytes += bytes;
+    if (text !== '') await this.#noteState(before === null ? undefined : before.bytes + bytes);
   }
 
-  /** A rewrite that only saves space. If it fails, appending goes on. */
+  /** A rewrite that only saves space. If it fails, appending goes on while the file stays small enough to open. */
   async #compact(): Promise<void> {
-    await this.#rewrite().catch((error: unknown) => {
+    try {
+      await this.#rewrite();
+    } catch (error) {
+      if (!(await this.#appendChanges(MAX_UNCOMPACTED_BYTES))) throw error;
       this.#reports.push(() => this.#state.warn.tablesFileNotCompacted(this.#path, error as Error));
-      this.#rewriteAbove = 2 * this.#bytes + SPARE_BYTES;
-    });
+      this.#rewriteAbove = Math.min(2 * this.#bytes + SPARE_BYTES, MAX_UNCOMPACTED_BYTES);
+    }
   }
 
   /** Replaces the file. If the entries exceed the size limit, only marks it as incomplete. */
   async #rewrite(): Promise<void> {
     await this.#backUpDamaged();
     const covered = [...this.#changed];
+    // Taken with the entries: a later cutoff would also cover entries that this file lacks.
+    const [cutoffs, entries] = [this.#cutoffs.all(), this.#state.store.lastingEntries()];
     const writer = new LogWriter();
-    await new Promise<void>((done) => this.#slices.run(this.#format(writer), done));
+    await new Promise<void>((done) => this.#slices.run(format(entries, writer), done));
     if (writer.bytes > MAX_BYTES) {
       this.#changed.clear();
       this.#isIncomplete = true;
       return;
     }
+    for (const cutoff of cutoffs) writer.addCutoff(cutoff);
     const text = writer.asFile(this.#label);
     await settled((done) => this.#files.write(this.#path, text, done));
-    this.#leftBytes = utf8Length(text);
+    this.#bytes = utf8Length(text);
+    await this.#noteState(this.#bytes);
+    this.#cutoffs.written(cutoffs, 'replaced');
     for (const [place, entry] of covered) {
       if (this.#changed.get(place) === entry) this.#changed.delete(place);
     }
     this.#isIncomplete = false;
-    this.#bytes = writer.bytes;
-    this.#rewriteAbove = 2 * writer.bytes + SPARE_BYTES;
+    this.#rewriteAbove = Math.min(2 * this.#bytes + SPARE_BYTES, MAX_LOG_BYTES);
   }
 
   async #backUpDamaged(): Promise<void> {
     const [damage, path] = [this.#damage, this.#path];
     if (damage === null) return;
-    this.#reports.push(() => this.#state.warn.tablesFileDamaged(path, damage.lines, path + COPY));
-    await settled((done) => this.#files.write(path + COPY, damage.text, done));
+    const report = (copy: string | null): void => {
+      this.#reports.push(() => this.#state.warn.tablesFileDamaged(path, damage.lines, copy));
+    };
+    try {
+      await settled((done) => this.#files.write(path + COPY, damage.text, done));
+    } catch (error) {
+      report(null);
+      throw error;
+    }
+    report(path + COPY);
     this.#damage = null;
   }
+}
 
-  /** Formats one entry per step, until all are done or the size limit is passed. */
-  *#format(writer: LogWriter): Generator<number, void> {
-    const { forgotten, store } = this.#state;
-    // Taken with the entries: a later record would also cover entries that this file lacks.
-    const records = [...forgotten.records()];
-    for (const entry of store.lastingEntries()) {
-      yield writer.addEntry(entry);
-      if (writer.bytes > MAX_BYTES) return;
-    }
-    for (const [space, record] of records) writer.addRecord(space, record);
+/** Formats one entry per step, until all are done or the size limit is passed. */
+function* format(entries: Iterable<StoredEntry>, writer: LogWriter): Generator<number, void> {
+  for (const entry of entries) {
+    yield writer.addEntry(entry);
+    if (writer.bytes > MAX_BYTES) return;
   }
 }
 
@@ -333,4 +424,9 @@ const BATCH_BYTES = 262_144;
 const SPARE_BYTES = 65_536;
 /** Cap on the size of the current entries. Superseded lines can make the file larger. */
 const MAX_BYTES = 33_554_432;
-const READING = { maxBytes: 4 * MAX_BYTES, isLog: true };
+/** A file of this size is rewritten, which also checks the cap. */
+const MAX_LOG_BYTES = 1.25 * MAX_BYTES;
+/** Cap on a file that cannot be rewritten. 0.2 opens no larger one. */
+const MAX_UNCOMPACTED_BYTES = 4 * MAX_BYTES;
+/** 0.2 appended without a cap, so this is nearly the longest string there can be. */
+const READING = { maxBytes: 15 * MAX_BYTES, isLog: true };

@@ -1,6 +1,6 @@
 import type { Stats } from 'node:fs';
 import { open, rename, stat, unlink } from 'node:fs/promises';
-import { dirname } from 'node:path';
+import { dirname, isAbsolute, resolve, sep } from 'node:path';
 
 import type { GossipError } from '../errors.ts';
 import { TransportError } from '../errors.ts';
@@ -23,12 +23,14 @@ import { systemCode } from './transport/sockets.ts';
 
 /**
  * The real file system. A write goes to a temporary file, which is then renamed over the target. Symbolic
- * links are followed on every access, and stay in place.
+ * links are followed on every access, and stay in place. A relative path starts at the working directory
+ * of this call, so that `process.chdir()` moves no file.
  */
 export function nodeFiles(): FileStore {
+  const full = pathsFromHere();
   return {
     read: (path, done, how) => {
-      void readShared(path, how).then(
+      void readShared(full(path), how).then(
         ({ text, doubt }) => {
           done(null, text, doubt);
         },
@@ -38,19 +40,33 @@ export function nodeFiles(): FileStore {
       );
     },
     append: (path, text, done) => {
-      settle(appendPrivately(path, text), path, done);
+      settle(appendPrivately(full(path), text), path, done);
     },
     write: (path, text, done) => {
-      settle(replace(path, text), path, done);
+      settle(replace(full(path), text), path, done);
     },
-    lock: (path) => new NodeFileLock(path),
-    size: (path, done) => {
-      void stat(path).then(
-        ({ size }) => done(size),
-        (error: unknown) => done(systemCode(error) === 'ENOENT' ? 0 : null),
+    lock: (path) => new NodeFileLock(full(path)),
+    stat: (path, done) => {
+      void stat(full(path)).then(
+        ({ size, mtimeMs }) => done({ bytes: size, changedAt: mtimeMs }),
+        (error: unknown) =>
+          done(systemCode(error) === 'ENOENT' ? { bytes: 0, changedAt: 0 } : null),
       );
     },
   };
+}
+
+function pathsFromHere(): (path: string) => string {
+  let folder: string;
+  try {
+    folder = process.cwd();
+  } catch {
+    // The folder was removed. Absolute paths still work.
+    return (path) => path;
+  }
+  if (process.platform === 'win32') return (path) => resolve(folder, path);
+  // Not normalised: the system must resolve `..` after a folder that is itself a link.
+  return (path) => (isAbsolute(path) ? path : folder + sep + path);
 }
 
 async function readShared(
