@@ -291,7 +291,7 @@ export class TablesFile {
     fail: (error: Error) => void,
   ): Generator<number, void> {
     try {
-      for (const line of text.split('\n')) {
+      for (const line of text.split(/\r\n?|\n/)) {
         const saved = reader.read(line);
         if (saved !== null) this.#state.replica.restore(saved);
         yield line.length;

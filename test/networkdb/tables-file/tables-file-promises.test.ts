@@ -150,6 +150,17 @@ test('the golden tables file with a cutoff and a blind write is parsed correctly
   assert.deepEqual([...reader.cutoffs], [['prod\0', { forgotten: 1_600_000, sure: 1_500_000 }]]);
 });
 
+test('a file whose lines end in a carriage return alone opens whole', async () => {
+  await simulate({ nodes: 0 }, async (world) => {
+    const files = new Disk();
+    const { node, table } = await start(world, files);
+    table.set('k', 'a\rb');
+    await node.close();
+    files.set(PATH, (files.get(PATH) ?? '').replaceAll('\n', '\r'));
+    assert.equal((await start(world, files)).table.get('k'), 'a\rb');
+  });
+});
+
 test('when leave() resolves, the file holds the last writes', async () => {
   await simulate({ nodes: 0 }, async (world) => {
     const files = new Disk();
