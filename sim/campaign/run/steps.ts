@@ -15,6 +15,7 @@ import type { Step, StepKind } from './script.ts';
  */
 
 const MODES: readonly CutMode[] = ['all', 'packets', 'streams'];
+const BOUNCE_BYTES_PER_SECOND = 4_000_000;
 const RATES = [0.5, 0.8, 0.95, 1.05, 1.25, 2];
 
 type Handler = (fleet: Fleet, step: Step) => Promise<void> | void;
@@ -136,10 +137,16 @@ async function bounce(fleet: Fleet, vessel: Vessel, step: Step): Promise<void> {
   const { service } = vessel;
   const network = networkOf(service, step) ?? '';
   if (!service.exit(network)) return;
+  const { world } = fleet;
+  // A transfer must take time, or it ends before the member can give up.
+  const hosts = fleet.has('narrow') ? [] : fleet.vessels.map(({ node }) => node.host);
+  for (const host of hosts) world.network.setBandwidth(host, BOUNCE_BYTES_PER_SECOND);
   await service.enter(network, false, step.key);
-  await fleet.world.sleep((step.ms % 16) * fleet.settings.latencyMs);
+  await world.sleep(step.ms % 250);
   service.exit(network);
   fleet.enter(vessel, network, 2 * step.other);
+  await world.sleep(1_000);
+  for (const host of hosts) world.network.setBandwidth(host, null);
 }
 
 function crash(fleet: Fleet, { kind, node, key }: Step): void {
