@@ -134,8 +134,9 @@ function missingOf(db: NetworkDB): string | null {
   if (!db.node.isOpen) return 'the node is closed';
   if (db.localMember.state === 'left') return 'the node has left its cluster';
   if (db.stats().membership.refusedBy.length > 0) return 'the seeds refuse this node';
-  const isWhole = db.networks().every((name) => db.network(name)?.isSynced !== false);
-  return isWhole ? null : 'the node is still joining a network';
+  const networks = db.networks().flatMap((name) => db.network(name) ?? []);
+  if (networks.some(({ isSynced }) => !isSynced)) return 'the node is still joining a network';
+  return networks.some(({ lacksTables }) => lacksTables) ? 'no member has sent the tables' : null;
 }
 
 /** Checks all options. @returns the hosts, in lower case */

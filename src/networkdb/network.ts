@@ -72,6 +72,11 @@ export class Network {
     return this.#isSynced;
   }
 
+  /** Whether the network has other members, but none could send its tables yet. The node keeps asking them. */
+  get lacksTables(): boolean {
+    return this.#engine.rounds.lacksTables(this.name);
+  }
+
   /** This node, as packages that build on a network see it. */
   get node(): LocalNode {
     return this.#engine.node;

@@ -125,11 +125,19 @@ function lastKnownOf(survey: Survey): Diagnosis['lastKnown'] {
 }
 
 /** Names those that may be running where this machine cannot see them. */
-function sightNotes({ members }: Survey): string[] {
+function sightNotes({ members, silentSeeds }: Survey): string[] {
   const namesOf = (some: readonly Surveyed[]): string => named(some.map(({ name }) => name));
   const far = namesOf(members.filter(isOutOfReach));
   const replaced = namesOf(members.filter((one) => one.absence === 'silent' && one.isReplaced));
+  const known = new Set(members.map(({ address }) => formatAddress(address)));
+  const strangers = silentSeeds
+    .filter(({ isRefusal, isClosed }) => !isRefusal && !isClosed)
+    .map(({ address }) => formatAddress(address))
+    .filter((address) => !known.has(address));
   return [
+    strangers.length === 0
+      ? ''
+      : `${named(strangers)}: no member knows this seed, and it does not answer, so it may be in another group`,
     far && `${far}: out of reach, so the state of disks, event loops and tables there is unknown`,
     replaced && `${replaced}: replaced by new members, but may still run behind a split`,
   ].filter((note) => note !== '');

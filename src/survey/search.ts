@@ -47,7 +47,8 @@ export async function fetchList(
     return { from, nodes: await client.members(from) };
   } catch (error) {
     if (!(error instanceof GossipError)) throw error;
-    return { address: from, message: error.message, isRefusal: isRefusal(error) };
+    const isClosed = error.fields['reason'] === 'refused';
+    return { address: from, message: error.message, isRefusal: isRefusal(error), isClosed };
   }
 }
 

@@ -62,6 +62,8 @@ export interface Survey {
 export interface SilentSeed {
   readonly address: Address;
   readonly message: string;
+  /** Whether nobody listens there. */
+  readonly isClosed: boolean;
   readonly isRefusal: boolean;
 }
 

@@ -1,12 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { run } from '../../src/cli/run.ts';
 import { cronCoordinator } from '../../src/cron/index.ts';
 import { json, utf8 } from '../../src/index.ts';
 import { TransportError } from '../../src/runtime/index.ts';
 import type { FileStore } from '../../src/runtime/index.ts';
-import { createMemoryRuntime, MemoryFiles } from '../../src/simulator/index.ts';
+import { createMemoryRuntime, MemoryFiles, simulate } from '../../src/simulator/index.ts';
 import { readStatus } from '../../src/survey/index.ts';
+import { recordingTerminal } from '../support/command.ts';
 import { KEY, Shop } from '../support/shop.ts';
 import { slow } from '../support/slow.ts';
 
@@ -278,4 +280,20 @@ test('a status with fields of any type is read without an exception', () => {
     const status = readStatus([line, line]);
     assert.deepEqual([status.uptimeMs, status.failed[0]?.agoMs], [0, 0]);
   }
+});
+
+test('a frozen seed that no member knows gets a note, and one where nobody listens does not', async () => {
+  await simulate({ nodes: 1, config: { encryption: { keys: [KEY] } } }, async (world) => {
+    const [frozen, gone] = [await world.spawn({ join: false }), await world.spawn({ join: false })];
+    frozen.pause(60_000);
+    gone.crash();
+    const seeds = [world.node('n1'), frozen, gone].map(({ host }) => host).join();
+    const args = ['status', '--json', '--seed', seeds, '--key-file', '-'];
+    const { terminal, output } = recordingTerminal(args, { input: KEY });
+    let count = 0;
+    await run(terminal, () => world.start(`tool ${(count += 1)}`, () => undefined).runtime);
+    assert.deepEqual((JSON.parse(output()) as { notes: unknown }).notes, [
+      `${frozen.host}:7946: no member knows this seed, and it does not answer, so it may be in another group`,
+    ]);
+  });
 });

@@ -14,7 +14,7 @@ const SWITCHES = 'switches';
 /** Asks for the verdict. */
 export async function survey(fleet: Fleet, { id }: Step): Promise<void> {
   if (fleet.settings.variant.releases !== 'today') return;
-  const asked = fleet.vessels.filter(({ node }) => !fleet.cutOffFromNewHosts.includes(node.host));
+  const asked = fleet.awake.filter(({ node }) => !fleet.cutOffFromNewHosts.includes(node.host));
   const wereApart = pairsApart(asked);
   const { result } = await command<Status>(fleet, `status ${id}`, ['status']);
   const areApart = pairsApart(asked.filter((vessel) => fleet.vessels.includes(vessel)));

@@ -1,3 +1,4 @@
+import { randomFraction, sleep } from '../../runtime/index.ts';
 import { isMember } from '../members/member.ts';
 import type { LostMembers } from '../join/lost-members.ts';
 import type { Peer, PingContext, StreamOutcome } from '../probe/pinger.ts';
@@ -38,15 +39,27 @@ async function probePath(context: PingContext, record: Peer): Promise<AnswerLine
     }
     return null;
   };
-  const stream = new Promise<StreamOutcome>((resolve) => {
-    context.pinger.streamPing(record, TRIES * probe.timeoutMs, resolve);
-  });
+  const stream = tryStream(context, record);
   const udpMs = await ping(null);
   let packetBytes: number | null = null;
   for (const size of udpMs === null ? [] : packetSizes(context.config)) {
     if (packetBytes === null && (await ping(size)) !== null) packetBytes = size;
   }
   return { to: record.name, udpMs, tcp: await stream, packetBytes, maxPacketBytes };
+}
+
+/** All members test at once, so a peer may drop a connection because it has too many. That one is tried again. */
+async function tryStream(context: PingContext, record: Peer): Promise<StreamOutcome> {
+  const { clock, random } = context.ports;
+  const { timeoutMs } = context.config.probe;
+  const endsAt = clock.now() + TRIES * timeoutMs;
+  for (let tries = 1; ; tries += 1) {
+    const outcome = await new Promise<StreamOutcome>((resolve) => {
+      context.pinger.streamPing(record, endsAt - clock.now(), resolve);
+    });
+    if (outcome !== 'silent' || tries === TRIES || endsAt - clock.now() < timeoutMs) return outcome;
+    await sleep(clock, (randomFraction(random) * timeoutMs) / 2);
+  }
 }
 
 /** Maximum members probed per query. */

@@ -1,6 +1,7 @@
 import type { Timer } from '../../runtime/index.ts';
 import { randomFraction, sample, shuffle, StateError, Ticker } from '../../runtime/index.ts';
 import type { Uses } from '../context.ts';
+import type { OwnAttachment } from '../peers/attachments.ts';
 import { spacesOf } from '../store/spaces.ts';
 import { GoPeers } from './go-peers.ts';
 import type { SyncParts } from './join-sync.ts';
@@ -10,7 +11,7 @@ import { compares, othersOn, sharedNetworks } from './peers.ts';
 /*
  * Schedules bulk syncs:
  *   - on joining a network, with every member (`join-sync.ts`);
- *   - the same again when the first peer appears on a network that we joined alone;
+ *   - the same again when the first peer appears on a network that we joined alone, or while no member has answered;
  *   - periodically for each network, with one random member (a second if that fails), and with one Go
  *     node if there are any (`go-peers.ts`);
  *   - when nodes return, with just one of them after a random delay, because half the cluster returns at
@@ -27,6 +28,7 @@ const CATCH_UP_EMPTY_MS = 50;
 const CATCH_UP_HOLDING_MS = 500;
 const CATCH_UP_ENTRIES_PER_MS = 50;
 const CATCH_UP_MAX_MS = 2_000;
+const ASK_AGAIN_MS = 5_000;
 const RETURN_DELAY_MAX_MS = 5_000;
 
 /**
@@ -48,6 +50,8 @@ export class SyncRounds {
   readonly #returned = new Set<string>();
   /** Networks on which we will sync with our first peer, unless it asks first. */
   readonly #catchUps = new Set<string>();
+  /** Our attachments whose sync has ended without the tables. */
+  readonly #unanswered = new WeakSet<OwnAttachment>();
   /** Running initial and catch-up syncs, by network. */
   readonly #exchanges = new Map<string, JoinSync>();
   readonly #joins = new Set<(reason: Error | null) => void>();
@@ -97,13 +101,7 @@ export class SyncRounds {
       done(reason);
     };
     const join = new JoinSync(this.#parts, network, () => {
-      const { attachments, nodes, warn } = this.#parts.state;
-      // A member that has left has handed its entries over, or warned of their loss.
-      const missed = join.missed.filter(
-        (name) => nodes.isFailed(name) || attachments.isParticipant(network, name),
-      );
-      const isJoined = attachments.joined(network) !== undefined;
-      if (missed.length > 0 && isJoined) warn.joinedWithoutTables(network, missed);
+      this.#noteMissed(network, join.missed);
       finish(null);
     });
     this.#joins.add(finish);
@@ -123,18 +121,43 @@ export class SyncRounds {
     if (own === undefined || node === state.localName) return;
     const running = this.#exchanges.get(network);
     if (running !== undefined) return running.add(node);
-    if (own.hasMetPeers || this.#catchUps.has(network)) return;
+    if (own.hasMetPeers) return;
     const entries = state.store.sizeOf(spacesOf(network));
     const holdingMs = CATCH_UP_HOLDING_MS + entries / CATCH_UP_ENTRIES_PER_MS;
-    this.#catchUps.add(network);
-    state.life.after(
-      entries === 0 ? CATCH_UP_EMPTY_MS : Math.min(holdingMs, CATCH_UP_MAX_MS),
-      () => {
-        this.#catchUps.delete(network);
-        if (state.attachments.joined(network)?.hasMetPeers !== false) return;
-        this.joinSync(network, () => undefined, false);
-      },
+    this.#catchUp(network, entries === 0 ? CATCH_UP_EMPTY_MS : Math.min(holdingMs, CATCH_UP_MAX_MS));
+  }
+
+  /** Whether the network has other members, but every sync with them has failed so far. */
+  lacksTables(network: string): boolean {
+    const { state } = this.#parts;
+    const own = state.attachments.joined(network);
+    if (own === undefined || own.hasMetPeers || !this.#unanswered.has(own)) return false;
+    return state.attachments.participantCount(network) > 1;
+  }
+
+  /** Warns if a sync has ended without the tables, and tries again while there are members to ask. */
+  #noteMissed(network: string, asked: readonly string[]): void {
+    const { attachments, nodes, warn } = this.#parts.state;
+    const own = attachments.joined(network);
+    // A member that has left has handed its entries over, or warned of their loss.
+    const missed = asked.filter(
+      (name) => nodes.isFailed(name) || attachments.isParticipant(network, name),
     );
+    if (own === undefined || missed.length === 0) return;
+    warn.joinedWithoutTables(network, missed);
+    this.#unanswered.add(own);
+    if (this.lacksTables(network)) this.#catchUp(network, ASK_AGAIN_MS);
+  }
+
+  #catchUp(network: string, delayMs: number): void {
+    const { attachments, life } = this.#parts.state;
+    if (this.#catchUps.has(network)) return;
+    this.#catchUps.add(network);
+    life.after(delayMs, () => {
+      this.#catchUps.delete(network);
+      if (attachments.joined(network)?.hasMetPeers !== false) return;
+      this.joinSync(network, () => undefined, false);
+    });
   }
 
   /**
