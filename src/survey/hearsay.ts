@@ -1,6 +1,6 @@
 import type { MemberQueries } from '../memberlist/index.ts';
 import { collect, MAX_NAMED } from './asking.ts';
-import { isUnasked } from './findings/reach.ts';
+import { isUnasked } from './verdict/reach.ts';
 import type { Status } from './status.ts';
 import { readStatus } from './status.ts';
 import type { Answered, Hearsay, Survey, Surveyed } from './surveyed.ts';

@@ -3,13 +3,13 @@
  */
 
 export { collect, counted, groupBy, mapSome, named } from './asking.ts';
-export type { Diagnosis, Tests } from './diagnosis.ts';
-export { diagnose, queryNotes, runTests, versionNotes } from './diagnosis.ts';
+export type { Diagnosis, Tests } from './verdict/diagnosis.ts';
+export { diagnose, queryNotes, runTests, versionNotes } from './verdict/diagnosis.ts';
 export type { Difference } from './differences.ts';
 export { findDifferences } from './differences.ts';
 export * as field from './fields.ts';
-export type { Finding } from './findings/finding.ts';
-export { cutOffOf } from './findings/reach.ts';
+export type { Finding } from './verdict/finding.ts';
+export { cutOffOf } from './verdict/reach.ts';
 export type { Pair } from './paths.ts';
 export { chooseForPaths, faultOf, testable, tryPaths } from './paths.ts';
 export { entriesOf, ratesOf } from './rates.ts';

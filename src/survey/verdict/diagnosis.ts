@@ -1,16 +1,16 @@
-import type { MemberQueries } from '../memberlist/index.ts';
-import { duration, formatAddress } from '../runtime/index.ts';
-import { counted, groupBy, named } from './asking.ts';
-import type { Difference } from './differences.ts';
-import { findDifferences } from './differences.ts';
-import * as data from './findings/data.ts';
-import type { Finding } from './findings/finding.ts';
-import * as health from './findings/health.ts';
-import * as reach from './findings/reach.ts';
-import type { Pair } from './paths.ts';
-import { chooseForPaths, tryPaths } from './paths.ts';
-import type { Survey, Surveyed } from './surveyed.ts';
-import { answeredOf, isOutOfReach, isPresent } from './surveyed.ts';
+import type { MemberQueries } from '../../memberlist/index.ts';
+import { duration, formatAddress } from '../../runtime/index.ts';
+import { counted, groupBy, named } from '../asking.ts';
+import type { Difference } from '../differences.ts';
+import { findDifferences } from '../differences.ts';
+import * as data from './data.ts';
+import type { Finding } from './finding.ts';
+import * as health from './health.ts';
+import * as reach from './reach.ts';
+import type { Pair } from '../paths.ts';
+import { chooseForPaths, tryPaths } from '../paths.ts';
+import type { Survey, Surveyed } from '../surveyed.ts';
+import { answeredOf, isOutOfReach, isPresent } from '../surveyed.ts';
 
 /** The results of the tests that cost more than a survey. */
 export interface Tests {
