@@ -124,7 +124,10 @@ export class SyncRounds {
     if (own.hasMetPeers) return;
     const entries = state.store.sizeOf(spacesOf(network));
     const holdingMs = CATCH_UP_HOLDING_MS + entries / CATCH_UP_ENTRIES_PER_MS;
-    this.#catchUp(network, entries === 0 ? CATCH_UP_EMPTY_MS : Math.min(holdingMs, CATCH_UP_MAX_MS));
+    this.#catchUp(
+      network,
+      entries === 0 ? CATCH_UP_EMPTY_MS : Math.min(holdingMs, CATCH_UP_MAX_MS),
+    );
   }
 
   /** Whether the network has other members, but every sync with them has failed so far. */
