@@ -6,11 +6,15 @@ import {
   counted,
   field,
   groupBy,
+  isOutOfReach,
+  isPresent,
   mapSome,
   named,
   queryNotes,
 } from '../survey/index.ts';
 import type { Cluster } from './connect.ts';
+import type { Merged, MergedTable } from './copies.ts';
+import { mergeCopies } from './copies.ts';
 import { EXIT, Failure } from './failure.ts';
 import type { Sight } from './sight.ts';
 
@@ -26,6 +30,8 @@ export interface Change {
   readonly expiresAt?: number;
   /** In place of `expiresAt`: counts by the member's clock, since this machine's may be wrong. */
   readonly ttlMs?: number;
+  /** The time of a version that it must beat. With this, it is written even if it changes nothing on the acting member. */
+  readonly after?: number;
 }
 
 /** How far the changes have spread. */
@@ -43,6 +49,8 @@ export interface Spread {
 export class Actor {
   readonly network: string;
   readonly member: Answered;
+  /** Whether every member that may be on the network tells its versions. */
+  readonly seesAll: boolean;
   readonly #client: Cluster['client'];
   /** The running members of the network, in all groups. */
   readonly #members: readonly Answered[];
@@ -70,6 +78,14 @@ export class Actor {
     this.member = member;
     this.#client = client;
     this.#members = on;
+    const isUnseen = survey.members.some(isOutOfReach) || unansweredOf(survey).length > 0;
+    this.seesAll = !isUnseen && on.every(({ canAct }) => canAct);
+  }
+
+  /** A lasting table, or one key of it, as all members that answer hold it together. */
+  merged(table: string, about: { key?: string } = {}): Promise<MergedTable> {
+    const members = [...new Set([this.member, ...this.#members])];
+    return mergeCopies(this.#client, members, { network: this.network, table, ...about });
   }
 
   /** The entries of a table, or the one of a key. */
@@ -121,7 +137,7 @@ export class Actor {
    */
   write(
     changes: readonly Change[],
-    how: { isDryRun?: boolean; wantsOld?: boolean },
+    how: { isDryRun?: boolean; wantsExpiry?: boolean; prunes?: boolean },
   ): Promise<AnswerLine[]> {
     const query = { ask: 'write', network: this.network, ...how };
     const body = changes.map((change) => ({ ...change }));
@@ -149,6 +165,24 @@ export class Actor {
       tooOld: old,
     };
   }
+}
+
+/** Makes a change beat every version of its key that the members hold. */
+export function beating<One extends Change>(change: One, held: Merged | undefined): One {
+  // The acting member may lack the table, and then learns its kind from the expiry.
+  const expiresAt = change.value === null ? held?.live?.expiresAt : undefined;
+  return {
+    ...change,
+    after: held?.newest.time ?? 0,
+    ...(expiresAt !== undefined && { expiresAt }),
+  };
+}
+
+/** The members that count as running but did not say which networks they are on. */
+export function unansweredOf({ members }: Survey): readonly string[] {
+  return members
+    .filter((one) => isPresent(one) && one.canAnswer && one.status === null)
+    .map(({ name }) => name);
 }
 
 /** Surveys the cluster before acting on it. */

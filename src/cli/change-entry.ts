@@ -1,10 +1,10 @@
 import { field } from '../survey/index.ts';
 import type { Actor, Change } from './actors.ts';
-import { spreadText } from './actors.ts';
+import { beating, spreadText } from './actors.ts';
 import type { CommandContext } from './command.ts';
 import { EXIT, Failure } from './failure.ts';
 import { valueShown } from './holders.ts';
-import { printResult } from './output.ts';
+import { printResult, tellNotes } from './output.ts';
 
 /** Makes one change, and prints the old and new value and how many members hold it. @returns the exit code */
 export async function changeEntry(
@@ -13,9 +13,13 @@ export async function changeEntry(
   change: Change,
 ): Promise<number> {
   const { table, key, value } = change;
-  const [{ problem, done, old = null, expiresAt } = {}] = await actor.write([change], {
-    wantsOld: true,
-  });
+  const { keys, doubts } = await actor.merged(table, { key });
+  tellNotes(context.terminal, doubts);
+  const held = keys.get(key);
+  const old = held?.live?.value ?? null;
+  // The member still gets a delete of a key that nobody holds, since it knows if the table is of the wrong kind.
+  const due = value === null && old === null ? change : beating(change, held);
+  const [{ problem, done, expiresAt } = {}] = await actor.write([due], { wantsExpiry: true });
   if (problem !== undefined) throw new Failure(EXIT.problem, field.text(problem));
   if (done === 'expired') {
     throw new Failure(
@@ -23,7 +27,7 @@ export async function changeEntry(
       `by the clock of ${actor.member.name}, the entry has expired already`,
     );
   }
-  if (old === null && value === null) {
+  if (old === null && done === 'same' && value === null) {
     const text = `there is no key ${JSON.stringify(key)} in the table ${JSON.stringify(table)}`;
     throw new Failure(EXIT.problem, text);
   }
@@ -34,5 +38,5 @@ export async function changeEntry(
     { network: actor.network, table, key, value, expiresAt, old, ...spread },
     [`old: ${shown(old)}`, `new: ${shown(value)}`, spreadText(spread, 'the change')],
   );
-  return spread.holders >= spread.members ? EXIT.fine : EXIT.problem;
+  return context.sight.exitCode(spread.holders >= spread.members);
 }

@@ -1,8 +1,9 @@
 import type { Terminal } from '../runtime/index.ts';
 import { printable } from '../runtime/index.ts';
 import type { Survey } from '../survey/index.ts';
-import { isOutOfReach, named } from '../survey/index.ts';
+import { cutOffOf, isOutOfReach, named } from '../survey/index.ts';
 import type { Cluster } from './connect.ts';
+import { EXIT } from './failure.ts';
 
 /**
  * What a command sees of the cluster. Commands survey through it, so that none shows one side of a split without
@@ -13,10 +14,21 @@ export class Sight {
   readonly #terminal: Terminal;
   #split: 'certain' | 'possible' | null = null;
   #told = '';
+  #isDivided = false;
 
   constructor(session: () => Promise<Cluster>, terminal: Terminal) {
     this.#session = session;
     this.#terminal = terminal;
+  }
+
+  /** Whether the last survey would give the verdict SPLIT or CUT OFF. No change or backup counts as complete then. */
+  get isDivided(): boolean {
+    return this.#isDivided;
+  }
+
+  /** The exit code of a command that needs the whole cluster. @param isDone - whether it succeeded where it could see */
+  exitCode(isDone: boolean): number {
+    return isDone && !this.#isDivided ? EXIT.fine : EXIT.problem;
   }
 
   /** Asks all members. @param effect - what a split means for this command */
@@ -38,6 +50,7 @@ export class Sight {
   #note(survey: Survey, effect: string): Survey {
     const silent = survey.members.filter(isOutOfReach).map(({ name }) => name);
     const isSplit = survey.groups.length > 1;
+    this.#isDivided = isSplit || cutOffOf(survey).members.length > 0;
     this.#split = isSplit ? 'certain' : silent.length > 0 ? 'possible' : null;
     const notes = [
       isSplit && `the cluster is split in ${survey.groups.length} groups${effect && `: ${effect}`}`,

@@ -123,7 +123,7 @@ slow('export and get pass over a member that lacks entries', async () => {
   for (const key of ['a', 'b', 'c', 'd']) shop.flags(2).set(key, 1);
   await shop.sleep(1_000);
   assert.equal(shop.flags(1).size, 2);
-  assert.deepEqual((await shop.run(['export'])).told, ['shop/flags: 4 entries from d2']);
+  assert.deepEqual((await shop.run(['export'])).told, ['shop/flags: 4 entries from d2, d1']);
   // d3 waits for the tables of a member that it cannot reach.
   await shop.kill(1);
   const { db, host } = await shop.spawnDb({ encryption: { keys: [KEY] } });

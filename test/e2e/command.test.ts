@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { closeSync, openSync, readFileSync } from 'node:fs';
+import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { test } from 'node:test';
 
 import { NetworkDB } from '../../src/index.ts';
@@ -57,6 +59,21 @@ slow('a port that speaks another protocol gives a one-line error', async (t) => 
   const { exitCode, output, told } = await networkdb(['members', '-s', `127.0.0.1:${port}`]);
   assert.deepEqual([exitCode, output], [3, '']);
   assert.match(told, /^networkdb: 127\.0\.0\.1:\d+: the process there is not a member.*\n$/);
+});
+
+slow('output that fits into its file only in part is an error', async (t) => {
+  const folder = mkdtempSync(join(tmpdir(), 'networkdb-'));
+  t.after(() => rmSync(folder, { recursive: true }));
+  const file = openSync(join(folder, 'output'), 'w');
+  // The limit is one block, and the help is longer.
+  const args = ['-c', 'ulimit -f 1; exec "$@"', 'sh', process.execPath, COMMAND, '--help'];
+  const child = spawn('sh', args, { stdio: ['ignore', file, 'pipe'] });
+  closeSync(file);
+  let told = '';
+  child.stderr?.on('data', (chunk: Buffer) => (told += chunk.toString()));
+  const [exitCode] = (await once(child, 'close')) as [number | null];
+  assert.equal(exitCode, 2);
+  assert.match(told, /^networkdb: cannot write the output: EFBIG/);
 });
 
 slow('output that cannot be written is an error', async () => {

@@ -1,6 +1,6 @@
 import { printable } from '../../runtime/index.ts';
-import { answeredOf, counted, countTables, queryNotes } from '../../survey/index.ts';
-import { Actor, surveyToAct } from '../actors.ts';
+import { answeredOf, counted, countTables, named, queryNotes } from '../../survey/index.ts';
+import { Actor, unansweredOf } from '../actors.ts';
 import type { Command } from '../command.ts';
 import { entryLine, FIRST_LINE, LAST_LINE } from '../export-format.ts';
 import { EXIT, Failure } from '../failure.ts';
@@ -12,25 +12,33 @@ export const exportTables: Command = {
   words: '[NETWORK [TABLE]]',
   wordCount: [0, 2],
   details:
-    'Each table is one snapshot from one member. Progress goes to standard error.\nExample: networkdb export > backup.jsonl',
+    'It holds the newest version of each key that any member has. Progress goes to standard error.\nExample: networkdb export > backup.jsonl',
   run: async ({ session, sight, options, terminal }) => {
     const cluster = await session();
-    const survey = await surveyToAct(sight);
+    const survey = await sight.survey();
     const [only, onlyTable] = options.words;
     const answered = answeredOf(survey);
     tellNotes(terminal, queryNotes(survey.members));
     if (answered.length === 0) throw new Failure(EXIT.noAnswer, 'no member answers queries');
     const all = answered.flatMap(({ status }) => status.networks.map(({ network }) => network));
     const networks = only === undefined ? [...new Set(all)].sort() : [only];
-    const tables: { actor: Actor; table: string }[] = [];
-    for (const actor of networks.map((network) => new Actor(cluster, survey, network))) {
-      const { rows, failures } = await countTables(cluster.client, [actor.member]);
-      if (failures[0] !== undefined) throw new Failure(EXIT.noAnswer, failures[0]);
-      for (const { network, table, isLasting } of rows) {
+    const actors = networks.map((network) => new Actor(cluster, survey, network));
+    const { rows, failures } = await countTables(
+      cluster.client,
+      answered.filter(({ canAct }) => canAct),
+    );
+    const tables = actors.flatMap((actor) =>
+      rows.flatMap(({ network, table, isLasting }) => {
         const isWanted = network === actor.network && (onlyTable ?? table) === table;
-        if (isWanted && table !== null && isLasting === true) tables.push({ actor, table });
-      }
-    }
+        return isWanted && table !== null && isLasting === true ? [{ actor, table }] : [];
+      }),
+    );
+    if (tables.length === 0 && failures[0] !== undefined)
+      throw new Failure(EXIT.noAnswer, failures[0]);
+    const gaps = [...failures];
+    const unanswered = only === undefined ? unansweredOf(survey) : [];
+    if (unanswered.length > 0)
+      gaps.push(`${named(unanswered)} did not answer, and may be on other networks`);
     // A member that has started alone has no tables, and its export must not pass for a backup.
     if (tables.length === 0) {
       const which = onlyTable === undefined ? '' : ` ${JSON.stringify(onlyTable)}`;
@@ -44,8 +52,19 @@ export const exportTables: Command = {
           printable(`${network}/${table}: ${counted(count, 'entry', 'entries')}${end}`),
         );
       let [text, count] = ['', 0];
-      for await (const entry of actor.entries(table)) {
-        text += entryLine({ network, ...entry });
+      const { keys, sources, doubts } = await actor.merged(table);
+      if (sources.length === 0) throw new Failure(EXIT.noAnswer, doubts.join('\n'));
+      gaps.push(...doubts.map((doubt) => `${network}/${table}: ${doubt}`));
+      for (const [key, { newest }] of [...keys].sort(([a], [b]) => (a < b ? -1 : 1))) {
+        const { value, expiresAt } = newest;
+        if (value === null) continue;
+        text += entryLine({
+          network,
+          table,
+          key,
+          value,
+          ...(expiresAt !== undefined && { expiresAt }),
+        });
         count += 1;
         if (count % PROGRESS_ENTRIES === 0) progress(count, ' so far');
         if (text.length < WRITE_LENGTH) continue;
@@ -53,10 +72,14 @@ export const exportTables: Command = {
         text = '';
       }
       await terminal.write(text);
-      progress(count, ` from ${actor.member.name}`);
+      progress(count, ` from ${named(sources)}`);
     }
     await terminal.write(LAST_LINE);
-    return survey.groups.length > 1 ? EXIT.problem : EXIT.fine;
+    tellNotes(
+      terminal,
+      gaps.map((gap) => `the backup may be incomplete: ${gap}`),
+    );
+    return sight.exitCode(gaps.length === 0);
   },
 };
 

@@ -1,17 +1,17 @@
 import { printable, utf8Length } from '../../runtime/index.ts';
 import { field, groupBy } from '../../survey/index.ts';
 import type { Change, Spread } from '../actors.ts';
-import { Actor, spreadText, surveyToAct } from '../actors.ts';
+import { Actor, beating, spreadText, surveyToAct } from '../actors.ts';
 import type { Command, CommandContext } from '../command.ts';
 import type { NumberedEntry } from '../export-format.ts';
 import { readExport } from '../export-format.ts';
 import { EXIT, Failure } from '../failure.ts';
 import { contentOf, isJson, NOT_JSON } from '../json-tables.ts';
-import { printResult } from '../output.ts';
+import { printResult, tellNotes } from '../output.ts';
 
 /*
  * An import has two passes. In the first, the members check every line and change nothing, so a bad line
- * leaves the cluster as it was. The second writes only what differs, so it can be repeated if it breaks off.
+ * leaves the cluster as it was. The second writes what differs on any member, so it can be repeated if it breaks off.
  */
 
 /** `networkdb import`: restores a backup into a running cluster. */
@@ -32,13 +32,16 @@ export const importTables: Command = {
     const cluster = await context.session();
     const survey = await surveyToAct(context.sight);
     const plans: Plan[] = [];
+    let isSure = true;
     for (const [network, saved] of groupBy(entries, (entry) => entry.network)) {
       const actor = new Actor(cluster, survey, network);
       const misfit = await actor.findMisfit(saved);
       if (misfit !== null) throw badLine(misfit.change, misfit.problem);
       if (options.flags.text !== true) await checkJson(actor, saved);
-      const surplus = options.flags.prune === true ? await surplusOf(actor, saved) : [];
-      plans.push({ actor, batches: batchesOf([...saved, ...surplus]) });
+      const { steps, doubts } = await stepsOf(actor, saved, options.flags.prune === true);
+      tellNotes(context.terminal, doubts);
+      isSure &&= doubts.length === 0;
+      plans.push({ actor, batches: batchesOf(steps) });
     }
     const results: Result[] = [];
     for (const plan of plans) results.push(await carryOut(context, plan, true));
@@ -54,11 +57,11 @@ export const importTables: Command = {
     const lines = results.length === 0 ? ['the file holds no entries'] : results.map(resultText);
     await printResult(context, { isDryRun, networks: results }, [...lines, ...last]);
     const isHeld = results.every(({ holders = 0, members = 0 }) => holders >= members);
-    return isHeld ? EXIT.fine : EXIT.problem;
+    return context.sight.exitCode(isHeld && isSure);
   },
 };
 
-type Step = Change & { readonly line?: number };
+type Step = Change & { readonly line?: number; readonly isDisputed?: boolean };
 
 interface Plan {
   readonly actor: Actor;
@@ -95,16 +98,36 @@ async function checkJson(actor: Actor, saved: readonly NumberedEntry[]): Promise
   }
 }
 
-/** The deletes that make the cluster's tables equal to the file's. */
-async function surplusOf(actor: Actor, saved: readonly NumberedEntry[]): Promise<Step[]> {
-  const deletes: Step[] = [];
+/**
+ * The changes that give every member the file's entries. An entry is written although the acting member has it,
+ * unless all members are known to have the same.
+ *
+ * @returns with them, why keys may be left that should be pruned
+ */
+async function stepsOf(
+  actor: Actor,
+  saved: readonly NumberedEntry[],
+  prunes: boolean,
+): Promise<{ steps: Step[]; doubts: string[] }> {
+  const steps: Step[] = [];
+  const unread: string[] = [];
   for (const [table, entries] of groupBy(saved, (entry) => entry.table)) {
+    const { keys, doubts, isWhole } = await actor.merged(table);
+    if (prunes && !isWhole)
+      unread.push(...doubts.map((doubt) => `${table} may keep keys that the file lacks: ${doubt}`));
+    const add = (step: Step): void => {
+      const held = keys.get(step.key);
+      const isDisputed = held?.isDisputed === true && held.live !== null;
+      const isAgreed = actor.seesAll && isWhole && held?.isDisputed !== true;
+      steps.push(isAgreed ? step : { ...beating(step, held), isDisputed });
+    };
+    entries.forEach(add);
     const kept = new Set(entries.map(({ key }) => key));
-    for await (const { key } of actor.entries(table)) {
-      if (!kept.has(key)) deletes.push({ table, key, value: null });
+    for (const [key, { live }] of prunes ? keys : []) {
+      if (live !== null && !kept.has(key)) add({ table, key, value: null });
     }
   }
-  return deletes;
+  return { steps, doubts: unread };
 }
 
 function batchesOf(steps: readonly Step[]): Step[][] {
@@ -122,7 +145,7 @@ function batchesOf(steps: readonly Step[]): Step[][] {
 }
 
 async function carryOut(
-  { terminal }: CommandContext,
+  { options, terminal }: CommandContext,
   { actor, batches }: Plan,
   isDryRun: boolean,
 ): Promise<Result> {
@@ -130,12 +153,13 @@ async function carryOut(
   const total = batches.reduce((sum, { length }) => sum + length, 0);
   let done = 0;
   for (const [at, batch] of batches.entries()) {
-    for (const line of await actor.write(batch, { isDryRun })) {
+    const lines = await actor.write(batch, { isDryRun, prunes: options.flags.prune === true });
+    for (const [index, line] of lines.entries()) {
       if (line['bad'] !== undefined) {
         const problem = field.text(line['problem']);
         throw isDryRun ? badLine(batch[field.number(line['bad'])], problem) : new Error(problem);
       }
-      counts[OUTCOMES.get(line['done']) ?? 'unchanged'] += 1;
+      counts[OUTCOMES.get(line['done']) ?? outcomeElsewhere(batch[index])] += 1;
     }
     done += batch.length;
     if ((at + 1) % PROGRESS_BATCHES > 0) continue;
@@ -144,6 +168,12 @@ async function carryOut(
     );
   }
   return { network: actor.network, ...counts };
+}
+
+/** The outcome of a step that changes nothing on the acting member. */
+function outcomeElsewhere(step: Step | undefined): keyof Counts {
+  if (step?.isDisputed !== true) return 'unchanged';
+  return step.value === null ? 'deleted' : 'updated';
 }
 
 function badLine(step: Step | undefined, problem: string): Failure {

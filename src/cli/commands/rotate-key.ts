@@ -1,18 +1,25 @@
 import { printable } from '../../runtime/index.ts';
 import type { Surveyed } from '../../survey/index.ts';
+import { isAiling } from '../../survey/index.ts';
 import type { Command } from '../command.ts';
 import type { Session } from '../connect.ts';
 import { EXIT, Failure } from '../failure.ts';
 import { holdersOf } from '../holders.ts';
+import { printResult } from '../output.ts';
 
 /** `networkdb rotate-key`: has a member rotate the key, and waits for all others. */
 export const rotateKey: Command = {
   summary: 'gives the cluster a new random key',
-  run: async ({ session: connect, options, terminal }) => {
-    const session = await connect();
-    if ((await session.surveyor.survey()).groups.length > 1) {
+  run: async (context) => {
+    const { sight, terminal } = context;
+    const session = await context.session();
+    const before = await sight.survey();
+    let { members } = before;
+    if (sight.isDivided) {
       const text =
-        'the cluster is split, so only one group would get the key: see networkdb status';
+        before.groups.length > 1
+          ? 'the cluster is split, so only one group would get the key: see networkdb status'
+          : 'members are cut off and would not get the key: see networkdb status, and forget those that are gone for good';
       throw new Failure(EXIT.problem, text);
     }
     const fingerprint = await order(session);
@@ -24,19 +31,22 @@ export const rotateKey: Command = {
       // A seed may be between two keys.
       const survey = await session.surveyor.survey().catch(() => null);
       if (survey === null) continue;
-      missing = survey.members
-        .filter((member) => !hasOnly(member, fingerprint))
-        .map(({ name }) => name);
+      members = survey.members;
+      missing = members.filter((member) => !hasOnly(member, fingerprint)).map(({ name }) => name);
       if (missing.length === 0) break;
     }
-    if (options.isJson)
-      await terminal.write(`${JSON.stringify({ fingerprint, missing }, null, 2)}\n`);
-    else if (missing.length === 0)
-      await terminal.write(`all members use ${fingerprint}, and no other key\n`);
-    else
-      await terminal.write(
-        `these members have not confirmed the new key: ${printable(missing.join(', '))}\n`,
-      );
+    const failed = members
+      .filter((one) => one.state === 'dead' && isAiling(one))
+      .map(({ name }) => name);
+    const who = failed.length === 0 ? 'all members' : 'the running members';
+    await printResult(context, { fingerprint, missing, failed }, [
+      missing.length === 0
+        ? `${who} use ${fingerprint}, and no other key`
+        : `these members have not confirmed the new key: ${missing.join(', ')}`,
+      ...(failed.length === 0
+        ? []
+        : [`these members have failed and did not get it: ${failed.join(', ')}`]),
+    ]);
     return missing.length === 0 ? EXIT.fine : EXIT.problem;
   },
 };

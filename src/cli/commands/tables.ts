@@ -35,10 +35,9 @@ export const tables: Command = {
         rows,
       );
     }
-    const isSplit = survey.groups.length > 1;
     tellNotes(context.terminal, [...failures, ...versionNotes(survey)]);
     if (isUnanswered) return EXIT.noAnswer;
-    return isSplit || differs || rows.some(({ missing }) => missing > 0) ? EXIT.problem : EXIT.fine;
+    return context.sight.exitCode(!differs && rows.every(({ missing }) => missing === 0));
   },
 };
 

@@ -17,8 +17,12 @@ import { endOfStep, isExpiring, isLasting, networkOf } from '../store/spaces.ts'
 
 type Context = Uses<'clock' | 'forgotten' | 'options' | 'store' | 'tableClock'>;
 
-/** Takes the time for a write. @param held - the key's entry, even if hidden or deleted */
-export function stampOf(state: Context, space: string, held: StoredEntry | undefined): number {
+/** Takes the time for a write. @param held - the key's newest known version, even if hidden or deleted */
+export function stampOf(
+  state: Context,
+  space: string,
+  held: Pick<StoredEntry, 'time'> | undefined,
+): number {
   const { clock, forgotten, options, store, tableClock } = state;
   const date = isLasting(space) ? startOfClocks(clock) : 0;
   if (date === 0) return tableClock.increment();

@@ -83,16 +83,19 @@ export class Writer {
   /**
    * Stores and publishes an entry or tombstone as ours, with a new Lamport time and without checks.
    *
+   * @param version - with `after`, the time of a version elsewhere that it must beat too
    * @param isAnswer - whether it answers a peer's write, and so is never blind
    */
   rewrite(
     address: EntryAddress,
-    { isDeleted, value }: Pick<EntryVersion, 'isDeleted' | 'value'>,
+    { isDeleted, value, after }: Pick<EntryVersion, 'isDeleted' | 'value'> & { after?: number },
     held?: StoredEntry,
     isAnswer = false,
   ): void {
     const { countdown, localName, options } = this.#state;
-    const time = stampOf(this.#state, address.network, held);
+    const beaten = after !== undefined && after > (held?.time ?? 0) ? { time: after } : held;
+    if (after !== undefined) this.#state.tableClock.witness(after);
+    const time = stampOf(this.#state, address.network, beaten);
     const { seenBefore, blindSince } = isAnswer
       ? SIGHTED
       : blindnessOf(this.#state, address.network, held);

@@ -7,6 +7,7 @@ import { spacesFor, spacesOf } from '../store/spaces.ts';
 import { TableSnapshot } from '../tables/table-snapshot.ts';
 import { readBytes } from '../watch/change.ts';
 import { flushLines, writeLines } from './changes.ts';
+import { copyLines, copySumLines } from './copies.ts';
 import { digestLines, networkSum, versionLines } from './digests.ts';
 import type { FailedMember, FailedMembers } from './failed-members.ts';
 import type { FileTrouble } from './file-health.ts';
@@ -40,6 +41,8 @@ export function tableAnswers(
     watch: (query, signal) => changeLines(engine, query, signal),
     digest: (query, signal) => digestLines(state, query, signal),
     versions: (query, signal) => versionLines(state, query, signal),
+    copy: (query) => copyLines(state, query),
+    copySum: (query, signal) => copySumLines(state, query, signal),
     write: async (query, signal, body) => writeLines(engine, query, await body, signal),
     flush: ({ network }, signal) => flushLines(node().network(String(network)), signal),
     forget: async ({ name }, _signal, body) => {

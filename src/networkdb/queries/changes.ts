@@ -1,14 +1,13 @@
-import { bytesOf, equalBytes, fromDigits } from '../../codec/index.ts';
+import { bytesOf, equalBytes, fromDigits, keepBytes } from '../../codec/index.ts';
 import type { AnswerLine, Query } from '../../memberlist/index.ts';
 import { GossipError, StateError, utf8 } from '../../runtime/index.ts';
 import type { Uses } from '../context.ts';
-import { valueText } from '../tables-file/tables-file-text.ts';
 import type { Network } from '../network.ts';
-import { MAX_DEADLINE, payloadOf, withDeadline } from '../store/deadlines.ts';
-import type { EntryAddress } from '../store/entry.ts';
+import { MAX_DEADLINE, withDeadline } from '../store/deadlines.ts';
+import type { EntryAddress, StoredEntry } from '../store/entry.ts';
 import { isVisible } from '../store/entry.ts';
 import { checkName } from '../store/names.ts';
-import { isExpiring, isLasting, spaceOf } from '../store/spaces.ts';
+import { isExpiring, isLasting, networkOf, spaceOf } from '../store/spaces.ts';
 import type { Writer } from '../local-writes/writer.ts';
 import type { TableKinds } from '../tables/table-kinds.ts';
 import { walk } from './walk.ts';
@@ -21,12 +20,23 @@ import { walk } from './walk.ts';
  * In a table whose entries expire, a value has `expiresAt` too, or `ttlMs` to count by this node's clock. All lines
  * are checked before the first is written, and with `isDryRun` none is. The answer has one line per change,
  * or a single line that names the first bad one.
+ *
+ * A change that alters nothing here is skipped, unless it has `after`: the Lamport time of a version at another member,
+ * which it must beat. With `prunes`, a value that has expired deletes its key.
  */
 
 /** What changes need of a node. */
 export interface ChangeParts {
   readonly state: Uses<
-    'attachments' | 'clock' | 'expiry' | 'life' | 'localName' | 'logger' | 'options' | 'store'
+    | 'attachments'
+    | 'clock'
+    | 'expiry'
+    | 'life'
+    | 'localName'
+    | 'logger'
+    | 'options'
+    | 'store'
+    | 'tableClock'
   >;
   readonly writer: Writer;
   readonly kinds: TableKinds;
@@ -37,12 +47,13 @@ interface Change {
   /** As it is stored, so with its deadline. */
   readonly value: Uint8Array | null;
   readonly expiresAt: number | undefined;
+  readonly after: number | undefined;
 }
 
 /** Answers `write`. */
 export async function writeLines(
   parts: ChangeParts,
-  { network, isDryRun, wantsOld }: Query,
+  { network, isDryRun, wantsExpiry, prunes }: Query,
   body: readonly AnswerLine[],
   signal: AbortSignal,
 ): Promise<AnswerLine[]> {
@@ -59,18 +70,18 @@ export async function writeLines(
   }
   const lines: AnswerLine[] = [];
   await walk(pace, changes, (change) => {
-    const { address, value, expiresAt } = change;
-    if (expiresAt !== undefined && expiresAt <= state.expiry.now())
-      return lines.push({ done: 'expired' }) > 0;
+    const { address, expiresAt, after } = change;
+    const hasExpired = expiresAt !== undefined && expiresAt <= state.expiry.now();
+    if (hasExpired && prunes !== true) return lines.push({ done: 'expired' }) > 0;
+    const value = hasExpired ? null : change.value;
     const stored = state.expiry.current(address.network, address.table, address.key);
     const held = isVisible(stored) ? stored : null;
     const isSame = held && value ? equalBytes(bytesOf(held.value), value) : held === value;
-    // A single value is written even if this member has it, so that it wins on those that do not.
-    const isDue = !isSame || (wantsOld === true && value !== null);
-    if (isDryRun !== true && isDue) apply(parts, change);
+    if (isDryRun !== true && (!isSame || after !== undefined))
+      apply(parts, { ...change, value }, stored);
+    if (hasExpired && isSame) return lines.push({ done: 'expired' }) > 0;
     const done = isSame ? 'same' : value === null ? 'delete' : held === null ? 'create' : 'update';
-    const old = held && valueText(payloadOf(held));
-    return lines.push(wantsOld === true ? { done, old, expiresAt } : { done }) > 0;
+    return lines.push(wantsExpiry === true ? { done, expiresAt } : { done }) > 0;
   });
   if (isDryRun !== true) {
     state.logger.info({ network, changes: changes.length }, 'tables: an operator changed entries');
@@ -94,8 +105,17 @@ export async function flushLines(
   }
 }
 
-function apply({ writer }: ChangeParts, { address, value }: Change): void {
-  if (value === null) writer.delete(address);
+function apply(
+  { state, writer }: ChangeParts,
+  { address, value, after }: Change,
+  stored: StoredEntry | undefined,
+): void {
+  if (after !== undefined) {
+    state.life.assertWritable();
+    state.attachments.requireJoined(networkOf(address.network));
+    const kept = value === null ? '' : keepBytes(value);
+    writer.rewrite(address, { isDeleted: value === null, value: kept, after }, stored);
+  } else if (value === null) writer.delete(address);
   else writer.set(address, value);
 }
 
@@ -109,6 +129,10 @@ function readChange(
   checkName('table', table, state.options.allowSlash);
   checkName('key', key, state.options.allowSlash);
   const { ttlMs } = line;
+  const after = line['after'] as number | undefined;
+  if (after !== undefined && state.tableClock.judge(after) !== 'ok') {
+    throw new StateError('ERR_ARGUMENT_INVALID', 'the version to replace has an impossible time');
+  }
   const expiresAt =
     typeof ttlMs === 'number' ? Math.ceil(state.expiry.now() + ttlMs) : line['expiresAt'];
   const expires = expiresAt !== undefined;
@@ -124,14 +148,14 @@ function readChange(
   if (!isLasting(address.network)) {
     refuse('belong to the members that wrote them; only lasting tables can be changed');
   }
-  if (line['value'] === null) return { address, value: null, expiresAt: undefined };
+  if (line['value'] === null) return { address, value: null, expiresAt: undefined, after };
   if (isExpiring(address.network) !== expires) {
     refuse(expires ? 'do not expire' : 'expire, so this one needs an expiry too');
   }
   const payload = readValue(line['value']);
   const value = expires ? withDeadline(payload, readDeadline(expiresAt)) : payload;
   writer.checkSize(address, value);
-  return { address, value, expiresAt: expires ? Number(expiresAt) : undefined };
+  return { address, value, expiresAt: expires ? Number(expiresAt) : undefined, after };
 }
 
 function readDeadline(given: unknown): number {

@@ -1,4 +1,4 @@
-import { createReadStream } from 'node:fs';
+import { createReadStream, fstatSync, writeFileSync } from 'node:fs';
 
 import type { Terminal } from '../terminal.ts';
 
@@ -8,14 +8,13 @@ import type { Terminal } from '../terminal.ts';
  */
 export function nodeTerminal(): Terminal {
   const { stdin, stdout, stderr } = process;
-  for (const stream of [stdout, stderr]) {
-    stream.on('error', ({ code, message }: NodeJS.ErrnoException) => {
-      if (code === 'EPIPE') process.exit(0);
-      stderr.write(`networkdb: cannot write the output: ${message}\n`, () =>
-        process.exit(UNWRITTEN),
-      );
-    });
-  }
+  const fail = ({ code, message }: NodeJS.ErrnoException): void => {
+    if (code === 'EPIPE') process.exit(0);
+    stderr.write(`networkdb: cannot write the output: ${message}\n`, () => process.exit(UNWRITTEN));
+  };
+  for (const stream of [stdout, stderr]) stream.on('error', fail);
+  // Node's stream for a file ignores a short write, which is how a disk that fills up first shows.
+  const isFile = fstatSync(stdout.fd).isFile();
   const isShown = stdout.isTTY as boolean | undefined;
   const isPlain = process.env['NO_COLOR'] !== undefined || process.env['TERM'] === 'dumb';
   return {
@@ -29,9 +28,18 @@ export function nodeTerminal(): Terminal {
     hasColour: isShown === true && !isPlain,
     write: (text) =>
       new Promise((resolve) => {
-        stdout.write(text, (error) => {
-          if (!error) resolve();
-        });
+        if (!isFile) {
+          stdout.write(text, (error) => {
+            if (!error) resolve();
+          });
+          return;
+        }
+        try {
+          writeFileSync(stdout.fd, text);
+          resolve();
+        } catch (error) {
+          fail(error as NodeJS.ErrnoException);
+        }
       }),
     tell: (line) => {
       stderr.write(`${line}\n`);
