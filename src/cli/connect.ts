@@ -1,17 +1,16 @@
 import type { WireName } from '../codec/index.ts';
 import { WIRE_NAMES, wireKeyLengths } from '../codec/index.ts';
-import { env } from '../discovery/index.ts';
 import type { JoinTarget, ListedNode, QueryClient, RuntimeOptions } from '../memberlist/index.ts';
 import { parseJoinTarget, resolveJoinTarget, resolvePorts } from '../memberlist/index.ts';
 import type { Address, Terminal } from '../runtime/index.ts';
 import { formatAddress, GossipError } from '../runtime/index.ts';
-import { nodeEnvironment } from '../runtime/node/index.ts';
 import { Surveyor } from '../survey/index.ts';
 import { Clients, firstOf } from './attempts.ts';
 import { EXIT, Failure } from './failure.ts';
 import type { Secrets } from './keys.ts';
 import { readSecrets } from './keys.ts';
 import type { Options } from './options.ts';
+import { DEFAULT_PORT, seedsOf } from './seeds.ts';
 
 /** A reachable member and the settings needed to talk to it. */
 export interface Session {
@@ -148,28 +147,6 @@ function wiresFor({ wire }: Options, { keys }: Secrets): readonly WireName[] {
   return (wire === null ? WIRE_NAMES : [wire]).filter(fits);
 }
 
-async function seedsOf(terminal: Terminal): Promise<readonly JoinTarget[]> {
-  if (nodeEnvironment(SEEDS_VARIABLE) === null) return [DEFAULT_SEED];
-  const seeker = {
-    name: 'networkdb',
-    host: '127.0.0.1',
-    port: DEFAULT_PORT,
-    pause: () => Promise.resolve(),
-    warn: (message: string) => {
-      terminal.tell(`warning: ${message}`);
-    },
-  };
-  const stop = new AbortController();
-  try {
-    for await (const targets of env(SEEDS_VARIABLE)(seeker, stop.signal)) return targets;
-  } catch (error) {
-    throw new Failure(EXIT.usage, (error as Error).message);
-  } finally {
-    stop.abort();
-  }
-  return [];
-}
-
 async function addressesOf(
   target: JoinTarget,
   resolver: Parameters<typeof resolveJoinTarget>[0],
@@ -195,10 +172,6 @@ function endpointOf(target: JoinTarget): Address {
   }
 }
 
-/** The environment variable that lists seeds, for members and for the CLI. */
-export const SEEDS_VARIABLE = 'NETWORKDB_SEEDS';
-const DEFAULT_PORT = 7946;
-const DEFAULT_SEED = `127.0.0.1:${DEFAULT_PORT}`;
 /** Timeout for one member's answer. */
 const TIMEOUT_MS = 3_000;
 const MAX_SEEDS = 64;

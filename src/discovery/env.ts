@@ -1,4 +1,4 @@
-import type { Seeds } from '../memberlist/index.ts';
+import type { Seeds, Seeker } from '../memberlist/index.ts';
 import { ConfigError, StateError, withheld } from '../runtime/index.ts';
 import { nodeEnvironment } from '../runtime/node/index.ts';
 import { etcdSeeds } from './etcd-urls.ts';
@@ -22,29 +22,38 @@ export function env(name: string): Seeds {
     throw new StateError('ERR_ARGUMENT_INVALID', 'env needs the name of a variable', { name });
   }
   return async function* (node, signal) {
-    const text = nodeEnvironment(name);
-    if (text === null) node.warn(`the variable ${name} is not set: there are no seeds`);
-    const entries = splitSeeds(text ?? '');
-    const services = entries.flatMap((entry) => SERVICE.exec(entry.text)?.[1] ?? []);
-    const urls = entries.flatMap((entry) => ETCD.exec(entry.text)?.[1] ?? []);
-    const others = entries.filter((entry) => !SERVICE.test(entry.text) && !ETCD.test(entry.text));
-    const addresses = readableSeeds(others, name, node);
-    const sources = services.map((service) => srv(service));
-    if (urls.length > 0) {
-      const warn = (doubt: string): void => {
-        node.warn(doubt);
-      };
-      sources.push(await etcdSeeds(urls, warn));
-    }
-    if (addresses.length > 0 || entries.length === 0) sources.push(always(addresses));
-    if (sources.length === 0) {
-      const all = others.map((entry) => entry.text).join(', ');
-      const value = others.some((entry) => maySecretBeIn(entry.text)) ? withheld(all) : all;
-      const rule = 'host names, IP addresses, srv:NAME or etcd:http://host:port';
-      throw new ConfigError([{ path: name, value, rule }]);
-    }
-    yield* together(sources)(node, signal);
+    yield* together(await sourcesIn(name, node, etcdSeeds))(node, signal);
   };
+}
+
+/** The sources that a variable names. @throws as {@link env} does on join */
+export async function sourcesIn(
+  name: string,
+  node: Seeker,
+  fromEtcd: typeof etcdSeeds,
+): Promise<readonly Seeds[]> {
+  const text = nodeEnvironment(name);
+  if (text === null) node.warn(`the variable ${name} is not set: there are no seeds`);
+  const entries = splitSeeds(text ?? '');
+  const services = entries.flatMap((entry) => SERVICE.exec(entry.text)?.[1] ?? []);
+  const urls = entries.flatMap((entry) => ETCD.exec(entry.text)?.[1] ?? []);
+  const others = entries.filter((entry) => !SERVICE.test(entry.text) && !ETCD.test(entry.text));
+  const addresses = readableSeeds(others, name, node);
+  const sources = services.map((service) => srv(service));
+  if (urls.length > 0) {
+    const warn = (doubt: string): void => {
+      node.warn(doubt);
+    };
+    sources.push(await fromEtcd(urls, warn));
+  }
+  if (addresses.length > 0 || entries.length === 0) sources.push(always(addresses));
+  if (sources.length === 0) {
+    const all = others.map((entry) => entry.text).join(', ');
+    const value = others.some((entry) => maySecretBeIn(entry.text)) ? withheld(all) : all;
+    const rule = 'host names, IP addresses, srv:NAME or etcd:http://host:port';
+    throw new ConfigError([{ path: name, value, rule }]);
+  }
+  return sources;
 }
 
 /** One list that does not change. */

@@ -4,5 +4,6 @@
 
 export * from './public.ts';
 
+export { sourcesIn } from './env.ts';
 export { openEtcd } from './etcd-urls.ts';
 export { splitSeeds } from './written-seeds.ts';

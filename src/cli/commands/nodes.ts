@@ -1,5 +1,5 @@
 import type { Command } from '../command.ts';
-import { SEEDS_VARIABLE } from '../connect.ts';
+import { SEEDS_VARIABLE } from '../seeds.ts';
 import { EXIT, Failure } from '../failure.ts';
 import { etcdUrls, withStore } from '../store.ts';
 

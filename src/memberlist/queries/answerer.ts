@@ -19,10 +19,10 @@ export function createAnswerer(
   const status = statusReporter(context, journal);
   return (query, signal, body) => {
     const { ask, members } = query;
-    if (ask === 'status') return status();
+    if (ask === 'status') return status(signal);
     if (ask === 'relay') return relay(context, String(query['name']), signal);
     if (ask === 'events') return journal.all();
-    if (ask === 'probe') return probePaths(context, Array.isArray(members) ? members : []);
+    if (ask === 'probe') return probePaths(context, Array.isArray(members) ? members : [], signal);
     if (ask === 'rotate') return rotate(context);
     const answer = context.delegates.above?.answer(query, signal, body) ?? null;
     return ask === 'forget' ? forget(context, String(query['name']), answer) : answer;

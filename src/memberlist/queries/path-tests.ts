@@ -16,6 +16,7 @@ export type PathContext = PingContext & { readonly rejoin: { readonly lost: Lost
 export async function* probePaths(
   context: PathContext,
   names: readonly unknown[],
+  signal: AbortSignal,
 ): AsyncGenerator<AnswerLine, void> {
   const records = names.slice(0, MAX_PROBED_MEMBERS).flatMap((name): Peer | [] => {
     const record = context.table.get(String(name));
@@ -24,11 +25,15 @@ export async function* probePaths(
   });
   for (let at = 0; at < records.length; at += CONCURRENCY) {
     const some = records.slice(at, at + CONCURRENCY);
-    yield* await Promise.all(some.map((record) => probePath(context, record)));
+    yield* await Promise.all(some.map((record) => probePath(context, record, signal)));
   }
 }
 
-async function probePath(context: PingContext, record: Peer): Promise<AnswerLine> {
+async function probePath(
+  context: PingContext,
+  record: Peer,
+  signal: AbortSignal,
+): Promise<AnswerLine> {
   const { maxPacketBytes, probe } = context.config;
   const ping = async (packetBytes: number | null): Promise<number | null> => {
     for (let tries = 0; tries < TRIES; tries += 1) {
@@ -39,7 +44,7 @@ async function probePath(context: PingContext, record: Peer): Promise<AnswerLine
     }
     return null;
   };
-  const stream = tryStream(context, record);
+  const stream = tryStream(context, record, signal);
   const udpMs = await ping(null);
   let packetBytes: number | null = null;
   for (const size of udpMs === null ? [] : packetSizes(context.config)) {
@@ -49,7 +54,11 @@ async function probePath(context: PingContext, record: Peer): Promise<AnswerLine
 }
 
 /** All members test at once, so a peer may drop a connection because it has too many. That one is tried again. */
-async function tryStream(context: PingContext, record: Peer): Promise<StreamOutcome> {
+async function tryStream(
+  context: PingContext,
+  record: Peer,
+  signal: AbortSignal,
+): Promise<StreamOutcome> {
   const { clock, random } = context.ports;
   const { timeoutMs } = context.config.probe;
   const endsAt = clock.now() + TRIES * timeoutMs;
@@ -58,7 +67,8 @@ async function tryStream(context: PingContext, record: Peer): Promise<StreamOutc
       context.pinger.streamPing(record, endsAt - clock.now(), resolve);
     });
     if (outcome !== 'silent' || tries === TRIES || endsAt - clock.now() < timeoutMs) return outcome;
-    await sleep(clock, (randomFraction(random) * timeoutMs) / 2);
+    await sleep(clock, (randomFraction(random) * timeoutMs) / 2, signal).catch(() => undefined);
+    if (signal.aborted) return outcome;
   }
 }
 

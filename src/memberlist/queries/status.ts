@@ -13,11 +13,11 @@ export type StatusContext = StatsContext & PingContext;
 export function statusReporter(
   context: StatusContext,
   journal: Journal,
-): () => Promise<Iterable<AnswerLine>> {
+): (signal: AbortSignal) => Promise<Iterable<AnswerLine>> {
   const { config, counters, delegates, keyring, local, loopHealth, table } = context;
   const { clock } = context.ports;
   const startedAt = clock.now();
-  return async () => lines(await loopDelay(clock));
+  return async (signal) => lines(await loopDelay(clock, signal));
 
   function* lines(loopDelayMs: number): Generator<AnswerLine, void> {
     const { healthScore, limits, members, refusedBy, suspects } = collectStats(context);
@@ -62,11 +62,11 @@ export function statusReporter(
 }
 
 /** Measures event loop delay as the worst of a few samples. */
-async function loopDelay(clock: Clock): Promise<number> {
+async function loopDelay(clock: Clock, signal: AbortSignal): Promise<number> {
   let worstMs = 0;
   for (let i = 0; i < SAMPLES; i += 1) {
     const dueAt = clock.now() + SAMPLE_MS;
-    await sleep(clock, SAMPLE_MS);
+    await sleep(clock, SAMPLE_MS, signal);
     worstMs = Math.max(worstMs, clock.now() - dueAt);
   }
   return worstMs;
