@@ -23,7 +23,7 @@ type Line = ReturnType<typeof readLine>;
 /** Asks members for the sizes of their tables. The rows are in the order of networks and tables. */
 export async function countTables(
   client: MemberQueries,
-  members: readonly Pick<Surveyed, 'name' | 'via'>[],
+  members: readonly Pick<Surveyed, 'name' | 'via' | 'canAct'>[],
 ): Promise<{ readonly rows: readonly TableCount[]; readonly failures: readonly string[] }> {
   const networks = new Map<
     string,
@@ -45,19 +45,23 @@ export async function countTables(
       failures.push(`${name}: ${(error as Error).message}`);
     }
   });
+  // Members of 0.2 take no part in tables whose entries expire.
+  const old = new Set(members.flatMap(({ canAct, name }) => (canAct ? [] : name)));
   const rows = inOrder(networks).flatMap(([network, { names, tables }]): TableCount[] => {
     const copies = tables.size === 0 ? [[null, new Map<string, Line>()] as const] : inOrder(tables);
     return copies.map(([table, held]) => {
       const lines = [...held.values()];
       const entries = lines.reduce((most, line) => Math.max(most, line.entries), 0);
-      const worst = [...names]
+      const expires = lines.some((line) => line.expires);
+      const due = [...names].filter((name) => !expires || !old.has(name) || held.has(name));
+      const worst = due
         .sort()
         .map((name) => ({ name, missing: entries - (held.get(name)?.entries ?? 0) }))
         .reduce((a, b) => (b.missing > a.missing ? b : a));
       const { missing } = worst;
       const missingAt = missing === 0 ? null : worst.name;
       const isLasting = lines.find((line) => line.isLasting !== null)?.isLasting ?? null;
-      return { network, table, entries, members: names.size, missing, missingAt, isLasting };
+      return { network, table, entries, members: due.length, missing, missingAt, isLasting };
     });
   });
   return { rows, failures };
@@ -72,5 +76,6 @@ const readLine = shape({
   table: optional(text),
   entries: number,
   isLasting: optional(flag),
+  expires: flag,
 });
 const WIDTH = 64;

@@ -60,7 +60,7 @@ test('a change that would do harm is refused with its cause', async () => {
   network.table('bans', json(), { ...lasting, ttlMs: 600_000 }).set('a', 1);
   const cases: readonly [args: string, exitCode: number, told: RegExp][] = [
     ['set shop flags checkout off', 2, /the table holds JSON/],
-    ['set shop flags checkout xyz --hex', 1, /must be text, or/],
+    ['set shop flags checkout xyz --hex', 2, /pairs of hexadecimal digits/],
     ['set shop flags checkout 1 --ttl-ms 5000', 1, /do not expire/],
     ['set shop flags checkout 1 --ttl-ms soon', 2, /--ttl-ms must be a whole number/],
     ['set shop bans b 1', 1, /needs an expiry/],
@@ -263,6 +263,15 @@ slow('a large backup goes in batches, and a bad last line still stops all of the
   assert.deepEqual([exitCode, shop.flags(2).size], [0, 21_001]);
   assert.equal(told.at(-1), 'shop: wrote 20000 of 21001');
   assert.equal((await shop.run(['export', 'shop', 'flags'])).output.split('\n').length, 21_004);
+  await shop.close();
+});
+
+slow('the JSON of get says how many entries it leaves out', async () => {
+  const shop = await Shop.of(1);
+  const flags = shop.flags(1);
+  for (let at = 0; at < 100_002; at += 1) flags.set(`k${at}`, 1);
+  const { output } = await shop.run(['get', 'shop', 'flags', '--json']);
+  assert.equal((JSON.parse(output) as { omitted: number }).omitted, 2);
   await shop.close();
 });
 

@@ -104,6 +104,9 @@ slow(
     const ban = await shop.run(['set', 'shop', 'bans', 'ada', '1', '--ttl-ms', '60000']);
     assert.match(ban.output, /1 of 1 member holds the change; members of 0\.2 \(old1, old2\)/);
     assert.equal((await shop.run(['get', 'shop', 'bans', 'ada'])).output, '1\n');
+    await shop.sleep(2_000);
+    for (const command of ['tables', 'export'])
+      assert.equal((await shop.run([command])).exitCode, 0, command);
     shop.split(1);
     await shop.sleep(90_000);
     const split = await shop.run(['status', '--seed', '10.2.0.1,10.2.0.2']);

@@ -152,11 +152,22 @@ test('rotate-key installs a new key, and the command still works with the old on
   await cluster.close();
 });
 
-test('rotate-key does not report success for a member that it cannot ask', async () => {
+test('rotate-key asks a member that it cannot reach through others', async () => {
   const cluster = await shop();
   const hosts = cluster.dbs.map(({ host }) => host);
   cluster.network.dropDial = (from, to) => !hosts.includes(from) && to.host === hosts[1];
   const { output, exitCode } = await runCommand(cluster, ['rotate-key', ...withKey], typed);
-  assert.deepEqual([exitCode, output], [1, 'these members have not confirmed the new key: d2\n']);
+  assert.match(output, /^all members use/);
+  assert.equal(exitCode, 0);
+  await cluster.close();
+});
+
+test('rotate-key does not report success for a member that nobody can ask', async () => {
+  const cluster = await shop();
+  const hosts = cluster.dbs.map(({ host }) => host);
+  cluster.network.dropDial = (_from, to) => to.host === hosts[1];
+  const { output, exitCode } = await runCommand(cluster, ['rotate-key', ...withKey], typed);
+  assert.match(output, /^these members have not confirmed the new key: .*d2/);
+  assert.equal(exitCode, 1);
   await cluster.close();
 });

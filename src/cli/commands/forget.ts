@@ -25,15 +25,30 @@ export const forget: Command = {
     }
     const { forgottenBy, missing } = await tellAll(cluster, survey, name);
     const urls = etcdUrls(options.flags.etcd ?? []);
-    const wasInEtcd =
-      urls.length > 0 && (await withStore(urls, terminal, (store) => store.forget(name)));
+    const inEtcd =
+      urls.length === 0
+        ? null
+        : await withStore(urls, terminal, async (store) => {
+            if (await store.forget(name)) return 'forgotten';
+            return [...(await store.nodes())].some((node) => node.name === name)
+              ? 'kept'
+              : 'absent';
+          });
+    const wasInEtcd = inEtcd === 'forgotten';
+    if (inEtcd === 'kept') {
+      tellNotes(terminal, [
+        `etcd still lists ${name} as running: repeat this command once its lease has ended`,
+      ]);
+    } else if (inEtcd === 'absent') {
+      tellNotes(terminal, [`etcd does not list ${name} under this prefix`]);
+    }
     if (member === undefined && !wasInEtcd) {
       throw new Failure(EXIT.problem, `there is no failed member ${JSON.stringify(name)}`);
     }
     await printResult(context, { name, forgottenBy, missing, wasInEtcd }, [
       `${name} was forgotten by ${counted(forgottenBy, 'member')}${wasInEtcd ? ' and by etcd' : ''}`,
     ]);
-    if (missing.length === 0) return EXIT.fine;
+    if (missing.length === 0) return inEtcd === 'kept' ? EXIT.problem : EXIT.fine;
     tellNotes(terminal, [
       `${named(missing)} did not answer or cannot forget, as members of 0.2 cannot`,
     ]);

@@ -26,8 +26,9 @@ export const get: Command = {
       const what = key === undefined ? 'entry' : `key ${JSON.stringify(key)}`;
       throw new Failure(EXIT.problem, `there is no ${what} in the table ${JSON.stringify(table)}`);
     }
+    const omitted = entries - rows.length;
     if (options.isJson) {
-      await printJson(context, { network, table, entries: rows });
+      await printJson(context, { network, table, entries: rows, ...(omitted > 0 && { omitted }) });
     } else if (key === undefined) await terminal.write(tableText(COLUMNS, rows, terminal));
     else {
       const value = valueShown(rows[0]?.value);
@@ -35,9 +36,10 @@ export const get: Command = {
       const isShown = terminal.columns !== null;
       await terminal.write(`${isShown ? value.replace(CONTROLS, '\uFFFD') : value}\n`);
     }
-    const more = entries - rows.length;
-    if (more > 0)
-      terminal.tell(`note: ${more} more entries are not shown; read them by their keys`);
+    if (omitted > 0)
+      terminal.tell(
+        `note: ${omitted} more entries are not shown; networkdb export prints all of a lasting table`,
+      );
     return EXIT.fine;
   },
 };

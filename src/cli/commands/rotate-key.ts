@@ -29,7 +29,7 @@ export const rotateKey: Command = {
     while (session.client.now() < deadline) {
       await session.client.pause(POLL_MS);
       // A seed may be between two keys.
-      const survey = await session.surveyor.survey().catch(() => null);
+      const survey = await session.surveyor.inquire().catch(() => null);
       if (survey === null) continue;
       members = survey.members;
       missing = members.filter((member) => !hasOnly(member, fingerprint)).map(({ name }) => name);
@@ -70,10 +70,11 @@ async function order(session: Session): Promise<string> {
   return fingerprint;
 }
 
-/** Members that are gone count as done. A member whose query failed does not. */
-function hasOnly({ status, queryError }: Surveyed, fingerprint: string): boolean {
-  if (queryError !== null) return false;
-  const keys = status?.keys;
+/** Members that are gone count as done. A member whose query failed does not, unless another has just asked it. */
+function hasOnly({ status, hearsay, queryError }: Surveyed, fingerprint: string): boolean {
+  const relayed = hearsay !== null && hearsay.through !== null ? hearsay.status : null;
+  if (queryError !== null && relayed === null) return false;
+  const keys = (status ?? relayed)?.keys;
   return keys === undefined || (keys.length === 1 && keys[0]?.fingerprint === fingerprint);
 }
 

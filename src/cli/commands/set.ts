@@ -59,7 +59,10 @@ async function valueOf({ options, terminal }: CommandContext): Promise<Value> {
       return { hex: toHex(bytes) };
     }
   }
-  return options.flags.hex === true ? { hex: text.trim().replace(/^hex:/, '') } : text;
+  if (options.flags.hex !== true) return text;
+  const hex = text.trim().replace(/^hex:/, '');
+  if (hex.length % 2 === 0 && !/[^\da-f]/i.test(hex)) return { hex };
+  throw new Failure(EXIT.usage, 'with --hex, the value must be pairs of hexadecimal digits');
 }
 
 /** A hundred years. */

@@ -23,7 +23,11 @@ export const watch: Command = {
       await follow(context, cluster, holder, { network, table });
       const former = holder.name;
       holder = await nextHolder(cluster, { network, table }, former);
-      tellNotes(context.terminal, [`${former} has stopped; watching at ${holder.name}`]);
+      tellNotes(context.terminal, [
+        former === holder.name
+          ? `the connection to ${former} ended; watching there again`
+          : `${former} has stopped; watching at ${holder.name}`,
+      ]);
       await print(context, { change: 'resync' });
     }
   },

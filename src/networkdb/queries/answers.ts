@@ -3,7 +3,7 @@ import type { TableEngine } from '../engine/engine.ts';
 import type { TableStats } from '../engine/stats.ts';
 import { valueText } from '../tables-file/tables-file-text.ts';
 import type { Network } from '../network.ts';
-import { spacesFor, spacesOf } from '../store/spaces.ts';
+import { isExpiring, spacesFor, spacesOf } from '../store/spaces.ts';
 import { TableSnapshot } from '../tables/table-snapshot.ts';
 import { readBytes } from '../watch/change.ts';
 import { flushLines, writeLines } from './changes.ts';
@@ -92,7 +92,10 @@ function* tableLines(engine: TableEngine): Generator<AnswerLine, void> {
       const isLasting = spacesFor(network, 'network').some(
         (space) => store.visibleCount(space, table) > 0,
       );
-      yield { network, table, entries, isLasting };
+      const expires = spacesOf(network).some(
+        (space) => isExpiring(space) && store.visibleCount(space, table) > 0,
+      );
+      yield { network, table, entries, isLasting, expires };
     }
   }
 }

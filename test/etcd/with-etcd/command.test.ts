@@ -48,6 +48,38 @@ withEtcd('nodes lists registered nodes, including those that are down', async (t
   assert.equal((await store.nodes()).length, 0);
 });
 
+withEtcd('forget says so if etcd keeps a member whose lease has not ended', async (t) => {
+  const server = await EtcdServer.start(t);
+  const store = etcd(server.url, { prefix: 'shop/' });
+  t.after(() => {
+    store.close();
+  });
+  await using db = await NetworkDB.create({
+    nodeName: 'n1',
+    bindAddress: '127.0.0.1',
+    bindPort: 0,
+  });
+  await db.join(store.seeds());
+  while ((await store.nodes())[0]?.status !== 'up') await wait(10);
+  await using other = await NetworkDB.create({ bindAddress: '127.0.0.1', bindPort: 0 });
+  const seed = `127.0.0.1:${other.localMember.port}`;
+  for (const [prefix, told] of [
+    ['shop', /etcd still lists n1/],
+    ['other', /etcd does not list n1/],
+  ] as const) {
+    const forget = recordingTerminal([
+      'forget',
+      'n1',
+      '--seed',
+      seed,
+      '--etcd',
+      `${server.url}/${prefix}`,
+    ]);
+    assert.equal(await run(forget.terminal), 1);
+    assert.match(forget.told.join(), told);
+  }
+});
+
 withEtcd('nodes prints a usage hint for a missing or invalid etcd URL', async () => {
   const cases: readonly [args: string[], exitCode: number, told: RegExp][] = [
     [['nodes'], 2, /give an etcd URL/],
