@@ -1,6 +1,6 @@
 import type { FileStore } from '../../../src/runtime/index.ts';
 import type { SimProcess } from '../../../src/simulator/index.ts';
-import { perform } from '../service/acts.ts';
+import { ONE_MESSAGE, perform } from '../service/acts.ts';
 import { nth } from '../service/caller.ts';
 import type { Fleet, Former, Start, Vessel } from './fleet.ts';
 import type { Step } from './script.ts';
@@ -13,7 +13,7 @@ const MINUTE_MS = 60_000;
 const YEAR_MS = 365 * 24 * 60 * MINUTE_MS;
 const DATE_OFFSETS = [-3 * MINUTE_MS, 3 * MINUTE_MS, -40 * MINUTE_MS, 5_000, 0, YEAR_MS];
 /** More processes than a member may have links at once. */
-const MARATHON = 132;
+const MARATHON = 140;
 /** How long a disk takes to answer a process that should not have been started. */
 const SLOW_READ_MS = 2_500;
 
@@ -72,12 +72,10 @@ export function startTwin(fleet: Fleet, { node, disk, service }: Vessel, step: S
 export async function deploy(fleet: Fleet, step: Step): Promise<void> {
   const { world, settings } = fleet;
   const vanishes = fleet.has('vanish') && step.key % 2 === 0;
-  const isMarathon = vanishes && step.key % 4 === 0 && fleet.vessels.length <= 4;
-  const rounds = isMarathon ? MARATHON : Math.min(fleet.vessels.length, 5);
-  fleet.count(isMarathon ? 'deploys of more than 128 processes' : 'deploys');
-  for (let round = 0; round < rounds; round += 1) {
-    // The first member of a marathon survives it.
-    const old = fleet.awake[isMarathon ? 1 : 0];
+  if (vanishes && step.key % 8 === 0 && fleet.vessels.length <= 4) return marathon(fleet, step);
+  fleet.count('deploys');
+  for (let round = Math.min(fleet.vessels.length, 5) - 1; round >= 0; round -= 1) {
+    const [old] = fleet.awake;
     if (old === undefined) return;
     const draws = { ...step, key: step.key + 77 * round, other: step.other + 1_001 * round };
     const retire = async (): Promise<Former> => {
@@ -88,16 +86,37 @@ export async function deploy(fleet: Fleet, step: Step): Promise<void> {
       return fleet.crash(old, true);
     };
     // The new process starts before the old one stops, or after it and perhaps under its name.
-    const overlaps = step.other % 3 !== 0 || fleet.vessels.length === 1 || isMarathon;
+    const overlaps = step.other % 3 !== 0 || fleet.vessels.length === 1;
     const former = overlaps ? null : await retire();
     const sharesDisk = settings.variant.releases !== 'mixed' && !settings.hasKeyFile;
     const disk = step.node % 2 === 0 && (sharesDisk || !overlaps) ? old.disk : undefined;
     const name = step.node % 3 === 0 ? former?.name : undefined;
     const vessel = await fleet.start({ name, disk });
     connect(fleet, vessel, { ...draws, key: 0xffff, other: draws.other & ~1 });
-    await world.sleep(isMarathon ? 30 * settings.latencyMs : 200 + (step.ms % 2_000));
+    await world.sleep(200 + (step.ms % 2_000));
     if (overlaps) await retire();
   }
+}
+
+/** The members outlive a long line of processes. Each sends one message, and then its machine vanishes. */
+async function marathon(fleet: Fleet, step: Step): Promise<void> {
+  const { world, settings, networks } = fleet;
+  fleet.count('deploys of more than 128 processes');
+  for (let round = 0; round < MARATHON; round += 1) {
+    const vessel = await fleet.start();
+    fleet.begin(fleet.join(vessel));
+    await world.sleep(20 * settings.latencyMs);
+    // An odd draw does not wait for the first sync, which the machines that are gone would hold up.
+    fleet.enter(vessel, networks[0] as string, 1);
+    await world.sleep(20 * settings.latencyMs);
+    perform(vessel.service, 'publish', { ...step, ...ONE_MESSAGE });
+    await world.sleep(20 * settings.latencyMs);
+    fleet.crash(vessel, true);
+    // Otherwise so many would be listed at once that the run gets slow.
+    await world.sleep(3_000);
+  }
+  // Whoever comes afterwards must be heard too.
+  connect(fleet, await fleet.start(), { ...step, key: 0xffff });
 }
 
 /** The whole cluster stops, and starts again in another order. */

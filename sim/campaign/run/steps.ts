@@ -141,8 +141,10 @@ async function bounce(fleet: Fleet, vessel: Vessel, step: Step): Promise<void> {
   // A transfer must take time, or it ends before the member can give up.
   const hosts = fleet.has('narrow') ? [] : fleet.vessels.map(({ node }) => node.host);
   for (const host of hosts) world.network.setBandwidth(host, BOUNCE_BYTES_PER_SECOND);
-  await service.enter(network, false, step.key);
-  await world.sleep(step.ms % 250);
+  const site = await service.enter(network, false, step.key);
+  const hasBegun = (): boolean => site?.network.table('t0').size !== 0;
+  for (let ms = 0; ms < 1_000 && step.ms % 4 !== 0 && !hasBegun(); ms += 2) await world.sleep(2);
+  await world.sleep((step.ms % 4 === 0 ? step.ms % 7 : 0) * fleet.settings.latencyMs);
   service.exit(network);
   fleet.enter(vessel, network, 2 * step.other);
   await world.sleep(1_000);

@@ -168,7 +168,7 @@ function burst(site: Site, draws: Draws, caller: Caller): void {
 
 /** Writes so much that a sync needs many streams. */
 function load(site: Site, _: Draws, caller: Caller): void {
-  for (let i = 0; i < 24; i += 1) {
+  for (let i = 0; i < 50; i += 1) {
     site.tables.write('t0', `${caller.db.name} file ${i}`, padded(caller.nextLabel(), 40_000));
   }
 }

@@ -12,7 +12,7 @@ function readiness(db: NetworkDB): number {
   handlers.set(db, handler);
   let status = 0;
   const response = { writeHead: (code: number) => (status = code), end: () => undefined };
-  void handler({ method: 'GET', url: '/ready', headers: {}, socket: {} }, response);
+  handler({ method: 'GET', url: '/ready', headers: {}, socket: {} }, response);
   return status;
 }
 
