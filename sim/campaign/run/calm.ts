@@ -125,7 +125,11 @@ function introduce(fleet: Fleet): void {
   if (from === undefined || to === undefined) return;
   fleet.count('islands');
   fleet.world.note(`${from.node.name} is introduced to ${to.node.name}`);
-  void from.node.db.join([to.node.host]).catch(() => undefined);
+  // As with a common list of seeds, both sides call. Only one of them may have a key that the other accepts.
+  from.node.db
+    .join([to.node.host])
+    .catch(() => to.node.db.join([from.node.host]))
+    .catch(() => undefined);
 }
 
 function knows(fleet: Fleet, vessel: Vessel, other: Vessel): boolean {
