@@ -1,5 +1,6 @@
 import { field } from '../survey/index.ts';
-import type { Actor, Change } from './actors.ts';
+import type { Actor } from './actors.ts';
+import type { Change } from './change.ts';
 import { beating, spreadText } from './actors.ts';
 import type { CommandContext } from './command.ts';
 import { EXIT, Failure } from './failure.ts';

@@ -1,6 +1,6 @@
 import type { Answered } from '../survey/index.ts';
 import { collect, field, groupBy, mapSome } from '../survey/index.ts';
-import type { Value } from './actors.ts';
+import type { Value } from './change.ts';
 import type { Cluster } from './connect.ts';
 
 /*

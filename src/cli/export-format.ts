@@ -1,5 +1,5 @@
 import { fileText } from '../runtime/index.ts';
-import type { Change } from './actors.ts';
+import type { Change } from './change.ts';
 
 /*
  * The backup of lasting tables, version 1. It is JSON Lines, in ASCII so that no shell can garble it:

@@ -1,4 +1,5 @@
-import type { Actor, Value } from './actors.ts';
+import type { Actor } from './actors.ts';
+import type { Value } from './change.ts';
 
 /*
  * Members skip a value that they cannot decode, so text in a table of JSON acts like a delete. The command

@@ -136,6 +136,7 @@ export class Memberlist implements AsyncDisposable {
 
   /** Calls back once the peers of `rejoin.peersFile` have been tried, or a join has succeeded. @internal */
   afterSavedPeers(done: () => void): void {
+    this.#assertOpen();
     this.#parts.rejoin.afterFirstSearch(done);
   }
 

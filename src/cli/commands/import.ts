@@ -1,6 +1,7 @@
 import { printable, utf8Length } from '../../runtime/index.ts';
 import { field, groupBy } from '../../survey/index.ts';
-import type { Change, Spread } from '../actors.ts';
+import type { Spread } from '../actors.ts';
+import type { Change } from '../change.ts';
 import { Actor, beating, spreadText, surveyToAct } from '../actors.ts';
 import type { Command, CommandContext } from '../command.ts';
 import type { NumberedEntry } from '../export-format.ts';

@@ -1,5 +1,5 @@
 import { toHex } from '../../codec/index.ts';
-import type { Value } from '../actors.ts';
+import type { Value } from '../change.ts';
 import { Actor, surveyToAct } from '../actors.ts';
 import { changeEntry } from '../change-entry.ts';
 import type { Command, CommandContext } from '../command.ts';

@@ -195,6 +195,7 @@ test('every public method of a closed member throws ERR_CLOSED', async () => {
     (m) => m.pushPullSums(),
     (m) => m.announceMetadata(),
     (m) => m.packetRoomBytes(),
+    (m) => m.afterSavedPeers(() => {}),
     (m) => m.sendBestEffort('n1', key),
     (m) => m.sendStream({ host: '10.0.0.2', port: 1 }, key, () => {}),
     (m) => m.on('join', () => {}),
