@@ -1,3 +1,4 @@
+import type { History } from '../history/history.ts';
 import type { Rule } from './rule.ts';
 import { when } from './rule.ts';
 
@@ -17,7 +18,10 @@ export const OPERATOR_RULES: readonly Rule[] = [
         const text = `status said ${verdict} [${codes.join()}] ${when(surveyed)}`;
         if (verdict === 'OK' && apart.length > 0) yield `${text}, although ${apart[0]} were apart`;
         if (surveyed.n < calmSince) continue;
-        if (verdict === null || codes.some((code) => FAULTS_OF_NOW.includes(code)))
+        const untrue = FAULTS_OF_NOW.filter(
+          (code) => code !== 'tables' || !mayExpireApart(history),
+        );
+        if (verdict === null || codes.some((code) => untrue.includes(code)))
           yield `${text}, of a calm cluster`;
       }
     },
@@ -39,3 +43,9 @@ export const OPERATOR_RULES: readonly Rule[] = [
     },
   },
 ];
+
+/** Members with different dates really do read different values in a table whose entries expire. */
+function mayExpireApart(history: History): boolean {
+  const hasDeadlines = history.of('wrote').some(({ ttlMs }) => ttlMs !== undefined);
+  return hasDeadlines && history.of('wrongClock').length > 0;
+}

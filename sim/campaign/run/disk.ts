@@ -18,6 +18,13 @@ export class Disk extends MemoryFiles {
     this.id = id;
   }
 
+  /** The changelog's step for going back to 0.2: only the `hex:` lines stay in a key file of today. */
+  downgradeKeyFile(): void {
+    const lines = this.get(KEY_FILE)?.split('\n') ?? [];
+    if (!lines.some((line) => /^version 2\b/.test(line))) return;
+    this.set(KEY_FILE, `${lines.filter((line) => line.startsWith('hex:')).join('\n')}\n`);
+  }
+
   override store(clock: Clock, ...rest: never[]): FileStore {
     const store = super.store(clock, ...(rest as []));
     const write: FileStore['write'] = (path, text, done) => {

@@ -138,6 +138,7 @@ export class Fleet {
     const isSpared = settings.seed % 2 === 0 && this.#started % 3 === 0;
     const hasFile = this.has('file') && release !== '0.1' && !isSpared;
     const config = optionsOf(settings, { release, keys, hasFile });
+    if (release === '0.2' && settings.variant.releases === 'mixed') disk.downgradeKeyFile();
     world.createDb = program.create;
     const date = dateOffsetMs === 0 ? {} : { dateOffsetMs };
     const node = await world.spawn({ name, host, join: false, config, files: disk, ...date });

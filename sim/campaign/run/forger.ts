@@ -33,11 +33,14 @@ export function startForger(fleet: Fleet): void {
 /**
  * Has the old peer join the members that do not know it, such as those that restarted together. Convergence does not
  * wait for it, so it could otherwise reach them at any later time.
+ *
+ * @returns whether it joined any
  */
-export async function introduceForger({ forger, vessels }: Fleet): Promise<void> {
+export async function introduceForger({ forger, vessels }: Fleet): Promise<boolean> {
   const strangers = vessels.filter(({ node }) => node.db.member(NAME) === undefined);
-  if (forger === null || strangers.length === 0) return;
+  if (forger === null || strangers.length === 0) return false;
   await forger.join(strangers.map(({ node }) => node.host)).catch(() => undefined);
+  return true;
 }
 
 /** The old peer sends a member a tombstone for another member's live key, often the newest. */

@@ -111,8 +111,9 @@ async function form(fleet: Fleet): Promise<void> {
 async function quiet(fleet: Fleet): Promise<void> {
   const { world, settings } = fleet;
   const forgets = settings.isForgetting && !fleet.has('idle');
-  await introduceForger(fleet);
-  await world.converge({ withinMs: SPREAD_MS });
+  // The old peer may bring outdated news, such as the leave of an earlier process. That is a fault like any other.
+  const isDisturbed = await introduceForger(fleet);
+  await world.converge(isDisturbed ? {} : { withinMs: SPREAD_MS });
   world.checks?.calm(true);
   await world.sleep(forgets ? settings.reapEntryMs + 20_000 : QUIET_MS);
   // A sync may have delivered a tombstone that is still being relayed.
