@@ -21,7 +21,7 @@ export class Disk extends MemoryFiles {
   /** The changelog's step for going back to 0.2: only the `hex:` lines stay in a key file of today. */
   downgradeKeyFile(): void {
     const lines = this.get(KEY_FILE)?.split('\n') ?? [];
-    if (!lines.some((line) => /^version 2\b/.test(line))) return;
+    if (!lines.includes('networkdb-keys 2')) return;
     this.set(KEY_FILE, `${lines.filter((line) => line.startsWith('hex:')).join('\n')}\n`);
   }
 
