@@ -134,9 +134,10 @@ const ELSEWHERE: Allowed = {
   counters: [...(ABOUT_THE_KILLED.counters ?? []), /^claims\.refused\.conflict$/],
 };
 
-/** Go's NetworkDB keeps sending to a name's first address for a day. */
+/** Go's NetworkDB keeps sending to a name's first address for a day, so the new process joins without the tables. */
 const TABLES_ELSEWHERE: Allowed = {
-  ...ELSEWHERE,
+  counters: [...(ELSEWHERE.counters ?? []), /^warnings\.WARN_SYNC_INCOMPLETE$/],
+  warnings: [/^WARN_SYNC_INCOMPLETE/],
   logs: [
     ...(ELSEWHERE.logs ?? []),
     /bulk sync.*dial tcp .*connection refused/i,
