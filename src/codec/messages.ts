@@ -162,7 +162,7 @@ export interface UserMessage {
   readonly payload: Uint8Array;
 }
 
-/** Requests or accepts a persistent stream. `channels/record-cipher.ts` describes what follows. */
+/** Requests or accepts a persistent stream. `ciphers/record-cipher.ts` describes what follows. */
 export interface StandingMessage {
   readonly type: 'standing';
   readonly payload: Uint8Array;

@@ -28,7 +28,7 @@ export interface FlushOptions extends WaitOptions {
    * For `members: 'majority'`: the size of the network when all its members are up.
    *
    * @defaultValue the current members, plus each failed one until a new member has replaced it or
-   * `tables.reapEntryMs` has passed
+   * `tables.reapEntryMs` has passed; or the size that a holder counts in this way, if that is greater
    */
   readonly majorityOf?: number | undefined;
   /**

@@ -212,7 +212,7 @@ function mergeOwned(parts: HandlerParts, write: Write, source: Source): boolean 
   }
   const expiresAt = residualMs === 0 ? 0 : state.countdown.after(residualMs);
   if (!hasRoomForEntry(state, held, isDeleted, expiresAt)) return refuseAtLimit(parts);
-  // Only values from a bulk sync share pages: see `kept-pages.ts`.
+  // Only values from a bulk sync share pages: see `value-pages.ts`.
   const version =
     source.path === 'bulk-sync' ? write : { time, owner, isDeleted, value: write.value };
   state.replica.write(write, version, expiresAt, 'remote', held ?? null);
