@@ -9,22 +9,27 @@ import { readCount } from './records.ts';
 /*
  * Both ends of a link introduce themselves in the handshake of each of its connections:
  *
- *   "L" | from | to | process | serial        names with their lengths; numbers and lengths as varints
+ *   "L" | from | to | process | serial | since        names with their lengths; numbers and lengths as varints
  *
  * Bytes after these are ignored, so that later releases can add fields.
  */
 
 const MARK = 0x4c;
 
-/** One end of a link. An end that has forgotten the link comes back with another `serial`. */
+/** One end of a link. */
 export interface LinkGreeting {
   readonly from: string;
   /** The intended member. Another node may have taken over its address. */
   readonly to: string;
   /** A random number that identifies the process. */
   readonly process: number;
-  /** Counts the links of that process. */
+  /** Counts the links of that process. Each one numbers the frames that it sends from 0. */
   readonly serial: number;
+  /**
+   * The first of the links whose count of received frames this one continues. An end that leaves it out
+   * continues none, and does not expect the other end to.
+   */
+  readonly since?: number;
 }
 
 /** Whether a standing stream is opened for a link, and not for a query or the channels of release 0.2. */
@@ -32,10 +37,12 @@ export function isLinkGreeting(bytes: Uint8Array): boolean {
   return bytes[0] === MARK;
 }
 
-export function encodeLinkGreeting({ from, to, process, serial }: LinkGreeting): Uint8Array {
+export function encodeLinkGreeting({ from, to, process, serial, since }: LinkGreeting): Uint8Array {
   const out = new ByteWriter(NO_BYTES).byte(MARK);
   for (const name of [from, to].map(encodeText)) out.varint(name.length).put(name);
-  return out.varint(process).varint(serial).finish();
+  out.varint(process).varint(serial);
+  if (since !== undefined) out.varint(since);
+  return out.finish();
 }
 
 /** @throws CodecError */
@@ -45,7 +52,8 @@ export function decodeLinkGreeting(bytes: Uint8Array): LinkGreeting {
     const reader = new CopyingReader(bytes).reset(bytes, 1);
     const from = requireName(reader.stringVerify());
     const to = requireName(reader.stringVerify());
-    return { from, to, process: readCount(reader), serial: readCount(reader) };
+    const greeting = { from, to, process: readCount(reader), serial: readCount(reader) };
+    return reader.pos < reader.len ? { ...greeting, since: readCount(reader) } : greeting;
   } catch (error) {
     throw asCodecError('link greeting', error);
   }

@@ -123,7 +123,7 @@ function nodeJoined(parts: EngineParts, node: ClusterNode): void {
     state.replica.renew(known, node);
     known.isMember = true;
     if (known.state === 'active') return;
-    parts.links.memberBack(node.name, isRestart);
+    parts.links.memberBack(node.name);
     if (isRestart) state.replica.restart(node.name);
     state.replica.activate(known);
     state.logger.info(described(node), 'tables: node is back');

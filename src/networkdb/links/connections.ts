@@ -35,7 +35,7 @@ export class Connections {
   readonly #streams: Record<Side, StandingStream | null> = { dialled: null, accepted: null };
   /** Accepted streams that have not carried a record, oldest first. */
   readonly #unproven = new Set<StandingStream>();
-  #peer: LinkGreeting | null = null;
+  #peer: LinkGreeting | null;
   #current: StandingStream | null = null;
   #isBackedUp = false;
   #cancelDial: (() => void) | null = null;
@@ -43,10 +43,22 @@ export class Connections {
   #dialledAt = -Infinity;
   #retryMs = MIN_RETRY_MS;
 
-  constructor(state: Context, own: LinkGreeting, events: ConnectionEvents) {
+  /** @param peer - the other end, if an earlier link knew it */
+  constructor(
+    state: Context,
+    own: LinkGreeting,
+    peer: LinkGreeting | null,
+    events: ConnectionEvents,
+  ) {
     this.#state = state;
     this.#own = own;
+    this.#peer = peer;
     this.#events = events;
+  }
+
+  /** The other end, as of the latest connection. */
+  get peer(): LinkGreeting | null {
+    return this.#peer;
   }
 
   get isOpen(): boolean {

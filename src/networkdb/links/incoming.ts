@@ -30,7 +30,7 @@ interface Hold {
 /** The receiving half of a link: skips repeated frames, reassembles items and knows the held lanes. */
 export class Incoming {
   /** How many frames have been handled. */
-  arrived = 0;
+  arrived: number;
   /** Cost of the frames since the last status. */
   unconfirmedBytes = 0;
   readonly #from: string;
@@ -39,9 +39,15 @@ export class Incoming {
   readonly #holds = new Map<string, Hold>();
   #isDiscarded = false;
 
-  constructor(from: string, reception: Reception) {
+  constructor(from: string, reception: Reception, arrived = 0) {
+    this.arrived = arrived;
     this.#from = from;
     this.#reception = reception;
+  }
+
+  /** Whether pieces of an item have arrived, and its last one has not. */
+  get isMidItem(): boolean {
+    return this.#unfinished.size > 0;
   }
 
   get isHolding(): boolean {

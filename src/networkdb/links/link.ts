@@ -11,14 +11,26 @@ import { Outgoing } from './outgoing.ts';
 
 /*
  * One end of a link. It outlives its connections, and ends when the member goes, stays silent or is not
- * needed. An end that has ended is never revived: the next link has another serial, from which the other end
- * learns that what it had sent is in doubt.
+ * needed. An end that has ended is never revived: it gives up what it had to send, and the next link has another
+ * serial.
+ *
+ * The other end may not notice for a long time, and go on writing into a dead connection. So an end that gives up
+ * leaves a bookmark, from which the next link continues to receive. Without one, those frames are in doubt.
  *
  * An idle link first closes its connection, and ends much later. By then the other end has either resumed or
  * given up, so idleness never puts a frame in doubt.
  */
 
 export type LinkContext = Uses<'clock' | 'counters' | 'life' | 'membership' | 'random' | 'waiters'>;
+
+/** How far a link that has ended had read. */
+export interface Bookmark {
+  /** The serial of the link that began to count. */
+  readonly since: number;
+  /** The end whose frames were counted. */
+  readonly peer: LinkGreeting | null;
+  readonly arrived: number;
+}
 
 /** What a link needs of the node's other links. */
 export interface LinkOwner {
@@ -32,7 +44,7 @@ export interface LinkOwner {
   /** The other end is new, and these lanes were dropped. */
   renewed(link: Link, lost: readonly Lane[], isRestart: boolean): void;
   /** @param reason - null for an idle link */
-  ended(link: Link, lost: readonly Lane[], reason: LinkLoss | null): void;
+  ended(link: Link, lost: readonly Lane[], reason: LinkLoss | null, mark: Bookmark | null): void;
 }
 
 /** An acknowledged connection to one other process. */
@@ -44,6 +56,7 @@ export class Link {
   usedAt: number;
   readonly #state: LinkContext;
   readonly #owner: LinkOwner;
+  readonly #since: number;
   readonly #drainers = new Set<Waiter<void>>();
   #incoming: Incoming;
   #statusTimer: Timer | null = null;
@@ -56,15 +69,18 @@ export class Link {
   #wasUsed = false;
   #isEnded = false;
 
-  constructor(state: LinkContext, owner: LinkOwner, own: LinkGreeting) {
+  /** @param mark - of the previous link to this member */
+  constructor(state: LinkContext, owner: LinkOwner, own: LinkGreeting, mark?: Bookmark) {
+    const { since, peer, arrived } = mark ?? { since: own.serial, peer: null, arrived: 0 };
     this.member = own.to;
     this.usedAt = state.clock.now();
     this.#state = state;
     this.#owner = owner;
+    this.#since = since;
     this.outgoing = new Outgoing(state.clock);
-    this.#incoming = new Incoming(own.to, owner.reception);
-    this.connections = new Connections(state, own, {
-      opened: (peer, former) => this.#opened(peer, former),
+    this.#incoming = new Incoming(own.to, owner.reception, arrived);
+    this.connections = new Connections(state, { ...own, since }, peer, {
+      opened: (latest, former) => this.#opened(latest, former),
       record: (record) => this.#read(record),
       writable: () => owner.flushSoon(this),
       dialFailed: () => owner.dialFailed(this),
@@ -140,9 +156,18 @@ export class Link {
     this.#isEnded = true;
     for (const timer of [this.#statusTimer, this.#silenceTimer, this.#idleTimer]) timer?.cancel();
     this.connections.stop();
+    const mark = this.#bookmark();
     this.#incoming.discard();
-    this.#owner.ended(this, this.outgoing.restart('all'), reason);
+    this.#owner.ended(this, this.outgoing.restart('all'), reason, mark);
     for (const waiter of this.#drainers) waiter.resolve();
+  }
+
+  /** @returns null if the other end could not go on from here: pieces are dropped, or it would count from 0 */
+  #bookmark(): Bookmark | null {
+    const { peer } = this.connections;
+    const { arrived, isMidItem } = this.#incoming;
+    if (isMidItem || (peer !== null && peer.since === undefined)) return null;
+    return { since: this.#since, peer, arrived };
   }
 
   #opened(peer: LinkGreeting, former: LinkGreeting | null): void {
@@ -152,7 +177,9 @@ export class Link {
     if (former !== null) {
       this.#incoming.discard();
       this.#incoming = new Incoming(this.member, this.#owner.reception);
-      this.#owner.renewed(this, this.outgoing.restart('begun'), former.process !== peer.process);
+      const isRestart = former.process !== peer.process;
+      const readsOn = !isRestart && (peer.since ?? peer.serial) <= former.serial;
+      this.#owner.renewed(this, readsOn ? [] : this.outgoing.restart('begun'), isRestart);
     }
     this.#statusSoon();
   }

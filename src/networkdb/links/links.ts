@@ -1,11 +1,5 @@
 import type { LaneId, LaneKind } from '../../codec/index.ts';
-import {
-  decodeLinkGreeting,
-  LANE,
-  laneId,
-  LinkRecordWriter,
-  parseLaneKey,
-} from '../../codec/index.ts';
+import { decodeLinkGreeting, LinkRecordWriter, parseLaneKey } from '../../codec/index.ts';
 import type { StandingAcceptor } from '../../memberlist/index.ts';
 import type { Timer, Waiter, WaitOptions } from '../../runtime/index.ts';
 import { randomBelow } from '../../runtime/index.ts';
@@ -15,7 +9,7 @@ import { FlushTimer } from './flush-timer.ts';
 import type { Item, Lane, LaneHandler, LaneSource, LinkLoss, Parcel } from './lane.ts';
 import type { LinkStats } from './link-stats.ts';
 import { statsOfLink } from './link-stats.ts';
-import type { LinkContext, LinkOwner } from './link.ts';
+import type { Bookmark, LinkContext, LinkOwner } from './link.ts';
 import { Link } from './link.ts';
 
 /*
@@ -44,8 +38,8 @@ export class Links {
   readonly #unreachable = new Map<string, Timer>();
   /** Members that have left, with the timer that ends their link. */
   readonly #leaving = new Map<string, Timer>();
-  /** Failed members that may still hold their end of a link that has ended here. */
-  readonly #abandoned = new Set<string>();
+  /** For the members whose link was given up here, as long as they may return. */
+  readonly #bookmarks = new Map<string, Bookmark>();
   readonly #beforeFlush = new Set<() => void>();
   readonly #toFlush = new Set<Link>();
   #process: number | null = null;
@@ -67,9 +61,11 @@ export class Links {
       opened: (link) => this.#opened(link),
       dialFailed: (link) => this.#dialFailed(link),
       renewed: ({ member }, lost, isRestart) => this.#reset(member, lost, 'gone', isRestart),
-      ended: ({ member }, lost, reason) => {
+      ended: ({ member }, lost, reason, mark) => {
         this.#links.delete(member);
-        if (reason !== null) this.#reset(member, lost, reason, false);
+        if (reason === null) return;
+        if (mark !== null && this.#mayReturn(member)) this.#bookmarks.set(member, mark);
+        this.#reset(member, lost, reason, false);
       },
     };
   }
@@ -173,19 +169,15 @@ export class Links {
   /** Ends a member's link. One that left may still be sending its last items, so it gets a moment. */
   memberGone(member: string, hasLeft: boolean): void {
     this.#stopTimer(this.#leaving, member);
-    if (this.#links.has(member)) this.#abandoned.add(member);
-    for (const name of this.#abandoned) {
-      if (!this.#state.nodes.isFailed(name)) this.#abandoned.delete(name);
+    for (const name of this.#bookmarks.keys()) {
+      if (!this.#mayReturn(name)) this.#bookmarks.delete(name);
     }
     const end = (): void => this.#links.get(member)?.end('gone');
     if (hasLeft) this.#startTimer(this.#leaving, member, LEAVING_MS, end);
     else end();
   }
 
-  /** Shows a returning member the new link at once. Otherwise its next item would go to the old one, and be in doubt. */
-  memberBack(member: string, isRestart: boolean): void {
-    const mustGreet = this.#abandoned.delete(member) && !isRestart && this.supports(member);
-    if (mustGreet) this.send(member, GREETING_LANE, []);
+  memberBack(member: string): void {
     this.#stopTimer(this.#unreachable, member);
     this.#stopTimer(this.#leaving, member);
   }
@@ -214,9 +206,15 @@ export class Links {
     this.#process ??= randomBelow(random, 2 ** 24) * 2 ** 24 + randomBelow(random, 2 ** 24);
     this.#serial += 1;
     const own = { from, to, process: this.#process, serial: this.#serial };
-    const link = new Link(this.#state, this.#owner, own);
+    const link = new Link(this.#state, this.#owner, own, this.#bookmarks.get(to));
+    this.#bookmarks.delete(to);
     this.#links.set(to, link);
     return link;
+  }
+
+  #mayReturn(member: string): boolean {
+    const { nodes } = this.#state;
+    return nodes.isActive(member) || nodes.isFailed(member);
   }
 
   /** At the limit, a link without a connection gives way to a new one. */
@@ -316,8 +314,6 @@ export class Links {
   }
 }
 
-/** Its items mean nothing, and only make the link open. */
-const GREETING_LANE = laneId(LANE.notices, '', 'back');
 /** A record is sealed before the next one begins, so all nodes of a process share one buffer. */
 const WRITER = new LinkRecordWriter();
 /** What may wait on one link, for callers that do not wait for room. */

@@ -60,7 +60,7 @@ export function channelTargets(): FuzzTarget[] {
   return [
     {
       name: 'greeting of a link',
-      seeds: [encodeLinkGreeting({ from: 'n1', to: 'ñ', process: 2 ** 47, serial: 1 })],
+      seeds: [encodeLinkGreeting({ from: 'n1', to: 'ñ', process: 2 ** 47, serial: 2, since: 1 })],
       run: decodeLinkGreeting,
     },
     {

@@ -18,6 +18,23 @@ test('a member that counted as failed during a first message hears of it on retu
   });
 });
 
+test('after a cut, the first message to a member that gave up its link arrives', async () => {
+  await simulate({ seed: 1, nodes: 3 }, async (world) => {
+    const [a, b] = await talkers(world);
+    await b!.channel.send('n1', 'before');
+    await world.sleep(1_000);
+    world.cut(a!.node, b!.node, 'both', 'streams');
+    await a!.channel.send('n2', 'during');
+    await world.sleep(15_000);
+    world.heal();
+    await b!.channel.send('n1', 'after');
+    await world.sleep(3_000);
+    assert.deepEqual(a!.heard, ['n2: before', 'n2: after']);
+    assert.deepEqual(a!.lost, [{ from: 'n1', to: 'n2', reason: 'silent' }]);
+    assert.deepEqual(b!.lost, [{ from: 'n1', to: 'n2', reason: 'missed' }]);
+  });
+});
+
 test('nothing is reported for a crashed member that comes back as a new process', async () => {
   await simulate({ seed: 1, nodes: 2 }, async (world) => {
     const [a, b] = await talkers(world);

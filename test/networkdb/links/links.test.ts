@@ -44,7 +44,11 @@ for (const isForgetful of [false, true]) {
         const parcel = from.links.send(name, lane, numbered(number, draw(30) === 0 ? 150_000 : 8));
         sent.push({ to, name: lane.name, number, parcel });
         if (draw(15) === 0) wires.breakAll();
-        if (isForgetful && draw(30) === 0) from.links.memberGone(name, false);
+        if (isForgetful && draw(30) === 0) {
+          if (draw(3) === 0) wires.forgotten.add(name);
+          from.links.memberGone(name, false);
+          wires.forgotten.clear();
+        }
         await wires.run(draw(40), 4);
       }
       await wires.run(3_000, 20);
@@ -153,14 +157,55 @@ test('an idle link closes its connection, resumes without loss, and is released 
   assert.deepEqual([a.links.stats(), b.links.stats(), a.lost, b.lost], [{}, {}, [], []]);
 });
 
-test('a member that returns learns of the new link before it sends on the old one', async () => {
+test('what is sent to an end that has given up arrives once, also after further ends', async () => {
+  const [wires, a, b] = pair();
+  a.links.send('b', X, numbered(1));
+  await wires.run(500, 5);
+  a.links.send('b', X, numbered(2));
+  await wires.run(10);
+  assert.deepEqual([numbersOn(b, 'x'), a.links.stats().b?.lanes[0]?.queued], [[1, 2], 1]);
+  b.links.memberGone('a', false);
+  b.links.send('a', Y, numbered(0));
+  b.links.memberGone('a', false);
+  a.links.send('b', X, numbered(3));
+  await wires.run(1_000, 5);
+  assert.deepEqual([numbersOn(b, 'x'), a.lost, b.lost], [[1, 2, 3], [], ['y gone']]);
+  assert.deepEqual(a.links.stats().b?.lanes, []);
+});
+
+test('an end that gives up in the middle of an item has it reported to the sender', async () => {
+  const [wires, a, b] = pair();
+  a.links.send('b', X, numbered(0));
+  await wires.run(500, 5);
+  const parcel = a.links.send('b', X, numbered(1, 3_000_000));
+  await wires.run(2);
+  b.links.memberGone('a', false);
+  await wires.run(1_000, 5);
+  a.links.send('b', X, numbered(2));
+  await wires.run(100);
+  assert.deepEqual([numbersOn(b, 'x'), a.lost, parcel.isLost], [[0, 2], ['x gone'], true]);
+});
+
+test('a new process is not counted on from where the old one stopped', async () => {
   const [wires, a, b] = pair();
   a.links.send('b', X, numbered(1));
   await wires.run(500, 5);
   b.links.memberGone('a', false);
-  b.links.memberBack('a', false);
+  a.links.stop();
+  wires.add('a').links.send('b', X, numbered(2));
   await wires.run(500, 5);
-  assert.deepEqual([a.links.isOpen('b'), a.counters.get('links.opened'), a.lost], [true, 2, []]);
+  assert.deepEqual(numbersOn(b, 'x'), [1, 2]);
+});
+
+test('nothing is kept of a member that cannot return', async () => {
+  const [wires, a, b] = pair();
+  a.links.send('b', X, numbered(1));
+  await wires.run(10);
+  b.links.memberGone('a', false);
+  wires.forgotten.add('a');
+  b.links.memberGone('c', false);
+  await wires.run(1_000, 5);
+  assert.deepEqual([numbersOn(b, 'x'), a.lost], [[1], ['x gone']]);
 });
 
 test('above 64 MiB the largest lane is dropped, and the others stay', async () => {

@@ -37,6 +37,8 @@ interface Side {
 export class Wires {
   readonly clock = new VirtualClock();
   readonly random: SeededRandom;
+  /** Members that no end expects back. */
+  readonly forgotten: Set<string> = new Set();
   isRefusing = false;
   maxDelayMs = 1;
   readonly #ends = new Map<string, End>();
@@ -55,11 +57,12 @@ export class Wires {
     const counters = new Counters();
     const openStream = (to: string, greeting: Uint8Array, dialler: StandingDialler) =>
       this.#dial(to, greeting, dialler);
+    const isFailed = (name: string): boolean => !this.forgotten.has(name);
     const links = new Links({
       ...{ clock, random, counters, localName, logger: silentLogger },
       life: new Lifecycle(clock),
       waiters: new Waiters(clock),
-      nodes: { announces: () => true, isFailed: () => true },
+      nodes: { announces: () => true, isActive: () => false, isFailed },
       membership: { maxStreamMessageBytes: 4_000_000, openStream },
     } as unknown as TableContext);
     const end: End = { links, counters, received: [], lost: [] };
