@@ -136,7 +136,9 @@ export async function leak(fleet: Fleet, step: Step): Promise<void> {
   fleet.read();
 }
 
+/** Steps 2 and 3 of the manual. The key is added again, because a rotation that has ended meanwhile removes it. */
 function replaceByHand(members: readonly Vessel[], key: Uint8Array): void {
+  for (const { node } of members) node.db.keyring.add(key);
   for (const { node } of members) node.db.keyring.use(key);
   for (const { node } of members) node.db.keyring.replaceKeys([key], key);
 }
