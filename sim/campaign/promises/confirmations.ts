@@ -113,10 +113,11 @@ export const CONFIRMATION_RULES: readonly Rule[] = [
             name !== life.name && left.members.includes(name) && keepsName(history, '0.2', name);
           const isLast = others.length === 0 || !peersAt(stay, over.n).some(isTaker);
           if (isLast && life.start.disk !== null) continue;
-          for (const version of versionsIn(stay, () => true)) {
+          const versions = versionsIn(stay, () => true);
+          for (const version of versions) {
             const isHeld = (read: Event<'read'>): boolean =>
               LASTING in read.tables && holds(history, read, entryIn(read, version), version);
-            if (reads.some(isHeld) || (version.isDeleted && reads.length === 0)) continue;
+            if (reads.length === 0 ? isDeletedIn(versions, version) : reads.some(isHeld)) continue;
             yield `${life.id} left ${when(left)}, and nobody holds ${versionText(version)} at ${placeText(version)}`;
           }
         }
@@ -163,6 +164,16 @@ function writesOf(stay: Stay, n: number): readonly Version[] {
     if (write.table === LASTING || isPrivate(write)) last.set(placeText(write), version);
   }
   return [...last.values()];
+}
+
+/** Whether one of the versions is a delete of this value, or of a later one to its key. */
+function isDeletedIn(versions: readonly Version[], { key, time, value }: Version): boolean {
+  return versions.some(
+    (each) =>
+      each.isDeleted &&
+      each.key === key &&
+      (each.time > time || (each.time === time && each.value === value)),
+  );
 }
 
 /** Whether a read misses a version that a forged tombstone beats. That lasts until the owner answers it. */

@@ -251,6 +251,16 @@ const STORIES: Readonly<Record<string, (s: Story, isKept: boolean) => void>> = {
     s.read('b', { settings: [] });
     s.read('c', { settings: isKept ? [entry] : [] });
   },
+  'handed: the last member wrote again after the delete that it saw': (s, isKept) => {
+    const entry = s.set('c', 'settings', 'v');
+    s.saw('c', 'settings', entry);
+    s.delete('b', 'settings', entry);
+    s.saw('c', 'settings', null, 'v');
+    for (const life of ['a', 'b']) s.tell(life, { kind: 'exited', network });
+    if (!isKept) s.set('c', 'settings', 'again');
+    s.tell('c', { kind: 'leaving' });
+    s.tell('c', { kind: 'left', error: null, members: [] });
+  },
   'answered: a flush never ends': (s, isKept) => {
     if (isKept) s.flush('all', ['b', 'c']);
     else s.tell('a', { kind: 'flushing', network, id: 'f', members: 'all' });
