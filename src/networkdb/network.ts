@@ -219,6 +219,7 @@ export class Network {
 
   /**
    * Leaves the network at once. The last member raises `WARN_LASTING_LOST` if no file keeps the lasting entries.
+   * A `flush()` that still waits rejects with `ERR_NETWORK_NOT_JOINED`.
    *
    * @throws StateError `ERR_NETWORK_NOT_JOINED`, `ERR_CLOSED`
    */

@@ -218,6 +218,7 @@ export class TableEngine {
     this.state.life.assertOpen();
     const own = this.state.attachments.requireJoined(network);
     warnIfLastHolder(this.state, network);
+    this.confirmations.leaveNetwork(network);
     const time = this.state.networkClock.increment();
     this.state.attachments.stampOwn(own, time, true);
     this.kinds.forget(network);

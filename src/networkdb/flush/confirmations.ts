@@ -19,6 +19,9 @@ import { Poll } from './polling.ts';
  * Over a link, that takes one round trip: a mark behind the writes in each lane. After a gap in the lanes
  * (`outbox.ts`), an audit follows. Members without a link are polled. Whatever fails is tried again, at
  * growing intervals, until the caller stops the confirmation.
+ *
+ * Lanes, audits and polls all take the writes from the store. Once this node has left the network and dropped
+ * them, every member would seem to hold them. So leaving ends the network's confirmations.
  */
 
 type Context = ConstructorParameters<typeof Audit>[0] &
@@ -36,6 +39,8 @@ export interface Task {
   readonly members: () => readonly string[];
   /** Called before each round, and after each verdict. It may stop the confirmation. */
   readonly onProgress: () => void;
+  /** Called when this node leaves the network, while it still has the entries. The confirmation has stopped. */
+  readonly onLeft: () => void;
 }
 
 /** A running confirmation. */
@@ -63,6 +68,7 @@ export class Confirmations {
   readonly #outboxes: Outboxes;
   readonly #client: ComparisonClient;
   readonly #polls = new Set<Poll>();
+  readonly #running = new Map<Confirmation, Task>();
   /** Other members' entries that stand where a write of ours stood. */
   readonly #heirs = new WeakSet<StoredEntry>();
 
@@ -82,7 +88,8 @@ export class Confirmations {
   }
 
   /** Creates a confirmation. It covers the writes that are made before it starts. */
-  create({ network, scope, members, onProgress }: Task): Confirmation {
+  create(task: Task): Confirmation {
+    const { network, scope, members, onProgress } = task;
     const { clock, life } = this.#state;
     const { links } = this.#outboxes;
     const startedAt = clock.now();
@@ -126,13 +133,28 @@ export class Confirmations {
       }
       run.timer = life.after(backoffMs, () => round(Math.min(2 * backoffMs, MAX_BACKOFF_MS)));
     };
+    const start = (): void => {
+      this.#running.set(confirmation, task);
+      round(MIN_BACKOFF_MS);
+    };
     const stop = (): void => {
+      this.#running.delete(confirmation);
       run.isOver = true;
       run.timer?.cancel();
       run.poll?.stop();
       if (run.poll !== null) this.#polls.delete(run.poll);
     };
-    return { verdicts, reportedSize: () => reportedSize, start: () => round(MIN_BACKOFF_MS), stop };
+    const confirmation: Confirmation = { verdicts, reportedSize: () => reportedSize, start, stop };
+    return confirmation;
+  }
+
+  /** Ends the confirmations of a network. Call this before its entries are dropped. */
+  leaveNetwork(network: string): void {
+    for (const [confirmation, task] of [...this.#running]) {
+      if (task.network !== network) continue;
+      confirmation.stop();
+      task.onLeft();
+    }
   }
 
   /** Makes one attempt over a link. */

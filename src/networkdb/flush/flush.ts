@@ -72,7 +72,7 @@ export async function flush(
   checkFlush(options);
   const { members = 'all', majorityOf, signal, timeoutMs = TIMEOUT_MS } = options;
   const { attachments, clock, nodes, waiters } = state;
-  const own = attachments.requireJoined(network);
+  attachments.requireJoined(network);
   const startedAt = clock.now();
   // A member of 0.2 confirms only the spaces that it knows.
   const expiring = expiringSpaces(state, network, options.tables);
@@ -87,10 +87,8 @@ export async function flush(
   };
   const isEnough = ({ holders, missing }: FlushResult): boolean => {
     if (members === 'majority') {
-      // Leaving the network drops this node's copy, and takes the node out of the size.
-      const copies = holders.length + (own.isLeaving ? 0 : 1);
       const size = majorityOf ?? Math.max(vacancies.fullSize(network), confirmation.reportedSize());
-      return 2 * copies > size;
+      return 2 * (holders.length + 1) > size;
     }
     if (members !== 'all') return holders.length >= members;
     return !missing.some((name) => confirmations.canConfirm(name) && !hasConfirmed(name));
@@ -102,6 +100,11 @@ export async function flush(
     onProgress: () => {
       const now = result();
       if (isEnough(now)) waiter.resolve(now);
+    },
+    onLeft: () => {
+      const { holders, missing } = result();
+      const text = `this node left network ${network} before its writes had reached enough members`;
+      waiter.reject(new StateError('ERR_NETWORK_NOT_JOINED', text, { network, holders, missing }));
     },
   });
   const limit = clock.schedule(timeoutMs, () => {

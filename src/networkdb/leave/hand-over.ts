@@ -25,8 +25,8 @@ export function lastingNetworks({ attachments, store }: Context): readonly strin
 }
 
 /**
- * Waits until a member that stays holds the lasting entries of a network. If no such member is left, it
- * warns, unless a file keeps them.
+ * Waits until a member that stays holds the lasting entries of a network. If no such member is left, or this
+ * node leaves the network meanwhile, it warns, unless a file keeps them.
  *
  * @throws TimeoutError `ERR_TIMEOUT`; the signal's reason
  */
@@ -53,21 +53,26 @@ export async function handOver(
     const takesAll = (name: string): boolean => spaces.every((space) => nodes.holds(name, space));
     return [...inTurn.filter(takesAll), ...inTurn.filter((name) => !takesAll(name))];
   };
+  const unheld = (staying: readonly string[]): string[] => {
+    const holders = staying.filter((name) => confirmation.verdicts.has(name));
+    return spaces.filter((space) => takers(space, holders).length === 0);
+  };
+  const finish = (): void => {
+    const entries = unheld(candidates())
+      .flatMap((space) => store.groupsOf(space))
+      .reduce((sum, each) => sum + each.entries.size - each.tombstoneCount, 0);
+    if (entries > 0 && options.file === null) warn.lastingEntriesLost(network, entries);
+    waiter.resolve(undefined);
+  };
   const confirmation: Confirmation = confirmations.create({
     network,
     scope: 'lasting',
     members: () => candidates().slice(0, FIRST_ASKED + (clock.now() - startedAt) / WIDEN_MS),
     onProgress: () => {
       const staying = candidates();
-      const holders = staying.filter((name) => confirmation.verdicts.has(name));
-      const unheld = spaces.filter((space) => takers(space, holders).length === 0);
-      if (unheld.some((space) => takers(space, staying).length > 0)) return;
-      const entries = unheld
-        .flatMap((space) => store.groupsOf(space))
-        .reduce((sum, each) => sum + each.entries.size - each.tombstoneCount, 0);
-      if (entries > 0 && options.file === null) warn.lastingEntriesLost(network, entries);
-      waiter.resolve(undefined);
+      if (unheld(staying).every((space) => takers(space, staying).length === 0)) finish();
     },
+    onLeft: finish,
   });
   const what = `another member to hold the lasting entries of network ${network}`;
   const waiter = waiters.create<undefined>(what, wait, () => confirmation.stop());

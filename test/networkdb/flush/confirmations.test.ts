@@ -150,9 +150,30 @@ test('a node that leaves the network during its flush does not count for the maj
     a.lasting.set('key', 'value');
     const flushed = a.network.flush({ members: 'majority', timeoutMs: 500 });
     a.network.leave();
-    await assert.rejects(flushed, TIMEOUT);
+    await assert.rejects(flushed, { code: 'ERR_NETWORK_NOT_JOINED' });
   });
 });
+
+for (const rejoins of [false, true]) {
+  test(`a flush names no holder of writes that were dropped by leaving${rejoins ? ' and joining again' : ''}`, async () => {
+    await withMembers(3, async (world, [a, b, c]) => {
+      const other = await a.node.db.joinNetwork('other');
+      await c.node.db.joinNetwork('other');
+      await world.sleep(1_000);
+      world.partition([[c.node]]);
+      a.lasting.set('key', 'value');
+      const [flushed, unrelated] = [a.network.flush(), other.flush()];
+      const fields = { network: 'prod', holders: [b.node.name], missing: [c.node.name] };
+      const rejected = assert.rejects(flushed, { code: 'ERR_NETWORK_NOT_JOINED', fields });
+      await world.sleep(200);
+      a.network.leave();
+      world.heal();
+      if (rejoins) await memberOf(a.node);
+      await rejected;
+      assert.deepEqual((await unrelated).holders, [c.node.name]);
+    });
+  });
+}
 
 test('a failed member stops counting after reapEntryMs, and one that left never counts', async () => {
   const run: Parameters<typeof withMembers>[1] = async (world, [a, b, c]) => {

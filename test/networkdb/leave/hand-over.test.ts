@@ -57,6 +57,21 @@ test('a leave that cannot hand over rejects in time, and is still announced', as
   });
 });
 
+test('leaving the network during the hand-over raises the warning', async () => {
+  await withMembers(2, async (world, [a, b]) => {
+    const small = await memberOf(await world.spawn({ config: { limits: { maxEntries: 1 } } }));
+    await b.node.stop();
+    await world.until(() => a.network.peers().includes(small.node.name));
+    fill(a.lasting, 2);
+    const left = a.node.db.leave();
+    await world.sleep(100);
+    a.network.leave();
+    await left;
+    assert.equal(small.lasting.size, 1);
+    assert.ok(a.warnings.includes('WARN_LASTING_LOST'));
+  });
+});
+
 test('the last members leave with a warning, unless a file keeps the entries', async () => {
   for (const file of [null, 'tables']) {
     const run: Parameters<typeof withMembers>[1] = async (_world, [a, b]) => {
