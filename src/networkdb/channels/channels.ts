@@ -82,10 +82,12 @@ export class Channels {
 
   /**
    * Acknowledges what has arrived, then waits up to a second until all that was sent is acknowledged or lost.
-   * What a slow reader has not taken by then is given up, while this node can still tell it so.
+   * What a slow reader has not taken by then is given up, while this node can still tell it so. The same goes for
+   * what was kept for a watch that has not begun.
    */
   async drained(): Promise<void> {
     this.senders.closeAll();
+    this.readers.early.end();
     const wait = { timeoutMs: DRAIN_MS };
     await Promise.all([this.#links.drained(wait), this.older.drained(wait)]);
     if (this.#links.dropUnsent(LANE.channel)) await this.#links.drained({ timeoutMs: NOTICE_MS });

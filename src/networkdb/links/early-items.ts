@@ -36,8 +36,10 @@ export class KeptItems<T> {
     return items;
   }
 
-  all(): readonly T[] {
-    return [...this.#items.values()].flat();
+  takeAll(): readonly T[] {
+    const items = [...this.#items.values()].flat();
+    this.#items.clear();
+    return items;
   }
 }
 
@@ -61,14 +63,25 @@ export class EarlyItems<T> {
       kept.isSynced = true;
       this.#state.life.after(CHANCE_MS, () => {
         if (this.#joining.get(network) === kept) this.#joining.delete(network);
-        for (const item of kept.all()) this.#onUntaken(item);
+        this.#release(kept);
       });
     };
+  }
+
+  /** Ends the time of all networks now. */
+  end(): void {
+    const all = [...this.#joining.values()];
+    this.#joining.clear();
+    for (const kept of all) this.#release(kept);
   }
 
   /** Undefined once the network's time is up. */
   of(network: string): KeptItems<T> | undefined {
     return this.#joining.get(network);
+  }
+
+  #release(kept: KeptItems<T>): void {
+    for (const item of kept.takeAll()) this.#onUntaken(item);
   }
 }
 
