@@ -8,7 +8,6 @@ import { attachmentSum, localPushPull } from '../inbound/attachment-exchange.ts'
 import type { HandlerParts } from '../inbound/handlers.ts';
 import { replay } from '../inbound/handlers.ts';
 import type { Inbound } from '../inbound/inbound.ts';
-import type { Links } from '../links/links.ts';
 import { announces, FEATURE } from '../peers/capabilities.ts';
 import type { NodeRecord } from '../peers/nodes.ts';
 import type { Services } from '../services/services.ts';
@@ -23,7 +22,6 @@ import type { Vacancies } from '../flush/vacancies.ts';
 export interface EngineParts extends HandlerParts {
   readonly state: TableContext;
   readonly inbound: Inbound;
-  readonly links: Links;
   readonly channels: Channels;
   readonly services: Services;
   readonly rounds: SyncRounds;

@@ -12,6 +12,7 @@ import type { StaleStateRefuter } from '../conflicts/refutations.ts';
 import { handleUnknownOwner } from '../conflicts/unknown-owners.ts';
 import type { ClusterGossip } from '../gossip/cluster-gossip.ts';
 import type { EventPath, TableGossip } from '../gossip/gossip.ts';
+import type { Links } from '../links/links.ts';
 import type { DropReason } from '../node-services.ts';
 import type { LamportClock } from '../store/clocks.ts';
 import { DEADLINE_BYTES } from '../store/deadlines.ts';
@@ -61,6 +62,7 @@ export interface HandlerParts {
   readonly notices: OwnerNotices;
   readonly bulkSync: BulkSync;
   readonly comparison: TableComparison;
+  readonly links: Links;
 }
 
 /** How an event arrived. */
@@ -135,6 +137,8 @@ export function handleNetworkEvent(
   }
   const isNew = kind === 'join' && known?.isLeaving !== false;
   if (isNew && !hasRoomForAttachment(state, node, network)) return state.drop('limit');
+  // Joining twice without a leave is the only sign of a restart that nobody noticed as a failure.
+  if (kind === 'join' && !isNew) parts.links.redial(node);
   if (kind === 'join') state.replica.attach(node, network, time);
   else state.replica.detach(node, network, time);
   if (path === 'gossip' || path === 'stream') clusterGossip.relayNetworkEvent(network, node, inner);
@@ -171,8 +175,10 @@ export function handleTableEvent(
   const lasts = isLasting(network);
   if (owner === state.localName && !lasts) {
     const held = state.store.get(network, table, key);
-    const isEcho = held !== undefined && compareVersions(write, held) === 0;
-    if (isEcho && source.from !== undefined) acknowledge(parts, write, source);
+    const order = held === undefined ? 1 : compareVersions(write, held);
+    if (held !== undefined && order < 0 && source.path === 'repair')
+      parts.comparison.standsAbove(held);
+    if (order === 0 && source.from !== undefined) acknowledge(parts, write, source);
     else parts.refuter.refuteWrite(event.toEvent(), write.time);
     return;
   }

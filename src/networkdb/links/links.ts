@@ -182,6 +182,13 @@ export class Links {
     this.#stopTimer(this.#leaving, member);
   }
 
+  /** Replaces the connection to a member that may have restarted. One to a vanished process still looks open. */
+  redial(member: string): void {
+    const connections = this.#links.get(member)?.connections;
+    connections?.disconnect();
+    connections?.connect();
+  }
+
   /** For simulations: breaks all connections and refuses new ones, or allows them again. */
   refuse(isRefusing: boolean): void {
     this.#isRefusing = isRefusing;

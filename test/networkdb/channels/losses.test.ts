@@ -119,6 +119,41 @@ test('what arrives while a member joins is kept for its first watch, or reported
   });
 });
 
+test('a member that leaves while it joins reports the sends that it kept', async () => {
+  await simulate({ seed: 1, nodes: 3 }, async (world) => {
+    const [a, b] = await Promise.all([talker(world.node('n1')), talker(world.node('n2'))]);
+    const { db } = world.node('n3');
+    b.node.pause(3_000);
+    db.joinNetwork('n').catch(() => undefined);
+    await world.until(() => a.node.db.network('n')!.peers().includes('n3'));
+    await a.channel.send('n3', 'job');
+    await world.sleep(300);
+    await db.leave();
+    await db.close();
+    await world.sleep(5_000);
+    assert.deepEqual(a.lost, [{ from: 'n1', to: 'n3', reason: 'unread' }]);
+  });
+});
+
+test('the first message reaches a process that replaced a vanished one unnoticed', async () => {
+  await simulate({ seed: 1, nodes: 3 }, async (world) => {
+    const [a, b, c] = await talkers(world);
+    await a!.channel.send('n2', 'before');
+    await world.sleep(1_000);
+    world.cut(a!.node, b!.node, 'both', 'streams');
+    b!.node.crash();
+    const node = await world.spawn({ name: 'n2', host: b!.node.host, join: [c!.node.host] });
+    const joining = talker(node);
+    await world.sleep(4_000);
+    world.heal();
+    const next = await joining;
+    await world.sleep(10_000);
+    await a!.channel.send('n2', 'after');
+    await world.sleep(1_000);
+    assert.deepEqual([next.heard, next.lost, a!.lost], [['n1: after'], [], []]);
+  });
+});
+
 test('both ends release a link when the other process goes, and the last messages of a leaver arrive', async () => {
   await simulate({ seed: 1, nodes: 3 }, async (world) => {
     const [a, b, c] = await talkers(world);

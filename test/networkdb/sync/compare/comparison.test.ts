@@ -124,18 +124,20 @@ test('expiring tombstones cause no traffic', () => {
 });
 
 test('a missed delete is repaired even after its tombstone has left the checksums', () => {
-  const cluster = new FakeCluster({ tables: { reapEntryMs: 120_000 } });
-  const nodes = cluster.startOn('prod', ['a', 'b', 'c']);
-  const [a, , c] = nodes as [FakeNode, FakeNode, FakeNode];
-  a.engine.writer.set(at('k'), encode('x'));
-  cluster.clock.runFor(5_000);
-  deaf(cluster, [c], () => {
-    a.engine.writer.delete(at('k'));
-    cluster.clock.runFor(85_000);
-  });
-  assert.equal(view(c)['k'], 'x');
-  assert.ok(cluster.clock.runUntil(() => view(c)['k'] === undefined, 12_000));
-  killAll(nodes);
+  for (const onlyOwnerKnows of [false, true]) {
+    const cluster = new FakeCluster({ tables: { reapEntryMs: 120_000 } });
+    const nodes = cluster.startOn('prod', ['a', 'b', 'c']);
+    const [a, b, c] = nodes as [FakeNode, FakeNode, FakeNode];
+    a.engine.writer.set(at('k'), encode('x'));
+    cluster.clock.runFor(5_000);
+    deaf(cluster, onlyOwnerKnows ? [b, c] : [c], () => {
+      a.engine.writer.delete(at('k'));
+      cluster.clock.runFor(85_000);
+    });
+    assert.equal(view(c)['k'], 'x');
+    assert.ok(cluster.clock.runUntil(() => view(c)['k'] === undefined, 12_000));
+    killAll(nodes);
+  }
 });
 
 test('entries that a member rejects are offered less and less often', () => {
