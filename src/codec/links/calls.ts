@@ -20,9 +20,14 @@ const KINDS = [
   'unserved',
   'busy',
   'unreadable',
+  'doubt',
+  'waiting',
+  'lost',
+  'running',
 ] as const;
 /** A larger body is not copied. */
 const MAX_COPIED_BYTES = 65_536;
+const NO_BODY = new Uint8Array(0);
 
 /** One message of a call. */
 export interface CallMessage {
@@ -32,6 +37,11 @@ export interface CallMessage {
   /** How long the caller waits. Only requests have it. */
   readonly timeoutMs: number;
   readonly body: Uint8Array;
+}
+
+/** A message that has no more than its kind and the number of its call. */
+export function callNotice(kind: CallMessage['kind'], id: number): CallMessage {
+  return { kind, id, timeoutMs: 0, body: NO_BODY };
 }
 
 /** @returns the parts of the item */

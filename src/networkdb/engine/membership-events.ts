@@ -139,6 +139,7 @@ function nodeJoined(parts: EngineParts, node: ClusterNode): void {
   replay(parts, node.name);
   parts.bulkSync.nodeJoined(node.name);
   parts.channels.memberBack(node.name, isRestart);
+  parts.services.memberBack();
 }
 
 function nodeGone(parts: EngineParts, node: ClusterNode): void {

@@ -1,5 +1,5 @@
 import type { CallMessage, LaneId } from '../../codec/index.ts';
-import { NO_BYTES } from '../../codec/index.ts';
+import { callNotice } from '../../codec/index.ts';
 import type { Waiter, WaitOptions } from '../../runtime/index.ts';
 import { randomBelow, TimeoutError } from '../../runtime/index.ts';
 import type { Uses } from '../context.ts';
@@ -18,7 +18,10 @@ export interface ServiceLanes {
 /** Sends a message of a call. @returns null if the member is this node */
 export type Post = (member: string, lane: LaneId, message: CallMessage) => Parcel | null;
 
+type Answer = Exclude<CallMessage['kind'], 'request' | 'cancel' | 'doubt' | 'waiting' | 'running'>;
+
 interface Call extends CallTarget {
+  readonly lanes: ServiceLanes;
   readonly waiter: Waiter<Uint8Array | null>;
   readonly parcel: Parcel | null;
   isAnswered: boolean;
@@ -61,32 +64,50 @@ export class Callers {
       this.#calls.delete(id);
       if (parcel !== null) parcel.isWithdrawn = true;
       if (call.isAnswered || !mayHaveRun(call) || life.isClosed) return;
-      this.#post(member, lanes.replies, { kind: 'cancel', id, timeoutMs: 0, body: NO_BYTES });
+      // It would mean nothing if it passed the last piece of its own request.
+      const isUnfinished = parcel !== null && parcel.lane.unfinished === parcel;
+      this.#post(member, isUnfinished ? lanes.calls : lanes.replies, callNotice('cancel', id));
     });
-    const call: Call = { member, service, waiter, parcel, isAnswered: false };
+    const call: Call = { member, service, lanes, waiter, parcel, isAnswered: false };
     this.#calls.set(id, call);
     return waiter.promise;
   }
 
-  answered(from: string, { kind, id, body }: CallMessage): void {
+  answered(from: string, kind: Answer, { id, body }: CallMessage): void {
     const call = this.#calls.get(id);
-    if (call?.member !== from || kind === 'request' || kind === 'cancel') return;
+    if (call?.member !== from) return;
     call.isAnswered = true;
     if (kind === 'reply' || kind === 'empty') call.waiter.resolve(kind === 'reply' ? body : null);
+    else if (kind === 'lost') call.waiter.reject(lostError(call));
     else if (kind === 'failed') call.waiter.reject(failedError(call, decodeError(body)));
     else
       call.waiter.reject(refusedError(call, kind, body.length > 0 ? decodeError(body) : undefined));
   }
 
-  /** Fails the calls to a member whose requests pass a test. */
-  fail(member: string, isAffected: (request: Parcel) => boolean): void {
+  /** Tells a member which of its answers this node waits for. */
+  review(member: string): void {
+    for (const [id, call] of this.#calls) {
+      if (call.member !== member || !mayHaveRun(call)) continue;
+      this.#post(member, call.lanes.calls, callNotice('waiting', id));
+    }
+  }
+
+  /** A member says that it runs a call. */
+  running(from: string, lane: LaneId, id: number): void {
+    if (this.#calls.get(id)?.member !== from) this.#post(from, lane, callNotice('cancel', id));
+  }
+
+  /** Fails the calls to a member whose requests pass a test. @returns whether there were any */
+  fail(member: string, isAffected: (request: Parcel) => boolean): boolean {
     // Closing rejects them with its own error.
-    if (this.#state.life.isClosed) return;
+    if (this.#state.life.isClosed) return false;
+    const { size } = this.#calls;
     for (const call of this.#calls.values()) {
       if (call.member !== member || call.parcel === null || !isAffected(call.parcel)) continue;
       call.isAnswered = true;
       call.waiter.reject(mayHaveRun(call) ? lostError(call) : refusedError(call, 'unreachable'));
     }
+    return this.#calls.size < size;
   }
 }
 

@@ -1,5 +1,5 @@
 import type { CallMessage, LaneId } from '../../codec/index.ts';
-import { LANE, laneId, NO_BYTES } from '../../codec/index.ts';
+import { callNotice, LANE, laneId, NO_BYTES } from '../../codec/index.ts';
 import type { Timer } from '../../runtime/index.ts';
 import { closedError, StateError, TimeoutError } from '../../runtime/index.ts';
 import type { Uses } from '../context.ts';
@@ -13,7 +13,10 @@ type Context = Uses<'attachments' | 'clock' | 'counters' | 'life'>;
 export interface CallContext {
   /** Name of the calling member. */
   readonly from: string;
-  /** Aborts when nobody waits for the reply any more: the caller cancelled, timed out or went, or this node closed. */
+  /**
+   * Aborts when the caller cancelled, timed out, went or counts as failed, or this node closed. What the handler
+   * returns or throws after that is discarded. The timeout counts from the request's arrival.
+   */
   readonly signal: AbortSignal;
 }
 
@@ -56,6 +59,10 @@ class RunningCall implements CallContext {
   /** Whether nobody waits for its reply any more. */
   static isAbandoned(call: RunningCall): boolean {
     return call.#reason !== null || call.#state.clock.now() > call.#deadline;
+  }
+
+  static isAborted(call: RunningCall): boolean {
+    return call.#reason !== null;
   }
 
   abort(reason: Error): void {
@@ -127,11 +134,26 @@ export class Servers {
     this.#running.get(from)?.get(id)?.abort(abandoned('the caller cancelled the call'));
   }
 
-  /** Aborts the calls of a member whose process has gone. */
-  callerGone(from: string): void {
+  /** Tells a member which of its calls still run for it. */
+  review(member: string, lane: LaneId): void {
+    for (const [id, call] of this.#running.get(member) ?? []) {
+      if (!RunningCall.isAborted(call)) this.#post(member, lane, callNotice('running', id));
+    }
+  }
+
+  /** A member says that it waits for an answer. */
+  waiting(from: string, lane: LaneId, id: number): void {
+    const call = this.#running.get(from)?.get(id);
+    if (call !== undefined && !RunningCall.isAborted(call)) return;
+    this.#post(from, this.#repliesTo(lane), callNotice('lost', id));
+  }
+
+  /** Aborts the calls of a member that has gone, or seems to have. @returns whether there were any */
+  callerGone(from: string): boolean {
     for (const call of this.#running.get(from)?.values() ?? []) {
       call.abort(abandoned('the caller has gone'));
     }
+    return this.#running.has(from);
   }
 
   stop(): void {
@@ -169,12 +191,18 @@ export class Servers {
     counters.add('services.served');
     try {
       const reply = await handle(request.call);
-      this.#answer(request, reply === null ? 'empty' : 'reply', reply ?? NO_BYTES);
+      this.#conclude(request, reply === null ? 'empty' : 'reply', reply ?? NO_BYTES);
     } catch (error) {
       counters.add('services.failed');
-      this.#answer(request, 'failed', encodeError(error));
+      this.#conclude(request, 'failed', encodeError(error));
     }
     this.#runningBytes -= costBytes;
+  }
+
+  /** A handler that was told to stop may have done half its work. A caller that still waits learns so in a review. */
+  #conclude(request: Request, kind: CallMessage['kind'], body: Uint8Array): void {
+    if (RunningCall.isAborted(request.call)) this.#forget(request);
+    else this.#answer(request, kind, body);
   }
 
   #refuse(request: Request, kind: CallMessage['kind'], body: Uint8Array = NO_BYTES): void {
@@ -182,10 +210,17 @@ export class Servers {
     this.#answer(request, kind, body);
   }
 
-  #answer({ lane, id, call }: Request, kind: CallMessage['kind'], body: Uint8Array): void {
-    const replies =
-      this.#servers.get(lane.key)?.lanes.replies ?? laneId(LANE.replies, lane.network, lane.name);
-    this.#post(call.from, replies, { kind, id, timeoutMs: 0, body });
+  #answer(request: Request, kind: CallMessage['kind'], body: Uint8Array): void {
+    const { lane, id, call } = request;
+    this.#post(call.from, this.#repliesTo(lane), { kind, id, timeoutMs: 0, body });
+    this.#forget(request);
+  }
+
+  #repliesTo({ key, network, name }: LaneId): LaneId {
+    return this.#servers.get(key)?.lanes.replies ?? laneId(LANE.replies, network, name);
+  }
+
+  #forget({ id, call }: Request): void {
     call.finish();
     const calls = this.#running.get(call.from);
     calls?.delete(id);

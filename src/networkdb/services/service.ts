@@ -100,7 +100,8 @@ export class Service<Request, Reply> {
    * @param wait - the default timeout is 30 s. The timeout and the signal also abort the handler's signal
    * @throws StateError `ERR_CALL_REFUSED`: the handler did not run; `fields.reason` says why
    * @throws StateError `ERR_CALL_FAILED`: the handler threw, or its reply is unreadable; see `cause`
-   * @throws StateError `ERR_CALL_LOST`: the member went, or was unreachable for 10 s, after the request was sent
+   * @throws StateError `ERR_CALL_LOST`: after the request was sent, the member went, was unreachable for 10 s or
+   * counted this node as failed, or its reply was lost
    * @throws TimeoutError `ERR_TIMEOUT`
    * @throws the signal's reason, or StateError `ERR_CLOSED`; the handler may have run
    * @throws StateError `ERR_MESSAGE_TOO_LARGE`, `ERR_TABLE_CODEC`, `ERR_ARGUMENT_INVALID`,

@@ -1,9 +1,16 @@
 import type { CallMessage, LaneId } from '../../codec/index.ts';
-import { decodeCallMessage, encodeCallMessage, LANE } from '../../codec/index.ts';
+import {
+  callNotice,
+  decodeCallMessage,
+  encodeCallMessage,
+  LANE,
+  laneId,
+} from '../../codec/index.ts';
 import type { Uses } from '../context.ts';
 import type { LaneHandler, Parcel } from '../links/lane.ts';
 import type { Links } from '../links/links.ts';
 import { Callers } from './callers.ts';
+import { Reviews } from './reviews.ts';
 import { Servers } from './servers.ts';
 
 /*
@@ -12,7 +19,7 @@ import { Servers } from './servers.ts';
  */
 
 type Context = Uses<
-  'attachments' | 'clock' | 'counters' | 'life' | 'localName' | 'random' | 'waiters'
+  'attachments' | 'clock' | 'counters' | 'life' | 'localName' | 'nodes' | 'random' | 'waiters'
 >;
 
 /** Connects a node's calls and handlers to its links. */
@@ -21,15 +28,21 @@ export class Services {
   readonly servers: Servers;
   readonly #state: Context;
   readonly #links: Links;
+  readonly #reviews: Reviews;
 
   constructor(state: Context, links: Links) {
     this.#state = state;
     this.#links = links;
     this.callers = new Callers(state, this.#post.bind(this));
     this.servers = new Servers(state, this.#post.bind(this));
+    this.#reviews = new Reviews(state, this.#review.bind(this));
     const handler: LaneHandler = {
       receive: (from, lane, item) => this.#receive(from, lane, decodeCallMessage(item)),
-      lost: (member) => this.callers.fail(member, ({ isLost }) => isLost),
+      refused: (from) => this.#reviews.owe(from),
+      lost: (member) => {
+        this.callers.fail(member, ({ isLost }) => isLost);
+        this.#reviews.owe(member);
+      },
       unreachable: (member) => this.callers.fail(member, ({ isSent }) => !isSent),
       reset: (member, isRestart) => {
         if (!isRestart) return;
@@ -42,8 +55,21 @@ export class Services {
   }
 
   memberGone(member: string): void {
-    this.callers.fail(member, () => true);
-    this.servers.callerGone(member);
+    const hasCalled = this.callers.fail(member, () => true);
+    if (this.servers.callerGone(member) || hasCalled) this.#reviews.owe(member);
+    else this.#reviews.wake();
+  }
+
+  memberBack(): void {
+    this.#reviews.wake();
+  }
+
+  #review(member: string, mustTell: boolean): void {
+    const isListed = this.#state.nodes.isActive(member) && this.#links.supports(member);
+    if (!isListed && !this.#links.isOpen(member)) return;
+    if (mustTell) this.#post(member, REVIEWS, callNotice('doubt', 0));
+    this.callers.review(member);
+    this.servers.review(member, REVIEWS);
   }
 
   #post(member: string, lane: LaneId, message: CallMessage): Parcel | null {
@@ -57,8 +83,15 @@ export class Services {
 
   #receive(from: string, lane: LaneId, message: CallMessage): void {
     if (this.#state.life.isClosed) return;
-    if (message.kind === 'request') this.servers.request(from, lane, message);
-    else if (message.kind === 'cancel') this.servers.cancel(from, message.id);
-    else this.callers.answered(from, message);
+    const { kind, id } = message;
+    if (kind === 'request') this.servers.request(from, lane, message);
+    else if (kind === 'cancel') this.servers.cancel(from, id);
+    else if (kind === 'doubt') this.#reviews.asked(from);
+    else if (kind === 'waiting') this.servers.waiting(from, lane, id);
+    else if (kind === 'running') this.callers.running(from, REVIEWS, id);
+    else this.callers.answered(from, kind, message);
   }
 }
+
+/** For the messages of a review that need no order. No network has this name. */
+const REVIEWS = laneId(LANE.replies, '', 'reviews');
