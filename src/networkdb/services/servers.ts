@@ -14,8 +14,8 @@ export interface CallContext {
   /** Name of the calling member. */
   readonly from: string;
   /**
-   * Aborts when the caller cancelled, timed out, went or counts as failed, or this node closed. What the handler
-   * returns or throws after that is discarded. The timeout counts from the request's arrival.
+   * Aborts when the caller cancelled, timed out, went or counts as failed, or this node closed. If the handler has
+   * read it, what it returns or throws after that is discarded. The timeout counts from the request's arrival.
    */
   readonly signal: AbortSignal;
 }
@@ -63,6 +63,11 @@ class RunningCall implements CallContext {
 
   static isAborted(call: RunningCall): boolean {
     return call.#reason !== null;
+  }
+
+  /** Whether the handler can have noticed an abort. */
+  static mayBeCutShort(call: RunningCall): boolean {
+    return call.#reason !== null && call.#controller !== null;
   }
 
   abort(reason: Error): void {
@@ -201,7 +206,7 @@ export class Servers {
 
   /** A handler that was told to stop may have done half its work. A caller that still waits learns so in a review. */
   #conclude(request: Request, kind: CallMessage['kind'], body: Uint8Array): void {
-    if (RunningCall.isAborted(request.call)) this.#forget(request);
+    if (RunningCall.mayBeCutShort(request.call)) this.#forget(request);
     else this.#answer(request, kind, body);
   }
 

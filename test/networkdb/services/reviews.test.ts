@@ -63,6 +63,17 @@ test('a caller that was counted as failed gets nothing that its aborted handlers
   });
 });
 
+test('a caller that leaves still gets the reply of a short handler that ignores its signal', async () => {
+  await withPair(async (a, b, world) => {
+    b.serve(async () => world.sleep(200).then(() => 'whole'));
+    const outcome = follow(a.call('n2', 1));
+    await world.sleep(50);
+    await world.node('n1').db.leave();
+    await world.sleep(1_000);
+    assert.equal(outcome(), 'whole');
+  });
+});
+
 for (const cutMs of [16_000, 60_000]) {
   test(`a reply lost in a cut of ${cutMs} ms fails its own call soon after, and no other`, async () => {
     await withPair(async (a, b, world) => {
