@@ -190,6 +190,20 @@ export class ClaimHandler {
   }
 
   /**
+   * Handles a death or a leave that a peer reports. A death waits until the member has had time to refute,
+   * because its accuser may have been cut off, and we may be hearing the accusation for the first time.
+   */
+  verdict(claim: DeadMessage): void {
+    const { config, table } = this.#context;
+    const { from, incarnation, node } = claim;
+    const record = table.get(node);
+    const mayRefute = config.suspicion.secondChance && from !== node && record?.isLocal === false;
+    if (!mayRefute || incarnation < record.incarnation) return this.dead(claim);
+    if (record.state === 'alive') this.suspect({ type: 'suspect', incarnation, node, from });
+    this.#suspicions.get(node)?.condemn(() => this.dead(claim));
+  }
+
+  /**
    * Applies a death or a leave.
    *
    * @param finished - for our own leave: called once it has been gossiped often enough
@@ -412,7 +426,7 @@ export class ClaimHandler {
   }
 }
 
-/** Fraction of the probe timeout in which a suspect that refuses connections can still refute. */
+/** Fraction of the probe timeout in which a suspect can still refute, if it refuses connections or a peer declares it dead. */
 const REFUTATION_SHARE = 0.5;
 /** Milliseconds after which the name of a dead node may appear elsewhere on the memberlist wire. */
 const RECLAIM_MS = 30_000;

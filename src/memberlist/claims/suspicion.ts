@@ -59,6 +59,8 @@ export class Suspicion {
   #isRefused = false;
   /** The early expiry for a confirmed suspect that refuses our connections. */
   #refusalEndsAt = Infinity;
+  /** Applies a peer's verdict that came before the suspect had time to refute. */
+  #verdict: (() => void) | null = null;
 
   constructor(clock: Clock, init: SuspicionInit) {
     this.accusers = [init.from];
@@ -96,8 +98,24 @@ export class Suspicion {
     this.#schedule();
   }
 
-  /** Records that the suspect answered a probe, which cancels the effect of a refused connection. */
+  /**
+   * Takes a peer's verdict that the suspect is dead. It holds once the suspicion is `refusal.leftMs` old.
+   * Until then the suspect is pinged, and an answer voids the verdict.
+   *
+   * @param apply - declares the suspect dead; may be called at once
+   */
+  condemn(apply: () => void): void {
+    const now = this.#now();
+    if (now < this.#notBefore || this.#verdict !== null) return;
+    if (now >= this.#startedAt + this.#init.refusal.leftMs) return apply();
+    this.#verdict = apply;
+    this.#ask();
+    this.#schedule();
+  }
+
+  /** Records that the suspect answered a probe, which cancels the effect of a refused connection or a verdict. */
   answered(): void {
+    this.#verdict = null;
     this.#isRefused = false;
     this.#refusalEndsAt = Infinity;
     this.#schedule();
@@ -120,7 +138,8 @@ export class Suspicion {
     if (this.#isRefused && (this.accusers.length > 1 || !refusal.needsWitness))
       this.#refusalEndsAt = Math.min(this.#refusalEndsAt, this.#now() + refusal.leftMs);
     const totalMs = suspicionTotalMs({ confirmations: this.confirmations, expected, minMs, maxMs });
-    const timeoutAt = Math.min(this.#startedAt + totalMs, this.#refusalEndsAt);
+    const verdictAt = this.#verdict === null ? Infinity : this.#startedAt + refusal.leftMs;
+    const timeoutAt = Math.min(this.#startedAt + totalMs, this.#refusalEndsAt, verdictAt);
     const endsAt = Math.max(timeoutAt, this.#notBefore);
     const dueAt = Math.min(endsAt, this.#remindAt, this.#nextProbeAt(endsAt));
     const lostBefore = lostMs();
@@ -148,6 +167,10 @@ export class Suspicion {
 
   #probe(): void {
     this.#probedAt.push(this.#now());
+    this.#ask();
+  }
+
+  #ask(): void {
     this.#cancelPing?.();
     this.#cancelPing = this.#init.finalProbe?.ask(() => {
       this.#notBefore = this.#now() + this.#init.minMs;
@@ -158,7 +181,8 @@ export class Suspicion {
   #expire(): void {
     this.#timer = this.#clock.afterPendingInput(() => {
       this.cancel();
-      this.#init.onExpire(this.confirmations);
+      if (this.#verdict === null) this.#init.onExpire(this.confirmations);
+      else this.#verdict();
     });
   }
 }

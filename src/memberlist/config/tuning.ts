@@ -91,9 +91,10 @@ export interface SuspicionOptions {
   readonly buddySystem: boolean;
   /**
    * Protect live members on bad paths. Missed refutations and accusations are repeated, and a suspect is pinged
-   * before it is declared dead. A member wrongly declared dead gets up to nine times the timeout next time
+   * before it is declared dead. A peer's verdict waits until the member has been suspect for half of
+   * `probe.timeoutMs`. A member wrongly declared dead gets up to nine times the timeout next time
    * (except on the memberlist wire, which cannot tell that from a restart). When this is off, a member on a
-   * bad path keeps failing and returning.
+   * bad path keeps failing and returning, and one that returns from a partition can make healthy members fail.
    *
    * @defaultValue true
    */

@@ -124,7 +124,7 @@ export class Inbound {
       case 'suspect':
         return claims.suspect(message);
       case 'dead':
-        return claims.dead(message);
+        return claims.verdict(message);
     }
   }
 

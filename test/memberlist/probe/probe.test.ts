@@ -565,10 +565,10 @@ test('a failed probe of an old process does not count against its replacement', 
   second.answerPings();
   target.heard.length = 0;
   assert.ok(cluster.runUntil(() => target.heard.some(({ type }) => type === 'ping'), 5_000));
+  target.send(node, { type: 'dead', node: 'target', incarnation: 1, from: 'other' });
+  assert.ok(cluster.runUntil(() => node.member.memberCount === 1, 300));
   const doubts: string[] = [];
   node.member.on('suspect', ({ host }) => doubts.push(host));
-  target.send(node, { type: 'dead', node: 'target', incarnation: 1, from: 'other' });
-  cluster.runFor(5);
   const address = hostToBytes('10.0.9.2');
   second.send(node, target.alive({ address, startId: Uint8Array.of(1, 2, 3, 4) }));
   cluster.runFor(1_500);

@@ -166,7 +166,7 @@ test('an incompatible member on record blocks push/pulls until it is dead', asyn
   cluster.runFor(10);
   assert.equal(node.member.memberCount, 2);
   raw.send(node, { type: 'dead', node: 'future', from: 'accuser', incarnation: 1 });
-  cluster.runFor(10);
+  cluster.runFor(300);
   await cluster.settle(raw.request(node, raw.pushPull(crowd(5))));
   cluster.runFor(10);
   assert.equal(node.member.memberCount, 6);
