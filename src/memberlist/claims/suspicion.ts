@@ -59,6 +59,8 @@ export class Suspicion {
   #isRefused = false;
   /** The early expiry for a confirmed suspect that refuses our connections. */
   #refusalEndsAt = Infinity;
+  /** When the suspicion times out, given its confirmations so far. */
+  #timeoutAt: number;
   /** Applies a peer's verdict that came before the suspect had time to refute. */
   #verdict: (() => void) | null = null;
 
@@ -67,6 +69,7 @@ export class Suspicion {
     this.#clock = clock;
     this.#init = init;
     this.#startedAt = this.#now();
+    this.#timeoutAt = this.#startedAt + this.#totalMs();
     this.#remindAt = init.reminder ? this.#startedAt + init.minMs : Infinity;
     this.#schedule();
   }
@@ -82,11 +85,17 @@ export class Suspicion {
    * @returns whether the confirmation counted and should be relayed
    */
   confirm(from: string): boolean {
-    const { expected } = this.#init;
+    const { expected, finalProbe, minMs } = this.#init;
     const isNew = this.confirmations < expected;
     if (this.accusers.includes(from) || this.accusers.length > Math.max(1, expected)) return false;
     this.accusers.push(from);
     this.#remindAt = Infinity;
+    // A late confirmation may be the echo of our own accusation after a partition. Leave time for a final probe.
+    const now = this.#now();
+    const earliestAt =
+      finalProbe && now > this.#startedAt + minMs ? now + finalProbe.aheadMs : -Infinity;
+    const confirmedAt = Math.max(this.#startedAt + this.#totalMs(), earliestAt);
+    this.#timeoutAt = Math.min(this.#timeoutAt, confirmedAt);
     this.#schedule();
     return isNew;
   }
@@ -132,14 +141,18 @@ export class Suspicion {
     return this.#clock.now() - this.#init.lostMs();
   }
 
+  #totalMs(): number {
+    const { expected, maxMs, minMs } = this.#init;
+    return suspicionTotalMs({ confirmations: this.confirmations, expected, minMs, maxMs });
+  }
+
   /** Sets the timer for the expiry, a final probe or a reminder, whichever is next. */
   #schedule(): void {
-    const { expected, lostMs, maxMs, minMs, refusal, reminder } = this.#init;
+    const { lostMs, minMs, refusal, reminder } = this.#init;
     if (this.#isRefused && (this.accusers.length > 1 || !refusal.needsWitness))
       this.#refusalEndsAt = Math.min(this.#refusalEndsAt, this.#now() + refusal.leftMs);
-    const totalMs = suspicionTotalMs({ confirmations: this.confirmations, expected, minMs, maxMs });
     const verdictAt = this.#verdict === null ? Infinity : this.#startedAt + refusal.leftMs;
-    const timeoutAt = Math.min(this.#startedAt + totalMs, this.#refusalEndsAt, verdictAt);
+    const timeoutAt = Math.min(this.#timeoutAt, this.#refusalEndsAt, verdictAt);
     const endsAt = Math.max(timeoutAt, this.#notBefore);
     const dueAt = Math.min(endsAt, this.#remindAt, this.#nextProbeAt(endsAt));
     const lostBefore = lostMs();

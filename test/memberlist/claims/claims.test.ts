@@ -169,12 +169,14 @@ test('each independent confirmation, up to the expected number, is relayed and s
   assert.deepEqual(cluster.queued(), [], 'the first accuser again');
   cluster.claims.suspect(suspect('a', 5, 'c'));
   assert.deepEqual(cluster.queued(), ['suspect a 5']);
-  cluster.clock.runFor(11_380);
+  cluster.clock.runFor(9_000);
   assert.equal(cluster.stateOf('a'), 'suspect 5');
   cluster.forget();
   cluster.claims.suspect(suspect('a', 5, 'd'));
   assert.deepEqual(cluster.queued(), ['suspect a 5']);
-  cluster.clock.runFor(0);
+  cluster.clock.runFor(999);
+  assert.equal(cluster.stateOf('a'), 'suspect 5', 'a late confirmation leaves time to refute');
+  cluster.clock.runFor(501);
   assert.equal(cluster.stateOf('a'), 'dead 5');
   cluster.forget();
   cluster.claims.suspect(suspect('a', 5, 'e'));

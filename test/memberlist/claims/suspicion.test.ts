@@ -200,12 +200,24 @@ test('a long suspicion pings before both its earliest and its actual deadline', 
     [300, 1_050],
   );
   assert.equal(Math.round(confirmed.expiries[0]!.at), 1_250);
-  const ended = lookedAt();
-  ended.clock.runFor(600);
-  for (const name of ['second', 'third', 'fourth']) ended.doubt.confirm(name);
-  ended.clock.runFor(10_000);
-  assert.equal(ended.looks.length, 1, 'too late for another answer');
-  assert.equal(ended.expiries[0]!.at, 600, 'confirmations are not delayed by it');
+});
+
+test('confirmations after the minimum timeout leave time for a ping, and never extend a suspicion', () => {
+  for (const [confirmedAt, pingsAt, endsAt] of [
+    [450, [300], 500],
+    [600, [300, 600], 800],
+    [1_900, [300, 1_800], 2_000],
+  ] as const) {
+    const { clock, doubt, expiries, looks } = lookedAt();
+    clock.runFor(confirmedAt);
+    for (const name of ['second', 'third', 'fourth']) doubt.confirm(name);
+    clock.runFor(10_000);
+    assert.deepEqual(
+      looks.map(({ at }) => at),
+      pingsAt,
+    );
+    assert.equal(expiries[0]!.at, endsAt);
+  }
 });
 
 test('an ack never shortens a suspicion, and the ping ends with the suspicion', () => {
