@@ -1,4 +1,5 @@
 import { varintBytes, writeVarint } from '../bytes/byte-writer.ts';
+import { NO_BYTES } from '../bytes/bytes.ts';
 import { FieldReader } from '../bytes/field-reader.ts';
 import { slabAlloc } from '../bytes/slab.ts';
 import { asCodecError, malformedError } from '../errors.ts';
@@ -27,7 +28,6 @@ const KINDS = [
 ] as const;
 /** A larger body is not copied. */
 const MAX_COPIED_BYTES = 65_536;
-const NO_BODY = new Uint8Array(0);
 
 /** One message of a call. */
 export interface CallMessage {
@@ -41,7 +41,7 @@ export interface CallMessage {
 
 /** A message that has no more than its kind and the number of its call. */
 export function callNotice(kind: CallMessage['kind'], id: number): CallMessage {
-  return { kind, id, timeoutMs: 0, body: NO_BODY };
+  return { kind, id, timeoutMs: 0, body: NO_BYTES };
 }
 
 /** @returns the parts of the item */

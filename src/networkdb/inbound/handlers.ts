@@ -137,7 +137,7 @@ export function handleNetworkEvent(
   }
   const isNew = kind === 'join' && known?.isLeaving !== false;
   if (isNew && !hasRoomForAttachment(state, node, network)) return state.drop('limit');
-  // Joining twice without a leave is the only sign of a restart that nobody noticed as a failure.
+  // A second join without a leave may come from a new process, whose predecessor was never declared failed.
   if (kind === 'join' && !isNew) parts.links.redial(node);
   if (kind === 'join') state.replica.attach(node, network, time);
   else state.replica.detach(node, network, time);
