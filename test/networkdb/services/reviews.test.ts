@@ -74,6 +74,46 @@ test('a caller that leaves still gets the reply of a short handler that ignores 
   });
 });
 
+test('a request or a reply above the limit of its receiver fails its call soon', async () => {
+  await simulate({ seed: 1, nodes: 1 }, async (world) => {
+    await world.spawn({ name: 'n2', config: { limits: { maxStreamMessageBytes: 65_536 } } });
+    const [a, b] = (await talkers(world)).map(({ node }) =>
+      node.db.network('n')!.service('s', json()),
+    );
+    const large = 'x'.repeat(500_000);
+    a!.serve(() => large);
+    b!.serve(() => 'small');
+    const calls = [a!.call('n2', large, PATIENT), b!.call('n1', 1, PATIENT)].map(follow);
+    await world.sleep(3_000);
+    for (const outcome of calls) assert.equal(outcome(), 'ERR_CALL_LOST true');
+    assert.equal(await a!.call('n2', 1), 'small');
+  });
+});
+
+for (const wire of ['protobuf', 'memberlist'] as const) {
+  test(`a call fails soon after its server was replaced unnoticed, on the ${wire} wire`, async () => {
+    await simulate({ seed: 1, nodes: 3, config: { wire } }, async (world) => {
+      const [a, b, c] = await talkers(world);
+      const [caller, server] = [a!, b!].map(({ node }) =>
+        node.db.network('n')!.service('s', json()),
+      );
+      serveUntilAborted(server!);
+      const outcome = follow(caller!.call('n2', 1, PATIENT));
+      await world.sleep(1_000);
+      world.cut(a!.node, b!.node, 'both', 'streams');
+      b!.node.crash();
+      const node = await world.spawn({ name: 'n2', host: b!.node.host, join: [c!.node.host] });
+      const joining = node.db.joinNetwork('n');
+      await world.sleep(4_000);
+      assert.equal(outcome(), 'pending');
+      world.heal();
+      await joining;
+      await world.sleep(3_000);
+      assert.equal(outcome(), 'ERR_CALL_LOST true');
+    });
+  });
+}
+
 for (const cutMs of [16_000, 60_000]) {
   test(`a reply lost in a cut of ${cutMs} ms fails its own call soon after, and no other`, async () => {
     await withPair(async (a, b, world) => {
