@@ -2,8 +2,8 @@ import { MAX_HOSTNAME_BYTES } from '../codec/index.ts';
 import type { MemberlistConfig, MemberlistLimits, MemberlistOptions } from '../memberlist/index.ts';
 import { readMemberlistOptions } from '../memberlist/index.ts';
 import { rule, utf8Length, Validator } from '../runtime/index.ts';
-import type { Tags } from './tags/tags.ts';
-import { copyTags, TAGS } from './tags/tags.ts';
+import type { Tags } from './tags.ts';
+import { copyTags, TAGS } from './tags.ts';
 
 /** How to handle an event too large for a packet. */
 export type OversizePolicy = 'reliable' | 'bulk-only' | 'reject';

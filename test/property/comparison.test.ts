@@ -9,9 +9,9 @@ import {
   GOSSIP_TYPE,
   MAX_COMPARED_IDS,
 } from '../../src/codec/index.ts';
-import { SUM_BUCKETS } from '../../src/networkdb/peers/attachments.ts';
+import { SUM_BUCKETS } from '../../src/networkdb/replica/peers/attachments.ts';
 import { spacesOf } from '../../src/networkdb/store/spaces.ts';
-import { comparisonBytes } from '../../src/networkdb/sync/compare/client.ts';
+import { comparisonBytes } from '../../src/networkdb/replication/repair/compare/client.ts';
 import { sample, SeededRandom } from '../../src/runtime/index.ts';
 import type { FakeNode } from '../../testkit/peers/fake-membership.ts';
 import { FakeCluster, view } from '../../testkit/peers/fake-membership.ts';

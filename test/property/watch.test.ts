@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
 
-import type { NodeRecord } from '../../src/networkdb/peers/nodes.ts';
-import type { TableContext } from '../../src/networkdb/context.ts';
+import type { NodeRecord } from '../../src/networkdb/replica/peers/nodes.ts';
+import type { TableContext } from '../../src/networkdb/replica/context.ts';
 import { TableSnapshot } from '../../src/networkdb/tables/table-snapshot.ts';
-import type { ClusterChange } from '../../src/networkdb/watch/change.ts';
-import { readBytes } from '../../src/networkdb/watch/change.ts';
-import { WatchFeed } from '../../src/networkdb/watch/watch.ts';
+import type { ClusterChange } from '../../src/networkdb/replica/watch/change.ts';
+import { readBytes } from '../../src/networkdb/replica/watch/change.ts';
+import { WatchFeed } from '../../src/networkdb/replica/watch/watch.ts';
 import { SKIPPED } from '../../src/runtime/index.ts';
 import { VirtualClock } from '../../src/simulator/index.ts';
 import { idleEngine } from '../../testkit/peers/fake-membership.ts';

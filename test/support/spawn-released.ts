@@ -1,5 +1,5 @@
-import type { Inspector } from '../../src/networkdb/inspector.ts';
-import { setInspector } from '../../src/networkdb/inspector.ts';
+import type { Inspector } from '../../src/networkdb/node/inspector.ts';
+import { setInspector } from '../../src/networkdb/node/inspector.ts';
 import type { SimNode, World } from '../../src/simulator/index.ts';
 import { loadRelease } from '../../testkit/released.ts';
 

@@ -13,11 +13,11 @@ import {
   encodeCapabilities,
   TableEngine,
 } from '../../src/networkdb/index.ts';
-import { FEATURE, LOCAL_FEATURES } from '../../src/networkdb/peers/capabilities.ts';
+import { FEATURE, LOCAL_FEATURES } from '../../src/networkdb/replica/peers/capabilities.ts';
 import { spacesOf } from '../../src/networkdb/store/spaces.ts';
 import { readEntry, TableSnapshot } from '../../src/networkdb/tables/table-snapshot.ts';
-import { readBytes } from '../../src/networkdb/watch/change.ts';
-import type { Watch } from '../../src/networkdb/watch/watch.ts';
+import { readBytes } from '../../src/networkdb/replica/watch/change.ts';
+import type { Watch } from '../../src/networkdb/replica/watch/watch.ts';
 import type { Address, Clock, LogFields } from '../../src/runtime/index.ts';
 import {
   randomFraction,

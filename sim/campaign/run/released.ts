@@ -1,8 +1,8 @@
 import type * as Cron from '../../../src/cron/index.ts';
 import { cronCoordinator } from '../../../src/cron/index.ts';
 import { NetworkDB } from '../../../src/index.ts';
-import type { Inspector } from '../../../src/networkdb/inspector.ts';
-import { setInspector } from '../../../src/networkdb/inspector.ts';
+import type { Inspector } from '../../../src/networkdb/node/inspector.ts';
+import { setInspector } from '../../../src/networkdb/node/inspector.ts';
 import type { CreateDb } from '../../../src/simulator/process.ts';
 import { loadRelease } from '../../../testkit/released.ts';
 import type { Release } from '../history/events.ts';

@@ -3,7 +3,7 @@ import { decodeLinkGreeting, encodeLinkGreeting } from '../../codec/index.ts';
 import type { AcceptedStream, StandingHandlers, StandingStream } from '../../memberlist/index.ts';
 import type { GossipError, Timer } from '../../runtime/index.ts';
 import { CodecError, randomBelow } from '../../runtime/index.ts';
-import type { Uses } from '../context.ts';
+import type { Uses } from '../replica/context.ts';
 
 /*
  * The connections under one link. Either end dials when it has something to send and no connection. If both

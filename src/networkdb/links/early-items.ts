@@ -1,5 +1,5 @@
 import type { LaneId } from '../../codec/index.ts';
-import type { Uses } from '../context.ts';
+import type { Uses } from '../replica/context.ts';
 
 /*
  * Members send to a node as soon as they see it on a network, while its caller still awaits `joinNetwork()` and

@@ -1,7 +1,7 @@
 import type { LaneId, LinkGreeting, LinkRecordWriter } from '../../codec/index.ts';
 import { decodeLinkRecord } from '../../codec/index.ts';
 import type { Timer, Waiter, WaitOptions } from '../../runtime/index.ts';
-import type { Uses } from '../context.ts';
+import type { Uses } from '../replica/context.ts';
 import { Connections } from './connections.ts';
 import type { Reception } from './incoming.ts';
 import { Incoming } from './incoming.ts';

@@ -3,8 +3,8 @@ import { decodeLinkGreeting, LinkRecordWriter, parseLaneKey } from '../../codec/
 import type { StandingAcceptor } from '../../memberlist/index.ts';
 import type { Timer, Waiter, WaitOptions } from '../../runtime/index.ts';
 import { randomBelow } from '../../runtime/index.ts';
-import type { Uses } from '../context.ts';
-import { FEATURE } from '../peers/capabilities.ts';
+import type { Uses } from '../replica/context.ts';
+import { FEATURE } from '../replica/peers/capabilities.ts';
 import { FlushTimer } from './flush-timer.ts';
 import type { Item, Lane, LaneHandler, LaneSource, LinkLoss, Parcel } from './lane.ts';
 import type { LinkStats } from './link-stats.ts';

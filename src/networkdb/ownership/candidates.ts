@@ -1,9 +1,9 @@
 import type { MemberProfile } from '../../codec/index.ts';
 import { NO_PROFILE, profileOf } from '../../codec/index.ts';
-import type { Uses } from '../context.ts';
-import { FEATURE } from '../peers/capabilities.ts';
-import type { Tags } from '../tags/tags.ts';
-import { hasTags } from '../tags/tags.ts';
+import type { Uses } from '../replica/context.ts';
+import { FEATURE } from '../replica/peers/capabilities.ts';
+import type { Tags } from '../tags.ts';
+import { hasTags } from '../tags.ts';
 
 type Context = Uses<'attachments' | 'nodes'>;
 

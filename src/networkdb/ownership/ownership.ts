@@ -1,9 +1,9 @@
 import type { Timer } from '../../runtime/index.ts';
 import { checkWait } from '../../runtime/index.ts';
 import { ANY, checkArgument, checkOptions, integer, TEXT } from '../arguments.ts';
-import type { Uses } from '../context.ts';
-import { copyTags, TAGS } from '../tags/tags.ts';
-import { Watch } from '../watch/watch.ts';
+import type { Uses } from '../replica/context.ts';
+import { copyTags, TAGS } from '../tags.ts';
+import { Watch } from '../replica/watch/watch.ts';
 import type { OwnerOptions } from './candidates.ts';
 import { candidates } from './candidates.ts';
 import { membersFor } from './members-for.ts';

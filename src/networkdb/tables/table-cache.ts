@@ -1,7 +1,7 @@
 import type { StoredEntry } from '../store/entry.ts';
-import type { TableCodec } from '../values/codecs.ts';
-import type { ValueReader } from '../watch/change.ts';
-import { ABSENT } from '../watch/change.ts';
+import type { TableCodec } from '../replica/values/codecs.ts';
+import type { ValueReader } from '../replica/watch/change.ts';
+import { ABSENT } from '../replica/watch/change.ts';
 
 /*
  * Entries are immutable and every write makes a new one. So a decoded value is kept beside its entry, needs no

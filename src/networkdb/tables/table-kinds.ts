@@ -1,5 +1,5 @@
 import { StateError } from '../../runtime/index.ts';
-import type { Uses } from '../context.ts';
+import type { Uses } from '../replica/context.ts';
 import { isExpiring, isLasting, spacesOf } from '../store/spaces.ts';
 
 /*

@@ -2,8 +2,8 @@ import type { StoredEntry } from '../store/entry.ts';
 import type { RadixRange } from '../store/radix.ts';
 import type { EntryStore, FrozenTable } from '../store/store.ts';
 import { checkOptions, FLAG, integer, TEXT } from '../arguments.ts';
-import type { ValueReader } from '../watch/change.ts';
-import { ABSENT } from '../watch/change.ts';
+import type { ValueReader } from '../replica/watch/change.ts';
+import { ABSENT } from '../replica/watch/change.ts';
 
 /** An entry with its value. */
 export interface TableEntry<T> {

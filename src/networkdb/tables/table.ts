@@ -9,7 +9,7 @@ import {
   FUNCTION,
   integer,
 } from '../arguments.ts';
-import type { Uses } from '../context.ts';
+import type { Uses } from '../replica/context.ts';
 import { MAX_DEADLINE, withDeadline } from '../store/deadlines.ts';
 import type { EntryAddress, StoredEntry } from '../store/entry.ts';
 import { isVisible } from '../store/entry.ts';
@@ -18,13 +18,17 @@ import { RadixTree } from '../store/radix.ts';
 import type { TableLifetime } from '../store/spaces.ts';
 import { spaceOf } from '../store/spaces.ts';
 import type { EntryStore } from '../store/store.ts';
-import type { TableCodec } from '../values/codecs.ts';
-import { encodeValue } from '../values/codecs.ts';
-import type { Change, Unreadable, ValueReader } from '../watch/change.ts';
-import { ABSENT, readWith } from '../watch/change.ts';
-import type { AnyWatchOptions, BatchWatchOptions, WatchOptions } from '../watch/watch-options.ts';
-import type { Watch } from '../watch/watch.ts';
-import type { Writer, WritersPolicy } from '../local-writes/writer.ts';
+import type { TableCodec } from '../replica/values/codecs.ts';
+import { encodeValue } from '../replica/values/codecs.ts';
+import type { Change, Unreadable, ValueReader } from '../replica/watch/change.ts';
+import { ABSENT, readWith } from '../replica/watch/change.ts';
+import type {
+  AnyWatchOptions,
+  BatchWatchOptions,
+  WatchOptions,
+} from '../replica/watch/watch-options.ts';
+import type { Watch } from '../replica/watch/watch.ts';
+import type { Writer, WritersPolicy } from '../replication/local-writes/writer.ts';
 import { cached } from './table-cache.ts';
 import type { KeyRange, TableEntry } from './table-snapshot.ts';
 import { checkRange, readEntries, readEntry, TableSnapshot } from './table-snapshot.ts';

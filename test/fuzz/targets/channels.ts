@@ -24,8 +24,8 @@ import {
   RecordSealer,
   writeBatchHead,
 } from '../../../src/codec/index.ts';
-import { decodeError, encodeError } from '../../../src/networkdb/services/call-errors.ts';
-import { decodeValue } from '../../../src/networkdb/values/codecs.ts';
+import { decodeError, encodeError } from '../../../src/networkdb/messages/services/call-errors.ts';
+import { decodeValue } from '../../../src/networkdb/replica/values/codecs.ts';
 import { messages } from '../../../src/socket.io/message.ts';
 import { joined, utf8 } from '../samples.ts';
 import type { FuzzTarget } from '../target.ts';

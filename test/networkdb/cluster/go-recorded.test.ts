@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { TableSnapshot } from '../../../src/networkdb/index.ts';
-import { readBytes } from '../../../src/networkdb/watch/change.ts';
+import { readBytes } from '../../../src/networkdb/replica/watch/change.ts';
 import { compareVersions } from '../../../src/networkdb/store/entry.ts';
 import { decode, encode } from '../../../testkit/peers/fake-membership.ts';
 import type { FakeNode } from '../../../testkit/peers/fake-membership.ts';

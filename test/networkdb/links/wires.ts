@@ -5,8 +5,8 @@ import type {
   StandingHandlers,
   StandingStream,
 } from '../../../src/memberlist/index.ts';
-import type { TableContext } from '../../../src/networkdb/context.ts';
-import { Lifecycle } from '../../../src/networkdb/lifecycle.ts';
+import type { TableContext } from '../../../src/networkdb/replica/context.ts';
+import { Lifecycle } from '../../../src/networkdb/replica/lifecycle.ts';
 import { Links } from '../../../src/networkdb/links/links.ts';
 import {
   Counters,

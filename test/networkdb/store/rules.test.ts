@@ -11,7 +11,7 @@ import {
   GO_PACKETS,
   PACKETS_PER_WINDOW,
   TablePacing,
-} from '../../../src/networkdb/peers/pacing.ts';
+} from '../../../src/networkdb/replica/peers/pacing.ts';
 import {
   LamportClock,
   MAX_ACCEPTED_TIME,

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { keepBytes } from '../../../src/codec/index.ts';
 import type { EntryVersion, OwnerGroup, StoredEntry } from '../../../src/networkdb/store/entry.ts';
 import { EntryStore } from '../../../src/networkdb/store/store.ts';
-import { readBytes } from '../../../src/networkdb/watch/change.ts';
+import { readBytes } from '../../../src/networkdb/replica/watch/change.ts';
 import { TableSnapshot } from '../../../src/networkdb/tables/table-snapshot.ts';
 import { encode } from '../../../testkit/peers/fake-membership.ts';
 

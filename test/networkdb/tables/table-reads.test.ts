@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import type { KeyRange } from '../../../src/networkdb/index.ts';
 import { Network, utf8 } from '../../../src/networkdb/index.ts';
 import { encode } from '../../../testkit/peers/fake-membership.ts';
-import { pair } from '../watch/pair.ts';
+import { pair } from '../replica/watch/pair.ts';
 
 /*
  * Table reads (order, ranges, sizes and snapshots) and entry ownership.

@@ -1,0 +1,160 @@
+import type { MessageBatch, MessageReader } from '../../../codec/index.ts';
+import type { Clock, Timer } from '../../../runtime/index.ts';
+import { Feed, Fifo, SKIPPED, StateError } from '../../../runtime/index.ts';
+import { ITEM_COST_BYTES } from '../../links/lane.ts';
+
+/*
+ * Senders pause once a megabyte is queued for a reader. If the reader then takes nothing for 10 s, its
+ * watch fails, so that it cannot block them any longer.
+ */
+
+/** One message of a channel. */
+export interface ChannelMessage<T> {
+  /** Name of the member that sent it. */
+  readonly from: string;
+  /** The decoded message. */
+  readonly message: T;
+}
+
+/** Decodes a message for the reader. Must not throw. */
+export type MessageDecoder<T> = (bytes: Uint8Array, from: string) => T | typeof SKIPPED;
+
+/** A batch that has arrived, shared by the feeds that got it. */
+export interface Arrival {
+  readonly from: string;
+  readonly batch: MessageBatch;
+  /** The feeds that got it. */
+  readerCount: number;
+  /** For each message of a `send()`: the feeds that could not decode it, or ended before it. Made on demand. */
+  missCounts?: Uint32Array;
+}
+
+/** What a feed tells the channel's other parts. */
+export interface FeedEvents {
+  /** The queue is no longer full. */
+  resume(): void;
+  /** Messages of this member were discarded or undecodable, and it should hear of that. */
+  unread(from: string): void;
+}
+
+/** Queues a channel's messages for one reader. */
+export class ChannelFeed<T> extends Feed<T> {
+  bufferedCount = 0;
+  /** Whether it gets what this node publishes. */
+  isLocal = false;
+  /** Null for all topics. */
+  topics: Set<string> | null = null;
+  readonly #clock: Clock;
+  readonly #decode: MessageDecoder<T>;
+  readonly #events: FeedEvents;
+  readonly #queue = new Fifo<Arrival>();
+  /** Reads the first batch of the queue. */
+  #reader: MessageReader | null = null;
+  #leftCount = 0;
+  #queuedBytes = 0;
+  /** Set while the queue is full. */
+  #stallTimer: Timer | null = null;
+  #hasRead = false;
+  #hasOverflowed = false;
+
+  constructor(clock: Clock, decode: MessageDecoder<T>, events: FeedEvents) {
+    super();
+    this.#clock = clock;
+    this.#decode = decode;
+    this.#events = events;
+  }
+
+  /** Whether senders must pause. */
+  get isFull(): boolean {
+    return this.#queuedBytes >= FULL_BYTES;
+  }
+
+  get queuedBytes(): number {
+    return this.#queuedBytes;
+  }
+
+  push(arrival: Arrival): void {
+    const { count, sizeBytes } = arrival.batch.messages;
+    if (count === 0) return;
+    this.#queue.push(arrival);
+    this.#queuedBytes += sizeBytes + ITEM_COST_BYTES;
+    this.bufferedCount += count;
+    this.onReadable();
+    if (this.isFull && !this.isEnded) this.#stallTimer ??= this.#failIfUnread();
+  }
+
+  take(): T | typeof SKIPPED | null {
+    this.#hasRead = true;
+    const arrival = this.#queue.peek();
+    if (arrival === undefined) return null;
+    const { messages } = arrival.batch;
+    if (this.#reader === null) {
+      this.#reader = messages.open();
+      this.#leftCount = messages.count;
+    }
+    const message = this.#reader.next() as Uint8Array;
+    const at = messages.count - this.#leftCount;
+    this.bufferedCount -= 1;
+    this.#leftCount -= 1;
+    if (this.#leftCount === 0) {
+      this.#reader = null;
+      this.#queue.take();
+      this.#release(messages.sizeBytes + ITEM_COST_BYTES);
+    }
+    const decoded = this.#decode(message, arrival.from);
+    if (decoded === SKIPPED && miss(arrival, at, at + 1)) this.#events.unread(arrival.from);
+    return decoded;
+  }
+
+  override end(): void {
+    this.#stallTimer?.cancel();
+    super.end();
+  }
+
+  clear(): void {
+    const senders = new Set<string>();
+    for (let arrival = this.#queue.take(); arrival !== undefined; arrival = this.#queue.take()) {
+      const { count } = arrival.batch.messages;
+      const isUnread = miss(arrival, this.#reader === null ? 0 : count - this.#leftCount, count);
+      if (isUnread || this.#hasOverflowed) senders.add(arrival.from);
+      this.#reader = null;
+    }
+    this.bufferedCount = 0;
+    this.#release(this.#queuedBytes);
+    for (const from of senders) this.#events.unread(from);
+  }
+
+  /** Fails the watch, because its reader is too far behind. */
+  overflow(text: string): void {
+    this.#hasOverflowed = true;
+    this.onFailure(new StateError('ERR_WATCH_OVERFLOW', text, { waiting: this.bufferedCount }));
+  }
+
+  #release(bytes: number): void {
+    this.#queuedBytes -= bytes;
+    if (this.isFull || this.#stallTimer === null) return;
+    this.#stallTimer.cancel();
+    this.#stallTimer = null;
+    this.#events.resume();
+  }
+
+  #failIfUnread(): Timer {
+    this.#hasRead = false;
+    return this.#clock.schedule(STALL_TIMEOUT_MS, () => {
+      if (this.#hasRead) this.#stallTimer = this.#failIfUnread();
+      else this.overflow('a channel watch was not read for 10 s while a megabyte was queued');
+    });
+  }
+}
+
+/** Notes that one feed does not read a range of a batch. @returns whether no feed reads some message of a `send()` */
+function miss(arrival: Arrival, start: number, end: number): boolean {
+  const { batch, readerCount } = arrival;
+  if (!batch.isDirect) return false;
+  const counts = (arrival.missCounts ??= new Uint32Array(batch.messages.count));
+  for (let at = start; at < end; at += 1) counts[at] = (counts[at] ?? 0) + 1;
+  return counts.subarray(start, end).includes(readerCount);
+}
+
+const FULL_BYTES = 1_048_576;
+const STALL_TIMEOUT_MS = 10_000;

@@ -1,0 +1,195 @@
+import type { LaneId } from '../../../codec/index.ts';
+import { LANE, laneId } from '../../../codec/index.ts';
+import type { WaitOptions } from '../../../runtime/index.ts';
+import { checkWait, SKIPPED, StateError } from '../../../runtime/index.ts';
+import { ANY, checkArgument, checkOptions, CODEC, either, FLAG, TEXT } from '../../arguments.ts';
+import type { Uses } from '../../replica/context.ts';
+import { checkName } from '../../store/names.ts';
+import type { TableCodec } from '../../replica/values/codecs.ts';
+import { decodeValue, encodeMessage } from '../../replica/values/codecs.ts';
+import type { ChannelMessage } from './channel-feed.ts';
+import { ChannelWatch, TOPICS } from './channel-watch.ts';
+import type { Channels } from './channels.ts';
+import type { Destination } from './senders.ts';
+import { allTopicsKey, channelKey, topicKey } from './watch-keys.ts';
+
+type Context = Uses<'attachments' | 'clock' | 'counters' | 'life' | 'logger'>;
+
+/** What a channel handle uses of its node. */
+interface ChannelParts {
+  readonly state: Context;
+  readonly channels: Channels;
+}
+
+/** How a channel handle sends. */
+export interface ChannelOptions {
+  /**
+   * Who is sent what this handle publishes: all members of the network, or only those that watch the channel.
+   * With `'watchers'`, a new watch is sure to get messages only once it is `ready`.
+   *
+   * @defaultValue 'all'
+   */
+  readonly route?: 'all' | 'watchers' | undefined;
+}
+
+/** How to read a channel. */
+export interface ChannelWatchOptions {
+  /** Ends the watch; a waiting `next` rejects with its reason. */
+  readonly signal?: AbortSignal | undefined;
+  /**
+   * Whether to read what this node publishes too.
+   *
+   * @defaultValue false
+   */
+  readonly local?: boolean | undefined;
+  /**
+   * Of the messages that were published with topics, reads only those with one of these. The list may be empty,
+   * and changes with `addTopic` and `deleteTopic`.
+   *
+   * @defaultValue all topics
+   */
+  readonly topics?: readonly string[] | undefined;
+}
+
+/** How to publish one message. */
+export interface PublishOptions extends WaitOptions {
+  /**
+   * Limits the message to watches of one of these topics, and watches that name none. Members of release 0.2
+   * know no topics, and read everything.
+   *
+   * @defaultValue none: every watch reads it
+   */
+  readonly topics?: readonly string[] | undefined;
+}
+
+/**
+ * Sends messages to the current members of a network, which read them with `watch`. Messages are not stored.
+ *
+ * Each watch reads each message once, in the order in which its sender used this channel. If messages are lost,
+ * for instance to a member that is unreachable for 10 s, both sender and receiver emit `messagesLost`.
+ */
+export class Channel<T> {
+  /** The name that it was opened with. */
+  readonly name: string;
+  readonly #parts: ChannelParts;
+  readonly #codec: TableCodec<T>;
+  readonly #lane: LaneId;
+  readonly #toAll: Destination;
+
+  /** @throws StateError `ERR_NAME_INVALID`, `ERR_ARGUMENT_INVALID` */
+  constructor(
+    parts: ChannelParts,
+    network: string,
+    name: string,
+    codec: TableCodec<T>,
+    options: ChannelOptions = {},
+  ) {
+    checkName('channel', name);
+    checkArgument('channel', 'codec', codec, CODEC);
+    checkOptions('channel', options, { route: either('all', 'watchers') });
+    this.name = name;
+    this.#parts = parts;
+    this.#codec = codec;
+    this.#lane = laneId(LANE.channel, network, name);
+    this.#toAll = { to: null, isForWatchers: options.route === 'watchers', topics: [] };
+  }
+
+  /**
+   * Sends a message to the other members of the network, and to this node's watches with `local`.
+   *
+   * @param options - `signal` and `timeoutMs` limit the wait for queue space; the message is sent even if they end it
+   * @returns immediately if all members keep up, otherwise when the slowest has queue space again. Do not
+   * modify the encoded bytes afterwards
+   * @throws StateError `ERR_CHANNEL_UNSUPPORTED`: `fields.members` do not support channels; all others receive it
+   * @throws StateError `ERR_SESSION_LOST`: `fields.members` may have missed the message; all others receive it
+   * @throws StateError `ERR_CHANNEL_LIMIT`, `ERR_MESSAGE_TOO_LARGE`, `ERR_TABLE_CODEC`, `ERR_NETWORK_NOT_JOINED`,
+   * `ERR_LEFT`, `ERR_CLOSED`; nothing was sent
+   */
+  publish(message: T, options: PublishOptions = {}): Promise<void> {
+    return this.#send(null, message, options);
+  }
+
+  /**
+   * Sends a message to all watches of one member, which may be this node, in order with published messages. If
+   * none reads it, or none can decode it, this node emits `messagesLost`.
+   *
+   * @throws StateError `ERR_MEMBER_UNKNOWN`, and the errors of {@link Channel.publish}
+   */
+  async send(member: string, message: T, wait: WaitOptions = {}): Promise<void> {
+    checkArgument('send', 'member', member, TEXT);
+    return this.#send(member, message, wait);
+  }
+
+  /**
+   * Yields future messages. A channel's first watch right after `joinNetwork()` also gets those that arrived
+   * during the join. Messages that the codec cannot decode are skipped and counted as `channels.unreadable`.
+   * Without a codec, messages share buffers of up to 64 KiB, so copy any that you keep.
+   *
+   * A slow reader makes the senders of this channel wait. The watch fails if it is not read for 10 s while a
+   * megabyte is queued.
+   *
+   * @throws StateError `ERR_ARGUMENT_INVALID`, `ERR_NETWORK_NOT_JOINED`, `ERR_CLOSED`; from the loop `ERR_WATCH_OVERFLOW`
+   */
+  watch(options: ChannelWatchOptions = {}): ChannelWatch<T> {
+    checkWait(options);
+    checkOptions('channel', options, { signal: ANY, local: FLAG, topics: TOPICS });
+    this.#assertJoined();
+    const { state, channels } = this.#parts;
+    const lane = this.#lane;
+    const list = channels.lists.of(lane.network).own;
+    const topics = options.topics === undefined ? null : new Set(options.topics);
+    const count = (change: 1 | -1): void => {
+      list.count(channelKey(lane.name), change);
+      if (topics === null) list.count(allTopicsKey(lane.name), change);
+      for (const topic of topics ?? []) list.count(topicKey(lane.name, topic), change);
+    };
+    const onEnd = (): void => {
+      count(-1);
+      topics?.clear();
+    };
+    // What this node has sent so far precedes the watch.
+    channels.senders.close(lane);
+    count(1);
+    const filter = { isLocal: options.local === true, topics };
+    const feed = channels.readers.subscribe(lane, this.#decode, filter, onEnd);
+    return new ChannelWatch({ feed, lane, list, clock: state.clock }, options.signal);
+  }
+
+  readonly #decode = (bytes: Uint8Array, from: string): ChannelMessage<T> | typeof SKIPPED => {
+    try {
+      return { from, message: decodeValue(this.#codec, bytes) };
+    } catch (error) {
+      const { counters, logger } = this.#parts.state;
+      const fields = { network: this.#lane.network, channel: this.name, from, error };
+      counters.add('channels.unreadable');
+      logger.warn(fields, 'channels: a message could not be read');
+      return SKIPPED;
+    }
+  };
+
+  async #send(to: string | null, message: T, options: PublishOptions): Promise<void> {
+    checkWait(options);
+    const destination = this.#destination(to, options);
+    options.signal?.throwIfAborted();
+    this.#assertJoined();
+    const { senders } = this.#parts.channels;
+    const sent = senders.send(this.#lane, destination, encodeMessage(this.#codec, message));
+    if (sent.crowded.length > 0) await senders.untilRoom(this.#lane, sent, options);
+    const members = sent.route.without;
+    if (members.length === 0) return;
+    const text = `these members do not support channels: ${members.join(', ')}; all others get the message`;
+    throw new StateError('ERR_CHANNEL_UNSUPPORTED', text, { members });
+  }
+
+  #destination(to: string | null, { topics }: PublishOptions): Destination {
+    if (to !== null) return { to, isForWatchers: false, topics: [] };
+    if (topics === undefined) return this.#toAll;
+    checkArgument('publish', 'topics', topics, TOPICS);
+    return { to, isForWatchers: this.#toAll.isForWatchers, topics: [...topics] };
+  }
+
+  #assertJoined(): void {
+    this.#parts.state.life.assertWritable();
+    this.#parts.state.attachments.requireJoined(this.#lane.network);
+  }
+}

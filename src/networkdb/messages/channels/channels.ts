@@ -1,0 +1,123 @@
+import type { LaneId } from '../../../codec/index.ts';
+import { decodeMessageBatch, LANE, laneId, slabCopy } from '../../../codec/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import type { Links } from '../../links/links.ts';
+import type { MessagesLost } from './losses.ts';
+import { Losses } from './losses.ts';
+import { OlderMembers } from './older/older-members.ts';
+import { Readers } from './readers.ts';
+import { Senders } from './senders.ts';
+import { LIST_LANE_NAME } from './watch-keys.ts';
+import { WatchLists } from './watch-lists.ts';
+
+/*
+ * Channels deliver messages to the current members, without storing them. Each channel is a lane:
+ *
+ *   publish ─▶ senders ─▶ one batch for all ══ link to each receiver ══▶ readers ─▶ feeds ─▶ watches
+ *                 ▲                                                                   │
+ *                 └────────────── lists of watches, for route 'watchers' ─────────────┘
+ */
+
+type Context = Uses<
+  | 'attachments'
+  | 'clock'
+  | 'counters'
+  | 'life'
+  | 'localName'
+  | 'membership'
+  | 'nodes'
+  | 'random'
+  | 'waiters'
+>;
+
+/** Connects the parts of a node's channels to each other, to its links and to the membership. */
+export class Channels {
+  readonly senders: Senders;
+  readonly readers: Readers;
+  readonly lists: WatchLists;
+  readonly older: OlderMembers;
+  readonly #links: Links;
+  readonly #losses: Losses;
+
+  constructor(state: Context, links: Links, emit: (loss: MessagesLost) => void) {
+    const losses = new Losses(state, links, emit);
+    const readers = new Readers(state, losses);
+    const lists = new WatchLists(state, links, losses);
+    const older = new OlderMembers(state, {
+      received: (from, { network, channel }, messages, pause) => {
+        const lane = laneId(LANE.channel, network, channel);
+        readers.deliver(from, lane, { isDirect: false, topics: [], messages }, pause);
+      },
+      missed: (from) => losses.missed(from),
+      lost: (to, reason) => losses.notDelivered(to, reason),
+    });
+    this.#links = links;
+    this.#losses = losses;
+    this.readers = readers;
+    this.lists = lists;
+    this.older = older;
+    this.senders = new Senders(state, { links, older, readers, lists, losses });
+    links.handle(LANE.channel, {
+      receive: (from, lane, item) => this.#receive(from, lane, item),
+      refused: (from) => {
+        losses.notRead(from);
+        losses.missed(from);
+      },
+      // One event stands for all channels that lost messages at once.
+      lost: (member, _lane, reason, isFirst) => {
+        if (isFirst) losses.notDelivered(member, reason);
+      },
+    });
+    links.handle(LANE.notices, {
+      receive: (from, lane, item) => {
+        if (lane.name === LIST_LANE_NAME) lists.receive(from, lane.network, item);
+        else losses.noticeArrived(from, lane);
+      },
+      lost: (member, lane) => {
+        if (lane.name === LIST_LANE_NAME) lists.lost(member, lane.network);
+        else losses.noticeLost(member, lane);
+      },
+    });
+  }
+
+  /**
+   * Acknowledges what has arrived, then waits up to a second until all that was sent is acknowledged or lost.
+   * What a slow reader has not taken by then is given up, while this node can still tell it so. The same goes for
+   * what was kept for a watch that has not begun.
+   */
+  async drained(): Promise<void> {
+    this.senders.closeAll();
+    this.readers.early.end();
+    const wait = { timeoutMs: DRAIN_MS };
+    await Promise.all([this.#links.drained(wait), this.older.drained(wait)]);
+    if (this.#links.dropUnsent(LANE.channel)) await this.#links.drained({ timeoutMs: NOTICE_MS });
+  }
+
+  memberGone(member: string, hasLeft: boolean): void {
+    this.older.memberGone(member, hasLeft);
+    this.lists.memberGone(member);
+    this.#losses.memberGone();
+  }
+
+  memberBack(member: string, isRestart: boolean): void {
+    this.older.memberBack(member);
+    this.lists.memberBack(member);
+    this.#losses.memberBack(member, isRestart);
+  }
+
+  /** Ends every feed, and the streams of older members. */
+  stop(): void {
+    this.older.stop();
+    this.readers.stop();
+  }
+
+  #receive(from: string, lane: LaneId, item: Uint8Array): void {
+    // A view that waits would keep its whole record alive, which the reader's limit does not count.
+    const mustCopy = !this.readers.keepUp(lane) && 4 * item.length < item.buffer.byteLength;
+    const own = mustCopy ? slabCopy(item, 0, item.length) : item;
+    this.readers.deliver(from, lane, decodeMessageBatch(own), () => this.#links.hold(from, lane));
+  }
+}
+
+const DRAIN_MS = 1_000;
+const NOTICE_MS = 250;

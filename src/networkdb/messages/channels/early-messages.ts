@@ -1,0 +1,51 @@
+import type { LaneId } from '../../../codec/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import type { KeptItems } from '../../links/early-items.ts';
+import { EarlyItems } from '../../links/early-items.ts';
+import { ITEM_COST_BYTES } from '../../links/lane.ts';
+import type { Arrival } from './channel-feed.ts';
+import type { Losses } from './losses.ts';
+
+/** Keeps what arrives during a join for the first watch of each channel, and reports what no watch gets. */
+export class EarlyMessages extends EarlyItems<Arrival> {
+  readonly #state: Uses<'life'>;
+  readonly #losses: Losses;
+  /** By join: the members whose published messages did not fit. */
+  readonly #dropped = new WeakMap<KeptItems<Arrival>, Set<string>>();
+
+  constructor(state: Uses<'life'>, losses: Losses) {
+    super(state, ({ from, batch }) => {
+      if (batch.isDirect) losses.notRead(from);
+    });
+    this.#state = state;
+    this.#losses = losses;
+  }
+
+  /** Offers a batch of a channel that has no watch. @returns whether it was kept */
+  keep(lane: LaneId, arrival: Arrival): boolean {
+    const kept = this.of(lane.network);
+    if (kept === undefined) return false;
+    const { isDirect, messages } = arrival.batch;
+    // After the join, published messages are kept only so that earlier ones are not followed by a gap.
+    if (kept.isSynced && !isDirect && !kept.has(lane)) return false;
+    if (kept.isFull) {
+      const dropped = this.#dropped.get(kept) ?? new Set();
+      if (!isDirect) this.#dropped.set(kept, dropped.add(arrival.from));
+      return false;
+    }
+    kept.add(lane, arrival, messages.sizeBytes + ITEM_COST_BYTES);
+    return true;
+  }
+
+  /** Hands over what was kept for a channel, and reports what did not fit. */
+  take(lane: LaneId): readonly Arrival[] {
+    const kept = this.of(lane.network);
+    if (kept === undefined) return [];
+    for (const from of this.#dropped.get(kept) ?? []) {
+      this.#losses.notRead(from);
+      this.#state.life.after(0, () => this.#losses.missed(from));
+    }
+    this.#dropped.delete(kept);
+    return kept.take(lane);
+  }
+}

@@ -1,0 +1,132 @@
+import type { LaneId } from '../../../codec/index.ts';
+import { LANE, laneId } from '../../../codec/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import type { Parcel } from '../../links/lane.ts';
+import type { Links } from '../../links/links.ts';
+
+/*
+ * Makes sure that both sides hear of a loss. The side that notices it emits the event and owes the other a
+ * notice: an empty item on a lane of its own, which is sent again until it arrives or the member's process ends.
+ */
+
+type Context = Uses<'life' | 'localName' | 'nodes'>;
+
+/** Messages from one member to another were lost, on any of their channels. */
+export interface MessagesLost {
+  /** The member that sent them. */
+  readonly from: string;
+  /** The member that they were meant for. */
+  readonly to: string;
+  /**
+   * On the sender: `silent` (no acknowledgement for 10 s), `gone` (the receiver failed, left or restarted), `full`
+   * (64 MiB were queued for it), `closed` (this node closed first) or `unread` (they arrived, but no watch read
+   * or could decode them). On the receiver: `missed`.
+   */
+  readonly reason: 'silent' | 'gone' | 'full' | 'closed' | 'unread' | 'missed';
+}
+
+/** Reports lost messages on this node and to the other member. */
+export class Losses {
+  readonly #state: Context;
+  readonly #emit: (loss: MessagesLost) => void;
+  readonly #missed: Notices;
+  readonly #unread: Notices;
+  /** Failed members for which something was published. Most never return, so nobody is told before they do. */
+  readonly #absent = new Set<string>();
+
+  constructor(state: Context, links: Links, emit: (loss: MessagesLost) => void) {
+    this.#state = state;
+    this.#emit = emit;
+    this.#missed = new Notices(state, links, MISSED);
+    this.#unread = new Notices(state, links, UNREAD);
+  }
+
+  /** Messages of this node may not have reached a member. */
+  notDelivered(to: string, reason: MessagesLost['reason']): void {
+    this.#missed.owe(to);
+    this.#emit({ from: this.#state.localName, to, reason });
+  }
+
+  /** A message was published without these members, because they count as failed. */
+  leftOut(members: readonly string[]): void {
+    for (const member of members) if (this.#state.nodes.isFailed(member)) this.#absent.add(member);
+  }
+
+  /** A member's messages arrived, and nobody read them. */
+  notRead(from: string): void {
+    const { life, localName } = this.#state;
+    if (from !== localName) this.#unread.owe(from);
+    else life.after(0, () => this.#emit({ from, to: from, reason: 'unread' }));
+  }
+
+  /** This node's watches lack messages of a member. */
+  missed(from: string): void {
+    this.#emit({ from, to: this.#state.localName, reason: 'missed' });
+  }
+
+  noticeArrived(member: string, { key }: LaneId): void {
+    if (key === MISSED.key) this.missed(member);
+    if (key === UNREAD.key)
+      this.#emit({ from: this.#state.localName, to: member, reason: 'unread' });
+  }
+
+  noticeLost(member: string, { key }: LaneId): void {
+    if (key === MISSED.key) this.#missed.owe(member);
+    if (key === UNREAD.key) this.#unread.owe(member);
+  }
+
+  /** Forgets the members that can no longer return. */
+  memberGone(): void {
+    const { nodes } = this.#state;
+    for (const member of this.#absent) if (!nodes.isFailed(member)) this.#absent.delete(member);
+    this.#missed.prune();
+    this.#unread.prune();
+  }
+
+  memberBack(member: string, isRestart: boolean): void {
+    if (this.#absent.delete(member) && !isRestart) this.notDelivered(member, 'gone');
+    this.#missed.memberBack(member, isRestart);
+    this.#unread.memberBack(member, isRestart);
+  }
+}
+
+/** The notices of one kind that this node owes. */
+class Notices {
+  readonly #state: Context;
+  readonly #links: Links;
+  readonly #lane: LaneId;
+  /** By member: its latest notice, or null if that waits for the member's return. */
+  readonly #latest = new Map<string, Parcel | null>();
+
+  constructor(state: Context, links: Links, lane: LaneId) {
+    this.#state = state;
+    this.#links = links;
+    this.#lane = lane;
+  }
+
+  owe(member: string): void {
+    const { life, nodes } = this.#state;
+    const latest = this.#latest.get(member);
+    if (life.isClosed || (latest && !latest.isSent && !latest.isLost)) return;
+    if (nodes.isFailed(member)) this.#latest.set(member, null);
+    else if (nodes.isActive(member) && this.#links.supports(member)) {
+      this.#latest.set(member, this.#links.send(member, this.#lane, []));
+    } else if (this.#links.isOpen(member)) this.#links.send(member, this.#lane, []);
+  }
+
+  memberBack(member: string, isRestart: boolean): void {
+    if (this.#latest.get(member) !== null) return;
+    this.#latest.delete(member);
+    if (!isRestart) this.owe(member);
+  }
+
+  prune(): void {
+    const { nodes } = this.#state;
+    for (const member of this.#latest.keys()) {
+      if (!nodes.isActive(member) && !nodes.isFailed(member)) this.#latest.delete(member);
+    }
+  }
+}
+
+const MISSED = laneId(LANE.notices, '', 'missed');
+const UNREAD = laneId(LANE.notices, '', 'unread');

@@ -1,0 +1,114 @@
+import type { LaneId, WatchListChanges } from '../../../codec/index.ts';
+import { encodeWatchListMessage } from '../../../codec/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import type { Links } from '../../links/links.ts';
+import { listLane } from './watch-keys.ts';
+
+/*
+ * This node's copies of what the other members watch in one network. It subscribes to a member's list when it
+ * first routes by it. Invariant: a member is left out only on the word of a whole list from its current
+ * attachment. In every other state it gets everything.
+ */
+
+type Context = Uses<'attachments'>;
+
+interface Copy {
+  /** `unknown`: not subscribed. `oversized`: the list passed the limit. */
+  state: 'unknown' | 'asked' | 'arriving' | 'whole' | 'oversized';
+  /** Time of the attachment that the subscription was made under. A restarted member has another. */
+  attachedAt: number | undefined;
+  readonly keys: Set<string>;
+  costBytes: number;
+  /** Whether a message has passed the member by. */
+  wasLeftOut: boolean;
+}
+
+/** Knows which members of a network watch what. */
+export class MemberWatches {
+  /** Changes whenever an answer of `watches` may have. */
+  version = 0;
+  readonly #state: Context;
+  readonly #links: Links;
+  readonly #lane: LaneId;
+  readonly #copies = new Map<string, Copy>();
+
+  constructor(state: Context, links: Links, network: string) {
+    this.#state = state;
+    this.#links = links;
+    this.#lane = listLane(network);
+  }
+
+  get isUnused(): boolean {
+    return this.#copies.size === 0;
+  }
+
+  /** Whether a member lists one of the keys, or null if its list is not known. On false it counts as left out. */
+  watches(member: string, keys: readonly string[]): boolean | null {
+    const attachedAt = this.#state.attachments.peer(member, this.#lane.network)?.time;
+    let copy = this.#copies.get(member);
+    if (copy === undefined) {
+      copy = { state: 'unknown', attachedAt, keys: new Set(), costBytes: 0, wasLeftOut: false };
+      this.#copies.set(member, copy);
+    }
+    if (copy.state === 'unknown' || copy.attachedAt !== attachedAt) {
+      copy.attachedAt = attachedAt;
+      this.#empty(copy, 'asked');
+      this.#links.send(member, this.#lane, [encodeWatchListMessage({ kind: 'subscribe' })]);
+    }
+    if (copy.state !== 'whole') return null;
+    for (const key of keys) if (copy.keys.has(key)) return true;
+    copy.wasLeftOut = true;
+    return false;
+  }
+
+  /** Applies and confirms a member's changes. @returns whether it missed messages because they came late */
+  apply(member: string, changes: WatchListChanges): boolean {
+    const { version } = changes;
+    if (version > 0) {
+      this.#links.send(member, this.#lane, [encodeWatchListMessage({ kind: 'applied', version })]);
+    }
+    const copy = this.#copies.get(member);
+    if (copy === undefined) return false;
+    this.version += 1;
+    if (changes.startsList && copy.state !== 'unknown') this.#empty(copy, 'arriving');
+    if (copy.state === 'arriving' || copy.state === 'whole') this.#change(copy, changes);
+    const hasMissed = changes.isLate && copy.wasLeftOut;
+    if (hasMissed) copy.wasLeftOut = false;
+    return hasMissed;
+  }
+
+  /** Stops trusting a member's list. The next message subscribes again. @returns whether it had a copy */
+  distrust(member: string): boolean {
+    const copy = this.#copies.get(member);
+    if (copy !== undefined) this.#empty(copy, 'unknown');
+    return copy !== undefined;
+  }
+
+  /** Drops the copies of the members that pass a test. */
+  forget(isOver: (member: string) => boolean): void {
+    for (const member of this.#copies.keys()) if (isOver(member)) this.#copies.delete(member);
+    this.version += 1;
+  }
+
+  #change(copy: Copy, { keys, endsList }: WatchListChanges): void {
+    for (const [key, isListed] of keys) {
+      if (isListed === copy.keys.has(key)) continue;
+      if (isListed) copy.keys.add(key);
+      else copy.keys.delete(key);
+      copy.costBytes += (isListed ? 1 : -1) * (key.length + KEY_COST_BYTES);
+    }
+    if (copy.costBytes > MAX_LIST_BYTES) this.#empty(copy, 'oversized');
+    else if (endsList) copy.state = 'whole';
+  }
+
+  #empty(copy: Copy, state: Copy['state']): void {
+    copy.state = state;
+    copy.keys.clear();
+    copy.costBytes = 0;
+    this.version += 1;
+  }
+}
+
+const KEY_COST_BYTES = 64;
+/** About 300,000 short topics. */
+const MAX_LIST_BYTES = 33_554_432;

@@ -1,0 +1,109 @@
+import { olderBatches, PROCESS_ID_BYTES } from '../../../../codec/index.ts';
+import type { LaneId } from '../../../../codec/index.ts';
+import type { WaitOptions } from '../../../../runtime/index.ts';
+import { randomBelow } from '../../../../runtime/index.ts';
+import type { Uses } from '../../../replica/context.ts';
+import type { LinkLoss } from '../../../links/lane.ts';
+import { FEATURE } from '../../../replica/peers/capabilities.ts';
+import type { InboxEvents } from './inbox.ts';
+import { Inbox } from './inbox.ts';
+import type { SessionId } from './outbox.ts';
+import { Outbox } from './outbox.ts';
+
+/*
+ * Channels with members of release 0.2, which have no links. Each direction has a stream of its own, on which
+ * all channels share one order and one credit. Such members know nothing of topics, lists of watches or
+ * unread messages.
+ */
+
+type Context = Uses<'clock' | 'life' | 'localName' | 'membership' | 'nodes' | 'random' | 'waiters'>;
+
+/** What this module tells the channels. */
+export interface OlderEvents extends InboxEvents {
+  lost(to: string, reason: LinkLoss): void;
+}
+
+/** Sends to and receives from members of release 0.2. */
+export class OlderMembers {
+  readonly inbox: Inbox;
+  readonly #state: Context;
+  readonly #events: OlderEvents;
+  readonly #outboxes = new Map<string, Outbox>();
+  #process: Uint8Array | null = null;
+  #sessions = 0;
+
+  constructor(state: Context, events: OlderEvents) {
+    this.#state = state;
+    this.#events = events;
+    this.inbox = new Inbox(state, events);
+  }
+
+  /**
+   * @param messages - each with its length
+   * @param large - instead, one message that is too large for a batch
+   */
+  send(
+    members: readonly string[],
+    lane: LaneId,
+    messages: Uint8Array,
+    large: Uint8Array | null,
+  ): void {
+    const batches = olderBatches(lane.network, lane.name, messages, large);
+    for (const member of members) this.#outboxOf(member).push(batches);
+  }
+
+  hasRoom(member: string): boolean {
+    return this.#outboxes.get(member)?.hasRoom ?? true;
+  }
+
+  /** Resolves to true when there is room, or to false if the queue is lost. */
+  async untilRoom(member: string, wait: WaitOptions): Promise<boolean> {
+    return (await this.#outboxes.get(member)?.untilRoom(wait)) ?? true;
+  }
+
+  async drained(wait: WaitOptions): Promise<void> {
+    this.inbox.confirm();
+    await Promise.allSettled([...this.#outboxes.values()].map((each) => each.untilEmpty(wait)));
+  }
+
+  memberGone(member: string, hasLeft: boolean): void {
+    this.#outboxes.get(member)?.stop('gone');
+    this.inbox.memberGone(member, hasLeft);
+    // The outbox of a failed member stays, to tell it of the loss if it returns.
+    for (const [name, { isGone }] of this.#outboxes) {
+      if (isGone && !this.#state.nodes.isFailed(name)) this.#outboxes.delete(name);
+    }
+  }
+
+  memberBack(member: string): void {
+    this.memberUpdated(member);
+    this.#outboxes.get(member)?.memberBack();
+  }
+
+  /** Drops the queue of a member that has restarted with links. It would arrive behind later messages. */
+  memberUpdated(member: string): void {
+    const outbox = this.#outboxes.get(member);
+    if (outbox === undefined || !this.#state.nodes.announces(member, FEATURE.links)) return;
+    this.#outboxes.delete(member);
+    outbox.stop('gone');
+  }
+
+  stop(): void {
+    for (const outbox of this.#outboxes.values()) outbox.stop('closed');
+    this.inbox.stop();
+  }
+
+  #outboxOf(to: string): Outbox {
+    const { localName: from, random } = this.#state;
+    const known = this.#outboxes.get(to);
+    if (known !== undefined) return known;
+    const newSession = (): SessionId => {
+      this.#process ??= new Uint8Array(PROCESS_ID_BYTES).map(() => randomBelow(random, 256));
+      this.#sessions += 1;
+      return { from, to, process: this.#process, session: this.#sessions };
+    };
+    const outbox = new Outbox(this.#state, newSession, (reason) => this.#events.lost(to, reason));
+    this.#outboxes.set(to, outbox);
+    return outbox;
+  }
+}

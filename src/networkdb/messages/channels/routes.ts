@@ -1,0 +1,106 @@
+import type { LaneId } from '../../../codec/index.ts';
+import { StateError } from '../../../runtime/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import { FEATURE } from '../../replica/peers/capabilities.ts';
+import type { MemberWatches } from './member-watches.ts';
+import { allTopicsKey, channelKey, topicKey } from './watch-keys.ts';
+
+type Context = Uses<'attachments' | 'localName' | 'nodes'>;
+
+/** The other members that a message is meant for. */
+export interface Route {
+  /** Reached by links. */
+  readonly linked: readonly string[];
+  /** Members of release 0.2. */
+  readonly older: readonly string[];
+  /** Members that do not support channels. */
+  readonly without: readonly string[];
+  /** Members that count as failed, and so miss the message. */
+  readonly absent: readonly string[];
+}
+
+/** Chooses the receivers of messages. */
+export class Routes {
+  readonly #state: Context;
+  /** By a network's list of participants, which is replaced whenever a member changes. */
+  readonly #toAll = new WeakMap<readonly string[], Route>();
+
+  constructor(state: Context) {
+    this.#state = state;
+  }
+
+  /** Returns the same object until a member of the network changes. */
+  everyone(network: string): Route {
+    const { attachments, localName, nodes } = this.#state;
+    const participants = attachments.participants(network);
+    const known = this.#toAll.get(participants);
+    if (known !== undefined) return known;
+    const absent = [...nodes.inactive()]
+      .map(({ name }) => name)
+      .filter((name) => attachments.peer(name, network)?.isLeaving === false)
+      .filter((name) => nodes.announces(name, FEATURE.channels));
+    const route = this.#among(
+      participants.filter((name) => name !== localName),
+      absent,
+    );
+    this.#toAll.set(participants, route);
+    return route;
+  }
+
+  /** @throws StateError `ERR_CHANNEL_LIMIT` */
+  toAll(everyone: Route): Route {
+    checkReceivers(everyone.linked.length + everyone.older.length);
+    return everyone;
+  }
+
+  /** Members whose lists have not arrived get the message too. @throws StateError `ERR_CHANNEL_LIMIT` */
+  toWatchers(
+    everyone: Route,
+    { name }: LaneId,
+    topics: readonly string[],
+    lists: MemberWatches,
+  ): Route {
+    const keys =
+      topics.length === 0
+        ? [channelKey(name)]
+        : [allTopicsKey(name), ...topics.map((topic) => topicKey(name, topic))];
+    const { older, without, absent } = everyone;
+    let count = older.length;
+    const linked = everyone.linked.filter((member) => {
+      const watches = lists.watches(member, keys);
+      if (watches === true) count += 1;
+      return watches !== false;
+    });
+    checkReceivers(count);
+    return { linked, older, without, absent };
+  }
+
+  /** @throws StateError `ERR_MEMBER_UNKNOWN` */
+  toMember(network: string, member: string): Route {
+    const { attachments, localName } = this.#state;
+    if (attachments.isParticipant(network, member)) {
+      return this.#among(member === localName ? [] : [member], []);
+    }
+    const text = `${member} is not a peer in network ${network}`;
+    throw new StateError('ERR_MEMBER_UNKNOWN', text, { node: member, network });
+  }
+
+  #among(members: readonly string[], absent: readonly string[]): Route {
+    const { nodes } = this.#state;
+    const [linked, older, without]: [string[], string[], string[]] = [[], [], []];
+    for (const member of members) {
+      if (nodes.announces(member, FEATURE.links)) linked.push(member);
+      else (nodes.announces(member, FEATURE.channels) ? older : without).push(member);
+    }
+    return { linked, older, without, absent };
+  }
+}
+
+function checkReceivers(count: number): void {
+  if (count <= MAX_RECEIVERS) return;
+  const text = `cannot send a message to more than ${MAX_RECEIVERS} members`;
+  throw new StateError('ERR_CHANNEL_LIMIT', text, { limit: MAX_RECEIVERS });
+}
+
+/** Each receiver costs the sender a connection and a copy. */
+const MAX_RECEIVERS = 128;

@@ -1,0 +1,221 @@
+import type { BatchHead, LaneId } from '../../../codec/index.ts';
+import {
+  ByteWriter,
+  concatBytes,
+  decodeMessageBatch,
+  MAX_BATCH_BYTES,
+  writeBatchHead,
+} from '../../../codec/index.ts';
+import type { WaitOptions } from '../../../runtime/index.ts';
+import { StateError } from '../../../runtime/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import { checkMessageSize } from '../../links/lane.ts';
+import type { Links } from '../../links/links.ts';
+import type { Losses } from './losses.ts';
+import type { OlderMembers } from './older/older-members.ts';
+import type { Readers } from './readers.ts';
+import type { Route } from './routes.ts';
+import { Routes } from './routes.ts';
+import type { WatchLists } from './watch-lists.ts';
+
+/*
+ * Each channel has one open batch, which is encoded once for all its receivers. It closes just before links
+ * write, when it is full, or when the channel's next message goes another way.
+ */
+
+type Context = Uses<'attachments' | 'clock' | 'counters' | 'localName' | 'membership' | 'nodes'>;
+
+/** The parts that messages leave through. */
+export interface SenderParts {
+  readonly links: Links;
+  readonly older: OlderMembers;
+  readonly readers: Readers;
+  readonly lists: WatchLists;
+  readonly losses: Losses;
+}
+
+/** Where a caller wants a message to go. */
+export interface Destination {
+  /** One member, or null to publish. */
+  readonly to: string | null;
+  readonly isForWatchers: boolean;
+  readonly topics: readonly string[];
+}
+
+/** What the caller of `send` must still attend to. */
+export interface Sent {
+  readonly route: Route;
+  /** Receivers whose queues are full, this node included. */
+  readonly crowded: readonly string[];
+}
+
+interface Batch extends Sent {
+  readonly lane: LaneId;
+  readonly destination: Destination;
+  /** What the route was derived from. */
+  readonly everyone: Route;
+  readonly listVersion: number;
+  readonly isLocal: boolean;
+  readonly out: ByteWriter;
+  readonly headBytes: number;
+  sizeBytes: number;
+}
+
+/** Batches and sends the messages of all channels of a node. */
+export class Senders {
+  readonly #state: Context;
+  readonly #parts: SenderParts;
+  readonly #routes: Routes;
+  /** By the key of the lane. */
+  readonly #open = new Map<string, Batch>();
+  readonly #spareWriters: ByteWriter[] = [];
+
+  constructor(state: Context, parts: SenderParts) {
+    this.#state = state;
+    this.#parts = parts;
+    this.#routes = new Routes(state);
+  }
+
+  /** @throws StateError `ERR_CHANNEL_LIMIT`, `ERR_MEMBER_UNKNOWN`, `ERR_MESSAGE_TOO_LARGE`; nothing was sent */
+  send(lane: LaneId, destination: Destination, message: Uint8Array): Sent {
+    checkMessageSize(message, this.#state.membership.maxStreamMessageBytes);
+    const sizeBytes = message.length + MAX_LENGTH_BYTES;
+    const batch = this.#batchFor(lane, destination, sizeBytes);
+    const { route, isLocal, out } = batch;
+    if (route.linked.length + route.older.length === 0 && !isLocal) {
+      this.#parts.links.beforeFlush(this.closeAll);
+      return batch;
+    }
+    out.varint(message.length);
+    batch.sizeBytes += sizeBytes;
+    if (sizeBytes > MAX_BATCH_BYTES) {
+      this.#close(batch, message);
+      return { route, crowded: this.#crowded(lane, route, isLocal) };
+    }
+    out.put(message);
+    this.#parts.links.beforeFlush(this.closeAll, sizeBytes);
+    return batch;
+  }
+
+  /** Waits for room at each crowded receiver. @throws StateError `ERR_SESSION_LOST` */
+  async untilRoom(lane: LaneId, { route, crowded }: Sent, wait: WaitOptions): Promise<void> {
+    const { clock, counters, localName } = this.#state;
+    const { links, older, readers } = this.#parts;
+    const startedAt = clock.now();
+    const waits = crowded.map(async (member) => {
+      if (member === localName) return readers.untilRoom(lane, wait);
+      if (route.older.includes(member)) return older.untilRoom(member, wait);
+      return links.untilRoom(member, lane, wait);
+    });
+    const results = await Promise.all(waits).finally(() => {
+      counters.add('channels.waitedMs', Math.round(clock.now() - startedAt));
+    });
+    const members = crowded.filter((_, index) => results[index] === false);
+    if (members.length === 0) return;
+    const text = `messages to ${members.join(', ')} were lost: they were not acknowledged in time`;
+    throw new StateError('ERR_SESSION_LOST', text, { members });
+  }
+
+  /** Ends a channel's batch, so that its next message is routed afresh. */
+  close({ key }: LaneId): void {
+    const batch = this.#open.get(key);
+    if (batch !== undefined) this.#close(batch, null);
+  }
+
+  readonly closeAll = (): void => {
+    for (const batch of this.#open.values()) this.#close(batch, null);
+  };
+
+  #batchFor(lane: LaneId, destination: Destination, sizeBytes: number): Batch {
+    const { lists } = this.#parts;
+    const everyone = this.#routes.everyone(lane.network);
+    const listVersion = destination.isForWatchers ? lists.of(lane.network).members.version : 0;
+    // Closing runs listeners and codecs, which may open another batch.
+    for (let open = this.#open.get(lane.key); open !== undefined; open = this.#open.get(lane.key)) {
+      const isSameRoute = open.everyone === everyone && open.listVersion === listVersion;
+      const fits = open.sizeBytes + sizeBytes <= MAX_BATCH_BYTES;
+      if (isSameRoute && fits && isSameDestination(open.destination, destination)) return open;
+      this.#close(open, null);
+    }
+    return this.#begin(lane, destination, everyone, listVersion);
+  }
+
+  #begin(lane: LaneId, destination: Destination, everyone: Route, listVersion: number): Batch {
+    const { to, topics } = destination;
+    const route = this.#route(lane, destination, everyone);
+    const isLocal = to === null ? this.#parts.readers.hasLocal(lane) : to === this.#state.localName;
+    this.#parts.losses.leftOut(route.absent);
+    const out = this.#spareWriters.pop() ?? new ByteWriter(new Uint8Array(WRITER_BYTES));
+    const head: BatchHead = { isDirect: to !== null, topics };
+    writeBatchHead(out, head);
+    const crowded = this.#crowded(lane, route, isLocal);
+    const headBytes = out.length;
+    const batch = {
+      lane,
+      destination,
+      everyone,
+      listVersion,
+      route,
+      crowded,
+      isLocal,
+      out,
+      headBytes,
+      sizeBytes: 0,
+    };
+    this.#open.set(lane.key, batch);
+    return batch;
+  }
+
+  #route(lane: LaneId, { to, isForWatchers, topics }: Destination, everyone: Route): Route {
+    if (to !== null) return this.#routes.toMember(lane.network, to);
+    if (!isForWatchers) return this.#routes.toAll(everyone);
+    const { members } = this.#parts.lists.of(lane.network);
+    return this.#routes.toWatchers(everyone, lane, topics, members);
+  }
+
+  #crowded(lane: LaneId, route: Route, isLocal: boolean): readonly string[] {
+    const { links, older, readers } = this.#parts;
+    const crowded: string[] = [];
+    for (const member of route.linked) if (!links.hasRoom(member, lane)) crowded.push(member);
+    for (const member of route.older) if (!older.hasRoom(member)) crowded.push(member);
+    if (isLocal && !readers.hasRoom(lane)) crowded.push(this.#state.localName);
+    return crowded;
+  }
+
+  /** @param large - the batch's only message, which has not been copied into it */
+  #close(
+    { lane, route, isLocal, out, headBytes, sizeBytes }: Batch,
+    large: Uint8Array | null,
+  ): void {
+    const { links, losses, older, readers } = this.#parts;
+    const { localName, nodes } = this.#state;
+    this.#open.delete(lane.key);
+    const bytes = sizeBytes === 0 ? out.begin().finish() : out.finish();
+    if (this.#spareWriters.length < MAX_SPARE_WRITERS) this.#spareWriters.push(out);
+    if (sizeBytes === 0) return;
+    const item = large === null ? [bytes] : [bytes, large];
+    const isActive = (member: string): boolean => nodes.isActive(member);
+    const gone: string[] = [];
+    for (const member of route.linked) {
+      if (isActive(member)) links.send(member, lane, item);
+      else gone.push(member);
+    }
+    if (route.older.length > 0) {
+      older.send(route.older.filter(isActive), lane, bytes.subarray(headBytes), large);
+      gone.push(...route.older.filter((member) => !isActive(member)));
+    }
+    // A copy, because a reader may modify its messages.
+    if (isLocal) readers.deliver(localName, lane, decodeMessageBatch(concatBytes(item)));
+    for (const member of gone) losses.notDelivered(member, 'gone');
+  }
+}
+
+function isSameDestination(a: Destination, b: Destination): boolean {
+  if (a === b) return true;
+  if (a.to !== b.to || a.isForWatchers !== b.isForWatchers) return false;
+  return a.topics.length === b.topics.length && a.topics.every((topic, i) => topic === b.topics[i]);
+}
+
+const MAX_LENGTH_BYTES = 5;
+const WRITER_BYTES = 4_096;
+const MAX_SPARE_WRITERS = 64;

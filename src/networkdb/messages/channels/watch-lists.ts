@@ -1,0 +1,83 @@
+import { decodeWatchListMessage, encodeWatchListMessage } from '../../../codec/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import type { Links } from '../../links/links.ts';
+import type { Losses } from './losses.ts';
+import { MemberWatches } from './member-watches.ts';
+import { OwnWatches } from './own-watches.ts';
+import { listLane } from './watch-keys.ts';
+
+type Context = Uses<'attachments' | 'life' | 'nodes' | 'waiters'>;
+
+/** Who watches what in one network. */
+export interface NetworkWatches {
+  readonly own: OwnWatches;
+  readonly members: MemberWatches;
+}
+
+/** Holds the lists of watches of all networks, and passes messages and changes of membership to them. */
+export class WatchLists {
+  readonly #state: Context;
+  readonly #links: Links;
+  readonly #losses: Losses;
+  readonly #networks = new Map<string, NetworkWatches>();
+
+  constructor(state: Context, links: Links, losses: Losses) {
+    this.#state = state;
+    this.#links = links;
+    this.#losses = losses;
+  }
+
+  of(network: string): NetworkWatches {
+    let lists = this.#networks.get(network);
+    if (lists === undefined) {
+      const own = new OwnWatches(this.#state, this.#links, network);
+      lists = { own, members: new MemberWatches(this.#state, this.#links, network) };
+      this.#networks.set(network, lists);
+    }
+    return lists;
+  }
+
+  receive(from: string, network: string, item: Uint8Array): void {
+    const message = decodeWatchListMessage(item);
+    const isJoined = this.#state.attachments.joined(network) !== undefined;
+    const lists = isJoined ? this.of(network) : this.#networks.get(network);
+    if (message.kind === 'subscribe') lists?.own.subscribe(from);
+    else if (message.kind === 'applied') lists?.own.applied(from, message.version);
+    else if (lists === undefined) {
+      // This node sends nothing there, so the member's watches need not wait for it.
+      const applied = encodeWatchListMessage({ kind: 'applied', version: message.version });
+      if (message.version > 0) this.#links.send(from, listLane(network), [applied]);
+    } else if (lists.members.apply(from, message)) this.#losses.notDelivered(from, 'gone');
+  }
+
+  /** Messages about a network's lists may not have reached a member. */
+  lost(member: string, network: string): void {
+    const { life, nodes } = this.#state;
+    const lists = this.#networks.get(network);
+    if (lists === undefined || life.isClosed) return;
+    lists.own.resync(member);
+    // A confirmation may be among them. Subscribing again brings the whole list, and a new confirmation.
+    const wasSubscribed = lists.members.distrust(member);
+    if (wasSubscribed && nodes.isActive(member) && this.#links.supports(member)) {
+      lists.members.watches(member, []);
+    }
+  }
+
+  memberGone(member: string): void {
+    const { attachments, nodes } = this.#state;
+    const isOver = (name: string): boolean => !nodes.isActive(name) && !nodes.isFailed(name);
+    for (const [network, { own, members }] of this.#networks) {
+      own.resync(member);
+      members.distrust(member);
+      // A subscriber that is not away may be a newcomer that this node has yet to hear of.
+      own.forget((name, isAway) => isAway && isOver(name));
+      members.forget(isOver);
+      const isLeft = attachments.joined(network) === undefined;
+      if (isLeft && own.isUnused && members.isUnused) this.#networks.delete(network);
+    }
+  }
+
+  memberBack(member: string): void {
+    for (const { own } of this.#networks.values()) own.memberBack(member);
+  }
+}

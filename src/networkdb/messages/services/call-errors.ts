@@ -1,0 +1,80 @@
+import { fitText, NO_BYTES } from '../../../codec/index.ts';
+import type { ErrorDetails } from '../../../runtime/index.ts';
+import { StateError, utf8 } from '../../../runtime/index.ts';
+
+/* The errors of a call, and how a handler's error crosses the link. Each says in `mayHaveRun` if a retry is safe. */
+
+/** What a call was addressed to. */
+export interface CallTarget {
+  readonly member: string;
+  readonly service: string;
+}
+
+const REFUSALS = {
+  unknown: 'it is not a peer in the network',
+  unsupported: 'its release has no services',
+  unreachable: 'the request could not be sent',
+  unserved: 'it does not serve that',
+  busy: 'it runs too many calls',
+  unreadable: 'it could not read the request',
+} as const;
+
+/** The handler has not run, and will not. */
+export function refusedError(
+  to: CallTarget,
+  reason: keyof typeof REFUSALS,
+  cause?: Error,
+): StateError {
+  const text = `cannot call ${to.service} on ${to.member}: ${REFUSALS[reason]}`;
+  return new StateError('ERR_CALL_REFUSED', text, { ...fieldsOf(to, false), reason, cause });
+}
+
+export function lostError(to: CallTarget): StateError {
+  const text = `lost contact with ${to.member} during a call of ${to.service}`;
+  return new StateError('ERR_CALL_LOST', text, fieldsOf(to, true));
+}
+
+export function failedError(to: CallTarget, cause: Error): StateError {
+  const text = `${to.service} failed on ${to.member}: ${cause.message}`;
+  return new StateError('ERR_CALL_FAILED', text, { ...fieldsOf(to, true), cause });
+}
+
+export function fieldsOf({ member, service }: CallTarget, mayHaveRun: boolean): ErrorDetails {
+  return { member, service, mayHaveRun };
+}
+
+/** Encodes an error's name, message and code. Its stack stays here. Never throws. */
+export function encodeError(error: unknown): Uint8Array {
+  try {
+    const { name, message = error, code } = Object(error) as Record<string, unknown>;
+    const text = fitText(String(message), MAX_TEXT_BYTES);
+    return utf8(JSON.stringify({ name: shortValue(name), message: text, code: shortValue(code) }));
+  } catch {
+    return NO_BYTES;
+  }
+}
+
+/** Never throws. */
+export function decodeError(body: Uint8Array): Error {
+  let fields: Record<string, unknown> = {};
+  try {
+    fields = Object(JSON.parse(new TextDecoder().decode(body))) as Record<string, unknown>;
+  } catch {
+    // The call has failed all the same.
+  }
+  const { name, message } = fields;
+  const error = new Error(
+    typeof message === 'string' ? fitText(message, MAX_TEXT_BYTES) : 'unknown error',
+  );
+  const code = shortValue(fields['code']);
+  if (typeof name === 'string') error.name = fitText(name, MAX_NAME_BYTES);
+  return code === undefined ? error : Object.assign(error, { code });
+}
+
+function shortValue(value: unknown): string | number | undefined {
+  if (typeof value === 'string') return fitText(value, MAX_NAME_BYTES);
+  return typeof value === 'number' ? value : undefined;
+}
+
+const MAX_TEXT_BYTES = 4_096;
+const MAX_NAME_BYTES = 255;

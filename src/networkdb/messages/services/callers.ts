@@ -1,0 +1,118 @@
+import type { CallMessage, LaneId } from '../../../codec/index.ts';
+import { callNotice } from '../../../codec/index.ts';
+import type { Waiter, WaitOptions } from '../../../runtime/index.ts';
+import { randomBelow, TimeoutError } from '../../../runtime/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import type { Parcel } from '../../links/lane.ts';
+import type { CallTarget } from './call-errors.ts';
+import { decodeError, failedError, fieldsOf, lostError, refusedError } from './call-errors.ts';
+
+type Context = Uses<'clock' | 'life' | 'random' | 'waiters'>;
+
+/** The two lanes of a service. Answers and cancellations have their own, so that they pass waiting requests. */
+export interface ServiceLanes {
+  readonly calls: LaneId;
+  readonly replies: LaneId;
+}
+
+/** Sends a message of a call. @returns null if the member is this node */
+export type Post = (member: string, lane: LaneId, message: CallMessage) => Parcel | null;
+
+type Answer = Exclude<CallMessage['kind'], 'request' | 'cancel' | 'doubt' | 'waiting' | 'running'>;
+
+interface Call extends CallTarget {
+  readonly lanes: ServiceLanes;
+  readonly waiter: Waiter<Uint8Array | null>;
+  readonly parcel: Parcel | null;
+  isAnswered: boolean;
+}
+
+/** The calls that this node waits for. */
+export class Callers {
+  readonly #state: Context;
+  readonly #post: Post;
+  readonly #calls = new Map<number, Call>();
+  #lastId: number | null = null;
+
+  constructor(state: Context, post: Post) {
+    this.#state = state;
+    this.#post = post;
+  }
+
+  /** @returns the reply, or null if the handler returned nothing */
+  call(
+    member: string,
+    lanes: ServiceLanes,
+    body: Uint8Array,
+    wait: WaitOptions,
+  ): Promise<Uint8Array | null> {
+    const { clock, life, random, waiters } = this.#state;
+    const { signal, timeoutMs = DEFAULT_TIMEOUT_MS } = wait;
+    // A random start keeps a late answer to an earlier process of this name from matching a call.
+    const id = (this.#lastId ?? randomBelow(random, 2 ** 24) * 2 ** 24) + 1;
+    this.#lastId = id;
+    const service = lanes.calls.name;
+    const request = { kind: 'request', id, timeoutMs: Math.ceil(timeoutMs), body } as const;
+    const parcel = this.#post(member, lanes.calls, request);
+    const timer = clock.schedule(timeoutMs, () => {
+      const text = `${member} did not answer a call of ${service} within ${timeoutMs} ms`;
+      const fields = { ...fieldsOf(call, mayHaveRun(call)), timeoutMs };
+      waiter.reject(new TimeoutError('ERR_TIMEOUT', text, fields));
+    });
+    const waiter: Call['waiter'] = waiters.create('a reply', { signal }, () => {
+      timer.cancel();
+      this.#calls.delete(id);
+      if (parcel !== null) parcel.isWithdrawn = true;
+      if (call.isAnswered || !mayHaveRun(call) || life.isClosed) return;
+      // It would mean nothing if it passed the last piece of its own request.
+      const isUnfinished = parcel !== null && parcel.lane.unfinished === parcel;
+      this.#post(member, isUnfinished ? lanes.calls : lanes.replies, callNotice('cancel', id));
+    });
+    const call: Call = { member, service, lanes, waiter, parcel, isAnswered: false };
+    this.#calls.set(id, call);
+    return waiter.promise;
+  }
+
+  answered(from: string, kind: Answer, { id, body }: CallMessage): void {
+    const call = this.#calls.get(id);
+    if (call?.member !== from) return;
+    call.isAnswered = true;
+    if (kind === 'reply' || kind === 'empty') call.waiter.resolve(kind === 'reply' ? body : null);
+    else if (kind === 'lost') call.waiter.reject(lostError(call));
+    else if (kind === 'failed') call.waiter.reject(failedError(call, decodeError(body)));
+    else
+      call.waiter.reject(refusedError(call, kind, body.length > 0 ? decodeError(body) : undefined));
+  }
+
+  /** Tells a member which of its answers this node waits for. */
+  review(member: string): void {
+    for (const [id, call] of this.#calls) {
+      if (call.member !== member || !mayHaveRun(call)) continue;
+      this.#post(member, call.lanes.calls, callNotice('waiting', id));
+    }
+  }
+
+  /** A member says that it runs a call. */
+  running(from: string, lane: LaneId, id: number): void {
+    if (this.#calls.get(id)?.member !== from) this.#post(from, lane, callNotice('cancel', id));
+  }
+
+  /** Fails the calls to a member whose requests pass a test. @returns whether there were any */
+  fail(member: string, isAffected: (request: Parcel) => boolean): boolean {
+    // Closing rejects them with its own error.
+    if (this.#state.life.isClosed) return false;
+    const { size } = this.#calls;
+    for (const call of this.#calls.values()) {
+      if (call.member !== member || call.parcel === null || !isAffected(call.parcel)) continue;
+      call.isAnswered = true;
+      call.waiter.reject(mayHaveRun(call) ? lostError(call) : refusedError(call, 'unreachable'));
+    }
+    return this.#calls.size < size;
+  }
+}
+
+function mayHaveRun({ parcel }: Call): boolean {
+  return parcel?.isSent ?? true;
+}
+
+const DEFAULT_TIMEOUT_MS = 30_000;

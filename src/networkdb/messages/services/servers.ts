@@ -1,0 +1,242 @@
+import type { CallMessage, LaneId } from '../../../codec/index.ts';
+import { callNotice, LANE, laneId, NO_BYTES } from '../../../codec/index.ts';
+import type { Timer } from '../../../runtime/index.ts';
+import { closedError, StateError, TimeoutError } from '../../../runtime/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import { EarlyItems } from '../../links/early-items.ts';
+import { encodeError } from './call-errors.ts';
+import type { Post, ServiceLanes } from './callers.ts';
+
+type Context = Uses<'attachments' | 'clock' | 'counters' | 'life'>;
+
+/** What a handler knows about a call besides the request. */
+export interface CallContext {
+  /** Name of the calling member. */
+  readonly from: string;
+  /**
+   * Aborts when the caller cancelled, timed out, went or counts as failed, or this node closed. If the handler has
+   * read it, what it returns or throws after that is discarded. The timeout counts from the request's arrival.
+   */
+  readonly signal: AbortSignal;
+}
+
+/** A handler with its codecs. */
+export interface Server {
+  readonly lanes: ServiceLanes;
+  /** Decodes a request, or throws. @returns the function that runs the handler and encodes its reply */
+  prepare(body: Uint8Array): (call: CallContext) => Promise<Uint8Array | null>;
+}
+
+/** A call whose handler runs, or that waits for one. Its signal and timer are made on demand, since they cost more than the call. */
+class RunningCall implements CallContext {
+  readonly from: string;
+  readonly #state: Context;
+  readonly #deadline: number;
+  #controller: AbortController | null = null;
+  #timer: Timer | null = null;
+  #reason: Error | null = null;
+  #isFinished = false;
+
+  constructor(state: Context, from: string, timeoutMs: number) {
+    this.from = from;
+    this.#state = state;
+    this.#deadline = state.clock.now() + timeoutMs;
+  }
+
+  get signal(): AbortSignal {
+    if (this.#controller !== null) return this.#controller.signal;
+    const { clock, life } = this.#state;
+    this.#controller = new AbortController();
+    if (this.#reason !== null) this.#controller.abort(this.#reason);
+    else if (!this.#isFinished) {
+      const timedOut = (): void =>
+        this.abort(new TimeoutError('ERR_TIMEOUT', 'the caller timed out'));
+      this.#timer = life.after(this.#deadline - clock.now(), timedOut);
+    }
+    return this.#controller.signal;
+  }
+
+  /** Whether nobody waits for its reply any more. */
+  static isAbandoned(call: RunningCall): boolean {
+    return call.#reason !== null || call.#state.clock.now() > call.#deadline;
+  }
+
+  static isAborted(call: RunningCall): boolean {
+    return call.#reason !== null;
+  }
+
+  /** Whether the handler can have noticed an abort. */
+  static mayBeCutShort(call: RunningCall): boolean {
+    return call.#reason !== null && call.#controller !== null;
+  }
+
+  abort(reason: Error): void {
+    this.#reason ??= reason;
+    this.#timer?.cancel();
+    this.#controller?.abort(this.#reason);
+  }
+
+  finish(): void {
+    this.#isFinished = true;
+    this.#timer?.cancel();
+  }
+}
+
+/** A request that has arrived and has no answer yet. */
+interface Request {
+  readonly lane: LaneId;
+  readonly id: number;
+  readonly body: Uint8Array;
+  readonly call: RunningCall;
+}
+
+/** The services that this node serves, and their running calls. */
+export class Servers {
+  /** Requests that arrive during a join wait here for `serve()`. */
+  readonly early: EarlyItems<Request>;
+  readonly #state: Context;
+  readonly #post: Post;
+  /** By the key of the lane of calls. */
+  readonly #servers = new Map<string, Server>();
+  /** Unanswered calls: by caller, then by the number of the call. */
+  readonly #running = new Map<string, Map<number, RunningCall>>();
+  #runningBytes = 0;
+
+  constructor(state: Context, post: Post) {
+    this.#state = state;
+    this.#post = post;
+    this.early = new EarlyItems(state, (request) => this.#beginLate(request));
+  }
+
+  /** @returns the function that stops serving @throws StateError `ERR_ARGUMENT_INVALID` */
+  add(server: Server): () => void {
+    const { key, name } = server.lanes.calls;
+    if (this.#servers.has(key)) {
+      const text = `this node already serves ${JSON.stringify(name)}`;
+      throw new StateError('ERR_ARGUMENT_INVALID', text, { service: name });
+    }
+    this.#servers.set(key, server);
+    // Later, so that no handler runs inside `serve()`.
+    this.#state.life.after(0, () => this.#beginKept(server.lanes.calls));
+    return () => this.#servers.delete(key);
+  }
+
+  request(from: string, lane: LaneId, { id, timeoutMs, body }: CallMessage): void {
+    const call = new RunningCall(this.#state, from, timeoutMs);
+    const calls = this.#running.get(from) ?? new Map<number, RunningCall>();
+    this.#running.set(from, calls.set(id, call));
+    const kept = this.early.of(lane.network);
+    if (this.#servers.has(lane.key)) this.#beginKept(lane);
+    else if (kept?.isFull === false) {
+      // A view would keep its whole record alive.
+      const request = { lane, id, body: new Uint8Array(body), call };
+      return kept.add(lane, request, body.length + CALL_COST_BYTES);
+    }
+    this.#begin({ lane, id, body, call });
+  }
+
+  cancel(from: string, id: number): void {
+    this.#running.get(from)?.get(id)?.abort(abandoned('the caller cancelled the call'));
+  }
+
+  /** Tells a member which of its calls still run for it. */
+  review(member: string, lane: LaneId): void {
+    for (const [id, call] of this.#running.get(member) ?? []) {
+      if (!RunningCall.isAborted(call)) this.#post(member, lane, callNotice('running', id));
+    }
+  }
+
+  /** A member says that it waits for an answer. */
+  waiting(from: string, lane: LaneId, id: number): void {
+    const call = this.#running.get(from)?.get(id);
+    if (call !== undefined && !RunningCall.isAborted(call)) return;
+    this.#post(from, this.#repliesTo(lane), callNotice('lost', id));
+  }
+
+  /** Aborts the calls of a member that has gone, or seems to have. @returns whether there were any */
+  callerGone(from: string): boolean {
+    for (const call of this.#running.get(from)?.values() ?? []) {
+      call.abort(abandoned('the caller has gone'));
+    }
+    return this.#running.has(from);
+  }
+
+  stop(): void {
+    this.#servers.clear();
+    for (const calls of this.#running.values()) {
+      for (const call of calls.values()) call.abort(closedError());
+    }
+  }
+
+  #beginKept(lane: LaneId): void {
+    for (const request of this.early.of(lane.network)?.take(lane) ?? []) this.#beginLate(request);
+  }
+
+  #beginLate(request: Request): void {
+    if (RunningCall.isAbandoned(request.call)) this.#refuse(request, 'unserved');
+    else this.#begin(request);
+  }
+
+  #begin(request: Request): void {
+    const { lane, body } = request;
+    const server = this.#state.attachments.joined(lane.network) && this.#servers.get(lane.key);
+    if (server === undefined) return this.#refuse(request, 'unserved');
+    if (this.#runningBytes >= MAX_RUNNING_BYTES) return this.#refuse(request, 'busy');
+    try {
+      void this.#run(request, server.prepare(body));
+    } catch (error) {
+      this.#refuse(request, 'unreadable', encodeError((error as Error).cause ?? error));
+    }
+  }
+
+  async #run(request: Request, handle: ReturnType<Server['prepare']>): Promise<void> {
+    const { counters } = this.#state;
+    const costBytes = request.body.length + CALL_COST_BYTES;
+    this.#runningBytes += costBytes;
+    counters.add('services.served');
+    try {
+      const reply = await handle(request.call);
+      this.#conclude(request, reply === null ? 'empty' : 'reply', reply ?? NO_BYTES);
+    } catch (error) {
+      counters.add('services.failed');
+      this.#conclude(request, 'failed', encodeError(error));
+    }
+    this.#runningBytes -= costBytes;
+  }
+
+  /** A handler that was told to stop may have done half its work. A caller that still waits learns so in a review. */
+  #conclude(request: Request, kind: CallMessage['kind'], body: Uint8Array): void {
+    if (RunningCall.mayBeCutShort(request.call)) this.#forget(request);
+    else this.#answer(request, kind, body);
+  }
+
+  #refuse(request: Request, kind: CallMessage['kind'], body: Uint8Array = NO_BYTES): void {
+    this.#state.counters.add('services.refused');
+    this.#answer(request, kind, body);
+  }
+
+  #answer(request: Request, kind: CallMessage['kind'], body: Uint8Array): void {
+    const { lane, id, call } = request;
+    this.#post(call.from, this.#repliesTo(lane), { kind, id, timeoutMs: 0, body });
+    this.#forget(request);
+  }
+
+  #repliesTo({ key, network, name }: LaneId): LaneId {
+    return this.#servers.get(key)?.lanes.replies ?? laneId(LANE.replies, network, name);
+  }
+
+  #forget({ id, call }: Request): void {
+    call.finish();
+    const calls = this.#running.get(call.from);
+    calls?.delete(id);
+    if (calls?.size === 0) this.#running.delete(call.from);
+  }
+}
+
+function abandoned(text: string): StateError {
+  return new StateError('ERR_CALL_LOST', text);
+}
+
+const CALL_COST_BYTES = 2_048;
+/** Allows 32,768 small calls at once. */
+const MAX_RUNNING_BYTES = 67_108_864;

@@ -1,0 +1,146 @@
+import { LANE, laneId } from '../../../codec/index.ts';
+import type { WaitOptions } from '../../../runtime/index.ts';
+import { addAbortListener, checkFields, checkWait } from '../../../runtime/index.ts';
+import { checkArgument, CODEC, FUNCTION, OBJECT, TEXT } from '../../arguments.ts';
+import type { Uses } from '../../replica/context.ts';
+import { checkMessageSize } from '../../links/lane.ts';
+import { FEATURE } from '../../replica/peers/capabilities.ts';
+import { checkName } from '../../store/names.ts';
+import type { TableCodec } from '../../replica/values/codecs.ts';
+import { decodeValue, encodeMessage } from '../../replica/values/codecs.ts';
+import { failedError, refusedError } from './call-errors.ts';
+import type { ServiceLanes } from './callers.ts';
+import type { CallContext } from './servers.ts';
+import type { Services } from './services.ts';
+
+/** What a service handle uses of its node. */
+interface ServiceParts {
+  readonly state: Uses<'attachments' | 'life' | 'localName' | 'membership' | 'nodes'>;
+  readonly services: Services;
+}
+
+/** One codec for requests and replies, or one for each. */
+export type ServiceCodec<Request, Reply> =
+  | TableCodec<Request | Reply>
+  | { readonly request: TableCodec<Request>; readonly reply: TableCodec<Reply> };
+
+/** Answers one call. The name, message and `code` of what it throws reach the caller. */
+export type ServiceHandler<Request, Reply> = (
+  request: Request,
+  call: CallContext,
+) => Reply | Promise<Reply>;
+
+/** How to serve. */
+export interface ServeOptions {
+  /** Stops serving. Calls that have begun still get their replies. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** Request and reply between the members of a network. A request is handled at most once. */
+export class Service<Request, Reply> {
+  /** The name that it was opened with. */
+  readonly name: string;
+  readonly #parts: ServiceParts;
+  readonly #lanes: ServiceLanes;
+  readonly #request: TableCodec<Request>;
+  readonly #reply: TableCodec<Reply>;
+
+  /** @throws StateError `ERR_NAME_INVALID`, `ERR_ARGUMENT_INVALID` */
+  constructor(
+    parts: ServiceParts,
+    network: string,
+    name: string,
+    codec: ServiceCodec<Request, Reply>,
+  ) {
+    checkName('service', name);
+    checkArgument('service', 'codec', codec, OBJECT);
+    const { request, reply } = 'request' in codec ? codec : { request: codec, reply: codec };
+    for (const each of [request, reply]) checkArgument('service', 'codec', each, CODEC);
+    this.name = name;
+    this.#parts = parts;
+    this.#request = request as TableCodec<Request>;
+    this.#reply = reply as TableCodec<Reply>;
+    const [calls, replies] = [
+      laneId(LANE.calls, network, name),
+      laneId(LANE.replies, network, name),
+    ];
+    this.#lanes = { calls, replies };
+  }
+
+  /**
+   * Answers the calls that reach this node. Calls begin in each caller's order, and run concurrently. Calls that
+   * arrive during `joinNetwork()` wait for this until a second after it.
+   *
+   * @throws StateError `ERR_ARGUMENT_INVALID`, also if this node already serves it; `ERR_NETWORK_NOT_JOINED`,
+   * `ERR_LEFT`, `ERR_CLOSED`
+   */
+  serve(handler: ServiceHandler<Request, Reply>, options: ServeOptions = {}): void {
+    checkArgument('serve', 'handler', handler, FUNCTION);
+    checkWait(options);
+    checkFields('serve', options, ['signal']);
+    this.#assertJoined();
+    if (options.signal?.aborted === true) return;
+    const stop = this.#parts.services.servers.add({
+      lanes: this.#lanes,
+      prepare: (body) => {
+        const request = decodeValue(this.#request, body);
+        return async (call) => {
+          const reply = await handler(request, call);
+          return reply === undefined ? null : this.#encode(this.#reply, reply);
+        };
+      },
+    });
+    addAbortListener(options.signal, stop);
+  }
+
+  /**
+   * Calls the handler of a member, which may be this node. The first four errors below have `fields.mayHaveRun`:
+   * if it is false, a retry cannot run the request twice.
+   *
+   * @param wait - the default timeout is 30 s. The timeout and the signal also abort the handler's signal
+   * @throws StateError `ERR_CALL_REFUSED`: the handler did not run; `fields.reason` says why
+   * @throws StateError `ERR_CALL_FAILED`: the handler threw, or its reply is unreadable; see `cause`
+   * @throws StateError `ERR_CALL_LOST`: after the request was sent, the member went, was unreachable for 10 s or
+   * counted this node as failed, or its reply was lost
+   * @throws TimeoutError `ERR_TIMEOUT`
+   * @throws the signal's reason, or StateError `ERR_CLOSED`; the handler may have run
+   * @throws StateError `ERR_MESSAGE_TOO_LARGE`, `ERR_TABLE_CODEC`, `ERR_ARGUMENT_INVALID`,
+   * `ERR_NETWORK_NOT_JOINED`, `ERR_LEFT`; nothing was sent
+   */
+  async call(member: string, request: Request, wait: WaitOptions = {}): Promise<Reply> {
+    checkArgument('call', 'member', member, TEXT);
+    checkWait(wait);
+    checkFields('call', wait, WAIT_FIELDS);
+    const body = this.#encode(this.#request, request);
+    wait.signal?.throwIfAborted();
+    this.#assertJoined();
+    const { attachments, localName, nodes } = this.#parts.state;
+    const target = { member, service: this.name };
+    if (!attachments.isParticipant(this.#lanes.calls.network, member)) {
+      throw refusedError(target, 'unknown');
+    }
+    if (member !== localName && !nodes.announces(member, FEATURE.links)) {
+      throw refusedError(target, 'unsupported');
+    }
+    const reply = await this.#parts.services.callers.call(member, this.#lanes, body, wait);
+    try {
+      return reply === null ? (undefined as Reply) : decodeValue(this.#reply, reply);
+    } catch (error) {
+      throw failedError(target, error as Error);
+    }
+  }
+
+  #encode<T>(codec: TableCodec<T>, value: T): Uint8Array {
+    this.#parts.state.life.assertOpen();
+    const bytes = encodeMessage(codec, value);
+    checkMessageSize(bytes, this.#parts.state.membership.maxStreamMessageBytes);
+    return bytes;
+  }
+
+  #assertJoined(): void {
+    this.#parts.state.life.assertWritable();
+    this.#parts.state.attachments.requireJoined(this.#lanes.calls.network);
+  }
+}
+
+const WAIT_FIELDS = ['signal', 'timeoutMs'];

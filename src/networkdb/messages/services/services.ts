@@ -1,0 +1,97 @@
+import type { CallMessage, LaneId } from '../../../codec/index.ts';
+import {
+  callNotice,
+  decodeCallMessage,
+  encodeCallMessage,
+  LANE,
+  laneId,
+} from '../../../codec/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import type { LaneHandler, Parcel } from '../../links/lane.ts';
+import type { Links } from '../../links/links.ts';
+import { Callers } from './callers.ts';
+import { Reviews } from './reviews.ts';
+import { Servers } from './servers.ts';
+
+/*
+ * Request and reply over links. A request is handled at most once, because a link never repeats an item to
+ * another process, and nothing here retries.
+ */
+
+type Context = Uses<
+  'attachments' | 'clock' | 'counters' | 'life' | 'localName' | 'nodes' | 'random' | 'waiters'
+>;
+
+/** Connects a node's calls and handlers to its links. */
+export class Services {
+  readonly callers: Callers;
+  readonly servers: Servers;
+  readonly #state: Context;
+  readonly #links: Links;
+  readonly #reviews: Reviews;
+
+  constructor(state: Context, links: Links) {
+    this.#state = state;
+    this.#links = links;
+    this.callers = new Callers(state, this.#post.bind(this));
+    this.servers = new Servers(state, this.#post.bind(this));
+    this.#reviews = new Reviews(state, this.#review.bind(this));
+    const handler: LaneHandler = {
+      receive: (from, lane, item) => this.#receive(from, lane, decodeCallMessage(item)),
+      refused: (from) => this.#reviews.owe(from),
+      lost: (member) => {
+        this.callers.fail(member, ({ isLost }) => isLost);
+        this.#reviews.owe(member);
+      },
+      unreachable: (member) => this.callers.fail(member, ({ isSent }) => !isSent),
+      reset: (member, isRestart) => {
+        if (!isRestart) return;
+        this.callers.fail(member, ({ isSent }) => isSent);
+        this.servers.callerGone(member);
+      },
+    };
+    links.handle(LANE.calls, handler);
+    links.handle(LANE.replies, handler);
+  }
+
+  memberGone(member: string): void {
+    const hasCalled = this.callers.fail(member, () => true);
+    if (this.servers.callerGone(member) || hasCalled) this.#reviews.owe(member);
+    else this.#reviews.wake();
+  }
+
+  memberBack(): void {
+    this.#reviews.wake();
+  }
+
+  #review(member: string, mustTell: boolean): void {
+    const isListed = this.#state.nodes.isActive(member) && this.#links.supports(member);
+    if (!isListed && !this.#links.isOpen(member)) return;
+    if (mustTell) this.#post(member, REVIEWS, callNotice('doubt', 0));
+    this.callers.review(member);
+    this.servers.review(member, REVIEWS);
+  }
+
+  #post(member: string, lane: LaneId, message: CallMessage): Parcel | null {
+    const { life, localName } = this.#state;
+    if (life.isClosed || life.death !== null) return null;
+    if (member !== localName) return this.#links.send(member, lane, encodeCallMessage(message));
+    const copy = { ...message, body: new Uint8Array(message.body) };
+    this.#links.beforeFlush(() => this.#receive(member, lane, copy));
+    return null;
+  }
+
+  #receive(from: string, lane: LaneId, message: CallMessage): void {
+    if (this.#state.life.isClosed) return;
+    const { kind, id } = message;
+    if (kind === 'request') this.servers.request(from, lane, message);
+    else if (kind === 'cancel') this.servers.cancel(from, id);
+    else if (kind === 'doubt') this.#reviews.asked(from);
+    else if (kind === 'waiting') this.servers.waiting(from, lane, id);
+    else if (kind === 'running') this.callers.running(from, REVIEWS, id);
+    else this.callers.answered(from, kind, message);
+  }
+}
+
+/** For the messages of a review that need no order. No network has this name. */
+const REVIEWS = laneId(LANE.replies, '', 'reviews');

@@ -1,0 +1,134 @@
+import { EventEmitter } from 'node:events';
+
+import type { Listener } from '../../../memberlist/index.ts';
+import { closedError } from '../../../runtime/index.ts';
+import type { TableEngine } from './engine.ts';
+import type { NetworkDBEventMap } from './event-map.ts';
+import { checkListener } from './event-map.ts';
+
+type Name = keyof NetworkDBEventMap;
+type AnyListener = (...args: unknown[]) => void;
+
+/** Where an emitter's events come from. */
+export interface EventSource {
+  /** Called with each listener that is added. @throws StateError `ERR_CLOSED` */
+  assertOpen(): void;
+  /** Starts or stops handing an event to `deliver`. */
+  subscribe(name: Name, deliver: AnyListener): void;
+  unsubscribe(name: Name, deliver: AnyListener): void;
+  /** Reports an error that a listener threw. */
+  threw(name: Name, error: unknown): void;
+}
+
+/** Connects an emitter to an engine, which checks for convergence only while that event has a listener. */
+export function eventSource(engine: TableEngine): EventSource {
+  const { convergence, listeners, state } = engine;
+  return {
+    assertOpen() {
+      state.life.assertOpen();
+      if (state.life.isClosing) throw closedError();
+    },
+    subscribe(name, deliver) {
+      listeners.on(name, deliver);
+      if (name === 'converged') convergence.start((event) => listeners.emit(name, event));
+    },
+    unsubscribe(name, deliver) {
+      listeners.off(name, deliver);
+      if (name === 'converged') convergence.stop();
+    },
+    threw: (name, error) => engine.listenerThrew(name, error),
+  };
+}
+
+/**
+ * The events of a node, as a Node.js `EventEmitter`, so that `once()` and `on()` of `node:events` work.
+ *
+ * It differs from a plain emitter in three ways. A listener that throws does not disturb the node or other
+ * listeners, and raises the warning `WARN_LISTENER`. A listener is added only once. Unknown event names are refused.
+ * `error` is never emitted.
+ */
+export class NodeEmitter extends EventEmitter {
+  readonly #source: EventSource;
+  readonly #deliverers = new Map<Name, AnyListener>();
+
+  /** @internal */
+  constructor(source: EventSource) {
+    super();
+    this.#source = source;
+    this.setMaxListeners(0);
+  }
+
+  /**
+   * Adds an event listener. See {@link NetworkDBEventMap}.
+   *
+   * @throws StateError with `ERR_ARGUMENT_INVALID` or `ERR_CLOSED`
+   */
+  override on<N extends Name>(name: N, listener: Listener<NetworkDBEventMap[N]>): this {
+    return this.#add('on', name, listener as AnyListener);
+  }
+
+  /** Adds a listener for the next such event only. @throws as {@link NodeEmitter.on} */
+  override once<N extends Name>(name: N, listener: Listener<NetworkDBEventMap[N]>): this {
+    checkListener(name, listener);
+    return super.once(name, listener as AnyListener);
+  }
+
+  /** Removes an event listener. Safe to call after closing. */
+  override off<N extends Name>(name: N, listener: Listener<NetworkDBEventMap[N]>): this {
+    return this.removeListener(name, listener);
+  }
+
+  /** Another name for {@link NodeEmitter.on}. */
+  override addListener<N extends Name>(name: N, listener: Listener<NetworkDBEventMap[N]>): this {
+    return this.on(name, listener);
+  }
+
+  /** Like {@link NodeEmitter.on}, ahead of the other listeners. */
+  override prependListener<N extends Name>(
+    name: N,
+    listener: Listener<NetworkDBEventMap[N]>,
+  ): this {
+    return this.#add('prependListener', name, listener as AnyListener);
+  }
+
+  /** Another name for {@link NodeEmitter.off}. */
+  override removeListener<N extends Name>(name: N, listener: Listener<NetworkDBEventMap[N]>): this {
+    if (typeof listener === 'function') super.removeListener(name, listener as AnyListener);
+    return this.#dropUnused();
+  }
+
+  /** Removes all listeners, or those of one event. */
+  override removeAllListeners(...name: [name?: string | symbol | undefined]): this {
+    super.removeAllListeners(...name);
+    return this.#dropUnused();
+  }
+
+  #add(how: 'on' | 'prependListener', name: Name, listener: AnyListener): this {
+    this.#source.assertOpen();
+    checkListener(name, listener);
+    if (this.rawListeners(name).includes(listener)) return this;
+    super[how](name, listener);
+    if (this.#deliverers.has(name)) return this;
+    const deliver: AnyListener = (...args) => {
+      for (const each of this.rawListeners(name)) {
+        try {
+          Reflect.apply(each, this, args);
+        } catch (error) {
+          this.#source.threw(name, error);
+        }
+      }
+    };
+    this.#deliverers.set(name, deliver);
+    this.#source.subscribe(name, deliver);
+    return this;
+  }
+
+  #dropUnused(): this {
+    for (const [name, deliver] of this.#deliverers) {
+      if (this.listenerCount(name) > 0) continue;
+      this.#deliverers.delete(name);
+      this.#source.unsubscribe(name, deliver);
+    }
+    return this;
+  }
+}

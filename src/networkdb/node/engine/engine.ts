@@ -1,0 +1,268 @@
+import { Listeners } from '../../../memberlist/index.ts';
+import { closedError, StateError } from '../../../runtime/index.ts';
+import { Channels } from '../../messages/channels/channels.ts';
+import type { TablesOptions } from '../../config.ts';
+import { attachmentRetentionMs } from '../../config.ts';
+import type { TableContext } from '../../replica/context.ts';
+import { tableContext } from '../../replica/context.ts';
+import { Conflicts } from '../../replication/conflicts/conflicts.ts';
+import { OwnerNotices } from '../../replication/conflicts/owner-notices.ts';
+import { Reassertions } from '../../replication/conflicts/reassertions.ts';
+import { StaleStateRefuter } from '../../replication/conflicts/refutations.ts';
+import { ClusterGossip } from '../../replication/gossip/cluster-gossip.ts';
+import { TableGossip } from '../../replication/gossip/gossip.ts';
+import { EarlyEvents } from '../../replication/inbound/early-events.ts';
+import { handleTableEvent, replay } from '../../replication/inbound/handlers.ts';
+import { Inbound } from '../../replication/inbound/inbound.ts';
+import { Links } from '../../links/links.ts';
+import type { LocalNode } from '../local-node.ts';
+import { localNode } from '../local-node.ts';
+import type { EnginePorts } from '../../replica/node-services.ts';
+import { nodeServices } from '../../replica/node-services.ts';
+import { Ownership } from '../../ownership/ownership.ts';
+import type { Membership } from '../../replica/peers/membership.ts';
+import { Reaper } from '../../replication/reaper.ts';
+import { Services } from '../../messages/services/services.ts';
+import { checkName } from '../../store/names.ts';
+import { BulkSync } from '../../replication/repair/bulk-sync.ts';
+import { TableComparison } from '../../replication/repair/compare/comparison.ts';
+import { ConvergenceMonitor } from '../../replication/repair/compare/convergence.ts';
+import { SyncRounds } from '../../replication/repair/sync-rounds.ts';
+import { Writer } from '../../replication/local-writes/writer.ts';
+import { Confirmations } from '../../replication/flush/confirmations.ts';
+import { WriteReceiver } from '../../replication/outboxes/receiver.ts';
+import { Vacancies } from '../../replication/flush/vacancies.ts';
+import { LateJoiners } from '../../replication/without-links/late-joiners.ts';
+import type { NetworkDBEventMap } from './event-map.ts';
+import type { MembershipHandler } from './membership-events.ts';
+import { membershipHandler } from './membership-events.ts';
+import type { TableStats } from './stats.ts';
+import { TableKinds } from '../../tables/table-kinds.ts';
+import { warnIfLastHolder } from '../../replication/leave/last-holder.ts';
+import { collectStats } from './stats.ts';
+
+/*
+ * Creates the parts of one node's tables around its services and its replica, and joins and leaves networks.
+ * The rules are in the parts. Each part calls those created before it directly. The few calls in the other
+ * direction are the callbacks in the constructor.
+ */
+
+/** Timeout for announcing a leave. */
+const LEAVE_TIMEOUT_MS = 5_000;
+
+/** The table engine of one node. */
+export class TableEngine {
+  readonly state: TableContext;
+  readonly node: LocalNode;
+  readonly listeners: Listeners<NetworkDBEventMap>;
+  readonly vacancies: Vacancies;
+  readonly links: Links;
+  readonly ownership: Ownership;
+  readonly bulkSync: BulkSync;
+  readonly comparison: TableComparison;
+  readonly convergence: ConvergenceMonitor;
+  readonly gossip: TableGossip;
+  readonly confirmations: Confirmations;
+  readonly clusterGossip: ClusterGossip;
+  readonly writer: Writer;
+  readonly early: EarlyEvents;
+  readonly refuter: StaleStateRefuter;
+  readonly rewrites: Reassertions;
+  readonly notices: OwnerNotices;
+  readonly conflicts: Conflicts;
+  readonly inbound: Inbound;
+  readonly rounds: SyncRounds;
+  readonly reaper: Reaper;
+  readonly channels: Channels;
+  readonly services: Services;
+  readonly kinds: TableKinds;
+  /** Handlers that the membership layer calls. */
+  readonly events: MembershipHandler;
+
+  constructor(ports: EnginePorts, membership: Membership, options: TablesOptions) {
+    const state = tableContext(nodeServices(ports, membership, options));
+    state.replica.onParticipant = (network, node) => {
+      this.vacancies.participantAdded(network, node);
+      this.gossip.participantAdded(network, node);
+      this.rounds.participantAdded(network, node);
+    };
+    state.replica.onParticipantLeft = (network) => this.vacancies.participantLeft(network);
+    this.state = state;
+    this.node = localNode(state);
+    this.listeners = new Listeners((event, error) => this.listenerThrew(event, error));
+    this.ownership = new Ownership(state, {
+      isListening: () => this.listeners.isHeard('peers'),
+      emit: (event) => this.listeners.emit('peers', event),
+    });
+    this.vacancies = new Vacancies(state);
+    this.links = new Links(state);
+    this.bulkSync = new BulkSync(state);
+    this.comparison = new TableComparison(state, this.bulkSync);
+    this.convergence = new ConvergenceMonitor(state, this.comparison.client);
+    this.gossip = new TableGossip(state, this.links, new LateJoiners(state, this.bulkSync));
+    this.confirmations = new Confirmations(state, this.gossip.outboxes, this.comparison.client);
+    this.clusterGossip = new ClusterGossip(state);
+    this.writer = new Writer(state, this.gossip);
+    this.early = new EarlyEvents(state);
+    this.refuter = new StaleStateRefuter(state, this.writer, this.clusterGossip);
+    this.rewrites = new Reassertions(state, this.writer);
+    this.notices = new OwnerNotices(state, this.gossip);
+    this.conflicts = new Conflicts((conflict) => {
+      state.counters.add('tables.writeConflicts');
+      this.listeners.emit('writeConflict', conflict);
+    });
+    this.inbound = new Inbound(this);
+    new WriteReceiver(state, this.gossip.outboxes, {
+      apply: (event, source) => handleTableEvent(this, event, source),
+      fullSize: (network) => this.vacancies.sizeToReport(network),
+    });
+    this.rounds = new SyncRounds(this);
+    this.kinds = new TableKinds(state);
+    this.reaper = new Reaper(state, this.gossip, {
+      onTick: () => this.kinds.check(),
+      onReinstated: (name) => {
+        this.rounds.nodeReturned(name);
+        replay(this, name);
+        this.bulkSync.nodeJoined(name);
+      },
+    });
+    this.channels = new Channels(state, this.links, (loss) => {
+      state.counters.add('channels.lost');
+      this.listeners.emit('messagesLost', Object.freeze(loss));
+    });
+    this.services = new Services(state, this.links);
+    this.events = membershipHandler(this);
+  }
+
+  /** Starts the periodic tasks. */
+  start(): void {
+    this.state.life.assertOpen();
+    this.gossip.start();
+    this.rounds.start();
+    this.reaper.start();
+  }
+
+  /** Stops immediately without announcing a leave. Idempotent. */
+  stop(): void {
+    if (this.state.life.isClosed) return;
+    this.state.life.isClosed = true;
+    this.gossip.stop();
+    this.early.stop();
+    this.rounds.stop();
+    this.reaper.stop();
+    this.convergence.stop();
+    this.bulkSync.stop();
+    this.links.stop();
+    this.channels.stop();
+    this.services.servers.stop();
+    // After the parts, whose last callbacks may still queue sliced work.
+    const { life, slices, waiters, watches } = this.state;
+    life.close();
+    slices.stop();
+    waiters.failAll(closedError());
+    watches.end();
+    this.ownership.release();
+  }
+
+  /** Reports an error that a listener of an event threw. */
+  listenerThrew(event: string, error: unknown): void {
+    const { logger, onListenerThrow, warn } = this.state;
+    logger.error({ event, error }, 'a listener threw');
+    onListenerThrow?.(error);
+    warn.listenerThrew(`on ${event}`, error);
+  }
+
+  /**
+   * Joins a network: announces it to the cluster and syncs tables with all members.
+   *
+   * @param options - `done` is called once when the initial sync ends, with null or the reason for an early end
+   * @throws StateError `ERR_NETWORK_JOINED`, `ERR_NAME_INVALID`, `ERR_CLOSED`
+   */
+  joinNetwork(network: string, options: { done?: (reason: Error | null) => void } = {}): void {
+    this.state.life.assertOpen();
+    checkName('network', network, this.state.options.allowSlash);
+    const { attachments, networkClock } = this.state;
+    if (attachments.joined(network) !== undefined) {
+      throw new StateError('ERR_NETWORK_JOINED', `network ${network} is already joined`, {
+        network,
+      });
+    }
+    const time = networkClock.increment();
+    const own = {
+      network,
+      time,
+      isLeaving: false,
+      expiresAt: 0,
+      isSynced: false,
+      hasMetPeers: false,
+    };
+    attachments.setOwn(own);
+    this.state.replica.joinNetwork(network);
+    this.clusterGossip.announceNetwork('join', network, time);
+    const early = [this.channels.readers.early, this.services.servers.early];
+    const onJoined = early.map((items) => items.begin(network));
+    this.rounds.joinSync(network, (reason) => {
+      for (const joined of onJoined) joined();
+      own.isSynced = true;
+      options.done?.(reason);
+    });
+  }
+
+  /**
+   * Leaves a network: peers drop our entries and we drop theirs. Cleaning up many local entries takes
+   * several event loop turns.
+   *
+   * @throws StateError `ERR_NETWORK_NOT_JOINED`, `ERR_CLOSED`
+   */
+  leaveNetwork(network: string): void {
+    this.state.life.assertOpen();
+    const own = this.state.attachments.requireJoined(network);
+    warnIfLastHolder(this.state, network);
+    this.confirmations.leaveNetwork(network);
+    const time = this.state.networkClock.increment();
+    this.state.attachments.stampOwn(own, time, true);
+    this.kinds.forget(network);
+    own.expiresAt = this.state.countdown.after(attachmentRetentionMs(this.state.options));
+    this.state.slices.start(this.state.replica.leaveNetwork(network));
+    this.clusterGossip.announceNetwork('leave', network, time);
+  }
+
+  /** Names of the active nodes on a network, ourselves included, in byte order. */
+  peers(network: string): readonly string[] {
+    this.state.life.assertOpen();
+    return this.state.attachments.participants(network);
+  }
+
+  /** Names of the networks that we are on, in byte order. */
+  networks(): readonly string[] {
+    this.state.life.assertOpen();
+    return this.state.attachments.joinedNetworks();
+  }
+
+  /** Announces this node to the cluster. This only advances the peers' clocks. */
+  announceJoin(): void {
+    this.state.life.assertOpen();
+    this.clusterGossip.announceNode('join', this.state.networkClock.increment());
+  }
+
+  /**
+   * Announces that this node is leaving, so that peers do not mark it as failed.
+   *
+   * @param done - called when all retransmissions are sent, or after 5 seconds. It may be called again later
+   */
+  announceLeave(done: () => void): void {
+    this.state.life.assertOpen();
+    this.state.life.hasLeft = true;
+    this.ownership.release();
+    const time = this.state.networkClock.increment();
+    this.state.nodes.watcher?.leaving(time);
+    if (this.state.nodes.activeCount <= 1) return done();
+    this.state.life.after(LEAVE_TIMEOUT_MS, done);
+    this.clusterGossip.announceNode('leave', time, done);
+  }
+
+  /** Sizes and counters, as a plain object. */
+  stats(): TableStats {
+    return collectStats(this);
+  }
+}

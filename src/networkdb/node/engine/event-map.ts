@@ -1,0 +1,45 @@
+import type { MemberEventMap } from '../../../memberlist/index.ts';
+import { StateError } from '../../../runtime/index.ts';
+import type { MessagesLost } from '../../messages/channels/losses.ts';
+import type { WriteConflict } from '../../replication/conflicts/conflicts.ts';
+import type { PeersChanged } from '../../ownership/ownership.ts';
+import type { Converged } from '../../replication/repair/compare/convergence.ts';
+
+/** Events of a `NetworkDB`: those of the membership, the tables and the channels. */
+export interface NetworkDBEventMap extends MemberEventMap {
+  /** Two members wrote a key at the same Lamport time. All members keep the same winner. */
+  writeConflict: [conflict: WriteConflict];
+  /** Channel messages to or from this member were lost. Emitted on both sides. */
+  messagesLost: [loss: MessagesLost];
+  /**
+   * All members of a network that can confirm hold the same entries as this node. Emitted again after the
+   * entries or the members change. The node checks this only while `on` has a listener for it.
+   */
+  converged: [event: Converged];
+  /** `peers()` or `membersFor()` of a network that this node is on, or has just left, may have changed. */
+  peers: [event: PeersChanged];
+}
+
+/** The events that come from the membership layer. */
+export const FORWARDED_EVENTS: readonly (keyof MemberEventMap)[] = [
+  'join',
+  'suspect',
+  'fail',
+  'leave',
+  'update',
+  'nameConflict',
+  'warning',
+];
+const OWN_EVENTS = ['writeConflict', 'messagesLost', 'converged', 'peers'] as const;
+/** Never emitted, but the helpers of `node:events` listen to it. */
+const ERROR_EVENT = 'error';
+
+/** Validates the arguments of `on`. @throws StateError `ERR_ARGUMENT_INVALID` */
+export function checkListener(name: string, listener: unknown): void {
+  const isEvent = ([...FORWARDED_EVENTS, ...OWN_EVENTS, ERROR_EVENT] as readonly string[]).includes(
+    name,
+  );
+  if (isEvent && typeof listener === 'function') return;
+  const text = isEvent ? `a listener of ${name} must be a function` : `there is no event ${name}`;
+  throw new StateError('ERR_ARGUMENT_INVALID', text, { event: name });
+}

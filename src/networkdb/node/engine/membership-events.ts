@@ -1,0 +1,192 @@
+import {
+  equalBytes,
+  isLinkGreeting,
+  NO_BYTES,
+  profileOf,
+  sharedBytes,
+} from '../../../codec/index.ts';
+import type { Member, MemberlistDelegates, UserDelegate } from '../../../memberlist/index.ts';
+import type { Address } from '../../../runtime/index.ts';
+import { sameAddress, sharedAddress } from '../../../runtime/index.ts';
+import type { Channels } from '../../messages/channels/channels.ts';
+import type { TableContext } from '../../replica/context.ts';
+import { attachmentSum, localPushPull } from '../../replication/inbound/attachment-exchange.ts';
+import type { HandlerParts } from '../../replication/inbound/handlers.ts';
+import { replay } from '../../replication/inbound/handlers.ts';
+import type { Inbound } from '../../replication/inbound/inbound.ts';
+import { announces, FEATURE } from '../../replica/peers/capabilities.ts';
+import type { NodeRecord } from '../../replica/peers/nodes.ts';
+import type { Services } from '../../messages/services/services.ts';
+import type { SyncRounds } from '../../replication/repair/sync-rounds.ts';
+import type { Vacancies } from '../../replication/flush/vacancies.ts';
+
+/*
+ * Handles calls from the membership layer: node changes, incoming messages and piggybacked data.
+ */
+
+/** The parts of the engine that the membership layer reaches. */
+export interface EngineParts extends HandlerParts {
+  readonly state: TableContext;
+  readonly inbound: Inbound;
+  readonly channels: Channels;
+  readonly services: Services;
+  readonly rounds: SyncRounds;
+  readonly vacancies: Vacancies;
+}
+
+/** A cluster node as the membership reports it. */
+export interface ClusterNode {
+  readonly name: string;
+  readonly address: Address;
+  readonly metadata: Uint8Array;
+  /** Whether the node left on purpose. Only meaningful in `nodeGone`. */
+  readonly hasLeft: boolean;
+  /** Random ID chosen when its process started. Missing or empty if unknown. */
+  readonly startId?: Uint8Array;
+}
+
+/** The hooks that the membership layer calls. */
+export interface MembershipHandler extends Required<Omit<UserDelegate, 'localMetadata'>> {
+  nodeJoined(node: ClusterNode): void;
+  nodeGone(node: ClusterNode): void;
+  nodeUpdated(node: ClusterNode): void;
+  /** Returns the payload for our ack to a node's probe. */
+  probedBy(node: string): Uint8Array;
+  probeAnswered(node: string, payload: Uint8Array): void;
+  mergeRemoteState(state: Uint8Array): void;
+}
+
+/** Routes each hook to its part. The membership layer may still call them after the engine has stopped. */
+export function membershipHandler(parts: EngineParts): MembershipHandler {
+  const { state, clusterGossip, comparison, inbound } = parts;
+  return {
+    nodeJoined: (node) => nodeJoined(parts, node),
+    nodeGone: (node) => nodeGone(parts, node),
+    nodeUpdated: (node) => {
+      const record = state.nodes.get(node.name);
+      if (record !== undefined) state.replica.renew(record, node);
+      parts.channels.older.memberUpdated(node.name);
+    },
+    probedBy: (node) => (state.life.isClosed ? NO_BYTES : comparison.sumFor(node)),
+    probeAnswered: (node, payload) => {
+      if (!state.life.isClosed) comparison.heardSum(node, payload);
+    },
+    followsKeyRotation: (metadata) => announces(metadata, FEATURE.keyRotation),
+    onUserMessage: inbound.message.bind(inbound),
+    getBroadcasts: (...room) => (state.life.isClosed ? [] : clusterGossip.take(...room)),
+    hasBroadcasts: () => !state.life.isClosed && clusterGossip.length > 0,
+    stateSum: () => attachmentSum(state),
+    localState: (join) => (state.life.isClosed ? NO_BYTES : localPushPull(state, join)),
+    differingState: (sum) => (state.life.isClosed ? NO_BYTES : localPushPull(state, false, sum)),
+    mergeRemoteState: (bytes) => {
+      if (!state.life.isClosed) inbound.pushPull(bytes);
+    },
+  };
+}
+
+/** @param localMetadata - returns what this node announces about itself */
+export function delegatesOf(
+  events: MembershipHandler,
+  { links, channels }: Pick<EngineParts, 'links' | 'channels'>,
+  localMetadata: () => Uint8Array,
+): MemberlistDelegates {
+  return {
+    user: { ...events, localMetadata },
+    ping: {
+      ackPayload: (asker) => events.probedBy(asker),
+      onPingComplete: ({ name }, _roundTripMs, payload) => events.probeAnswered(name, payload),
+    },
+    standing: (greeting, stream) =>
+      (isLinkGreeting(greeting) ? links : channels.older.inbox).accept(greeting, stream),
+    observer: {
+      onJoin: (member, startId) => events.nodeJoined(clusterNode(member, startId)),
+      onLeave: (member, startId) => events.nodeGone(clusterNode(member, startId)),
+      onUpdate: (member) => events.nodeUpdated(clusterNode(member)),
+    },
+  };
+}
+
+function clusterNode(member: Member, startId: Uint8Array = NO_BYTES): ClusterNode {
+  const { name, host, port, metadata, state } = member;
+  const address = sharedAddress(host, port);
+  return { name, address, metadata: sharedBytes(metadata), hasLeft: state === 'left', startId };
+}
+
+/** The fields that name a node in a log line. */
+function described({ name, metadata }: ClusterNode): { node: string; hostname: string } {
+  return { node: name, hostname: profileOf(metadata).hostname };
+}
+
+function nodeJoined(parts: EngineParts, node: ClusterNode): void {
+  const { state, rounds } = parts;
+  if (state.life.isClosed) return;
+  forgetFailedAt(parts, node);
+  const known = state.nodes.get(node.name);
+  const isRestart = known !== undefined && isOtherProcess(known, node);
+  if (known !== undefined) {
+    state.replica.renew(known, node);
+    known.isMember = true;
+    if (known.state === 'active') return;
+    parts.links.memberBack(node.name);
+    if (isRestart) state.replica.restart(node.name);
+    state.replica.activate(known);
+    state.logger.info(described(node), 'tables: node is back');
+    if (isRestart) rounds.nodeRestarted(node.name);
+    else rounds.nodeReturned(node.name);
+  } else {
+    if (state.nodes.size >= state.options.limits.maxNodes) {
+      state.drop('limit');
+      state.limits.reached('maxNodes', { node: node.name });
+      return;
+    }
+    state.replica.admit(node);
+    state.logger.info(described(node), 'tables: node is new');
+  }
+  replay(parts, node.name);
+  parts.bulkSync.nodeJoined(node.name);
+  parts.channels.memberBack(node.name, isRestart);
+  parts.services.memberBack();
+}
+
+function nodeGone(parts: EngineParts, node: ClusterNode): void {
+  const { state, bulkSync } = parts;
+  const record = state.nodes.get(node.name);
+  if (state.life.isClosed || record === undefined || node.name === state.localName) return;
+  record.isMember = false;
+  record.startId = node.startId ?? NO_BYTES;
+  const isReplaced = state.nodes
+    .allAt(record.address)
+    .some((other) => other !== record && other.state === 'active');
+  if ((node.hasLeft || isReplaced) && record.state !== 'left') state.replica.depart(record);
+  else if (record.state === 'active') {
+    parts.vacancies.memberFailed(node.name);
+    state.replica.fail(record);
+  }
+  state.logger.info({ ...described(node), state: record.state }, 'tables: node is gone');
+  parts.links.memberGone(node.name, record.state === 'left');
+  bulkSync.peerGone(node.name);
+  parts.comparison.peerGone(node.name);
+  parts.gossip.outboxes.memberGone(node.name);
+  parts.channels.memberGone(node.name, record.state === 'left');
+  parts.services.memberGone(node.name);
+}
+
+/**
+ * Drops failed nodes at a joining node's address: they were earlier processes and will not return.
+ * An active node is left to the failure detector, because news of a crashed process can arrive after
+ * news of its successor.
+ *
+ * @remarks networkdb: node reincarnation, as of Docker 2.0.0-beta.28.
+ */
+function forgetFailedAt({ state }: EngineParts, node: ClusterNode): void {
+  if (state.nodes.failedCount === 0) return;
+  for (const earlier of state.nodes.allAt(node.address)) {
+    if (earlier.name !== node.name && earlier.state === 'failed') state.replica.depart(earlier);
+  }
+}
+
+/** Whether a returning node has restarted. Compares start IDs, or addresses if either ID is missing. */
+function isOtherProcess(gone: NodeRecord, { startId = NO_BYTES, address }: ClusterNode): boolean {
+  if (gone.startId.length === 0 || startId.length === 0) return !sameAddress(gone.address, address);
+  return !equalBytes(gone.startId, startId);
+}

@@ -1,0 +1,122 @@
+import type { LimitUse } from '../../../memberlist/index.ts';
+import type { SliceCounts } from '../../../runtime/index.ts';
+import type { TableLimits } from '../../config.ts';
+import type { LinkStats } from '../../links/link-stats.ts';
+import { spacesOf } from '../../store/spaces.ts';
+import type { MemberLag } from '../../replication/repair/compare/lag.ts';
+import type { PeerSyncStats } from '../../replication/repair/sync-stats.ts';
+import type { EngineParts } from './membership-events.ts';
+
+/** Sizes and counters of the tables of one node. */
+export interface TableStats {
+  /** Entries held: live, hidden and tombstones. */
+  readonly entries: number;
+  readonly tombstones: number;
+  /** Entries of failed nodes, and those that `tables.file` keeps for networks that this node is not on. */
+  readonly hidden: number;
+  /** Usage of each of the `limits` except `maxValueBytes`. Raise a limit before it is reached. */
+  readonly limits: Readonly<Record<CountedLimit, LimitUse>>;
+  /** Entry counts and queue lengths for each joined network. */
+  readonly networks: Readonly<Record<string, NetworkStats>>;
+  readonly nodes: Readonly<Record<'active' | 'failed' | 'left', number>>;
+  /** Messages queued for sending or retransmission. */
+  readonly queued: {
+    readonly own: number;
+    readonly relay: number;
+    readonly cluster: number;
+    /** Writes that wait for a link or a stream, counted once per recipient. */
+    readonly oversize: number;
+  };
+  /** Events waiting for the attachment or node that they depend on. */
+  readonly earlyEvents: number;
+  /** Local entries waiting to be rewritten because Go nodes hold a different write with the same time. */
+  readonly waitingRewrites: number;
+  readonly watchers: number;
+  /** Received bytes that wait to be applied. */
+  readonly waitingBytes: number;
+  /** Bulk syncs that wait for their answer. */
+  readonly pendingSyncs: number;
+  /** Bulk sync results by peer name, for the 1,024 most recent peers. */
+  readonly peerSyncs: Readonly<Record<string, PeerSyncStats>>;
+  /**
+   * How far each member is behind this node, by name. A member is listed from its first check until it
+   * fails or leaves. Go members and members on 0.1 are never checked.
+   */
+  readonly lag: Readonly<Record<string, MemberLag>>;
+  /** What waits to be sent on each link, by member. Members of release 0.2 and earlier have no links. */
+  readonly links: Readonly<Record<string, LinkStats>>;
+  readonly slices: SliceCounts;
+  readonly clocks: { readonly table: number; readonly network: number };
+  /** Event counts since startup, by name. */
+  readonly counters: Readonly<Record<string, number>>;
+}
+
+/** The limits that apply to a running total. */
+export type CountedLimit = Exclude<keyof TableLimits, 'maxValueBytes'>;
+
+/** One network in {@link TableStats}. */
+export interface NetworkStats {
+  readonly entries: number;
+  /** Members, ourselves included. */
+  readonly peers: number;
+  readonly own: number;
+  readonly relay: number;
+}
+
+/** Reads all figures at once. */
+export function collectStats(parts: EngineParts): TableStats {
+  const { state, bulkSync, clusterGossip, early, gossip, inbound } = parts;
+  const { attachments, nodes, store } = state;
+  const outboxes = gossip.outboxes.sizes;
+  const queued = { own: 0, relay: 0, cluster: clusterGossip.length, oversize: outboxes.total };
+  let longestQueue = clusterGossip.length;
+  for (const queue of gossip.queues.values()) {
+    queued.own += queue.lists.own.length;
+    queued.relay += queue.relayLength;
+    longestQueue = Math.max(longestQueue, queue.longest);
+  }
+  const statsOf = (network: string): NetworkStats => ({
+    entries: store.sizeOf(spacesOf(network)),
+    peers: attachments.participantCount(network),
+    own: gossip.queues.get(network)?.lists.own.length ?? 0,
+    relay: gossip.queues.get(network)?.relayLength ?? 0,
+  });
+  const used: Readonly<Record<CountedLimit, number>> = {
+    maxEntries: store.occupied,
+    maxTombstones: store.tombstoneCount,
+    maxNetworks: attachments.peerNetworkCount,
+    maxNetworksPerNode: Math.max(attachments.joinedCount, attachments.mostNetworks()),
+    maxNodes: nodes.size,
+    maxQueuedEvents: Math.max(longestQueue, outboxes.longest),
+    maxEarlyEventsPerOwner: early.mostOfOneNode(),
+    maxEarlyEvents: early.size,
+    maxWaitingBytes: inbound.waitingBytes,
+    maxWaitingAnswers: bulkSync.waitingAnswers,
+  };
+  const limits = {} as Record<CountedLimit, LimitUse>;
+  for (const name of Object.keys(used) as CountedLimit[]) {
+    limits[name] = { used: used[name], allowed: state.options.limits[name] };
+  }
+  const { entries, tombstones, hidden } = store.counts();
+  const { activeCount: active, failedCount: failed } = nodes;
+  return {
+    entries,
+    tombstones,
+    hidden,
+    limits,
+    networks: Object.fromEntries(attachments.joinedNetworks().map((name) => [name, statsOf(name)])),
+    nodes: { active, failed, left: nodes.size - active - failed },
+    queued,
+    earlyEvents: early.size,
+    waitingRewrites: parts.rewrites.waitingCount,
+    watchers: state.watches.feeds.size,
+    waitingBytes: inbound.waitingBytes,
+    pendingSyncs: bulkSync.pendingCount,
+    peerSyncs: bulkSync.peerSyncs.snapshot(),
+    lag: parts.comparison.server.lag.snapshot(),
+    links: parts.links.stats(),
+    slices: state.slices.counts(),
+    clocks: { table: state.tableClock.time, network: state.networkClock.time },
+    counters: state.counters.snapshot(),
+  };
+}

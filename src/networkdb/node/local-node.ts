@@ -1,0 +1,100 @@
+import { NO_BYTES, profileOf } from '../../codec/index.ts';
+import type { Clock, LogFields, Logger, Random } from '../../runtime/index.ts';
+import type { Uses } from '../replica/context.ts';
+
+/** One row of an add-on's state, for the operators' tools. They know the kinds `task` and `gateway`. */
+export interface AddOnReport {
+  readonly kind: string;
+  readonly [field: string]: string | number | boolean | null;
+}
+
+/**
+ * What a package that builds on networkdb needs beyond tables and channels. It is `db.node` and `network.node`.
+ *
+ * An add-on that takes its time and its random numbers from here also runs in the simulator, where the same seed
+ * gives the same run. Cron, socket.io and the gateway use nothing else of a node's insides.
+ */
+export interface LocalNode {
+  /** This node's name. */
+  readonly name: string;
+  /** The node's timers, its monotonic time and its date. */
+  readonly clock: Clock;
+  /** Random numbers for choices such as jitter. Not for secrets. */
+  readonly random: Random;
+  /** The logger that the node was given. */
+  readonly logger: Logger;
+  /** False once `close()` has been called. */
+  readonly isOpen: boolean;
+  /** Whether `drain()` is in force, so that the add-on should take no new work. */
+  readonly isDraining: boolean;
+  /** Whether a member has missed its probes and may soon be declared failed. */
+  isSuspect(member: string): boolean;
+  /**
+   * Calls a function when `db.leave()` begins. What it writes or publishes before it returns is still sent, so an
+   * add-on that collects changes can pass on its last ones. If it throws, the node raises `WARN_LISTENER`.
+   *
+   * @returns a function that removes the listener
+   */
+  beforeLeave(listener: () => void): () => void;
+  /** Raises the warning `WARN_LIMIT` on the node, for a limit of the add-on. Each text appears once a minute at most. */
+  warnOfLimit(message: string, fields: LogFields): void;
+  /** Raises the warning `WARN_USAGE` on the node, for a likely mistake of the caller. Each text appears once a minute. */
+  warnOfUsage(message: string, fields: LogFields): void;
+  /**
+   * Adds a source of rows for the command line, the page and the metrics. It is read when they ask.
+   *
+   * @returns a function that removes the source
+   */
+  report(source: () => Iterable<AddOnReport>): () => void;
+  /** The current rows of all sources. A source that throws is logged and skipped. */
+  reports(): readonly AddOnReport[];
+}
+
+/** Creates the add-ons' view of a node. */
+export function localNode(
+  context: Uses<
+    'clock' | 'life' | 'localName' | 'logger' | 'membership' | 'nodes' | 'random' | 'warn'
+  >,
+): LocalNode {
+  const { clock, life, localName, logger, membership, nodes, random, warn } = context;
+  const sources = new Set<() => Iterable<AddOnReport>>();
+  const read = (source: () => Iterable<AddOnReport>): AddOnReport[] => {
+    try {
+      return [...source()];
+    } catch (error) {
+      logger.error({ error }, 'the report of an add-on threw');
+      return [];
+    }
+  };
+  return {
+    name: localName,
+    clock,
+    random,
+    logger,
+    get isOpen() {
+      return !life.isClosing && life.death === null;
+    },
+    get isDraining() {
+      return profileOf(nodes.get(localName)?.metadata ?? NO_BYTES).isDraining;
+    },
+    isSuspect: (member) => membership.isSuspect(member),
+    beforeLeave: (listener) => {
+      const guarded = (): void => {
+        try {
+          listener();
+        } catch (error) {
+          warn.listenerThrew('beforeLeave', error);
+        }
+      };
+      life.beforeLeave.add(guarded);
+      return () => void life.beforeLeave.delete(guarded);
+    },
+    warnOfLimit: (message, fields) => warn.featureLimit(message, fields),
+    warnOfUsage: (message, fields) => warn.featureUsage(message, fields),
+    report: (source) => {
+      sources.add(source);
+      return () => void sources.delete(source);
+    },
+    reports: () => [...sources].flatMap(read),
+  };
+}

@@ -1,0 +1,231 @@
+import { checkFields, Validator } from '../../runtime/index.ts';
+import type { ChannelOptions } from '../messages/channels/channel.ts';
+import { Channel } from '../messages/channels/channel.ts';
+import type { TableEngine } from './engine/engine.ts';
+import type { LocalNode } from './local-node.ts';
+import type { OwnedChange } from '../ownership/owned-feed.ts';
+import type { MembersForOptions, WatchOwnedOptions } from '../ownership/ownership.ts';
+import type { PresenceOptions } from '../tables/presence/presence.ts';
+import { Presence } from '../tables/presence/presence.ts';
+import { Topics } from '../tables/presence/topics.ts';
+import type { ServiceCodec } from '../messages/services/service.ts';
+import { Service } from '../messages/services/service.ts';
+import { spaceOf, spacesOf } from '../store/spaces.ts';
+import type { FlushOptions, FlushResult } from '../replication/flush/flush.ts';
+import { flush } from '../replication/flush/flush.ts';
+import type { TableOptions } from '../tables/table.ts';
+import { Table } from '../tables/table.ts';
+import type { TableCodec } from '../replica/values/codecs.ts';
+import { bytes } from '../replica/values/codecs.ts';
+import type { Change } from '../replica/watch/change.ts';
+import { readBytes } from '../replica/watch/change.ts';
+import type {
+  AnyWatchOptions,
+  BatchNetworkWatchOptions,
+  NetworkWatchOptions,
+} from '../replica/watch/watch-options.ts';
+import type { Watch } from '../replica/watch/watch.ts';
+
+/*
+ * A handle to a joined network. After a leave, writes through it are rejected and reads find no
+ * entries from peers.
+ */
+
+/** Handle of a joined network. */
+export class Network {
+  readonly name: string;
+  /**
+   * Resolves when the initial sync ends, or rejects with `ERR_CLOSED` if the node closes first.
+   * Unreachable members do not fail it: later sync rounds fetch their entries.
+   */
+  readonly synced: Promise<void>;
+  readonly #engine: TableEngine;
+  readonly #onLeave: (() => void) | undefined;
+  #isSynced = false;
+  readonly #topics: Topics;
+
+  /**
+   * Joins the network.
+   *
+   * @throws StateError `ERR_NETWORK_JOINED`, `ERR_NAME_INVALID`, `ERR_CLOSED`
+   */
+  constructor(engine: TableEngine, name: string, onLeave?: () => void) {
+    this.name = name;
+    this.#engine = engine;
+    this.#onLeave = onLeave;
+    this.#topics = new Topics(engine, name);
+    let settle: (reason: Error | null) => void = () => undefined;
+    this.synced = new Promise<void>((resolve, reject) => {
+      settle = (reason) => {
+        this.#isSynced = true;
+        if (reason === null) resolve();
+        else reject(reason);
+      };
+    });
+    // Avoid an unhandled rejection if the caller never awaits it.
+    this.synced.catch(() => undefined);
+    engine.joinNetwork(name, { done: settle });
+  }
+
+  /** Whether the initial sync with the network's members has ended. */
+  get isSynced(): boolean {
+    return this.#isSynced;
+  }
+
+  /** Whether the network has other members, but none could send its tables yet. The node keeps asking them. */
+  get lacksTables(): boolean {
+    return this.#engine.rounds.lacksTables(this.name);
+  }
+
+  /** This node, as packages that build on a network see it. */
+  get node(): LocalNode {
+    return this.#engine.node;
+  }
+
+  /**
+   * Opens a table. Without a codec, its values are bytes.
+   *
+   * @throws StateError `ERR_NAME_INVALID`; `ERR_TABLE_LIFETIME` if the table has a different lifetime, or
+   * differs in whether it has `ttlMs`
+   */
+  table(name: string): Table<Uint8Array>;
+  /** Opens a table whose values are encoded with `codec`. */
+  table<T>(name: string, codec: TableCodec<T>, options?: TableOptions): Table<T>;
+  table(
+    name: string,
+    codec: TableCodec<unknown> = bytes,
+    options: TableOptions = {},
+  ): Table<unknown> {
+    const table = new Table(this.#engine, this.name, name, codec, options);
+    const { lifetime = 'owner', ttlMs } = options;
+    this.#engine.kinds.open(this.name, name, spaceOf(this.name, lifetime, ttlMs !== undefined));
+    return table;
+  }
+
+  /**
+   * Opens a channel for sending messages to members. Messages are not stored. Without a codec, they are bytes.
+   *
+   * @throws StateError `ERR_NAME_INVALID`
+   */
+  channel(name: string): Channel<Uint8Array>;
+  /** Opens a channel whose messages are encoded with `codec`. */
+  channel<T>(name: string, codec: TableCodec<T>, options?: ChannelOptions): Channel<T>;
+  channel(
+    name: string,
+    codec: TableCodec<unknown> = bytes,
+    options: ChannelOptions = {},
+  ): Channel<unknown> {
+    return new Channel(this.#engine, this.name, name, codec, options);
+  }
+
+  /**
+   * Opens a service, to call a member and get its reply. Without a codec, requests and replies are bytes.
+   *
+   * @throws StateError `ERR_NAME_INVALID`, `ERR_ARGUMENT_INVALID`
+   */
+  service(name: string): Service<Uint8Array, Uint8Array>;
+  /** Opens a service whose requests and replies have one type. */
+  service<T>(name: string, codec: TableCodec<T>): Service<T, T>;
+  /** Opens a service whose requests and replies have a type each. */
+  service<Request, Reply>(
+    name: string,
+    codec: ServiceCodec<Request, Reply>,
+  ): Service<Request, Reply>;
+  service(name: string, codec: ServiceCodec<unknown, unknown> = bytes): Service<unknown, unknown> {
+    return new Service(this.#engine, this.name, name, codec);
+  }
+
+  /**
+   * A list of the users, devices or processes that connect to members of this network.
+   *
+   * @param codec - encodes each one's state; must be the same on all members
+   * @param options - fixed by the first call for a topic
+   * @throws StateError `ERR_NAME_INVALID`, `ERR_ARGUMENT_INVALID`, `ERR_CLOSED`; ConfigError `ERR_CONFIG_INVALID`
+   */
+  presence<T>(topic: string, codec: TableCodec<T>, options: PresenceOptions = {}): Presence<T> {
+    checkFields('presence', options, ['graceMs']);
+    const validator = new Validator();
+    if (options.graceMs !== undefined) validator.duration('graceMs', options.graceMs);
+    validator.throwIfAny();
+    return new Presence(this.#engine.state, this.#topics.open(topic, options.graceMs), codec);
+  }
+
+  /**
+   * Watches all tables of the network, with values as bytes. Yields existing entries as creates, ordered by
+   * table and key, then every change, with no gaps or duplicates. Filter with `table` and `prefix`.
+   *
+   * The watch stays open after a leave and reports changes again after a rejoin.
+   *
+   * @throws StateError `ERR_ARGUMENT_INVALID`, `ERR_CLOSED`
+   */
+  watch(options: BatchNetworkWatchOptions): Watch<readonly Change[]>;
+  watch(options?: NetworkWatchOptions): Watch;
+  watch(options: AnyWatchOptions = {}): Watch | Watch<readonly Change[]> {
+    return this.#engine.state.watches.open(options, readBytes, { spaces: spacesOf(this.name) });
+  }
+
+  /** Returns the entry count of each non-empty table, in byte order of the names. */
+  tables(): ReadonlyMap<string, number> {
+    this.#engine.state.life.assertOpen();
+    return this.#engine.state.store.visibleCounts(this.name);
+  }
+
+  /**
+   * Waits until other members hold every write that this node has made on the network so far. A member holds
+   * a write if it has applied that write or a later one to its key.
+   *
+   * @param options - default: all members, within 30 s
+   * @returns the members that have the writes and those that do not, once enough have them
+   * @throws TimeoutError `ERR_TIMEOUT` with `fields.holders` and `fields.missing`; the signal's reason
+   * @throws StateError `ERR_ARGUMENT_INVALID`, `ERR_NETWORK_NOT_JOINED`, `ERR_CLOSED`
+   */
+  async flush(options: FlushOptions = {}): Promise<FlushResult> {
+    this.#engine.state.life.assertOpen();
+    return flush(this.#engine, this.name, options);
+  }
+
+  /** Names of the active members, this node included, in byte order. */
+  peers(): readonly string[] {
+    return this.#engine.peers(this.name);
+  }
+
+  /**
+   * Ranks the active members for a key, best first. Members that see the same peers get the same
+   * ranking. When one of n members leaves, one key in n gets a new first member. Draining members are left out,
+   * and so is this node after `db.leave()`, unless nobody else remains.
+   *
+   * @throws StateError `ERR_ARGUMENT_INVALID`, `ERR_CLOSED`
+   * @remarks Rendezvous hashing. Scores every member, which takes under a millisecond for a thousand.
+   */
+  membersFor(key: string, options?: MembersForOptions): readonly string[] {
+    return this.#engine.ownership.membersFor(this.name, key, options);
+  }
+
+  /**
+   * Watches which of the keys this member owns, that is, for which it is the first of {@link Network.membersFor}.
+   *
+   * The first item has the present share, which may be empty. Each later one has the net change since the last, so a
+   * slow reader misses nothing. When the node leaves or closes, it loses all its keys; `close()` then ends the watch.
+   *
+   * Members learn of a change at slightly different times, so a key can have two owners or none for a moment, and one
+   * on each side of a partition unless `majorityOf` is set.
+   *
+   * @param keys - at most a million; copied
+   * @throws StateError `ERR_ARGUMENT_INVALID`, `ERR_CLOSED`
+   */
+  watchOwned(keys: Iterable<string>, options: WatchOwnedOptions = {}): Watch<OwnedChange> {
+    return this.#engine.ownership.watch(this.name, keys, options);
+  }
+
+  /**
+   * Leaves the network at once. The last member raises `WARN_LASTING_LOST` if no file keeps the lasting entries.
+   * A `flush()` that still waits rejects with `ERR_NETWORK_NOT_JOINED`.
+   *
+   * @throws StateError `ERR_NETWORK_NOT_JOINED`, `ERR_CLOSED`
+   */
+  leave(): void {
+    this.#engine.leaveNetwork(this.name);
+    this.#topics.leave();
+    this.#onLeave?.();
+  }
+}

@@ -1,0 +1,556 @@
+import type { MemberProfile } from '../../codec/index.ts';
+import type {
+  EventStreamOptions,
+  JoinTarget,
+  KeyRotationResult,
+  Member,
+  MemberlistStats,
+  MemberQueries,
+  RingKeys,
+  RotateKeyOptions,
+  Seeds,
+} from '../../memberlist/index.ts';
+import {
+  EventStream,
+  Memberlist,
+  randomNodeName,
+  resolvePorts,
+  runtimeOf,
+} from '../../memberlist/index.ts';
+import type { WaitOptions } from '../../runtime/index.ts';
+import { checkWait, closedError, StateError, Waiters } from '../../runtime/index.ts';
+import { checkArgument } from '../arguments.ts';
+import type { NetworkDBConfig, NetworkDBOptions } from '../config.ts';
+import { resolveNetworkDBConfig } from '../config.ts';
+import { eventSource, NodeEmitter } from './engine/emitter.ts';
+import { TableEngine } from './engine/engine.ts';
+import type { NetworkDBEventMap } from './engine/event-map.ts';
+import { FORWARDED_EVENTS } from './engine/event-map.ts';
+import { delegatesOf } from './engine/membership-events.ts';
+import { startPeriodicLog } from './engine/periodic-log.ts';
+import type { TableStats } from './engine/stats.ts';
+import { TablesFile } from '../tables/file/tables-file.ts';
+import { inspectorOf, setInspector } from './inspector.ts';
+import type { LocalNode } from './local-node.ts';
+import { Network } from './network.ts';
+import { LOCAL_FEATURES, LOCAL_GO_LEVEL } from '../replica/peers/capabilities.ts';
+import { MembershipBridge } from '../replica/peers/membership.ts';
+import { machineName, OwnProfile } from './own-profile.ts';
+import { tableAnswers } from './queries/answers.ts';
+import type { FailedMember } from './queries/failed-members.ts';
+import { FailedMembers } from './queries/failed-members.ts';
+import type { FileTrouble } from './queries/file-health.ts';
+import { FileHealth } from './queries/file-health.ts';
+import { SeedFollower } from './seeds/seed-follower.ts';
+import { seedsFromEnvironment } from './seeds/seeds-variable.ts';
+import type { Tags } from '../tags.ts';
+import { copyTags, TAGS } from '../tags.ts';
+import type { ClusterChange } from '../replica/watch/change.ts';
+import { readBytes } from '../replica/watch/change.ts';
+import type {
+  AnyWatchOptions,
+  BatchFilteredWatchOptions,
+  FilteredWatchOptions,
+} from '../replica/watch/watch-options.ts';
+import type { Watch } from '../replica/watch/watch.ts';
+import { handOver, lastingNetworks } from '../replication/leave/hand-over.ts';
+
+/** The result of {@link NetworkDB.stats}. */
+export interface NetworkDBStats {
+  readonly membership: MemberlistStats;
+  readonly tables: TableStats;
+  /** Members that failed and have not returned. */
+  readonly failed: readonly FailedMember[];
+  /** Files that could not be written, now or earlier. */
+  readonly files: readonly FileTrouble[];
+}
+
+/** What a node keeps track of for operators. */
+interface Health {
+  readonly failed: FailedMembers;
+  readonly files: FileHealth;
+}
+
+/** How to join a network. */
+export interface JoinNetworkWait extends WaitOptions {
+  /**
+   * Whether to wait for the initial sync with the network's members. If false, the promise resolves
+   * immediately and the tables fill as replies arrive.
+   *
+   * @defaultValue true
+   */
+  readonly waitForSync?: boolean;
+}
+
+/**
+ * A cluster node. Tracks the members and the table entries that they publish.
+ *
+ * This class connects the membership layer to the tables, manages the lifecycle and turns callbacks
+ * into promises. It contains no protocol logic.
+ */
+export class NetworkDB extends NodeEmitter implements AsyncDisposable {
+  /** The cluster's encryption keys, for rotation at run time. */
+  readonly keyring: RingKeys;
+  readonly #memberlist: Memberlist;
+  readonly #engine: TableEngine;
+  readonly #waiters: Waiters;
+  readonly #file: TablesFile | null;
+  readonly #health: Health;
+  /** Joined networks, by name. */
+  readonly #networks = new Map<string, Network>();
+  readonly #profile: OwnProfile;
+  readonly #nameCheckMs: number;
+  readonly #followSeeds: () => SeedFollower;
+  #seeds: SeedFollower | null = null;
+  #leaving: Promise<void> | null = null;
+  #closing: Promise<void> | null = null;
+
+  private constructor(
+    memberlist: Memberlist,
+    engine: TableEngine,
+    file: TablesFile | null,
+    ports: ReturnType<typeof resolvePorts>,
+    config: NetworkDBConfig,
+    health: Health,
+    profile: OwnProfile,
+  ) {
+    super(eventSource(engine));
+    this.#profile = profile;
+    this.#health = health;
+    this.#memberlist = memberlist;
+    this.#engine = engine;
+    this.#file = file;
+    this.keyring = memberlist.keyring;
+    this.#nameCheckMs = 2 * config.memberlist.probe.timeoutMs;
+    this.#followSeeds = () => new SeedFollower(ports, memberlist, (targets) => this.#join(targets));
+    this.#waiters = new Waiters(ports.clock);
+    setInspector(this, inspectorOf(memberlist, engine, this.#waiters));
+    for (const name of FORWARDED_EVENTS) {
+      memberlist.on(name, (...args: unknown[]) => engine.listeners.emit(name, ...(args as never)));
+    }
+    memberlist.on('join', (member) => health.failed.joined(member));
+    memberlist.on('fail', (member) => health.failed.gone(member));
+    memberlist.on('leave', (member) => health.failed.gone(member));
+    memberlist.on('nameConflict', ({ existing }) => {
+      if (existing.isLocal) engine.refuter.suspend(NAME_CONFLICT_HOLD_MS);
+    });
+  }
+
+  /**
+   * Starts a node and binds its sockets. It is a single-node cluster until it joins.
+   *
+   * If the environment variable `NETWORKDB_SEEDS` is set, the node joins automatically, like
+   * `join(env('NETWORKDB_SEEDS'))` with `networkdb/discovery`. Any `runtime` override except a logger disables this.
+   *
+   * @throws ConfigError with `ERR_CONFIG_INVALID`, listing every problem
+   * @throws TransportError with `ERR_ADDRESS_IN_USE` or `ERR_ADDRESS_UNAVAILABLE`; `ERR_FILE` for `tables.file`
+   */
+  static async create(options: NetworkDBOptions = {}): Promise<NetworkDB> {
+    const config = resolveNetworkDBConfig(options);
+    const given = resolvePorts(runtimeOf(options), config.memberlist.dns);
+    const fileHealth = new FileHealth(given.files, given.clock);
+    const ports = { ...given, files: fileHealth.files };
+    const nodeName = config.memberlist.nodeName ?? randomNodeName(ports.entropy);
+    const membership = new MembershipBridge(nodeName, ports.clock);
+    const engine = new TableEngine(ports, membership, config.tables);
+    const health = { failed: new FailedMembers(engine.state), files: fileHealth };
+    const abort = async (error: unknown): Promise<never> => {
+      engine.stop();
+      await file?.close();
+      throw error;
+    };
+    const path = config.tables.file;
+    const file =
+      path === null
+        ? null
+        : new TablesFile(engine.state, ports.files, path, config.memberlist.label);
+    await file?.open().catch(abort);
+    const goLevel = config.memberlist.wire === 'memberlist' ? LOCAL_GO_LEVEL : null;
+    const hostname = config.hostname ?? machineName(ports.transport);
+    const profile = new OwnProfile(
+      { hostname, tags: config.tags, isDraining: false },
+      { features: LOCAL_FEATURES, goLevel, startedAt: ports.clock.wallTime?.() },
+    );
+    const hearsWarnings = (): boolean => engine.listeners.isHeard('warning');
+    const memberlist = await Memberlist.start({ ...config.memberlist, nodeName }, ports, {
+      ...delegatesOf(engine.events, engine, () => profile.metadata()),
+      hearsWarnings,
+      above: tableAnswers(engine, health.failed, () => db),
+    }).catch(abort);
+    membership.attach(memberlist);
+    engine.rounds.beforeJoinSync = (start) => memberlist.afterSavedPeers(start);
+    engine.start();
+    const db: NetworkDB = new NetworkDB(memberlist, engine, file, ports, config, health, profile);
+    const logged = {
+      hostname,
+      healthScore: () => memberlist.healthScore,
+      stats: () => engine.stats(),
+    };
+    if (ports.hasLogger) startPeriodicLog(engine.state, logged, config.logging);
+    const seeds = await seedsFromEnvironment(options.runtime);
+    try {
+      await memberlist.joinSameHost();
+      if (seeds !== null) await db.join(seeds);
+    } catch (error) {
+      await db.close();
+      throw error;
+    }
+    file?.start();
+    return db;
+  }
+
+  /** This node's name. */
+  get name(): string {
+    return this.#memberlist.name;
+  }
+
+  /** This node as the others know it. */
+  get localMember(): Member {
+    return this.#memberlist.localMember;
+  }
+
+  /** This node, as packages that build on it see it. */
+  get node(): LocalNode {
+    return this.#engine.node;
+  }
+
+  /** Asks members about themselves, with this node's keys. For tools such as `networkdb/diagnostics`. */
+  get queries(): MemberQueries {
+    return this.#memberlist.queries;
+  }
+
+  /** 0 is healthy. Higher values suggest that this node itself is slow or poorly connected. */
+  get healthScore(): number {
+    return this.#memberlist.healthScore;
+  }
+
+  /**
+   * Joins a cluster by contacting some of its members.
+   *
+   * The targets are remembered, and contacted again if they later go missing. The next `join` or
+   * `setBootstrap` replaces them.
+   *
+   * `targets` may be a function that yields lists for the node's lifetime: see {@link Seeds} and
+   * `networkdb/discovery`. Finding no peers is then not an error: the node is the first, and keeps looking.
+   *
+   * @param targets - `host`, `host:port`, `[v6]:port`; names are resolved to all their addresses
+   * @param wait - for a function, how long to wait for its first list; it stays in use after a timeout
+   * @returns the number of addresses that answered; at least 1 for a non-empty list
+   * @throws GossipError with `ERR_JOIN_FAILED` if no target in a list answered; `fields.attempts` has the reasons
+   * @throws StateError with `ERR_ARGUMENT_INVALID`, `ERR_LEFT` or `ERR_CLOSED`
+   * @throws any error that the function throws before its first list
+   */
+  async join(targets: readonly JoinTarget[] | Seeds, wait: WaitOptions = {}): Promise<number> {
+    if (typeof targets !== 'function') {
+      void this.#seeds?.end();
+      return this.#join(targets, wait);
+    }
+    this.#assertActive();
+    const first = this.#waiters.create<number>('the first list of seeds', wait);
+    if (!first.isOpen) return first.promise;
+    const former = this.#seeds?.end();
+    this.#seeds = this.#followSeeds();
+    this.#seeds.start(targets, first, former);
+    return first.promise;
+  }
+
+  async #join(targets: readonly JoinTarget[], wait: WaitOptions = {}): Promise<number> {
+    // The membership layer needs this long to notice another process with our name.
+    this.#engine.refuter.hold(this.#nameCheckMs);
+    const contacted = await this.#memberlist.join(targets, wait);
+    this.#engine.announceJoin();
+    return contacted;
+  }
+
+  /**
+   * Changes the seeds at run time. Seeds that are not members are contacted now, and again every
+   * `rejoin.bootstrapIntervalMs`. They replace the targets of the last `join`.
+   *
+   * @param targets - same format as for `join`; may be empty; the list is copied
+   * @throws StateError with `ERR_ARGUMENT_INVALID` (nothing has changed), `ERR_LEFT` or `ERR_CLOSED`
+   */
+  setBootstrap(targets: readonly JoinTarget[]): void {
+    this.#assertActive();
+    this.#memberlist.setBootstrap(targets);
+    void this.#seeds?.end();
+  }
+
+  /**
+   * Waits until the cluster has at least `count` members, including this one.
+   *
+   * @returns the members at that moment, sorted by name
+   * @throws TimeoutError with `ERR_TIMEOUT`; the signal's reason; StateError with `ERR_CLOSED`
+   */
+  async waitForMembers(count: number, wait: WaitOptions = {}): Promise<readonly Member[]> {
+    return this.#memberlist.waitForMembers(count, wait);
+  }
+
+  /**
+   * Replaces the cluster's key without losing a member or a write. Every member adds the new key, then uses
+   * it, then removes the old one. Each step waits for all members. If this node dies, another one finishes.
+   *
+   * The new key is sent encrypted with the old one. After a leak, distribute it by file instead: see
+   * `docs/keys.md`.
+   *
+   * @param options - the default timeout is 60 s
+   * @returns once all members have switched, or on timeout if the new key is in use; lists any members that
+   * have not switched, including failed ones that no new member has replaced
+   * @throws StateError with `ERR_ROTATION_BLOCKED` if the members in `fields.members` cannot switch; TimeoutError
+   * with `ERR_TIMEOUT` and `fields.missing`; the signal's reason. The old key stays in use, unless the new one
+   * was already in use when the signal aborted
+   * @throws StateError with `ERR_ARGUMENT_INVALID`, `ERR_LEFT` or `ERR_CLOSED`; CryptoError with `ERR_KEY_INVALID`
+   */
+  async rotateKey(options: RotateKeyOptions = {}): Promise<KeyRotationResult> {
+    this.#assertActive();
+    const { fingerprint, missing } = await this.#memberlist.rotateKey(options);
+    // The rotation knows only the members that were up while it ran, and not those behind a partition.
+    const failed = this.#health.failed.list().filter(({ isReplaced }) => !isReplaced);
+    const names = new Set([...missing, ...failed.map(({ name }) => name)]);
+    return Object.freeze({ fingerprint, missing: Object.freeze([...names].sort()) });
+  }
+
+  /**
+   * Replaces this node's tags. All members, this one too, get the event `update`.
+   *
+   * @throws StateError with `ERR_ARGUMENT_INVALID`, `ERR_VALUE_TOO_LARGE`, `ERR_LEFT` or `ERR_CLOSED`; nothing has changed
+   */
+  setTags(tags: Tags): void {
+    checkArgument('setTags', 'tags', tags, TAGS);
+    this.#assertActive();
+    this.#announce({ tags: copyTags(tags) });
+  }
+
+  /**
+   * Gives up this node's keys, tasks and agents, so that the process can finish its work before it leaves. The node
+   * stays a member, reads and writes as before, and counts towards a majority.
+   *
+   * `membersFor()` leaves it out, unless that would leave nobody, or a member of the network is older than 0.3. After
+   * `leave()` or `close()` it does nothing, so a signal handler can call it twice.
+   */
+  drain(): void {
+    if (this.node.isOpen && this.#leaving === null) this.#announce({ isDraining: true });
+  }
+
+  /** Takes work again after {@link NetworkDB.drain}. @throws StateError with `ERR_LEFT` or `ERR_CLOSED` */
+  resume(): void {
+    this.#assertActive();
+    this.#announce({ isDraining: false });
+  }
+
+  /** Returns the alive and suspect nodes, including this one, sorted by name. */
+  members(): readonly Member[] {
+    return this.#memberlist.members();
+  }
+
+  /** Returns the node with this name, in any state, or undefined. */
+  member(name: string): Member | undefined {
+    return this.#memberlist.member(name);
+  }
+
+  /** Returns a network's members sorted by name, including this node if it has joined. */
+  peers(network: string): readonly Member[] {
+    const found = this.#engine.peers(network).map((name) => this.#memberlist.member(name));
+    return found.filter((member) => member !== undefined);
+  }
+
+  /** Names of the networks this node is on, in byte order. */
+  networks(): readonly string[] {
+    return this.#engine.networks();
+  }
+
+  /**
+   * Names of the networks that any member is on, whether or not this node is, in byte order.
+   *
+   * Every member knows which nodes are on each network. Reading its tables requires joining it.
+   *
+   * @throws StateError with `ERR_CLOSED`
+   */
+  knownNetworks(): readonly string[] {
+    this.#engine.state.life.assertOpen();
+    return this.#engine.state.attachments.populatedNetworks();
+  }
+
+  /**
+   * Joins a network, so that this node can read and write its tables and receives the members' entries.
+   *
+   * @returns once the initial sync with all members has ended. Unreachable members do not fail it:
+   * later sync rounds fetch their entries. If none could send the tables, it raises `WARN_SYNC_INCOMPLETE`
+   * @throws StateError with `ERR_NETWORK_JOINED`, `ERR_NAME_INVALID`, `ERR_LEFT` or `ERR_CLOSED`
+   * @throws TimeoutError with `ERR_TIMEOUT` or the signal's reason; the network stays joined, see `network()`
+   */
+  async joinNetwork(name: string, wait: JoinNetworkWait = {}): Promise<Network> {
+    this.#assertActive();
+    const waiter = this.#waiters.create<Network>(`the first sync of network ${name}`, wait);
+    if (!waiter.isOpen) return waiter.promise;
+    try {
+      const network = new Network(this.#engine, name, () => this.#networks.delete(name));
+      this.#networks.set(name, network);
+      const isReady = (): void => {
+        waiter.resolve(network);
+      };
+      if (wait.waitForSync === false) isReady();
+      else network.synced.then(isReady, isReady);
+    } catch (error) {
+      waiter.reject(error);
+    }
+    return waiter.promise;
+  }
+
+  /**
+   * Returns the same handle as `joinNetwork`, or undefined if this node is not on the network.
+   *
+   * The handle exists as soon as `joinNetwork` is called, even if that call times out or is aborted.
+   * The initial sync then continues, and `synced` resolves when it ends.
+   *
+   * @throws StateError with `ERR_CLOSED`
+   */
+  network(name: string): Network | undefined {
+    this.#assertOpen();
+    return this.#networks.get(name);
+  }
+
+  /**
+   * Watches all joined networks and the cluster's nodes. Yields the current state, then every change, with
+   * no gaps or duplicates. Values are bytes. Filter with `network`, `table` and `prefix`.
+   *
+   * The other nodes come first as `nodeJoin`, sorted by name. The entries follow as creates, sorted by
+   * network, table and key. For filtering, node changes have no network or key, and their table is `NodeTable`.
+   *
+   * @throws StateError `ERR_ARGUMENT_INVALID`, `ERR_CLOSED`
+   * @remarks networkdb: Watch, whose node events have the same table and value.
+   */
+  watch(options: BatchFilteredWatchOptions): Watch<readonly ClusterChange[]>;
+  watch(options?: FilteredWatchOptions): Watch<ClusterChange>;
+  watch(options: AnyWatchOptions = {}): Watch<ClusterChange> | Watch<readonly ClusterChange[]> {
+    return this.#engine.state.watches.open(options, readBytes);
+  }
+
+  /**
+   * Makes sure that a member that stays holds all lasting entries. Then announces that this node is leaving,
+   * and waits for the message to spread. Peers drop its other entries. The last member of a network raises
+   * `WARN_LASTING_LOST` unless it has a tables file. That file is brought up to date, or `WARN_TABLES_FILE` says why not.
+   *
+   * The node keeps responding until `close()`. A second call waits for the same leave. Leaving is final:
+   * create a new instance to rejoin.
+   *
+   * @param wait - the default timeout is 5 s
+   * @throws TimeoutError with `ERR_TIMEOUT` if no member confirmed the lasting entries in time, or if the message
+   * was not retransmitted often enough
+   */
+  async leave(wait: WaitOptions = {}): Promise<void> {
+    this.#assertOpen();
+    checkWait(wait);
+    this.#leaving ??= this.#leave(wait);
+    return this.#leaving;
+  }
+
+  /**
+   * Closes all sockets, streams, timers, watches and waits without notifying peers. Idempotent.
+   *
+   * Waits for a leave in progress first. Without a leave, peers detect this node as failed.
+   * Never rejects: changes that `tables.file` could not take raise `WARN_TABLES_FILE`.
+   */
+  async close(): Promise<void> {
+    if (this.#engine.state.life.death !== null) return;
+    this.#engine.state.life.isClosing = true;
+    this.#closing ??= this.#close();
+    return this.#closing;
+  }
+
+  /** Leaves (at most 1 s), then closes. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    if (this.#closing === null) await this.leave({ timeoutMs: DISPOSE_LEAVE_MS }).catch(ignore);
+    await this.close();
+  }
+
+  /**
+   * Streams all future events, for `for await`. Buffers up to `buffer` events for a slow reader. Beyond
+   * that the oldest are dropped, reported as `lost` and counted in `events.lost`.
+   *
+   * @returns a stream that ends on `close`, when its signal aborts, or when the loop exits
+   * @throws StateError with `ERR_ARGUMENT_INVALID` or `ERR_CLOSED`
+   */
+  events(options: EventStreamOptions = {}): EventStream<NetworkDBEventMap> {
+    this.#assertOpen();
+    return new EventStream(this.#engine.listeners, options, () => {
+      this.#memberlist.countLostEvent();
+    });
+  }
+
+  /** Sizes and counters at this moment. */
+  stats(): NetworkDBStats {
+    return {
+      membership: this.#memberlist.stats(),
+      tables: this.#engine.stats(),
+      failed: this.#health.failed.list(),
+      files: this.#health.files.list(),
+    };
+  }
+
+  async #leave(wait: WaitOptions): Promise<void> {
+    const { state, confirmations } = this.#engine;
+    const { timeoutMs = LEAVE_TIMEOUT_MS } = wait;
+    state.life.beginLeave();
+    const networks = lastingNetworks(state);
+    if (networks.length === 0) return this.#announceLeave({ ...wait, timeoutMs });
+    const endsAt = state.clock.now() + timeoutMs;
+    const share = { ...wait, timeoutMs: HAND_OVER_SHARE * timeoutMs };
+    const handedOver = networks.map((name) => handOver(state, confirmations, name, share));
+    await Promise.allSettled(handedOver);
+    const leftMs = Math.max(0, Math.ceil(endsAt - state.clock.now()));
+    // Even after a failed hand-over, the others should not take this node for failed.
+    const announced = this.#announceLeave({ ...wait, timeoutMs: leftMs });
+    await announced.catch(ignore);
+    await Promise.all([...handedOver, announced]);
+  }
+
+  async #announceLeave(limited: WaitOptions & { readonly timeoutMs: number }): Promise<void> {
+    const told = this.#memberlist.untilGossiped(limited, {
+      what: 'the leave announcement to be gossiped',
+      enqueue: (done) => {
+        this.#engine.announceLeave(done);
+      },
+    });
+    const sent = this.#engine.channels.drained();
+    const saved = this.#file?.flush(this.#waiters, limited);
+    await Promise.all([this.#memberlist.leave(limited), told, sent, this.#seeds?.end(true), saved]);
+  }
+
+  async #close(): Promise<void> {
+    await this.#leaving?.catch(ignore);
+    if (this.#seeds !== null) await this.#seeds.end(true).catch(ignore);
+    if (this.#engine.state.life.death !== null) return;
+    this.#engine.stop();
+    await this.#file?.close();
+    await this.#memberlist.close().catch(ignore);
+    this.#waiters.failAll(closedError());
+    this.removeAllListeners();
+    this.#engine.listeners.clear();
+    this.#engine.state.life.onClosed?.();
+  }
+
+  #announce(changes: Partial<MemberProfile>): void {
+    this.#profile.change(changes, () => this.#memberlist.announceMetadata());
+  }
+
+  #assertOpen(): void {
+    this.#engine.state.life.assertOpen();
+    if (this.#closing !== null) throw closedError();
+  }
+
+  #assertActive(): void {
+    this.#assertOpen();
+    if (this.#leaving !== null) throw new StateError('ERR_LEFT', 'this node has left its cluster');
+  }
+}
+
+function ignore(): void {
+  // The caller does not need this result or notification.
+}
+
+const LEAVE_TIMEOUT_MS = 5000;
+/** The rest of a leave's time is kept for announcing it. */
+const HAND_OVER_SHARE = 0.8;
+const DISPOSE_LEAVE_MS = 1000;
+/** Longer than the interval between two reports of the same name conflict. */
+const NAME_CONFLICT_HOLD_MS = 90_000;

@@ -1,0 +1,198 @@
+import type { Answerer, AnswerLine, AnswersAbove, Query } from '../../../memberlist/index.ts';
+import type { TableEngine } from '../engine/engine.ts';
+import type { TableStats } from '../engine/stats.ts';
+import { valueText } from '../../tables/file/tables-file-text.ts';
+import type { Network } from '../network.ts';
+import { isExpiring, spacesFor, spacesOf } from '../../store/spaces.ts';
+import { TableSnapshot } from '../../tables/table-snapshot.ts';
+import { readBytes } from '../../replica/watch/change.ts';
+import { flushLines, writeLines } from './changes.ts';
+import { copyLines, copySumLines } from './copies.ts';
+import { digestLines, networkSum, versionLines } from './digests.ts';
+import type { FailedMember, FailedMembers } from './failed-members.ts';
+import type { FileTrouble } from './file-health.ts';
+import { walk } from './walk.ts';
+
+/*
+ * Answers operators' queries about this node's tables. See `memberlist/queries/query.ts`.
+ */
+
+/** What the answers need of the node around the engine. */
+interface Node {
+  network(name: string): Network | undefined;
+  stats(): {
+    readonly tables: TableStats;
+    readonly failed: readonly FailedMember[];
+    readonly files: readonly FileTrouble[];
+  };
+}
+
+/** Answers queries about the networks that this node is on. */
+export function tableAnswers(
+  engine: TableEngine,
+  failed: FailedMembers,
+  node: () => Node,
+): AnswersAbove {
+  const { state } = engine;
+  const answers: Readonly<Record<string, Answerer>> = {
+    tables: () => tableLines(engine),
+    entries: (query) => entryLines(engine, query),
+    search: (query, signal) => searchLines(engine, query, signal),
+    watch: (query, signal) => changeLines(engine, query, signal),
+    digest: (query, signal) => digestLines(state, query, signal),
+    versions: (query, signal) => versionLines(state, query, signal),
+    copy: (query) => copyLines(state, query),
+    copySum: (query, signal) => copySumLines(state, query, signal),
+    write: async (query, signal, body) => writeLines(engine, query, await body, signal),
+    flush: ({ network }, signal) => flushLines(node().network(String(network)), signal),
+    forget: async ({ name }, _signal, body) => {
+      await body;
+      return [{ wasFailed: failed.forget(String(name)) }];
+    },
+  };
+  return {
+    status: () => statusLines(engine, node()),
+    answer: (query, ...rest) =>
+      Object.hasOwn(answers, query.ask) ? (answers[query.ask]?.(query, ...rest) ?? null) : null,
+  };
+}
+
+/** A line of 0.2's kind has `limit` or `network`. Its tools would misread other lines with those fields. */
+function* statusLines(engine: TableEngine, node: Node): Generator<AnswerLine, void> {
+  const { tables, failed, files } = node.stats();
+  for (const [limit, { used, allowed }] of Object.entries(tables.limits)) {
+    yield { limit, used, allowed };
+  }
+  for (const network of engine.networks()) {
+    let entries = 0;
+    for (const [, count] of engine.state.store.visibleCounts(network)) entries += count;
+    const sum = networkSum(engine.state, network);
+    const isSynced = engine.state.attachments.joined(network)?.isSynced;
+    yield { network, members: engine.peers(network).length, entries, sum, isSynced };
+  }
+  const lagging = Object.entries(tables.lag).filter(([, { behindMs }]) => behindMs > 0);
+  for (const [name, lag] of lagging.slice(0, MAX_ROWS)) yield { lag: { name, ...lag } };
+  const backlogs = Object.entries(tables.links)
+    .flatMap(([to, { lanes }]) => lanes.map((lane) => ({ to, ...lane })))
+    .filter(({ kind }) => kind === 'channel')
+    .sort((a, b) => b.waitedMs - a.waitedMs);
+  for (const { name, ...lane } of backlogs.slice(0, MAX_ROWS)) {
+    yield { backlog: { channel: name, ...lane } };
+  }
+  for (const gone of failed.slice(0, MAX_ROWS)) yield { gone };
+  for (const file of files) yield { file };
+  for (const report of engine.node.reports().slice(0, MAX_REPORTS)) yield { report };
+}
+
+function* tableLines(engine: TableEngine): Generator<AnswerLine, void> {
+  const { store } = engine.state;
+  for (const network of engine.networks()) {
+    yield { network, members: engine.peers(network).length };
+    for (const [table, entries] of store.visibleCounts(network)) {
+      const isLasting = spacesFor(network, 'network').some(
+        (space) => store.visibleCount(space, table) > 0,
+      );
+      const expires = spacesOf(network).some(
+        (space) => isExpiring(space) && store.visibleCount(space, table) > 0,
+      );
+      yield { network, table, entries, isLasting, expires };
+    }
+  }
+}
+
+function* entryLines(
+  engine: TableEngine,
+  { network, table, key, prefix, limit, isWhole }: Query,
+): Generator<AnswerLine, void> {
+  const isHere = typeof network === 'string' && engine.networks().includes(network);
+  if (!isHere || typeof table !== 'string') {
+    yield { isHere };
+    return;
+  }
+  const { attachments, store } = engine.state;
+  const isSynced = attachments.joined(network)?.isSynced;
+  yield { isHere, isSynced, entries: store.visibleCounts(network).get(table) ?? 0 };
+  const range = { prefix: textOf(prefix) };
+  const most = isWhole === true ? Infinity : MAX_ENTRIES;
+  let left = Math.min(typeof limit === 'number' ? limit : most, most);
+  for (const snapshot of snapshotsOf(engine, network, table)) {
+    const found =
+      typeof key === 'string' ? [snapshot.get(key, { detail: true })] : snapshot.entries(range);
+    for (const entry of found) {
+      if (entry === undefined) continue;
+      if (left <= 0) return;
+      left -= 1;
+      const { owner, expiresAt } = entry;
+      yield { key: entry.key, owner, value: valueText(entry.value), expiresAt };
+    }
+  }
+}
+
+/** Answers `search` with one page of the entries from `from` on whose keys contain `text`. Long values are cut. */
+async function searchLines(
+  engine: TableEngine,
+  { network, table, text, from }: Query,
+  signal: AbortSignal,
+): Promise<AnswerLine[]> {
+  const wanted = (textOf(text) ?? '').toLowerCase();
+  const lines: AnswerLine[] = [];
+  for (const snapshot of snapshotsOf(engine, String(network), String(table))) {
+    const entries = snapshot.entries({ from: textOf(from) });
+    await walk({ clock: engine.state.clock, signal }, entries, ({ key, owner, value }) => {
+      if (lines.length > PAGE_ENTRIES) return false;
+      if (!key.toLowerCase().includes(wanted)) return true;
+      const shown = valueText(value);
+      const start =
+        typeof shown === 'string'
+          ? shown.slice(0, SHOWN_LENGTH)
+          : { hex: shown.hex.slice(0, SHOWN_LENGTH) };
+      return lines.push({ key, owner, value: start, sizeBytes: value.length }) > 0;
+    });
+  }
+  return lines;
+}
+
+function snapshotsOf(
+  { state }: TableEngine,
+  network: string,
+  table: string,
+): TableSnapshot<Uint8Array>[] {
+  return spacesOf(network).map((space) => new TableSnapshot(state.store, space, table, readBytes));
+}
+
+async function* changeLines(
+  engine: TableEngine,
+  { network, table, prefix }: Query,
+  signal: AbortSignal,
+): AsyncGenerator<AnswerLine, void> {
+  const filter = { network: textOf(network), table: textOf(table), prefix: textOf(prefix) };
+  const options = { ...filter, signal, local: true, overflow: 'resync' } as const;
+  const changes = engine.state.watches.open(options, readBytes);
+  try {
+    for await (const change of changes) {
+      if ('kind' in change && change.kind === 'resync') yield { change: change.kind };
+      if (!('owner' in change)) continue;
+      const { kind, owner } = change;
+      const value = kind === 'delete' ? null : valueText(change.value);
+      const { network: at, table: within, key } = change;
+      // A node that leaves a network drops its copy, but the entries stay on the others.
+      if (engine.state.attachments.joined(at) === undefined) return;
+      yield { change: kind, network: at, table: within, key, owner, value };
+    }
+  } catch (error) {
+    if (!signal.aborted) throw error;
+  }
+}
+
+function textOf(given: unknown): string | undefined {
+  return typeof given === 'string' ? given : undefined;
+}
+
+/** Maximum number of entries in one answer. */
+const MAX_ENTRIES = 100_000;
+/** One more is sent, which starts the next page. */
+const PAGE_ENTRIES = 50;
+const SHOWN_LENGTH = 2_000;
+/** Limits of the lists in a status. */
+const MAX_ROWS = 100;
+const MAX_REPORTS = 1_000;

@@ -1,0 +1,175 @@
+import { bytesOf, equalBytes, fromDigits, keepBytes } from '../../../codec/index.ts';
+import type { AnswerLine, Query } from '../../../memberlist/index.ts';
+import { GossipError, StateError, utf8 } from '../../../runtime/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import type { Network } from '../network.ts';
+import { MAX_DEADLINE, withDeadline } from '../../store/deadlines.ts';
+import type { EntryAddress, StoredEntry } from '../../store/entry.ts';
+import { isVisible } from '../../store/entry.ts';
+import { checkName } from '../../store/names.ts';
+import { isExpiring, isLasting, networkOf, spaceOf } from '../../store/spaces.ts';
+import type { Writer } from '../../replication/local-writes/writer.ts';
+import type { TableKinds } from '../../tables/table-kinds.ts';
+import { walk } from './walk.ts';
+
+/*
+ * Changes lasting entries for an operator. The body of the query `write` has one line per change:
+ *
+ *   {"table":"flags","key":"checkout","value":"true"}      a value is text or {"hex":"…"}; null deletes
+ *
+ * In a table whose entries expire, a value has `expiresAt` too, or `ttlMs` to count by this node's clock. All lines
+ * are checked before the first is written, and with `isDryRun` none is. The answer has one line per change,
+ * or a single line that names the first bad one.
+ *
+ * A change that alters nothing here is skipped, unless it has `after`: the Lamport time of a version at another member,
+ * which it must beat. With `prunes`, a value that has expired deletes its key.
+ */
+
+/** What changes need of a node. */
+export interface ChangeParts {
+  readonly state: Uses<
+    | 'attachments'
+    | 'clock'
+    | 'expiry'
+    | 'life'
+    | 'localName'
+    | 'logger'
+    | 'options'
+    | 'store'
+    | 'tableClock'
+  >;
+  readonly writer: Writer;
+  readonly kinds: TableKinds;
+}
+
+interface Change {
+  readonly address: EntryAddress;
+  /** As it is stored, so with its deadline. */
+  readonly value: Uint8Array | null;
+  readonly expiresAt: number | undefined;
+  readonly after: number | undefined;
+}
+
+/** Answers `write`. */
+export async function writeLines(
+  parts: ChangeParts,
+  { network, isDryRun, wantsExpiry, prunes }: Query,
+  body: readonly AnswerLine[],
+  signal: AbortSignal,
+): Promise<AnswerLine[]> {
+  const { state } = parts;
+  const pace = { clock: state.clock, signal };
+  state.life.assertWritable();
+  state.attachments.requireJoined(String(network));
+  const changes: Change[] = [];
+  try {
+    await walk(pace, body, (line) => changes.push(readChange(parts, String(network), line)) > 0);
+  } catch (error) {
+    if (!(error instanceof GossipError)) throw error;
+    return [{ bad: changes.length, problem: error.message }];
+  }
+  const lines: AnswerLine[] = [];
+  await walk(pace, changes, (change) => {
+    const { address, expiresAt, after } = change;
+    const hasExpired = expiresAt !== undefined && expiresAt <= state.expiry.now();
+    if (hasExpired && prunes !== true) return lines.push({ done: 'expired' }) > 0;
+    const value = hasExpired ? null : change.value;
+    const stored = state.expiry.current(address.network, address.table, address.key);
+    const held = isVisible(stored) ? stored : null;
+    const isSame = held && value ? equalBytes(bytesOf(held.value), value) : held === value;
+    if (isDryRun !== true && (!isSame || after !== undefined))
+      apply(parts, { ...change, value }, stored);
+    if (hasExpired && isSame) return lines.push({ done: 'expired' }) > 0;
+    const done = isSame ? 'same' : value === null ? 'delete' : held === null ? 'create' : 'update';
+    return lines.push(wantsExpiry === true ? { done, expiresAt } : { done }) > 0;
+  });
+  if (isDryRun !== true) {
+    state.logger.info({ network, changes: changes.length }, 'tables: an operator changed entries');
+  }
+  return lines;
+}
+
+/** Answers `flush` with the members that hold this node's writes, itself included, and those that do not. */
+export async function flushLines(
+  network: Network | undefined,
+  signal: AbortSignal,
+): Promise<AnswerLine[]> {
+  if (network === undefined) throw new StateError('ERR_NETWORK_NOT_JOINED', 'it left the network');
+  try {
+    const { holders, missing } = await network.flush({ signal, timeoutMs: FLUSH_MS });
+    return [{ holders: holders.length + 1, missing }];
+  } catch (error) {
+    if (!(error instanceof GossipError) || error.code !== 'ERR_TIMEOUT') throw error;
+    const { holders, missing } = error.fields as { holders: string[]; missing: string[] };
+    return [{ holders: holders.length + 1, missing }];
+  }
+}
+
+function apply(
+  { state, writer }: ChangeParts,
+  { address, value, after }: Change,
+  stored: StoredEntry | undefined,
+): void {
+  if (after !== undefined) {
+    state.life.assertWritable();
+    state.attachments.requireJoined(networkOf(address.network));
+    const kept = value === null ? '' : keepBytes(value);
+    writer.rewrite(address, { isDeleted: value === null, value: kept, after }, stored);
+  } else if (value === null) writer.delete(address);
+  else writer.set(address, value);
+}
+
+/** @throws StateError if the writer would refuse the change */
+function readChange(
+  { state, writer, kinds }: ChangeParts,
+  network: string,
+  line: AnswerLine,
+): Change {
+  const { table, key } = line as { table: string; key: string };
+  checkName('table', table, state.options.allowSlash);
+  checkName('key', key, state.options.allowSlash);
+  const { ttlMs } = line;
+  const after = line['after'] as number | undefined;
+  if (after !== undefined && state.tableClock.judge(after) !== 'ok') {
+    throw new StateError('ERR_ARGUMENT_INVALID', 'the version to replace has an impossible time');
+  }
+  const expiresAt =
+    typeof ttlMs === 'number' ? Math.ceil(state.expiry.now() + ttlMs) : line['expiresAt'];
+  const expires = expiresAt !== undefined;
+  // An entry of another kind would be hidden from the program, and stop it from opening the table again.
+  const known = kinds.spaceOf(network, table);
+  const address = { network: known ?? spaceOf(network, 'network', expires), table, key };
+  const refuse = (why: string): never => {
+    throw new StateError(
+      'ERR_TABLE_LIFETIME',
+      `the entries of the table ${JSON.stringify(table)} ${why}`,
+    );
+  };
+  if (!isLasting(address.network)) {
+    refuse('belong to the members that wrote them; only lasting tables can be changed');
+  }
+  if (line['value'] === null) return { address, value: null, expiresAt: undefined, after };
+  if (isExpiring(address.network) !== expires) {
+    refuse(expires ? 'do not expire' : 'expire, so this one needs an expiry too');
+  }
+  const payload = readValue(line['value']);
+  const value = expires ? withDeadline(payload, readDeadline(expiresAt)) : payload;
+  writer.checkSize(address, value);
+  return { address, value, expiresAt: expires ? Number(expiresAt) : undefined, after };
+}
+
+function readDeadline(given: unknown): number {
+  if (Number.isInteger(given) && Number(given) > 0 && Number(given) <= MAX_DEADLINE)
+    return Number(given);
+  throw new StateError('ERR_ARGUMENT_INVALID', 'the expiry must be milliseconds since 1970');
+}
+
+function readValue(value: unknown): Uint8Array {
+  if (typeof value === 'string' && value.isWellFormed()) return utf8(value);
+  const { hex } = (value ?? {}) as { hex?: unknown };
+  const bytes = typeof hex === 'string' ? fromDigits(hex.toLowerCase(), 'hex') : null;
+  if (bytes !== null) return bytes;
+  throw new StateError('ERR_ARGUMENT_INVALID', 'the value must be text, or {"hex":"…"} for bytes');
+}
+
+const FLUSH_MS = 20_000;

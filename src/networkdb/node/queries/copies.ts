@@ -1,0 +1,56 @@
+import type { AnswerLine, Query } from '../../../memberlist/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import { payloadOf } from '../../store/deadlines.ts';
+import type { StoredEntry } from '../../store/entry.ts';
+import { isVisible } from '../../store/entry.ts';
+import { spacesFor } from '../../store/spaces.ts';
+import { addSum, noSum } from '../../store/sums.ts';
+import { valueText } from '../../tables/file/tables-file-text.ts';
+import { walk } from './walk.ts';
+
+/*
+ * Gives an operator's tool this member's copy of a lasting table, or of one key. It has versions and deletes,
+ * so that the copies of several members can be merged.
+ */
+
+type Context = Uses<'attachments' | 'clock' | 'store'>;
+
+/** Answers `copy` with one line per key. The value is null if it is deleted or has expired. */
+export function* copyLines(state: Context, query: Query): Generator<AnswerLine, void> {
+  for (const entry of storedIn(state, query)) {
+    const { key, time, owner, deadline } = entry;
+    yield isVisible(entry)
+      ? { key, time, owner, value: valueText(payloadOf(entry)), expiresAt: deadline }
+      : { key, time, owner, value: null };
+  }
+}
+
+/** Answers `copySum` with a checksum of what `copy` would answer. */
+export async function copySumLines(
+  state: Context,
+  query: Query,
+  signal: AbortSignal,
+): Promise<AnswerLine[]> {
+  const sum = noSum();
+  await walk({ clock: state.clock, signal }, storedIn(state, query), (entry) => {
+    addSum(sum, entry);
+    return true;
+  });
+  return [{ sum: `${sum.hashA}/${sum.hashB}` }];
+}
+
+function* storedIn(
+  { attachments, store }: Context,
+  { network, table, key }: Query,
+): Generator<StoredEntry, void> {
+  attachments.requireJoined(String(network));
+  const spaces = spacesFor(String(network), 'network');
+  if (typeof key === 'string') {
+    yield* spaces.flatMap((space) => store.get(space, String(table), key) ?? []);
+    return;
+  }
+  const tables = spaces.flatMap((space) =>
+    store.snapshot({ network: space, table: String(table) }),
+  );
+  for (const { entries } of tables) yield* entries.range();
+}

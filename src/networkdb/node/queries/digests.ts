@@ -1,0 +1,83 @@
+import type { AnswerLine, Query } from '../../../memberlist/index.ts';
+import { textHash } from '../../../runtime/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import type { StoredEntry } from '../../store/entry.ts';
+import { isVisible } from '../../store/entry.ts';
+import { isLasting, spacesOf } from '../../store/spaces.ts';
+import { addSum, hashOf, noSum } from '../../store/sums.ts';
+import { walk } from './walk.ts';
+
+/*
+ * Lets an operator's tool find the keys whose values differ between members, without fetching the tables.
+ * Each step is asked only if the one before it differs:
+ *
+ *   the sum of a network  ─▶  the sums of its 1,024 buckets  ─▶  the versions in some buckets
+ *
+ * The first is the sum that the store keeps anyway. The others cover only what readers see.
+ */
+
+type Context = Uses<'clock' | 'store'>;
+
+/** The checksum of all entries of a network. Linear in the number of owners. */
+export function networkSum({ store }: Context, network: string): string {
+  const sum = noSum();
+  for (const space of spacesOf(network)) addSum(sum, store.sumOf(space));
+  return `${(sum.hashA >>> 0).toString(16)}-${(sum.hashB >>> 0).toString(16)}`;
+}
+
+/** Answers `digest` with the sum of each bucket. */
+export async function digestLines(
+  state: Context,
+  query: Query,
+  signal: AbortSignal,
+): Promise<AnswerLine[]> {
+  const buckets = new Int32Array(BUCKETS);
+  await walk({ ...state, signal }, storedIn(state, query), (entry) => {
+    const at = bucketOf(entry);
+    if (isVisible(entry)) buckets[at] = (buckets[at] ?? 0) + valueHash(entry);
+    return true;
+  });
+  return [{ buckets: [...buckets] }];
+}
+
+/** Answers `versions` with the time and hash of each entry in the buckets. The hash is null if readers do not see it. */
+export async function versionLines(
+  state: Context,
+  query: Query,
+  signal: AbortSignal,
+): Promise<AnswerLine[]> {
+  const { buckets } = query;
+  const wanted = new Set<unknown>(Array.isArray(buckets) ? buckets : []);
+  const lines: AnswerLine[] = [];
+  await walk({ ...state, signal }, storedIn(state, query), (entry) => {
+    if (!wanted.has(bucketOf(entry))) return true;
+    const { table, key, time } = entry;
+    const hash = valueHash(entry);
+    lines.push({ table, key, time, hash: isVisible(entry) ? hash : null });
+    if (lines.length > MAX_VERSIONS) throw new RangeError('these buckets hold too many entries');
+    return true;
+  });
+  return lines;
+}
+
+function* storedIn(
+  { store }: Context,
+  { network, onlyLasting }: Query,
+): Generator<StoredEntry, void> {
+  const spaces = spacesOf(String(network)).filter(
+    (space) => onlyLasting !== true || isLasting(space),
+  );
+  const tables = spaces.flatMap((space) => store.snapshot({ network: space }));
+  for (const { entries } of tables) yield* entries.range();
+}
+
+function bucketOf({ table, key }: StoredEntry): number {
+  return textHash(key, textHash(table)) % BUCKETS;
+}
+
+function valueHash({ table, key, value }: StoredEntry): number {
+  return hashOf({ network: '', owner: '', table, key, time: 0, isDeleted: false }, value).hashA;
+}
+
+const BUCKETS = 1_024;
+const MAX_VERSIONS = 50_000;

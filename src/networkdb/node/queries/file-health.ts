@@ -1,0 +1,71 @@
+import type { Clock, FileLock, FileStore } from '../../../runtime/index.ts';
+
+/** A file that the node has failed to write at least once. */
+export interface FileTrouble {
+  readonly path: string;
+  /** Why the latest write failed; null if it succeeded. */
+  readonly error: string | null;
+  /** How long writes have been failing, or succeeding again. */
+  readonly sinceMs: number;
+}
+
+/** Notes the outcome of every write. A warning says that a file failed, and this says whether it still does. */
+export class FileHealth {
+  /** The given store, observed. */
+  readonly files: FileStore;
+  readonly #clock: Clock;
+  readonly #troubles = new Map<string, { error: string | null; since: number }>();
+
+  constructor(files: FileStore, clock: Clock) {
+    this.#clock = clock;
+    const observed = (method: 'append' | 'write'): FileStore['write'] => {
+      return (path, text, done) => {
+        files[method](path, text, (error) => {
+          this.#note(path, error?.message ?? null);
+          done(error);
+        });
+      };
+    };
+    // A proxy, because a store may have optional methods and private fields.
+    this.files = new Proxy(files, {
+      get: (target, name): unknown => {
+        if (name === 'append' || name === 'write') return observed(name);
+        if (name === 'lock' && target.lock !== undefined) {
+          return (path: string) => this.#observed(path, target.lock?.(path) as FileLock);
+        }
+        const member: unknown = Reflect.get(target, name);
+        return typeof member === 'function' ? member.bind(target) : member;
+      },
+    });
+  }
+
+  list(): readonly FileTrouble[] {
+    const now = this.#clock.now();
+    return [...this.#troubles].map(([path, { error, since }]) => {
+      return { path, error, sinceMs: Math.round(now - since) };
+    });
+  }
+
+  #observed(path: string, lock: FileLock): FileLock {
+    return {
+      acquire: (done) => {
+        lock.acquire((outcome) => {
+          if (outcome === 'busy') this.#note(path, BUSY);
+          else if (this.#troubles.get(path)?.error === BUSY) this.#note(path, null);
+          done(outcome);
+        });
+      },
+      release: (done) => lock.release(done),
+    };
+  }
+
+  #note(path: string, error: string | null): void {
+    const known = this.#troubles.get(path);
+    const wasFailing = known !== undefined && known.error !== null;
+    if (error === null && !wasFailing) return;
+    const since = error !== null && wasFailing ? known.since : this.#clock.now();
+    this.#troubles.set(path, { error, since });
+  }
+}
+
+const BUSY = 'another process is using it';

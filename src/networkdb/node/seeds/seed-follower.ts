@@ -1,0 +1,222 @@
+import type { JoinTarget, Memberlist, Seeds, Seeker } from '../../../memberlist/index.ts';
+import { parseJoinTarget, Warnings } from '../../../memberlist/index.ts';
+import { GossipError, randomFraction, sample, sleep, StateError } from '../../../runtime/index.ts';
+import type { Clock, Random, Waiter } from '../../../runtime/index.ts';
+
+/**
+ * Follows a seed source for the lifetime of the node.
+ *
+ * Each list replaces the seeds but never removes a member. The first node of a cluster finds no peers,
+ * which is not an error. While alone it retries after 1 s, 2 s, 4 s and so on: a polling source has
+ * its pause capped at that delay, and for other sources the last list is contacted again.
+ *
+ * A source that fails before its first list is misconfigured, so the join fails. Later failures
+ * produce a warning and restart the source.
+ */
+export class SeedFollower {
+  readonly #clock: Clock;
+  readonly #random: Random;
+  readonly #memberlist: Memberlist;
+  readonly #join: (targets: readonly JoinTarget[]) => Promise<number>;
+  readonly #warn: Warnings;
+  readonly #stop = new AbortController();
+  #first: Waiter<number> | null = null;
+  #ended: Promise<unknown> = Promise.resolve();
+  #latest: readonly JoinTarget[] | null = null;
+  #failure: unknown = undefined;
+  #isContacting = false;
+  #looksByItself = false;
+
+  /** @param join - contacts all targets and returns how many answered */
+  constructor(
+    { clock, random }: { readonly clock: Clock; readonly random: Random },
+    memberlist: Memberlist,
+    join: (targets: readonly JoinTarget[]) => Promise<number>,
+  ) {
+    this.#clock = clock;
+    this.#random = random;
+    this.#memberlist = memberlist;
+    this.#join = join;
+    this.#warn = new Warnings(clock, (...warning) => {
+      if (!this.#stop.signal.aborted) memberlist.warn(...warning);
+    });
+  }
+
+  get #isAlone(): boolean {
+    return this.#memberlist.memberCount <= 1;
+  }
+
+  /**
+   * Starts following. Call once per instance.
+   *
+   * @param first - receives how many seeds of the first list answered, or 0 if no list arrives in time
+   * @param former - must resolve before the source starts
+   */
+  start(seeds: Seeds, first: Waiter<number>, former?: Promise<void>): void {
+    this.#first = first;
+    const follow = async (): Promise<void> => {
+      await former;
+      while (await this.#follow(seeds, first)) await this.#sleep(RESTART_MS);
+    };
+    // Each task either finishes or rejects with the abort reason.
+    this.#ended = Promise.allSettled([follow(), this.#contactAgain(), this.#keepDeadlines(first)]);
+  }
+
+  /**
+   * Stops the source.
+   *
+   * @param isNodeStopped - whether the node leaves or closes, which the source reads from its signal's reason
+   * @returns once it has cleaned up, or after one second
+   */
+  async end(isNodeStopped = false): Promise<void> {
+    const text = isNodeStopped ? 'the node has stopped' : 'this seed source is no longer in use';
+    const reason = new StateError('ERR_CLOSED', text, { isNodeStopped });
+    this.#stop.abort(reason);
+    this.#first?.reject(reason);
+    await new Promise<void>((resolve) => {
+      const timer = this.#clock.schedule(MAX_CLEANUP_MS, resolve);
+      void this.#ended.then(() => {
+        timer.cancel();
+        resolve();
+      });
+    });
+  }
+
+  /** Consumes the source's lists. @returns whether the source must be restarted */
+  async #follow(seeds: Seeds, first: Waiter<number>): Promise<boolean> {
+    const { signal } = this.#stop;
+    try {
+      for await (const list of listsOf(seeds, this.#seeker(), signal)) {
+        if (signal.aborted) return false;
+        this.#latest = this.#usable(list);
+        if (first.isOpen || this.#isAlone) first.resolve(await this.#contact(this.#latest));
+        else this.#memberlist.setBootstrap(this.#latest);
+      }
+      first.resolve(0);
+      return false;
+    } catch (error) {
+      if (signal.aborted) return false;
+      if (first.isOpen) {
+        first.reject(error);
+        void this.end();
+        return false;
+      }
+      this.#warn.seedSourceFailed(error);
+      return true;
+    }
+  }
+
+  async #contact(targets: readonly JoinTarget[]): Promise<number> {
+    this.#isContacting = true;
+    try {
+      return await this.#join(targets);
+    } catch (error) {
+      if (!(error instanceof GossipError) || error.code !== 'ERR_JOIN_FAILED') throw error;
+      this.#failure = error;
+      return 0;
+    } finally {
+      this.#isContacting = false;
+      if (!this.#stop.signal.aborted) this.#reportRefusals();
+    }
+  }
+
+  /** Seeds that are down are normal for the first node. Seeds that refuse it are not. */
+  #reportRefusals(): void {
+    const { refusedBy } = this.#memberlist.stats();
+    const [first] = refusedBy;
+    if (first === undefined) return;
+    const text = `this node is alone because its seeds refuse it: ${first.message}; give it the key and label of the cluster`;
+    this.#warn.seeds(text, { refusedBy });
+  }
+
+  /** Retries the last list of a source that does not poll, since its seeds may be reachable by now. */
+  async #contactAgain(): Promise<void> {
+    for (let tries = 0; ; tries += 1) {
+      await this.#sleep(this.#alonePauseMs(tries));
+      if (this.#looksByItself || !this.#isAlone) return;
+      const targets = this.#latest ?? [];
+      if (targets.length > 0 && !this.#isContacting) await this.#contact(targets);
+    }
+  }
+
+  async #keepDeadlines(first: Waiter<number>): Promise<void> {
+    await this.#sleep(FIRST_LIST_MS);
+    if (this.#latest === null) first.resolve(0);
+    await this.#sleep(ALONE_WARNING_MS - FIRST_LIST_MS);
+    if (!this.#isAlone) return;
+    this.#warn.alone(ALONE_WARNING_MS, this.#latest?.slice(0, MAX_SHOWN) ?? [], this.#failure);
+  }
+
+  #seeker(): Seeker {
+    const memberlist = this.#memberlist;
+    let tries = 0;
+    return Object.freeze({
+      name: memberlist.name,
+      get host() {
+        return memberlist.localMember.host;
+      },
+      get port() {
+        return memberlist.localMember.port;
+      },
+      pause: async (ms: number) => {
+        this.#looksByItself = true;
+        if (!this.#isAlone) return this.#sleep(ms);
+        tries += 1;
+        return this.#sleep(Math.min(ms, this.#alonePauseMs(tries - 1)));
+      },
+      warn: (message: string, fields: Readonly<Record<string, unknown>> = {}) => {
+        this.#warn.seeds(message, fields);
+      },
+    });
+  }
+
+  #sleep(ms: number): Promise<void> {
+    return sleep(this.#clock, ms, this.#stop.signal);
+  }
+
+  /** Backoff with 25% jitter, so that nodes started together do not retry together. */
+  #alonePauseMs(tries: number): number {
+    const meanMs = Math.min(FIRST_PAUSE_MS * 2 ** tries, MAX_PAUSE_MS);
+    return meanMs * (0.75 + randomFraction(this.#random) / 2);
+  }
+
+  /** Warns about invalid targets and skips them, so that the valid ones are still used. */
+  #usable(list: unknown): readonly JoinTarget[] {
+    if (!Array.isArray(list)) {
+      const text = 'a seed source must yield lists of addresses, even for a single address';
+      throw new StateError('ERR_ARGUMENT_INVALID', text, { yielded: list });
+    }
+    const usable = (list as readonly JoinTarget[]).filter((target) => {
+      try {
+        parseJoinTarget(target, ANY_PORT);
+        return true;
+      } catch (error) {
+        this.#warn.seeds((error as Error).message, { target });
+        return false;
+      }
+    });
+    return sample(this.#random, usable, MAX_SEEDS);
+  }
+}
+
+function listsOf(seeds: Seeds, ...args: Parameters<Seeds>): AsyncIterable<readonly JoinTarget[]> {
+  const lists: unknown = seeds(...args);
+  if (typeof lists === 'object' && lists !== null && Symbol.asyncIterator in lists) {
+    return lists as AsyncIterable<readonly JoinTarget[]>;
+  }
+  const text =
+    'join takes a function that yields lists: an async generator, or every() of networkdb/discovery';
+  throw new StateError('ERR_ARGUMENT_INVALID', text, { returned: lists });
+}
+
+/** Seeds sampled from one list. A registry may hold far more than a node needs. */
+const MAX_SEEDS = 64;
+const MAX_SHOWN = 8;
+/** How long a join waits for the first list. The source keeps running afterwards. */
+const FIRST_LIST_MS = 5_000;
+const ALONE_WARNING_MS = 30_000;
+const FIRST_PAUSE_MS = 1_000;
+const MAX_PAUSE_MS = 30_000;
+const RESTART_MS = 10_000;
+const MAX_CLEANUP_MS = 1_000;
+const ANY_PORT = 7946;

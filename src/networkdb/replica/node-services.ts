@@ -1,0 +1,80 @@
+import { Warnings } from '../../memberlist/index.ts';
+import type { Clock, Logger, Random } from '../../runtime/index.ts';
+import { Counters, silentLogger, SliceScheduler, Waiters } from '../../runtime/index.ts';
+import type { TablesOptions } from '../config.ts';
+import { Lifecycle } from './lifecycle.ts';
+import type { Membership } from './peers/membership.ts';
+import { LimitWarnings } from '../store/limit-warnings.ts';
+
+/** Why an inbound event or message was dropped. */
+export type DropReason =
+  | 'malformed'
+  | 'type'
+  | 'kind'
+  | 'name'
+  | 'value'
+  | 'time'
+  | 'nodeUnknown'
+  | 'notAttached'
+  | 'ownerUnknown'
+  | 'ownerLeaving'
+  | 'stale'
+  | 'limit'
+  | 'waiting'
+  | 'depth';
+
+/** Ports of the engine. */
+export interface EnginePorts {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger?: Logger;
+  /** Receives errors thrown by listeners. */
+  readonly onListenerThrow?: ((error: unknown) => void) | undefined;
+}
+
+/** What a node offers to the parts of its table layer. None of it is replicated. */
+export interface NodeServices {
+  readonly localName: string;
+  readonly options: TablesOptions;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+  readonly onListenerThrow: EnginePorts['onListenerThrow'];
+  readonly membership: Membership;
+  readonly life: Lifecycle;
+  readonly slices: SliceScheduler;
+  readonly waiters: Waiters;
+  readonly counters: Counters;
+  /** Reports each limit that is reached. */
+  readonly limits: LimitWarnings;
+  readonly warn: Warnings;
+  /** Counts a dropped event or message. */
+  readonly drop: (reason: DropReason) => void;
+}
+
+/** Creates the services of one node. */
+export function nodeServices(
+  ports: EnginePorts,
+  membership: Membership,
+  options: TablesOptions,
+): NodeServices {
+  const { clock, random, logger = silentLogger, onListenerThrow } = ports;
+  const counters = new Counters();
+  const warn = new Warnings(clock, (...warning) => membership.warn(...warning));
+  return {
+    localName: membership.localName,
+    options,
+    clock,
+    random,
+    logger,
+    onListenerThrow,
+    membership,
+    life: new Lifecycle(clock),
+    slices: new SliceScheduler(clock),
+    waiters: new Waiters(clock),
+    counters,
+    limits: new LimitWarnings(options.limits, warn),
+    warn,
+    drop: (reason) => counters.add(`tables.dropped.${reason}`),
+  };
+}

@@ -1,0 +1,282 @@
+import { StateError } from '../../../runtime/index.ts';
+import { tally } from '../../store/map-keys.ts';
+import type { Sum } from '../../store/sums.ts';
+import { addSum, hashOf, noSum } from '../../store/sums.ts';
+import { sortedTexts } from '../../store/text-order.ts';
+import type { AttachmentObserver } from './nodes.ts';
+
+/*
+ * Tracks which nodes are on which networks. Local attachments are stored separately, and only this node
+ * changes them. Invariant: a node is a participant of a network if and only if it is active and has a
+ * non-leaving attachment there. A failed node keeps its attachments. A node that left has none.
+ *
+ * Networks that a peer has left are remembered separately for a while, and do not count towards its total.
+ */
+
+/** Attachments are summed in this many buckets, by node name. */
+export const SUM_BUCKETS = 16;
+
+type ByNetwork = Map<string, Attachment>;
+
+/** A peer's attachment to a network. */
+export interface Attachment {
+  /** Lamport time of the newest join or leave. */
+  time: number;
+  isLeaving: boolean;
+  /** Reaper time at which a leaving attachment is forgotten; 0 otherwise. */
+  expiresAt: number;
+}
+
+/** Our own attachment to a network. */
+export interface OwnAttachment extends Attachment {
+  readonly network: string;
+  /** The initial sync has ended. Until then, only events that arrive in packets are relayed. */
+  isSynced: boolean;
+  /** We have synced with a peer, in either direction, since joining. */
+  hasMetPeers: boolean;
+}
+
+/** Local and peer attachments, and the participants derived from them. */
+export class Attachments {
+  /** Set only in simulations. */
+  watcher: AttachmentObserver | null = null;
+  /** Called when a node joins or leaves a network's participants, or its metadata changes. */
+  onChange: ((network: string, node: string) => void) | null = null;
+  readonly #own = new Map<string, OwnAttachment>();
+  /** By peer name: its current networks, and the networks it has left, oldest first. */
+  readonly #peers = new Map<string, ByNetwork>();
+  readonly #left = new Map<string, ByNetwork>();
+  readonly #participants = new Map<string, Set<string>>();
+  readonly #sorted = new Map<string, readonly string[]>();
+  readonly #networkUses = new Map<string, number>();
+  readonly #encoded = new Map<string, Uint8Array>();
+  /** Sums and number of the attachments of the peers that are participants. */
+  readonly #peerSums = Array.from({ length: SUM_BUCKETS }, noSum);
+  #summedCount = 0;
+
+  /** Number of networks that we are on. */
+  get joinedCount(): number {
+    let count = 0;
+    for (const { isLeaving } of this.#own.values()) if (!isLeaving) count += 1;
+    return count;
+  }
+
+  /** Number of networks that peers are on. */
+  get peerNetworkCount(): number {
+    return this.#networkUses.size;
+  }
+
+  /** Our attachment, leaving or not. */
+  own(network: string): OwnAttachment | undefined {
+    return this.#own.get(network);
+  }
+
+  /** Our attachment unless it is leaving. */
+  joined(network: string): OwnAttachment | undefined {
+    const own = this.#own.get(network);
+    return own === undefined || own.isLeaving ? undefined : own;
+  }
+
+  /** Like `joined`, but requires an attachment. @throws StateError `ERR_NETWORK_NOT_JOINED` */
+  requireJoined(network: string): OwnAttachment {
+    const own = this.joined(network);
+    if (own !== undefined) return own;
+    const text = `this node is not on network ${network}`;
+    throw new StateError('ERR_NETWORK_NOT_JOINED', text, { network });
+  }
+
+  /** All our attachments by network name, leaving ones included. */
+  ownList(): readonly OwnAttachment[] {
+    return sortedTexts(this.#own.keys()).map((network) => this.#own.get(network) as OwnAttachment);
+  }
+
+  /** Names of the networks we are on. */
+  joinedNetworks(): readonly string[] {
+    return sortedTexts([...this.#own.values()].filter((a) => !a.isLeaving).map((a) => a.network));
+  }
+
+  setOwn(attachment: OwnAttachment): void {
+    this.#own.set(attachment.network, attachment);
+    this.watcher?.announced(attachment.network, attachment);
+  }
+
+  /** Gives our attachment a new Lamport time. */
+  stampOwn(own: OwnAttachment, time: number, isLeaving: boolean = own.isLeaving): void {
+    own.time = time;
+    own.isLeaving = isLeaving;
+    this.watcher?.announced(own.network, own);
+  }
+
+  dropOwn(network: string): void {
+    this.#own.delete(network);
+  }
+
+  /** A peer's attachment to a network, leaving or not. */
+  peer(node: string, network: string): Attachment | undefined {
+    return this.#peers.get(node)?.get(network) ?? this.#left.get(node)?.get(network);
+  }
+
+  /** The networks that a peer is on or has left. */
+  networksOf(node: string): readonly string[] {
+    return [...(this.#peers.get(node) ?? NONE).keys(), ...(this.#left.get(node) ?? NONE).keys()];
+  }
+
+  /** How many networks a peer is on. */
+  networkCountOf(node: string): number {
+    return this.#peers.get(node)?.size ?? 0;
+  }
+
+  /** The most networks that one peer is on. */
+  mostNetworks(): number {
+    let most = 0;
+    for (const networks of this.#peers.values()) most = Math.max(most, networks.size);
+    return most;
+  }
+
+  /** Networks that a peer has left, oldest first. */
+  leftBy(node: string): ReadonlyMap<string, Attachment> {
+    return this.#left.get(node) ?? NONE;
+  }
+
+  /** Whether any peer is on the network. */
+  knowsNetwork(network: string): boolean {
+    return this.#networkUses.has(network);
+  }
+
+  setPeer(node: string, network: string, attachment: Attachment): void {
+    this.#take(node, network);
+    const into = attachment.isLeaving ? this.#left : this.#peers;
+    const networks = into.get(node) ?? new Map<string, Attachment>();
+    into.set(node, networks.set(network, attachment));
+    this.#count(node, network, 1);
+    if (!attachment.isLeaving) tally(this.#networkUses, network, 1);
+    this.watcher?.attachment(node, network, attachment);
+  }
+
+  dropPeer(node: string, network: string): void {
+    if (this.#take(node, network)) this.watcher?.attachment(node, network, null);
+  }
+
+  /** Peers that are on any network or have left one. */
+  *peers(): Generator<string, void> {
+    yield* this.#peers.keys();
+    for (const node of this.#left.keys()) if (!this.#peers.has(node)) yield node;
+  }
+
+  /** Peers that have left a network. */
+  leavers(): Iterable<string> {
+    return this.#left.keys();
+  }
+
+  /** Encodes a peer's attachments. Cached until they change, since most are the same in every exchange. */
+  encodedPeer(
+    node: string,
+    encode: (attachments: Iterable<[string, Attachment]>) => Uint8Array,
+  ): Uint8Array {
+    const kept = this.#encoded.get(node);
+    if (kept !== undefined) return kept;
+    const bytes = encode([...(this.#peers.get(node) ?? NONE), ...this.leftBy(node)]);
+    // A push/pull can name any node, and nothing would remove an unknown one.
+    if (bytes.length > 0) this.#encoded.set(node, bytes);
+    return bytes;
+  }
+
+  /** Active nodes on the network in name order, ourselves included. */
+  participants(network: string): readonly string[] {
+    let sorted = this.#sorted.get(network);
+    if (sorted === undefined) {
+      sorted = Object.freeze(sortedTexts(this.#participants.get(network) ?? []));
+      if (sorted.length > 0) this.#sorted.set(network, sorted);
+    }
+    return sorted;
+  }
+
+  /** Names of the networks that have participants, in byte order. */
+  populatedNetworks(): readonly string[] {
+    return sortedTexts(this.#participants.keys());
+  }
+
+  /** Replaces the participant lists of a node's networks after its metadata has changed. */
+  refresh(node: string): void {
+    for (const network of [...this.networksOf(node), ...this.#own.keys()]) {
+      if (this.isParticipant(network, node)) this.#changed(network, node);
+    }
+  }
+
+  participantCount(network: string): number {
+    return this.#participants.get(network)?.size ?? 0;
+  }
+
+  isParticipant(network: string, node: string): boolean {
+    return this.#participants.get(network)?.has(node) ?? false;
+  }
+
+  /** @returns whether it was new */
+  addParticipant(network: string, node: string): boolean {
+    const nodes = this.#participants.get(network) ?? new Set<string>();
+    if (nodes.has(node)) return false;
+    this.#participants.set(network, nodes.add(node));
+    this.#count(node, network, 1);
+    this.#changed(network, node);
+    return true;
+  }
+
+  removeParticipant(network: string, node: string): void {
+    this.#count(node, network, -1);
+    const nodes = this.#participants.get(network);
+    if (nodes?.delete(node) !== true) return;
+    this.#changed(network, node);
+    if (nodes.size === 0) this.#participants.delete(network);
+  }
+
+  /** The number of attachments of all participants, including this node, and their sums by {@link bucketOf}. */
+  sums(localName: string): { readonly count: number; readonly buckets: readonly Sum[] } {
+    const buckets = this.#peerSums.map((sum) => ({ ...sum }));
+    const ours = buckets[bucketOf(localName)] as Sum;
+    for (const { network, time, isLeaving } of this.#own.values()) {
+      if (!isLeaving) addSum(ours, hashAttachment(localName, network, time));
+    }
+    return { count: this.#summedCount + this.joinedCount, buckets };
+  }
+
+  #changed(network: string, node: string): void {
+    this.#sorted.delete(network);
+    this.onChange?.(network, node);
+  }
+
+  /** Adds or subtracts a peer's attachment, if the peer is a participant. */
+  #count(node: string, network: string, sign: 1 | -1): void {
+    const attachment = this.#peers.get(node)?.get(network);
+    if (attachment === undefined || !this.isParticipant(network, node)) return;
+    this.#summedCount += sign;
+    const bucket = this.#peerSums[bucketOf(node)] as Sum;
+    addSum(bucket, hashAttachment(node, network, attachment.time), sign);
+  }
+
+  /** Removes a peer's attachment to a network. @returns whether it had one */
+  #take(node: string, network: string): boolean {
+    this.#count(node, network, -1);
+    this.#encoded.delete(node);
+    if (!takeFrom(this.#peers, node, network)) return takeFrom(this.#left, node, network);
+    tally(this.#networkUses, network, -1);
+    return true;
+  }
+}
+
+const NONE: ReadonlyMap<string, Attachment> = new Map();
+
+/** The bucket in which a node's attachments are summed. */
+export function bucketOf(node: string): number {
+  return (hashAttachment(node, '', 0).hashA >>> 0) % SUM_BUCKETS;
+}
+
+function hashAttachment(node: string, network: string, time: number): Sum {
+  return hashOf({ owner: node, network, table: '', key: '', time, isDeleted: false }, '');
+}
+
+function takeFrom(from: Map<string, ByNetwork>, node: string, network: string): boolean {
+  const networks = from.get(node);
+  if (networks?.delete(network) !== true) return false;
+  if (networks.size === 0) from.delete(node);
+  return true;
+}

@@ -1,0 +1,77 @@
+import { readFeatures } from '../../../codec/index.ts';
+
+/*
+ * A node announces its optional features in its metadata (`codec/node-metadata.ts`).
+ *
+ * Its leading byte is for Go. Its NetworkDB announced nothing up to Docker 29.6, and a one-byte level since.
+ * At level 1 the attachment relay queue compares Lamport times, so an older attachment from a bulk sync
+ * cannot evict a newer one. Without this byte, Go would read our first byte as level 247. It is sent only
+ * on the memberlist wire, and the decoder accepts both forms.
+ *
+ * Any other metadata is either a Go node's, starting with its level, or purely user data. Such a node
+ * has none of our features.
+ */
+
+/** Decoded node metadata. */
+export interface Capabilities {
+  /** Feature bits, a uint32; 0 for none. */
+  readonly features: number;
+  /** The Go NetworkDB level that the node implements, 0 to 255, or 0 if it announces none. */
+  readonly goLevel: number;
+  /** The user's bytes, or the whole metadata if the node does not run this library. */
+  readonly user: Uint8Array;
+  /** Whether the node runs this library. */
+  readonly isOurs: boolean;
+}
+
+/** Feature bits. Append only: an assigned bit must keep its meaning. */
+export const FEATURE = {
+  /** Reads and honours `own_only` of a bulk sync. */
+  ownOnlySync: 1,
+  /** Holds entries that belong to their network: see `spaces.ts`. */
+  lastingEntries: 2,
+  /** Takes part when the key of the cluster is rotated. */
+  keyRotation: 4,
+  /** Accepts channel messages over a persistent stream. */
+  channels: 8,
+  /** Answers operators' queries. */
+  queries: 16,
+  /** Compares tables by sums, and fetches what it lacks: see `comparison.ts`. */
+  comparison: 32,
+  /** Changes entries and forgets members for operators, and reports checksums and events. */
+  operations: 2048,
+  /** Repeats the number of a bulk sync request in its answer. */
+  numberedSync: 128,
+  /** Holds entries that expire: see `spaces.ts`. */
+  expiringTables: 256,
+  /** Accepts links, and uses them for channels and services. */
+  links: 64,
+  /** Leaves draining members out of `membersFor`. */
+  draining: 512,
+} as const;
+
+/** The bits that this version announces. */
+export const LOCAL_FEATURES: number = Object.values<number>(FEATURE).reduce(
+  (all, bit) => all | bit,
+);
+
+/** The Go NetworkDB level that we announce. From this level on, a bulk sync may carry attachments. */
+export const LOCAL_GO_LEVEL = 1;
+
+/** Returns the announced feature bits, or null if the metadata does not come from this library. */
+export function featuresOf(metadata: Uint8Array): number | null {
+  return readFeatures(metadata)?.features ?? null;
+}
+
+/** Whether metadata announces a feature, a bit of {@link FEATURE}. */
+export function announces(metadata: Uint8Array, feature: number): boolean {
+  return ((featuresOf(metadata) ?? 0) & feature) !== 0;
+}
+
+/** Decodes any metadata. Never throws. */
+export function decodeCapabilities(metadata: Uint8Array): Capabilities {
+  const read = readFeatures(metadata);
+  const goLevel = read?.startsAt === 0 ? 0 : (metadata[0] ?? 0);
+  const user = new Uint8Array(metadata.subarray(read?.endsAt));
+  return { features: read?.features ?? 0, goLevel, user, isOurs: read !== null };
+}

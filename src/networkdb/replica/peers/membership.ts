@@ -1,0 +1,90 @@
+import type {
+  Memberlist,
+  MemberSender,
+  StandingDialler,
+  WarningCode,
+} from '../../../memberlist/index.ts';
+import type { Address, Clock, LogFields } from '../../../runtime/index.ts';
+import { StateError } from '../../../runtime/index.ts';
+
+/** Calls from the tables to the membership layer. Tests use a small fake. */
+export type Membership = Omit<MembershipBridge, 'attach'>;
+
+/**
+ * Connects the tables to a `Memberlist`. They must exist first, because it announces the local node during
+ * startup. Until it is attached, the bridge behaves as a single-node cluster that cannot send.
+ */
+export class MembershipBridge {
+  readonly localName: string;
+  /** The memberlist's own packet sender. */
+  sender: MemberSender = { packetRoomBytes: 0, sendToMembers: () => undefined };
+  readonly #clock: Clock;
+  #memberlist: Memberlist | null = null;
+
+  constructor(localName: string, clock: Clock) {
+    this.localName = localName;
+    this.#clock = clock;
+  }
+
+  /** Forwards all later calls to the running memberlist. */
+  attach(memberlist: Memberlist): void {
+    this.#memberlist = memberlist;
+    this.sender = memberlist.sender;
+  }
+
+  isSuspect(node: string): boolean {
+    return this.#memberlist?.member(node)?.state === 'suspect';
+  }
+
+  /** Sends one message over a stream. `done` reports whether it was fully written. */
+  sendStream(
+    node: string | Address,
+    message: Uint8Array,
+    done: (error: Error | null) => void,
+  ): void {
+    const memberlist = this.#memberlist;
+    const to = typeof node === 'string' ? this.#endpointOf(node) : node;
+    try {
+      if (memberlist === null || to === null) {
+        throw new StateError('ERR_MEMBER_UNKNOWN', 'the recipient is unknown', { node });
+      }
+      memberlist.sendStream(to, message, done);
+    } catch (error) {
+      this.#clock.schedule(0, () => {
+        done(error as Error);
+      });
+    }
+  }
+
+  get maxStreamMessageBytes(): number {
+    return this.#memberlist?.standing.maxMessageBytes ?? 0;
+  }
+
+  /** Opens a persistent stream to a node. @returns a function that cancels a pending attempt */
+  openStream(node: string, greeting: Uint8Array, dialler: StandingDialler): () => void {
+    const endpoint = this.#endpointOf(node);
+    if (this.#memberlist !== null && endpoint !== null) {
+      return this.#memberlist.standing.dial({ node, endpoint }, greeting, dialler);
+    }
+    const timer = this.#clock.schedule(0, () => {
+      dialler.onFailed(new StateError('ERR_MEMBER_UNKNOWN', 'the recipient is unknown', { node }));
+    });
+    return () => {
+      timer.cancel();
+    };
+  }
+
+  /** Signals new broadcasts, so that gossip runs within 5 ms instead of at the next tick. */
+  nudge(): void {
+    this.#memberlist?.nudge();
+  }
+
+  warn(code: WarningCode, message: string, fields: LogFields): void {
+    this.#memberlist?.warn(code, message, fields);
+  }
+
+  #endpointOf(node: string): Address | null {
+    const member = this.#memberlist?.member(node);
+    return member === undefined ? null : { host: member.host, port: member.port };
+  }
+}

@@ -1,0 +1,207 @@
+import type { Address } from '../../../runtime/index.ts';
+import { formatAddress, sharedAddressText } from '../../../runtime/index.ts';
+import { isExpiring, isLasting, spacesOf } from '../../store/spaces.ts';
+import { sortedTexts } from '../../store/text-order.ts';
+import { FEATURE, LOCAL_GO_LEVEL } from './capabilities.ts';
+
+/*
+ * The nodes of the cluster as the tables see them. A node is in exactly one of three states:
+ *
+ *   (unknown) --joined--> active --gone--> failed --joined--> active
+ *                           |                |
+ *                           +--left on purpose, or replaced at its address--> left --joined--> active
+ *
+ * Failed and left nodes are remembered for a day. This file holds only the records. `replica.ts`
+ * applies the transitions to entries and attachments.
+ */
+
+/** Whether a node is active, has failed, or has left on purpose. */
+export type NodeState = 'active' | 'failed' | 'left';
+
+/** The stored state of a node. */
+export interface NodeRecord {
+  readonly name: string;
+  /** Changed by {@link NodeTable.setAddress} only. */
+  address: Address;
+  metadata: Uint8Array;
+  /** The feature bits in `metadata`, or null for a Go node. */
+  features: number | null;
+  state: NodeState;
+  /** Start ID of its last process that failed or left. Empty if there was none or the ID is unknown. */
+  startId: Uint8Array;
+  /** Whether the membership layer considers the node alive, regardless of `state`. */
+  isMember: boolean;
+  /** Lamport time of the newest node event about it. Starts as null, because V8 would box a 0 in every record. */
+  time: number | null;
+  /** Reaper time at which the record is dropped; 0 while active. */
+  expiresAt: number;
+}
+
+type ObservedAttachment = Readonly<{ time: number; isLeaving: boolean }>;
+
+/**
+ * Observes this node and its peers joining and leaving networks and the cluster. It is called right after
+ * each change, before any consequences. Only simulations use it. It must not throw or modify its arguments.
+ */
+export interface AttachmentObserver {
+  /** This node announced that it is, or is not, on a network. */
+  announced(network: string, attachment: ObservedAttachment): void;
+  /** This node announced that it is leaving the cluster. */
+  leaving(time: number): void;
+  /** A peer's attachment changed, or was removed (null). */
+  attachment(node: string, network: string, attachment: ObservedAttachment | null): void;
+  /** A node record changed or was removed. */
+  node(
+    record: Pick<NodeRecord, 'name' | 'address' | 'state' | 'time'>,
+    what: 'changed' | 'forgotten',
+  ): void;
+}
+
+/** Node records, indexed by name and address. */
+export class NodeTable {
+  /** Set only in simulations. */
+  watcher: AttachmentObserver | null = null;
+  readonly #records = new Map<string, NodeRecord>();
+  /** Nearly always a single record. A set per address would be a fifth of a large cluster's memory. */
+  readonly #byAddress = new Map<string, NodeRecord | Set<NodeRecord>>();
+  /** Few lookups by address happen before a node fails, so a small table builds that index on demand. */
+  #isIndexed = false;
+  readonly #counts: Record<NodeState, number> = { active: 0, failed: 0, left: 0 };
+
+  get size(): number {
+    return this.#records.size;
+  }
+
+  /** Active nodes, ourselves included. */
+  get activeCount(): number {
+    return this.#counts.active;
+  }
+
+  get failedCount(): number {
+    return this.#counts.failed;
+  }
+
+  /** Reports the current records to the watcher, then every change. */
+  watch(watcher: AttachmentObserver): void {
+    for (const record of this.#records.values()) watcher.node(record, 'changed');
+    this.watcher = watcher;
+  }
+
+  get(name: string): NodeRecord | undefined {
+    return this.#records.get(name);
+  }
+
+  isActive(name: string): boolean {
+    return this.#records.get(name)?.state === 'active';
+  }
+
+  isFailed(name: string): boolean {
+    return this.#records.get(name)?.state === 'failed';
+  }
+
+  /** Whether the node is known and does not run this library. Such a node is treated as a Go node. */
+  isForeign(name: string): boolean {
+    return this.#records.get(name)?.features === null;
+  }
+
+  /** Whether the node has announced a feature, a bit of `FEATURE`. */
+  announces(name: string, feature: number): boolean {
+    return ((this.#records.get(name)?.features ?? 0) & feature) !== 0;
+  }
+
+  /** Whether the node's version knows the kind of entries in a space. It receives no others. */
+  holds(name: string, space: string): boolean {
+    if (isExpiring(space)) return this.announces(name, FEATURE.expiringTables);
+    return !isLasting(space) || this.announces(name, FEATURE.lastingEntries);
+  }
+
+  /** The spaces of a network that the node holds. */
+  spacesWith(name: string, network: string): string[] {
+    return spacesOf(network).filter((space) => this.holds(name, space));
+  }
+
+  /** Whether a bulk sync to the node may carry attachments. */
+  takesAttachments(name: string): boolean {
+    const record = this.#records.get(name);
+    return (
+      record !== undefined &&
+      (record.features !== null || (record.metadata[0] ?? 0) >= LOCAL_GO_LEVEL)
+    );
+  }
+
+  add(record: NodeRecord): void {
+    this.remove(record.name);
+    this.#records.set(record.name, record);
+    this.#index(record);
+    if (this.size > MAX_UNINDEXED) this.#buildIndex();
+    this.#counts[record.state] += 1;
+    this.watcher?.node(record, 'changed');
+  }
+
+  setState(record: NodeRecord, state: NodeState): void {
+    this.#counts[record.state] -= 1;
+    record.state = state;
+    this.#counts[state] += 1;
+    this.watcher?.node(record, 'changed');
+  }
+
+  setAddress(record: NodeRecord, address: Address): void {
+    this.#unindex(record);
+    record.address = address;
+    this.#index(record);
+  }
+
+  remove(name: string): void {
+    const record = this.#records.get(name);
+    if (record === undefined) return;
+    this.#counts[record.state] -= 1;
+    this.#records.delete(name);
+    this.#unindex(record);
+    this.watcher?.node(record, 'forgotten');
+  }
+
+  /** Names in one state, in name order. */
+  names(state: NodeState): readonly string[] {
+    const records = [...this.#records.values()].filter((record) => record.state === state);
+    return sortedTexts(records.map(({ name }) => name));
+  }
+
+  /** All nodes that are, or were, at an address. */
+  allAt(address: Address): NodeRecord[] {
+    this.#buildIndex();
+    const there = this.#byAddress.get(formatAddress(address));
+    if (there === undefined) return [];
+    return there instanceof Set ? [...there] : [there];
+  }
+
+  /** Records of failed and left nodes. */
+  *inactive(): Generator<NodeRecord> {
+    if (this.#counts.active === this.#records.size) return; // The common case.
+    for (const record of this.#records.values()) if (record.state !== 'active') yield record;
+  }
+
+  #buildIndex(): void {
+    if (this.#isIndexed) return;
+    this.#isIndexed = true;
+    for (const record of this.#records.values()) this.#index(record);
+  }
+
+  #index(record: NodeRecord): void {
+    if (!this.#isIndexed) return;
+    const key = sharedAddressText(record.address);
+    const there = this.#byAddress.get(key);
+    if (there === undefined) this.#byAddress.set(key, record);
+    else if (there instanceof Set) there.add(record);
+    else this.#byAddress.set(key, new Set([there, record]));
+  }
+
+  #unindex(record: NodeRecord): void {
+    const key = formatAddress(record.address);
+    const there = this.#byAddress.get(key);
+    if (there instanceof Set) there.delete(record);
+    if (there === record || (there instanceof Set && there.size === 0)) this.#byAddress.delete(key);
+  }
+}
+
+/** Indexing more records at once would block the event loop. */
+const MAX_UNINDEXED = 2_048;

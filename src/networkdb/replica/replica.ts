@@ -1,0 +1,407 @@
+import { equalBytes, NO_BYTES } from '../../codec/index.ts';
+import type { Timer } from '../../runtime/index.ts';
+import { sameAddress } from '../../runtime/index.ts';
+import { attachmentRetentionMs, NODE_RETENTION_MS } from '../config.ts';
+import { Expiry } from './expiry.ts';
+import type { NodeServices } from './node-services.ts';
+import { Attachments } from './peers/attachments.ts';
+import { featuresOf } from './peers/capabilities.ts';
+import type { NodeRecord } from './peers/nodes.ts';
+import { NodeTable } from './peers/nodes.ts';
+import { LamportClock, ReaperClock, startOfClocks } from '../store/clocks.ts';
+import { deadlineOf } from '../store/deadlines.ts';
+import type {
+  EntryAddress,
+  EntryVersion,
+  NewVersion,
+  OwnerGroup,
+  SavedEntry,
+  StoredEntry,
+  TimedEntry,
+} from '../store/entry.ts';
+import { compareVersions, isVisible } from '../store/entry.ts';
+import { ForgottenDeletes } from '../store/forgotten-deletes.ts';
+import { tally } from '../store/map-keys.ts';
+import type { TableLifetime } from '../store/spaces.ts';
+import {
+  isExpiring,
+  isLasting,
+  lastingExpiry,
+  networkOf,
+  spacesFor,
+  spacesOf,
+} from '../store/spaces.ts';
+import type { FrozenTable } from '../store/store.ts';
+import { EntryStore } from '../store/store.ts';
+import type { Origin } from './watch/watch.ts';
+import { WatchHub } from './watch/watch.ts';
+
+/*
+ * One node's copy of the cluster's state, and the changes that touch more than one part of it.
+ * Each is one atomic step: nodes, attachments, participants,
+ * entries and watchers agree before and after.
+ *
+ *   owner fails     entries hidden, kept for the retention of a tombstone; not a participant
+ *   owner returns   entries visible again, participant where it is attached
+ *   owner leaves    entries, tombstones and attachments gone
+ *   owner leaves a network   the same for that network, without touching the others
+ *
+ * No step visits individual entries. An entry's visibility follows from its owner's group, which keeps
+ * each step short. Per-entry work (notifying watchers, freeing memory) runs in slices.
+ *
+ * Up to version 29, Go drops the state of failed nodes, so a 30-second outage can leave names
+ * unresolved for hours.
+ */
+
+/** How long the entries of a restarted node's previous process are remembered. */
+const FORMER_ENTRIES_MS = 10_000;
+
+type Services = Pick<
+  NodeServices,
+  'clock' | 'counters' | 'life' | 'limits' | 'localName' | 'options' | 'slices'
+>;
+
+/** The parts of a replica's state. */
+export type ReplicaState = Pick<
+  Replica,
+  | 'store'
+  | 'attachments'
+  | 'nodes'
+  | 'countdown'
+  | 'expiry'
+  | 'forgotten'
+  | 'networkClock'
+  | 'tableClock'
+  | 'watches'
+>;
+
+/** The nodes, attachments and entries that one node knows. */
+export class Replica {
+  readonly store: EntryStore;
+  readonly attachments: Attachments = new Attachments();
+  readonly nodes: NodeTable = new NodeTable();
+  readonly countdown: ReaperClock = new ReaperClock();
+  readonly forgotten: ForgottenDeletes = new ForgottenDeletes();
+  /** By owner: a snapshot of the entries that its recent restart dropped. */
+  readonly formerEntries: Map<string, { tables: readonly FrozenTable[]; expiry: Timer }> =
+    new Map();
+  /** Writes stored, local and remote, by space, since the periodic log last took them. */
+  readonly writeCounts: Map<string, number> = new Map();
+  /** Orders attachments and node events. */
+  readonly networkClock: LamportClock;
+  /** Orders writes to tables. */
+  readonly tableClock: LamportClock;
+  readonly watches: WatchHub;
+  readonly expiry: Expiry;
+  /** Set by the engine. Called when a node has become a participant of a network. */
+  onParticipant: ((network: string, node: string) => void) | null = null;
+  /** Set by the engine. Called when another participant has left a network, or the cluster. */
+  onParticipantLeft: ((network: string) => void) | null = null;
+  readonly #services: Services;
+
+  constructor(services: Services) {
+    const { clock, life, localName, slices } = services;
+    this.#services = services;
+    this.store = new EntryStore(slices);
+    const start = startOfClocks(clock);
+    this.networkClock = new LamportClock(start);
+    this.tableClock = new LamportClock(start, () => startOfClocks(clock));
+    this.watches = new WatchHub({
+      clock,
+      life,
+      localName,
+      slices,
+      nodes: this.nodes,
+      store: this.store,
+    });
+    const { countdown, store } = this;
+    this.expiry = new Expiry({ ...services, countdown, store }, (entry) => this.#lapse(entry));
+  }
+
+  /**
+   * Stores a winning write and notifies watchers of the visible change.
+   *
+   * @param known - the current entry (null for none), if the caller has just looked it up
+   */
+  write(
+    address: EntryAddress,
+    version: EntryVersion & NewVersion,
+    expiresAt: number,
+    origin: Origin,
+    known?: StoredEntry | null,
+  ): void {
+    const { network, table, key } = address;
+    const held = known === undefined ? this.store.get(network, table, key) : (known ?? undefined);
+    const previous = isVisible(held) ? held : undefined;
+    tally(this.writeCounts, network, 1);
+    const isHidden = !isLasting(network) && this.#isGone(version.owner);
+    const group = this.store.group(network, version.owner, isHidden ? 'hidden' : 'present');
+    if (isHidden && group.hiddenUntil === 0) {
+      group.hiddenUntil = this.countdown.after(this.#services.options.reapEntryMs);
+    }
+    const entry = this.#put(group, address, version, expiresAt);
+    if (origin === 'local' && this.store.occupied > this.#services.options.limits.maxEntries) {
+      this.#services.limits.reached('maxEntries', { entries: this.store.occupied });
+    }
+    // Network-owned entries never count as local.
+    const reported = isLasting(network) ? 'remote' : origin;
+    this.watches.notifyWrite(previous, isVisible(entry) ? entry : undefined, reported);
+  }
+
+  /** Restores a saved entry unless a newer one exists. It stays hidden while we are not on its network. */
+  restore({ address, version }: SavedEntry): void {
+    const { network, table, key } = address;
+    const held = this.store.get(network, table, key);
+    const isKnown =
+      held === undefined
+        ? this.expiry.isOver(network, version)
+        : compareVersions(version, held) <= 0;
+    if (isKnown) return;
+    const isJoined = this.attachments.joined(networkOf(network)) !== undefined;
+    // A running node may have deleted the entry long ago. It then knows better than the file.
+    if (held === undefined && isJoined && version.time <= this.forgotten.recordOf(network)) return;
+    this.tableClock.witness(version.time);
+    const expiresAt = version.isDeleted ? lastingExpiry(version.time) : 0;
+    if (isJoined) return this.write(address, version, expiresAt, 'remote', held ?? null);
+    const group = this.store.group(network, version.owner, 'hidden');
+    group.hiddenUntil = lastingExpiry(0);
+    this.#put(group, address, version, expiresAt);
+  }
+
+  /** Adds a previously unknown node as active. */
+  admit(node: Pick<NodeRecord, 'name' | 'address' | 'metadata'>): void {
+    const { name, address, metadata } = node;
+    // Avoid a spread: V8 would give each object its own shape, which is larger than the object.
+    const record: NodeRecord = {
+      name,
+      address,
+      metadata,
+      features: featuresOf(metadata),
+      state: 'active',
+      startId: NO_BYTES,
+      isMember: true,
+      time: null,
+      expiresAt: 0,
+    };
+    this.nodes.add(record);
+    this.watches.notifyNode('nodeJoin', record);
+    this.#dropEntriesOf(name); // as in `activate`
+  }
+
+  /** Updates a node's address and metadata. */
+  renew(record: NodeRecord, node: Pick<NodeRecord, 'address' | 'metadata'>): void {
+    const previous = record.address;
+    this.nodes.setAddress(record, node.address);
+    if (!equalBytes(record.metadata, node.metadata)) this.attachments.refresh(record.name);
+    record.metadata = node.metadata;
+    record.features = featuresOf(node.metadata);
+    if (record.state !== 'active' || sameAddress(previous, node.address)) return;
+    this.watches.notifyNode('nodeUpdate', record, previous);
+  }
+
+  /** Reactivates a node that had failed or left. */
+  activate(record: NodeRecord): void {
+    this.nodes.setState(record, 'active');
+    record.expiresAt = 0;
+    this.watches.notifyNode('nodeJoin', record);
+    for (const network of this.attachments.networksOf(record.name)) {
+      const attachment = this.attachments.peer(record.name, network);
+      if (attachment?.isLeaving === false) this.addParticipant(network, record.name);
+    }
+    for (const group of this.store.groupsOfOwner(record.name)) {
+      if (group.state !== 'hidden') continue;
+      // Drop entries that peers reported while it was away (`unknown-owners.ts`). It will send its current ones.
+      const isAttached = this.attachments.peer(record.name, networkOf(group.network)) !== undefined;
+      this.#setGroup(group, isAttached ? 'present' : 'gone');
+    }
+  }
+
+  /** Marks an active node as failed and hides its entries. */
+  fail(record: NodeRecord): void {
+    this.#deactivate(record, 'failed');
+    const hiddenUntil = this.countdown.after(this.#services.options.reapEntryMs);
+    for (const group of this.store.groupsOfOwner(record.name)) {
+      if (group.state === 'present') this.#setGroup(group, 'hidden', hiddenUntil);
+    }
+  }
+
+  /** Marks an active or failed node as left and drops its state. */
+  depart(record: NodeRecord): void {
+    this.#deactivate(record, 'left');
+    this.forgetState(record.name);
+  }
+
+  /** Drops all attachments and entries of a node that has failed or left. */
+  forgetState(name: string): void {
+    for (const network of this.attachments.networksOf(name))
+      this.attachments.dropPeer(name, network);
+    this.#dropEntriesOf(name);
+  }
+
+  /** Drops the entries of a restarted node's previous process. */
+  restart(name: string): void {
+    const tables = this.store.groupsOfOwner(name).flatMap((group) => this.store.snapshot(group));
+    this.#dropEntriesOf(name);
+    if (tables.length === 0) return;
+    this.formerEntries.get(name)?.expiry.cancel();
+    const expiry = this.#services.life.after(FORMER_ENTRIES_MS, () =>
+      this.formerEntries.delete(name),
+    );
+    this.formerEntries.set(name, { tables, expiry });
+  }
+
+  /** A peer has joined a network, or its attachment there is newer than we knew. */
+  attach(node: string, network: string, time: number): void {
+    this.attachments.setPeer(node, network, { time, isLeaving: false, expiresAt: 0 });
+    if (this.nodes.isActive(node)) this.addParticipant(network, node);
+  }
+
+  /** A peer has left a network where it was attached. */
+  detach(node: string, network: string, time: number): void {
+    const { maxNetworksPerNode } = this.#services.options.limits;
+    const expiresAt = this.countdown.after(attachmentRetentionMs(this.#services.options));
+    this.attachments.setPeer(node, network, { time, isLeaving: true, expiresAt });
+    const left = this.attachments.leftBy(node);
+    const [longestLeft] = left.keys();
+    if (longestLeft !== undefined && left.size > maxNetworksPerNode) {
+      this.attachments.dropPeer(node, longestLeft);
+    }
+    this.#removeParticipant(network, node, 'left');
+    for (const space of spacesFor(network, 'owner')) {
+      const group = this.store.findGroup(space, node);
+      if (group !== undefined) this.#setGroup(group, 'gone');
+    }
+  }
+
+  addParticipant(network: string, node: string): void {
+    if (this.attachments.addParticipant(network, node)) this.onParticipant?.(network, node);
+  }
+
+  /** Joins a network and reveals its entries restored from the file. */
+  joinNetwork(network: string): void {
+    this.addParticipant(network, this.#services.localName);
+    for (const group of this.#groupsFor(network, 'network')) this.#setGroup(group, 'present');
+    // Warn if this node is on more networks than its peers will accept.
+    const networks = this.attachments.joinedCount;
+    if (networks <= this.#services.options.limits.maxNetworksPerNode) return;
+    this.#services.limits.reached('maxNetworksPerNode', {
+      node: this.#services.localName,
+      networks,
+    });
+  }
+
+  /**
+   * Leaves a network. All its entries disappear immediately. Local entries then gradually become
+   * tombstones with new times, so that after a quick rejoin they delete any copies that peers still
+   * hold. A key that has an entry by then was written after the rejoin and is skipped.
+   *
+   * @returns a job that creates one tombstone per step
+   */
+  leaveNetwork(network: string): Iterator<number, void> {
+    this.attachments.removeParticipant(network, this.#services.localName);
+    for (const space of spacesOf(network)) this.writeCounts.delete(space);
+    const owned = this.#groupsFor(network, 'owner');
+    // Copied, since entries leave the group while it is swept.
+    const entries = owned.flatMap(({ owner, entries }) =>
+      owner === this.#services.localName ? entries.toArray() : [],
+    );
+    for (const group of owned) this.#setGroup(group, 'gone');
+    if (this.#services.options.file === null)
+      for (const space of spacesFor(network, 'network')) this.forgotten.drop(space);
+    for (const group of this.#groupsFor(network, 'network')) {
+      if (this.#services.options.file === null) this.#setGroup(group, 'gone');
+      else this.#setGroup(group, 'hidden', lastingExpiry(0));
+    }
+    return this.#writeTombstones(entries, this.countdown.after(this.#services.options.reapEntryMs));
+  }
+
+  *#writeTombstones(entries: readonly StoredEntry[], expiresAt: number): Generator<number, void> {
+    for (const entry of entries) {
+      const { network, table, key, value, owner } = entry;
+      if (this.store.get(network, table, key) === undefined) {
+        const group = this.store.group(network, owner, 'present');
+        const time = this.tableClock.increment();
+        if (entry.isDeleted) this.#put(group, entry, entry, entry.expiresAt);
+        else this.#put(group, entry, { time, value, isDeleted: true }, expiresAt);
+      }
+      yield value.length;
+    }
+  }
+
+  #groupsFor(network: string, lifetime: TableLifetime): OwnerGroup[] {
+    return spacesFor(network, lifetime).flatMap((space) => this.store.groupsOf(space));
+  }
+
+  /** Stores a write. One whose deadline has passed is stored too, because it replaces older writes. */
+  #put(group: OwnerGroup, at: EntryAddress, version: NewVersion, expiresAt: number): StoredEntry {
+    const { expiry, store } = this;
+    const deadline =
+      isExpiring(group.network) && !version.isDeleted ? deadlineOf(version.value) : null;
+    const entry =
+      deadline !== null && deadline <= expiry.now()
+        ? store.putLapsed(group, at, version, expiry.reapTimeOf(deadline))
+        : store.put(group, at, version, expiresAt);
+    if (!entry.isLive) this.#limitTombstones();
+    else if (deadline !== null) expiry.expect(deadline);
+    return entry;
+  }
+
+  /** Ends a live entry whose deadline has passed. */
+  #lapse(entry: TimedEntry): void {
+    if (entry.group.state === 'gone') return this.store.remove(entry);
+    const wasVisible = entry.group.state === 'present';
+    this.store.lapse(entry, this.expiry.reapTimeOf(entry.deadline));
+    this.#limitTombstones();
+    // A watch without `local` has never reported this node's own entry.
+    const isOwn = entry.owner === this.#services.localName && !isLasting(entry.network);
+    if (wasVisible) this.watches.notifyWrite(entry, undefined, isOwn ? 'local' : 'remote');
+  }
+
+  /** If there are too many tombstones, evicts the next one to expire. */
+  #limitTombstones(): void {
+    const { store } = this;
+    const isFull = store.tombstoneCount > this.#services.options.limits.maxTombstones;
+    if (isFull) this.#services.limits.reached('maxTombstones');
+    const next = isFull ? store.firstTombstone : store.surplusTombstone;
+    if (next === undefined) return;
+    store.remove(next);
+    if (next.isDeleted && isLasting(next.network)) this.forgotten.forget(next.network, next.time);
+  }
+
+  #isGone(owner: string): boolean {
+    return (
+      owner !== this.#services.localName && (this.nodes.get(owner)?.state ?? 'failed') === 'failed'
+    );
+  }
+
+  /** Changes the state of all of a group's entries, and tells the watchers if they appear or disappear. */
+  #setGroup(group: OwnerGroup, state: OwnerGroup['state'], hiddenUntil = 0): void {
+    const wasPresent = group.state === 'present';
+    group.hiddenUntil = hiddenUntil;
+    this.store.setState(group, state);
+    // A dropped group keeps its entries for the watchers, because the sweep runs in a later turn.
+    if (state === 'present') this.watches.notifyGroup(group, 'create');
+    else if (wasPresent) this.watches.notifyGroup(group, 'delete');
+  }
+
+  #dropEntriesOf(owner: string): void {
+    for (const group of this.store.groupsOfOwner(owner)) this.#setGroup(group, 'gone');
+  }
+
+  #deactivate(record: NodeRecord, state: 'failed' | 'left'): void {
+    const wasActive = record.state === 'active';
+    this.nodes.setState(record, state);
+    if (!wasActive) return;
+    record.expiresAt = this.countdown.after(NODE_RETENTION_MS);
+    this.watches.notifyNode('nodeGone', record);
+    for (const network of this.attachments.networksOf(record.name)) {
+      this.#removeParticipant(network, record.name, state);
+    }
+  }
+
+  #removeParticipant(network: string, node: string, state: 'failed' | 'left'): void {
+    const isLeave = state === 'left' && this.attachments.isParticipant(network, node);
+    this.attachments.removeParticipant(network, node);
+    if (isLeave) this.onParticipantLeft?.(network);
+  }
+}

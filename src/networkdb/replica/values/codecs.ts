@@ -1,0 +1,122 @@
+import { slabText } from '../../../codec/index.ts';
+import { StateError, utf8 as encodeUtf8 } from '../../../runtime/index.ts';
+import type { Schema } from './schema.ts';
+import { checkOf } from './schema.ts';
+
+/*
+ * Codecs convert between table values and bytes. All nodes must use the same codec for a table,
+ * because the bytes do not identify it.
+ */
+
+/** Turns values into bytes and back. */
+export interface TableCodec<T> {
+  /** Encodes a value. Throws if it cannot be encoded. */
+  encode(value: T): Uint8Array;
+  /** Decodes a value. Throws on invalid bytes. The codec may keep `bytes`. */
+  decode(bytes: Uint8Array): T;
+}
+
+/** The default codec, for raw bytes. */
+export const bytes: TableCodec<Uint8Array> = Object.freeze({
+  encode: (value: Uint8Array): Uint8Array => {
+    if (value instanceof Uint8Array) return value;
+    throw new StateError(
+      'ERR_TABLE_CODEC',
+      'a value must be bytes unless its table or channel has a codec, such as json()',
+    );
+  },
+  decode: (value: Uint8Array): Uint8Array => value,
+});
+
+const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
+
+/** For each built-in codec of text, the step of `encode` that precedes UTF-8. */
+const TEXT_FORMS = new WeakMap<object, (value: never) => string>();
+
+function textCodec<T>(toText: (value: T) => string, fromText: (text: string) => T): TableCodec<T> {
+  const codec = Object.freeze({
+    encode: (value: T): Uint8Array => encodeUtf8(toText(value)),
+    decode: (value: Uint8Array): T => fromText(decoder.decode(value)),
+  });
+  TEXT_FORMS.set(codec, toText);
+  return codec;
+}
+
+// Codecs without parameters are created once, so that `Table.readsLike` can compare them.
+const PLAIN_JSON = createJson();
+const UTF8 = textCodec<string>(
+  (value) => {
+    if (typeof value === 'string') return value;
+    throw new StateError('ERR_TABLE_CODEC', 'a value of a text table must be text');
+  },
+  (text) => text,
+);
+
+/** Returns the codec for UTF-8 strings. */
+export function utf8(): TableCodec<string> {
+  return UTF8;
+}
+
+/**
+ * Creates a codec for JSON values, stored as UTF-8.
+ *
+ * @param schema - validates values on read, and on write after a JSON round trip. Reads return its
+ * result. Without a schema, values are parsed but not checked against `T`
+ * @throws StateError `ERR_ARGUMENT_INVALID` if the schema has an unsupported form
+ */
+export function json<T>(schema?: Schema<T>): TableCodec<T> {
+  return schema === undefined ? (PLAIN_JSON as TableCodec<T>) : createJson(checkOf(schema));
+}
+
+function createJson<T>(check?: (value: unknown) => T): TableCodec<T> {
+  return textCodec<T>(
+    (value) => {
+      const text = JSON.stringify(value) as string | undefined;
+      if (text === undefined) {
+        throw new StateError('ERR_TABLE_CODEC', 'the value cannot be serialized as JSON');
+      }
+      check?.(JSON.parse(text));
+      return text;
+    },
+    (text) => {
+      const parsed: unknown = JSON.parse(text);
+      return check === undefined ? (parsed as T) : check(parsed);
+    },
+  );
+}
+
+/** Like {@link encodeValue}, for bytes that are sent and not kept. They may be a view of a larger buffer. */
+export function encodeMessage<T>(codec: TableCodec<T>, value: T): Uint8Array {
+  const toText = TEXT_FORMS.get(codec) as ((value: T) => string) | undefined;
+  if (toText === undefined) return encodeValue(codec, value);
+  try {
+    return slabText(toText(value));
+  } catch (error) {
+    throw codecError('encode', error);
+  }
+}
+
+/** Encodes with the codec. @throws StateError `ERR_TABLE_CODEC`, caused by the codec's error */
+export function encodeValue<T>(codec: TableCodec<T>, value: T): Uint8Array {
+  try {
+    const encoded: unknown = codec.encode(value);
+    if (encoded instanceof Uint8Array) return encoded;
+    throw new TypeError(`a codec's encode must return a Uint8Array, got ${typeof encoded}`);
+  } catch (error) {
+    throw codecError('encode', error);
+  }
+}
+
+/** Decodes with the codec. @throws StateError `ERR_TABLE_CODEC`, caused by the codec's error */
+export function decodeValue<T>(codec: TableCodec<T>, value: Uint8Array): T {
+  try {
+    return codec.decode(value);
+  } catch (error) {
+    throw codecError('decode', error);
+  }
+}
+
+function codecError(what: 'encode' | 'decode', cause: unknown): StateError {
+  if (cause instanceof StateError && cause.code === 'ERR_TABLE_CODEC') return cause;
+  return new StateError('ERR_TABLE_CODEC', `the codec could not ${what} a value`, { cause });
+}

@@ -1,0 +1,81 @@
+import { StateError } from '../../../runtime/index.ts';
+import { checkArgument, FLAG, integer, withMethods } from '../../arguments.ts';
+import type { TableCodec } from './codecs.ts';
+
+/*
+ * A codec for protobuf messages. The user supplies the type, from protobufjs or a compatible library,
+ * so that this package does not depend on its version.
+ */
+
+/** The methods needed from a protobufjs `Type` or static class. */
+export interface ProtobufType {
+  /** Why a value cannot be encoded, or null. */
+  verify(message: Record<string, unknown>): string | null;
+  /** Returns a writer that holds the encoded message. */
+  encode(message: object): { finish(): Uint8Array };
+  /** Returns the message, or throws if the bytes are malformed. */
+  decode(bytes: Uint8Array): object;
+}
+
+/** Options of {@link protobuf}. */
+export interface ProtobufOptions {
+  /**
+   * Maximum size of an encoded value, at least 1. Larger values are neither written nor read.
+   * `limits.maxValueBytes` also applies.
+   *
+   * @defaultValue 1048576
+   */
+  readonly maxBytes?: number | undefined;
+  /**
+   * Whether to call the type's `verify` before encoding and after decoding.
+   *
+   * @defaultValue true
+   */
+  readonly verify?: boolean | undefined;
+}
+
+/**
+ * Creates a codec for messages of a protobuf type.
+ *
+ * @param type - for example `root.lookupType('Service')`, or a class made by `pbjs --target static-module`
+ * @throws StateError `ERR_ARGUMENT_INVALID`
+ * @remarks `T` is not checked against the type. Reads return the result of the type's `decode`: a message
+ * instance, with defaults for absent fields on its prototype and 64-bit integers as configured in
+ * protobufjs. Unknown fields are dropped, so writing a value back loses any fields that a newer peer
+ * added. `verify` checks only field types.
+ */
+export function protobuf<T extends object>(
+  type: ProtobufType,
+  options: ProtobufOptions = {},
+): TableCodec<T> {
+  const { maxBytes = DEFAULT_MAX_BYTES, verify = true } = options;
+  const fields = { maxBytes, verify };
+  checkArgument('protobuf', 'type', type, withMethods('verify', 'encode', 'decode'), fields);
+  checkArgument('protobuf', 'maxBytes', maxBytes, integer(1), fields);
+  checkArgument('protobuf', 'verify', verify, FLAG, fields);
+  const checkSize = (sizeBytes: number): void => {
+    if (sizeBytes <= maxBytes) return;
+    const text = `the message has ${sizeBytes} bytes, but the limit is ${maxBytes}`;
+    throw new StateError('ERR_TABLE_CODEC', text, { sizeBytes, limitBytes: maxBytes });
+  };
+  const check = (message: T): void => {
+    const problem = verify ? type.verify(message as Record<string, unknown>) : null;
+    if (problem !== null) throw new StateError('ERR_TABLE_CODEC', `invalid message: ${problem}`);
+  };
+  return Object.freeze({
+    encode: (value: T): Uint8Array => {
+      check(value);
+      const encoded = type.encode(value).finish();
+      checkSize(encoded.length);
+      return encoded;
+    },
+    decode: (value: Uint8Array): T => {
+      checkSize(value.length);
+      const message = type.decode(value) as T;
+      check(message);
+      return message;
+    },
+  });
+}
+
+const DEFAULT_MAX_BYTES = 1_048_576;

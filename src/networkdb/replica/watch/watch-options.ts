@@ -1,0 +1,109 @@
+import { checkFields, checkWait } from '../../../runtime/index.ts';
+import { ANY, checkOptions, either, FLAG, integer, OBJECT, TEXT } from '../../arguments.ts';
+
+/*
+ * Watch options: filtering, buffering and batching.
+ */
+
+/** Selects the entries to watch. An omitted field matches everything. */
+export interface WatchFilter {
+  /** The exact network name. */
+  readonly network?: string | undefined;
+  /** The exact table name. */
+  readonly table?: string | undefined;
+  /** The key prefix. */
+  readonly prefix?: string | undefined;
+}
+
+/** Options for delivering changes in arrays. */
+export interface BatchOptions {
+  /**
+   * Maximum number of changes per batch, 1 to 65536.
+   *
+   * @defaultValue 100
+   */
+  readonly max?: number | undefined;
+  /**
+   * Milliseconds, 0 to 60000, before a partial batch is delivered, counted from when its first change
+   * became available. With 0, each batch holds the changes available now.
+   *
+   * @defaultValue 100
+   */
+  readonly ms?: number | undefined;
+}
+
+/** How to watch. */
+export interface WatchOptions {
+  /** Ends the watch; a waiting `next` rejects with its reason. */
+  readonly signal?: AbortSignal | undefined;
+  /**
+   * Maximum number of unread changes, at least 1. The initial entries do not count.
+   *
+   * @defaultValue 65536
+   */
+  readonly buffer?: number | undefined;
+  /**
+   * What to do when the buffer overflows. `end` ends the watch with `ERR_WATCH_OVERFLOW`. `resync` lets
+   * the reader finish the initial entries, then yields a `resync` change followed by the current entries.
+   *
+   * @defaultValue 'end'
+   */
+  readonly overflow?: 'end' | 'resync' | undefined;
+  /**
+   * Whether to include this node's own entries and writes.
+   *
+   * @defaultValue false
+   */
+  readonly local?: boolean | undefined;
+}
+
+/** How to watch in batches. */
+export interface BatchWatchOptions extends WatchOptions {
+  /** Delivers changes in arrays. */
+  readonly batch: BatchOptions;
+}
+
+/** How to watch the tables of a network. */
+export interface NetworkWatchOptions extends WatchOptions, Omit<WatchFilter, 'network'> {}
+
+/** How to watch the tables of a network in batches. */
+export interface BatchNetworkWatchOptions extends NetworkWatchOptions, BatchWatchOptions {}
+
+/** How to watch the tables of all networks. */
+export interface FilteredWatchOptions extends WatchOptions, WatchFilter {}
+
+/** How to watch the tables of all networks in batches. */
+export interface BatchFilteredWatchOptions extends FilteredWatchOptions, BatchWatchOptions {}
+
+/** The options of any overload of `watch`. */
+export type AnyWatchOptions = FilteredWatchOptions & { readonly batch?: BatchOptions };
+
+/** Default limit on a watch's unread changes. */
+export const DEFAULT_WATCH_BUFFER = 65_536;
+
+/** Limits a watch to the entries of a network or table. The options that it overrides are ignored. */
+export interface Scope {
+  readonly spaces: readonly string[];
+  readonly table?: string;
+}
+
+/** @throws StateError with `ERR_ARGUMENT_INVALID` */
+export function checkWatch(options: AnyWatchOptions, scope?: Scope): void {
+  const rules = {
+    network: scope === undefined ? TEXT : ANY,
+    table: scope?.table === undefined ? TEXT : ANY,
+    prefix: TEXT,
+    signal: OBJECT,
+    buffer: integer(1),
+    overflow: either('end', 'resync'),
+    local: FLAG,
+    batch: OBJECT,
+  };
+  // Report an unknown option first, even `timeoutMs`, which `checkWait` knows.
+  const [isObject] = OBJECT;
+  if (isObject(options)) checkFields('watch', options, Object.keys(rules));
+  checkWait(options);
+  checkOptions('watch', options, rules);
+  if (options.batch === undefined) return;
+  checkOptions('watch: batch', options.batch, { max: integer(1, 65_536), ms: integer(0, 60_000) });
+}

@@ -1,0 +1,310 @@
+import type { Address, Clock, SliceScheduler } from '../../../runtime/index.ts';
+import { Feed, FeedIterator, Fifo, SKIPPED, StateError } from '../../../runtime/index.ts';
+import type { NodeRecord, NodeTable } from '../peers/nodes.ts';
+import type { OwnerGroup, StoredEntry } from '../../store/entry.ts';
+import { isLasting, spacesOf } from '../../store/spaces.ts';
+import type { EntryStore, FrozenTable } from '../../store/store.ts';
+import type { Change, NodeChange, Notice, ValueReader } from './change.ts';
+import { NODE_TABLE, toChange } from './change.ts';
+import { BatchFeed } from './watch-batch.ts';
+import type { AnyWatchOptions, Scope } from './watch-options.ts';
+import { checkWatch, DEFAULT_WATCH_BUFFER } from './watch-options.ts';
+
+/*
+ * A watch yields a snapshot, then everything that changed since:
+ *
+ *   state ─▶ hub ─▶ one feed per watch ─▶ (batches) ─▶ iterator
+ *
+ * An owner's 60,000 entries appear or disappear in one step, but the hub delivers 128 per event loop turn.
+ * Later changes queue behind them, which preserves the order.
+ *
+ * A feed reads its snapshot lazily from frozen tables, and keeps later changes in a bounded buffer. A slow
+ * reader can restart from a new snapshot (`overflow: 'resync'`). It finishes the current one first, so each
+ * pass sees every entry however fast they change.
+ *
+ * There are no gaps or duplicates. The hub numbers each change after it has taken effect. A snapshot
+ * reflects exactly the changes up to the current number, including any that the hub has not delivered yet.
+ */
+
+/**
+ * Yields changes to one reader, singly or in batches. Exiting a `for await` loop or an `await using`
+ * scope ends it. An unread watch keeps its buffer and initial snapshot in memory until it is ended.
+ */
+export class Watch<R = Change> extends FeedIterator<R> {}
+
+/** Where a change came from: a call on this node, or the cluster. */
+export type Origin = 'local' | 'remote';
+
+/** What watches need of the node and its replica. */
+interface WatchedState {
+  readonly store: EntryStore;
+  readonly nodes: NodeTable;
+  readonly localName: string;
+  readonly clock: Clock;
+  readonly slices: SliceScheduler;
+  readonly life: { assertOpen(): void };
+}
+
+type SingleOrBatched<C> = Watch<C> | Watch<readonly C[]>;
+
+/** Changes that took effect together. */
+interface ChangeSet {
+  readonly sequence: number;
+  readonly origin: Origin;
+  readonly length: number;
+  readonly noticeAt: (index: number) => Notice | null;
+  next: number;
+}
+
+/** Receives changes from the hub, in order. */
+export interface ChangeSink {
+  /** Whether it needs the changes of a space. */
+  follows(space: string): boolean;
+  /** Takes any change, also of a space that it does not follow. Must not throw. */
+  offer(notice: Notice, about: Pick<ChangeSet, 'sequence' | 'origin'>): void;
+  /** The node has closed. */
+  end(): void;
+}
+
+/** Above this many undelivered changes, the backlog is delivered synchronously. */
+const MAX_PENDING = 1_048_576;
+/** Slice budget charged per change and watcher. */
+const DELIVERY_BYTES = 64;
+/** This many skipped entries of a snapshot count as one read. */
+const SKIPS_PER_READ = 16;
+
+/** Delivers changes to all watches of one node. */
+export class WatchHub {
+  readonly state: WatchedState;
+  readonly feeds: Set<ChangeSink> = new Set();
+  /** Number of the newest change set. */
+  sequence = 0;
+  readonly #backlog = new Fifo<ChangeSet>();
+  #pendingCount = 0;
+  #isSending = false;
+
+  constructor(state: WatchedState) {
+    this.state = state;
+  }
+
+  /** Whether some changes have not been delivered yet. */
+  get hasBacklog(): boolean {
+    return this.#backlog.length > 0;
+  }
+
+  /**
+   * Starts a watch. Only a watch without a scope can report nodes.
+   *
+   * @throws StateError `ERR_ARGUMENT_INVALID`, `ERR_CLOSED`
+   */
+  open<T>(options: AnyWatchOptions, read: ValueReader<T>, scope: Scope): SingleOrBatched<Change<T>>;
+  open<T>(options: AnyWatchOptions, read: ValueReader<T>): SingleOrBatched<Change<T> | NodeChange>;
+  open<T>(options: AnyWatchOptions, read: ValueReader<T>, scope?: Scope): Watch<unknown> {
+    this.state.life.assertOpen();
+    checkWatch(options, scope);
+    const { clock } = this.state;
+    const changes = new WatchFeed(this, options, read, scope);
+    const { batch, signal } = options;
+    const feed = batch === undefined ? changes : new BatchFeed(changes, clock, batch);
+    return new Watch<unknown>(feed, signal, clock);
+  }
+
+  /** Reports a write, given the entries that were visible before and after it. */
+  notifyWrite(
+    previous: StoredEntry | undefined,
+    current: StoredEntry | undefined,
+    origin: Origin,
+  ): void {
+    const entry = current ?? previous;
+    if (entry === undefined || this.feeds.size === 0) return;
+    const kind = current === undefined ? 'delete' : previous === undefined ? 'create' : 'update';
+    this.#enqueue(origin, 1, () => ({ kind, entry, previous }));
+  }
+
+  /** Reports that all live entries of a group appeared or disappeared. */
+  notifyGroup(group: OwnerGroup, kind: 'create' | 'delete'): void {
+    if (![...this.feeds].some((feed) => feed.follows(group.network))) return;
+    // Entries are immutable, so a copy of the list is a snapshot.
+    const entries = group.entries.toArray();
+    this.#enqueue('remote', entries.length, (index) => {
+      const entry = entries[index] as StoredEntry;
+      if (!entry.isLive) return null;
+      return { kind, entry };
+    });
+  }
+
+  /** Reports that a node joined, left, failed or changed address. */
+  notifyNode(kind: NodeChange['kind'], record: NodeRecord, previousAddress?: Address): void {
+    const { name: node, address, state } = record;
+    const notice = { kind, node, address, previousAddress, hasLeft: state === 'left' };
+    this.#enqueue(node === this.state.localName ? 'local' : 'remote', 1, () => notice);
+  }
+
+  /** Delivers all pending changes, then ends every watch. */
+  end(): void {
+    while (this.#step());
+    for (const feed of this.feeds) feed.end();
+  }
+
+  #enqueue(origin: Origin, length: number, noticeAt: ChangeSet['noticeAt']): void {
+    if (this.feeds.size === 0 || length === 0) return;
+    this.sequence += 1;
+    this.#backlog.push({ sequence: this.sequence, origin, length, noticeAt, next: 0 });
+    this.#pendingCount += length;
+    if (this.#pendingCount > MAX_PENDING) while (this.#step());
+    if (this.#isSending) return;
+    // Set before delivering, because `onUnreadable` may write, and that change must wait for this one.
+    this.#isSending = true;
+    // The usual case, a single change, needs no job.
+    if (length === 1) this.#step();
+    if (this.#backlog.length === 0) this.#isSending = false;
+    else this.state.slices.start(this.#steps());
+  }
+
+  *#steps(): Generator<number, void> {
+    while (this.#step()) yield DELIVERY_BYTES * this.feeds.size;
+    this.#isSending = false;
+  }
+
+  /** Delivers one change. Returns false if none is queued. */
+  #step(): boolean {
+    if (this.feeds.size === 0) {
+      this.#backlog.clear();
+      this.#pendingCount = 0;
+    }
+    const changes = this.#backlog.peek();
+    if (changes === undefined) return false;
+    const notice = changes.noticeAt(changes.next);
+    changes.next += 1;
+    this.#pendingCount -= 1;
+    if (changes.next >= changes.length) this.#backlog.take();
+    if (notice !== null) for (const feed of this.feeds) feed.offer(notice, changes);
+    return true;
+  }
+}
+
+/** One watch's unread changes. */
+export class WatchFeed<T> extends Feed<Change<T> | NodeChange> {
+  /** A time at or before the arrival of the oldest queued change. */
+  readableSince = 0;
+  readonly #hub: WatchHub;
+  readonly #options: AnyWatchOptions;
+  readonly #read: ValueReader<T>;
+  /** The watched spaces, or null for all. */
+  readonly #spaces: readonly string[] | null;
+  readonly #hasNodes: boolean;
+  readonly #buffer = new Fifo<Notice>();
+  #snapshot: Iterator<Notice | typeof SKIPPED, undefined> | null = null;
+  /** The newest change set that the snapshot reflects. */
+  #startsAfter = 0;
+  /** Changes were lost since the snapshot. */
+  #isStale = false;
+
+  /** Takes the snapshot and subscribes to the hub. */
+  constructor(hub: WatchHub, options: AnyWatchOptions, read: ValueReader<T>, scope?: Scope) {
+    super();
+    const { network, table, prefix = '', buffer, overflow, local } = options;
+    this.#hub = hub;
+    this.#options = { table: scope?.table ?? table, prefix, buffer, overflow, local };
+    this.#read = read;
+    this.#spaces = scope?.spaces ?? (network === undefined ? null : spacesOf(network));
+    // Node changes have their own table and no network or key.
+    this.#hasNodes = this.#spaces === null && (table ?? NODE_TABLE) === NODE_TABLE && prefix === '';
+    this.#restart();
+    hub.feeds.add(this);
+    this.onEnd = () => {
+      hub.feeds.delete(this);
+      if (this.#isStale) this.#restart();
+    };
+  }
+
+  get bufferedCount(): number {
+    return this.#buffer.length;
+  }
+
+  /** Whether this feed needs the changes of a space. */
+  follows(space: string): boolean {
+    return !this.#isStale && (this.#spaces?.includes(space) ?? true);
+  }
+
+  /** Buffers a notice if it matches the filter and is newer than the snapshot. */
+  offer(notice: Notice, { sequence, origin }: Pick<ChangeSet, 'sequence' | 'origin'>): void {
+    const { buffer = DEFAULT_WATCH_BUFFER, overflow, local = false } = this.#options;
+    if (this.#isStale || sequence <= this.#startsAfter || (origin === 'local' && !local)) return;
+    if (!('entry' in notice ? this.#matches(notice.entry) : this.#hasNodes)) return;
+    if (this.#buffer.length < buffer) {
+      const isFirst = this.#buffer.length === 0 && this.#snapshot === null;
+      if (isFirst) this.readableSince = this.#hub.state.clock.now();
+      this.#buffer.push(notice);
+    } else if (overflow === 'resync') {
+      this.#buffer.clear();
+      this.#isStale = true;
+    } else {
+      const text = 'the watch was read too slowly and lost changes';
+      return this.onFailure(new StateError('ERR_WATCH_OVERFLOW', text, { buffer }));
+    }
+    this.onReadable();
+  }
+
+  take(): Change<T> | NodeChange | typeof SKIPPED | null {
+    const notice = this.#nextNotice();
+    if (notice === null || notice === SKIPPED) return notice;
+    const change = toChange(notice, this.#read);
+    return change === null ? SKIPPED : Object.freeze(change);
+  }
+
+  clear(): void {
+    this.#snapshot = null;
+    this.#isStale = false;
+    this.#buffer.clear();
+  }
+
+  #nextNotice(): Notice | typeof SKIPPED | null {
+    const notice = this.#snapshot?.next().value;
+    if (notice !== undefined) return notice;
+    this.#snapshot = null;
+    if (!this.#isStale) return this.#buffer.take() ?? null;
+    this.#restart();
+    return this.#nextNotice();
+  }
+
+  #matches(entry: StoredEntry): boolean {
+    const { table = entry.table, prefix = '' } = this.#options;
+    if (table !== entry.table || !this.follows(entry.network)) return false;
+    return prefix === '' || entry.key.startsWith(prefix);
+  }
+
+  #restart(): void {
+    const { store, nodes, clock, localName } = this.#hub.state;
+    const { table, local = false } = this.#options;
+    const first: Notice[] = this.#isStale ? [{ kind: 'resync' }] : [];
+    for (const node of this.#hasNodes ? nodes.names('active') : []) {
+      const { address } = nodes.get(node) as NodeRecord;
+      if (local || node !== localName) first.push({ kind: 'nodeJoin', node, address });
+    }
+    const tables = (this.#spaces ?? [undefined]).flatMap((network) =>
+      store.snapshot({ network, table }),
+    );
+    this.#snapshot = this.#replay(first, tables);
+    this.#startsAfter = this.#hub.sequence;
+    this.#isStale = false;
+    this.readableSince = clock.now();
+  }
+
+  *#replay(
+    first: readonly Notice[],
+    tables: readonly FrozenTable[],
+  ): Generator<Notice | typeof SKIPPED, undefined> {
+    yield* first;
+    const { prefix, local = false } = this.#options;
+    let skipped = 0;
+    for (const { network, entries, wasVisible } of tables) {
+      const omitted = local || isLasting(network) ? null : this.#hub.state.localName;
+      for (const entry of entries.range({ prefix })) {
+        if (entry.owner !== omitted && wasVisible(entry)) {
+          yield { kind: 'create', entry };
+        } else if ((skipped += 1) % SKIPS_PER_READ === 0) yield SKIPPED;
+      }
+    }
+  }
+}

@@ -1,0 +1,30 @@
+import { compareKept } from '../../../codec/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import type { EntryAddress, EntryVersion } from '../../store/entry.ts';
+import { networkOf } from '../../store/spaces.ts';
+
+/*
+ * A member that starts alone sees empty or outdated tables. A default that it writes then is later than the
+ * operator's setting, and replaces it everywhere once the member finds its cluster. Such a write is blind.
+ * It must still win, because nothing tells it from a deliberate change, but somebody has to be told.
+ *
+ * The writer may never receive the value that it replaced. So the write says how much its writer had seen,
+ * and any member that holds both versions warns. Expiring tables are exempt: replacing is their normal use.
+ */
+
+/** Warns if a blind write beats a different value that its writer had not seen. */
+export function reportIfBlind(
+  { counters, warn }: Uses<'counters' | 'warn'>,
+  { network, table, key }: EntryAddress,
+  winner: EntryVersion,
+  loser: EntryVersion,
+): void {
+  const { seenBefore = 0, blindSince = 0, owner } = winner;
+  if (seenBefore === 0 || loser.time < seenBefore || loser.isDeleted) return;
+  // The writer has seen its own blind writes, but not those of an earlier process with its name.
+  if (blindSince > 0 && loser.owner === owner && loser.time >= blindSince) return;
+  if (!winner.isDeleted && compareKept(winner.value, loser.value) === 0) return;
+  counters.add('tables.blindOverwrites');
+  const place = { network: networkOf(network), table, key };
+  warn.blindOverwrite({ ...place, writer: owner, replacedWriter: loser.owner });
+}

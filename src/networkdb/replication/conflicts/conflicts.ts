@@ -1,0 +1,45 @@
+import type { EntryAddress, EntryVersion } from '../../store/entry.ts';
+import { placeKey, tupleKey } from '../../store/map-keys.ts';
+import { networkOf } from '../../store/spaces.ts';
+
+/*
+ * Two nodes can write the same key at the same Lamport time. All nodes pick the same winner. The other
+ * write is lost, which the operator may want to know. Converging with Go nodes takes extra work: see
+ * `reassertions.ts`.
+ */
+
+/** Two concurrent writes to one key. */
+export interface WriteConflict extends EntryAddress {
+  readonly time: number;
+  /** The node whose write stays. */
+  readonly winner: string;
+  /** The node whose write is lost. */
+  readonly loser: string;
+}
+
+/** Number of conflicts remembered. An evicted conflict is reported again if it recurs. */
+const REMEMBERED = 1024;
+
+/** Reports each conflict once. */
+export class Conflicts {
+  readonly #report: (conflict: WriteConflict) => void;
+  readonly #seen = new Set<string>();
+
+  constructor(report: (conflict: WriteConflict) => void) {
+    this.#report = report;
+  }
+
+  /** Records that two owners wrote a key with the same time. */
+  note(address: EntryAddress, winner: EntryVersion, loser: EntryVersion): void {
+    const { table, key } = address;
+    const id = `${winner.time}:${tupleKey(placeKey(address), tupleKey(winner.owner, loser.owner))}`;
+    // Refresh a recurring conflict so that it is not evicted.
+    const isKnown = this.#seen.delete(id);
+    const [oldest = id] = this.#seen.add(id);
+    if (this.#seen.size > REMEMBERED) this.#seen.delete(oldest);
+    if (isKnown) return;
+    const { time } = winner;
+    const place = { network: networkOf(address.network), table, key };
+    this.#report(Object.freeze({ ...place, time, winner: winner.owner, loser: loser.owner }));
+  }
+}

@@ -1,0 +1,79 @@
+import { encodeTableEventMessage } from '../../../codec/index.ts';
+import { TokenBucket } from '../../../runtime/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import type { TableGossip } from '../gossip/gossip.ts';
+import { FEATURE } from '../../replica/peers/capabilities.ts';
+import type { StoredEntry } from '../../store/entry.ts';
+import { placeKey, tupleKey } from '../../store/map-keys.ts';
+import { eventOf } from '../repair/sync-content.ts';
+import { Cooldown } from './cooldown.ts';
+
+/*
+ * Forwards a write to the owner that must react to it. Only an owner may rewrite its entry, and it may
+ * not have seen the conflicting write, because members relay only winners. One bulk sync can affect
+ * thousands of keys. Each write too large for a packet takes a stream and uses the shared send budget.
+ */
+
+type Context = Uses<
+  | 'attachments'
+  | 'clock'
+  | 'countdown'
+  | 'counters'
+  | 'localName'
+  | 'membership'
+  | 'nodes'
+  | 'options'
+  | 'pacer'
+  | 'store'
+  | 'tableClock'
+>;
+
+const NOTICE_RATE = { perSecond: 100, burst: 1_000 };
+
+/** Forwards writes to their affected owners, each at most once in 30 s. */
+export class OwnerNotices {
+  readonly #state: Context;
+  readonly #gossip: TableGossip;
+  readonly #limit: TokenBucket;
+  readonly #sent = new Cooldown();
+
+  constructor(state: Context, gossip: TableGossip) {
+    this.#state = state;
+    this.#gossip = gossip;
+    this.#limit = new TokenBucket(state.clock, NOTICE_RATE);
+  }
+
+  /**
+   * Sends a hidden entry to the owner of a live write that lost to it (see `unknown-owners.ts`). Only members
+   * of 0.1 need this. The others get the entry when they compare tables.
+   */
+  writeLost(owner: string, winner: StoredEntry): void {
+    if (winner.group.state !== 'hidden' || winner.owner === owner) return;
+    if (this.#state.nodes.announces(owner, FEATURE.comparison)) return;
+    const id = tupleKey(placeKey(winner), tupleKey(owner, winner.owner));
+    this.send(owner, id, () => encodeTableEventMessage(eventOf(this.#state, winner)));
+  }
+
+  /**
+   * Sends a write to an owner, unless it is inactive or a Go node.
+   *
+   * @param id - identifies the notice for the cooldown
+   */
+  send(owner: string, id: string, encode: () => Uint8Array): void {
+    const state = this.#state;
+    if (!state.nodes.isActive(owner) || state.nodes.isForeign(owner)) return;
+    const now = state.clock.now();
+    if (now < this.#sent.freeAt(id)) return;
+    const skip = (): void => state.counters.add('tables.rewrites.skipped');
+    if (!this.#sent.hasRoom(now) || !this.#limit.tryTake()) return skip();
+    const message = encode();
+    if (message.length <= this.#gossip.eventRoomBytes)
+      state.membership.sender.sendToMembers([owner], message);
+    else if (state.pacer.hasCredit()) {
+      state.pacer.spend(message.length);
+      state.membership.sendStream(owner, message, () => undefined);
+    } else return skip();
+    this.#sent.add(id, now);
+    state.counters.add('tables.rewrites.forwarded');
+  }
+}

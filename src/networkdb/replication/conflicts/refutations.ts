@@ -1,0 +1,155 @@
+import type { NetworkEvent, ReadTableEvent } from '../../../codec/index.ts';
+import type { Timer } from '../../../runtime/index.ts';
+import { TokenBucket } from '../../../runtime/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import type { ClusterGossip } from '../gossip/cluster-gossip.ts';
+import type { EntryVersion } from '../../store/entry.ts';
+import { compareVersions } from '../../store/entry.ts';
+import { networkOf } from '../../store/spaces.ts';
+import type { Writer } from '../local-writes/writer.ts';
+
+/*
+ * Refutes state left by this node's previous process. After a restart under the same name, peers still
+ * hold its old entries and attachments, and only the owner may correct them. So an event about this node
+ * that contradicts local state is answered with a later time: an entry with our value or a tombstone,
+ * an attachment with a join or leave. Go ignores such events, so the old entries stay forever and beat
+ * the first new writes. An old write with the same time as a current one is also answered, because this
+ * library keeps the greater of the two and Go keeps the first.
+ *
+ * Answers are rate-limited because a peer could forge such events. The next sync repeats any unanswered
+ * event. Nothing is answered while another process claims our name, or the two would correct each other
+ * forever. Around a join, answers are deferred until the membership layer has had time to check for that.
+ */
+
+type Context = Uses<
+  | 'attachments'
+  | 'clock'
+  | 'countdown'
+  | 'counters'
+  | 'life'
+  | 'localName'
+  | 'networkClock'
+  | 'options'
+  | 'replica'
+  | 'slices'
+  | 'store'
+  | 'tableClock'
+>;
+
+const ANSWERS = { perSecond: 1_000, burst: 4_000 };
+
+/** Caps on deferred events and their value bytes. The next sync repeats any that do not fit. */
+const MAX_HELD = 4_096;
+const MAX_HELD_BYTES = 8_388_608;
+
+/** Slice budget charged per answer. */
+const ANSWER_BYTES = 1_024;
+
+/** Answers events about ourselves. */
+export class StaleStateRefuter {
+  readonly #state: Context;
+  readonly #writer: Writer;
+  readonly #clusterGossip: ClusterGossip;
+  readonly #limit: TokenBucket;
+  #suspendedUntil = -Infinity;
+  #held: (() => void)[] | null = null;
+  #heldBytes = 0;
+  #holdTimer: Timer | null = null;
+
+  constructor(state: Context, writer: Writer, clusterGossip: ClusterGossip) {
+    this.#state = state;
+    this.#writer = writer;
+    this.#clusterGossip = clusterGossip;
+    this.#limit = new TokenBucket(state.clock, ANSWERS);
+  }
+
+  /** Answers nothing for `durationMs`, because another process uses our name. */
+  suspend(durationMs: number): void {
+    this.#suspendedUntil = this.#state.clock.now() + durationMs;
+  }
+
+  /** Defers answers for `durationMs`, then sends them unless another process uses our name. */
+  hold(durationMs: number): void {
+    this.#holdTimer?.cancel();
+    this.#held ??= [];
+    this.#holdTimer = this.#state.life.after(durationMs, () => {
+      const held = this.#held ?? [];
+      this.#held = null;
+      this.#heldBytes = 0;
+      this.#state.slices.start(stepsOf(held));
+    });
+  }
+
+  /** Answers a write attributed to this node. `time` must already be validated. */
+  refuteWrite(event: ReadTableEvent, time: number): void {
+    if (this.#isHeld(event.value.length, () => this.refuteWrite(event, time))) return;
+    const state = this.#state;
+    const { network, table, key, owner, value } = event;
+    if (state.attachments.joined(networkOf(network)) === undefined) return;
+    const claimed: EntryVersion = { time, owner, isDeleted: event.kind === 'delete', value };
+    const held = state.store.get(network, table, key);
+    const isOurs = held?.owner === state.localName;
+    if (held !== undefined && compareVersions(claimed, held) <= 0) {
+      const isFromBeforeRestart =
+        isOurs && time === held.time && !claimed.isDeleted && !held.isDeleted;
+      if (!isFromBeforeRestart || compareVersions(claimed, held) === 0) return;
+    }
+    state.tableClock.witness(time);
+    if (claimed.isDeleted && held === undefined) return this.#keepTombstone(event, claimed);
+    if (claimed.isDeleted && !isOurs) return;
+    if (!this.#mayAnswer()) return;
+    const isDeleted = !isOurs || held.isDeleted;
+    this.#writer.rewrite(event, { isDeleted, value: isOurs ? held.value : value });
+    state.counters.add('tables.ghosts.entries');
+  }
+
+  /** Answers a join or leave attributed to this node. `time` must already be validated and witnessed. */
+  refuteAttachment(event: NetworkEvent, time: number): void {
+    if (this.#isHeld(0, () => this.refuteAttachment(event, time))) return;
+    const state = this.#state;
+    const own = state.attachments.own(event.network);
+    const isJoined = own?.isLeaving === false;
+    if (own === undefined ? event.kind === 'leave' : time <= own.time) return;
+    if (!this.#mayAnswer()) return;
+    const answerTime = state.networkClock.increment();
+    if (own !== undefined) state.attachments.stampOwn(own, answerTime);
+    else {
+      const never = { time: answerTime, isLeaving: true };
+      state.attachments.watcher?.announced(event.network, never);
+    }
+    this.#clusterGossip.announceNetwork(isJoined ? 'join' : 'leave', event.network, answerTime);
+    state.counters.add('tables.ghosts.attachments');
+  }
+
+  /** Keeps a delete of an earlier process for as long as the others do, so that all checksums agree. */
+  #keepTombstone(event: ReadTableEvent, tombstone: EntryVersion): void {
+    const { countdown, options, replica } = this.#state;
+    const leftMs = Math.min(1_000 * event.residualReapSeconds, options.reapEntryMs);
+    if (leftMs <= options.reapPeriodMs) return;
+    replica.write(event, tombstone, countdown.after(leftMs), 'remote', null);
+  }
+
+  #isHeld(bytes: number, answer: () => void): boolean {
+    if (this.#held === null) return false;
+    const hasRoom = this.#held.length < MAX_HELD && this.#heldBytes + bytes <= MAX_HELD_BYTES;
+    if (hasRoom) {
+      this.#heldBytes += bytes;
+      this.#held.push(answer);
+    } else this.#state.counters.add('tables.ghosts.unanswered');
+    return true;
+  }
+
+  #mayAnswer(): boolean {
+    if (this.#state.clock.now() >= this.#suspendedUntil && this.#limit.tryTake()) return true;
+    this.#state.counters.add('tables.ghosts.unanswered');
+    return false;
+  }
+}
+
+/** Runs one answer per step, because there may be thousands and each may rewrite an entry. */
+function* stepsOf(answers: readonly (() => void)[]): Generator<number, void> {
+  for (const answer of answers) {
+    answer();
+    yield ANSWER_BYTES;
+  }
+}

@@ -1,0 +1,235 @@
+import { NO_BYTES, WRITES_KIND } from '../../../codec/index.ts';
+import type { Timer } from '../../../runtime/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import type { StoredEntry } from '../../store/entry.ts';
+import { isLasting, spacesOf } from '../../store/spaces.ts';
+import type { ComparisonClient } from '../repair/compare/client.ts';
+import { compares } from '../repair/peers.ts';
+import { Audit } from '../outboxes/audit.ts';
+import type { Outbox, Verdict } from '../outboxes/outbox.ts';
+import type { Outboxes } from '../outboxes/outboxes.ts';
+import type { OnReceipt } from '../outboxes/table-lane.ts';
+import type { Polled } from './polling.ts';
+import { Poll } from './polling.ts';
+
+/*
+ * Finds out which members hold our writes, and sends them what they lack. A member holds a write if it has
+ * that write or one that beats it.
+ *
+ * Over a link, that takes one round trip: a mark behind the writes in each lane. After a gap in the lanes
+ * (`outbox.ts`), an audit follows. Members without a link are polled. Whatever fails is tried again, at
+ * growing intervals, until the caller stops the confirmation.
+ *
+ * Lanes, audits and polls all take the writes from the store. Once this node has left the network and dropped
+ * them, every member would seem to hold them. So leaving ends the network's confirmations.
+ */
+
+type Context = ConstructorParameters<typeof Audit>[0] &
+  ConstructorParameters<typeof Poll>[0] &
+  Uses<'localName'>;
+
+/** What is confirmed: this node's writes, perhaps only to some tables, or every member's lasting entries. */
+export type Scope = { readonly tables?: readonly string[] | undefined } | 'lasting';
+
+/** What a confirmation is to do. */
+export interface Task {
+  readonly network: string;
+  readonly scope: Scope;
+  /** The members to ask now. Called before each round. */
+  readonly members: () => readonly string[];
+  /** Called before each round, and after each verdict. It may stop the confirmation. */
+  readonly onProgress: () => void;
+  /** Called when this node leaves the network, while it still has the entries. The confirmation has stopped. */
+  readonly onLeft: () => void;
+}
+
+/** A running confirmation. */
+export interface Confirmation {
+  /** What the members have answered for good. */
+  readonly verdicts: ReadonlyMap<string, Exclude<Verdict, 'unknown'>>;
+  /** The greatest size of the network that a member gave with its verdict, or 0. */
+  reportedSize(): number;
+  start(): void;
+  stop(): void;
+}
+
+const MIN_BACKOFF_MS = 25;
+const MAX_BACKOFF_MS = 1_000;
+
+/** A member whose link has not opened by then is polled too, because a dial can hang for long. */
+const OPENING_MS = 300;
+
+/** A query has room for the sums of this many owners. */
+const MAX_POLLED_OWNERS = 500;
+
+/** Runs the confirmations of a node. */
+export class Confirmations {
+  readonly #state: Context;
+  readonly #outboxes: Outboxes;
+  readonly #client: ComparisonClient;
+  readonly #polls = new Set<Poll>();
+  readonly #running = new Map<Confirmation, Task>();
+  /** Other members' entries that stand where a write of ours stood. */
+  readonly #heirs = new WeakSet<StoredEntry>();
+
+  constructor(state: Context, outboxes: Outboxes, client: ComparisonClient) {
+    this.#state = state;
+    this.#outboxes = outboxes;
+    this.#client = client;
+    state.store.onReplace = (replaced, entry) => {
+      if (entry.owner !== state.localName && this.#isOurs(replaced)) this.#heirs.add(entry);
+      for (const poll of this.#polls) poll.overwritten(replaced);
+    };
+  }
+
+  /** Whether a member's version can confirm writes. */
+  canConfirm(member: string): boolean {
+    return compares(this.#state, member);
+  }
+
+  /** Creates a confirmation. It covers the writes that are made before it starts. */
+  create(task: Task): Confirmation {
+    const { network, scope, members, onProgress } = task;
+    const { clock, life } = this.#state;
+    const { links } = this.#outboxes;
+    const startedAt = clock.now();
+    const verdicts = new Map<string, Exclude<Verdict, 'unknown'>>();
+    const asking = new Set<string>();
+    const run: { timer: Timer | null; poll: Poll | null; isOver: boolean } = {
+      timer: null,
+      poll: null,
+      isOver: false,
+    };
+    let reportedSize = 0;
+    const hear = (member: string, verdict: Verdict): void => {
+      if (run.isOver || verdict === 'unknown') return;
+      verdicts.set(member, verdict);
+      onProgress();
+    };
+    const round = (backoffMs: number): void => {
+      onProgress();
+      if (run.isOver) return;
+      const open = members().filter((name) => !verdicts.has(name) && this.canConfirm(name));
+      const linked = open.filter((name) => links.isUsable(name));
+      const isFirst = run.timer === null;
+      const latest = isFirst ? this.#outboxes.sendGossiped(network, linked) : [];
+      const isLate = clock.now() - startedAt >= OPENING_MS;
+      for (const member of open) {
+        const isLinked = links.isUsable(member);
+        if (isLinked && !asking.has(member)) {
+          asking.add(member);
+          const outbox = this.#outboxes.of(network, member);
+          this.#confirm(outbox, scope, (verdict) => {
+            asking.delete(member);
+            if (verdict === 'holds') reportedSize = Math.max(reportedSize, outbox.fullSize);
+            hear(member, verdict);
+          });
+        }
+        if (isLinked && (!isLate || links.isOpen(member))) continue;
+        run.poll ??= this.#startPoll(network, scope, latest);
+        run.poll.ask(member, () => hear(member, 'holds'));
+        // Entries of other writers are not on their way, so the member has to fetch them.
+        if (scope === 'lasting' && !isFirst) this.#client.invite(member);
+      }
+      run.timer = life.after(backoffMs, () => round(Math.min(2 * backoffMs, MAX_BACKOFF_MS)));
+    };
+    const start = (): void => {
+      this.#running.set(confirmation, task);
+      round(MIN_BACKOFF_MS);
+    };
+    const stop = (): void => {
+      this.#running.delete(confirmation);
+      run.isOver = true;
+      run.timer?.cancel();
+      run.poll?.stop();
+      if (run.poll !== null) this.#polls.delete(run.poll);
+    };
+    const confirmation: Confirmation = { verdicts, reportedSize: () => reportedSize, start, stop };
+    return confirmation;
+  }
+
+  /** Ends the confirmations of a network. Call this before its entries are dropped. */
+  leaveNetwork(network: string): void {
+    for (const [confirmation, task] of [...this.#running]) {
+      if (task.network !== network) continue;
+      confirmation.stop();
+      task.onLeft();
+    }
+  }
+
+  /** Makes one attempt over a link. */
+  #confirm(outbox: Outbox, scope: Scope, done: (verdict: Verdict) => void): void {
+    const tables = scope === 'lasting' ? undefined : scope.tables;
+    const lanes = [...outbox.lanes.values()].filter(({ kind, isIdle }) => {
+      if (kind.isRelayed || isIdle) return false;
+      return scope === 'lasting' ? isLasting(kind.space) : (tables?.includes(kind.table) ?? true);
+    });
+    const marked = all(Math.max(1, lanes.length), (verdict) => {
+      if (verdict !== 'holds') return done(verdict);
+      if (scope === 'lasting') {
+        new Audit(this.#state, outbox, { isLastingOnly: true, includes: () => true }, done);
+        return;
+      }
+      const audited = all(tables?.length ?? 1, done);
+      for (const table of tables ?? [undefined]) this.#closeGaps(outbox, table, audited);
+    });
+    const onReceipt: OnReceipt = (receipt) => {
+      if (receipt === null || receipt.lacking.length > 0) marked('unknown');
+      else marked(receipt.isLeaving ? 'leaving' : 'holds');
+    };
+    for (const lane of lanes) outbox.mark(lane, onReceipt);
+    // Even with nothing to send, the member itself must say that it still is there.
+    if (lanes.length === 0) outbox.ask('\0', WRITES_KIND.direct, NO_BYTES, onReceipt);
+  }
+
+  /** Audits our writes to a table or to all, unless an audit since the last gap covers them. */
+  #closeGaps(outbox: Outbox, table: string | undefined, done: (verdict: Verdict) => void): void {
+    const { audits } = outbox;
+    const name = table ?? '';
+    const known = audits.get('') === 'passed' ? 'passed' : audits.get(name);
+    if (known === 'passed') return done('holds');
+    if (known !== undefined) return void known.push(done);
+    const waiting = [done];
+    audits.set(name, waiting);
+    const includes = (entry: StoredEntry): boolean => this.#isOurs(entry);
+    new Audit(this.#state, outbox, { isLastingOnly: false, table, includes }, (verdict) => {
+      if (audits.get(name) === waiting) {
+        if (verdict === 'holds' && audits.size <= MAX_PASSED_AUDITS) audits.set(name, 'passed');
+        else audits.delete(name);
+      }
+      for (const each of waiting) each(verdict);
+    });
+  }
+
+  #isOurs(entry: StoredEntry): boolean {
+    return entry.owner === this.#state.localName || this.#heirs.has(entry);
+  }
+
+  #startPoll(network: string, scope: Scope, latest: Polled['latest']): Poll {
+    const { localName, nodes, store } = this.#state;
+    const spaces = spacesOf(network).filter((space) => scope !== 'lasting' || isLasting(space));
+    const owners = new Set([localName]);
+    // A writer that is still there has its entries itself.
+    for (const space of scope === 'lasting' ? spaces : []) {
+      for (const { owner } of store.presentGroups(space)) {
+        if (!nodes.isActive(owner) && owners.size < MAX_POLLED_OWNERS) owners.add(owner);
+      }
+    }
+    const poll = new Poll(this.#state, this.#client, { spaces, owners: [...owners], latest });
+    this.#polls.add(poll);
+    return poll;
+  }
+}
+
+/** Audits of single tables that are remembered per member and network. */
+const MAX_PASSED_AUDITS = 256;
+
+/** Returns a function that collects `count` verdicts, and then passes on one that is not `holds`, if any. */
+function all(count: number, done: (verdict: Verdict) => void): (verdict: Verdict) => void {
+  let [left, overall]: [number, Verdict] = [count, 'holds'];
+  return (verdict) => {
+    if (verdict !== 'holds') overall = verdict;
+    left -= 1;
+    if (left === 0) done(overall);
+  };
+}

@@ -1,0 +1,151 @@
+import type { WaitOptions } from '../../../runtime/index.ts';
+import { checkWait, StateError, TimeoutError } from '../../../runtime/index.ts';
+import type { Rule } from '../../arguments.ts';
+import { ANY, checkOptions, integer } from '../../arguments.ts';
+import type { Uses } from '../../replica/context.ts';
+import { isExpiring, spacesOf } from '../../store/spaces.ts';
+import type { Vacancies } from './vacancies.ts';
+import { othersOn } from '../repair/peers.ts';
+import type { Confirmations } from './confirmations.ts';
+
+/** The parts of the engine that a flush uses. */
+export interface FlushParts {
+  readonly state: Uses<'attachments' | 'clock' | 'localName' | 'nodes' | 'store' | 'waiters'>;
+  readonly confirmations: Confirmations;
+  readonly vacancies: Vacancies;
+}
+
+/** Options of `Network.flush`. */
+export interface FlushOptions extends WaitOptions {
+  /**
+   * How many members must have the writes. `all`: every other member whose version can confirm them.
+   * `majority`: more than half of the members, including this one. A number counts only other members.
+   *
+   * @defaultValue 'all'
+   */
+  readonly members?: 'all' | 'majority' | number | undefined;
+  /**
+   * For `members: 'majority'`: the size of the network when all its members are up.
+   *
+   * @defaultValue the current members, plus each failed one until a new member has replaced it or
+   * `tables.reapEntryMs` has passed; or the size that a holder counts in this way, if that is greater
+   */
+  readonly majorityOf?: number | undefined;
+  /**
+   * Waits only for the writes to the tables with these names, which then pass a backlog in other tables.
+   *
+   * @defaultValue all tables
+   */
+  readonly tables?: readonly string[] | undefined;
+}
+
+/** The result of `Network.flush`. */
+export interface FlushResult {
+  /** Names of the other members that have all the writes. */
+  readonly holders: readonly string[];
+  /** Members that lack some writes, have not answered yet, or run a version that cannot hold or confirm them. */
+  readonly missing: readonly string[];
+  readonly tookMs: number;
+}
+
+const TIMEOUT_MS = 30_000;
+
+const TABLE_NAMES: Rule = [
+  (value) =>
+    Array.isArray(value) &&
+    value.length > 0 &&
+    value.every((name) => typeof name === 'string' && name !== ''),
+  'an array of one or more table names',
+];
+
+/**
+ * Waits until enough members hold this node's writes to a network.
+ *
+ * @throws StateError `ERR_ARGUMENT_INVALID`, `ERR_NETWORK_NOT_JOINED`; TimeoutError `ERR_TIMEOUT` with `fields.holders` and
+ * `fields.missing`; the signal's reason
+ */
+export async function flush(
+  { state, confirmations, vacancies }: FlushParts,
+  network: string,
+  options: FlushOptions = {},
+): Promise<FlushResult> {
+  checkFlush(options);
+  const { members = 'all', majorityOf, signal, timeoutMs = TIMEOUT_MS } = options;
+  const { attachments, clock, nodes, waiters } = state;
+  attachments.requireJoined(network);
+  const startedAt = clock.now();
+  // A member of 0.2 confirms only the spaces that it knows.
+  const expiring = expiringSpaces(state, network, options.tables);
+
+  const hasConfirmed = (name: string): boolean => confirmation.verdicts.get(name) === 'holds';
+  const result = (): FlushResult => {
+    const others = othersOn(state, network);
+    const holds = (name: string): boolean =>
+      hasConfirmed(name) && expiring.every((space) => nodes.holds(name, space));
+    const [holders, missing] = [others.filter(holds), others.filter((name) => !holds(name))];
+    return Object.freeze({ holders, missing, tookMs: clock.now() - startedAt });
+  };
+  const isEnough = ({ holders, missing }: FlushResult): boolean => {
+    if (members === 'majority') {
+      const size = majorityOf ?? Math.max(vacancies.fullSize(network), confirmation.reportedSize());
+      return 2 * (holders.length + 1) > size;
+    }
+    if (members !== 'all') return holders.length >= members;
+    return !missing.some((name) => confirmations.canConfirm(name) && !hasConfirmed(name));
+  };
+  const confirmation = confirmations.create({
+    network,
+    scope: { tables: options.tables?.slice() },
+    members: () => othersOn(state, network),
+    onProgress: () => {
+      const now = result();
+      if (isEnough(now)) waiter.resolve(now);
+    },
+    onLeft: () => {
+      const { holders, missing } = result();
+      const text = `this node left network ${network} before its writes had reached enough members`;
+      waiter.reject(new StateError('ERR_NETWORK_NOT_JOINED', text, { network, holders, missing }));
+    },
+  });
+  const limit = clock.schedule(timeoutMs, () => {
+    const { holders, missing } = result();
+    const text = `writes to ${network} did not reach enough members within ${timeoutMs} ms`;
+    waiter.reject(new TimeoutError('ERR_TIMEOUT', text, { timeoutMs, holders, missing }));
+  });
+  const waiter = waiters.create<FlushResult>(`a flush of ${network}`, { signal }, () => {
+    limit.cancel();
+    confirmation.stop();
+  });
+  if (waiter.isOpen) confirmation.start();
+  return waiter.promise;
+}
+
+/** The expiring spaces that have one of the named tables, or else writes of this node. */
+function expiringSpaces(
+  { localName, store }: FlushParts['state'],
+  network: string,
+  tables: readonly string[] | undefined,
+): readonly string[] {
+  const isCovered = (space: string): boolean =>
+    tables?.some((table) => store.frozen(space, table) !== undefined) ??
+    store.groupsOf(space).some(({ owner, entries }) => owner === localName && entries.size > 0);
+  return spacesOf(network).filter((space) => isExpiring(space) && isCovered(space));
+}
+
+function checkFlush(options: FlushOptions): void {
+  checkWait(options);
+  const rules = { members: ANY, majorityOf: integer(1), tables: TABLE_NAMES };
+  checkOptions('flush', options, { ...rules, signal: ANY, timeoutMs: ANY });
+  const { members = 'all', majorityOf } = options;
+  if (members !== 'all' && members !== 'majority' && !(Number.isInteger(members) && members > 0)) {
+    const text = "members must be 'all', 'majority' or an integer of 1 or more";
+    throw new StateError('ERR_ARGUMENT_INVALID', text, { argument: 'members', value: members });
+  }
+  if (majorityOf !== undefined && members !== 'majority') {
+    const text = "flush: majorityOf needs members: 'majority'";
+    throw new StateError('ERR_ARGUMENT_INVALID', text, {
+      argument: 'majorityOf',
+      value: majorityOf,
+    });
+  }
+}

@@ -1,0 +1,117 @@
+import type { Uses } from '../../replica/context.ts';
+
+/*
+ * Tells how many members a network should have, for majorities. A member that is cut off declares the
+ * others failed, and must not take itself for the majority. So a failed member leaves a vacancy, which
+ * counts until the member returns, a new member fills it, or `reapEntryMs` has passed.
+ *
+ * Only a member that arrives after the failure fills it. In a young cluster every member is new, and the
+ * smaller side of a partition would fill its vacancies with its own members.
+ *
+ * Nor does a member fill one if it only takes over from a member that leaves, shortly before or after. Each
+ * restart on the smaller side would otherwise bring that side one step nearer to a majority.
+ */
+
+type Context = Uses<'attachments' | 'clock' | 'nodes' | 'options'>;
+
+/** An arrival and a leave that are at most this far apart count as one restart. */
+const RESTART_MS = 300_000;
+
+interface Vacancy {
+  readonly endsAt: number;
+  /** A filled vacancy is remembered, so that its member does not fill another one by returning. */
+  filledAt: number | null;
+}
+
+/** What is known of a network while it has vacancies. */
+interface Seats {
+  /** By member, oldest first. */
+  readonly vacancies: Map<string, Vacancy>;
+  /** When members left whose successors have not arrived, oldest first. */
+  leaves: number[];
+}
+
+/** The failed members of the networks that this node is on. */
+export class Vacancies {
+  readonly #state: Context;
+  readonly #networks = new Map<string, Seats>();
+
+  constructor(state: Context) {
+    this.#state = state;
+  }
+
+  /** Call this while the failed member still is a participant of its networks. */
+  memberFailed(name: string): void {
+    const { attachments, clock, options } = this.#state;
+    const endsAt = clock.now() + options.reapEntryMs;
+    for (const network of attachments.networksOf(name)) {
+      if (!attachments.isParticipant(network, name) || !attachments.joined(network)) continue;
+      const seats = this.#current(network) ?? { vacancies: new Map(), leaves: [] };
+      seats.vacancies.set(name, { endsAt, filledAt: null });
+      this.#networks.set(network, seats);
+    }
+  }
+
+  participantAdded(network: string, name: string): void {
+    const seats = this.#current(network);
+    if (seats === undefined || seats.vacancies.delete(name)) return;
+    if (seats.leaves.shift() !== undefined) return;
+    const open = [...seats.vacancies].filter(([, { filledAt }]) => filledAt === null);
+    // A member counts as left once a new process has taken its address. That is probably this one.
+    const [, vacancy] = open.find(([failed]) => this.#hasLeft(failed)) ?? open[0] ?? [];
+    if (vacancy !== undefined) vacancy.filledAt = this.#state.clock.now();
+  }
+
+  /** A live member has left the network or the cluster. */
+  participantLeft(network: string): void {
+    const seats = this.#current(network);
+    if (seats === undefined) return;
+    const now = this.#state.clock.now();
+    const [, justFilled] =
+      [...seats.vacancies].findLast(
+        ([name, { filledAt }]) =>
+          filledAt !== null && now - filledAt <= RESTART_MS && !this.#hasLeft(name),
+      ) ?? [];
+    if (justFilled !== undefined) justFilled.filledAt = null;
+    else if (this.#openCount(seats) > 0) seats.leaves.push(now);
+  }
+
+  /** The number of participants and open vacancies, this node included. */
+  fullSize(network: string): number {
+    const seats = this.#current(network);
+    const open = seats === undefined ? 0 : this.#openCount(seats);
+    return this.#state.attachments.participantCount(network) + open;
+  }
+
+  /** The full size if it includes vacancies, or else 0. A member that joined later has not seen those failures. */
+  sizeToReport(network: string): number {
+    const size = this.fullSize(network);
+    return size > this.#state.attachments.participantCount(network) ? size : 0;
+  }
+
+  #openCount({ vacancies }: Seats): number {
+    let count = 0;
+    for (const [name, { filledAt }] of vacancies) {
+      if (filledAt === null && !this.#hasLeft(name)) count += 1;
+    }
+    return count;
+  }
+
+  #hasLeft(name: string): boolean {
+    return this.#state.nodes.get(name)?.state === 'left';
+  }
+
+  /** Drops what has expired, and returns the rest if any vacancy is left. */
+  #current(network: string): Seats | undefined {
+    const seats = this.#networks.get(network);
+    if (seats === undefined) return undefined;
+    const now = this.#state.clock.now();
+    for (const [name, { endsAt }] of seats.vacancies) {
+      if (endsAt > now) break;
+      seats.vacancies.delete(name);
+    }
+    seats.leaves = seats.leaves.filter((leftAt) => now - leftAt <= RESTART_MS);
+    if (seats.vacancies.size === 0) this.#networks.delete(network);
+    return this.#networks.get(network);
+  }
+}

@@ -1,0 +1,85 @@
+import {
+  encodeNetworkEvent,
+  encodeNodeEvent,
+  GOSSIP_TYPE,
+  wrapGossip,
+} from '../../../codec/index.ts';
+import type { Broadcast } from '../../../memberlist/index.ts';
+import { BroadcastQueue } from '../../../memberlist/index.ts';
+import { sample } from '../../../runtime/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import { tupleKey } from '../../store/map-keys.ts';
+
+/*
+ * Gossips joins and leaves, of the cluster (node events) and of networks (network events). They go to the
+ * whole cluster in membership packets. Relayed events keep their bytes, so that unknown fields survive.
+ */
+
+type Context = Uses<
+  'attachments' | 'limits' | 'localName' | 'membership' | 'nodes' | 'options' | 'pacer' | 'random'
+>;
+
+/** Maximum number of members notified directly when we join or leave a network. */
+const MAX_NOTIFIED = 128;
+
+/** The queue of node and network events. */
+export class ClusterGossip {
+  readonly #events: BroadcastQueue;
+  readonly #state: Context;
+
+  constructor(state: Context) {
+    const { retransmitMult, limits } = state.options;
+    const nodeCount = (): number => state.nodes.activeCount;
+    const options = { nodeCount, retransmitMult, maxQueued: limits.maxQueuedEvents };
+    this.#events = new BroadcastQueue(options);
+    this.#state = state;
+  }
+
+  get length(): number {
+    return this.#events.length;
+  }
+
+  /** Tells the cluster that we joined or left a network. */
+  announceNetwork(kind: 'join' | 'leave', network: string, time: number): void {
+    const { attachments, localName, membership, pacer, random } = this.#state;
+    const inner = encodeNetworkEvent({ kind, time, node: localName, network });
+    this.relayNetworkEvent(network, localName, inner);
+    // Also notify the members directly, because gossip takes a tick or two to reach a few dozen. Until then,
+    // they keep showing our entries after a leave, and buffer or reject our writes after a join.
+    if (!pacer.hasCredit()) return;
+    const message = wrapGossip(GOSSIP_TYPE.networkEvent, inner);
+    const others = attachments.participants(network).filter((name) => name !== localName);
+    const members = sample(random, others, MAX_NOTIFIED);
+    membership.sender.sendToMembers(members, message);
+    pacer.spend(message.length * members.length);
+  }
+
+  /** Queues a network event, replacing any older one for the same node and network. */
+  relayNetworkEvent(network: string, node: string, inner: Uint8Array): void {
+    const message = wrapGossip(GOSSIP_TYPE.networkEvent, inner);
+    this.#queue({ message, key: tupleKey(network, node) });
+  }
+
+  /** Tells the cluster that we joined or are leaving. Calls `finished` after the last transmission. */
+  announceNode(kind: 'join' | 'leave', time: number, finished?: () => void): void {
+    this.relayNodeEvent(encodeNodeEvent({ kind, time, node: this.#state.localName }), finished);
+  }
+
+  relayNodeEvent(inner: Uint8Array, finished?: () => void): void {
+    const message = wrapGossip(GOSSIP_TYPE.nodeEvent, inner);
+    this.#queue({ message, key: null, finished });
+  }
+
+  /** Takes events for a membership packet. */
+  take(overheadBytes: number, limitBytes: number, freshOnly: boolean): Uint8Array[] {
+    if (freshOnly) return this.#events.takeFresh(overheadBytes, limitBytes);
+    return this.#events.getBroadcasts(overheadBytes, limitBytes);
+  }
+
+  #queue(broadcast: Broadcast): void {
+    const { droppedCount } = this.#events;
+    this.#events.queue(broadcast);
+    if (this.#events.droppedCount > droppedCount) this.#state.limits.reached('maxQueuedEvents');
+    this.#state.membership.nudge();
+  }
+}

@@ -1,0 +1,147 @@
+import type { AttachmentEntry } from '../../../codec/index.ts';
+import {
+  decodeGossip,
+  encodeAttachments,
+  GOSSIP_TYPE,
+  joinNetworkPushPull,
+  MAX_ATTACHMENTS,
+  MAX_USER_STATE_BYTES,
+  networkPushPullEntries,
+  NO_BYTES,
+  wrapGossip,
+} from '../../../codec/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import type { Attachment } from '../../replica/peers/attachments.ts';
+import { bucketOf, SUM_BUCKETS } from '../../replica/peers/attachments.ts';
+import { addSum, encodeSum, noSum } from '../../store/sums.ts';
+import type { HandlerParts } from './handlers.ts';
+import { handleNetworkEvent, handleNodeEvent } from './handlers.ts';
+
+/*
+ * Exchanges attachments (which node is on which network) in the membership push/pull. They are not
+ * relayed, because every node does its own push/pulls.
+ *
+ * A large cluster has hundreds of thousands of attachments. Outgoing state is assembled from bytes
+ * cached per peer. Incoming state is merged entry by entry, in slices. The same slices re-encode the
+ * changed peers, so that the cache is ready for the next exchange.
+ */
+
+type Context = Uses<'attachments' | 'counters' | 'drop' | 'localName' | 'networkClock'>;
+
+/** Space reserved for the local name, the clock and the envelope. */
+const FRAME_BYTES = 1_024;
+
+/** Slice budget charged per attachment. */
+const ENTRY_BYTES = 64;
+
+/** Up to this many attachments share one sum. They take about as many bytes as a packet. */
+const MAX_IN_ONE_SUM = 64;
+
+const BUCKET_BYTES = 4;
+
+/**
+ * Returns one sum of the attachments or, if there are many, one per bucket. A periodic push/pull carries
+ * only the buckets whose sums differ.
+ *
+ * Sums exclude leaves and the attachments of failed nodes, because a later member never learns of those.
+ * A missed leave still shows, as a join that only one side counts.
+ */
+export function attachmentSum({ attachments, localName }: Context): Uint8Array {
+  const { count, buckets } = attachments.sums(localName);
+  if (count > MAX_IN_ONE_SUM)
+    return Uint8Array.from(buckets.flatMap((sum) => [...encodeSum(sum).subarray(0, BUCKET_BYTES)]));
+  const total = noSum();
+  for (const sum of buckets) addSum(total, sum);
+  return encodeSum(total);
+}
+
+/** Returns the peers in the buckets whose sums differ. Returns all unless both sides have buckets. */
+function peersToSend(state: Context, theirs: Uint8Array): Iterable<string> {
+  const peers = state.attachments.peers();
+  if (theirs.length !== SUM_BUCKETS * BUCKET_BYTES) return peers;
+  const ours = attachmentSum(state);
+  const differing = new Set<number>();
+  for (const [at, byte] of theirs.entries())
+    if (byte !== ours[at]) differing.add(Math.floor(at / BUCKET_BYTES));
+  return [...peers].filter((node) => differing.has(bucketOf(node)));
+}
+
+/**
+ * Encodes our own attachments and those that a peer may lack.
+ *
+ * @param join - whether a node is joining the cluster. If so, local attachments get a new time, so that
+ * a peer that still considers us gone accepts them.
+ * @param peerSum - the peer's {@link attachmentSum}, if it sent one
+ */
+export function localPushPull(
+  state: Context,
+  join: boolean,
+  peerSum: Uint8Array = NO_BYTES,
+): Uint8Array {
+  const { attachments, localName, networkClock } = state;
+  const own = attachments.ownList();
+  if (join) {
+    const time = networkClock.increment();
+    for (const attachment of own) attachments.stampOwn(attachment, time);
+  }
+  const runs = [
+    encodeAttachments(own.map((attachment) => entryOf(localName, attachment.network, attachment))),
+  ];
+  let count = own.length;
+  let sizeBytes = FRAME_BYTES + (runs[0] ?? NO_BYTES).length;
+  for (const node of peersToSend(state, peerSum)) {
+    const run = encodedPeer(state, node);
+    count += attachments.networkCountOf(node) + attachments.leftBy(node).size;
+    sizeBytes += run.length;
+    if (count > MAX_ATTACHMENTS || sizeBytes > MAX_USER_STATE_BYTES) {
+      state.counters.add('tables.pushPull.truncated');
+      break;
+    }
+    runs.push(run);
+  }
+  const inner = joinNetworkPushPull({ time: networkClock.time, node: localName }, runs);
+  return wrapGossip(GOSSIP_TYPE.pushPull, inner);
+}
+
+/**
+ * Merges a peer's attachments. Each one is applied atomically.
+ *
+ * @returns a generator that yields the bytes of each step
+ * @throws CodecError on malformed bytes; earlier entries stay applied
+ */
+export function* mergePushPull(parts: HandlerParts, bytes: Uint8Array): Generator<number, void> {
+  const { state } = parts;
+  const { type, data } = decodeGossip(bytes);
+  if (type !== GOSSIP_TYPE.pushPull) {
+    state.drop('type');
+    return;
+  }
+  const changed = new Set<string>();
+  const walk = networkPushPullEntries(data);
+  let step = walk.next();
+  for (; step.done !== true; step = walk.next()) {
+    const { isLeaving, time, node, network } = step.value;
+    const kind = isLeaving ? 'leave' : 'join';
+    handleNetworkEvent(parts, { kind, time, node, network }, NO_BYTES, 'push-pull');
+    changed.add(node);
+    yield ENTRY_BYTES;
+  }
+  // A join is never relayed, so its bytes are not needed.
+  handleNodeEvent(parts, { kind: 'join', ...step.value }, NO_BYTES);
+  state.networkClock.settle();
+  for (const node of changed) {
+    yield encodedPeer(state, node).length;
+  }
+}
+
+function encodedPeer({ attachments }: Context, node: string): Uint8Array {
+  return attachments.encodedPeer(node, (networks) =>
+    encodeAttachments(
+      [...networks].map(([network, attachment]) => entryOf(node, network, attachment)),
+    ),
+  );
+}
+
+function entryOf(node: string, network: string, { time, isLeaving }: Attachment): AttachmentEntry {
+  return { network, time, node, isLeaving };
+}

@@ -1,0 +1,385 @@
+import type { NetworkEvent, NodeEvent } from '../../../codec/index.ts';
+import { decodeNetworkEvent, encodeNetworkEvent, TableEventReader } from '../../../codec/index.ts';
+import type { Address } from '../../../runtime/index.ts';
+import { MAX_RESIDUAL_MS } from '../../config.ts';
+import type { Uses } from '../../replica/context.ts';
+import { reportIfBlind } from '../conflicts/blind-writes.ts';
+import type { Conflicts } from '../conflicts/conflicts.ts';
+import { resolveCollision } from '../conflicts/equal-times.ts';
+import type { OwnerNotices } from '../conflicts/owner-notices.ts';
+import type { Reassertions } from '../conflicts/reassertions.ts';
+import type { StaleStateRefuter } from '../conflicts/refutations.ts';
+import { handleUnknownOwner } from '../conflicts/unknown-owners.ts';
+import type { ClusterGossip } from '../gossip/cluster-gossip.ts';
+import type { EventPath, TableGossip } from '../gossip/gossip.ts';
+import type { Links } from '../../links/links.ts';
+import type { DropReason } from '../../replica/node-services.ts';
+import type { LamportClock } from '../../store/clocks.ts';
+import { DEADLINE_BYTES } from '../../store/deadlines.ts';
+import type { EntryVersion, StoredEntry } from '../../store/entry.ts';
+import { compareVersions } from '../../store/entry.ts';
+import { isValidName } from '../../store/names.ts';
+import { isExpiring, isLasting, lastingExpiry, networkOf } from '../../store/spaces.ts';
+import type { BulkSync } from '../repair/bulk-sync.ts';
+import type { TableComparison } from '../repair/compare/comparison.ts';
+import type { Writer } from '../local-writes/writer.ts';
+import type { EarlyEvents } from './early-events.ts';
+
+/*
+ * Synchronous handlers for cluster events. Events may be reordered, duplicated, late or forged.
+ * Handlers never throw: they drop stale or invalid events and count them by reason.
+ */
+
+type Context = Uses<
+  | 'attachments'
+  | 'countdown'
+  | 'counters'
+  | 'drop'
+  | 'expiry'
+  | 'forgotten'
+  | 'limits'
+  | 'localName'
+  | 'networkClock'
+  | 'nodes'
+  | 'options'
+  | 'random'
+  | 'replica'
+  | 'store'
+  | 'tableClock'
+  | 'warn'
+>;
+
+/** The parts of the engine that the handlers use. */
+export interface HandlerParts {
+  readonly state: Context;
+  readonly gossip: TableGossip;
+  readonly clusterGossip: ClusterGossip;
+  readonly writer: Writer;
+  readonly early: EarlyEvents;
+  readonly refuter: StaleStateRefuter;
+  readonly conflicts: Conflicts;
+  readonly rewrites: Reassertions;
+  readonly notices: OwnerNotices;
+  readonly bulkSync: BulkSync;
+  readonly comparison: TableComparison;
+  readonly links: Links;
+}
+
+/** How an event arrived. */
+export interface Source {
+  readonly path: EventPath;
+  /** The sender's address, for a packet. */
+  readonly from?: Address | undefined;
+  /** The sender's name, for a bulk sync. */
+  readonly sender?: string;
+}
+
+type Write = TableEventReader & EntryVersion;
+
+/** Handles as gossip the events that waited for a node, or for its attachment to `network`. */
+export function replay(parts: HandlerParts, node: string, network?: string): void {
+  const path = 'gossip';
+  for (const { inner } of parts.early.take(node, network)) {
+    if (network === undefined) handleNetworkEvent(parts, decodeNetworkEvent(inner), inner, path);
+    else handleTableEvent(parts, new TableEventReader().read(inner, 0, inner.length), { path });
+  }
+}
+
+/**
+ * Handles a node joining or leaving the cluster.
+ *
+ * @remarks networkdb: node event. A join only advances clocks, since the membership layer tracks liveness.
+ */
+export function handleNodeEvent(parts: HandlerParts, event: NodeEvent, inner: Uint8Array): void {
+  const { state, clusterGossip } = parts;
+  if (event.kind === 'invalid') return state.drop('kind');
+  const { node, time } = event;
+  if (!isPlausible(state, state.networkClock, time, node)) return;
+  state.networkClock.witness(time);
+  if (node === state.localName) return;
+  const record = state.nodes.get(node);
+  if (record === undefined) return state.drop('nodeUnknown');
+  if ((record.time ?? 0) >= time) return state.drop('stale');
+  record.time = time;
+  if (record.state !== 'active' || event.kind === 'join') return;
+  state.replica.depart(record);
+  clusterGossip.relayNodeEvent(inner);
+}
+
+/**
+ * Handles a node joining or leaving a network.
+ *
+ * @remarks networkdb: network event. Peers cannot change our own attachments: see `refutations.ts`.
+ */
+export function handleNetworkEvent(
+  parts: HandlerParts,
+  event: NetworkEvent,
+  inner: Uint8Array,
+  path: EventPath,
+): void {
+  const { state, early, clusterGossip } = parts;
+  const { node, network, kind, time } = event;
+  if (kind === 'invalid') return state.drop('kind');
+  if (!isValidName('network', network)) return state.drop('name');
+  if (!isPlausible(state, state.networkClock, time, node)) return;
+  state.networkClock.witness(time);
+  if (node === state.localName) return parts.refuter.refuteAttachment(event, time);
+  const known = state.attachments.peer(node, network);
+  if (known !== undefined && known.time >= time) return state.drop('stale');
+  if (known === undefined) {
+    if (kind === 'leave') return state.drop('notAttached');
+    if (!state.nodes.isActive(node)) {
+      // A push/pull encodes attachments differently.
+      const bytes = path === 'push-pull' ? encodeNetworkEvent(event) : inner;
+      early.keep({ node, inner: bytes });
+      return state.drop('nodeUnknown');
+    }
+  }
+  const isNew = kind === 'join' && known?.isLeaving !== false;
+  if (isNew && !hasRoomForAttachment(state, node, network)) return state.drop('limit');
+  // A second join without a leave may come from a new process, whose predecessor was never declared failed.
+  if (kind === 'join' && !isNew) parts.links.redial(node);
+  if (kind === 'join') state.replica.attach(node, network, time);
+  else state.replica.detach(node, network, time);
+  if (path === 'gossip' || path === 'stream') clusterGossip.relayNetworkEvent(network, node, inner);
+  if (kind === 'join') replay(parts, node, network);
+}
+
+/**
+ * Handles a write to a table.
+ *
+ * @remarks networkdb: table event. `compareVersions` picks the winner. Relayed events of a failed owner
+ * are stored but hidden. Deleting an unknown key also leaves a tombstone, or a late create would
+ * revive the entry.
+ *
+ * @param event - reused once this returns, so copy it to keep it
+ */
+export function handleTableEvent(
+  parts: HandlerParts,
+  event: TableEventReader,
+  source: Source,
+): void {
+  const { state } = parts;
+  const { network, table, key, owner } = event;
+  // The event serves as its own version. Nothing stores it before the clock has accepted its time.
+  const write = event as Write;
+  if (owner !== source.sender && isFromFormerProcess(state, write)) return state.drop('stale');
+  const problem = problemOf(event, state.options.limits.maxValueBytes);
+  if (problem === 'value') {
+    state.limits.reached('maxValueBytes', { node: owner });
+    state.forgotten.drop(network);
+    parts.comparison.refused();
+  }
+  if (problem !== null) return state.drop(problem);
+  if (!isPlausible(state, state.tableClock, event.time, owner)) return;
+  const lasts = isLasting(network);
+  if (owner === state.localName && !lasts) {
+    const held = state.store.get(network, table, key);
+    const order = held === undefined ? 1 : compareVersions(write, held);
+    if (held !== undefined && order < 0 && source.path === 'repair')
+      parts.comparison.standsAbove(held);
+    if (order === 0 && source.from !== undefined) acknowledge(parts, write, source);
+    else parts.refuter.refuteWrite(event.toEvent(), write.time);
+    return;
+  }
+  state.tableClock.witness(write.time);
+  const own = state.attachments.joined(networkOf(network));
+  if (own === undefined) return state.drop('notAttached');
+  const isNew = lasts ? mergeLasting(parts, write, source) : mergeOwned(parts, write, source);
+  // Peers already have the initial sync's entries. Still relay gossip, which may have reached only us.
+  const { path, from } = source;
+  if (isNew && (own.isSynced || path === 'gossip')) parts.gossip.relay(event, path, from);
+}
+
+/** Merges a write that belongs to a peer. @returns whether to relay it */
+function mergeOwned(parts: HandlerParts, write: Write, source: Source): boolean {
+  const { state } = parts;
+  const { network, table, key, owner, time, isDeleted } = write;
+  const attachment = state.attachments.peer(owner, networkOf(network));
+  if (attachment === undefined) {
+    parts.early.keep({ node: owner, network: networkOf(network), inner: write.encoded() });
+    handleUnknownOwner(state, parts.rewrites, write);
+    return refuse(state, 'ownerUnknown');
+  }
+  if (attachment.isLeaving) return refuse(state, 'ownerLeaving');
+  const held = state.store.get(network, table, key);
+  const order = rank(parts, write, write, held);
+  if (held !== undefined && order <= 0) {
+    if (order === 0) acknowledge(parts, write, source);
+    else if (!isDeleted) parts.notices.writeLost(owner, held);
+    if (source.path === 'repair') parts.comparison.standsAbove(held);
+    return refuse(state, 'stale');
+  }
+  if (held === undefined && state.expiry.isOver(network, write)) return refuse(state, 'stale');
+  const residualMs = residualOf(state, write);
+  // An entry that expires within one reaper tick was already reaped here, or would change nothing.
+  if (held === undefined && residualMs > 0 && residualMs <= state.options.reapPeriodMs) {
+    return refuse(state, 'stale');
+  }
+  const expiresAt = residualMs === 0 ? 0 : state.countdown.after(residualMs);
+  if (!hasRoomForEntry(state, held, isDeleted, expiresAt)) return refuseAtLimit(parts);
+  // Only values from a bulk sync share pages: see `value-pages.ts`.
+  const version =
+    source.path === 'bulk-sync' ? write : { time, owner, isDeleted, value: write.value };
+  state.replica.write(write, version, expiresAt, 'remote', held ?? null);
+  countAccepted(parts, source);
+  // Relay an unknown delete only while it is young: it may have overtaken a create that peers hold (Go
+  // waits for the next sync). An old one was already reaped here and would circulate forever.
+  const isUnknownDelete = held === undefined && isDeleted;
+  return !isUnknownDelete || residualMs > state.options.reapEntryMs / 6;
+}
+
+/** Like `mergeOwned` for a network-owned entry. The writer may be any node, even a departed one or this one. */
+function mergeLasting(parts: HandlerParts, write: Write, source: Source): boolean {
+  const { state } = parts;
+  const { network, table, key, owner, time, isDeleted, seenBefore, blindSince } = write;
+  const value = isDeleted ? '' : write.value;
+  const version = { time, owner, isDeleted, value, seenBefore, blindSince };
+  const held = state.store.get(network, table, key);
+  const order = rank(parts, write, version, held);
+  if (order === 0) acknowledge(parts, write, source);
+  else if (held !== undefined && order > 0) reportIfBlind(state, write, version, held);
+  else if (held !== undefined) reportIfBlind(state, write, held, version);
+  if (order <= 0) return refuse(state, 'stale');
+  if (held === undefined && state.expiry.isOver(network, version)) return refuse(state, 'stale');
+  if (held === undefined && state.forgotten.isForgotten(network, time)) {
+    if (isDeleted) return refuse(state, 'stale');
+    // The sender was offline when the entry was deleted.
+    if (time <= state.forgotten.recordOf(network)) {
+      parts.writer.rewrite(
+        { network, table, key },
+        { isDeleted: true, value: '' },
+        undefined,
+        true,
+      );
+      return refuse(state, 'stale');
+    }
+  }
+  const expiresAt = isDeleted ? lastingExpiry(time) : 0;
+  if (!hasRoomForEntry(state, held, isDeleted, expiresAt)) {
+    state.forgotten.drop(network);
+    return refuseAtLimit(parts);
+  }
+  state.replica.write(write, version, expiresAt, 'remote', held ?? null);
+  countAccepted(parts, source);
+  return true;
+}
+
+function refuse(state: Context, reason: DropReason): false {
+  state.drop(reason);
+  return false;
+}
+
+function refuseAtLimit({ comparison, state }: HandlerParts): false {
+  comparison.refused();
+  return refuse(state, 'limit');
+}
+
+function countAccepted({ comparison, state }: HandlerParts, { path }: Source): void {
+  state.counters.add('tables.accepted');
+  if (path === 'repair') comparison.fetched();
+}
+
+/** A packet with a write that we hold shows that its sender needs no retransmission. */
+function acknowledge({ gossip }: HandlerParts, write: Write, { from }: Source): void {
+  if (from !== undefined) gossip.queues.get(write.network)?.acknowledge(write, from);
+}
+
+/** Returns more than 0 if the version wins, and 0 if we hold it already. Reports writes with equal times. */
+function rank(
+  parts: HandlerParts,
+  address: Write,
+  version: EntryVersion,
+  held?: StoredEntry,
+): number {
+  if (held === undefined) return 1;
+  const order = compareVersions(version, held);
+  if (version.time === held.time && order !== 0) {
+    const [winner, loser] = order > 0 ? [version, held] : [held, version];
+    const isOneOwner = winner.owner === loser.owner;
+    if (!isOneOwner) parts.conflicts.note(address, winner, loser);
+    // A tombstone with the same time and owner as a live entry is forged. The owner would not respond to it.
+    if (!isOneOwner || winner.isDeleted === loser.isDeleted) {
+      resolveCollision(parts, address, winner, loser);
+    }
+  }
+  return order;
+}
+
+/**
+ * Whether a write is one of those that its owner's restart dropped. Gossip repeats them for a second or two,
+ * and peers that missed the restart include them in bulk syncs. Only the new process may send them again,
+ * because its own writes may have arrived before the news of the restart.
+ */
+function isFromFormerProcess({ replica: { formerEntries } }: Context, write: Write): boolean {
+  const former = formerEntries.get(write.owner)?.tables;
+  const frozen = former?.find(
+    ({ network, table }) => network === write.network && table === write.table,
+  );
+  const dropped = frozen?.entries.get(write.key);
+  return dropped?.time === write.time && compareVersions(write, dropped) === 0;
+}
+
+function problemOf(event: TableEventReader, maxValueBytes: number): DropReason | null {
+  if (event.kind === 'invalid') return 'kind';
+  if (!isValidName('network', networkOf(event.network))) return 'name';
+  if (!isValidName('table', event.table) || !isValidName('key', event.key)) return 'name';
+  if (isExpiring(event.network) && !event.isDeleted && event.valueBytes < DEADLINE_BYTES)
+    return 'malformed';
+  return event.valueBytes > maxValueBytes ? 'value' : null;
+}
+
+/** Milliseconds until the entry expires, or 0 for never. Caps the value that the peer requested. */
+function residualOf(state: Context, event: TableEventReader): number {
+  const isOwnerFailed = state.nodes.isFailed(event.owner);
+  if (event.kind !== 'delete' && !isOwnerFailed) return 0;
+  if (event.residualReapSeconds <= 0) return state.options.reapEntryMs;
+  return Math.min(event.residualReapSeconds * 1000, MAX_RESIDUAL_MS);
+}
+
+function hasRoomForAttachment(state: Context, node: string, network: string): boolean {
+  const { maxNetworks, maxNetworksPerNode } = state.options.limits;
+  const { attachments, limits } = state;
+  if (attachments.networkCountOf(node) >= maxNetworksPerNode) {
+    limits.reached('maxNetworksPerNode', { node });
+    return false;
+  }
+  const isFull = attachments.peerNetworkCount >= maxNetworks && !attachments.knowsNetwork(network);
+  if (isFull) limits.reached('maxNetworks', { node });
+  return !isFull;
+}
+
+/** Tombstones do not count against `maxEntries`. Deleting a stored entry is always allowed. */
+function hasRoomForEntry(
+  { limits, options, store }: Context,
+  held: StoredEntry | undefined,
+  isDeleted: boolean,
+  expiresAt: number,
+): boolean {
+  const { maxEntries, maxTombstones } = options.limits;
+  if (!isDeleted) {
+    if (held?.isLive === true || store.occupied < maxEntries) return true;
+    limits.reached('maxEntries');
+    return false;
+  }
+  // Reject a tombstone that would be evicted immediately. Peers would resend it, and it would circulate forever.
+  const first = store.firstTombstone;
+  if (held !== undefined || store.tombstoneCount < maxTombstones) return true;
+  if (first !== undefined && expiresAt > first.expiresAt) return true;
+  limits.reached('maxTombstones');
+  return false;
+}
+
+/** Whether a clock accepts a node's time. If not, counts the drop. */
+export function isPlausible(
+  state: Context,
+  clock: LamportClock,
+  time: number | bigint,
+  node: string,
+): time is number {
+  const verdict = clock.judge(time);
+  if (verdict === 'jump') {
+    state.warn.hostileTime({ node, time, clock: clock.time });
+  }
+  return verdict === 'ok' || refuse(state, 'time');
+}

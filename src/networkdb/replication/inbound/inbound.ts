@@ -1,0 +1,214 @@
+import type { ComparedSpace } from '../../../codec/index.ts';
+import {
+  CompoundReader,
+  decodeBulkSync,
+  decodeComparison,
+  decodeGossip,
+  decodeNetworkEvent,
+  decodeNodeEvent,
+  GOSSIP_TYPE,
+  MAX_GOSSIP_NESTING,
+  TableEventReader,
+} from '../../../codec/index.ts';
+import type { Address } from '../../../runtime/index.ts';
+import { CodecError, SLICE_BYTES } from '../../../runtime/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import { mergePushPull } from './attachment-exchange.ts';
+import type { HandlerParts, Source } from './handlers.ts';
+import { handleNetworkEvent, handleNodeEvent, handleTableEvent, isPlausible } from './handlers.ts';
+
+/*
+ * Decodes messages and calls the handlers. Packets are handled immediately. Stream messages can be
+ * large, so they are read event by event in slices. Decoding stops at malformed bytes, and the earlier
+ * events stay applied because each is self-contained.
+ */
+
+/** Messages up to this size, which covers packets, are handled immediately. */
+const MAX_INLINE_BYTES = 2_048;
+
+/** Slice budget charged per event, on top of its size. */
+const PART_BYTES = 32;
+
+/** A larger summary in a bulk sync is ignored, because it stays in memory until the answer is sent. */
+const MAX_SUMMARY_BYTES = 8_192;
+
+interface MessageSource extends Source {
+  /** Set while a bulk sync is read: the sums of what its sender already holds. */
+  summary?: readonly ComparedSpace[];
+}
+
+const STREAM: Source = { path: 'stream' };
+
+/** Called once: when a message has been handled, or with false if the queue is full. */
+type Done = (isHandled: boolean) => void;
+
+type Parts = HandlerParts & { readonly state: Uses<'life' | 'slices'> };
+
+/** Dispatches received messages. */
+export class Inbound {
+  /** Bytes received but not yet applied. */
+  waitingBytes = 0;
+  readonly #parts: Parts;
+  readonly #afterMerges: (() => void)[] = [];
+  /** The current event. Safe to reuse because handlers never overlap. */
+  readonly #event = new TableEventReader();
+  #merges = 0;
+
+  constructor(parts: Parts) {
+    this.#parts = parts;
+  }
+
+  /** Handles a message from the membership layer. @param from - undefined for a stream */
+  message(bytes: Uint8Array, from?: Address): void {
+    const { state } = this.#parts;
+    if (bytes.length === 0 || state.life.isClosed) return;
+    if (bytes.length <= MAX_INLINE_BYTES) {
+      state.slices.start(this.#read(bytes, { path: 'gossip', from }));
+    } else if (isBulkSync(bytes)) {
+      // Decode the envelope now, so that chunks start in arrival order.
+      state.slices.start(this.#read(bytes, STREAM));
+    } else this.#readStream(bytes, STREAM);
+  }
+
+  /** Merges the attachments from a peer's push/pull. */
+  pushPull(bytes: Uint8Array): void {
+    this.#merges += 1;
+    this.#run(bytes, this.#readPushPull(bytes), () => {
+      this.#merges -= 1;
+      if (this.#merges === 0) for (const run of this.#afterMerges.splice(0)) run();
+    });
+  }
+
+  /** Calls `run` once all received attachments are merged, or immediately if they already are. */
+  whenMerged(run: () => void): void {
+    if (this.#merges === 0) run();
+    else this.#afterMerges.push(run);
+  }
+
+  /** Handles a stream message. Its events are relayed by stream afterwards. */
+  #readStream(bytes: Uint8Array, source: Source, done?: Done): void {
+    const { gossip } = this.#parts;
+    gossip.incomingStreams += 1;
+    this.#run(bytes, this.#read(bytes, source), (isHandled) => {
+      done?.(isHandled);
+      gossip.incomingStreams -= 1;
+      gossip.sendSoon();
+    });
+  }
+
+  /** Runs the steps that handle a message: immediately if it is small, otherwise in slices. */
+  #run({ length }: Uint8Array, steps: Generator<number, void>, done: Done): void {
+    const { state } = this.#parts;
+    if (length <= MAX_INLINE_BYTES) return state.slices.start(steps, () => done(true));
+    if (this.waitingBytes + length > state.options.limits.maxWaitingBytes) {
+      state.drop('waiting');
+      state.limits.reached('maxWaitingBytes');
+      return done(false);
+    }
+    this.waitingBytes += length;
+    state.slices.run(steps, () => {
+      this.waitingBytes -= length;
+      done(true);
+    });
+  }
+
+  *#readPushPull(bytes: Uint8Array): Generator<number, void> {
+    try {
+      yield* mergePushPull(this.#parts, bytes);
+    } catch (error) {
+      this.#dropMalformed(error);
+    }
+  }
+
+  /** Handles one event of a message per step, and yields its cost in bytes. */
+  *#read(bytes: Uint8Array, source: Source, depth = 0): Generator<number, void> {
+    try {
+      const { type, data } = decodeGossip(bytes);
+      if (type !== GOSSIP_TYPE.compound) {
+        this.#dispatch(type, data, source);
+        // A bulk sync's payload is sliced separately. A leave may remove thousands of attachments.
+        if (type === GOSSIP_TYPE.nodeEvent) yield SLICE_BYTES;
+        else yield PART_BYTES + (type === GOSSIP_TYPE.bulkSync ? 0 : bytes.length);
+        return;
+      }
+      if (depth === MAX_GOSSIP_NESTING) {
+        this.#parts.state.drop('depth');
+        return;
+      }
+      const part = new CompoundReader(data);
+      while (part.next()) {
+        const cost = PART_BYTES + part.end - part.start;
+        // Most parts are table events, which need no view or generator of their own.
+        if (part.enters(GOSSIP_TYPE.tableEvent)) {
+          this.#tableEvent(part.bytes, part.start, part.end, source);
+          yield cost;
+        } else yield* this.#read(part.view(), source, depth + 1);
+      }
+    } catch (error) {
+      this.#dropMalformed(error);
+      if (depth > 0) yield PART_BYTES + bytes.length;
+    }
+  }
+
+  #tableEvent(bytes: Uint8Array, start: number, end: number, source: Source): void {
+    try {
+      handleTableEvent(this.#parts, this.#event.read(bytes, start, end), source);
+    } catch (error) {
+      this.#dropMalformed(error);
+    }
+  }
+
+  #dropMalformed(error: unknown): void {
+    if (!(error instanceof CodecError)) throw error;
+    this.#parts.state.drop('malformed');
+  }
+
+  #dispatch(type: number, data: Uint8Array, source: MessageSource): void {
+    const parts = this.#parts;
+    const { path, from } = source;
+    switch (type) {
+      case GOSSIP_TYPE.nodeEvent:
+        return handleNodeEvent(parts, decodeNodeEvent(data), data);
+      case GOSSIP_TYPE.networkEvent:
+        return handleNetworkEvent(parts, decodeNetworkEvent(data), data, path);
+      case GOSSIP_TYPE.tableEvent:
+        return this.#tableEvent(data, 0, data.length, source);
+      case GOSSIP_TYPE.bulkSync:
+        if (path === 'bulk-sync' || path === 'repair') return parts.state.drop('depth');
+        return this.#bulkSync(data);
+      case GOSSIP_TYPE.comparison:
+        if (path === 'bulk-sync') {
+          if (data.length <= MAX_SUMMARY_BYTES) source.summary = decodeComparison(data).spaces;
+          return;
+        }
+        return parts.comparison.message(data, from === undefined ? 'stream' : 'packets');
+    }
+    parts.state.drop('type');
+  }
+
+  #bulkSync(data: Uint8Array): void {
+    const { bulkSync, comparison, state } = this.#parts;
+    const message = decodeBulkSync(data);
+    const { node, time } = message;
+    if (!isPlausible(state, state.tableClock, time, node)) return;
+    if (time > 0) state.tableClock.witness(time);
+    const isRepair = message.networks.length === 0;
+    const source: MessageSource = { path: isRepair ? 'repair' : 'bulk-sync', sender: node };
+    const end = bulkSync.incoming.begin(node);
+    this.#readStream(message.payload, source, (isHandled) => {
+      end(() => {
+        if (isRepair) comparison.applied(node, time > 0);
+        if (isHandled) bulkSync.applied(message, time, source.summary);
+        else bulkSync.dropped(node);
+      });
+    });
+  }
+}
+
+function isBulkSync(bytes: Uint8Array): boolean {
+  try {
+    return decodeGossip(bytes).type === GOSSIP_TYPE.bulkSync;
+  } catch {
+    return false; // The handler drops it later.
+  }
+}

@@ -1,0 +1,85 @@
+import type { WaitOptions } from '../../../runtime/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import { isLasting, spacesOf } from '../../store/spaces.ts';
+import { othersOn } from '../repair/peers.ts';
+import type { Confirmation, Confirmations } from '../flush/confirmations.ts';
+
+/*
+ * Before a node leaves, one member that stays must hold all its lasting entries, whoever wrote them. The
+ * others fetch from that one what they lack. A member that is leaving too does not count: it may have
+ * finished its own hand-over already. A member of 0.2 confirms only the spaces that it knows, so it does
+ * not count for expiring entries.
+ */
+
+type Context = Uses<
+  'attachments' | 'clock' | 'localName' | 'nodes' | 'options' | 'store' | 'waiters' | 'warn'
+>;
+
+/** This many members are asked at first. One more is asked at every interval, in case they hang. */
+const FIRST_ASKED = 3;
+const WIDEN_MS = 250;
+
+/** The networks on which this node has lasting entries or tombstones. */
+export function lastingNetworks({ attachments, store }: Context): readonly string[] {
+  return attachments.joinedNetworks().filter((network) => store.sizeOf(lastingSpaces(network)) > 0);
+}
+
+/**
+ * Waits until a member that stays holds the lasting entries of a network. If no such member is left, or this
+ * node leaves the network meanwhile, it warns, unless a file keeps them.
+ *
+ * @throws TimeoutError `ERR_TIMEOUT`; the signal's reason
+ */
+export async function handOver(
+  state: Context,
+  confirmations: Confirmations,
+  network: string,
+  wait: WaitOptions,
+): Promise<void> {
+  const { clock, localName, nodes, options, store, waiters, warn } = state;
+  const startedAt = clock.now();
+  const spaces = lastingSpaces(network).filter((space) => store.sizeOf([space]) > 0);
+  const takers = (space: string, names: readonly string[]): string[] =>
+    names.filter((name) => nodes.holds(name, space));
+  // Members that can take everything come first. Those that leave together start with different successors.
+  const candidates = (): string[] => {
+    const staying = othersOn(state, network).filter(
+      (name) => confirmations.canConfirm(name) && confirmation.verdicts.get(name) !== 'leaving',
+    );
+    const inTurn = [
+      ...staying.filter((name) => name > localName),
+      ...staying.filter((name) => name < localName),
+    ];
+    const takesAll = (name: string): boolean => spaces.every((space) => nodes.holds(name, space));
+    return [...inTurn.filter(takesAll), ...inTurn.filter((name) => !takesAll(name))];
+  };
+  const unheld = (staying: readonly string[]): string[] => {
+    const holders = staying.filter((name) => confirmation.verdicts.has(name));
+    return spaces.filter((space) => takers(space, holders).length === 0);
+  };
+  const finish = (): void => {
+    const entries = unheld(candidates())
+      .flatMap((space) => store.groupsOf(space))
+      .reduce((sum, each) => sum + each.entries.size - each.tombstoneCount, 0);
+    if (entries > 0 && options.file === null) warn.lastingEntriesLost(network, entries);
+    waiter.resolve(undefined);
+  };
+  const confirmation: Confirmation = confirmations.create({
+    network,
+    scope: 'lasting',
+    members: () => candidates().slice(0, FIRST_ASKED + (clock.now() - startedAt) / WIDEN_MS),
+    onProgress: () => {
+      const staying = candidates();
+      if (unheld(staying).every((space) => takers(space, staying).length === 0)) finish();
+    },
+    onLeft: finish,
+  });
+  const what = `another member to hold the lasting entries of network ${network}`;
+  const waiter = waiters.create<undefined>(what, wait, () => confirmation.stop());
+  if (waiter.isOpen) confirmation.start();
+  return waiter.promise;
+}
+
+function lastingSpaces(network: string): readonly string[] {
+  return spacesOf(network).filter(isLasting);
+}

@@ -1,0 +1,53 @@
+import type { Uses } from '../../replica/context.ts';
+import { startOfClocks } from '../../store/clocks.ts';
+import type { StoredEntry } from '../../store/entry.ts';
+import { endOfStep, isExpiring, isLasting, networkOf } from '../../store/spaces.ts';
+
+/*
+ * The Lamport time of a local write. An owner's entries take the next time of the table clock. That clock
+ * can be far ahead of the date, and then no longer says which of two unrelated writes came later. So a
+ * lasting write takes the least time that is
+ *
+ *   at least the date                     of two writes that know nothing of each other, the later wins
+ *   above the key's held version          a write beats what its writer has seen, whatever the clocks say
+ *   above the deletes that are forgotten  or peers would take it for an entry that was deleted long ago
+ *
+ * Lasting times therefore order the writes of one key only. The table clock stays at or above all of them.
+ */
+
+type Context = Uses<'clock' | 'forgotten' | 'options' | 'store' | 'tableClock'>;
+
+/** Takes the time for a write. @param held - the key's newest known version, even if hidden or deleted */
+export function stampOf(
+  state: Context,
+  space: string,
+  held: Pick<StoredEntry, 'time'> | undefined,
+): number {
+  const { clock, forgotten, options, store, tableClock } = state;
+  const date = isLasting(space) ? startOfClocks(clock) : 0;
+  if (date === 0) return tableClock.increment();
+  // A new member has forgotten nothing itself. Its peers' cutoff lies near the oldest tombstone that they sent.
+  const oldest = store.oldestOfManyTombstones(options.limits.maxTombstones)?.time ?? 0;
+  const cutoff = Math.max(forgotten.cutoffOf(space), oldest > date ? endOfStep(oldest) : 0);
+  const time = Math.max(date, (held?.time ?? 0) + 1, cutoff + 1);
+  tableClock.witness(time);
+  return time;
+}
+
+/** What a local write says of its writer's knowledge. Both numbers are 0 unless it is blind (`conflicts/blind-writes.ts`). */
+export function blindnessOf(
+  { attachments, localName }: Uses<'attachments' | 'localName'>,
+  space: string,
+  held: StoredEntry | undefined,
+): Blindness {
+  if (!isLasting(space) || isExpiring(space)) return SIGHTED;
+  if (attachments.joined(networkOf(space))?.hasMetPeers !== false) return SIGHTED;
+  // A second blind write has seen no more of the cluster than the first.
+  if (held?.owner === localName && held.seenBefore > 0)
+    return { seenBefore: held.seenBefore, blindSince: held.blindSince || held.time };
+  return { seenBefore: (held?.time ?? 0) + 1, blindSince: 0 };
+}
+
+type Blindness = Pick<StoredEntry, 'seenBefore' | 'blindSince'>;
+
+export const SIGHTED: Blindness = { seenBefore: 0, blindSince: 0 };

@@ -1,0 +1,202 @@
+import { compareKept, encodeTableEventMessage, keepBytes } from '../../../codec/index.ts';
+import type { ErrorCode } from '../../../runtime/index.ts';
+import { StateError } from '../../../runtime/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import type { TableGossip } from '../gossip/gossip.ts';
+import { blindnessOf, SIGHTED, stampOf } from './stamps.ts';
+import type { EntryAddress, EntryVersion, StoredEntry } from '../../store/entry.ts';
+import { isVisible } from '../../store/entry.ts';
+import { checkName } from '../../store/names.ts';
+import { isLasting, lastingExpiry, networkOf } from '../../store/spaces.ts';
+
+/*
+ * Local writes. Validating, advancing the clock and storing are one step, then the event is queued.
+ * Writing a key takes ownership of it, unless the table restricts writes to the current owner.
+ */
+
+type Context = Uses<
+  | 'attachments'
+  | 'clock'
+  | 'countdown'
+  | 'expiry'
+  | 'forgotten'
+  | 'life'
+  | 'localName'
+  | 'options'
+  | 'replica'
+  | 'store'
+  | 'tableClock'
+>;
+
+/** Which nodes may change an existing key: any node, or only its owner. */
+export type WritersPolicy = 'any' | 'owner';
+
+type WriteKind = 'create' | 'update' | 'delete';
+
+/** Maximum size of an event's retention field. */
+const RESIDUAL_BYTES = 6;
+
+/** Makes local writes. `Table` documents the errors, which leave the table unchanged. */
+export class Writer {
+  readonly #state: Context;
+  readonly #gossip: TableGossip;
+  /** The most recently validated names. */
+  #lastNetwork: string | null = null;
+  #lastTable: string | null = null;
+
+  constructor(state: Context, gossip: TableGossip) {
+    this.#state = state;
+    this.#gossip = gossip;
+  }
+
+  /** Writes a key that has no visible entry. */
+  create(address: EntryAddress, value: Uint8Array): void {
+    const held = this.#lookUp(address, 'any');
+    if (isVisible(held))
+      throw refusal('ERR_ENTRY_EXISTS', address, 'exists', { owner: held.owner });
+    this.#put(address, value, held);
+  }
+
+  /** Writes a key that has a visible entry. */
+  update(address: EntryAddress, value: Uint8Array, writers: WritersPolicy = 'any'): void {
+    this.#put(address, value, this.#existing(address, writers));
+  }
+
+  /** Writes a key, whether or not it exists. */
+  set(address: EntryAddress, value: Uint8Array, writers: WritersPolicy = 'any'): void {
+    this.#put(address, value, this.#lookUp(address, writers));
+  }
+
+  /**
+   * Replaces a visible entry with a tombstone, which keeps the value unless it is permanent.
+   *
+   * @returns false if there is no such entry and `ifPresent` is set
+   */
+  delete(address: EntryAddress, writers: WritersPolicy = 'any', ifPresent = false): boolean {
+    const held = ifPresent ? this.#lookUp(address, writers) : this.#existing(address, writers);
+    if (!isVisible(held)) return false;
+    const value = isLasting(address.network) ? '' : held.value;
+    this.rewrite(address, { isDeleted: true, value }, held);
+    return true;
+  }
+
+  /**
+   * Stores and publishes an entry or tombstone as ours, with a new Lamport time and without checks.
+   *
+   * @param version - with `after`, the time of a version elsewhere that it must beat too
+   * @param isAnswer - whether it answers a peer's write, and so is never blind
+   */
+  rewrite(
+    address: EntryAddress,
+    { isDeleted, value, after }: Pick<EntryVersion, 'isDeleted' | 'value'> & { after?: number },
+    held?: StoredEntry,
+    isAnswer = false,
+  ): void {
+    const { countdown, localName, options } = this.#state;
+    const beaten = after !== undefined && after > (held?.time ?? 0) ? { time: after } : held;
+    if (after !== undefined) this.#state.tableClock.witness(after);
+    const time = stampOf(this.#state, address.network, beaten);
+    const { seenBefore, blindSince } = isAnswer
+      ? SIGHTED
+      : blindnessOf(this.#state, address.network, held);
+    const version = { time, owner: localName, isDeleted, value, seenBefore, blindSince };
+    const expiry = isLasting(address.network)
+      ? lastingExpiry(time)
+      : countdown.after(options.reapEntryMs);
+    this.#state.replica.write(address, version, isDeleted ? expiry : 0, 'local', held);
+    this.#gossip.publish(address, this.encode(isDeleted ? 'delete' : 'update', address, version));
+  }
+
+  /** @throws StateError `ERR_VALUE_TOO_LARGE` if writing the value would */
+  checkSize(address: EntryAddress, value: Uint8Array): void {
+    const { localName: owner, options, tableClock } = this.#state;
+    checkSize(address, value.length, options.limits.maxValueBytes);
+    if (options.oversize !== 'reject') return;
+    const version = { time: tableClock.time, owner, isDeleted: false, value: keepBytes(value) };
+    const { length } = this.encode('update', address, version);
+    checkSize(address, length + RESIDUAL_BYTES, this.#gossip.eventRoomBytes);
+  }
+
+  /** Encodes a new write. A tombstone gets the full retention time. */
+  encode(kind: WriteKind, address: EntryAddress, version: EntryVersion): Uint8Array {
+    const { time, owner, value, seenBefore = 0, blindSince = 0 } = version;
+    const { network, table, key } = address;
+    const residualReapSeconds =
+      kind === 'delete' ? Math.max(1, Math.floor(this.#state.options.reapEntryMs / 1000)) : 0;
+    const event = {
+      kind,
+      time,
+      owner,
+      network,
+      table,
+      key,
+      value,
+      residualReapSeconds,
+      seenBefore,
+      blindSince,
+    };
+    return encodeTableEventMessage(event);
+  }
+
+  #existing(address: EntryAddress, writers: WritersPolicy): StoredEntry {
+    const held = this.#lookUp(address, writers);
+    if (isVisible(held)) return held;
+    throw refusal('ERR_ENTRY_NOT_FOUND', address, 'does not exist');
+  }
+
+  /** Checks that we may write a key. Returns its entry, which may be hidden or a tombstone. */
+  #lookUp(address: EntryAddress, writers: WritersPolicy): StoredEntry | undefined {
+    this.#state.life.assertWritable();
+    const { attachments, expiry, localName, options } = this.#state;
+    const { table, key } = address;
+    const network = networkOf(address.network);
+    // Most writes use the same network and table as the previous one.
+    if (network !== this.#lastNetwork) checkName('network', network, options.allowSlash);
+    this.#lastNetwork = network;
+    if (table !== this.#lastTable) checkName('table', table, options.allowSlash);
+    this.#lastTable = table;
+    checkName('key', key, options.allowSlash);
+    attachments.requireJoined(network);
+    const held = expiry.current(address.network, table, key);
+    if (writers === 'any' || !isVisible(held) || held.owner === localName) return held;
+    const { owner } = held;
+    throw refusal('ERR_ENTRY_NOT_OWNED', address, `belongs to ${owner}`, { owner });
+  }
+
+  /** Stores and publishes a value, unless we already own the entry with this value. */
+  #put(address: EntryAddress, value: Uint8Array, held: StoredEntry | undefined): void {
+    const { localName: owner, options } = this.#state;
+    const exists = isVisible(held);
+    const kept = keepBytes(value);
+    if (exists && held.owner === owner && compareKept(held.value, kept) === 0) return;
+    checkSize(address, value.length, options.limits.maxValueBytes);
+    const time = stampOf(this.#state, address.network, held);
+    const { seenBefore, blindSince } = blindnessOf(this.#state, address.network, held);
+    const version = { time, owner, isDeleted: false, value: kept, seenBefore, blindSince };
+    const message = this.encode(exists ? 'update' : 'create', address, version);
+    if (options.oversize === 'reject') {
+      // A later delete must fit too, and it adds the retention time.
+      checkSize(address, message.length + RESIDUAL_BYTES, this.#gossip.eventRoomBytes);
+    }
+    this.#state.replica.write(address, version, 0, 'local', held ?? null);
+    this.#gossip.publish(address, message);
+  }
+}
+
+function refusal(code: ErrorCode, address: EntryAddress, problem: string, fields = {}): StateError {
+  const text = `the key ${JSON.stringify(address.key)} ${problem}`;
+  return new StateError(code, text, { ...fieldsOf(address), ...fields });
+}
+
+function checkSize(address: EntryAddress, sizeBytes: number, limitBytes: number): void {
+  if (sizeBytes <= limitBytes) return;
+  throw new StateError(
+    'ERR_VALUE_TOO_LARGE',
+    `the value of ${JSON.stringify(address.key)} is too large: ${sizeBytes} bytes, but the limit is ${limitBytes}`,
+    { ...fieldsOf(address), sizeBytes, limitBytes },
+  );
+}
+
+function fieldsOf({ network, table, key }: EntryAddress): EntryAddress {
+  return { network: networkOf(network), table, key };
+}

@@ -1,0 +1,220 @@
+import type { LaneId, WritesItem } from '../../../codec/index.ts';
+import {
+  compareKept,
+  CompoundReader,
+  decodeGossip,
+  decodeWritesItem,
+  encodeReceipt,
+  equalBytes,
+  GOSSIP_TYPE,
+  keepBytes,
+  LANE,
+  laneId,
+  MAX_ITEM_EVENTS,
+  TableEventReader,
+  WRITES_KIND,
+} from '../../../codec/index.ts';
+import { CodecError } from '../../../runtime/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import type { Links } from '../../links/links.ts';
+import type { EntryVersion } from '../../store/entry.ts';
+import { compareVersions } from '../../store/entry.ts';
+import { tupleKey } from '../../store/map-keys.ts';
+import { isLasting, networkOf } from '../../store/spaces.ts';
+import { compareText } from '../../store/text-order.ts';
+import { digestOf, sumFor } from './audit.ts';
+import type { Outboxes } from './outboxes.ts';
+
+/*
+ * Applies the writes that arrive over links, and answers with receipts. Items are applied at once, up to a
+ * budget per turn. The rest is applied in slices, in the order of its lane, and the sender gets no new credit
+ * for that lane meanwhile.
+ */
+
+type Context = Uses<
+  | 'attachments'
+  | 'clock'
+  | 'drop'
+  | 'expiry'
+  | 'forgotten'
+  | 'life'
+  | 'options'
+  | 'slices'
+  | 'store'
+>;
+
+/** Merges a write into the tables. */
+export type ApplyWrite = (
+  event: TableEventReader,
+  source: { readonly path: 'link' | 'relay-link'; readonly sender?: string },
+) => void;
+
+/** What the receiver needs from the parts above it. */
+export interface ReceiverHooks {
+  readonly apply: ApplyWrite;
+  /** The `fullSize` of a receipt. */
+  readonly fullSize: (network: string) => number;
+}
+
+const RELAYED = { path: 'relay-link' } as const;
+
+/** What may be applied at once in one turn of the event loop. */
+const TURN_BYTES = 32_768;
+
+/** Slice budget charged per event, on top of its size. */
+const EVENT_BYTES = 32;
+
+/** The receiving side of `outboxes.ts`. */
+export class WriteReceiver {
+  readonly #state: Context;
+  readonly #links: Links;
+  readonly #hooks: ReceiverHooks;
+  /** The items that wait to be applied, by sender and lane. */
+  readonly #backlogs = new Map<string, WritesItem[]>();
+  /** Charged since the budget was last renewed. */
+  #turnBytes = 0;
+  /** The current event. Safe to reuse because handlers never overlap. */
+  readonly #event = new TableEventReader();
+
+  constructor(state: Context, outboxes: Outboxes, hooks: ReceiverHooks) {
+    this.#state = state;
+    this.#links = outboxes.links;
+    this.#hooks = hooks;
+    const failed = (member: string, { network }: LaneId): void =>
+      outboxes.linkFailed(member, network);
+    outboxes.links.handle(LANE.writes, {
+      receive: (from, lane, item) => this.#receive(from, lane, item),
+      refused: (from, { network }) => this.#answer(from, network, 0, [0]),
+      lost: failed,
+      unreachable: failed,
+    });
+  }
+
+  /** @throws CodecError if the item's header is malformed */
+  #receive(from: string, lane: LaneId, bytes: Uint8Array): void {
+    const { life, slices } = this.#state;
+    if (life.isClosed) return;
+    const item = decodeWritesItem(bytes);
+    const keyOf = (): string => tupleKey(from, tupleKey(lane.network, lane.name));
+    const backlog = this.#backlogs.size === 0 ? undefined : this.#backlogs.get(keyOf());
+    if (backlog !== undefined) return void backlog.push(item);
+    if (this.#fitsInTurn(item)) {
+      const steps = this.#handle(from, lane.network, item);
+      while (steps.next().done !== true);
+      return;
+    }
+    const [key, items] = [keyOf(), [item]];
+    this.#backlogs.set(key, items);
+    slices.run(this.#handleBacklog(from, lane.network, key, items), this.#links.hold(from, lane));
+  }
+
+  /** Whether an item can be applied at once. If so, it is charged to this turn. */
+  #fitsInTurn({ body }: WritesItem): boolean {
+    // One event cannot be sliced, however large it is. Its bytes cost far less than as many in small events.
+    const isOneEvent = body[1] === GOSSIP_TYPE.tableEvent;
+    const cost = isOneEvent
+      ? Math.min(4 * EVENT_BYTES + body.length / 16, TURN_BYTES / 2)
+      : body.length;
+    const before = this.#turnBytes;
+    if (before + cost > TURN_BYTES) return false;
+    this.#turnBytes += cost;
+    // Most turns stay far below the budget, and need no timer of their own.
+    if (before < TURN_BYTES / 2 && this.#turnBytes >= TURN_BYTES / 2) {
+      this.#state.clock.afterPendingInput(() => (this.#turnBytes = 0));
+    }
+    return true;
+  }
+
+  *#handleBacklog(
+    from: string,
+    network: string,
+    key: string,
+    backlog: WritesItem[],
+  ): Generator<number, void> {
+    while (backlog.length > 0) {
+      for (const item of backlog.splice(0)) {
+        yield* this.#handle(from, network, item);
+        yield EVENT_BYTES;
+      }
+    }
+    this.#backlogs.delete(key);
+  }
+
+  /** Handles one event per step, and then sends the receipt if one is due. */
+  *#handle(from: string, network: string, item: WritesItem): Generator<number, void> {
+    const state = this.#state;
+    const { kind, number, body } = item;
+    const lacking: number[] = [];
+    let position = 0;
+    try {
+      if (kind === WRITES_KIND.sumOfAll || kind === WRITES_KIND.sumOfLasting) {
+        if (!equalBytes(body, sumFor(state, network, kind))) lacking.push(0);
+      } else if (body.length > 0) {
+        const { type, data } = decodeGossip(body);
+        if (type === GOSSIP_TYPE.compound) {
+          for (const part = new CompoundReader(data); part.next(); position += 1) {
+            if (position === MAX_ITEM_EVENTS || !part.enters(GOSSIP_TYPE.tableEvent)) refuse();
+            const event = this.#event.read(part.bytes, part.start, part.end);
+            if (!this.#isHeld(from, event, kind)) lacking.push(position);
+            yield EVENT_BYTES + part.end - part.start;
+          }
+        } else if (type !== GOSSIP_TYPE.tableEvent) refuse();
+        else if (!this.#isHeld(from, this.#event.read(data, 0, data.length), kind)) lacking.push(0);
+      }
+    } catch (error) {
+      if (!(error instanceof CodecError)) throw error;
+      state.drop('malformed');
+      if (position < MAX_ITEM_EVENTS) lacking.push(position);
+    }
+    this.#event.releaseInput();
+    if (lacking.length === 0 && state.attachments.joined(network) === undefined) lacking.push(0);
+    if (number !== 0 || lacking.length > 0) this.#answer(from, network, number, lacking);
+  }
+
+  #answer(from: string, network: string, number: number, lacking: readonly number[]): void {
+    const [isLeaving, fullSize] = [this.#state.life.hasLeft, this.#hooks.fullSize(network)];
+    const receipt = encodeReceipt({ number, isLeaving, fullSize, lacking });
+    this.#links.send(from, laneId(LANE.confirmations, network), [receipt]);
+  }
+
+  /** Applies an event, unless it is only offered. @returns whether we now have it, or a write that beats it */
+  #isHeld(from: string, event: TableEventReader, kind: WritesItem['kind']): boolean {
+    const isOffer = kind === WRITES_KIND.offer;
+    const { attachments, expiry, forgotten, options, store } = this.#state;
+    if (!isOffer) {
+      const { putCount } = store;
+      this.#hooks.apply(
+        event,
+        kind === WRITES_KIND.relayed ? RELAYED : { path: 'link', sender: from },
+      );
+      if (store.putCount > putCount) return true;
+    }
+    const { network: space, table, key, owner, time, isDeleted } = event;
+    if (typeof time !== 'number') return false;
+    if (attachments.joined(networkOf(space)) === undefined) return false;
+    const held = store.get(space, table, key);
+    if (held !== undefined) {
+      const order = held.time - time || compareText(held.owner, owner);
+      if (order > 0 || (order === 0 && isDeleted && held.isDeleted)) return true;
+      if (order === 0 && isOffer) return compareKept(keepBytes(digestOf(held)), event.value) === 0;
+      if (order === 0) return compareVersions(held, event as EntryVersion) >= 0;
+    }
+    // It has ended by our date, and nothing older stands in its place. An offer does not show the deadline.
+    if (held === undefined && !isOffer && expiry.isOver(space, event)) return true;
+    if (isLasting(space))
+      return held === undefined && isDeleted && forgotten.isForgotten(space, time);
+    // An entry that beat the sender's write is gone here, together with its owner.
+    if (owner !== from && attachments.peer(owner, networkOf(space))?.isLeaving !== false)
+      return true;
+    // The tombstone has been reaped here already.
+    const isExpiring = event.residualReapSeconds * 1_000 <= options.reapPeriodMs;
+    return held === undefined && isDeleted && isExpiring;
+  }
+}
+
+function refuse(): never {
+  throw new CodecError(
+    'ERR_CODEC_MALFORMED',
+    'an item of writes holds too much, or other messages',
+  );
+}

@@ -1,0 +1,131 @@
+import type { LaneId, Receipt, WritesKind } from '../../../codec/index.ts';
+import { encodeWritesItem, NO_BYTES, WRITES_KIND } from '../../../codec/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import type { Item, LaneSource } from '../../links/lane.ts';
+import type { Write } from './write.ts';
+import { messageOf } from './write.ts';
+import { WriteQueue } from './write-queue.ts';
+
+/*
+ * Feeds one table's writes into a lane of a link. To learn that they have been applied, it puts a mark
+ * behind them: an empty item with a number, which the member answers with a receipt.
+ */
+
+type Context = ConstructorParameters<typeof WriteQueue>[0] & Uses<'counters' | 'pacer'>;
+
+/** Called with a receipt, or with null if none will come. */
+export type OnReceipt = (receipt: Receipt | null) => void;
+
+/** Which writes a lane carries. */
+export interface LaneKind {
+  readonly space: string;
+  readonly table: string;
+  /** Whether the member passes the writes on. */
+  readonly isRelayed: boolean;
+}
+
+/** What a lane needs from its outbox. */
+export interface LaneOwner {
+  /** Registers a callback. @returns the number that the receipt will carry */
+  expect(onReceipt: OnReceipt): number;
+  /** Wakes the lane again once the pace allows. */
+  pause(lane: TableLane): void;
+}
+
+interface Mark {
+  /** It follows this many places of the queue. */
+  readonly after: number;
+  readonly onReceipt: OnReceipt;
+}
+
+const ITEM_BYTES = 32_768;
+
+/** The queue of one table for one member, and the marks in it. */
+export class TableLane implements LaneSource {
+  readonly id: LaneId;
+  readonly kind: LaneKind;
+  readonly queue: WriteQueue;
+  /** Places of the queue that need no further mark. */
+  settled = 0;
+  /** When the outbox placed the mark with which it watches the lane, or null if that has been answered. */
+  watchedSince: number | null = null;
+  /** Whether a one-way stream carries some of its writes, which come back if it fails. */
+  isStreaming = false;
+  readonly #state: Context;
+  readonly #owner: LaneOwner;
+  readonly #marks: Mark[] = [];
+
+  constructor(state: Context, owner: LaneOwner, id: LaneId, kind: LaneKind) {
+    this.#state = state;
+    this.#owner = owner;
+    this.id = id;
+    this.kind = kind;
+    this.queue = new WriteQueue(state);
+  }
+
+  /** Whether nothing is queued, and no receipt is due. */
+  get isIdle(): boolean {
+    return this.settled === this.queue.added && this.#marks.length === 0;
+  }
+
+  /** Asks for a receipt behind all writes that are queued now. The lane must be woken. */
+  mark(onReceipt: OnReceipt): void {
+    this.#marks.push({ after: this.queue.added, onReceipt });
+  }
+
+  /** Gives up the marks that have not been sent. */
+  dropMarks(): void {
+    for (const { onReceipt } of this.#marks.splice(0)) onReceipt(null);
+  }
+
+  take(): Item | null {
+    const { options, pacer } = this.#state;
+    for (;;) {
+      const mark = this.#takeMark();
+      if (mark !== null || this.queue.length === 0) return mark;
+      if (options.pacesLinks && !pacer.hasCredit()) {
+        this.#owner.pause(this);
+        return null;
+      }
+      const writes = this.queue.take(ITEM_BYTES);
+      if (writes.length > 0) return this.#itemOf(writes);
+    }
+  }
+
+  backlog(): { items: number; bytes: number; since: number } {
+    const { length: items, bytes, since = this.#state.clock.now() } = this.queue;
+    return { items, bytes, since };
+  }
+
+  /** Turns all marks whose writes have been taken into one item. */
+  #takeMark(): Item | null {
+    const { taken } = this.queue;
+    if ((this.#marks[0]?.after ?? Infinity) > taken) return null;
+    const count = this.#marks.findIndex(({ after }) => after > taken);
+    const due = this.#marks.splice(0, count < 0 ? this.#marks.length : count);
+    const number = this.#owner.expect((receipt) => {
+      this.settled = Math.max(this.settled, taken);
+      for (const { onReceipt } of due) onReceipt(receipt);
+    });
+    return encodeWritesItem({ kind: WRITES_KIND.direct, number, body: NO_BYTES });
+  }
+
+  #itemOf(writes: readonly Write[]): Item {
+    const body = messageOf(writes);
+    countSent(this.#state, writes.length, body.length);
+    const kind: WritesKind = this.kind.isRelayed ? WRITES_KIND.relayed : WRITES_KIND.direct;
+    return encodeWritesItem({ kind, number: 0, body });
+  }
+}
+
+/** Counts writes that go over a link, and charges them to a pace that the user has set. */
+export function countSent(
+  { counters, options, pacer }: Uses<'counters' | 'options' | 'pacer'>,
+  events: number,
+  bytes: number,
+): void {
+  if (options.pacesLinks) pacer.spend(bytes);
+  counters.add('tables.sent.overLinks', events);
+  counters.add('tables.sent.events', events);
+  counters.add('tables.sent.bytes', bytes);
+}

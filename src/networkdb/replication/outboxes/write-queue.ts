@@ -1,0 +1,94 @@
+import { MAX_ITEM_EVENTS } from '../../../codec/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import { networkOf } from '../../store/spaces.ts';
+import type { StoreContext, Write } from './write.ts';
+import { currentWrite } from './write.ts';
+
+/*
+ * The writes to one table that one member has not been sent yet. A key appears once. A newer write takes
+ * the older one's place in line, so a key that is rewritten all the time still gets its turn, and the first
+ * n writes that are taken include or beat the first n that were added.
+ */
+
+type Context = StoreContext & Uses<'attachments' | 'clock' | 'options'>;
+
+/**
+ * A write that has waited longer is read from the store again. Another member may have deleted its key, and
+ * the write would bring the entry back once the tombstone is gone.
+ */
+const MAX_FRESH_MS = 5_000;
+
+/** The unsent writes of one table, oldest first. */
+export class WriteQueue {
+  /** Places in line that were ever given out. */
+  added = 0;
+  bytes = 0;
+  readonly #state: Context;
+  readonly #writes = new Map<string, Write>();
+
+  constructor(state: Context) {
+    this.#state = state;
+  }
+
+  get length(): number {
+    return this.#writes.size;
+  }
+
+  /** Places in line that have had their turn. */
+  get taken(): number {
+    return this.added - this.#writes.size;
+  }
+
+  /** When the first write in line was queued. */
+  get since(): number | undefined {
+    return this.#writes.values().next().value?.at;
+  }
+
+  /** @returns false if the queue is full, and has no place for this key */
+  add(write: Write): boolean {
+    const older = this.#writes.get(write.key);
+    if (older === undefined) {
+      if (this.#writes.size >= this.#state.options.limits.maxQueuedEvents) return false;
+      this.added += 1;
+    }
+    this.bytes += write.message.length - (older?.message.length ?? 0);
+    this.#writes.set(write.key, write);
+    return true;
+  }
+
+  /** Queues a write again that was taken but not delivered, unless a newer one is queued. */
+  putBack(write: Write): void {
+    if (!this.#writes.has(write.key)) this.add(write);
+  }
+
+  /** Removes and returns all writes, as they were queued. */
+  clear(): Write[] {
+    const writes = [...this.#writes.values()];
+    this.#writes.clear();
+    this.bytes = 0;
+    return writes;
+  }
+
+  /** Removes the first writes, until they reach `limitBytes`. The result may be empty although more remain. */
+  take(limitBytes: number): Write[] {
+    const { attachments, clock, options } = this.#state;
+    const now = clock.now();
+    const freshFrom = now - Math.min(MAX_FRESH_MS, options.reapPeriodMs);
+    const taken: Write[] = [];
+    let [bytes, count] = [0, 0];
+    for (const queued of this.#writes.values()) {
+      // A large value travels alone, which saves copying it.
+      if (count === MAX_ITEM_EVENTS || (count > 0 && bytes + queued.message.length > limitBytes))
+        break;
+      this.#writes.delete(queued.key);
+      this.bytes -= queued.message.length;
+      count += 1;
+      // After leaving a network, the queue has the only copy of our last lasting writes.
+      const isAsQueued = queued.at >= freshFrom || !attachments.joined(networkOf(queued.network));
+      const write = isAsQueued ? queued : currentWrite(this.#state, queued, now);
+      bytes += write?.message.length ?? 0;
+      if (write !== null) taken.push(write);
+    }
+    return taken;
+  }
+}

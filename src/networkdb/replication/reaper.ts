@@ -1,0 +1,177 @@
+import { Ticker } from '../../runtime/index.ts';
+import { NODE_RETENTION_MS } from '../config.ts';
+import type { Uses } from '../replica/context.ts';
+import type { TableGossip } from './gossip/gossip.ts';
+import type { NodeRecord } from '../replica/peers/nodes.ts';
+import { startOfClocks } from '../store/clocks.ts';
+import type { StoredEntry } from '../store/entry.ts';
+import { spacesFor } from '../store/spaces.ts';
+import { REMOVAL_BYTES } from '../store/store.ts';
+
+/*
+ * Removes expired tombstones, failed nodes' entries, left attachments and departed nodes. Each tick counts
+ * as one period, however long it really took (`clocks.ts`). Removals update the indexes, so they run
+ * in slices. Watchers were already notified when the entries became invisible.
+ */
+
+type Context = Uses<
+  | 'attachments'
+  | 'clock'
+  | 'countdown'
+  | 'counters'
+  | 'forgotten'
+  | 'nodes'
+  | 'options'
+  | 'random'
+  | 'replica'
+  | 'slices'
+  | 'store'
+  | 'tableClock'
+>;
+
+/** Entries expire a second early: remaining retention is sent in whole seconds and must not round to 0. */
+const LAST_SECOND_MS = 1_000;
+
+/** Checking this many unexpired entries costs as much as one removal. */
+const LOOKED_AT_ONCE = 64;
+
+/** Reaper time within which a real leave should also have reached the membership layer. */
+const REINSTATE_MS = 10_000;
+
+/** What the reaper tells other parts. */
+interface ReaperHooks {
+  /** Lets other periodic checks share the reaper's timer. */
+  readonly onTick: () => void;
+  /** A node is active again, and its state must be fetched. */
+  readonly onReinstated: (node: string) => void;
+}
+
+/** The periodic clean-up. */
+export class Reaper {
+  readonly #state: Context;
+  readonly #gossip: TableGossip;
+  readonly #hooks: ReaperHooks;
+  readonly #ticker: Ticker;
+  /** Reaper time of the next `ForgottenDeletes.settle`. */
+  #settlesAt = 0;
+  #isReaping = false;
+
+  constructor(state: Context, gossip: TableGossip, hooks: ReaperHooks) {
+    this.#state = state;
+    this.#gossip = gossip;
+    this.#hooks = hooks;
+    this.#ticker = new Ticker(state, {
+      intervalMs: () => state.options.reapPeriodMs,
+      onTick: () => this.tick(),
+    });
+  }
+
+  start(): void {
+    this.#ticker.start();
+  }
+
+  stop(): void {
+    this.#ticker.stop();
+  }
+
+  /** One round. */
+  tick(): void {
+    const state = this.#state;
+    state.countdown.advance(state.options.reapPeriodMs);
+    this.#reapOwn();
+    this.#settleForgotten();
+    this.#hooks.onTick();
+    for (const record of [...state.nodes.inactive()]) {
+      if (state.countdown.leftMs(record.expiresAt) > 0) this.#reinstate(record);
+      else {
+        if (record.state === 'failed') state.replica.forgetState(record.name);
+        state.nodes.remove(record.name);
+      }
+    }
+    if (this.#isReaping) return;
+    this.#isReaping = true;
+    state.slices.run(this.#reapSteps());
+  }
+
+  *#reapSteps(): Generator<number, void> {
+    yield* this.#reapAttachments();
+    const { countdown, counters, options, store } = this.#state;
+    const reap = (entry: StoredEntry): number => {
+      store.remove(entry);
+      counters.add('tables.reaped');
+      return REMOVAL_BYTES;
+    };
+    while (store.firstTombstone !== undefined && this.#isExpired(store.firstTombstone))
+      yield reap(store.firstTombstone);
+    for (const tombstone of store.nearExpiry(countdown.after(options.reapEntryMs / 6))) {
+      tombstone.group.entries.uncount(tombstone);
+      yield REMOVAL_BYTES;
+    }
+    let looked = 0;
+    for (const group of store.hiddenGroups()) {
+      for (const entry of group.entries) {
+        // The owner may have come back since the last slice.
+        if (group.state !== 'hidden') break;
+        looked += 1;
+        if (this.#isExpired(entry)) yield reap(entry);
+        else if (looked % LOOKED_AT_ONCE === 0) yield REMOVAL_BYTES;
+      }
+    }
+    this.#isReaping = false;
+  }
+
+  #isExpired(entry: StoredEntry): boolean {
+    return this.#state.countdown.leftMs(entry.expiresAt) <= LAST_SECOND_MS;
+  }
+
+  /** Removes our expired attachments to networks that we left. */
+  #reapOwn(): void {
+    const state = this.#state;
+    const { attachments, countdown } = state;
+    for (const own of attachments.ownList()) {
+      if (!own.isLeaving || countdown.leftMs(own.expiresAt) > 0) continue;
+      attachments.dropOwn(own.network);
+      this.#gossip.closeNetwork(own.network);
+      for (const space of spacesFor(own.network, 'owner'))
+        for (const group of state.store.groupsOf(space)) state.store.setState(group, 'gone');
+    }
+  }
+
+  #settleForgotten(): void {
+    const { attachments, clock, countdown, forgotten, options, tableClock } = this.#state;
+    forgotten.ripen(startOfClocks(clock) - options.reapEntryMs);
+    forgotten.watcher?.onTick();
+    if (countdown.leftMs(this.#settlesAt) > 0) return;
+    this.#settlesAt = countdown.after(options.reapEntryMs);
+    // Lasting writes follow the date, however far the table clock is ahead of it.
+    const time = startOfClocks(clock) || tableClock.time;
+    for (const network of attachments.joinedNetworks()) {
+      for (const space of spacesFor(network, 'network')) forgotten.settle(space, time);
+    }
+  }
+
+  *#reapAttachments(): Generator<number, void> {
+    const { attachments, countdown } = this.#state;
+    for (const node of attachments.leavers()) {
+      for (const [network, { expiresAt }] of attachments.leftBy(node)) {
+        if (countdown.leftMs(expiresAt) > 0) break;
+        attachments.dropPeer(node, network);
+        yield REMOVAL_BYTES;
+      }
+    }
+  }
+
+  /**
+   * Reactivates a node that was wrongly marked as left. A leave event may be a late one from the node's
+   * previous process. The tables apply it immediately because it is usually right, but the membership
+   * layer probes the node and has the final say.
+   */
+  #reinstate(record: NodeRecord): void {
+    const state = this.#state;
+    const goneMs = NODE_RETENTION_MS - state.countdown.leftMs(record.expiresAt);
+    if (record.state !== 'left' || !record.isMember || goneMs < REINSTATE_MS) return;
+    state.replica.activate(record);
+    state.counters.add('tables.strays');
+    this.#hooks.onReinstated(record.name);
+  }
+}

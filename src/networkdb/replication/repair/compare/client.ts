@@ -1,0 +1,98 @@
+import type { Comparison } from '../../../../codec/index.ts';
+import {
+  encodeComparison,
+  encodeCompoundMessage,
+  GOSSIP_TYPE,
+  wrapGossip,
+} from '../../../../codec/index.ts';
+import type { Uses } from '../../../replica/context.ts';
+
+type Context = Uses<'counters' | 'localName' | 'membership'>;
+
+/** An answer uses the request's transport, because the path may be dropping all packets. */
+export type Route = 'packets' | 'stream';
+
+/** A request that may go to several peers, and may be repeated. It has no timeout, so its owner must cancel it. */
+export interface Request {
+  /**
+   * Without `settled`, the peer only checks the sums, and an answer without spaces means that they match.
+   *
+   * @returns whether it went by packet
+   */
+  send(peer: string, spaces: Comparison['spaces'], settled?: number): boolean;
+  /** Has sums checked once the peer has applied some table events, which travel in the same message. */
+  sendBehind(peer: string, events: readonly Uint8Array[], spaces: Comparison['spaces']): void;
+  cancel(): void;
+}
+
+type OnAnswer = (answer: Comparison) => void;
+
+/** Encodes a comparison message from this node. Omitted fields are empty. */
+export function comparisonBytes(state: Context, fields: Partial<Comparison>): Uint8Array {
+  const empty = { node: state.localName, isAnswer: false, number: 0, settled: 0, spaces: [] };
+  return wrapGossip(GOSSIP_TYPE.comparison, encodeComparison({ ...empty, ...fields }));
+}
+
+/** Sends a comparison message, by stream if it exceeds a packet. @returns whether it went by packet */
+export function sendComparison(
+  state: Context,
+  peer: string,
+  route: Route,
+  fields: Partial<Comparison>,
+  events: readonly Uint8Array[] = [],
+): boolean {
+  const { counters, membership } = state;
+  const own = comparisonBytes(state, fields);
+  const bytes = events.length === 0 ? own : encodeCompoundMessage([...events, own]);
+  counters.add('tables.comparisons.bytes', bytes.length);
+  const isPacket = route === 'packets' && bytes.length <= membership.sender.packetRoomBytes;
+  if (isPacket) membership.sender.sendToMembers([peer], bytes);
+  else membership.sendStream(peer, bytes, () => undefined);
+  return isPacket;
+}
+
+/** Sends comparison requests and matches the answers to them. */
+export class ComparisonClient {
+  /** `stream` while acks bring no sums. */
+  route: Route = 'packets';
+  readonly #state: Context;
+  /** By request number. */
+  readonly #pending = new Map<
+    number,
+    { readonly asked: Set<string>; readonly onAnswer: OnAnswer }
+  >();
+  #number = 0;
+
+  constructor(state: Context) {
+    this.#state = state;
+  }
+
+  /** Creates a request, and sends nothing yet. */
+  open(onAnswer: OnAnswer): Request {
+    const number = (this.#number = (this.#number + 1) >>> 0);
+    const asked = new Set<string>();
+    this.#pending.set(number, { asked, onAnswer });
+    return {
+      send: (peer, spaces, settled = 0) => {
+        asked.add(peer);
+        return sendComparison(this.#state, peer, this.route, { number, settled, spaces });
+      },
+      sendBehind: (peer, events, spaces) => {
+        asked.add(peer);
+        sendComparison(this.#state, peer, this.route, { number, spaces }, events);
+      },
+      cancel: () => this.#pending.delete(number),
+    };
+  }
+
+  /** Invites a peer to compare with us, because we probably hold entries that it lacks. */
+  invite(peer: string): void {
+    sendComparison(this.#state, peer, this.route, {});
+  }
+
+  /** Handles an answer. Ignores one that no request awaits. */
+  answered(answer: Comparison): void {
+    const pending = this.#pending.get(answer.number);
+    if (pending?.asked.has(answer.node) === true) pending.onAnswer(answer);
+  }
+}

@@ -1,0 +1,311 @@
+import { decodeComparison, equalBytes, NO_BYTES } from '../../../../codec/index.ts';
+import type { Timer } from '../../../../runtime/index.ts';
+import { CodecError, sample } from '../../../../runtime/index.ts';
+import type { Uses } from '../../../replica/context.ts';
+import type { StoredEntry } from '../../../store/entry.ts';
+import { encodeSum } from '../../../store/sums.ts';
+import type { BulkSync } from '../bulk-sync.ts';
+import { comparedNetworks, comparedSpaces, compares, comparingOn } from '../peers.ts';
+import type { Route } from './client.ts';
+import { ComparisonClient } from './client.ts';
+import { isInOrder, sumOfSpaces } from './ranges.ts';
+import { Repair } from './repair.ts';
+import { ComparisonServer } from './server.ts';
+
+/*
+ * Decides when to compare tables, and with which peer. A node runs one repair (`repair.ts`) at a time,
+ * so it receives nothing twice.
+ *
+ *   the sum in a peer's ack differs from ours    compare half a second later; during writes, await a second one
+ *   a peer returns, or invites us                compare at once
+ *   a repair fetched entries                     invite a few members, which may lack them too
+ *   a repair fetched nothing                     back off; if it skipped ranges, repeat it thoroughly
+ *   no acks arrive                               compare thoroughly once a round, by stream
+ *
+ * Fetched entries are not gossiped. Invitations spread them as fast, and each member receives them once.
+ *
+ * Sums exclude failed owners' entries, and tombstones in the last sixth of their retention, which members reap
+ * at different times. If such an entry beats one that we fetched, we send it back to the peer. Counting failed
+ * owners would make each joiner fetch entries that nobody can read: 530 KB instead of 480 KB for 2,000 entries
+ * after one of 10 members has crashed. The crash itself causes no comparison either way.
+ */
+
+type Context = Uses<
+  | 'attachments'
+  | 'clock'
+  | 'counters'
+  | 'life'
+  | 'limits'
+  | 'localName'
+  | 'membership'
+  | 'nodes'
+  | 'random'
+  | 'slices'
+  | 'store'
+  | 'tableClock'
+>;
+
+/** Delay before rechecking a mismatched sum. Most in-flight writes arrive by then. */
+const RECHECK_MS = 500;
+
+/** Members return in crowds. We collect them for this long and pick a few at random, to spread the load. */
+const GATHER_MS = 20;
+const MAX_URGENT = 3;
+
+/** Time that a peer gets to catch up before we compare with it thoroughly. */
+const CATCH_UP_MS = 3_000;
+
+/** Bounds of the exponential backoff for a peer whose comparisons fetch nothing. */
+const MIN_BACKOFF_MS = 1_000;
+const MAX_BACKOFF_MS = 30_000;
+
+/** The upper bound for a peer that does not answer, and may well hold something new. */
+const SILENT_BACKOFF_MS = 4_000;
+
+/** How often the table clock is sampled. */
+const SETTLING_MS = 1_000;
+
+/** Random members invited after a repair, besides its peer and the next member by name. */
+const RANDOM_INVITATIONS = 3;
+
+/** They are drawn from at most this many networks, which bounds the work. */
+const INVITED_NETWORKS = 8;
+
+/** The short sum of empty tables. An ack without bytes has no sum at all. */
+const EMPTY_SUM = Uint8Array.of(0);
+
+type Cause = 'mismatch' | 'urgent' | 'thorough';
+
+/** Compares table checksums with peers and fetches missing entries. */
+export class TableComparison {
+  readonly client: ComparisonClient;
+  readonly server: ComparisonServer;
+  readonly #state: Context;
+  readonly #backoffs = new Map<string, { readonly lengthMs: number; readonly endsAt: number }>();
+  /** Members that probably hold entries that we lack. */
+  #urgent = new Set<string>();
+  #repair: Repair | null = null;
+  /** Starts the next repair. */
+  #timer: Timer | null = null;
+  /** Local entries that beat the ones we received. */
+  readonly #winners: StoredEntry[] = [];
+  /** Whether a fetched entry has been stored since the latest repair began. */
+  #hasFetched = false;
+  /** Whether a limit has refused an entry since then, and whether that has been reported. */
+  #refusal: 'none' | 'new' | 'reported' = 'reported';
+  /** The peer named in the warning about refused entries, until our sums match or it is gone. */
+  #divergedFrom: string | null = null;
+  /** Whether the latest sum in an ack matched ours. Null if none has arrived in this round. */
+  #hasMatched: boolean | null = null;
+  /** Writes up to this Lamport time should have spread. */
+  #settled = 0;
+  /** The latest sample of the table clock. It counts as settled at the next sample. */
+  #sample = { time: 0, at: 0 };
+
+  constructor(state: Context, bulkSync: BulkSync) {
+    this.#state = state;
+    this.client = new ComparisonClient(state);
+    this.server = new ComparisonServer(state, bulkSync);
+  }
+
+  /** Returns the checksum of the networks shared with a peer, for our ack to its probe. */
+  sumFor(peer: string): Uint8Array {
+    const state = this.#state;
+    if (!compares(state, peer)) return NO_BYTES;
+    this.#sampleClock();
+    const sum = sumOfSpaces(state.store, comparedSpaces(state, peer));
+    return sum.hashA === 0 && sum.hashB === 0 ? EMPTY_SUM : encodeSum(sum);
+  }
+
+  /** Handles the checksum in a peer's ack. */
+  heardSum(peer: string, theirs: Uint8Array): void {
+    const ours = this.sumFor(peer);
+    if (ours.length === 0 || theirs.length === 0) return;
+    const isFirstMismatch = this.#hasMatched === true && !this.#backoffs.has(peer);
+    this.#hasMatched = equalBytes(ours, theirs);
+    this.client.route = 'packets';
+    if (comparedNetworks(this.#state, peer).length === 0) this.server.lag.forget(peer);
+    else if (this.#hasMatched) this.server.lag.record(peer, 0);
+    if (this.#hasMatched) return this.#forgive(peer);
+    if (!this.#isIdle || this.#backoffMs(peer) > 0) return;
+    this.#plan(RECHECK_MS, () => {
+      // A write in flight explains one mismatch. A lost write shows again in the next ack.
+      // A backoff of 0 ms only remembers that this peer has differed.
+      if (isFirstMismatch && !equalBytes(ours, this.sumFor(peer))) this.#backOff(peer, 0);
+      else this.#begin(peer, 'mismatch');
+    });
+  }
+
+  /** Compares soon with a peer that probably holds entries that we lack, such as one that has returned. */
+  hurry(peer: string): void {
+    if (!compares(this.#state, peer)) return;
+    if (this.#urgent.size === 0 && this.#repair === null) this.#planUrgent();
+    this.#urgent.add(peer);
+  }
+
+  /** Runs periodically. If no ack has carried a sum since the last round, compares with one peer by stream. */
+  round(): void {
+    const state = this.#state;
+    const hasReceivedSums = this.#hasMatched !== null;
+    this.#hasMatched = null;
+    if (hasReceivedSums || !this.#isIdle) return;
+    const [peer] = sample(state.random, comparingOn(state, state.attachments.joinedNetworks()), 1);
+    if (peer === undefined) return;
+    this.client.route = 'stream';
+    this.#begin(peer, 'thorough');
+  }
+
+  peerGone(peer: string): void {
+    this.#urgent.delete(peer);
+    if (this.#repair?.peer === peer) this.#repair.finish();
+    this.#forgive(peer);
+    this.server.peerGone(peer);
+  }
+
+  /**
+   * Handles a comparison message.
+   *
+   * @throws CodecError if the message is malformed
+   */
+  message(data: Uint8Array, route: Route): void {
+    const message = decodeComparison(data);
+    const { node, isAnswer, spaces } = message;
+    if (!spaces.every(({ ranges }) => isInOrder(ranges))) {
+      throw new CodecError('ERR_CODEC_MALFORMED', 'ranges of a comparison are not in order');
+    }
+    // Each repeat of a space could ask for another copy of its entries.
+    if (new Set(spaces.map(({ name }) => name)).size < spaces.length) {
+      throw new CodecError('ERR_CODEC_MALFORMED', 'a comparison names a key space twice');
+    }
+    if (!this.#state.nodes.isActive(node) || !compares(this.#state, node)) return;
+    this.#sampleClock();
+    // Fetched entries have settled, even if their times are ahead of our samples.
+    if (message.hasEntries === true && this.#state.tableClock.judge(message.settled) === 'ok') {
+      this.#settled = Math.max(this.#settled, Number(message.settled));
+      this.#sample.time = Math.max(this.#sample.time, this.#settled);
+    }
+    if (isAnswer) this.client.answered(message);
+    else if (spaces.length > 0) this.server.answer(message, route, this.#settled);
+    // An invitation. One fruitless comparison does not block it, because the peer may have fetched since.
+    else if (this.#backoffMs(node) <= MIN_BACKOFF_MS) this.hurry(node);
+  }
+
+  /** Records that an entry from a repair was stored. */
+  fetched(): void {
+    this.#hasFetched = true;
+    this.#state.counters.add('tables.comparisons.fetched');
+  }
+
+  /** Records that a limit refused an entry. */
+  refused(): void {
+    if (this.#refusal === 'none') this.#refusal = 'new';
+  }
+
+  /** Records that a stored entry beat a fetched one. */
+  standsAbove(held: StoredEntry): void {
+    if (!held.isCounted || held.group.state === 'hidden') this.#winners.push(held);
+  }
+
+  /** Handles a chunk of a peer's entries that has been applied. */
+  applied(peer: string, isLast: boolean): void {
+    const { counters, limits } = this.#state;
+    this.server.send(peer, this.#winners.splice(0));
+    // On a slow path, entries arrive after their repair has timed out.
+    if (this.#hasFetched) this.#backoffs.delete(peer);
+    if (this.#refusal === 'new') {
+      this.#refusal = 'reported';
+      counters.add('tables.comparisons.limited');
+      if (this.#divergedFrom === null) limits.diverged(peer);
+      this.#divergedFrom ??= peer;
+    }
+    if (this.#repair?.peer === peer) this.#repair.received(isLast);
+  }
+
+  get #isIdle(): boolean {
+    return this.#repair === null && this.#timer === null;
+  }
+
+  /** Replaces the planned repair. */
+  #plan(delayMs: number, begin: () => void): void {
+    this.#timer?.cancel();
+    this.#timer = this.#state.life.after(delayMs, () => {
+      this.#timer = null;
+      begin();
+    });
+  }
+
+  #planUrgent(): void {
+    this.#plan(GATHER_MS, () => {
+      const [peer, ...later] = sample(this.#state.random, [...this.#urgent], MAX_URGENT);
+      this.#urgent = new Set(later);
+      if (peer !== undefined) this.#begin(peer, 'urgent');
+    });
+  }
+
+  #begin(peer: string, cause: Cause): void {
+    this.#hasFetched = false;
+    this.#refusal = 'none';
+    // Without packets no gossip is in flight. A time of 0 would only ask for a check of the sums.
+    const hasGossip = this.client.route === 'packets';
+    const repair = new Repair(this.#state, this.client, {
+      peer,
+      settled: hasGossip ? Math.max(1, this.#settled) : Number.MAX_SAFE_INTEGER,
+      isThorough: cause === 'thorough',
+      done: () => this.#ended(repair, cause),
+    });
+    this.#repair = repair;
+    repair.start();
+  }
+
+  #ended({ peer, isAnswered, hasDiffered, isPartial, isPeerBehind }: Repair, cause: Cause): void {
+    this.#repair = null;
+    if (this.#hasFetched) {
+      // Without packets every new write is fetched, so invitations would never end.
+      if (this.client.route === 'packets') this.#inviteOthers(peer);
+      if (isPartial) this.#urgent.add(peer);
+    } else {
+      if (!isAnswered) this.#backOff(peer, SILENT_BACKOFF_MS);
+      else if (hasDiffered || cause === 'mismatch') this.#backOff(peer, MAX_BACKOFF_MS);
+      if (isPeerBehind) this.client.invite(peer);
+      if (isPartial && cause !== 'thorough')
+        this.#plan(CATCH_UP_MS, () => this.#begin(peer, 'thorough'));
+    }
+    if (this.#urgent.size > 0) this.#planUrgent();
+  }
+
+  /** Random members spread a repair quickly. The next member by name covers those that chance leaves out. */
+  #inviteOthers(peer: string): void {
+    const { localName, random } = this.#state;
+    const networks = sample(random, comparedNetworks(this.#state, peer), INVITED_NETWORKS);
+    const peers = comparingOn(this.#state, networks).sort();
+    const next = peers.find((name) => name > localName) ?? peers[0];
+    if (next === undefined) return;
+    for (const name of new Set([peer, next, ...sample(random, peers, RANDOM_INVITATIONS)]))
+      this.client.invite(name);
+  }
+
+  /** The full length of a peer's running backoff, or 0. */
+  #backoffMs(peer: string): number {
+    const { lengthMs = 0, endsAt = 0 } = this.#backoffs.get(peer) ?? {};
+    return endsAt > this.#state.clock.now() ? lengthMs : 0;
+  }
+
+  #backOff(peer: string, maxMs: number): void {
+    if (!this.#state.nodes.isActive(peer)) return;
+    const doubledMs = 2 * (this.#backoffs.get(peer)?.lengthMs ?? 0);
+    const lengthMs = Math.min(Math.max(MIN_BACKOFF_MS, doubledMs), maxMs);
+    this.#backoffs.set(peer, { lengthMs, endsAt: this.#state.clock.now() + lengthMs });
+  }
+
+  #forgive(peer: string): void {
+    this.#backoffs.delete(peer);
+    if (this.#divergedFrom === peer) this.#divergedFrom = null;
+  }
+
+  #sampleClock(): void {
+    const { clock, tableClock } = this.#state;
+    if (clock.now() - this.#sample.at < SETTLING_MS) return;
+    this.#settled = this.#sample.time;
+    this.#sample = { time: tableClock.time, at: clock.now() };
+  }
+}

@@ -1,0 +1,129 @@
+import type { Timer } from '../../../../runtime/index.ts';
+import type { Uses } from '../../../replica/context.ts';
+import { spacesOf } from '../../../store/spaces.ts';
+import type { Sum } from '../../../store/sums.ts';
+import { isSameSum } from '../../../store/sums.ts';
+import { compares, comparingOn, othersOn } from '../peers.ts';
+import type { ComparisonClient, Request } from './client.ts';
+import { summarizeSpace, sumOfSpaces } from './ranges.ts';
+
+/*
+ * Detects that all members of a network hold the same entries. When the local checksum and the member
+ * list have not changed for one tick, each member is asked to confirm the checksum. Any change discards
+ * the confirmations. The monitor has no timer and sends nothing while the event has no listener.
+ */
+
+type Context = Uses<'attachments' | 'clock' | 'life' | 'localName' | 'nodes' | 'store'>;
+
+/** The payload of the `converged` event. */
+export interface Converged {
+  readonly network: string;
+  /** The other members that have confirmed that they hold the same entries as this node. */
+  readonly confirmed: readonly string[];
+  /** Members that cannot confirm, because they run Go or 0.1. */
+  readonly unverified: readonly string[];
+}
+
+const TICK_MS = 250;
+
+/** Maximum requests per tick, over all networks. */
+const REQUESTS_PER_TICK = 32;
+
+/** Upper bound of the exponential backoff for members that do not confirm. */
+const MAX_BACKOFF_MS = 4_000;
+
+/** Collects the confirmations for one state of one network. */
+interface Poll {
+  readonly sum: Sum;
+  /** `Attachments` returns the same array until the members change. */
+  readonly members: readonly string[];
+  readonly request: Request;
+  /** Members that have yet to confirm, each with the number of attempts and the time of the next one. */
+  readonly waiting: Map<string, { attempts: number; dueAt: number }>;
+  isReported?: true;
+}
+
+/** Reports each network once per state that all its members share. */
+export class ConvergenceMonitor {
+  readonly #state: Context;
+  readonly #client: ComparisonClient;
+  /** By network, least recently served first. */
+  readonly #polls = new Map<string, Poll>();
+  #timer: Timer | null = null;
+
+  constructor(state: Context, client: ComparisonClient) {
+    this.#state = state;
+    this.#client = client;
+  }
+
+  /** Starts monitoring, unless it has started already. */
+  start(report: (event: Converged) => void): void {
+    this.#timer ??= this.#state.life.after(TICK_MS, () => {
+      this.#timer = null;
+      this.start(report);
+      this.#tick(report);
+    });
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+    this.#timer = null;
+    for (const network of this.#polls.keys()) this.#discard(network);
+  }
+
+  #tick(report: (event: Converged) => void): void {
+    const state = this.#state;
+    let budget = REQUESTS_PER_TICK;
+    for (const [network, poll] of [...this.#polls]) {
+      const isCurrent =
+        state.attachments.joined(network)?.isSynced === true &&
+        state.attachments.participants(network) === poll.members &&
+        isSameSum(poll.sum, sumOfSpaces(state.store, spacesOf(network)));
+      if (!isCurrent) this.#discard(network);
+      else if (poll.waiting.size > 0) budget -= this.#ask(network, poll, budget);
+      else if (poll.isReported !== true) {
+        poll.isReported = true;
+        const unverified = othersOn(state, network).filter((name) => !compares(state, name));
+        report(Object.freeze({ network, confirmed: comparingOn(state, [network]), unverified }));
+        if (!this.#polls.has(network)) return; // The listener has stopped the monitor.
+      }
+    }
+    for (const name of state.attachments.joinedNetworks())
+      if (!this.#polls.has(name)) this.#open(name);
+  }
+
+  #open(network: string): void {
+    const { attachments, store } = this.#state;
+    const peers = comparingOn(this.#state, [network]);
+    const waiting = new Map(peers.map((name) => [name, { attempts: 0, dueAt: 0 }]));
+    const request = this.#client.open(({ node, spaces }) => {
+      if (spaces.length === 0) waiting.delete(node);
+    });
+    const sum = sumOfSpaces(store, spacesOf(network));
+    this.#polls.set(network, { sum, members: attachments.participants(network), request, waiting });
+  }
+
+  /** @returns the number of requests sent, at most `budget` */
+  #ask(network: string, poll: Poll, budget: number): number {
+    const { clock, nodes, store } = this.#state;
+    const due = [...poll.waiting].filter(([, { dueAt }]) => dueAt <= clock.now()).slice(0, budget);
+    if (due.length === 0) return 0;
+    const sums = spacesOf(network).map((space) => summarizeSpace(store, space));
+    for (const [peer, retry] of due) {
+      retry.attempts += 1;
+      retry.dueAt = clock.now() + Math.min(TICK_MS * 2 ** retry.attempts, MAX_BACKOFF_MS);
+      poll.request.send(
+        peer,
+        sums.filter(({ name }) => nodes.holds(peer, name)),
+      );
+    }
+    this.#polls.delete(network);
+    this.#polls.set(network, poll);
+    return due.length;
+  }
+
+  #discard(network: string): void {
+    this.#polls.get(network)?.request.cancel();
+    this.#polls.delete(network);
+  }
+}

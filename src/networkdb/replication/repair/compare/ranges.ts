@@ -1,0 +1,224 @@
+import type { ComparedRange, ComparedSpace } from '../../../../codec/index.ts';
+import { MAX_COMPARED_IDS } from '../../../../codec/index.ts';
+import type { Place, Span } from '../../../store/entry-pages.ts';
+import {
+  comparePlaces,
+  countLeading,
+  FIRST_PLACE,
+  LAST_PLACE,
+} from '../../../store/entry-pages.ts';
+import type { OwnerGroup, StoredEntry } from '../../../store/entry.ts';
+import type { EntryStore } from '../../../store/store.ts';
+import type { Sum } from '../../../store/sums.ts';
+import { addSum, noSum } from '../../../store/sums.ts';
+import { compareText } from '../../../store/text-order.ts';
+
+/*
+ * Orders a space's present entries by owner, then time, then hash. A range in that order is described
+ * by its sum or, if it is small, by a list of its entries.
+ */
+
+/** An entry's position in its space. */
+export interface SpacePlace extends Place {
+  readonly owner: string;
+}
+
+/** The range from `after` (exclusive) to `upTo` (inclusive). */
+export interface Range {
+  readonly after: SpacePlace;
+  readonly upTo: SpacePlace;
+}
+
+/** The empty owner name sorts last and marks the end. */
+const SPACE_END: SpacePlace = Object.freeze({ owner: '', ...LAST_PLACE });
+
+/** Sorts before every entry. No owner's name is a zero byte. */
+const SPACE_START: SpacePlace = Object.freeze({ owner: '\0', ...FIRST_PLACE });
+
+/** The range of all entries. */
+export const WHOLE_SPACE: Range = Object.freeze({ after: SPACE_START, upTo: SPACE_END });
+
+/** Maximum number of parts that a range is split into. */
+export const PARTS = 16;
+
+/** The sums of smaller parts would take more bytes than a list of their entries. */
+const MIN_PART_ENTRIES = MAX_COMPARED_IDS / 2;
+
+/** Slice budget charged per range examined. */
+export const RANGE_BYTES = 2_048;
+
+function compareSpacePlaces(a: SpacePlace, b: SpacePlace): number {
+  return compareOwners(a.owner, b.owner) || comparePlaces(a, b);
+}
+
+/** Returns the number of entries in a range, and the sum of the counted ones. */
+export function measure(
+  store: EntryStore,
+  space: string,
+  range: Range,
+): { size: number; sum: Sum } {
+  const sum = noSum();
+  let size = 0;
+  for (const { group, span } of partsOf(store, space, range)) {
+    const part = isAll(span) ? group.entries : group.entries.within(span);
+    addSum(sum, part.sum);
+    size += part.size;
+  }
+  return { size, sum };
+}
+
+/** The sum of all entries in some spaces. */
+export function sumOfSpaces(store: EntryStore, spaces: readonly string[]): Sum {
+  const sum = noSum();
+  for (const space of spaces) addSum(sum, store.sumOf(space));
+  return sum;
+}
+
+/** The total of the Lamport times in a space, as a uint32. */
+export function timeTotalOf(store: EntryStore, space: string): number {
+  let total = 0;
+  for (const { entries } of store.presentGroups(space)) total = (total + entries.timeTotal) >>> 0;
+  return total;
+}
+
+/** Describes a whole space by one sum. */
+export function summarizeSpace(store: EntryStore, name: string): ComparedSpace {
+  return { name, ranges: [sumRange(SPACE_END, store.sumOf(name))] };
+}
+
+/** Describes the writes of some owners up to a Lamport time by one sum each, and skips the rest. */
+export function summarizeOwners(
+  store: EntryStore,
+  name: string,
+  owners: readonly string[],
+  time?: number,
+): ComparedSpace {
+  const ranges = [...owners].sort(compareOwners).flatMap((owner) => {
+    const range = rangeOfOwner(owner, time);
+    return [rangeTo(range.after, 'same'), sumRange(range.upTo, measure(store, name, range).sum)];
+  });
+  return { name, ranges };
+}
+
+/** The range of an owner's writes up to a Lamport time. */
+export function rangeOfOwner(owner: string, time: number = LAST_PLACE.time): Range {
+  return { after: { owner, time: 0, hash: 0 }, upTo: { owner, time, hash: LAST_PLACE.hash } };
+}
+
+/** The entries in a range. */
+export function* entriesIn(
+  store: EntryStore,
+  space: string,
+  range: Range,
+): Generator<StoredEntry, void> {
+  for (const { group, span } of partsOf(store, space, range)) yield* group.entries.entriesOf(span);
+}
+
+/** Whether a peer's range carries this sum. */
+export function hasSum({ hashes }: ComparedRange, { hashA, hashB }: Sum): boolean {
+  return hashes[0] === hashA && hashes[1] === hashB;
+}
+
+/** Describes a range by the sums of its parts: at most {@link PARTS}, and one for the rest. */
+export function split(store: EntryStore, space: string, range: Range): ComparedRange[] {
+  const partSize = Math.max(MIN_PART_ENTRIES, Math.ceil(measure(store, space, range).size / PARTS));
+  const parts: ComparedRange[] = [];
+  let [count, sum] = [0, noSum()];
+  const closePart = (end: SpacePlace): void => {
+    parts.push(sumRange(end, sum));
+    [count, sum] = [0, noSum()];
+  };
+  for (const { group, span } of partsOf(store, space, range)) {
+    const { entries } = group;
+    const whole = { upTo: LAST_PLACE, size: entries.size, sum: entries.sum };
+    const isSmall = isAll(span) && entries.size <= partSize;
+    for (const end of isSmall ? [whole] : entries.ends(span, partSize)) {
+      count += end.size;
+      addSum(sum, end.sum);
+      if (count >= partSize)
+        closePart({ owner: group.owner, time: end.upTo.time, hash: end.upTo.hash });
+    }
+  }
+  // Extend to the end of the range, where the peer may have entries that we lack.
+  const last = parts.at(-1) as SpacePlace | undefined;
+  if (last === undefined || compareSpacePlaces(last, range.upTo) < 0) closePart(range.upTo);
+  return parts;
+}
+
+/** Appends a skipped range, and merges it with a skipped one before it. */
+export function skipTo(ranges: ComparedRange[], end: SpacePlace): void {
+  if (ranges.at(-1)?.kind === 'same') ranges.pop();
+  ranges.push(rangeTo(end, 'same'));
+}
+
+/** Ranges with both ends: each begins where the one before it ends. */
+export function* boundsOf(
+  ranges: readonly ComparedRange[],
+): Generator<{ range: ComparedRange; within: Range }, void> {
+  let after = SPACE_START;
+  for (const range of ranges) {
+    const upTo = { owner: range.owner, time: Number(range.time), hash: range.hash };
+    yield { range, within: { after, upTo } };
+    after = upTo;
+  }
+}
+
+/** Whether each range ends after the one before it, and at a time that an entry can have. */
+export function isInOrder(ranges: readonly ComparedRange[]): boolean {
+  for (const { within } of boundsOf(ranges)) {
+    if (compareSpacePlaces(within.after, within.upTo) >= 0) return false;
+    if (within.upTo.time > LAST_PLACE.time) return false;
+  }
+  return true;
+}
+
+/** A range without hashes. */
+export function rangeTo(
+  { owner, time, hash }: SpacePlace,
+  kind: ComparedRange['kind'],
+): ComparedRange {
+  return { owner, time, hash, kind, hashes: [], late: [] };
+}
+
+function sumRange(end: SpacePlace, { hashA, hashB }: Sum): ComparedRange {
+  return { ...rangeTo(end, 'sum'), hashes: [hashA, hashB] };
+}
+
+/** Describes a range by the hashes of its entries. */
+export function listOf(store: EntryStore, space: string, range: Range): ComparedRange {
+  const lists = { hashes: [] as number[], late: [] as number[] };
+  for (const entry of entriesIn(store, space, range)) {
+    lists[entry.isCounted ? 'hashes' : 'late'].push(entry.hashA, entry.hashB);
+  }
+  return { ...rangeTo(range.upTo, 'ids'), ...lists };
+}
+
+function isAll({ after, upTo }: Span): boolean {
+  return after === FIRST_PLACE && upTo === LAST_PLACE;
+}
+
+/** Caches each immutable set of groups, sorted by owner. */
+const ordered = new WeakMap<ReadonlySet<OwnerGroup>, readonly OwnerGroup[]>();
+
+/** Splits a range into one span per owner. */
+function* partsOf(
+  store: EntryStore,
+  space: string,
+  { after, upTo }: Range,
+): Generator<{ readonly group: OwnerGroup; readonly span: Span }, void> {
+  const present = store.presentGroups(space);
+  const groups =
+    ordered.get(present) ?? [...present].sort((a, b) => compareOwners(a.owner, b.owner));
+  ordered.set(present, groups);
+  const start = countLeading(groups, ({ owner }) => compareOwners(owner, after.owner) < 0);
+  const end = countLeading(groups, ({ owner }) => compareOwners(owner, upTo.owner) <= 0);
+  for (const group of groups.slice(start, end)) {
+    const from = group.owner === after.owner ? after : FIRST_PLACE;
+    yield { group, span: { after: from, upTo: group.owner === upTo.owner ? upTo : LAST_PLACE } };
+  }
+}
+
+function compareOwners(a: string, b: string): number {
+  if (a === b) return 0;
+  return a === '' ? 1 : b === '' ? -1 : compareText(a, b);
+}

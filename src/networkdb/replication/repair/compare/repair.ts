@@ -1,0 +1,206 @@
+import type { ComparedRange, ComparedSpace, Comparison } from '../../../../codec/index.ts';
+import { MAX_COMPARED_IDS, MAX_COMPARED_RANGES } from '../../../../codec/index.ts';
+import type { Timer } from '../../../../runtime/index.ts';
+import { sample } from '../../../../runtime/index.ts';
+import type { Uses } from '../../../replica/context.ts';
+import { comparedSpaces } from '../peers.ts';
+import type { ComparisonClient, Request } from './client.ts';
+import {
+  boundsOf,
+  listOf,
+  measure,
+  PARTS,
+  RANGE_BYTES,
+  rangeTo,
+  skipTo,
+  split,
+  summarizeSpace,
+  timeTotalOf,
+  WHOLE_SPACE,
+} from './ranges.ts';
+
+/*
+ * One comparison with one peer, which fetches the entries that we lack:
+ *
+ *   us                                          peer
+ *   the sum of each space                 ---->
+ *                                         <---- spaces that differ, with their sizes
+ *   sums of sixteen parts of each         ---->
+ *                                         <---- parts that differ, and so on
+ *   a list of each part with few entries  ---->
+ *                                         <---- entries that are not listed
+ *
+ * A missed overwrite differs in two places: among its owner's latest writes, and wherever the old version
+ * is. Fetching the new version mends both. So in a large space, a repair skips the ranges in which the peer
+ * holds fewer entries, and the whole space if the peer is behind. A thorough repair skips nothing.
+ *
+ * A range of which more than a third is missing is requested whole, but only if the message has no room for
+ * its parts. Narrowing is cheaper: with half of 10,000 entries overwritten it moves 0.5 tables, not 1.
+ */
+
+type Context = Uses<
+  'attachments' | 'counters' | 'life' | 'localName' | 'nodes' | 'random' | 'slices' | 'store'
+>;
+
+/** A request that went by packet is repeated at this interval. */
+const RESEND_MS = 200;
+
+/** A repair is abandoned after this long without an answer or entries. */
+const TIMEOUT_MS = 2_000;
+
+/** Maximum number of requests. Five 16-way splits are enough for a million entries. */
+const MAX_ROUNDS = 12;
+
+/** Nothing is skipped in a space up to this size. Listing all of it takes about 5 KB. */
+const SMALL_SPACE = PARTS * MAX_COMPARED_IDS;
+
+/** What to compare, and how. */
+export interface RepairOptions {
+  readonly peer: string;
+  /** Writes after this Lamport time may still be in flight, and are not fetched. */
+  readonly settled: number;
+  readonly isThorough: boolean;
+  /** Called once, when the repair has ended. */
+  readonly done: () => void;
+}
+
+/** Finds and fetches the entries that a peer holds and we lack. */
+export class Repair {
+  readonly peer: string;
+  /** Whether the peer has answered at all. */
+  isAnswered = false;
+  /** Whether any sum differed. */
+  hasDiffered = false;
+  /** Whether some differences were left unexamined. */
+  isPartial = false;
+  /** Whether a space was skipped because the peer should fetch first. */
+  isPeerBehind = false;
+  readonly #state: Context;
+  readonly #client: ComparisonClient;
+  readonly #options: RepairOptions;
+  #rounds = 0;
+  /** The current round ends when its answer and the entries that it announces have both arrived. */
+  #round: { readonly request: Request; answer?: Comparison; hasEntries?: boolean } | null = null;
+  #resend: (() => void) | null = null;
+  #timer: Timer | null = null;
+  #hasAskedWhole = false;
+  #isOver = false;
+
+  constructor(state: Context, client: ComparisonClient, options: RepairOptions) {
+    this.#state = state;
+    this.#client = client;
+    this.#options = options;
+    this.peer = options.peer;
+  }
+
+  start(): void {
+    const { counters, random, store } = this.#state;
+    const spaces = comparedSpaces(this.#state, this.peer);
+    if (spaces.length > 0) counters.add('tables.comparisons.begun');
+    this.#ask(
+      sample(random, spaces, MAX_COMPARED_RANGES).map((name) => summarizeSpace(store, name)),
+    );
+  }
+
+  /** Notes that a chunk of the peer's entries has been applied. */
+  received(isLast: boolean): void {
+    if (this.#round === null) return;
+    this.#round.hasEntries ||= isLast;
+    this.#wait(TIMEOUT_MS);
+    this.#proceed();
+  }
+
+  /** Ends the repair. */
+  finish(): void {
+    this.#isOver = true;
+    this.#endRound();
+    if (this.#hasAskedWhole) this.#state.counters.add('tables.comparisons.whole');
+    this.#options.done();
+  }
+
+  #ask(spaces: readonly ComparedSpace[]): void {
+    if (this.#isOver) return;
+    if (spaces.length === 0 || this.#rounds === MAX_ROUNDS) return this.finish();
+    this.#rounds += 1;
+    const request = this.#client.open((answer) => {
+      this.isAnswered = true;
+      if (this.#round !== null) this.#round.answer ??= answer;
+      this.#proceed();
+    });
+    this.#round = { request };
+    const send = (): boolean => request.send(this.peer, spaces, this.#options.settled);
+    const isPacket = send();
+    this.#resend = isPacket ? send : null;
+    this.#wait(TIMEOUT_MS);
+  }
+
+  #wait(leftMs: number): void {
+    this.#timer?.cancel();
+    this.#timer = this.#state.life.after(RESEND_MS, () => {
+      // If only the entries came, the answer is lost. The peer does not serve that request again.
+      const isAnswerLost = this.#round?.hasEntries === true;
+      this.isPartial ||= isAnswerLost;
+      if (isAnswerLost || leftMs <= RESEND_MS) return this.finish();
+      if (this.#round?.answer === undefined) this.#resend?.();
+      this.#wait(leftMs - RESEND_MS);
+    });
+  }
+
+  #proceed(): void {
+    const { answer, hasEntries = false } = this.#round ?? {};
+    if (answer === undefined || (answer.hasEntries === true && !hasEntries)) return;
+    this.#endRound();
+    const next: ComparedSpace[] = [];
+    this.#state.slices.start(this.#narrow(answer.spaces, next), () => this.#ask(next));
+  }
+
+  #endRound(): void {
+    this.#timer?.cancel();
+    this.#round?.request.cancel();
+    this.#round = null;
+  }
+
+  /** Describes each differing range by a list of its entries, or by the sums of its parts. */
+  *#narrow(spaces: readonly ComparedSpace[], next: ComparedSpace[]): Generator<number, void> {
+    const { store } = this.#state;
+    let room = spaces.reduce((left, { ranges }) => left - ranges.length, MAX_COMPARED_RANGES);
+    for (const space of spaces) {
+      yield RANGE_BYTES;
+      const { name } = space;
+      const total = measure(store, name, WHOLE_SPACE).size;
+      const maySkip = !this.#options.isThorough && total > SMALL_SPACE;
+      this.hasDiffered = true;
+      if (maySkip && this.#rounds === 1 && this.#isBehind(space, total)) {
+        this.isPeerBehind = this.isPartial = true;
+        continue;
+      }
+      const ranges: ComparedRange[] = [];
+      for (const { range, within } of boundsOf(space.ranges)) {
+        yield RANGE_BYTES;
+        const { kind, count = 0 } = range;
+        const size = kind === 'differs' ? measure(store, name, within).size : 0;
+        const isWanted = kind === 'differs' && !(maySkip && count < size);
+        if (isWanted && size <= MAX_COMPARED_IDS) ranges.push(listOf(store, name, within));
+        else if (isWanted && room >= PARTS) {
+          const parts = split(store, name, within);
+          ranges.push(...parts);
+          room -= parts.length - 1;
+        } else if (isWanted && count - size > count / 3) {
+          ranges.push(rangeTo(within.upTo, 'ids'));
+          this.#hasAskedWhole = true;
+        } else {
+          skipTo(ranges, within.upTo);
+          this.isPartial ||= kind === 'differs';
+        }
+      }
+      if (ranges.some(({ kind }) => kind !== 'same')) next.push({ name, ranges });
+    }
+  }
+
+  /** Whether the peer's copy of a whole space has fewer entries than ours, or as many but older ones. */
+  #isBehind({ name, ranges, timeTotal = 0 }: ComparedSpace, size: number): boolean {
+    const count = ranges[0]?.count ?? 0;
+    if (count !== size) return count < size;
+    return ((timeTotal - timeTotalOf(this.#state.store, name)) | 0) < 0;
+  }
+}

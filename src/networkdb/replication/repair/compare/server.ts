@@ -1,0 +1,150 @@
+import type { ComparedRange, ComparedSpace, Comparison } from '../../../../codec/index.ts';
+import type { Uses } from '../../../replica/context.ts';
+import type { StoredEntry } from '../../../store/entry.ts';
+import { networkOf } from '../../../store/spaces.ts';
+import type { BulkSync } from '../bulk-sync.ts';
+import { comparedNetworks, sharedNetworks } from '../peers.ts';
+import type { Route } from './client.ts';
+import { sendComparison } from './client.ts';
+import { LagTracker } from './lag.ts';
+import {
+  boundsOf,
+  entriesIn,
+  hasSum,
+  measure,
+  RANGE_BYTES,
+  rangeTo,
+  skipTo,
+  timeTotalOf,
+} from './ranges.ts';
+
+type Context = Uses<
+  | 'attachments'
+  | 'clock'
+  | 'counters'
+  | 'life'
+  | 'localName'
+  | 'membership'
+  | 'nodes'
+  | 'slices'
+  | 'store'
+>;
+
+/** Maximum number of requests handled concurrently. Other peers retry later. */
+const MAX_CONCURRENT_REQUESTS = 8;
+
+/** Slice budget charged per entry examined. */
+const ENTRY_BYTES = 64;
+
+/** Answers comparison requests: names the ranges whose sums differ, and sends the entries that lists lack. */
+export class ComparisonServer {
+  readonly lag: LagTracker;
+  readonly #state: Context;
+  readonly #bulkSync: BulkSync;
+  /** Members that we are sending entries to. */
+  readonly #receivers = new Set<string>();
+  /** By member: the request that last got entries. A resent copy must not get them again. */
+  readonly #lastServed = new Map<string, number>();
+  /** The requests being compared, by number and member. Their resent copies are ignored. */
+  readonly #running = new Set<string>();
+
+  constructor(state: Context, bulkSync: BulkSync) {
+    this.#state = state;
+    this.#bulkSync = bulkSync;
+    this.lag = new LagTracker(state.clock);
+  }
+
+  peerGone(peer: string): void {
+    this.#lastServed.delete(peer);
+    this.lag.forget(peer);
+  }
+
+  /** @param settled - the Lamport time up to which we think that writes have spread */
+  answer(request: Comparison, route: Route, settled: number): void {
+    const state = this.#state;
+    const { node, number } = request;
+    const newest = Math.max(Number(request.settled), settled);
+    const reply = (spaces: readonly ComparedSpace[], hasEntries = false): void => {
+      const answer = { isAnswer: true, number, spaces, ...(hasEntries && { hasEntries, settled }) };
+      sendComparison(state, node, route, answer);
+    };
+    // A mere check of sums has no settled time.
+    const isRepair = Number(request.settled) > 0;
+    const shared = new Set((isRepair ? comparedNetworks : sharedNetworks)(state, node));
+    const spaces = request.spaces.filter(({ name }) => shared.has(networkOf(name)));
+    if (spaces.length === 0) {
+      // An empty answer would claim a match. A repair gets none, and asks again.
+      if (!isRepair) reply(request.spaces.map(({ name }) => ({ name, ranges: [] })));
+      return;
+    }
+    const id = `${number} ${node}`;
+    if (this.#running.has(id) || (isRepair && this.#lastServed.get(node) === number)) return;
+    if (this.#running.size >= MAX_CONCURRENT_REQUESTS)
+      return state.counters.add('tables.comparisons.refused');
+    this.#running.add(id);
+    const differing: ComparedSpace[] = [];
+    const missing: StoredEntry[] = [];
+    state.slices.start(this.#compare(spaces, newest, differing, missing), () => {
+      this.#running.delete(id);
+      if (!state.nodes.isActive(node)) return;
+      if (missing.length > 0) this.#lastServed.set(node, number);
+      this.send(node, missing, (isSent) => reply(differing, isSent));
+      if (!isRepair) return;
+      const isFirst = spaces.every(
+        ({ ranges }) => ranges.length === 1 && ranges[0]?.kind === 'sum',
+      );
+      this.lag.addRound(node, { missing: missing.length, isFirst, isLast: differing.length === 0 });
+    });
+  }
+
+  /** Sends entries to a member, unless others are still on their way to it. */
+  send(peer: string, entries: readonly StoredEntry[], done?: (isSent: boolean) => void): void {
+    if (entries.length === 0 || this.#receivers.has(peer)) return done?.(false);
+    this.#receivers.add(peer);
+    this.#state.counters.add('tables.comparisons.sent', entries.length);
+    this.#bulkSync.tell({ peer, networks: [], entries }, (error) => {
+      this.#receivers.delete(peer);
+      if (!this.#state.life.isClosed) done?.(error === null);
+    });
+  }
+
+  *#compare(
+    spaces: readonly ComparedSpace[],
+    newest: number,
+    differing: ComparedSpace[],
+    missing: StoredEntry[],
+  ): Generator<number, void> {
+    const { store } = this.#state;
+    for (const { name, ranges: theirs } of spaces) {
+      const ranges: ComparedRange[] = [];
+      for (const { range, within } of boundsOf(theirs)) {
+        yield RANGE_BYTES;
+        const ours = range.kind === 'sum' ? measure(store, name, within) : null;
+        if (ours === null || hasSum(range, ours.sum)) skipTo(ranges, within.upTo);
+        else ranges.push({ ...rangeTo(within.upTo, 'differs'), count: ours.size });
+        if (range.kind !== 'ids') continue;
+        const [listed, late] = [idsOf(range.hashes), idsOf(range.late)];
+        for (const entry of entriesIn(store, name, within)) {
+          const id = idOf(entry.hashA, entry.hashB);
+          if (late.has(id)) entry.group.entries.uncount(entry);
+          else if (entry.isCounted && entry.time <= newest && !listed.has(id)) missing.push(entry);
+          yield ENTRY_BYTES;
+        }
+      }
+      if (ranges.every(({ kind }) => kind === 'same')) continue;
+      const timeTotal = theirs.length === 1 ? timeTotalOf(store, name) : 0;
+      differing.push({ name, ranges, timeTotal });
+    }
+  }
+}
+
+function idsOf(hashes: readonly number[]): ReadonlySet<number> {
+  const ids = new Set<number>();
+  for (let i = 0; i < hashes.length; i += 2) ids.add(idOf(hashes[i] ?? 0, hashes[i + 1] ?? 0));
+  return ids;
+}
+
+/** 53 bits of the hash of an entry. */
+function idOf(hashA: number, hashB: number): number {
+  return (hashA >>> 0) * 2 ** 21 + (hashB >>> 11);
+}

@@ -1,0 +1,107 @@
+import type { Uses } from '../../replica/context.ts';
+import type { BulkSync } from './bulk-sync.ts';
+import type { SyncContent } from './sync-content.ts';
+
+/*
+ * Helps the Go nodes on our networks converge in bounded time:
+ *
+ *   visits      Go spreads entries too large for a packet only by bulk sync with a random peer. So each
+ *               of our sync rounds also visits one Go node, round-robin.
+ *   reminders   Up to Docker 29.6, Go drops a failed member's entries and attachments, and rejects
+ *               entries without an attachment. When the member returns, we resend both.
+ *
+ * On each network, every Go node is assigned by rank to one non-Go member. While members disagree on
+ * the participants, a Go node may be served twice, or not at all and rely on its own sync rounds.
+ */
+
+type Context = Uses<'attachments' | 'counters' | 'life' | 'localName' | 'nodes'>;
+
+/** Time for news of a return to spread. A peer rejects a reminder about a node that it considers failed. */
+const SETTLE_MS = 1_500;
+
+/** Maximum number of queued reminders. */
+const MAX_REMINDERS = 256;
+
+/** Serves the Go nodes assigned to this node. */
+export class GoPeers {
+  readonly #state: Context;
+  readonly #bulkSync: BulkSync;
+  readonly #waiting: Omit<SyncContent, 'scope'>[] = [];
+  /** Visits in progress. On a slow path one may span rounds, and a second would send everything twice. */
+  readonly #visited = new Set<string>();
+  #isSending = false;
+  #turn = 0;
+
+  constructor(state: Context, bulkSync: BulkSync) {
+    this.#state = state;
+    this.#bulkSync = bulkSync;
+  }
+
+  /**
+   * Syncs tables with the next Go node.
+   *
+   * @param met - peers that were just synced
+   */
+  visit(met: ReadonlySet<string>): void {
+    const share = [...this.#share(new Set())];
+    for (let tries = 0; tries < share.length; tries += 1) {
+      const [peer, networks] = share[this.#turn % share.length] as [string, string[]];
+      this.#turn += 1;
+      if (met.has(peer) || this.#visited.has(peer)) continue;
+      this.#visited.add(peer);
+      this.#bulkSync.request(peer, networks, 'all', () => this.#visited.delete(peer));
+      return;
+    }
+  }
+
+  /** Schedules reminders after failed members return, for the Go nodes on either side of the outage. */
+  returned(names: readonly string[]): void {
+    this.#state.life.after(SETTLE_MS, () => this.#remind(new Set(names)));
+  }
+
+  #remind(returned: ReadonlySet<string>): void {
+    const { attachments, counters, nodes } = this.#state;
+    for (const [peer, networks] of this.#share(returned)) {
+      if (nodes.takesAttachments(peer)) continue; // Only older Go versions drop state.
+      const known = new Set(networks.flatMap((network) => attachments.participants(network)));
+      known.delete(peer);
+      const owners = [...known].filter((name) => returned.has(peer) || returned.has(name));
+      if (owners.length === 0) continue;
+      if (this.#waiting.length < MAX_REMINDERS) this.#waiting.push({ peer, networks, owners });
+      else counters.add('tables.sync.tellFailed');
+    }
+    if (!this.#isSending) this.#sendNext();
+  }
+
+  #sendNext(): void {
+    const next = this.#waiting.shift();
+    this.#isSending = next !== undefined;
+    if (next !== undefined && !this.#state.life.isClosed)
+      this.#bulkSync.tell(next, () => this.#sendNext());
+  }
+
+  /**
+   * Returns the Go nodes assigned to this node, with their networks.
+   *
+   * @param except - non-Go members to exclude from the assignment
+   */
+  #share(except: ReadonlySet<string>): Map<string, string[]> {
+    const { attachments, localName, nodes } = this.#state;
+    const share = new Map<string, string[]>();
+    for (const network of attachments.joinedNetworks()) {
+      const members = attachments.participants(network);
+      const foreign = members.filter((name) => name !== localName && nodes.isForeign(name));
+      if (foreign.length === 0) continue;
+      const there = new Set(foreign);
+      const ours = members.filter((name) => !there.has(name) && !except.has(name));
+      const rank = ours.indexOf(localName);
+      for (const [at, peer] of foreign.entries()) {
+        if (at % ours.length !== rank) continue;
+        const networks = share.get(peer) ?? [];
+        networks.push(network);
+        share.set(peer, networks);
+      }
+    }
+    return share;
+  }
+}

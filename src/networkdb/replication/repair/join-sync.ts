@@ -1,0 +1,227 @@
+import type { Timer } from '../../../runtime/index.ts';
+import { shuffle } from '../../../runtime/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import { isLasting } from '../../store/spaces.ts';
+import type { BulkSync } from './bulk-sync.ts';
+import type { TableComparison } from './compare/comparison.ts';
+import { summarizeOwners, summarizeSpace } from './compare/ranges.ts';
+import { compares, othersOn } from './peers.ts';
+
+/*
+ * The initial sync of a network. One member sends all its entries. Each of the others then confirms, by
+ * packet, that this copy holds its own writes. A member that does not confirm is asked by stream for its own
+ * entries, and sends the ranges that differ. A repair cannot replace that request, because it leaves out
+ * the latest writes. Members of 0.1 cannot confirm, and are asked at once. So a joiner receives
+ * one copy of the tables, or two from 0.1, whereas Go fetches one from every member.
+ *
+ * Guarantee: afterwards we have everything that each responding member had written when it answered. A
+ * live member always holds its own writes, and it sends us later ones because it knows by then that we joined.
+ * The full copy adds the entries of failed or unreachable members, as far as that peer knows them. If the
+ * request for the full copy fails, we try other members until one answers or all have failed. A peer
+ * that does not support the `own` scope is always asked for everything.
+ *
+ * We may not know yet that a node has just joined the network. So the other cluster nodes are asked too,
+ * and non-members immediately send an empty answer. If there are too many to ask, the sync instead waits
+ * briefly for join announcements and asks those nodes.
+ *
+ * One copy and later repairs are not enough. When 12 members join in turn and each writes at once, 110 of 110
+ * joins then end without an earlier write. With this sync none does.
+ */
+
+type Context = Uses<'attachments' | 'clock' | 'life' | 'localName' | 'nodes' | 'random' | 'store'>;
+
+const SYNCS_AT_ONCE = 8;
+
+/** Maximum number of nodes asked that were not known members when the sync started. */
+export const MAX_OTHERS = 32;
+
+/** Timeout for nodes that may not be members. */
+const OTHERS_MS = 2_000;
+
+/** Milliseconds in which news of a join reaches nearly all nodes of a large cluster. */
+const ANNOUNCEMENT_MS = 300;
+
+/** The other members are asked anyway if the full copy makes no progress for this long. */
+const COPY_STALL_MS = 1_000;
+
+/** We wait for a confirmation twice as long as the full copy took, up to this. */
+const CONFIRM_MAX_MS = 250;
+
+/** The parts of the engine that syncs use. */
+export interface SyncParts {
+  readonly state: Context;
+  readonly bulkSync: BulkSync;
+  readonly comparison: TableComparison;
+  readonly inbound: { whenMerged(run: () => void): void };
+}
+
+/** The initial sync of one network. */
+export class JoinSync {
+  readonly #parts: SyncParts;
+  readonly #network: string;
+  readonly #done: () => void;
+  /** Null before the start and after the end. */
+  #unasked: string[] | null = null;
+  readonly #asked = new Set<string>();
+  /** The peers whose answer is pending, and whether each was asked for a full copy. */
+  readonly #running = new Map<string, boolean>();
+  /** Members that sent their own entries and could be asked for a full copy. */
+  readonly #answered: string[] = [];
+  /** Members whose request failed. */
+  readonly #silent = new Set<string>();
+  #hasCopy = false;
+  /** Active until the full copy has arrived, failed or stalled. Confirmations wait for it. */
+  #copyTimer: Timer | null = null;
+  /** Active while we wait for nodes that may not be members. */
+  #othersTimer: Timer | null = null;
+  #awaitsAnnouncements = false;
+  #othersLeft = MAX_OTHERS;
+  /** Timeout for a confirmation. 0 without a full copy, and after a timeout, since packets may be blocked. */
+  #confirmMs = 0;
+
+  /** @param done - called when every member has answered or failed to, and must call `abandon` */
+  constructor(parts: SyncParts, network: string, done: () => void) {
+    this.#parts = parts;
+    this.#network = network;
+    this.#done = done;
+  }
+
+  /** Starts sending requests. Finishes immediately if there are no nodes to ask. */
+  start(asksOthers: boolean): void {
+    const { state } = this.#parts;
+    const others = (asksOthers ? state.nodes.names('active') : []).filter(
+      (name) => name !== state.localName && !this.#isMember(name) && !state.nodes.isForeign(name),
+    );
+    this.#awaitsAnnouncements = others.length > MAX_OTHERS;
+    const members = shuffle(state.random, othersOn(state, this.#network));
+    this.#unasked = [...members, ...(this.#awaitsAnnouncements ? [] : others)];
+    if (others.length > 0) {
+      this.#othersTimer = state.life.after(
+        this.#awaitsAnnouncements ? ANNOUNCEMENT_MS : OTHERS_MS,
+        () => {
+          this.#othersTimer = null;
+          this.#awaitsAnnouncements = false;
+          this.#run();
+        },
+      );
+    }
+    this.#run();
+  }
+
+  /** Includes a newly discovered member. */
+  add(member: string): void {
+    if (this.#unasked === null || this.#asked.has(member) || this.#othersLeft === 0) return;
+    this.#othersLeft -= 1;
+    this.#unasked.push(member);
+    this.#run();
+  }
+
+  /** The members that were asked in vain, unless another has sent a full copy. */
+  get missed(): readonly string[] {
+    return this.#hasCopy ? [] : [...this.#silent].sort();
+  }
+
+  /** Stops sending requests, without calling `done`. */
+  abandon(): void {
+    this.#unasked = null;
+    this.#othersTimer?.cancel();
+    this.#copyTimer?.cancel();
+  }
+
+  #run(): void {
+    if (this.#unasked === null) return;
+    const awaited = () => [...this.#running.keys()].filter((peer) => this.#isAwaited(peer)).length;
+    const deferred: string[] = [];
+    while (awaited() < SYNCS_AT_ONCE) {
+      const peer = this.#unasked.shift();
+      if (peer === undefined) break;
+      if (this.#asked.has(peer) || !this.#isAwaited(peer)) continue;
+      const canConfirm = compares(this.#parts.state, peer) && this.#isMember(peer);
+      if (canConfirm && this.#copyTimer !== null) deferred.push(peer);
+      else if (canConfirm && this.#confirmMs > 0) this.#confirm(peer);
+      else this.#request(peer);
+    }
+    // If every node has been asked and the full copy is still missing, ask a member that answered.
+    while (awaited() < SYNCS_AT_ONCE && this.#needsCopy && this.#answered.length > 0)
+      this.#request(this.#answered.shift() as string);
+    this.#unasked.unshift(...deferred);
+    if (!this.#awaitsAnnouncements && deferred.length === 0 && awaited() === 0) this.#done();
+  }
+
+  get #needsCopy(): boolean {
+    return !this.#hasCopy && ![...this.#running.values()].includes(true);
+  }
+
+  #isAwaited(peer: string): boolean {
+    return this.#othersTimer !== null || this.#isMember(peer);
+  }
+
+  #isMember(peer: string): boolean {
+    return this.#parts.state.attachments.isParticipant(this.#network, peer);
+  }
+
+  /** Checks the sums of everything that a request for the peer's own entries would move, in both directions. */
+  #confirm(peer: string): void {
+    const { comparison, state } = this.#parts;
+    this.#asked.add(peer);
+    this.#running.set(peer, false);
+    const end = (isMatch: boolean): void => {
+      timer.cancel();
+      request.cancel();
+      if (!isMatch && this.#unasked !== null && this.#isMember(peer)) return this.#request(peer);
+      this.#running.delete(peer);
+      this.#run();
+    };
+    const timer = state.life.after(this.#confirmMs, () => {
+      this.#confirmMs = 0;
+      end(false);
+    });
+    const request = comparison.client.open(({ spaces }) => end(spaces.length === 0));
+    const sumsOf = (space: string) =>
+      isLasting(space)
+        ? summarizeSpace(state.store, space)
+        : summarizeOwners(state.store, space, [peer, state.localName]);
+    request.send(peer, state.nodes.spacesWith(peer, this.#network).map(sumsOf));
+  }
+
+  #request(peer: string): void {
+    const { bulkSync, state } = this.#parts;
+    const startedAt = state.clock.now();
+    // Only a known member can supply the full copy.
+    const wasMember = this.#isMember(peer);
+    const isCopy = this.#needsCopy && wasMember;
+    const scope = isCopy ? 'all' : bulkSync.ownScope(peer);
+    this.#asked.add(peer);
+    this.#running.set(peer, scope === 'all');
+    if (isCopy) this.#awaitCopy(peer);
+    bulkSync.request(peer, [this.#network], scope, (error) => {
+      this.#running.delete(peer);
+      if (error !== null) {
+        this.#asked.delete(peer);
+        if (wasMember) this.#silent.add(peer);
+      } else if (this.#isMember(peer)) {
+        const own = state.attachments.joined(this.#network);
+        if (own !== undefined) own.hasMetPeers = true;
+        if (scope === 'all') this.#hasCopy = true;
+        else this.#answered.push(peer);
+      }
+      if (isCopy) {
+        this.#copyTimer?.cancel();
+        this.#copyTimer = null;
+        const tookMs = state.clock.now() - startedAt;
+        if (this.#hasCopy) this.#confirmMs = Math.min(2 * tookMs, CONFIRM_MAX_MS);
+      }
+      this.#run();
+    });
+  }
+
+  #awaitCopy(peer: string): void {
+    const { bulkSync, state } = this.#parts;
+    const since = state.clock.now();
+    this.#copyTimer = state.life.after(COPY_STALL_MS, () => {
+      if (bulkSync.hasProgressed(peer, since)) this.#awaitCopy(peer);
+      else this.#copyTimer = null;
+      this.#run();
+    });
+  }
+}

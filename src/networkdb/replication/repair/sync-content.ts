@@ -1,0 +1,206 @@
+import type { BulkSyncWriter, ComparedSpace, KeptTableEvent } from '../../../codec/index.ts';
+import { encodeNetworkEvent, GOSSIP_TYPE, wrapGossip } from '../../../codec/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import type { OwnerGroup, StoredEntry } from '../../store/entry.ts';
+import { isLasting, networkOf } from '../../store/spaces.ts';
+import {
+  boundsOf,
+  entriesIn,
+  hasSum,
+  measure,
+  rangeOfOwner,
+  rangeTo,
+  split,
+  summarizeSpace,
+} from './compare/ranges.ts';
+
+/*
+ * The content of a bulk sync: all entries of the networks or only this node's, including tombstones and
+ * hidden entries. They are read in chunks from a snapshot. Each chunk starts with our own attachments,
+ * and an owner's attachment precedes its first entry, so a receiver that missed the join accepts them.
+ *
+ * A Go node gets attachments only if it announces support, because otherwise an older one would replace a
+ * newer one in its relay queue. It learns them from push/pull and gossip instead. The exception is a
+ * returning member, whose attachments it has dropped: they are resent with its entries (`go-peers.ts`).
+ *
+ * Network-owned entries (`spaces.ts`) have no owner to send them. So unless there are many, every answer
+ * includes all of them, even with the `own` scope. A joiner then has whatever any responder had.
+ *
+ * A request for a member's own entries may carry a summary: the sums of what the requester already holds.
+ * The answer leaves out the ranges with equal sums.
+ */
+
+type Context = Uses<
+  'attachments' | 'countdown' | 'localName' | 'nodes' | 'options' | 'store' | 'tableClock'
+>;
+
+/** Whether a sync carries all entries or only the sender's. */
+export type SyncScope = 'all' | 'own';
+
+/** Every answer includes all network-owned entries up to this count. Above it, only one member sends them all. */
+const MAX_LASTING_IN_EVERY_ANSWER = 1_024;
+
+/** The receiver and the content of a sync. */
+export interface SyncContent {
+  readonly peer: string;
+  readonly networks: readonly string[];
+  readonly scope: SyncScope;
+  readonly isRequest?: boolean;
+  /** In an answer: the numbers of the requests that it ends. */
+  readonly numbers?: readonly number[];
+  /** In an answer to requests without numbers: the requested networks that we are not on. */
+  readonly absent?: readonly string[];
+  /** Overrides `scope`: only these owners' attachments and entries. */
+  readonly owners?: readonly string[];
+  /** Overrides `scope`: only these entries. */
+  readonly entries?: readonly StoredEntry[];
+  /** For the scope `own`: the sums of what the receiver already holds. */
+  readonly summary?: readonly ComparedSpace[];
+}
+
+/** Summarizes what we hold of the entries that a peer would send for the scope `own`. */
+export function summaryFor(state: Context, peer: string, network: string): ComparedSpace[] {
+  const { nodes, store } = state;
+  return nodes.spacesWith(peer, network).flatMap((name) => {
+    if (isLasting(name)) return store.sizeOf([name]) > 0 ? [summarizeSpace(store, name)] : [];
+    if (store.findGroup(name, peer) === undefined) return [];
+    const range = rangeOfOwner(peer);
+    return [{ name, ranges: [rangeTo(range.after, 'same'), ...split(store, name, range)] }];
+  });
+}
+
+/** Walks the selected entries and writes them into chunks. */
+export class SyncWalk {
+  /** Whether everything has been put into chunks. */
+  isDone = false;
+  readonly #state: Context;
+  readonly #networks: readonly string[];
+  readonly #hasAttachments: boolean;
+  /** Owners whose attachments are sent even without entries. Cleared after the first chunk. */
+  #owners: readonly string[];
+  readonly #entries: Iterator<StoredEntry, void>;
+
+  constructor(state: Context, content: SyncContent) {
+    const { peer, networks, owners } = content;
+    this.#state = state;
+    this.#networks = networks;
+    this.#hasAttachments = owners !== undefined || state.nodes.takesAttachments(peer);
+    this.#owners = owners ?? [];
+    this.#entries = concat(select(state, content));
+  }
+
+  /**
+   * Fills one chunk, and yields the bytes of each item.
+   *
+   * @param maxBytes - the chunk ends with the entry that reaches this
+   */
+  *fill(chunk: BulkSyncWriter, maxBytes: number): Generator<number, void> {
+    const attached = new Set<OwnerGroup | undefined>();
+    let chunkBytes = 0;
+    for (const network of this.#networks) {
+      for (const owner of new Set([this.#state.localName, ...this.#owners])) {
+        attached.add(this.#state.store.findGroup(network, owner));
+        const bytes = this.#addAttachment(chunk, network, owner);
+        chunkBytes += bytes;
+        yield bytes;
+      }
+    }
+    this.#owners = [];
+    do {
+      const { done, value: entry } = this.#entries.next();
+      if (done === true) {
+        this.isDone = true;
+        return;
+      }
+      const { group } = entry;
+      let bytes = 0;
+      if (group.state !== 'gone') {
+        if (!attached.has(group) && !isLasting(group.network))
+          bytes += this.#addAttachment(chunk, networkOf(group.network), group.owner);
+        attached.add(group);
+        bytes += chunk.addTableEvent(eventOf(this.#state, entry));
+      }
+      chunkBytes += bytes;
+      yield bytes;
+    } while (chunkBytes < maxBytes);
+  }
+
+  #addAttachment(chunk: BulkSyncWriter, network: string, node: string): number {
+    const { attachments, localName } = this.#state;
+    const attachment =
+      node === localName ? attachments.own(network) : attachments.peer(node, network);
+    if (attachment === undefined || !this.#hasAttachments) return 0;
+    const kind = attachment.isLeaving ? 'leave' : 'join';
+    const inner = encodeNetworkEvent({ kind, time: attachment.time, node, network });
+    return chunk.add(wrapGossip(GOSSIP_TYPE.networkEvent, inner));
+  }
+}
+
+/** Converts an entry to an event that carries its remaining retention. */
+export function eventOf({ countdown, options }: Context, entry: StoredEntry): KeptTableEvent {
+  const { time, owner, network, table, key, value, isDeleted, expiresAt } = entry;
+  const hasRetention = (isDeleted || (expiresAt > 0 && entry.isLive)) && !isLasting(network);
+  // Retention shrinks only on reaper ticks, so an entry passed between nodes between ticks would never
+  // expire. Each hop therefore subtracts one tick.
+  const leftMs = countdown.leftMs(expiresAt) - options.reapPeriodMs;
+  return {
+    kind: isDeleted ? 'delete' : 'create',
+    time,
+    owner,
+    network,
+    table,
+    key,
+    value,
+    residualReapSeconds: hasRetention ? Math.max(1, Math.floor(leftMs / 1000)) : 0,
+    seenBefore: entry.seenBefore,
+    blindSince: entry.blindSince,
+  };
+}
+
+function* concat(parts: readonly Iterable<StoredEntry>[]): Generator<StoredEntry, void> {
+  for (const part of parts) yield* part;
+}
+
+function select(state: Context, content: SyncContent): Iterable<StoredEntry>[] {
+  const { localName, nodes, store } = state;
+  const { peer, networks, scope, owners, entries, isRequest = false, summary = [] } = content;
+  // Entries are immutable, so a copy of a list is a snapshot.
+  const ofOwner = (space: string, owner: string) =>
+    store.findGroup(space, owner)?.entries.toArray() ?? [];
+  const ofAll = (network: string) =>
+    store.snapshot({ network }).map(({ entries }) => entries.range());
+  const sumsOf = (space: string) => summary.find(({ name }) => name === space);
+  if (entries !== undefined) return [entries];
+  const spaces = networks.flatMap((network) => nodes.spacesWith(peer, network));
+  const [owned, lasting] = [spaces.filter((space) => !isLasting(space)), spaces.filter(isLasting)];
+  if (owners !== undefined)
+    return owned.flatMap((space) => owners.map((owner) => ofOwner(space, owner)));
+  const parts = owned.flatMap((space): Iterable<StoredEntry>[] => {
+    if (scope === 'all') return ofAll(space);
+    const sums = sumsOf(space);
+    return [sums === undefined ? ofOwner(space, localName) : differingEntries(state, sums)];
+  });
+  const isFew = !isRequest && store.sizeOf(lasting) <= MAX_LASTING_IN_EVERY_ANSWER;
+  for (const space of lasting) {
+    const theirs = sumsOf(space)?.ranges[0];
+    if (theirs !== undefined && hasSum(theirs, store.sumOf(space))) continue;
+    parts.push(isFew || scope === 'all' ? concat(ofAll(space)) : ofOwner(space, localName));
+  }
+  return parts;
+}
+
+/** Our own entries, without the ranges that a peer's sums show to be equal. Reads them as it goes. */
+function* differingEntries(
+  { localName, store, tableClock }: Context,
+  { name, ranges }: ComparedSpace,
+): Generator<StoredEntry, void> {
+  const start = rangeOfOwner(localName, tableClock.time).upTo;
+  for (const { range, within } of boundsOf(ranges)) {
+    const isOurs = within.after.owner === localName && within.upTo.owner === localName;
+    if (!isOurs || hasSum(range, measure(store, name, within).sum)) continue;
+    const upTo = within.upTo.time > start.time ? start : within.upTo;
+    yield* entriesIn(store, name, { ...within, upTo });
+  }
+  // Keys that were overwritten meanwhile have moved here. They are copied, so that they cannot move again.
+  yield* [...entriesIn(store, name, { ...rangeOfOwner(localName), after: start })];
+}

@@ -1,0 +1,245 @@
+import type { Timer } from '../../../runtime/index.ts';
+import { randomFraction, sample, shuffle, StateError, Ticker } from '../../../runtime/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import type { OwnAttachment } from '../../replica/peers/attachments.ts';
+import { spacesOf } from '../../store/spaces.ts';
+import { GoPeers } from './go-peers.ts';
+import type { SyncParts } from './join-sync.ts';
+import { JoinSync } from './join-sync.ts';
+import { compares, othersOn, sharedNetworks } from './peers.ts';
+
+/*
+ * Schedules bulk syncs:
+ *   - on joining a network, with every member (`join-sync.ts`);
+ *   - the same again when the first peer appears on a network that we joined alone, or while no member has answered;
+ *   - periodically for each network, with one random member (a second if that fails), and with one Go
+ *     node if there are any (`go-peers.ts`);
+ *   - when nodes return, with just one of them after a random delay, because half the cluster returns at
+ *     once after a partition. Go nodes that dropped state are then sent it again.
+ * In the last two cases, peers that compare tables (`comparison.ts`) are skipped.
+ */
+
+/**
+ * How long to wait for a joiner's request before starting a full sync ourselves. The wait grows with
+ * our entry count, so that large tables are not sent twice, and so that of two lone nodes the one with
+ * fewer entries asks.
+ */
+const CATCH_UP_EMPTY_MS = 50;
+const CATCH_UP_HOLDING_MS = 500;
+const CATCH_UP_ENTRIES_PER_MS = 50;
+const CATCH_UP_MAX_MS = 2_000;
+const ASK_AGAIN_MS = 5_000;
+const RETURN_DELAY_MAX_MS = 5_000;
+
+/**
+ * After a full sync, pause for this multiple of its duration, up to one interval. Otherwise syncs would
+ * starve other work on a busy machine or a slow path.
+ */
+const REST_FACTOR = 9;
+
+type Context = Uses<'counters' | 'options' | 'warn'>;
+type Parts = SyncParts & { readonly state: Context };
+
+/** Schedules bulk syncs. */
+export class SyncRounds {
+  /** Delays initial syncs while the node is still looking for its cluster. */
+  beforeJoinSync: (start: () => void) => void = (start) => start();
+  readonly #parts: Parts;
+  readonly #goPeers: GoPeers;
+  #ticker: Ticker | null = null;
+  readonly #returned = new Set<string>();
+  /** Networks on which we will sync with our first peer, unless it asks first. */
+  readonly #catchUps = new Set<string>();
+  /** Our attachments whose sync has ended without the tables. */
+  readonly #unanswered = new WeakSet<OwnAttachment>();
+  /** Running initial and catch-up syncs, by network. */
+  readonly #exchanges = new Map<string, JoinSync>();
+  readonly #joins = new Set<(reason: Error | null) => void>();
+  #returnTimer: Timer | null = null;
+  #restsUntil = 0;
+  #isRoundRunning = false;
+
+  constructor(parts: Parts) {
+    this.#parts = parts;
+    this.#goPeers = new GoPeers(parts.state, parts.bulkSync);
+  }
+
+  start(): void {
+    const { state } = this.#parts;
+    const intervalMs = state.options.bulkSyncIntervalMs;
+    if (intervalMs === false) return;
+    this.#ticker ??= new Ticker(state, {
+      intervalMs: () => intervalMs,
+      onTick: () => this.#round(),
+    });
+    this.#ticker.start();
+  }
+
+  stop(): void {
+    this.#ticker?.stop();
+    for (const finish of [...this.#joins]) {
+      finish(new StateError('ERR_CLOSED', 'the node was closed during the join'));
+    }
+  }
+
+  /**
+   * Exchanges a network with its members, so that we hold what each of them has written.
+   *
+   * @param done - called once, with null or an error if the node was closed. Unreachable members are
+   * left to later rounds, with a warning if no other member has sent the tables
+   * @param asksOthers - whether to also ask nodes that are not known to be members
+   */
+  joinSync(
+    network: string,
+    done: (reason: Error | null) => void,
+    asksOthers: boolean = true,
+  ): void {
+    const finish = (reason: Error | null): void => {
+      if (!this.#joins.delete(finish)) return;
+      join.abandon();
+      if (this.#exchanges.get(network) === join) this.#exchanges.delete(network);
+      done(reason);
+    };
+    const join = new JoinSync(this.#parts, network, () => {
+      this.#noteMissed(network, join.missed);
+      finish(null);
+    });
+    this.#joins.add(finish);
+    this.#exchanges.set(network, join);
+    // Received attachments may name further members.
+    this.beforeJoinSync(() => {
+      this.#parts.inbound.whenMerged(() => {
+        if (this.#joins.has(finish)) join.start(asksOthers);
+      });
+    });
+  }
+
+  /** Adds a new member to the network's running sync, or schedules a catch-up if it is our first peer. */
+  participantAdded(network: string, node: string): void {
+    const { state } = this.#parts;
+    const own = state.attachments.joined(network);
+    if (own === undefined || node === state.localName) return;
+    const running = this.#exchanges.get(network);
+    if (running !== undefined) return running.add(node);
+    if (own.hasMetPeers) return;
+    const entries = state.store.sizeOf(spacesOf(network));
+    const holdingMs = CATCH_UP_HOLDING_MS + entries / CATCH_UP_ENTRIES_PER_MS;
+    this.#catchUp(
+      network,
+      entries === 0 ? CATCH_UP_EMPTY_MS : Math.min(holdingMs, CATCH_UP_MAX_MS),
+    );
+  }
+
+  /** Whether the network has other members, but every sync with them has failed so far. */
+  lacksTables(network: string): boolean {
+    const { state } = this.#parts;
+    const own = state.attachments.joined(network);
+    if (own === undefined || own.hasMetPeers || !this.#unanswered.has(own)) return false;
+    return state.attachments.participantCount(network) > 1;
+  }
+
+  /** Warns if a sync has ended without the tables, and tries again while there are members to ask. */
+  #noteMissed(network: string, asked: readonly string[]): void {
+    const { attachments, nodes, warn } = this.#parts.state;
+    const own = attachments.joined(network);
+    // A member that has left has handed its entries over, or warned of their loss.
+    const missed = asked.filter(
+      (name) => nodes.isFailed(name) || attachments.isParticipant(network, name),
+    );
+    if (own === undefined || missed.length === 0) return;
+    warn.joinedWithoutTables(network, missed);
+    this.#unanswered.add(own);
+    if (this.lacksTables(network)) this.#catchUp(network, ASK_AGAIN_MS);
+  }
+
+  #catchUp(network: string, delayMs: number): void {
+    const { attachments, life } = this.#parts.state;
+    if (this.#catchUps.has(network)) return;
+    this.#catchUps.add(network);
+    life.after(delayMs, () => {
+      this.#catchUps.delete(network);
+      if (attachments.joined(network)?.hasMetPeers !== false) return;
+      this.joinSync(network, () => undefined, false);
+    });
+  }
+
+  /**
+   * Fetches a restarted node's own entries. Some may have arrived before the news of the restart and been
+   * dropped with its old state. The node fetches our entries itself. A repair would leave out its latest writes.
+   */
+  nodeRestarted(node: string): void {
+    const { bulkSync, state } = this.#parts;
+    if (state.nodes.isForeign(node)) return this.nodeReturned(node);
+    const networks = sharedNetworks(state, node);
+    if (networks.length > 0) bulkSync.request(node, networks, bulkSync.ownScope(node));
+    this.#goPeers.returned([node]);
+  }
+
+  /** Schedules a sync after a failed node returns. */
+  nodeReturned(node: string): void {
+    const { comparison, state } = this.#parts;
+    comparison.hurry(node);
+    this.#returned.add(node);
+    const spreadMs = randomFraction(state.random) * RETURN_DELAY_MAX_MS;
+    const delayMs = Math.max(spreadMs, this.#restsUntil - state.clock.now());
+    this.#returnTimer ??= state.life.after(delayMs, () => {
+      this.#returnTimer = null;
+      const returned = [...this.#returned].sort();
+      this.#returned.clear();
+      const older = returned.filter((name) => !compares(state, name));
+      // Sync first, so that reminders to Go nodes include the writes made during the outage.
+      this.#syncWithOne(shuffle(state.random, older), () => this.#goPeers.returned(returned));
+    });
+  }
+
+  #round(): void {
+    const { comparison, state } = this.#parts;
+    comparison.round();
+    if (this.#isRoundRunning || state.clock.now() < this.#restsUntil) return;
+    this.#isRoundRunning = true;
+    // Skip networks with a running initial or catch-up sync, which carries the same entries.
+    const due = state.attachments.joinedNetworks().filter((name) => !this.#exchanges.has(name));
+    this.#continueRound(new Set(due), new Set());
+  }
+
+  /** Syncs the next due network. @param met - the peers that this round has synced with */
+  #continueRound(due: Set<string>, met: Set<string>): void {
+    const { bulkSync, state } = this.#parts;
+    for (const network of due) {
+      due.delete(network);
+      // A peer that we are answering is already syncing with us.
+      const others = othersOn(state, network).filter((name) => !bulkSync.isAnswering(name));
+      const peers = sample(state.random, others, 2).filter((name) => !compares(state, name));
+      if (peers.length === 0 || state.attachments.joined(network) === undefined) continue;
+      return this.#syncWithOne(peers, (synced, peer) => {
+        if (peer !== undefined) met.add(peer);
+        for (const name of synced) due.delete(name);
+        this.#continueRound(due, met);
+      });
+    }
+    this.#isRoundRunning = false;
+    this.#goPeers.visit(met);
+  }
+
+  /** Tries peers in order until a sync succeeds. `done` receives the synced networks and the peer. */
+  #syncWithOne(
+    peers: readonly string[],
+    done: (synced: readonly string[], peer?: string) => void,
+  ): void {
+    const { bulkSync, state } = this.#parts;
+    const at = peers.findIndex((name) => sharedNetworks(state, name).length > 0);
+    const peer = peers[at];
+    if (peer === undefined) return done([]);
+    const networks = sharedNetworks(state, peer);
+    const startedAt = state.clock.now();
+    bulkSync.request(peer, networks, 'all', (error) => {
+      if (state.life.isClosed) return;
+      const now = state.clock.now();
+      const longestMs = state.options.bulkSyncIntervalMs || 0;
+      const restMs = Math.min(REST_FACTOR * (now - startedAt), longestMs);
+      this.#restsUntil = Math.max(this.#restsUntil, now + restMs);
+      if (error === null) done(networks, peer);
+      else this.#syncWithOne(peers.slice(at + 1), done);
+    });
+  }
+}

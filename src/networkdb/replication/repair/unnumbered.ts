@@ -1,0 +1,58 @@
+import type { BulkSync as BulkSyncMessage } from '../../../codec/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import { isValidName } from '../../store/names.ts';
+import { compares } from './peers.ts';
+import type { SyncContent } from './sync-content.ts';
+
+/*
+ * Bulk syncs with Go, 0.1 and 0.2, whose answers do not name their requests.
+ *
+ * Go's rule: any message from the peer with a time above the request's is the answer. We also require that
+ * it has the scope that we asked for, and omits no requested network that the peer is on. The rest of an
+ * answer to an earlier request can still pass for the new one.
+ *
+ * A joiner also asks nodes that may not be on the network. 0.2 names such networks in its answer, and
+ * expects the same of us. Go and 0.1 omit them, so their answer may belong to another request.
+ */
+
+type Context = Uses<'attachments' | 'localName' | 'nodes'>;
+
+/** How long to wait for a better answer after one that `may` end a request. */
+export const SECOND_ANSWER_MS = 250;
+
+/** Limits on the networks that an answer names although we are not on them. The peer chooses the names. */
+const MAX_ABSENT = { names: 1_024, characters: 16_384 };
+
+/** What is known of a request once it has been sent. */
+export interface SentRequest extends SyncContent {
+  readonly time: number;
+  /** Whether the peer was known to be on any of the networks. */
+  readonly isToMember: boolean;
+}
+
+/** Guesses whether a message without numbers ends a request. */
+export function endsRequest(
+  state: Context,
+  { node, networks, ownOnly, isRequest, time }: BulkSyncMessage,
+  request: SentRequest,
+): 'yes' | 'no' | 'may' {
+  if (time <= request.time || (ownOnly === true && request.scope === 'all')) return 'no';
+  const omitted = request.networks.filter((name) => !networks.includes(name));
+  if (request.isToMember || omitted.length === 0)
+    return omitted.some((name) => state.attachments.isParticipant(name, node)) ? 'no' : 'yes';
+  return isRequest || (request.scope === 'own' && compares(state, node)) ? 'no' : 'may';
+}
+
+/** Returns the requested networks that we are not on, and that the answer must name. */
+export function absentNetworks({ attachments }: Context, requested: readonly string[]): string[] {
+  const absent = new Set<string>();
+  let room = MAX_ABSENT.characters;
+  for (const name of requested) {
+    const fits = absent.size < MAX_ABSENT.names && name.length <= room;
+    if (!fits || absent.has(name) || attachments.joined(name) !== undefined) continue;
+    if (!isValidName('network', name)) continue;
+    absent.add(name);
+    room -= name.length;
+  }
+  return [...absent];
+}

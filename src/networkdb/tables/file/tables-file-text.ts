@@ -1,0 +1,251 @@
+import { crc32, keepBytes, NO_BYTES, toHex } from '../../../codec/index.ts';
+import { isWellFormed, utf8, utf8Length } from '../../../runtime/index.ts';
+import { MAX_ACCEPTED_TIME } from '../../store/clocks.ts';
+import { deadlineOf, MAX_DEADLINE, payloadOf, withDeadline } from '../../store/deadlines.ts';
+import type { EntryAddress, EntryVersion, SavedEntry } from '../../store/entry.ts';
+import type { Cutoff } from '../../store/forgotten-deletes.ts';
+import { isValidName } from '../../store/names.ts';
+import { isExpiring, networkOf, spaceOf } from '../../store/spaces.ts';
+import type { SpaceCutoff } from './saved-cutoffs.ts';
+
+/*
+ * The format of the tables file:
+ *
+ *   networkdb-tables 1                                             version of the format
+ *   cluster "prod"                                                 label of the cluster, if it has one
+ *   5f3a1c20 ["prod","flags","dark-mode","true","api-1",2012345]   checksum, network, table, key, value, writer, time
+ *   9a02bb11 ["prod","flags","old",null,"api-2",2012399]           a deleted entry
+ *   0c5e77d2 ["prod",1500000]                                      a record, see `forgotten-deletes.ts`
+ *   #cutoff 41d0c3aa ["prod",1700000,1600000]                      a cutoff, and how far it is sure
+ *
+ * Binary values are written as {"hex":"00ff"}. `#` starts a comment. The usual version order picks a
+ * key's newest write, regardless of line order. Incomplete lines and lines with a bad checksum are
+ * skipped, so truncation or corruption loses only the affected lines. A record follows all the entries
+ * that it covers, and is ignored in a damaged file. So is the sure part of a cutoff. Of both, the last counts.
+ *
+ * A blind write ends with the item [seenBefore, blindSince]. 0.2 ignores that, and takes a cutoff for a comment.
+ *
+ * Version 2 adds one item to the lines of expiring tables: the entry's deadline in milliseconds since 1970,
+ * or 0 for a delete or a record. Only text with such lines is marked as version 2, so a service that uses
+ * no expiry can return to 0.2.
+ */
+
+/** Formats the file header. */
+export function logHead(label: string, version: number = 1): string {
+  const lines = [
+    "# Entries of networkdb tables with the lifetime 'network'. One process writes this file; others may read it.",
+    `${VERSION_WORD} ${version}`,
+    ...(label === '' ? [] : [`${LABEL_WORD} ${JSON.stringify(label)}`]),
+  ];
+  return `${lines.join('\n')}\n`;
+}
+
+/** Formats an entry, without a newline. */
+export function entryLine(entry: EntryAddress & EntryVersion): string {
+  const { network, table, key, value, owner, time, isDeleted } = entry;
+  const shown = isDeleted ? null : valueText(payloadOf(entry));
+  const deadline = isExpiring(network) ? [isDeleted ? 0 : deadlineOf(value)] : [];
+  const { seenBefore = 0, blindSince = 0 } = entry;
+  const blindness = seenBefore > 0 && !isExpiring(network) ? [[seenBefore, blindSince]] : [];
+  return lineOf([networkOf(network), table, key, shown, owner, time, ...deadline, ...blindness]);
+}
+
+/** Formats a record, without a newline. */
+export function recordLine(space: string, record: number): string {
+  return lineOf([networkOf(space), record, ...(isExpiring(space) ? [0] : [])]);
+}
+
+function lineOf(list: readonly unknown[]): string {
+  const text = JSON.stringify(list);
+  return `${checksumOf(text)} ${text}`;
+}
+
+/** Collects the lines of a file, or of an addition to one. */
+export class LogWriter {
+  /** Size of the lines so far. */
+  bytes = 0;
+  readonly #lines: string[] = [];
+  #version = 1;
+
+  /** @returns the size of its line */
+  addEntry(entry: EntryAddress & EntryVersion): number {
+    return this.#add(entry.network, entryLine(entry));
+  }
+
+  addCutoff({ space, record, forgotten, sure }: SpaceCutoff): void {
+    const line = lineOf([networkOf(space), forgotten, sure, ...(isExpiring(space) ? [0] : [])]);
+    this.#add(space, recordLine(space, record));
+    this.#add(space, CUTOFF_MARK + line);
+  }
+
+  asFile(label: string): string {
+    return logHead(label, this.#version) + this.#lines.join('');
+  }
+
+  /** The leading newline ends any partial line left by a power cut or a full disk. */
+  asAppendix(): string {
+    const version = this.#version === 1 ? '' : `${VERSION_WORD} ${this.#version}\n`;
+    return `\n${version}${this.#lines.join('')}`;
+  }
+
+  #add(space: string, line: string): number {
+    if (isExpiring(space)) this.#version = 2;
+    const bytes = utf8Length(line) + 1;
+    this.#lines.push(`${line}\n`);
+    this.bytes += bytes;
+    return bytes;
+  }
+}
+
+/** Reads a file line by line. */
+export class LogReader {
+  readonly #label: string;
+  /** Line numbers of the first few unreadable lines. */
+  readonly damaged: number[] = [];
+  /** By space. Final after `end`. */
+  readonly cutoffs: Map<string, Cutoff> = new Map();
+  readonly #records = new Map<string, number>();
+  #lines = 0;
+  #entries = 0;
+  #hasVersion = false;
+  #hasLabel = false;
+
+  constructor(label: string) {
+    this.#label = label;
+  }
+
+  /**
+   * Reads the next line.
+   *
+   * @returns the entry on it, if there is one
+   * @throws SyntaxError with the line number if the file is from another version or cluster
+   */
+  read(written: string): SavedEntry | null {
+    this.#lines += 1;
+    const line = written.trim();
+    if (line.startsWith(CUTOFF_MARK)) this.#readCutoff(line.slice(CUTOFF_MARK.length));
+    if (line === '' || line.startsWith('#')) return null;
+    const [, word = '', rest = ''] = /^(\S+) (.*)$/s.exec(line) ?? [];
+    if (word === VERSION_WORD) {
+      this.#hasVersion = true;
+      if (rest === '1' || rest === '2') return null;
+      const text = `line ${this.#lines} has version ${rest}, but this networkdb reads versions 1 and 2`;
+      throw new SyntaxError(text);
+    }
+    if (word === LABEL_WORD) {
+      this.#hasLabel = true;
+      const [label] = parseList(`[${rest}]`);
+      this.#checkLabel(typeof label === 'string' ? label : rest, `line ${this.#lines}`);
+      return null;
+    }
+    const list = checksumOf(rest) === word ? parseList(rest) : [];
+    const entry = parseEntry(list);
+    if (entry !== null) this.#entries += 1;
+    else if (isRecord(list)) this.#records.set(spaceOf(list[0], 'network', list[2] === 0), list[1]);
+    else if (this.damaged.length < MAX_DAMAGED) this.damaged.push(this.#lines);
+    return entry;
+  }
+
+  /**
+   * Finishes reading.
+   *
+   * @returns its records, by space
+   * @throws SyntaxError if this is not a tables file, or it lacks this cluster's label
+   */
+  end(): ReadonlyMap<string, number> {
+    if (!this.#hasVersion && this.#entries === 0 && this.damaged.length > 0) {
+      throw new SyntaxError(
+        `line ${this.damaged[0]} is not in the tables file format: choose another file`,
+      );
+    }
+    if (this.#hasVersion && !this.#hasLabel) this.#checkLabel('', 'it');
+    if (this.damaged.length === 0) return this.#records;
+    for (const [space, { forgotten }] of this.cutoffs)
+      this.cutoffs.set(space, { forgotten, sure: 0 });
+    return new Map();
+  }
+
+  #readCutoff(line: string): void {
+    const [, checksum, text = ''] = /^(\S+) (.*)$/s.exec(line) ?? [];
+    const [network, forgotten, sure, mark] = checksumOf(text) === checksum ? parseList(text) : [];
+    if (typeof network === 'string' && isTime(forgotten) && isTime(sure))
+      this.cutoffs.set(spaceOf(network, 'network', mark === 0), { forgotten, sure });
+    else if (this.damaged.length < MAX_DAMAGED) this.damaged.push(this.#lines);
+  }
+
+  #checkLabel(label: string, place: string): void {
+    if (label === this.#label) return;
+    const [theirs, ours] = [label, this.#label].map((text) =>
+      text === '' ? 'no label' : `the label ${JSON.stringify(text)}`,
+    );
+    throw new SyntaxError(`${place} is from a cluster with ${theirs}, but this one has ${ours}`);
+  }
+}
+
+function isRecord(list: readonly unknown[]): list is [string, number, 0?] {
+  const [network, record, mark = 0] = list;
+  return list.length <= 3 && typeof network === 'string' && isTime(record) && mark === 0;
+}
+
+function isTime(time: unknown): time is number {
+  return Number.isSafeInteger(time) && Number(time) >= 0 && Number(time) <= MAX_ACCEPTED_TIME;
+}
+
+function parseEntry(list: readonly unknown[]): SavedEntry | null {
+  const [network, table, key, shown, owner, time, last] = list;
+  if (typeof network !== 'string' || typeof table !== 'string' || typeof key !== 'string')
+    return null;
+  if (typeof owner !== 'string' || !isTime(time)) return null;
+  const isNamed =
+    isValidName('network', network) && isValidName('table', table) && isValidName('key', key);
+  const bytes = shown === null ? NO_BYTES : readValue(shown);
+  if (!isNamed || !isWellFormed(owner) || bytes === null) return null;
+  const [seenBefore, blindSince] = Array.isArray(last) ? (last as unknown[]) : [];
+  const blindness = isTime(seenBefore) && isTime(blindSince) ? { seenBefore, blindSince } : null;
+  const deadline = blindness === null ? last : undefined;
+  const expires = deadline !== undefined;
+  if (expires && !(isTime(deadline) && deadline <= MAX_DEADLINE)) return null;
+  const value = keepBytes(expires && shown !== null ? withDeadline(bytes, deadline) : bytes);
+  return {
+    address: { network: spaceOf(network, 'network', expires), table, key },
+    version: { time, owner, isDeleted: shown === null, value, ...blindness },
+  };
+}
+
+function parseList(text: string): readonly unknown[] {
+  try {
+    const list: unknown = JSON.parse(text);
+    return Array.isArray(list) ? list : [];
+  } catch {
+    return [];
+  }
+}
+
+/** Converts a value for JSON: text if it is valid UTF-8, otherwise hex. */
+export function valueText(bytes: Uint8Array): string | { readonly hex: string } {
+  try {
+    return decoder.decode(bytes);
+  } catch {
+    return { hex: toHex(bytes) };
+  }
+}
+
+function readValue(shown: unknown): Uint8Array | null {
+  if (typeof shown === 'string') return utf8(shown);
+  const { hex } = (shown ?? {}) as { hex?: unknown };
+  if (typeof hex !== 'string' || !/^(?:[0-9a-f]{2})*$/.test(hex)) return null;
+  const bytes = new Uint8Array(hex.length / 2);
+  for (let i = 0; i < bytes.length; i += 1)
+    bytes[i] = Number.parseInt(hex.slice(2 * i, 2 * i + 2), 16);
+  return bytes;
+}
+
+function checksumOf(text: string): string {
+  return crc32(utf8(text)).toString(16).padStart(8, '0');
+}
+
+const VERSION_WORD = 'networkdb-tables';
+const LABEL_WORD = 'cluster';
+const CUTOFF_MARK = '#cutoff ';
+const MAX_DAMAGED = 16;
+const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });

@@ -1,0 +1,184 @@
+import { bytesOf, NO_BYTES } from '../../../codec/index.ts';
+import { ExpiringSet, StateError } from '../../../runtime/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import type { StoredEntry } from '../../store/entry.ts';
+import type { Writer } from '../../replication/local-writes/writer.ts';
+import { Roster } from './roster.ts';
+
+/*
+ * Each topic is stored in a table with keys of the form `[id, number, member]`.
+ *
+ * As in any table, a process's entries disappear when it ends. To distinguish that from a deliberate
+ * leave, `end` first writes an empty value and deletes the key later.
+ */
+
+/** What a topic uses of its node. */
+export interface TopicParts {
+  readonly state: Uses<'attachments' | 'clock' | 'life' | 'localName' | 'store' | 'watches'>;
+  readonly writer: Writer;
+}
+
+/** An entry that this member tracks. */
+export interface Tracked<T> {
+  /**
+   * Replaces the state.
+   *
+   * @throws StateError `ERR_ENTRY_NOT_FOUND` after `end` or after a return to the network, and what `Table.set` throws
+   */
+  update(state: T): void;
+  /** Removes the entry. Idempotent, and safe to call on a closed node. */
+  end(): void;
+}
+
+/** Where a topic is stored, and how it behaves. */
+export interface TopicOptions {
+  readonly network: string;
+  readonly table: string;
+  readonly graceMs: number;
+  /** Called when nothing is left of the topic. It has stopped then. */
+  readonly onUnused: () => void;
+}
+
+/** Keeps the roster of one topic in sync with its table. */
+export class Topic {
+  readonly roster: Roster;
+  /** The number of the last change that the table had when the roster was built from it. */
+  readonly builtAfter: number;
+  readonly #parts: TopicParts;
+  readonly #options: TopicOptions;
+  /** Ended keys that wait to be deleted. */
+  readonly #ended: ExpiringSet<string>;
+  #trackedCount = 0;
+  #isStopped = false;
+
+  constructor(parts: TopicParts, options: TopicOptions) {
+    const { network, table, graceMs } = options;
+    const { clock, store } = parts.state;
+    this.builtAfter = parts.state.watches.sequence;
+    this.#parts = parts;
+    this.#options = options;
+    this.roster = new Roster(clock, graceMs, () => this.stopIfUnused());
+    this.#ended = new ExpiringSet(clock, graceMs, (key) => {
+      if (this.#isWritable) parts.writer.delete({ network, table, key }, 'any', true);
+      this.stopIfUnused();
+    });
+    const frozen = store.frozen(network, table);
+    for (const entry of frozen?.entries.range() ?? []) {
+      if (frozen?.wasVisible(entry) === true) this.apply(entry);
+    }
+  }
+
+  /** Once the node has left or closed, its entries are already gone. */
+  get #isWritable(): boolean {
+    const { death, hasLeft, isClosed } = this.#parts.state.life;
+    return !this.#isStopped && !hasLeft && !isClosed && death === null;
+  }
+
+  /** Writes a new entry. @throws the errors of `Table.set` */
+  track<T>(id: string, first: T, encode: (state: T) => Uint8Array): Tracked<T> {
+    const key = this.#freeKey(id);
+    let isEnded = false;
+    const update = (state: T): void => {
+      // A topic with a tracked entry stops only when its node leaves the network or closes.
+      if (!isEnded && !this.#isStopped) return this.#write(key, valueOf(encode(state)));
+      if (!isEnded) this.#assertJoined();
+      const text = `presence: ${JSON.stringify(id)} has ended; track it again`;
+      throw new StateError('ERR_ENTRY_NOT_FOUND', text, { id });
+    };
+    const end = (): void => {
+      if (isEnded) return;
+      isEnded = true;
+      if (!this.#isWritable) return;
+      this.#trackedCount -= 1;
+      this.#ended.items.delete(key);
+      this.#ended.add(key);
+      this.#write(key, NO_BYTES);
+    };
+    update(first);
+    this.#ended.items.delete(key);
+    this.#trackedCount += 1;
+    return { update, end };
+  }
+
+  /** Reads a key's current entry, so reordered or merged changes do not matter. */
+  refresh(key: string): void {
+    const { network, table } = this.#options;
+    const entry = this.#parts.state.store.visible(network, table, key);
+    if (entry === undefined) this.roster.lost(key);
+    else this.apply(entry);
+  }
+
+  /** Puts a visible entry on the roster, or takes it off if it has ended. Ignores a malformed one. */
+  apply(entry: StoredEntry): void {
+    const { key, value } = entry;
+    if (value.length === 0) return this.roster.ended(key);
+    const format = typeof value === 'string' ? value.charCodeAt(0) : value[0];
+    const id = format === FORMAT ? idOf(key) : null;
+    if (id !== null) this.roster.up(id, entry);
+  }
+
+  /** Ends the topic if it has no entries, readers or pending deletes. */
+  stopIfUnused(): void {
+    const uses = this.roster.count() + this.roster.readers.size + this.#ended.items.size;
+    if (uses + this.#trackedCount > 0 || this.#isStopped) return;
+    this.stop();
+    this.#options.onUnused();
+  }
+
+  /** Stops the timers and ends the watches. */
+  stop(): void {
+    this.#isStopped = true;
+    this.roster.stop();
+    this.#ended.stop();
+  }
+
+  #assertJoined(): void {
+    const { network } = this.#options;
+    this.#parts.state.life.assertWritable();
+    this.#parts.state.attachments.requireJoined(network);
+  }
+
+  #freeKey(id: string): string {
+    for (let number = this.roster.count(id); ; number += 1) {
+      const key = JSON.stringify([id, number, this.#parts.state.localName]);
+      if (!this.roster.isUp(key)) return key;
+    }
+  }
+
+  #write(key: string, value: Uint8Array): void {
+    const { network, table } = this.#options;
+    this.#parts.writer.set({ network, table, key }, value);
+    // The change has reached the roster, unless it is queued behind another.
+    if (this.#parts.state.watches.hasBacklog) this.refresh(key);
+  }
+}
+
+/** Copies the state out of an entry that is on a roster. */
+export function stateOf({ value }: StoredEntry): Uint8Array {
+  return bytesOf(typeof value === 'string' ? value.slice(1) : value.subarray(1));
+}
+
+function valueOf(state: Uint8Array): Uint8Array {
+  const value = new Uint8Array(1 + state.length);
+  value[0] = FORMAT;
+  value.set(state, 1);
+  return value;
+}
+
+/** Returns the id in a key, or null if the key is malformed. */
+function idOf(key: string): string | null {
+  const plain = PLAIN_ID.exec(key)?.[1];
+  if (plain !== undefined) return plain;
+  try {
+    const [id] = JSON.parse(key) as unknown[];
+    return typeof id === 'string' ? id : null;
+  } catch {
+    return null;
+  }
+}
+
+/** Most ids need no escapes, and so no JSON parser. */
+const PLAIN_ID = /^\["([^"\\]*)",/;
+
+/** First byte of a value; the state follows. */
+const FORMAT = 1;

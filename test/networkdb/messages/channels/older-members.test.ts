@@ -1,0 +1,126 @@
+// Channels with the real code of release 0.2.
+import assert from 'node:assert/strict';
+
+import { json } from '../../../../src/index.ts';
+import { simulate } from '../../../../src/simulator/index.ts';
+import type { Talker } from '../../../support/channels.ts';
+import { gather, talker } from '../../../support/channels.ts';
+import { needs } from '../../../support/releases.ts';
+import { slow } from '../../../support/slow.ts';
+import { releasedSpawner } from '../../../support/spawn-released.ts';
+
+const config = { encryption: { keys: [new Uint8Array(32).fill(4)] } };
+
+slow(
+  'messages of all sizes pass both ways with a member of 0.2, whatever the route',
+  needs('0.2'),
+  async () => {
+    const spawnReleased = await releasedSpawner();
+    await simulate({ seed: 1, nodes: 1, config, checks: false }, async (world) => {
+      const today = await talker(world.node('n1'));
+      const old = await talker(await spawnReleased(world, 'old'));
+      const network = today.node.db.network('n')!;
+      const routed = network.channel('chat', json<string>(), { route: 'watchers' });
+      const texts = [1, 2_000, 65_520, 65_531, 65_534, 300_000, 0].map((size) => 'x'.repeat(size));
+      for (const text of texts) {
+        await routed.publish(text, { topics: ['room'] });
+        await old.channel.send('n1', text);
+      }
+      await world.sleep(2_000);
+      assert.deepEqual(
+        old.heard,
+        texts.map((text) => `n1: ${text}`),
+      );
+      assert.deepEqual(
+        today.heard,
+        texts.map((text) => `old: ${text}`),
+      );
+      assert.deepEqual([today.lost, old.lost, today.node.db.stats().tables.links], [[], [], {}]);
+      await assert.rejects(network.service('s', json()).call('old', 1), {
+        code: 'ERR_CALL_REFUSED',
+        fields: { member: 'old', service: 's', mayHaveRun: false, reason: 'unsupported' },
+      });
+    });
+  },
+);
+
+slow('a slow reader makes a sender of 0.2 wait, and loses nothing', needs('0.2'), async () => {
+  const spawnReleased = await releasedSpawner();
+  await simulate({ seed: 1, nodes: 1, config, checks: false }, async (world) => {
+    const watch = (await world.node('n1').db.joinNetwork('n')).channel('files').watch();
+    const files = (await (await spawnReleased(world)).db.joinNetwork('n')).channel('files');
+    let readCount = 0;
+    void (async () => {
+      for (; (await watch.next()).done !== true; readCount += 1) await world.sleep(200);
+    })();
+    for (let i = 0; i < 100; i += 1) await files.publish(new Uint8Array(200_000));
+    assert.ok(readCount > 50, `${readCount} were read`);
+    await world.until(() => readCount === 100);
+  });
+});
+
+slow(
+  'a rolling upgrade from 0.2 under load loses nothing between members that stay up',
+  needs('0.2'),
+  async () => {
+    const spawnReleased = await releasedSpawner();
+    await simulate({ seed: 2, nodes: 0, config, checks: false }, async (world) => {
+      const running: Talker[] = [];
+      for (const name of ['a', 'b', 'c', 'd'])
+        running.push(await talker(await spawnReleased(world, name)));
+      await world.sleep(1_000);
+      for (const [place, former] of [...running].entries()) {
+        const staying = running.filter((each) => each !== former);
+        const channels = staying.map(({ node }) =>
+          node.db.network('n')!.channel(`step-${place}`, json()),
+        );
+        const heard = channels.map((channel) => gather(channel.watch()));
+        const load = channels.map(async (channel) => {
+          for (let i = 0; i < 300; i += 1) {
+            await channel.publish(i);
+            await world.sleep(20);
+          }
+        });
+        await world.sleep(500);
+        await former.node.stop();
+        running[place] = await talker(await world.restart(former.node));
+        await Promise.all(load);
+        await world.sleep(1_000);
+        for (const [index, lines] of heard.entries()) {
+          for (const { node } of staying.filter((_, other) => other !== index)) {
+            const expected = Array.from({ length: 300 }, (_, i) => `${node.name}: ${i}`);
+            assert.deepEqual(
+              lines.filter((line) => line.startsWith(node.name)),
+              expected,
+            );
+          }
+        }
+        for (const { channel } of running) await channel.publish(`done ${place}`);
+        await world.sleep(1_000);
+        for (const each of running) {
+          assert.equal(each.heard.filter((line) => line.endsWith(`done ${place}`)).length, 3);
+        }
+      }
+      assert.deepEqual(Object.keys(running[0]!.node.db.stats().tables.links).sort(), [
+        'b',
+        'c',
+        'd',
+      ]);
+    });
+  },
+);
+
+slow('a quick upgrade in place brings no old message behind a new one', needs('0.2'), async () => {
+  const spawnReleased = await releasedSpawner();
+  await simulate({ seed: 1, nodes: 1, config, checks: false }, async (world) => {
+    const sender = await talker(world.node('n1'));
+    const old = await talker(await spawnReleased(world, 'old'));
+    await sender.channel.publish('before');
+    await world.until(() => old.heard.length === 1);
+    const upgraded = await talker(await world.restart(old.node));
+    await sender.channel.publish('after');
+    await world.sleep(2_000);
+    assert.deepEqual(upgraded.heard, ['n1: after']);
+    assert.deepEqual(sender.lost, [{ from: 'n1', to: 'old', reason: 'gone' }]);
+  });
+});

@@ -1,0 +1,125 @@
+import assert from 'node:assert/strict';
+import { on, once } from 'node:events';
+import { test } from 'node:test';
+
+import type { Member, Warning } from '../../../../src/index.ts';
+import { NetworkDB, utf8 } from '../../../../src/index.ts';
+import { inspect } from '../../../../src/networkdb/index.ts';
+import { Cluster } from '../../../../testkit/cluster.ts';
+import { recordingLogger } from '../../../support/ports/recording-logger.ts';
+
+test('once() and the helpers of node:events deliver the next event and leave no listener', async () => {
+  const cluster = new Cluster();
+  const [a, b] = [await cluster.spawnDb(), await cluster.spawnDb()];
+  const events = on(a.db, 'join');
+  const waits = [
+    new Promise<Member>((resolve) => a.db.once('join', resolve)),
+    once(a.db, 'join').then(([member]) => member as Member),
+    events.next().then(({ value }) => (value as [Member])[0]),
+  ];
+  await cluster.settle(b.db.join([a.host]));
+  assert.deepEqual(
+    (await Promise.all(waits)).map(({ name }) => name),
+    ['d2', 'd2', 'd2'],
+  );
+  await events.return?.();
+  assert.equal(inspect(a.db).leftBehind()['listeners'], 0);
+  assert.throws(() => a.db.once('joined' as never, () => undefined), {
+    code: 'ERR_ARGUMENT_INVALID',
+  });
+  await cluster.close();
+});
+
+test('a listener that throws raises a warning, and disturbs no other listener', async () => {
+  const cluster = new Cluster();
+  const logger = recordingLogger();
+  const [a, b] = [await cluster.spawnDb({ logger }), await cluster.spawnDb()];
+  const error = new Error('the pool is exhausted');
+  const fail = (): never => {
+    throw error;
+  };
+  const warnings: Warning[] = [];
+  let calls = 0;
+  const count = (): number => (calls += 1);
+  a.db.on('join', fail).on('join', count).on('join', count);
+  a.db.on('warning', fail).on('warning', (warning) => warnings.push(warning));
+  await cluster.settle(b.db.join([a.host]));
+  assert.equal(calls, 1);
+  assert.deepEqual(warnings.map(({ code, fields }) => [code, fields['hook']]).sort(), [
+    ['WARN_LISTENER', 'on join'],
+    ['WARN_LISTENER', 'on warning'],
+  ]);
+  assert.ok(logger.lines.some(({ fields }) => fields['err'] === error));
+  await cluster.close();
+});
+
+test('a warning that nobody hears is printed once, and one that is heard is not', async (t) => {
+  const printed = t.mock.method(process, 'emitWarning', () => undefined);
+  await using db = await NetworkDB.create({ bindAddress: '127.0.0.1', bindPort: 0 });
+  const hear = (): void => undefined;
+  db.on('warning', hear).node.warnOfLimit('heard', {});
+  db.off('warning', hear).node.warnOfLimit('unheard', {});
+  db.node.warnOfLimit('again', {});
+  await using logged = await NetworkDB.create({
+    bindAddress: '127.0.0.1',
+    bindPort: 0,
+    logger: recordingLogger(),
+  });
+  logged.node.warnOfLimit('logged', {});
+  assert.deepEqual(
+    printed.mock.calls.map((call) => call.arguments),
+    [['unheard', { type: 'NetworkDBWarning', code: 'WARN_LIMIT' }]],
+  );
+});
+
+test('an add-on can write as a leave begins, and one that throws does not stop it', async () => {
+  const cluster = new Cluster();
+  const [leaver, stayer] = [await cluster.spawnDb(), await cluster.spawnDb()];
+  await cluster.settle(leaver.db.join([stayer.host]));
+  const open = async ({ db }: typeof leaver) =>
+    (await cluster.settle(db.joinNetwork('shop'))).table('t', utf8(), { lifetime: 'network' });
+  const [written, read] = [await open(leaver), await open(stayer)];
+  const { node } = leaver.db;
+  const codes: string[] = [];
+  leaver.db.on('warning', ({ code }) => codes.push(code));
+  node.beforeLeave(() => assert.fail('broken add-on'));
+  node.beforeLeave(() => written.set('last', 'word'));
+  node.beforeLeave(() => written.set('removed', 'word'))();
+  await cluster.settle(leaver.db.leave());
+  assert.deepEqual([[...read.keys()], codes], [['last'], ['WARN_LISTENER']]);
+  await cluster.close();
+});
+
+test('statistics are logged for each network, and the health score only while it is not 0', async () => {
+  const cluster = new Cluster();
+  const logger = recordingLogger();
+  const logging = { statsIntervalMs: 10_000, healthIntervalMs: 1_000 };
+  const { db, host } = await cluster.spawnDb({ logger, logging, hostname: 'web-1' });
+  const table = (await cluster.settle(db.joinNetwork('shop'))).table('t', utf8());
+  for (let i = 0; i < 50; i += 1) table.set(`k${i % 5}`, String(i));
+  cluster.runFor(20_500);
+  const fieldsWith = (name: string) =>
+    logger.lines.map(({ fields }) => fields).filter((fields) => name in fields);
+  assert.deepEqual(
+    fieldsWith('messagesPerSecond').map(
+      ({ network, hostname, peers, entries, messagesPerSecond }) => [
+        network,
+        hostname,
+        peers,
+        entries,
+        messagesPerSecond,
+      ],
+    ),
+    [
+      ['shop', 'web-1', 1, 5, 5],
+      ['shop', 'web-1', 1, 5, 0],
+    ],
+  );
+  assert.deepEqual(fieldsWith('healthScore'), []);
+  const others = await cluster.spawnJoinedDbs(3);
+  await cluster.settle(db.join([others[0]!.host]));
+  cluster.network.partition([[host], others.map((other) => other.host)]);
+  cluster.runFor(10_000);
+  assert.ok(fieldsWith('healthScore').length > 0);
+  await cluster.close();
+});

@@ -1,0 +1,216 @@
+// A member that a flush names as a holder has the writes, or later ones.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { utf8 } from '../../../../src/index.ts';
+import { counted, fill, memberOf, withMembers } from '../outboxes/members.ts';
+
+const TIMEOUT = { code: 'ERR_TIMEOUT' };
+
+test('a write and its flush take one round trip on an open link', async () => {
+  await withMembers(3, async (world, [a, b]) => {
+    await a.network.flush();
+    world.setLinks({ latencyMs: 10 });
+    for (let at = 0; at < 30; at += 1) {
+      a.table.set('key', `${at}`);
+      const { tookMs } = await a.network.flush();
+      assert.ok(tookMs <= 22, `${tookMs}`);
+      assert.equal(b.table.get('key'), `${at}`);
+    }
+    assert.equal(counted([a], 'tables.audits'), 2);
+  });
+});
+
+test('a flush ends, with the key held, although the key is rewritten all the time', async () => {
+  await withMembers(3, async (world, [a, b, c]) => {
+    world.setLinks({ latencyMs: 30 });
+    let version = 0;
+    const write = (): void => a.lasting.set('hot', `${(version += 1)}`.padEnd(20_000));
+    write();
+    const stop = a.node.every(2, write);
+    await a.network.flush({ timeoutMs: 2_000 });
+    assert.ok(b.lasting.has('hot') && c.lasting.has('hot'));
+    stop();
+  });
+});
+
+test('a member that missed a write and the one that beat it is sent the winner', async () => {
+  await withMembers(3, async (world, [a, b, c]) => {
+    world.partition([[c.node]]);
+    a.lasting.set('key', 'first');
+    await world.until(() => b.lasting.has('key'));
+    b.lasting.set('key', 'second');
+    await world.until(() => a.lasting.get('key') === 'second');
+    // So many that the first write is no longer remembered.
+    fill(a.table, 300, 'x');
+    await world.sleep(1_500);
+    world.heal();
+    await a.network.flush({ members: 2 });
+    assert.equal(c.lasting.get('key'), 'second');
+  });
+});
+
+test('a write that a limit refused is not held', async () => {
+  await withMembers(2, async (world, [a, b]) => {
+    const small = await memberOf(await world.spawn({ config: { limits: { maxEntries: 5 } } }));
+    await a.network.flush();
+    fill(a.table, 6);
+    const fields = { timeoutMs: 5_000, holders: [b.node.name], missing: [small.node.name] };
+    await assert.rejects(a.network.flush({ timeoutMs: 5_000 }), { ...TIMEOUT, fields });
+    a.table.delete('key-0');
+    assert.deepEqual((await a.network.flush()).missing, []);
+    assert.equal(small.table.size, 5);
+  });
+});
+
+test('a flush delivers what a full queue has dropped', async () => {
+  const run: Parameters<typeof withMembers>[1] = async (_world, [a, b]) => {
+    await a.network.flush();
+    fill(a.table, 50, 'x'.repeat(2_000));
+    assert.ok((await a.network.flush()).tookMs < 100);
+    assert.ok(counted([a], 'tables.oversize.dropped') > 0);
+    assert.equal(b.table.size, 50);
+  };
+  await withMembers(2, run, { limits: { maxQueuedEvents: 10 } });
+});
+
+test('a member that has restarted is confirmed anew, without being sent what it has fetched', async () => {
+  await withMembers(3, async (world, [a, b, c]) => {
+    fill(a.table, 200, 'x'.repeat(2_000));
+    await a.network.flush();
+    const again = await memberOf(await world.restart(b.node));
+    await world.until(() => again.table.size === 200);
+    const stop = c.node.every(1, () => c.table.set('busy', `${world.now}`));
+    await world.sleep(20);
+    const before = counted([a], 'tables.sent.overLinks');
+    assert.deepEqual((await a.network.flush()).holders, [b.node.name, c.node.name]);
+    assert.equal(counted([a], 'tables.sent.overLinks'), before);
+    stop();
+  });
+});
+
+test('failed members count for a majority until new ones have replaced them', async () => {
+  await withMembers(5, async (world, [a, b, ...lost]) => {
+    for (const { node } of lost) node.crash();
+    await world.until(() => a.network.peers().length === 2);
+    const majority = { members: 'majority', timeoutMs: 2_000 } as const;
+    await assert.rejects(a.network.flush(majority), TIMEOUT);
+    assert.deepEqual((await a.network.flush({ ...majority, majorityOf: 3 })).holders, [
+      b.node.name,
+    ]);
+    assert.deepEqual((await a.network.flush()).holders, [b.node.name]);
+    await memberOf(await world.spawn());
+    assert.equal((await a.network.flush(majority)).holders.length, 2);
+    await assert.rejects(a.network.flush({ ...majority, majorityOf: 6 }), TIMEOUT);
+  });
+});
+
+for (const overlaps of [false, true]) {
+  test(`restarts on the smaller side make no majority, if the new member comes ${overlaps ? 'first' : 'last'}`, async () => {
+    await withMembers(5, async (world, [a, b, ...far]) => {
+      world.partition([far.map(({ node }) => node)]);
+      await world.until(() => a.network.peers().length === 2);
+      const majority = { members: 'majority', timeoutMs: 2_000 } as const;
+      let other = b;
+      for (let round = 0; round < 3; round += 1) {
+        if (!overlaps) await other.node.stop();
+        const next = await memberOf(await world.spawn({ join: [a.node] }));
+        if (overlaps) await other.node.stop();
+        other = next;
+        await world.sleep(2_000);
+        await assert.rejects(a.network.flush(majority), TIMEOUT);
+        // The new member has seen no failure itself.
+        await assert.rejects(next.network.flush(majority), TIMEOUT);
+      }
+      world.heal();
+      await world.until(() => other.network.peers().length === 5);
+      assert.ok((await other.network.flush(majority)).holders.length >= 2);
+    });
+  });
+}
+
+test('a flush without links ends although the peer holds a delete of an earlier process with our name', async () => {
+  await withMembers(2, async (world, [first, b]) => {
+    world.network.refusesLinks = true;
+    first.table.set('old', 'x');
+    let a = first;
+    for (let round = 0; round < 2; round += 1) {
+      await world.sleep(3_000);
+      a = await memberOf(await world.restart(a.node, { join: [b.node] }));
+    }
+    await world.sleep(3_000);
+    a.table.set('new', 'x');
+    assert.deepEqual((await a.network.flush({ timeoutMs: 5_000 })).holders, [b.node.name]);
+  });
+});
+
+test('a node that leaves the network during its flush does not count for the majority', async () => {
+  await withMembers(2, async (world, [a]) => {
+    world.partition([[a.node]]);
+    a.lasting.set('key', 'value');
+    const flushed = a.network.flush({ members: 'majority', timeoutMs: 500 });
+    a.network.leave();
+    await assert.rejects(flushed, { code: 'ERR_NETWORK_NOT_JOINED' });
+  });
+});
+
+for (const rejoins of [false, true]) {
+  test(`a flush names no holder of writes that were dropped by leaving${rejoins ? ' and joining again' : ''}`, async () => {
+    await withMembers(3, async (world, [a, b, c]) => {
+      const other = await a.node.db.joinNetwork('other');
+      await c.node.db.joinNetwork('other');
+      await world.sleep(1_000);
+      world.partition([[c.node]]);
+      a.lasting.set('key', 'value');
+      const [flushed, unrelated] = [a.network.flush(), other.flush()];
+      const fields = { network: 'prod', holders: [b.node.name], missing: [c.node.name] };
+      const rejected = assert.rejects(flushed, { code: 'ERR_NETWORK_NOT_JOINED', fields });
+      await world.sleep(200);
+      a.network.leave();
+      world.heal();
+      if (rejoins) await memberOf(a.node);
+      await rejected;
+      assert.deepEqual((await unrelated).holders, [c.node.name]);
+    });
+  });
+}
+
+test('a failed member stops counting after reapEntryMs, and one that left never counts', async () => {
+  const run: Parameters<typeof withMembers>[1] = async (world, [a, b, c]) => {
+    await b.node.stop();
+    c.node.crash();
+    await world.until(() => a.network.peers().length === 1);
+    await assert.rejects(a.network.flush({ members: 'majority', timeoutMs: 15_000 }), TIMEOUT);
+    assert.deepEqual(
+      (await a.network.flush({ members: 'majority', timeoutMs: 7_000 })).holders,
+      [],
+    );
+  };
+  await withMembers(3, run, { tables: { reapEntryMs: 20_000 } });
+});
+
+test('a flush refuses wrong values of majorityOf and tables', async () => {
+  await withMembers(1, async (_world, [{ network }]) => {
+    const wrong = [
+      { majorityOf: 3 },
+      { members: 'majority', majorityOf: 0 },
+      { tables: [] },
+      { tables: [''] },
+      { tables: 't' },
+    ];
+    for (const options of wrong) {
+      await assert.rejects(network.flush(options as never), { code: 'ERR_ARGUMENT_INVALID' });
+    }
+  });
+});
+
+test('a member by whose date an entry has long expired does not hold up a flush', async () => {
+  for (const lifetime of ['owner', 'network'] as const) {
+    await withMembers(2, async (_, [a, b]) => {
+      b.node.setDateOffset(86_400_000);
+      a.network.table('leases', utf8(), { lifetime, ttlMs: 2_000 }).set('key', 'value');
+      const { holders } = await a.network.flush({ timeoutMs: 2_000 });
+      assert.deepEqual(holders, [b.node.name]);
+    });
+  }
+});
