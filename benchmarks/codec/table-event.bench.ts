@@ -1,5 +1,10 @@
-import type { TableEvent } from '../../src/codec/index.ts';
-import { decodeGossip, decodeTableEvent, encodeTableEventMessage } from '../../src/codec/index.ts';
+import type { KeptTableEvent } from '../../src/codec/index.ts';
+import {
+  asSpace,
+  decodeGossip,
+  decodeTableEvent,
+  encodeTableEventMessage,
+} from '../../src/codec/index.ts';
 import type { AnyBench } from '../framework/bench.ts';
 import { benchOf, check, checkSame } from '../framework/bench.ts';
 import { nanosPer } from '../framework/timing.ts';
@@ -9,17 +14,18 @@ import { eventOf, nodeName } from '../framework/workload.ts';
 export const tableEvent: AnyBench = benchOf({
   name: 'table-event',
   subject: {
-    encode: (event: TableEvent) => encodeTableEventMessage(event),
+    encode: (event: KeptTableEvent) => encodeTableEventMessage(event),
     decode: (wire: Uint8Array) => decodeTableEvent(decodeGossip(wire).data),
   },
   play({ encode, decode }, { budgetMs }) {
     const event = eventOf(7, nodeName(1));
-    const wire = encode(event);
+    const kept = { ...event, space: asSpace(event.network) };
+    const wire = encode(kept);
     checkSame(decode(wire), event, 'table event');
     check(wire.length === WIRE_BYTES, 'size of a table event');
     return {
       bytes: wire.length,
-      encode: nanosPer(budgetMs, () => encode(event)),
+      encode: nanosPer(budgetMs, () => encode(kept)),
       decode: nanosPer(budgetMs, () => decode(wire)),
     };
   },

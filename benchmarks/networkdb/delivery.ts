@@ -1,3 +1,4 @@
+import { asSpace } from '../../src/codec/index.ts';
 import { randomBelow, SeededRandom } from '../../src/runtime/index.ts';
 import { encode, FakeCluster } from '../../testkit/peers/fake-membership.ts';
 
@@ -27,7 +28,10 @@ function run(members: number, loss: number, seed: number): Result {
   const writes: { readonly at: number; readonly key: string }[] = [];
   for (let i = 0; i < WRITES; i += 1) {
     const writer = nodes[randomBelow(random, members)];
-    writer?.engine.writer.create({ network: 'prod', table: 't', key: `k${i}` }, encode('value'));
+    writer?.engine.writer.create(
+      { space: asSpace('prod'), table: 't', key: `k${i}` },
+      encode('value'),
+    );
     writes.push({ at: cluster.clock.now(), key: `k${i}` });
     cluster.clock.runFor(PAUSE_MS);
   }

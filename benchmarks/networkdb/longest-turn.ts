@@ -1,5 +1,6 @@
 import type { NodeEvent } from '../../src/codec/index.ts';
 import {
+  asSpace,
   encodeAttachments,
   encodeCompoundMessage,
   encodeNetworkEvent,
@@ -87,7 +88,7 @@ function fillEntries(scene: Scene, kind: 'create' | 'delete' = 'create'): void {
 function fillOwn(scene: Scene): void {
   for (let at = 0; at < ENTRIES; at += 1) {
     scene.self.engine.writer.create(
-      { network: NETWORK, table: TABLE, key: keyOf(at) },
+      { space: asSpace(NETWORK), table: TABLE, key: keyOf(at) },
       valueOf(at),
     );
   }
@@ -169,7 +170,7 @@ const CASES: readonly Case[] = [
     name: `${MEMBERS} members on the network, and one write`,
     prepare: (scene) => fill(scene, MEMBERS),
     run: ({ self }) => {
-      self.engine.writer.create({ network: NETWORK, table: TABLE, key: 'k' }, valueOf(1));
+      self.engine.writer.create({ space: asSpace(NETWORK), table: TABLE, key: 'k' }, valueOf(1));
     },
   },
   {
@@ -181,7 +182,7 @@ const CASES: readonly Case[] = [
       settle(scene);
       for (let n = 0; n < NETWORKS; n += 1) {
         scene.self.engine.writer.create(
-          { network: `network-${n}`, table: TABLE, key: 'k' },
+          { space: asSpace(`network-${n}`), table: TABLE, key: 'k' },
           valueOf(1),
         );
       }

@@ -15,6 +15,7 @@ export * from './links/lanes.ts';
 export * from './links/records.ts';
 export * from './tables/comparison.ts';
 export * from './tables/link-writes.ts';
+export * from './tables/space.ts';
 export * from './bytes/bytes.ts';
 export * from './bytes/byte-writer.ts';
 export * from './bytes/field-reader.ts';

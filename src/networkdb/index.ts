@@ -26,6 +26,7 @@ export type {
   Resync,
   UpdateChange,
 } from './replica/watch/change.ts';
+export type { EntryAddress } from './replica/watch/change.ts';
 export { NODE_TABLE } from './replica/watch/change.ts';
 export type { OwnerOptions } from './ownership/candidates.ts';
 export type { OwnedChange } from './ownership/owned-feed.ts';
@@ -44,7 +45,7 @@ export { bytes, json, utf8 } from './replica/values/codecs.ts';
 export type { WriteConflict } from './replication/conflicts/conflicts.ts';
 export type { NetworkDBEventMap } from './node/engine/event-map.ts';
 export { TableEngine } from './node/engine/engine.ts';
-export type { EntryAddress, OwnerGroup, StoredEntry } from './store/entry.ts';
+export type { EntryPlace, OwnerGroup, StoredEntry } from './store/entry.ts';
 export type { ClusterNode } from './node/engine/membership-events.ts';
 export type { Membership } from './replica/peers/membership.ts';
 export { MAX_NAME_BYTES } from './store/names.ts';

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { asSpace } from '../../src/codec/index.ts';
 import { TableSnapshot } from '../../src/networkdb/index.ts';
 import { readBytes } from '../../src/networkdb/replica/watch/change.ts';
 import type { Change, NodeChange, Watch } from '../../src/networkdb/index.ts';
@@ -97,9 +98,9 @@ async function summary(
   const tables = new Set(like.entries.map(({ network, table }) => `${network} ${table}`));
   const visible = [...tables].flatMap((pair) => {
     const [network = '', table = ''] = pair.split(' ');
-    return [...new TableSnapshot(engine.state.store, network, table, readBytes).entries()].map(
-      (entry) => `${network}/${table}/${entry.key}=${decode(entry.value)} by ${entry.owner}`,
-    );
+    return [
+      ...new TableSnapshot(engine.state.store, asSpace(network), table, readBytes).entries(),
+    ].map((entry) => `${network}/${table}/${entry.key}=${decode(entry.value)} by ${entry.owner}`);
   });
   const { tombstones, hidden, clocks } = engine.stats();
   const seen = {

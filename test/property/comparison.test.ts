@@ -4,6 +4,7 @@ import { test } from 'node:test';
 
 import type { ComparedRange, ComparedSpace, Comparison } from '../../src/codec/index.ts';
 import {
+  asSpace,
   decodeComparison,
   decodeGossip,
   GOSSIP_TYPE,
@@ -65,7 +66,7 @@ class Lies {
       const hashes = kind === 'sum' ? this.#hashes(1) : this.#hashes();
       return { ...place, kind, hash, count, hashes, late: this.#hashes() };
     });
-    return { name: this.pick(SPACES), ranges, timeTotal: this.pick(UINT32S) };
+    return { name: asSpace(this.pick(SPACES)), ranges, timeTotal: this.pick(UINT32S) };
   }
 
   #hashes(pairs = this.pick([0, 0, 1, MAX_COMPARED_IDS])): number[] {
@@ -79,7 +80,12 @@ function store(holders: readonly [FakeNode, ...FakeNode[]], key: string): void {
   const time = engine.state.tableClock.increment();
   const version = { time, owner, isDeleted: false, value: 'x' };
   for (const holder of holders)
-    holder.engine.state.replica.write({ network: 'prod', table: 't', key }, version, 0, 'remote');
+    holder.engine.state.replica.write(
+      { space: asSpace('prod'), table: 't', key },
+      version,
+      0,
+      'remote',
+    );
 }
 
 /** Makes a member answer every comparison request with lies. */

@@ -1,7 +1,8 @@
+import { asSpace } from '../../src/codec/index.ts';
 import type { MemberSender, StandingDialler, WarningCode } from '../../src/memberlist/index.ts';
 import type {
   ClusterNode,
-  EntryAddress,
+  EntryPlace,
   Membership,
   TableEntry,
   TablesOptions,
@@ -125,17 +126,17 @@ export class FakeNode implements Membership {
   }
 
   /** Reads a visible entry without a table handle. */
-  get({ network, table, key }: EntryAddress): TableEntry<Uint8Array> | undefined {
-    const entry = this.engine.state.store.visible(network, table, key);
+  get({ space, table, key }: EntryPlace): TableEntry<Uint8Array> | undefined {
+    const entry = this.engine.state.store.visible(space, table, key);
     return entry && readEntry(entry, readBytes);
   }
 
   entries(network: string, table: string): Generator<TableEntry<Uint8Array>, void> {
-    return new TableSnapshot(this.engine.state.store, network, table, readBytes).entries();
+    return new TableSnapshot(this.engine.state.store, asSpace(network), table, readBytes).entries();
   }
 
   tableSize(network: string, table: string): number {
-    return this.engine.state.store.visibleCount(network, table);
+    return this.engine.state.store.visibleCount(asSpace(network), table);
   }
 
   /** Watches the entries of the filter's network, or of all joined networks. */

@@ -1,3 +1,5 @@
+import { asSpace } from './space.ts';
+import type { Space } from './space.ts';
 import { decodeBody, encodeBody } from '../bytes/protobuf.ts';
 import type { WireTime } from '../bytes/wire-time.ts';
 import { fromWireTime, toWireTime } from '../bytes/wire-time.ts';
@@ -30,7 +32,7 @@ export interface ComparedRange {
 
 /** The ranges of one space. */
 export interface ComparedSpace {
-  readonly name: string;
+  readonly name: Space;
   readonly ranges: readonly ComparedRange[];
   /** uint32. In a reply about a whole space, the total of its entries' Lamport times. Absent for 0. */
   readonly timeTotal?: number;
@@ -77,7 +79,7 @@ export function decodeComparison(data: Uint8Array): Comparison {
     count += Math.max(1, ranges.length);
     requireWithin('ranges of a comparison', count, MAX_COMPARED_RANGES);
     return {
-      name: requireName(name),
+      name: asSpace(requireName(name)),
       ranges: ranges.map(rangeOf),
       ...(timeTotal > 0 && { timeTotal }),
     };

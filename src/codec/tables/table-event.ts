@@ -1,3 +1,5 @@
+import { asSpace } from './space.ts';
+import type { Space } from './space.ts';
 import { ByteWriter } from '../bytes/byte-writer.ts';
 import type { BytePlace } from '../bytes/bytes.ts';
 import { copyRange, NO_BYTES, plainBytes, startsAt } from '../bytes/bytes.ts';
@@ -42,8 +44,9 @@ export interface TableEvent {
   readonly blindSince?: number;
 }
 
-/** A table event whose value is in the form that tables store. */
-export interface KeptTableEvent extends Omit<TableEvent, 'value'> {
+/** A table event as the tables use it: its `network` is known as a space, and its value is in the stored form. */
+export interface KeptTableEvent extends Omit<TableEvent, 'network' | 'value'> {
+  readonly space: Space;
   readonly value: KeptBytes;
 }
 
@@ -52,6 +55,8 @@ export interface ReadTableEvent extends KeptTableEvent {
   /** Whether its kind is `delete`. */
   readonly isDeleted: boolean;
 }
+
+const NO_SPACE = asSpace('');
 const KIND_TAG = 0x08;
 const TIME_TAG = 0x10;
 const OWNER_TAG = 0x1a;
@@ -70,7 +75,8 @@ const TABLE_KINDS = ['invalid', 'create', 'update', 'delete'] as const;
  * @throws CodecError `ERR_CODEC_MALFORMED` for text without a UTF-8 form or a number out of range
  */
 export function encodeTableEvent(event: TableEvent): Uint8Array {
-  return writeTableEvent(event, (bodyBytes) => new ByteWriter(new Uint8Array(bodyBytes))).bytes;
+  const kept = { ...event, space: asSpace(event.network) };
+  return writeTableEvent(kept, (bodyBytes) => new ByteWriter(new Uint8Array(bodyBytes))).bytes;
 }
 
 /**
@@ -85,7 +91,7 @@ export function encodeTableEventMessage(event: KeptTableEvent): Uint8Array {
 const beginEvent = (bodyBytes: number) => beginGossip(GOSSIP_TYPE.tableEvent, bodyBytes);
 
 /** Consecutive events mostly have the same names, so the last ones stay encoded. */
-let names = { owner: '', network: '', table: '', fields: NO_BYTES };
+let names = { owner: '', space: '', table: '', fields: NO_BYTES };
 const namesWriter = new ByteWriter();
 
 /**
@@ -97,7 +103,7 @@ export function writeTableEvent(
   event: KeptTableEvent,
   begin: (bodyBytes: number) => ByteWriter,
 ): ByteWriter {
-  const { time, owner, network, table, key, value, residualReapSeconds: seconds } = event;
+  const { time, owner, space, table, key, value, residualReapSeconds: seconds } = event;
   const kind = TABLE_KINDS.indexOf(event.kind);
   const isSafe = typeof time === 'number' && Number.isSafeInteger(time) && time >= 0;
   if (
@@ -109,9 +115,9 @@ export function writeTableEvent(
     const body = encodeGeneral(event);
     return begin(body.length).put(body);
   }
-  if (owner !== names.owner || network !== names.network || table !== names.table) {
-    namesWriter.begin().textField(OWNER_TAG, owner).textField(NETWORK_TAG, network);
-    names = { owner, network, table, fields: namesWriter.textField(TABLE_TAG, table).finish() };
+  if (owner !== names.owner || space !== names.space || table !== names.table) {
+    namesWriter.begin().textField(OWNER_TAG, owner).textField(NETWORK_TAG, space);
+    names = { owner, space, table, fields: namesWriter.textField(TABLE_TAG, table).finish() };
   }
   const numbersBytes = numberBytes(kind) + numberBytes(time) + numberBytes(seconds);
   const entryBytes = names.fields.length + fieldBytes(key.length) + fieldBytes(value.length);
@@ -126,12 +132,12 @@ export function writeTableEvent(
 
 /** Uses the generated code, for 64-bit numbers, keys beyond ASCII and blind writes. */
 function encodeGeneral(event: KeptTableEvent): Uint8Array {
-  const { owner, network, table, key, residualReapSeconds } = event;
+  const { owner, space, table, key, residualReapSeconds } = event;
   if (residualReapSeconds !== (residualReapSeconds | 0)) {
     throw malformedError('the residual reap time must be a 32-bit integer');
   }
   const head = { type: TABLE_KINDS.indexOf(event.kind), lTime: toWireTime(event.time) };
-  const place = { nodeName: owner, networkId: network, tableName: table, key };
+  const place = { nodeName: owner, networkId: space, tableName: table, key };
   const content = { value: arrayOf(event.value), residualReapTime: residualReapSeconds };
   const { seenBefore = 0, blindSince = 0 } = event;
   const seen = { seenBefore: toWireTime(seenBefore), blindSince: toWireTime(blindSince) };
@@ -147,10 +153,10 @@ function encodeGeneral(event: KeptTableEvent): Uint8Array {
 export function decodeTableEvent(data: Uint8Array): TableEvent {
   try {
     const reader = sharedReader.read(plainBytes(data), 0, data.length);
-    const { kind, time, owner, network, table, key, residualReapSeconds } = reader;
+    const { kind, time, owner, space, table, key, residualReapSeconds } = reader;
     const { bytes, start, end } = reader.valuePlace;
     const value = slabCopy(bytes, start, end);
-    const event = { kind, time, owner, network, table, key, value, residualReapSeconds };
+    const event = { kind, time, owner, network: space, table, key, value, residualReapSeconds };
     const { seenBefore, blindSince } = reader;
     if (seenBefore === 0) return event;
     return blindSince === 0 ? { ...event, seenBefore } : { ...event, seenBefore, blindSince };
@@ -164,7 +170,7 @@ export class TableEventReader implements ReadTableEvent {
   kind: TableEvent['kind'] = 'invalid';
   time: WireTime = 0;
   owner = '';
-  network = '';
+  space: Space = NO_SPACE;
   table = '';
   key = '';
   residualReapSeconds = 0;
@@ -204,8 +210,8 @@ export class TableEventReader implements ReadTableEvent {
 
   /** Returns a standalone copy of the event, which the caller can keep. */
   toEvent(): ReadTableEvent {
-    const { kind, isDeleted, time, owner, network, table, key, value, residualReapSeconds } = this;
-    return { kind, isDeleted, time, owner, network, table, key, value, residualReapSeconds };
+    const { kind, isDeleted, time, owner, space, table, key, value, residualReapSeconds } = this;
+    return { kind, isDeleted, time, owner, space, table, key, value, residualReapSeconds };
   }
 
   /**
@@ -220,14 +226,15 @@ export class TableEventReader implements ReadTableEvent {
     reader.len = this.#value.start = this.#value.end = end;
     this.kind = 'invalid';
     this.time = this.residualReapSeconds = this.seenBefore = this.blindSince = 0;
-    this.owner = this.network = this.table = this.key = '';
+    this.owner = this.table = this.key = '';
+    this.space = NO_SPACE;
     try {
       while (reader.pos < end) {
         const tag = reader.tag();
         if (tag === KIND_TAG) this.kind = TABLE_KINDS[reader.uint32()] ?? 'invalid';
         else if (tag === TIME_TAG) this.time = readTime(reader);
         else if (tag === OWNER_TAG) this.owner = owners.read(reader);
-        else if (tag === NETWORK_TAG) this.network = networks.read(reader);
+        else if (tag === NETWORK_TAG) this.space = asSpace(spaces.read(reader));
         else if (tag === TABLE_TAG) this.table = tables.read(reader);
         else if (tag === KEY_TAG) this.key = readKey(reader);
         else if (tag === RESIDUAL_TAG) this.residualReapSeconds = reader.int32();
@@ -275,7 +282,7 @@ class NameReader {
   }
 }
 
-const [owners, networks, tables] = [new NameReader(), new NameReader(), new NameReader()];
+const [owners, spaces, tables] = [new NameReader(), new NameReader(), new NameReader()];
 
 /** Keys rarely repeat, so they bypass the cache. */
 function readKey(reader: FieldReader): string {

@@ -1,3 +1,4 @@
+import type { Space } from '../../codec/index.ts';
 import type { Timer } from '../../runtime/index.ts';
 import type { NodeServices } from './node-services.ts';
 import type { ReaperClock } from '../store/clocks.ts';
@@ -47,7 +48,7 @@ export class Expiry {
   }
 
   /** Like `EntryStore.get`, but first ends the entry if it is due. The timer may be late. */
-  current(space: string, table: string, key: string): StoredEntry | undefined {
+  current(space: Space, table: string, key: string): StoredEntry | undefined {
     const { store } = this.#state;
     const entry = store.get(space, table, key);
     if (!(entry instanceof TimedEntry) || entry.deadline > this.now()) return entry;
@@ -75,7 +76,7 @@ export class Expiry {
   }
 
   /** Whether a write expired so long ago that members have freed it, or are about to. */
-  isOver(space: string, version: Pick<EntryVersion, 'isDeleted' | 'value'>): boolean {
+  isOver(space: Space, version: Pick<EntryVersion, 'isDeleted' | 'value'>): boolean {
     if (!isExpiring(space) || version.isDeleted) return false;
     return this.#retentionMs(deadlineOf(version.value)) <= this.#state.options.reapPeriodMs;
   }

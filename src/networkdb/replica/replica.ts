@@ -11,7 +11,7 @@ import { NodeTable } from './peers/nodes.ts';
 import { LamportClock, ReaperClock, startOfClocks } from '../store/clocks.ts';
 import { deadlineOf } from '../store/deadlines.ts';
 import type {
-  EntryAddress,
+  EntryPlace,
   EntryVersion,
   NewVersion,
   OwnerGroup,
@@ -124,18 +124,18 @@ export class Replica {
    * @param known - the current entry (null for none), if the caller has just looked it up
    */
   write(
-    address: EntryAddress,
+    address: EntryPlace,
     version: EntryVersion & NewVersion,
     expiresAt: number,
     origin: Origin,
     known?: StoredEntry | null,
   ): void {
-    const { network, table, key } = address;
-    const held = known === undefined ? this.store.get(network, table, key) : (known ?? undefined);
+    const { space, table, key } = address;
+    const held = known === undefined ? this.store.get(space, table, key) : (known ?? undefined);
     const previous = isVisible(held) ? held : undefined;
-    tally(this.writeCounts, network, 1);
-    const isHidden = !isLasting(network) && this.#isGone(version.owner);
-    const group = this.store.group(network, version.owner, isHidden ? 'hidden' : 'present');
+    tally(this.writeCounts, space, 1);
+    const isHidden = !isLasting(space) && this.#isGone(version.owner);
+    const group = this.store.group(space, version.owner, isHidden ? 'hidden' : 'present');
     if (isHidden && group.hiddenUntil === 0) {
       group.hiddenUntil = this.countdown.after(this.#services.options.reapEntryMs);
     }
@@ -144,26 +144,24 @@ export class Replica {
       this.#services.limits.reached('maxEntries', { entries: this.store.occupied });
     }
     // Network-owned entries never count as local.
-    const reported = isLasting(network) ? 'remote' : origin;
+    const reported = isLasting(space) ? 'remote' : origin;
     this.watches.notifyWrite(previous, isVisible(entry) ? entry : undefined, reported);
   }
 
   /** Restores a saved entry unless a newer one exists. It stays hidden while we are not on its network. */
   restore({ address, version }: SavedEntry): void {
-    const { network, table, key } = address;
-    const held = this.store.get(network, table, key);
+    const { space, table, key } = address;
+    const held = this.store.get(space, table, key);
     const isKnown =
-      held === undefined
-        ? this.expiry.isOver(network, version)
-        : compareVersions(version, held) <= 0;
+      held === undefined ? this.expiry.isOver(space, version) : compareVersions(version, held) <= 0;
     if (isKnown) return;
-    const isJoined = this.attachments.joined(networkOf(network)) !== undefined;
+    const isJoined = this.attachments.joined(networkOf(space)) !== undefined;
     // A running node may have deleted the entry long ago. It then knows better than the file.
-    if (held === undefined && isJoined && version.time <= this.forgotten.recordOf(network)) return;
+    if (held === undefined && isJoined && version.time <= this.forgotten.recordOf(space)) return;
     this.tableClock.witness(version.time);
     const expiresAt = version.isDeleted ? lastingExpiry(version.time) : 0;
     if (isJoined) return this.write(address, version, expiresAt, 'remote', held ?? null);
-    const group = this.store.group(network, version.owner, 'hidden');
+    const group = this.store.group(space, version.owner, 'hidden');
     group.hiddenUntil = lastingExpiry(0);
     this.#put(group, address, version, expiresAt);
   }
@@ -211,7 +209,7 @@ export class Replica {
     for (const group of this.store.groupsOfOwner(record.name)) {
       if (group.state !== 'hidden') continue;
       // Drop entries that peers reported while it was away (`unknown-owners.ts`). It will send its current ones.
-      const isAttached = this.attachments.peer(record.name, networkOf(group.network)) !== undefined;
+      const isAttached = this.attachments.peer(record.name, networkOf(group.space)) !== undefined;
       this.#setGroup(group, isAttached ? 'present' : 'gone');
     }
   }
@@ -317,9 +315,9 @@ export class Replica {
 
   *#writeTombstones(entries: readonly StoredEntry[], expiresAt: number): Generator<number, void> {
     for (const entry of entries) {
-      const { network, table, key, value, owner } = entry;
-      if (this.store.get(network, table, key) === undefined) {
-        const group = this.store.group(network, owner, 'present');
+      const { space, table, key, value, owner } = entry;
+      if (this.store.get(space, table, key) === undefined) {
+        const group = this.store.group(space, owner, 'present');
         const time = this.tableClock.increment();
         if (entry.isDeleted) this.#put(group, entry, entry, entry.expiresAt);
         else this.#put(group, entry, { time, value, isDeleted: true }, expiresAt);
@@ -333,10 +331,10 @@ export class Replica {
   }
 
   /** Stores a write. One whose deadline has passed is stored too, because it replaces older writes. */
-  #put(group: OwnerGroup, at: EntryAddress, version: NewVersion, expiresAt: number): StoredEntry {
+  #put(group: OwnerGroup, at: EntryPlace, version: NewVersion, expiresAt: number): StoredEntry {
     const { expiry, store } = this;
     const deadline =
-      isExpiring(group.network) && !version.isDeleted ? deadlineOf(version.value) : null;
+      isExpiring(group.space) && !version.isDeleted ? deadlineOf(version.value) : null;
     const entry =
       deadline !== null && deadline <= expiry.now()
         ? store.putLapsed(group, at, version, expiry.reapTimeOf(deadline))
@@ -353,7 +351,7 @@ export class Replica {
     this.store.lapse(entry, this.expiry.reapTimeOf(entry.deadline));
     this.#limitTombstones();
     // A watch without `local` has never reported this node's own entry.
-    const isOwn = entry.owner === this.#services.localName && !isLasting(entry.network);
+    const isOwn = entry.owner === this.#services.localName && !isLasting(entry.space);
     if (wasVisible) this.watches.notifyWrite(entry, undefined, isOwn ? 'local' : 'remote');
   }
 
@@ -365,7 +363,7 @@ export class Replica {
     const next = isFull ? store.firstTombstone : store.surplusTombstone;
     if (next === undefined) return;
     store.remove(next);
-    if (next.isDeleted && isLasting(next.network)) this.forgotten.forget(next.network, next.time);
+    if (next.isDeleted && isLasting(next.space)) this.forgotten.forget(next.space, next.time);
   }
 
   #isGone(owner: string): boolean {

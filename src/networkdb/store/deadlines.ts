@@ -1,4 +1,4 @@
-import type { KeptBytes } from '../../codec/index.ts';
+import type { KeptBytes, Space } from '../../codec/index.ts';
 import { bytesOf } from '../../codec/index.ts';
 import { isExpiring } from './spaces.ts';
 
@@ -35,12 +35,9 @@ export function deadlineOf(value: KeptBytes): number {
 }
 
 /** Copies the bytes that the writer's codec produced. */
-export function payloadOf(entry: {
-  readonly network: string;
-  readonly value: KeptBytes;
-}): Uint8Array {
-  const { network, value } = entry;
-  if (!isExpiring(network)) return bytesOf(value);
+export function payloadOf(entry: { readonly space: Space; readonly value: KeptBytes }): Uint8Array {
+  const { space, value } = entry;
+  if (!isExpiring(space)) return bytesOf(value);
   return bytesOf(
     typeof value === 'string' ? value.slice(DEADLINE_BYTES) : value.subarray(DEADLINE_BYTES),
   );

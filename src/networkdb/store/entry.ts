@@ -1,4 +1,4 @@
-import type { BytePlace, KeptBytes } from '../../codec/index.ts';
+import type { BytePlace, KeptBytes, Space } from '../../codec/index.ts';
 import { compareKept } from '../../codec/index.ts';
 import { deadlineOf } from './deadlines.ts';
 import type { Page, Paged } from './entry-pages.ts';
@@ -36,15 +36,15 @@ export interface NewVersion extends Omit<EntryVersion, 'owner'> {
   readonly valuePlace?: BytePlace;
 }
 
-/** Identifies an entry. */
-export interface EntryAddress {
-  readonly network: string;
+/** Where the store keeps an entry. */
+export interface EntryPlace {
+  readonly space: Space;
   readonly table: string;
   readonly key: string;
 }
 
 /** Identifies an entry within its network. */
-export type TableKey = Omit<EntryAddress, 'network'>;
+export type TableKey = Omit<EntryPlace, 'space'>;
 
 /**
  * All entries of one owner in one network. They share one state.
@@ -53,7 +53,7 @@ export type TableKey = Omit<EntryAddress, 'network'>;
  * owner has left, so the entries are invisible and are gradually removed from the index.
  */
 export class OwnerGroup {
-  readonly network: string;
+  readonly space: Space;
   readonly owner: string;
   state: 'present' | 'hidden' | 'gone';
   /** How often the owner has failed. Distinguishes writes during this failure from earlier ones. */
@@ -67,8 +67,8 @@ export class OwnerGroup {
   readonly liveCounts: Map<string, number> = new Map();
   readonly hashStart: Sum;
 
-  constructor(network: string, owner: string, state: OwnerGroup['state']) {
-    this.network = network;
+  constructor(space: Space, owner: string, state: OwnerGroup['state']) {
+    this.space = space;
     this.owner = owner;
     this.state = state;
     this.hashStart = hashStartOf(this);
@@ -81,7 +81,7 @@ const NO_PAGE = -1;
  * A stored entry. The garbage collector may have to copy a hundred thousand of these, so each entry is
  * its own tree leaf, reads shared fields from its group and leaves rare fields to its subclasses.
  */
-export class StoredEntry implements EntryVersion, EntryAddress, Paged {
+export class StoredEntry implements EntryVersion, EntryPlace, Paged {
   readonly group: OwnerGroup;
   readonly table: string;
   readonly key: string;
@@ -119,8 +119,8 @@ export class StoredEntry implements EntryVersion, EntryAddress, Paged {
     return this.#pagePlace === NO_PAGE ? bytes : pageText(bytes as Uint8Array, this.#pagePlace);
   }
 
-  get network(): string {
-    return this.group.network;
+  get space(): Space {
+    return this.group.space;
   }
 
   get owner(): string {
@@ -305,6 +305,6 @@ export function isCurrent(entry: StoredEntry): boolean {
 
 /** An entry read from the file. */
 export interface SavedEntry {
-  readonly address: EntryAddress;
+  readonly address: EntryPlace;
   readonly version: EntryVersion;
 }

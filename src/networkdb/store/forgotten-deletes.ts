@@ -1,3 +1,4 @@
+import type { Space } from '../../codec/index.ts';
 import { isLasting } from './spaces.ts';
 
 /*
@@ -24,7 +25,7 @@ export interface Cutoff {
   readonly sure: number;
 }
 
-interface Space {
+interface Cutoffs {
   /** Time of the newest evicted tombstone. */
   forgotten: number;
   /** Up to this time we had every entry that our peers had. */
@@ -37,44 +38,44 @@ interface Space {
 
 /** Summarizes the evicted tombstones of each network-owned space. */
 export class ForgottenDeletes {
-  readonly #spaces = new Map<string, Space>();
+  readonly #spaces = new Map<Space, Cutoffs>();
   /** Set by the tables file. `onVoid` is called by `drop`, and `onTick` at each reaper tick. */
   watcher: { onVoid(): void; onTick(): void } | null = null;
 
   /** The time up to which any entry that we lack was deleted, or 0 if there is no record. */
-  recordOf(space: string): number {
+  recordOf(space: Space): number {
     const { forgotten, agreed } = this.#spaces.get(space) ?? { forgotten: 0, agreed: 0 };
     return Math.min(forgotten, agreed);
   }
 
   /** All cutoffs, by space. */
-  cutoffs(): ReadonlyMap<string, Cutoff> {
+  cutoffs(): ReadonlyMap<Space, Cutoff> {
     return this.#spaces;
   }
 
   /** The time of the newest evicted tombstone, or 0. A new write must be later. */
-  cutoffOf(space: string): number {
+  cutoffOf(space: Space): number {
     return this.#spaces.get(space)?.forgotten ?? 0;
   }
 
   /** Whether tombstones up to this time have been evicted. */
-  isForgotten(space: string, time: number): boolean {
+  isForgotten(space: Space, time: number): boolean {
     return time <= this.cutoffOf(space);
   }
 
   /** Restores a record from the file. */
-  restore(space: string, record: number): void {
+  restore(space: Space, record: number): void {
     if (record === 0) return;
     this.forget(space, record);
-    const known = this.#spaces.get(space) as Space;
+    const known = this.#spaces.get(space) as Cutoffs;
     known.agreed = Math.max(known.agreed, record);
   }
 
   /** Restores a cutoff from the file. */
-  restoreCutoff(space: string, { forgotten, sure }: Cutoff): void {
+  restoreCutoff(space: Space, { forgotten, sure }: Cutoff): void {
     if (forgotten === 0) return;
     this.forget(space, forgotten);
-    const known = this.#spaces.get(space) as Space;
+    const known = this.#spaces.get(space) as Cutoffs;
     known.sure = Math.max(known.sure, sure);
   }
 
@@ -85,7 +86,7 @@ export class ForgottenDeletes {
   }
 
   /** Records the eviction of a tombstone. */
-  forget(space: string, time: number): void {
+  forget(space: Space, time: number): void {
     const known = this.#spaces.get(space);
     if (known === undefined)
       this.#spaces.set(space, { forgotten: time, agreed: 0, next: 0, sure: 0 });
@@ -93,13 +94,13 @@ export class ForgottenDeletes {
   }
 
   /** Voids the record after we reject an entry or leave the network. Absence then proves nothing. */
-  drop(space: string): void {
+  drop(space: Space): void {
     this.#spaces.delete(space);
     if (isLasting(space)) this.watcher?.onVoid();
   }
 
   /** Advances `agreed` after a full retention period of syncs. @param time - no later write is stamped below this */
-  settle(space: string, time: number): void {
+  settle(space: Space, time: number): void {
     const known = this.#spaces.get(space);
     if (known === undefined) return;
     known.agreed = Math.max(known.agreed, known.next);

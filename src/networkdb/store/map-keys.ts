@@ -1,6 +1,12 @@
+import type { Space } from '../../codec/index.ts';
+
 /** Combines network, table and key into one map key. */
-export function placeKey(place: Readonly<Record<'network' | 'table' | 'key', string>>): string {
-  return tupleKey(place.network, tupleKey(place.table, place.key));
+export function placeKey(place: {
+  readonly space: Space;
+  readonly table: string;
+  readonly key: string;
+}): string {
+  return tupleKey(place.space, tupleKey(place.table, place.key));
 }
 
 /** Combines two strings into a collision-free map key. */

@@ -1,3 +1,6 @@
+import type { Space } from '../../codec/index.ts';
+import { asSpace } from '../../codec/index.ts';
+
 /*
  * A network's entries are kept in four spaces. Entries belong to their writers and disappear with them, or
  * belong to the network and last until deleted (`lifetime: 'network'`). Either kind may also expire (`ttlMs`).
@@ -20,39 +23,39 @@ const NEVER = 2 ** 52;
 const EVENTS_PER_STEP = 65_536;
 
 /** Returns the name of a network's space for a kind of table. */
-export function spaceOf(network: string, lifetime: TableLifetime, expires = false): string {
-  if (lifetime === 'network') return network + (expires ? '\0\0' : '\0');
-  return expires ? `${network}\0\0\0` : network;
+export function spaceOf(network: string, lifetime: TableLifetime, expires = false): Space {
+  if (lifetime === 'network') return asSpace(network + (expires ? '\0\0' : '\0'));
+  return asSpace(expires ? `${network}\0\0\0` : network);
 }
 
 /** All spaces of a network. */
-export function spacesOf(network: string): readonly string[] {
-  return [network, `${network}\0`, `${network}\0\0`, `${network}\0\0\0`];
+export function spacesOf(network: string): readonly Space[] {
+  return [network, `${network}\0`, `${network}\0\0`, `${network}\0\0\0`].map(asSpace);
 }
 
 /** The spaces of a network whose entries have a lifetime. */
-export function spacesFor(network: string, lifetime: TableLifetime): readonly string[] {
+export function spacesFor(network: string, lifetime: TableLifetime): readonly Space[] {
   return [spaceOf(network, lifetime), spaceOf(network, lifetime, true)];
 }
 
 /** Whether the entries of a space belong to the network. */
-export function isLasting(space: string): boolean {
+export function isLasting(space: Space): boolean {
   const zeros = zerosOf(space);
   return zeros === 1 || zeros === 2;
 }
 
 /** Whether the entries of a space have deadlines. */
-export function isExpiring(space: string): boolean {
+export function isExpiring(space: Space): boolean {
   return zerosOf(space) >= 2;
 }
 
 /** Returns the name of the network that a space belongs to. */
-export function networkOf(space: string): string {
+export function networkOf(space: Space): string {
   const zeros = zerosOf(space);
   return zeros === 0 ? space : space.slice(0, -zeros);
 }
 
-function zerosOf(space: string): number {
+function zerosOf(space: Space): number {
   let zeros = 0;
   while (zeros < 3 && zeros < space.length && space.charCodeAt(space.length - 1 - zeros) === 0)
     zeros += 1;

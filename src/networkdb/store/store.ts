@@ -1,3 +1,4 @@
+import type { Space } from '../../codec/index.ts';
 import type { SliceScheduler } from '../../runtime/index.ts';
 import { DeadlineQueue } from './deadlines.ts';
 import type { NewVersion, TableKey } from './entry.ts';
@@ -30,7 +31,7 @@ import { LastingTombstones, Tombstones } from './tombstones.ts';
  * that a departing node with 100,000 entries does not block the event loop.
  */
 
-interface Space {
+interface SpaceContents {
   readonly tables: Map<string, RadixTree<StoredEntry>>;
   readonly groups: Map<string, OwnerGroup>;
   /** The visible groups. Cached until a group is added, is dropped or changes state. */
@@ -45,7 +46,7 @@ const MAX_LASTING_TOMBSTONES = 100_000;
 
 /** A snapshot of one table, including its invisible entries. */
 export interface FrozenTable {
-  readonly network: string;
+  readonly space: Space;
   readonly table: string;
   readonly entries: RadixSnapshot<StoredEntry>;
   /** Whether readers saw an entry at that time. Its owner may have failed or returned since. */
@@ -81,7 +82,7 @@ export class EntryStore {
   putCount = 0;
   /** The live entries of expiring tables. */
   readonly deadlines: DeadlineQueue<TimedEntry> = new DeadlineQueue();
-  readonly #spaces = new Map<string, Space>();
+  readonly #spaces = new Map<Space, SpaceContents>();
   readonly #retired = new Set<OwnerGroup>();
   readonly #tombstones = new Tombstones();
   /** Tombstones of network-owned entries, which never expire. */
@@ -134,44 +135,44 @@ export class EntryStore {
   }
 
   /** Returns the entry, even if hidden or deleted, or undefined. */
-  get(network: string, table: string, key: string): StoredEntry | undefined {
-    const entry = this.#spaces.get(network)?.tables.get(table)?.get(key);
+  get(space: Space, table: string, key: string): StoredEntry | undefined {
+    const entry = this.#spaces.get(space)?.tables.get(table)?.get(key);
     return entry === undefined || entry.group.state === 'gone' ? undefined : entry;
   }
 
   /** Returns the entry if readers see it. */
-  visible(network: string, table: string, key: string): StoredEntry | undefined {
-    const entry = this.get(network, table, key);
+  visible(space: Space, table: string, key: string): StoredEntry | undefined {
+    const entry = this.get(space, table, key);
     return isVisible(entry) ? entry : undefined;
   }
 
   /** Returns an owner's group in a network, creating it with `state` if needed. */
-  group(network: string, owner: string, state: 'present' | 'hidden'): OwnerGroup {
-    const space = this.#space(network);
-    let group = space.groups.get(owner);
+  group(space: Space, owner: string, state: 'present' | 'hidden'): OwnerGroup {
+    const contents = this.#contentsOf(space);
+    let group = contents.groups.get(owner);
     if (group === undefined) {
-      group = new OwnerGroup(network, owner, state);
-      space.groups.set(owner, group);
-      space.present = null;
+      group = new OwnerGroup(space, owner, state);
+      contents.groups.set(owner, group);
+      contents.present = null;
     }
     return group;
   }
 
   /** The group of an owner in a network, if it has any entries there. */
-  findGroup(network: string, owner: string): OwnerGroup | undefined {
-    return this.#spaces.get(network)?.groups.get(owner);
+  findGroup(space: Space, owner: string): OwnerGroup | undefined {
+    return this.#spaces.get(space)?.groups.get(owner);
   }
 
   /** The groups of a network, in the order they appeared. */
-  groupsOf(network: string): readonly OwnerGroup[] {
-    return [...(this.#spaces.get(network)?.groups.values() ?? [])];
+  groupsOf(space: Space): readonly OwnerGroup[] {
+    return [...(this.#spaces.get(space)?.groups.values() ?? [])];
   }
 
   /** An owner's groups in all networks, excluding network-owned entries. */
   groupsOfOwner(owner: string): readonly OwnerGroup[] {
     const groups: OwnerGroup[] = [];
-    for (const [name, space] of this.#spaces) {
-      const group = isLasting(name) ? undefined : space.groups.get(owner);
+    for (const [space, contents] of this.#spaces) {
+      const group = isLasting(space) ? undefined : contents.groups.get(owner);
       if (group !== undefined) groups.push(group);
     }
     return groups;
@@ -181,7 +182,7 @@ export class EntryStore {
   setState(group: OwnerGroup, state: OwnerGroup['state']): void {
     if (group.state === 'gone') return;
     group.state = state;
-    this.#space(group.network).present = null;
+    this.#contentsOf(group.space).present = null;
     if (state === 'hidden') group.failureCount += 1;
     if (state === 'gone') {
       this.#dropGroup(group);
@@ -192,11 +193,11 @@ export class EntryStore {
   }
 
   /** Returns a network's visible groups. The set is never modified, so snapshots can keep it. */
-  presentGroups(network: string): ReadonlySet<OwnerGroup> {
-    const space = this.#spaces.get(network);
-    if (space === undefined) return new Set();
-    space.present ??= new Set(this.groupsOf(network).filter(({ state }) => state === 'present'));
-    return space.present;
+  presentGroups(space: Space): ReadonlySet<OwnerGroup> {
+    const contents = this.#spaces.get(space);
+    if (contents === undefined) return new Set();
+    contents.present ??= new Set(this.groupsOf(space).filter(({ state }) => state === 'present'));
+    return contents.present;
   }
 
   /**
@@ -225,10 +226,10 @@ export class EntryStore {
 
   /** Removes an entry if it is still stored. */
   remove(entry: StoredEntry): void {
-    const { group, network, table, key } = entry;
+    const { group, space, table, key } = entry;
     if (!group.entries.delete(entry)) return;
     this.#count(entry, -1);
-    const { tables } = this.#space(network);
+    const { tables } = this.#contentsOf(space);
     const tree = tables.get(table);
     tree?.delete(key);
     if (tree?.isEmpty === true) tables.delete(table);
@@ -248,17 +249,17 @@ export class EntryStore {
   }
 
   /** Returns snapshots of the tables whose names match exactly, sorted by network and table. */
-  snapshot(filter: { network?: string | undefined; table?: string | undefined }): FrozenTable[] {
-    const networks = filter.network === undefined ? this.#spaces.keys() : [filter.network];
-    return sortedTexts(networks).flatMap((network) => {
-      const tables = this.#spaces.get(network)?.tables;
+  snapshot(filter: { space?: Space | undefined; table?: string | undefined }): FrozenTable[] {
+    const spaces = filter.space === undefined ? this.#spaces.keys() : [filter.space];
+    return sortedTexts(spaces).flatMap((space) => {
+      const tables = this.#spaces.get(space)?.tables;
       const names = filter.table === undefined ? sortedTexts(tables?.keys() ?? []) : [filter.table];
-      return names.flatMap((table) => this.frozen(network, table) ?? []);
+      return names.flatMap((table) => this.frozen(space, table) ?? []);
     });
   }
 
   /** Checksum of the entries that all members of a space should share. Linear in the number of owners. */
-  sumOf(space: string): Sum {
+  sumOf(space: Space): Sum {
     const sum = noSum();
     for (const { entries } of this.presentGroups(space)) addSum(sum, entries.sum);
     return sum;
@@ -267,7 +268,7 @@ export class EntryStore {
   /** Returns a snapshot of all network-owned entries, including hidden and deleted ones. */
   lastingEntries(): Iterable<StoredEntry> {
     const spaces = [...this.#spaces.keys()].filter(isLasting);
-    const tables = spaces.flatMap((network) => this.snapshot({ network }));
+    const tables = spaces.flatMap((space) => this.snapshot({ space }));
     return (function* () {
       for (const { entries } of tables) {
         for (const entry of entries.range()) if (entry.group.state !== 'gone') yield entry;
@@ -276,17 +277,17 @@ export class EntryStore {
   }
 
   /** Returns a snapshot of a table, or undefined if it is empty. */
-  frozen(network: string, table: string): FrozenTable | undefined {
-    const entries = this.#spaces.get(network)?.tables.get(table)?.snapshot();
-    const groups = this.presentGroups(network);
+  frozen(space: Space, table: string): FrozenTable | undefined {
+    const entries = this.#spaces.get(space)?.tables.get(table)?.snapshot();
+    const groups = this.presentGroups(space);
     const wasVisible = (entry: StoredEntry): boolean => entry.isLive && groups.has(entry.group);
-    return entries && { network, table, entries, wasVisible };
+    return entries && { space, table, entries, wasVisible };
   }
 
   /** Counts a table's visible entries. Linear in the number of owners in the network. */
-  visibleCount(network: string, table: string): number {
+  visibleCount(space: Space, table: string): number {
     let count = 0;
-    for (const group of this.presentGroups(network)) count += group.liveCounts.get(table) ?? 0;
+    for (const group of this.presentGroups(space)) count += group.liveCounts.get(table) ?? 0;
     return count;
   }
 
@@ -320,7 +321,7 @@ export class EntryStore {
   }
 
   /** Entries in some spaces: live, hidden and tombstones. Linear in the number of owners. */
-  sizeOf(spaces: readonly string[]): number {
+  sizeOf(spaces: readonly Space[]): number {
     let size = 0;
     for (const space of spaces)
       for (const { entries } of this.groupsOf(space)) size += entries.size;
@@ -340,7 +341,7 @@ export class EntryStore {
   /** @returns the entry that had the key */
   #replace(entry: StoredEntry): StoredEntry | undefined {
     const { group } = entry;
-    const { tables } = this.#space(group.network);
+    const { tables } = this.#contentsOf(group.space);
     let tree = tables.get(entry.table);
     if (tree === undefined) tables.set(entry.table, (tree = new RadixTree()));
     const replaced = tree.set(entry);
@@ -352,20 +353,20 @@ export class EntryStore {
     return replaced;
   }
 
-  #space(name: string): Space {
-    let space = this.#spaces.get(name);
-    if (space === undefined) {
-      space = { tables: new Map(), groups: new Map(), present: null };
-      this.#spaces.set(name, space);
+  #contentsOf(space: Space): SpaceContents {
+    let contents = this.#spaces.get(space);
+    if (contents === undefined) {
+      contents = { tables: new Map(), groups: new Map(), present: null };
+      this.#spaces.set(space, contents);
     }
-    return space;
+    return contents;
   }
 
   /** Updates the counts and the tombstone index for an entry that enters or leaves its group. */
   #count(entry: StoredEntry, change: 1 | -1): void {
     const { group, table } = entry;
     if (entry instanceof Tombstone) {
-      const isPermanent = entry.isDeleted && isLasting(group.network);
+      const isPermanent = entry.isDeleted && isLasting(group.space);
       const tombstones = isPermanent ? this.#lastingTombstones : this.#tombstones;
       if (change > 0) tombstones.add(entry);
       else tombstones.delete(entry);
@@ -381,10 +382,10 @@ export class EntryStore {
 
   /** Forgets a group, and its space if that is now empty. The owner may already have a newer group. */
   #dropGroup(group: OwnerGroup): void {
-    const space = this.#space(group.network);
-    if (space.groups.get(group.owner) === group) space.groups.delete(group.owner);
-    space.present = null;
-    if (space.groups.size === 0 && space.tables.size === 0) this.#spaces.delete(group.network);
+    const contents = this.#contentsOf(group.space);
+    if (contents.groups.get(group.owner) === group) contents.groups.delete(group.owner);
+    contents.present = null;
+    if (contents.groups.size === 0 && contents.tables.size === 0) this.#spaces.delete(group.space);
   }
 }
 
@@ -397,7 +398,7 @@ function newEntry(
   const isBlind = (version.seenBefore ?? 0) > 0;
   if (version.isDeleted)
     return new (isBlind ? BlindTombstone : Tombstone)(expiresAt, group, address, version);
-  if (isExpiring(group.network)) return new TimedEntry(expiresAt, group, address, version);
+  if (isExpiring(group.space)) return new TimedEntry(expiresAt, group, address, version);
   if (expiresAt > 0) return new OrphanEntry(expiresAt, group, address, version);
   return new (isBlind ? BlindEntry : StoredEntry)(group, address, version);
 }

@@ -13,7 +13,7 @@ export function compareText(a: string, b: string): number {
 }
 
 /** Returns a new array of the strings in UTF-8 byte order. */
-export function sortedTexts(texts: Iterable<string>): string[] {
+export function sortedTexts<Text extends string>(texts: Iterable<Text>): Text[] {
   return [...texts].sort(compareText);
 }
 

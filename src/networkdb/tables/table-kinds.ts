@@ -1,3 +1,4 @@
+import type { Space } from '../../codec/index.ts';
 import { StateError } from '../../runtime/index.ts';
 import type { Uses } from '../replica/context.ts';
 import { isExpiring, isLasting, spacesOf } from '../store/spaces.ts';
@@ -17,20 +18,20 @@ const LOOK_BYTES = 128;
 export class TableKinds {
   readonly #state: Context;
   /** By network, the space of each table. */
-  readonly #opened = new Map<string, Map<string, string>>();
+  readonly #opened = new Map<string, Map<string, Space>>();
 
   constructor(state: Context) {
     this.#state = state;
   }
 
   /** The space of a table: the one it was opened in, or else one in which it has entries. */
-  spaceOf(network: string, table: string): string | undefined {
+  spaceOf(network: string, table: string): Space | undefined {
     return this.#opened.get(network)?.get(table) ?? this.#spaceWithEntries(network, table);
   }
 
   /** Fixes the kind of a table. @throws StateError `ERR_TABLE_LIFETIME` if it has another */
-  open(network: string, table: string, wanted: string): void {
-    const opened = this.#opened.get(network) ?? new Map<string, string>();
+  open(network: string, table: string, wanted: Space): void {
+    const opened = this.#opened.get(network) ?? new Map<string, Space>();
     const known = opened.get(table) ?? this.#spaceWithEntries(network, table, wanted) ?? wanted;
     if (known === wanted) return void this.#opened.set(network, opened.set(table, wanted));
     const text = `the table ${JSON.stringify(table)} has ${kindText(known, wanted)} in this network`;
@@ -49,7 +50,7 @@ export class TableKinds {
     this.#opened.delete(network);
   }
 
-  #spaceWithEntries(network: string, table: string, except?: string): string | undefined {
+  #spaceWithEntries(network: string, table: string, except?: Space): Space | undefined {
     const { store } = this.#state;
     return spacesOf(network).find(
       (space) => space !== except && store.visibleCount(space, table) > 0,
@@ -71,7 +72,7 @@ export class TableKinds {
 }
 
 /** Describes the kind of a space, as far as it matters beside another. */
-function kindText(space: string, other: string): string {
+function kindText(space: Space, other: Space): string {
   const ttl = isExpiring(space) ? ' and ttlMs' : isExpiring(other) ? ' and no ttlMs' : '';
   return `the lifetime '${isLasting(space) ? 'network' : 'owner'}'${ttl}`;
 }

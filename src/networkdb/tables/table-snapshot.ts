@@ -1,3 +1,4 @@
+import type { Space } from '../../codec/index.ts';
 import type { StoredEntry } from '../store/entry.ts';
 import type { RadixRange } from '../store/radix.ts';
 import type { EntryStore, FrozenTable } from '../store/store.ts';
@@ -35,7 +36,7 @@ export class TableSnapshot<T> {
   readonly #takenAt: number;
 
   /** @param takenAt - the date. Entries that are due by then are left out, even if they have not been ended yet */
-  constructor(store: EntryStore, space: string, table: string, read: ValueReader<T>, takenAt = 0) {
+  constructor(store: EntryStore, space: Space, table: string, read: ValueReader<T>, takenAt = 0) {
     this.#takenAt = takenAt;
     this.#size = store.visibleCount(space, table);
     this.#table = store.frozen(space, table);

@@ -1,3 +1,4 @@
+import type { Space } from '../../codec/index.ts';
 import { StateError } from '../../runtime/index.ts';
 import {
   ANY,
@@ -11,7 +12,7 @@ import {
 } from '../arguments.ts';
 import type { Uses } from '../replica/context.ts';
 import { MAX_DEADLINE, withDeadline } from '../store/deadlines.ts';
-import type { EntryAddress, StoredEntry } from '../store/entry.ts';
+import type { EntryPlace, StoredEntry } from '../store/entry.ts';
 import { isVisible } from '../store/entry.ts';
 import { checkName } from '../store/names.ts';
 import { RadixTree } from '../store/radix.ts';
@@ -144,7 +145,7 @@ export class Table<T> {
   readonly #parts: TableParts;
   readonly #codec: TableCodec<T>;
   /** The space that holds its entries. */
-  readonly #space: string;
+  readonly #space: Space;
   readonly #writers: WritersPolicy;
   readonly #onUnreadable: TableOptions['onUnreadable'];
   readonly #ttlMs: number | undefined;
@@ -361,15 +362,15 @@ export class Table<T> {
     );
   }
 
-  #at(key: string): EntryAddress {
+  #at(key: string): EntryPlace {
     if (typeof key !== 'string') checkName('key', key);
-    return { network: this.#space, table: this.name, key };
+    return { space: this.#space, table: this.name, key };
   }
 
   #visible(key: string): StoredEntry | undefined {
-    const { network, table } = this.#at(key);
+    const { space, table } = this.#at(key);
     this.#parts.state.life.assertOpen();
-    const entry = this.#parts.state.expiry.current(network, table, key);
+    const entry = this.#parts.state.expiry.current(space, table, key);
     return isVisible(entry) ? entry : undefined;
   }
 

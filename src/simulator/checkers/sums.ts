@@ -1,3 +1,4 @@
+import type { Space } from '../../codec/index.ts';
 import { bytesOf } from '../../codec/index.ts';
 import type { MemberRecord } from '../../memberlist/index.ts';
 import type { EntryStore, NetworkDB, StoredEntry, Sum } from '../../networkdb/index.ts';
@@ -50,7 +51,7 @@ export class SumSampler {
   /** Stays null for a node of 0.1, which has no sums. */
   store: EntryStore | null = null;
   /** The last sampled sum of each space, or null if its entries have changed since. */
-  readonly #sampled = new Map<string, string | null>();
+  readonly #sampled = new Map<Space, string | null>();
   readonly #records = new Map<string, Readonly<MemberRecord>>();
   readonly #attachments = new Map<string, AttachmentFact>();
   readonly #activeNodes = new Set<string>();
@@ -75,7 +76,7 @@ export class SumSampler {
   }
 
   /** Marks a space for the next sample. */
-  changed(space: string): void {
+  changed(space: Space): void {
     this.#sampled.set(space, null);
   }
 
@@ -89,7 +90,7 @@ export class SumSampler {
       if (sum === last) continue;
       this.#sampled.set(space, sum);
       const entries = store
-        .snapshot({ network: space })
+        .snapshot({ space })
         .flatMap((table) => [...table.entries.range()])
         .filter(isSummed);
       const state = digestOf(entries.map(entryDigest).join());
@@ -142,7 +143,7 @@ const digests = new WeakMap<StoredEntry, string>();
 function entryDigest(entry: StoredEntry): string {
   let digest = digests.get(entry);
   if (digest === undefined) {
-    const { network, table, key, owner, time, isDeleted } = entry;
+    const { space: network, table, key, owner, time, isDeleted } = entry;
     const fields = JSON.stringify([network, table, key, owner, time, isDeleted]);
     digest = digestOf(fields, isDeleted ? '' : bytesOf(entry.value));
     digests.set(entry, digest);

@@ -1,3 +1,4 @@
+import type { Space } from '../../codec/index.ts';
 import { bytesOf } from '../../codec/index.ts';
 import type {
   NetworkDB,
@@ -54,7 +55,7 @@ export function watchNode(
     return { kind: 'attachment', ...at(), node, network, state, time };
   };
   const lasting = (entry: StoredEntry, isForgotten: boolean): LastingFact => {
-    const network = networkOf(entry.network);
+    const network = networkOf(entry.space);
     return { kind: 'lasting', atMs: now(), life, ...entryOf(entry), network, isForgotten };
   };
   const expiring = (entry: StoredEntry): ExpiringFact => {
@@ -63,12 +64,12 @@ export function watchNode(
       kind: 'expiring',
       ...at(),
       ...entryOf(entry),
-      network: networkOf(entry.network),
+      network: networkOf(entry.space),
       ...more,
     };
   };
   // The checkers' rules are those of entries that stay. Of expiring ones, only the spread, sums and sizes are checked.
-  const reportOn = (space: string, fact: Fact): void => {
+  const reportOn = (space: Space, fact: Fact): void => {
     if (!isExpiring(space)) report(fact);
   };
   inspect(db).watchState({
@@ -104,19 +105,19 @@ export function watchNode(
         sums.store = store;
       },
       stored: (entry, isNew, occupied) => {
-        sums.changed(entry.network);
+        sums.changed(entry.space);
         const isHidden = entry.group.state === 'hidden';
-        if (isExpiring(entry.network)) report(expiring(entry));
-        else if (isLasting(entry.network)) report(lasting(entry, false));
+        if (isExpiring(entry.space)) report(expiring(entry));
+        else if (isLasting(entry.space)) report(lasting(entry, false));
         else report({ kind: 'entry', atMs: now(), life, ...entryOf(entry), isHidden });
         for (const size of growth.stored(at(), entry, isNew, occupied)) report(size);
       },
       removed: (entry) => {
-        sums.changed(entry.network);
-        if (isLasting(entry.network)) reportOn(entry.network, lasting(entry, true));
-        else reportOn(entry.network, { kind: 'entryForgotten', ...at(), ...entryOf(entry) });
+        sums.changed(entry.space);
+        if (isLasting(entry.space)) reportOn(entry.space, lasting(entry, true));
+        else reportOn(entry.space, { kind: 'entryForgotten', ...at(), ...entryOf(entry) });
       },
-      groupChanged: ({ network, owner, state, entries }: OwnerGroup) => {
+      groupChanged: ({ space: network, owner, state, entries }: OwnerGroup) => {
         sums.changed(network);
         if (!isLasting(network))
           reportOn(network, { kind: 'owner', ...at(), network, owner, state });
@@ -188,7 +189,7 @@ export function configOf(options: NetworkDBOptions): NetworkDBConfig {
   return resolveNetworkDBConfig({ ...options, runtime: {} });
 }
 
-function entryOf({ network, table, key, owner, time, isDeleted, value }: StoredEntry): {
+function entryOf({ space: network, table, key, owner, time, isDeleted, value }: StoredEntry): {
   readonly network: string;
   readonly table: string;
   readonly key: string;

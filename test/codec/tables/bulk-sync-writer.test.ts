@@ -3,6 +3,7 @@ import { test } from 'node:test';
 
 import type { KeptTableEvent } from '../../../src/codec/index.ts';
 import {
+  asSpace,
   BulkSyncWriter,
   encodeBulkSync,
   encodeCompoundMessage,
@@ -20,7 +21,7 @@ const eventOf = (time: number, key: string, valueBytes: number): KeptTableEvent 
   kind: 'create',
   time,
   owner: 'n1',
-  network: 'prod',
+  space: asSpace('prod'),
   table: 'services',
   key,
   value: keepBytes(new Uint8Array(valueBytes).fill(time)),

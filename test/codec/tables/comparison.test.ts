@@ -3,6 +3,7 @@ import { test } from 'node:test';
 
 import type { ComparedRange, Comparison } from '../../../src/codec/index.ts';
 import {
+  asSpace,
   decodeComparison,
   encodeComparison,
   MAX_COMPARED_IDS,
@@ -21,7 +22,7 @@ function comparisonOf(ranges: readonly ComparedRange[]): Comparison {
     isAnswer: false,
     number: 3,
     settled: 9,
-    spaces: [{ name: 'prod\0', ranges, timeTotal: 0xffff_fffe }],
+    spaces: [{ name: asSpace('prod\0'), ranges, timeTotal: 0xffff_fffe }],
     hasEntries: true,
   };
 }

@@ -12,6 +12,7 @@ import { fromWireTime, toWireTime } from '../../../src/codec/bytes/wire-time.ts'
 import { networkdb as schema } from '../../../src/codec/generated/networkdb.js';
 import type { TableEvent, WireTime } from '../../../src/codec/index.ts';
 import {
+  asSpace,
   decodeGossip,
   decodeTableEvent,
   encodeTableEvent,
@@ -104,7 +105,10 @@ test('every event is written as the generated code writes it, with and without i
     fc.property(anyEvent, (event) => {
       const bytes = generated(event);
       assert.deepEqual(encodeTableEvent(event), bytes);
-      assert.deepEqual(encodeTableEventMessage(event), wrapGossip(2, bytes));
+      assert.deepEqual(
+        encodeTableEventMessage({ ...event, space: asSpace(event.network) }),
+        wrapGossip(2, bytes),
+      );
       assert.deepEqual(new Uint8Array(decodeGossip(wrapGossip(2, bytes)).data), bytes);
     }),
     { numRuns: 300 },
@@ -160,7 +164,9 @@ test('consecutive events do not mix up their names', () => {
     { ...event, key: 'ä' },
     { ...event, owner: '', network: '', table: '' },
   ];
-  const messages = [event, ...others, event].map((each) => encodeTableEventMessage(each));
+  const messages = [event, ...others, event].map((each) =>
+    encodeTableEventMessage({ ...each, space: asSpace(each.network) }),
+  );
   for (const [at, each] of [event, ...others, event].entries()) {
     assert.deepEqual(decodeTableEvent(decodeGossip(messages[at] as Uint8Array).data), each);
   }
@@ -193,20 +199,25 @@ test('a reader exposes the last event, and earlier toEvent() results stay valid'
   const base = {
     kind: 'create',
     owner: 'o',
-    network: 'n',
     table: 't',
     residualReapSeconds: 0,
   } as const;
   const [first, second] = ['a', 'b'].map((key, at) => {
     // The second event's time needs a bigint.
     const time = at === 0 ? 7 : 2n ** 60n;
-    return encodeTableEvent({ ...base, time, key, value: text.encode(key.repeat(9)) });
+    return encodeTableEvent({
+      ...base,
+      network: 'n',
+      time,
+      key,
+      value: text.encode(key.repeat(9)),
+    });
   }) as [Uint8Array, Uint8Array];
   const reader = new TableEventReader();
   const taken = reader.read(first, 0, first.length).toEvent();
   assert.deepEqual(
     { ...taken },
-    { ...base, time: 7, key: 'a', value: 'aaaaaaaaa', isDeleted: false },
+    { ...base, space: 'n', time: 7, key: 'a', value: 'aaaaaaaaa', isDeleted: false },
   );
   reader.read(second, 0, second.length);
   first.fill(0);

@@ -1,5 +1,6 @@
 import type { GossipType } from '../../../src/codec/index.ts';
 import {
+  asSpace,
   compoundParts,
   decodeBulkSync,
   decodeComparison,
@@ -10,18 +11,18 @@ import {
   decodeReceipt,
   decodeTableEvent,
   decodeWritesItem,
-  encodeReceipt,
-  encodeWritesItem,
-  WRITES_KIND,
   encodeBulkSync,
   encodeComparison,
   encodeCompoundMessage,
   encodeNetworkEvent,
   encodeNetworkPushPull,
   encodeNodeEvent,
+  encodeReceipt,
   encodeTableEvent,
+  encodeWritesItem,
   GOSSIP_TYPE,
   wrapGossip,
+  WRITES_KIND,
 } from '../../../src/codec/index.ts';
 import { parseJoinTarget } from '../../../src/memberlist/join/join-targets.ts';
 import { decodeCapabilities, encodeCapabilities } from '../../../src/networkdb/index.ts';
@@ -79,9 +80,9 @@ const comparisons = [
   encodeComparison({
     ...{ node: 'n1', isAnswer: false, number: 3, settled: 7 },
     spaces: [
-      { name: 'prod', ranges: [{ ...end, kind: 'sum', hashes: [1, -1], late: [] }] },
+      { name: asSpace('prod'), ranges: [{ ...end, kind: 'sum', hashes: [1, -1], late: [] }] },
       {
-        name: 'prod\0',
+        name: asSpace('prod\0'),
         ranges: [
           { owner: 'n1', time: 2 ** 40, hash: 5, kind: 'same', hashes: [], late: [] },
           { ...end, kind: 'ids', hashes: [1, 2, 3, 4], late: [5, 6] },
@@ -91,7 +92,7 @@ const comparisons = [
   }),
   encodeComparison({
     ...{ node: 'ñ'.repeat(100), isAnswer: true, number: 2 ** 32 - 1, settled: 0 },
-    spaces: [{ name: 'x', ranges: [{ ...end, kind: 'differs', hashes: [], late: [] }] }],
+    spaces: [{ name: asSpace('x'), ranges: [{ ...end, kind: 'differs', hashes: [], late: [] }] }],
   }),
 ];
 

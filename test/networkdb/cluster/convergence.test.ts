@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 
+import { asSpace } from '../../../src/codec/index.ts';
 import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
 import type { FakeNode } from '../../../testkit/peers/fake-membership.ts';
 import { encode, FakeCluster, view } from '../../../testkit/peers/fake-membership.ts';
@@ -33,7 +34,7 @@ function write(world: World, node: FakeNode): void {
   const networks = node.engine.networks();
   if (networks.length === 0) return;
   const at = {
-    network: pick(world, networks),
+    space: asSpace(pick(world, networks)),
     table: pick(world, ['t', 't2']),
     key: `k${randomBelow(world.random, 12)}`,
   };

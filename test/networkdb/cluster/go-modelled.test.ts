@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import {
+  asSpace,
   decodeBulkSync,
   decodeGossip,
   encodeNetworkEvent,
@@ -22,7 +23,7 @@ import {
 } from '../../../testkit/peers/fake-membership.ts';
 import { MixedCluster } from '../../../testkit/peers/go-node.ts';
 
-const at = (key: string) => ({ network: 'prod', table: 't', key });
+const at = (key: string) => ({ space: asSpace('prod'), table: 't', key });
 
 test('a write that overtakes the join of its owner is lost in Go but buffered here', () => {
   const cluster = new MixedCluster({ tables: { bulkSyncIntervalMs: false } });
@@ -39,7 +40,7 @@ test('a write that overtakes the join of its owner is lost in Go but buffered he
     ...at('k'),
     value: encode('v'),
   } as const;
-  const write = encodeTableEvent({ ...first, residualReapSeconds: 0 });
+  const write = encodeTableEvent({ ...first, network: first.space, residualReapSeconds: 0 });
   const join = encodeNetworkEvent({ kind: 'join', time: 40, node: 'late', network: 'prod' });
   for (const message of [
     wrapGossip(GOSSIP_TYPE.tableEvent, write),
@@ -104,7 +105,7 @@ test('a burst that takes Go half a minute reaches every node within a second', (
   const count = 1_000;
   const waiting = Array.from({ length: count }, (_, i) => {
     const write = { kind: 'create', time: i + 1, owner: 'a', ...at(`k${i}`), value } as const;
-    return encodeTableEvent({ ...write, residualReapSeconds: 0 }).length;
+    return encodeTableEvent({ ...write, network: write.space, residualReapSeconds: 0 }).length;
   });
   // Go sends one packet of its least-sent events to three peers every 200 ms. Here that is every peer.
   const clock = new VirtualClock();
@@ -142,7 +143,12 @@ test('a hostile Lamport time permanently breaks the clock in Go but is rejected 
   assert.ok(a);
   for (const time of [2 ** 53 - 1, MAX_ACCEPTED_TIME + 1]) {
     const event = { kind: 'create', owner: 'evil', time, value: encode('x') } as const;
-    const inner = encodeTableEvent({ ...event, ...at('k'), residualReapSeconds: 0 });
+    const inner = encodeTableEvent({
+      ...event,
+      ...at('k'),
+      network: at('k').space,
+      residualReapSeconds: 0,
+    });
     const message = wrapGossip(GOSSIP_TYPE.tableEvent, inner);
     const clockBefore: number = a.engine.stats().clocks.table;
     go.message(message);

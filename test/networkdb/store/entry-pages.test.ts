@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { asSpace } from '../../../src/codec/index.ts';
 import type { Place } from '../../../src/networkdb/store/entry-pages.ts';
 import {
   comparePlaces,
@@ -12,7 +13,7 @@ import { StoredEntry, OwnerGroup, Tombstone } from '../../../src/networkdb/store
 import { addSum, hashOf, noSum } from '../../../src/networkdb/store/sums.ts';
 import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
 
-const group = new OwnerGroup('n', 'a', 'present');
+const group = new OwnerGroup(asSpace('n'), 'a', 'present');
 
 function entryAt(time: number, key: string, isDeleted = false): StoredEntry {
   const version = { time, isDeleted, value: `value of ${key}` };
@@ -108,7 +109,7 @@ test('thousands of entries with one time and hash are all stored and form a sing
 
 test('the hash covers owner, table, key, time, kind and value, but not how the value is stored', () => {
   const one = {
-    network: 'n',
+    space: asSpace('n'),
     owner: 'a',
     table: 't',
     key: 'k',
@@ -138,7 +139,14 @@ test('the hash covers owner, table, key, time, kind and value, but not how the v
 });
 
 test('hashes keep their values, because members of different versions compare them', () => {
-  const one = { network: 'n', owner: 'é', table: 't', key: 'k', time: 2 ** 40, isDeleted: false };
+  const one = {
+    space: asSpace('n'),
+    owner: 'é',
+    table: 't',
+    key: 'k',
+    time: 2 ** 40,
+    isDeleted: false,
+  };
   const hashes = [
     hashOf(one, 'value'),
     hashOf(one, new Uint8Array(301).fill(9)),

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { keepBytes } from '../../../src/codec/index.ts';
+import type { Space } from '../../../src/codec/index.ts';
+import { asSpace, keepBytes } from '../../../src/codec/index.ts';
 import type { EntryVersion, OwnerGroup, StoredEntry } from '../../../src/networkdb/store/entry.ts';
 import { EntryStore } from '../../../src/networkdb/store/store.ts';
 import { readBytes } from '../../../src/networkdb/replica/watch/change.ts';
@@ -27,18 +28,18 @@ const put = (
   version: Write,
 ): StoredEntry => store.put(group, { table, key }, version, 0);
 
-function keys(store: EntryStore, filter: { network?: string; table?: string } = {}): string[] {
+function keys(store: EntryStore, filter: { space?: Space; table?: string } = {}): string[] {
   return store
     .snapshot(filter)
-    .flatMap(({ network, table, entries }) =>
-      [...entries.range()].map(({ key }) => `${network}/${table}/${key}`),
+    .flatMap(({ space, table, entries }) =>
+      [...entries.range()].map(({ key }) => `${space}/${table}/${key}`),
     );
 }
 
-test('entries are ordered by network, table and key bytes, and filters match whole names', () => {
+test('entries are ordered by space, table and key bytes, and filters match whole names', () => {
   const store = new EntryStore();
   for (const network of ['n10', 'n1', '😀', '\uffff']) {
-    const group = store.group(network, 'a', 'present');
+    const group = store.group(asSpace(network), 'a', 'present');
     for (const table of ['t2', 't']) put(store, group, [table, 'k'], write(1));
   }
   assert.deepEqual(keys(store), [
@@ -51,71 +52,71 @@ test('entries are ordered by network, table and key bytes, and filters match who
     '😀/t/k',
     '😀/t2/k',
   ]);
-  assert.deepEqual(keys(store, { network: 'n1' }), ['n1/t/k', 'n1/t2/k']);
+  assert.deepEqual(keys(store, { space: asSpace('n1') }), ['n1/t/k', 'n1/t2/k']);
   assert.deepEqual(keys(store, { table: 't' }), ['n1/t/k', 'n10/t/k', '\uffff/t/k', '😀/t/k']);
-  assert.deepEqual(keys(store, { network: 'n10', table: 't2' }), ['n10/t2/k']);
-  assert.deepEqual(keys(store, { network: 'none' }), []);
+  assert.deepEqual(keys(store, { space: asSpace('n10'), table: 't2' }), ['n10/t2/k']);
+  assert.deepEqual(keys(store, { space: asSpace('none') }), []);
 });
 
 test('replacing the only entry of a group keeps the group', () => {
   const store = new EntryStore();
-  const group = store.group('n', 'a', 'present');
+  const group = store.group(asSpace('n'), 'a', 'present');
   put(store, group, ['t', 'k'], write(1));
-  put(store, store.group('n', 'a', 'present'), ['t', 'k'], write(2, true));
+  put(store, store.group(asSpace('n'), 'a', 'present'), ['t', 'k'], write(2, true));
   assert.equal(store.counts().entries, 1);
-  assert.equal(store.findGroup('n', 'a'), group);
+  assert.equal(store.findGroup(asSpace('n'), 'a'), group);
   assert.deepEqual(store.counts(), { entries: 1, tombstones: 1, hidden: 0 });
 });
 
 test('a replaced entry leaves the group of its former owner', () => {
   const store = new EntryStore();
-  put(store, store.group('n', 'a', 'present'), ['t', 'k'], write(1));
-  put(store, store.group('n', 'b', 'present'), ['t', 'k'], write(2));
-  assert.equal(store.findGroup('n', 'a'), undefined);
+  put(store, store.group(asSpace('n'), 'a', 'present'), ['t', 'k'], write(1));
+  put(store, store.group(asSpace('n'), 'b', 'present'), ['t', 'k'], write(2));
+  assert.equal(store.findGroup(asSpace('n'), 'a'), undefined);
   assert.equal(store.counts().entries, 1);
-  assert.equal(store.get('n', 't', 'k')?.owner, 'b');
+  assert.equal(store.get(asSpace('n'), 't', 'k')?.owner, 'b');
 });
 
 test('a retired group disappears immediately and its memory is freed incrementally', () => {
   const store = new EntryStore();
-  const leaver = store.group('n', 'a', 'present');
+  const leaver = store.group(asSpace('n'), 'a', 'present');
   for (let i = 0; i < 300; i += 1) put(store, leaver, ['t', `k${i}`], write(i));
-  put(store, store.group('n', 'b', 'present'), ['t', 'mine'], write(1));
+  put(store, store.group(asSpace('n'), 'b', 'present'), ['t', 'mine'], write(1));
   store.setState(leaver, 'gone');
   assert.equal(store.counts().entries, 1);
   assert.equal(store.occupied, 301);
-  assert.equal(store.get('n', 't', 'k5'), undefined);
+  assert.equal(store.get(asSpace('n'), 't', 'k5'), undefined);
   assert.deepEqual(
-    [...new TableSnapshot(store, 'n', 't', readBytes).entries()].map((entry) => entry.key),
+    [...new TableSnapshot(store, asSpace('n'), 't', readBytes).entries()].map((entry) => entry.key),
     ['mine'],
   );
   // The owner comes back and writes while the sweep is under way.
   const sweep = store.sweep();
   for (let i = 0; i < 100; i += 1) sweep.next();
   assert.equal(store.occupied, 201);
-  put(store, store.group('n', 'a', 'present'), ['t', 'k299'], write(1_000));
+  put(store, store.group(asSpace('n'), 'a', 'present'), ['t', 'k299'], write(1_000));
   assert.equal([...sweep].length, 199);
   assert.equal(store.occupied, 2);
-  assert.equal(store.get('n', 't', 'k299')?.time, 1_000);
+  assert.equal(store.get(asSpace('n'), 't', 'k299')?.time, 1_000);
   assert.deepEqual(keys(store), ['n/t/k299', 'n/t/mine']);
 });
 
 test('empty tables and networks leave nothing behind', () => {
   const store = new EntryStore();
-  const entry = put(store, store.group('n', 'a', 'present'), ['t', 'k'], write(1));
+  const entry = put(store, store.group(asSpace('n'), 'a', 'present'), ['t', 'k'], write(1));
   store.remove(entry);
   store.remove(entry);
   assert.equal(store.counts().entries, 0);
   assert.deepEqual(store.snapshot({}), []);
   assert.deepEqual(store.snapshot({ table: 't' }), []);
-  assert.deepEqual(store.groupsOf('n'), []);
+  assert.deepEqual(store.groupsOf(asSpace('n')), []);
 });
 
 test('a group is no longer present once its last entry is removed', () => {
   const store = new EntryStore();
-  const entry = put(store, store.group('n', 'a', 'present'), ['t', 'k'], write(1));
-  const before = store.presentGroups('n');
+  const entry = put(store, store.group(asSpace('n'), 'a', 'present'), ['t', 'k'], write(1));
+  const before = store.presentGroups(asSpace('n'));
   store.remove(entry);
-  assert.equal(store.presentGroups('n').size, 0);
+  assert.equal(store.presentGroups(asSpace('n')).size, 0);
   assert.equal(before.size, 1, 'an earlier snapshot is unchanged');
 });

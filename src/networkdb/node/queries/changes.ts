@@ -4,7 +4,7 @@ import { GossipError, StateError, utf8 } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { Network } from '../network.ts';
 import { MAX_DEADLINE, withDeadline } from '../../store/deadlines.ts';
-import type { EntryAddress, StoredEntry } from '../../store/entry.ts';
+import type { EntryPlace, StoredEntry } from '../../store/entry.ts';
 import { isVisible } from '../../store/entry.ts';
 import { checkName } from '../../store/names.ts';
 import { isExpiring, isLasting, networkOf, spaceOf } from '../../store/spaces.ts';
@@ -43,7 +43,7 @@ export interface ChangeParts {
 }
 
 interface Change {
-  readonly address: EntryAddress;
+  readonly address: EntryPlace;
   /** As it is stored, so with its deadline. */
   readonly value: Uint8Array | null;
   readonly expiresAt: number | undefined;
@@ -74,7 +74,7 @@ export async function writeLines(
     const hasExpired = expiresAt !== undefined && expiresAt <= state.expiry.now();
     if (hasExpired && prunes !== true) return lines.push({ done: 'expired' }) > 0;
     const value = hasExpired ? null : change.value;
-    const stored = state.expiry.current(address.network, address.table, address.key);
+    const stored = state.expiry.current(address.space, address.table, address.key);
     const held = isVisible(stored) ? stored : null;
     const isSame = held && value ? equalBytes(bytesOf(held.value), value) : held === value;
     if (isDryRun !== true && (!isSame || after !== undefined))
@@ -112,7 +112,7 @@ function apply(
 ): void {
   if (after !== undefined) {
     state.life.assertWritable();
-    state.attachments.requireJoined(networkOf(address.network));
+    state.attachments.requireJoined(networkOf(address.space));
     const kept = value === null ? '' : keepBytes(value);
     writer.rewrite(address, { isDeleted: value === null, value: kept, after }, stored);
   } else if (value === null) writer.delete(address);
@@ -138,18 +138,18 @@ function readChange(
   const expires = expiresAt !== undefined;
   // An entry of another kind would be hidden from the program, and stop it from opening the table again.
   const known = kinds.spaceOf(network, table);
-  const address = { network: known ?? spaceOf(network, 'network', expires), table, key };
+  const address = { space: known ?? spaceOf(network, 'network', expires), table, key };
   const refuse = (why: string): never => {
     throw new StateError(
       'ERR_TABLE_LIFETIME',
       `the entries of the table ${JSON.stringify(table)} ${why}`,
     );
   };
-  if (!isLasting(address.network)) {
+  if (!isLasting(address.space)) {
     refuse('belong to the members that wrote them; only lasting tables can be changed');
   }
   if (line['value'] === null) return { address, value: null, expiresAt: undefined, after };
-  if (isExpiring(address.network) !== expires) {
+  if (isExpiring(address.space) !== expires) {
     refuse(expires ? 'do not expire' : 'expire, so this one needs an expiry too');
   }
   const payload = readValue(line['value']);

@@ -49,8 +49,6 @@ function* storedIn(
     yield* spaces.flatMap((space) => store.get(space, String(table), key) ?? []);
     return;
   }
-  const tables = spaces.flatMap((space) =>
-    store.snapshot({ network: space, table: String(table) }),
-  );
+  const tables = spaces.flatMap((space) => store.snapshot({ space, table: String(table) }));
   for (const { entries } of tables) yield* entries.range();
 }

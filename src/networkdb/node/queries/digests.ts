@@ -1,3 +1,4 @@
+import { asSpace } from '../../../codec/index.ts';
 import type { AnswerLine, Query } from '../../../memberlist/index.ts';
 import { textHash } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
@@ -67,7 +68,7 @@ function* storedIn(
   const spaces = spacesOf(String(network)).filter(
     (space) => onlyLasting !== true || isLasting(space),
   );
-  const tables = spaces.flatMap((space) => store.snapshot({ network: space }));
+  const tables = spaces.flatMap((space) => store.snapshot({ space }));
   for (const { entries } of tables) yield* entries.range();
 }
 
@@ -76,7 +77,8 @@ function bucketOf({ table, key }: StoredEntry): number {
 }
 
 function valueHash({ table, key, value }: StoredEntry): number {
-  return hashOf({ network: '', owner: '', table, key, time: 0, isDeleted: false }, value).hashA;
+  return hashOf({ space: asSpace(''), owner: '', table, key, time: 0, isDeleted: false }, value)
+    .hashA;
 }
 
 const BUCKETS = 1_024;

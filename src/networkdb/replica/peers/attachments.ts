@@ -1,3 +1,4 @@
+import { asSpace } from '../../../codec/index.ts';
 import { StateError } from '../../../runtime/index.ts';
 import { tally } from '../../store/map-keys.ts';
 import type { Sum } from '../../store/sums.ts';
@@ -271,7 +272,10 @@ export function bucketOf(node: string): number {
 }
 
 function hashAttachment(node: string, network: string, time: number): Sum {
-  return hashOf({ owner: node, network, table: '', key: '', time, isDeleted: false }, '');
+  return hashOf(
+    { owner: node, space: asSpace(network), table: '', key: '', time, isDeleted: false },
+    '',
+  );
 }
 
 function takeFrom(from: Map<string, ByNetwork>, node: string, network: string): boolean {

@@ -1,3 +1,4 @@
+import type { Space } from '../../../codec/index.ts';
 import type { Address } from '../../../runtime/index.ts';
 import { formatAddress, sharedAddressText } from '../../../runtime/index.ts';
 import { isExpiring, isLasting, spacesOf } from '../../store/spaces.ts';
@@ -110,13 +111,13 @@ export class NodeTable {
   }
 
   /** Whether the node's version knows the kind of entries in a space. It receives no others. */
-  holds(name: string, space: string): boolean {
+  holds(name: string, space: Space): boolean {
     if (isExpiring(space)) return this.announces(name, FEATURE.expiringTables);
     return !isLasting(space) || this.announces(name, FEATURE.lastingEntries);
   }
 
   /** The spaces of a network that the node holds. */
-  spacesWith(name: string, network: string): string[] {
+  spacesWith(name: string, network: string): Space[] {
     return spacesOf(network).filter((space) => this.holds(name, space));
   }
 

@@ -1,7 +1,7 @@
 import type { Address, GossipError } from '../../../runtime/index.ts';
 import { utf8 } from '../../../runtime/index.ts';
 import { payloadOf } from '../../store/deadlines.ts';
-import type { EntryAddress, StoredEntry } from '../../store/entry.ts';
+import type { StoredEntry } from '../../store/entry.ts';
 import { networkOf } from '../../store/spaces.ts';
 import type { TableCodec } from '../values/codecs.ts';
 import { decodeValue } from '../values/codecs.ts';
@@ -14,6 +14,13 @@ import { decodeValue } from '../values/codecs.ts';
  * not cause exceptions or end watches on every node. So a watch reports a delete when an entry becomes
  * unreadable, and a create when it becomes readable.
  */
+
+/** Identifies an entry. */
+export interface EntryAddress {
+  readonly network: string;
+  readonly table: string;
+  readonly key: string;
+}
 
 /** A change from an entry watch, with values of type `T`. */
 export type Change<T = Uint8Array> = CreateChange<T> | UpdateChange<T> | DeleteChange<T> | Resync;
@@ -145,7 +152,7 @@ export function readWith<T>(
       return decodeValue(codec, bytes);
     } catch (error) {
       const { table, key, owner } = entry;
-      const about = { network: networkOf(entry.network), table, key, owner, bytes };
+      const about = { network: networkOf(entry.space), table, key, owner, bytes };
       if (!isKnown) report(Object.freeze({ ...about, error: error as GossipError }));
       return ABSENT;
     }
@@ -160,7 +167,7 @@ export function toChange<T>(notice: Notice, read: ValueReader<T>): Change<T> | N
   const previous = replaced === undefined ? ABSENT : read(replaced, true);
   const value = kind === 'delete' ? ABSENT : read(entry);
   const { table, key, owner, time } = entry;
-  const network = networkOf(entry.network);
+  const network = networkOf(entry.space);
   if (value === ABSENT) {
     return previous === ABSENT ? null : { kind: 'delete', network, table, key, owner, previous };
   }

@@ -1,3 +1,4 @@
+import type { Space } from '../../../codec/index.ts';
 import type { Address, Clock, SliceScheduler } from '../../../runtime/index.ts';
 import { Feed, FeedIterator, Fifo, SKIPPED, StateError } from '../../../runtime/index.ts';
 import type { NodeRecord, NodeTable } from '../peers/nodes.ts';
@@ -59,7 +60,7 @@ interface ChangeSet {
 /** Receives changes from the hub, in order. */
 export interface ChangeSink {
   /** Whether it needs the changes of a space. */
-  follows(space: string): boolean;
+  follows(space: Space): boolean;
   /** Takes any change, also of a space that it does not follow. Must not throw. */
   offer(notice: Notice, about: Pick<ChangeSet, 'sequence' | 'origin'>): void;
   /** The node has closed. */
@@ -123,7 +124,7 @@ export class WatchHub {
 
   /** Reports that all live entries of a group appeared or disappeared. */
   notifyGroup(group: OwnerGroup, kind: 'create' | 'delete'): void {
-    if (![...this.feeds].some((feed) => feed.follows(group.network))) return;
+    if (![...this.feeds].some((feed) => feed.follows(group.space))) return;
     // Entries are immutable, so a copy of the list is a snapshot.
     const entries = group.entries.toArray();
     this.#enqueue('remote', entries.length, (index) => {
@@ -191,7 +192,7 @@ export class WatchFeed<T> extends Feed<Change<T> | NodeChange> {
   readonly #options: AnyWatchOptions;
   readonly #read: ValueReader<T>;
   /** The watched spaces, or null for all. */
-  readonly #spaces: readonly string[] | null;
+  readonly #spaces: readonly Space[] | null;
   readonly #hasNodes: boolean;
   readonly #buffer = new Fifo<Notice>();
   #snapshot: Iterator<Notice | typeof SKIPPED, undefined> | null = null;
@@ -223,7 +224,7 @@ export class WatchFeed<T> extends Feed<Change<T> | NodeChange> {
   }
 
   /** Whether this feed needs the changes of a space. */
-  follows(space: string): boolean {
+  follows(space: Space): boolean {
     return !this.#isStale && (this.#spaces?.includes(space) ?? true);
   }
 
@@ -270,7 +271,7 @@ export class WatchFeed<T> extends Feed<Change<T> | NodeChange> {
 
   #matches(entry: StoredEntry): boolean {
     const { table = entry.table, prefix = '' } = this.#options;
-    if (table !== entry.table || !this.follows(entry.network)) return false;
+    if (table !== entry.table || !this.follows(entry.space)) return false;
     return prefix === '' || entry.key.startsWith(prefix);
   }
 
@@ -282,8 +283,8 @@ export class WatchFeed<T> extends Feed<Change<T> | NodeChange> {
       const { address } = nodes.get(node) as NodeRecord;
       if (local || node !== localName) first.push({ kind: 'nodeJoin', node, address });
     }
-    const tables = (this.#spaces ?? [undefined]).flatMap((network) =>
-      store.snapshot({ network, table }),
+    const tables = (this.#spaces ?? [undefined]).flatMap((space) =>
+      store.snapshot({ space, table }),
     );
     this.#snapshot = this.#replay(first, tables);
     this.#startsAfter = this.#hub.sequence;
@@ -298,8 +299,8 @@ export class WatchFeed<T> extends Feed<Change<T> | NodeChange> {
     yield* first;
     const { prefix, local = false } = this.#options;
     let skipped = 0;
-    for (const { network, entries, wasVisible } of tables) {
-      const omitted = local || isLasting(network) ? null : this.#hub.state.localName;
+    for (const { space, entries, wasVisible } of tables) {
+      const omitted = local || isLasting(space) ? null : this.#hub.state.localName;
       for (const entry of entries.range({ prefix })) {
         if (entry.owner !== omitted && wasVisible(entry)) {
           yield { kind: 'create', entry };

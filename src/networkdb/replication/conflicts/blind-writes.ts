@@ -1,6 +1,6 @@
 import { compareKept } from '../../../codec/index.ts';
 import type { Uses } from '../../replica/context.ts';
-import type { EntryAddress, EntryVersion } from '../../store/entry.ts';
+import type { EntryPlace, EntryVersion } from '../../store/entry.ts';
 import { networkOf } from '../../store/spaces.ts';
 
 /*
@@ -15,7 +15,7 @@ import { networkOf } from '../../store/spaces.ts';
 /** Warns if a blind write beats a different value that its writer had not seen. */
 export function reportIfBlind(
   { counters, warn }: Uses<'counters' | 'warn'>,
-  { network, table, key }: EntryAddress,
+  { space, table, key }: EntryPlace,
   winner: EntryVersion,
   loser: EntryVersion,
 ): void {
@@ -25,6 +25,6 @@ export function reportIfBlind(
   if (blindSince > 0 && loser.owner === owner && loser.time >= blindSince) return;
   if (!winner.isDeleted && compareKept(winner.value, loser.value) === 0) return;
   counters.add('tables.blindOverwrites');
-  const place = { network: networkOf(network), table, key };
+  const place = { network: networkOf(space), table, key };
   warn.blindOverwrite({ ...place, writer: owner, replacedWriter: loser.owner });
 }

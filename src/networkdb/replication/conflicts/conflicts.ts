@@ -1,4 +1,5 @@
-import type { EntryAddress, EntryVersion } from '../../store/entry.ts';
+import type { EntryAddress } from '../../replica/watch/change.ts';
+import type { EntryPlace, EntryVersion } from '../../store/entry.ts';
 import { placeKey, tupleKey } from '../../store/map-keys.ts';
 import { networkOf } from '../../store/spaces.ts';
 
@@ -30,7 +31,7 @@ export class Conflicts {
   }
 
   /** Records that two owners wrote a key with the same time. */
-  note(address: EntryAddress, winner: EntryVersion, loser: EntryVersion): void {
+  note(address: EntryPlace, winner: EntryVersion, loser: EntryVersion): void {
     const { table, key } = address;
     const id = `${winner.time}:${tupleKey(placeKey(address), tupleKey(winner.owner, loser.owner))}`;
     // Refresh a recurring conflict so that it is not evicted.
@@ -39,7 +40,7 @@ export class Conflicts {
     if (this.#seen.size > REMEMBERED) this.#seen.delete(oldest);
     if (isKnown) return;
     const { time } = winner;
-    const place = { network: networkOf(address.network), table, key };
+    const place = { network: networkOf(address.space), table, key };
     this.#report(Object.freeze({ ...place, time, winner: winner.owner, loser: loser.owner }));
   }
 }

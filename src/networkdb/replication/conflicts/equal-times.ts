@@ -1,6 +1,6 @@
 import { randomFraction } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
-import type { EntryAddress, EntryVersion } from '../../store/entry.ts';
+import type { EntryPlace, EntryVersion } from '../../store/entry.ts';
 import { placeKey, tupleKey } from '../../store/map-keys.ts';
 import { othersOn } from '../repair/peers.ts';
 import type { Writer } from '../local-writes/writer.ts';
@@ -28,13 +28,13 @@ const DELAY_SPAN_MS = 1_000;
 /** Makes Go nodes agree with the others on two writes with equal times. They may have been seen before. */
 export function resolveCollision(
   parts: { state: Context; writer: Writer; rewrites: Reassertions; notices: OwnerNotices },
-  address: EntryAddress,
+  address: EntryPlace,
   winner: EntryVersion,
   loser: EntryVersion,
 ): void {
   const { state, writer, rewrites, notices } = parts;
   const { localName, nodes, random } = state;
-  if (!othersOn(state, address.network).some((name) => nodes.isForeign(name))) return;
+  if (!othersOn(state, address.space).some((name) => nodes.isForeign(name))) return;
   const isOneOwner = winner.owner === loser.owner;
   const isForeignWinner = winner.owner !== localName && nodes.isForeign(winner.owner);
   const [rewritten, other] = isForeignWinner ? [loser, winner] : [winner, loser];

@@ -1,6 +1,6 @@
 import type { Timer } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
-import type { EntryAddress, EntryVersion, StoredEntry } from '../../store/entry.ts';
+import type { EntryPlace, EntryVersion, StoredEntry } from '../../store/entry.ts';
 import { placeKey } from '../../store/map-keys.ts';
 import { networkOf } from '../../store/spaces.ts';
 import type { Writer } from '../local-writes/writer.ts';
@@ -20,7 +20,7 @@ const MAX_WAITING_BYTES = 8_388_608;
 
 /** A planned rewrite of a local entry. */
 export interface Rewrite {
-  readonly address: EntryAddress;
+  readonly address: EntryPlace;
   /** The version that this node wrote. */
   readonly mine: EntryVersion;
   readonly delayMs: number;
@@ -61,9 +61,9 @@ export class Reassertions {
       return;
     }
     // The caller's address may be a reader that is reused.
-    const { network, table, key } = address;
+    const { space, table, key } = address;
     const steps = this.#rewrite(place, {
-      address: { network, table, key },
+      address: { space, table, key },
       mine,
       delayMs,
       isNeeded,
@@ -81,9 +81,9 @@ export class Reassertions {
     if (this.#waiting.get(place)?.mine !== mine) return;
     this.#waiting.delete(place);
     this.#waitingBytes -= mine.value.length;
-    const held = store.get(address.network, address.table, address.key);
+    const held = store.get(address.space, address.table, address.key);
     if (
-      attachments.joined(networkOf(address.network)) !== undefined &&
+      attachments.joined(networkOf(address.space)) !== undefined &&
       held !== undefined &&
       isNeeded(held)
     ) {

@@ -84,10 +84,10 @@ export class StaleStateRefuter {
   refuteWrite(event: ReadTableEvent, time: number): void {
     if (this.#isHeld(event.value.length, () => this.refuteWrite(event, time))) return;
     const state = this.#state;
-    const { network, table, key, owner, value } = event;
-    if (state.attachments.joined(networkOf(network)) === undefined) return;
+    const { space, table, key, owner, value } = event;
+    if (state.attachments.joined(networkOf(space)) === undefined) return;
     const claimed: EntryVersion = { time, owner, isDeleted: event.kind === 'delete', value };
-    const held = state.store.get(network, table, key);
+    const held = state.store.get(space, table, key);
     const isOurs = held?.owner === state.localName;
     if (held !== undefined && compareVersions(claimed, held) <= 0) {
       const isFromBeforeRestart =

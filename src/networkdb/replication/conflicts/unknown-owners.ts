@@ -1,7 +1,7 @@
 import type { TableEvent } from '../../../codec/index.ts';
 import { MAX_RESIDUAL_MS } from '../../config.ts';
 import type { Uses } from '../../replica/context.ts';
-import type { EntryAddress, EntryVersion, StoredEntry } from '../../store/entry.ts';
+import type { EntryPlace, EntryVersion, StoredEntry } from '../../store/entry.ts';
 import { compareVersions } from '../../store/entry.ts';
 import { networkOf } from '../../store/spaces.ts';
 import type { Reassertions } from './reassertions.ts';
@@ -39,15 +39,15 @@ const MAX_OWNER_LENGTH = 1_400;
 export function handleUnknownOwner(
   state: Context,
   rewrites: Reassertions,
-  write: EntryAddress & EntryVersion & Pick<TableEvent, 'residualReapSeconds'>,
+  write: EntryPlace & EntryVersion & Pick<TableEvent, 'residualReapSeconds'>,
 ): void {
-  const { network, table, key, owner, time, isDeleted, residualReapSeconds } = write;
+  const { space, table, key, owner, time, isDeleted, residualReapSeconds } = write;
   const { attachments, localName, nodes } = state;
   // The sender considers the owner alive. If we never learn of the owner, it may not know us either,
   // and each rewrite would trigger another.
   if (!isDeleted && residualReapSeconds <= 0) return;
   if (owner.length > MAX_OWNER_LENGTH) return;
-  const held = state.store.get(network, table, key);
+  const held = state.store.get(space, table, key);
   if (held === undefined || held.isDeleted || nodes.isActive(owner)) return;
   if (compareVersions(write, held) <= 0) return;
   // A pending rewrite does not keep the value, which never breaks a tie between different owners.
@@ -58,7 +58,7 @@ export function handleUnknownOwner(
       !current.isDeleted &&
       compareVersions(version, current) > 0 &&
       !nodes.isActive(owner) &&
-      attachments.peer(owner, networkOf(network)) === undefined;
+      attachments.peer(owner, networkOf(space)) === undefined;
     rewrites.plan({ address: held, mine: held, delayMs: GONE_AFTER_MS, isNeeded });
     return;
   }

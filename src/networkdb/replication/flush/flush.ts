@@ -1,3 +1,4 @@
+import type { Space } from '../../../codec/index.ts';
 import type { WaitOptions } from '../../../runtime/index.ts';
 import { checkWait, StateError, TimeoutError } from '../../../runtime/index.ts';
 import type { Rule } from '../../arguments.ts';
@@ -125,8 +126,8 @@ function expiringSpaces(
   { localName, store }: FlushParts['state'],
   network: string,
   tables: readonly string[] | undefined,
-): readonly string[] {
-  const isCovered = (space: string): boolean =>
+): Space[] {
+  const isCovered = (space: Space): boolean =>
     tables?.some((table) => store.frozen(space, table) !== undefined) ??
     store.groupsOf(space).some(({ owner, entries }) => owner === localName && entries.size > 0);
   return spacesOf(network).filter((space) => isExpiring(space) && isCovered(space));

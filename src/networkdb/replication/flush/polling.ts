@@ -1,5 +1,6 @@
+import type { Space } from '../../../codec/index.ts';
 import type { Uses } from '../../replica/context.ts';
-import type { EntryAddress, StoredEntry } from '../../store/entry.ts';
+import type { EntryPlace, StoredEntry } from '../../store/entry.ts';
 import { placeKey } from '../../store/map-keys.ts';
 import type { ComparisonClient, Request } from '../repair/compare/client.ts';
 import { summarizeOwners } from '../repair/compare/ranges.ts';
@@ -18,10 +19,10 @@ type Context = StoreContext & Uses<'clock' | 'nodes' | 'tableClock'>;
 
 /** The writes that a poll confirms. */
 export interface Polled {
-  readonly spaces: readonly string[];
+  readonly spaces: readonly Space[];
   readonly owners: readonly string[];
   /** Writes that may still be on their way. They travel with the query too. */
-  readonly latest: readonly EntryAddress[];
+  readonly latest: readonly EntryPlace[];
 }
 
 /** A query carries no further values once it has this size. */
@@ -43,7 +44,7 @@ export class Poll {
   readonly #polled: Polled;
   readonly #time: number;
   /** The keys whose values go with the queries. Only ever appended to. */
-  readonly #carried = new Map<string, EntryAddress>();
+  readonly #carried = new Map<string, EntryPlace>();
   readonly #progress = new Map<string, Progress>();
 
   constructor(state: Context, client: ComparisonClient, polled: Polled) {
@@ -55,10 +56,10 @@ export class Poll {
   }
 
   /** Must be called for every entry that is overwritten while the poll runs. */
-  overwritten({ network, table, key, owner, time }: StoredEntry): void {
+  overwritten({ space, table, key, owner, time }: StoredEntry): void {
     const { spaces, owners } = this.#polled;
-    if (time > this.#time || !spaces.includes(network) || !owners.includes(owner)) return;
-    const address = { network, table, key };
+    if (time > this.#time || !spaces.includes(space) || !owners.includes(owner)) return;
+    const address = { space, table, key };
     this.#carried.set(placeKey(address), address);
   }
 
@@ -73,7 +74,7 @@ export class Poll {
       if (bytes >= CARRIED_BYTES) break;
       upTo += 1;
       const write = currentWrite(state, address, state.clock.now());
-      if (write === null || !state.nodes.holds(member, address.network)) continue;
+      if (write === null || !state.nodes.holds(member, address.space)) continue;
       writes.push(write);
       bytes += write.message.length;
     }

@@ -1,8 +1,9 @@
+import type { Space } from '../../../codec/index.ts';
 import { retransmitLimit } from '../../../memberlist/index.ts';
 import type { Address } from '../../../runtime/index.ts';
 import { sameAddress } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
-import type { EntryAddress } from '../../store/entry.ts';
+import type { EntryPlace } from '../../store/entry.ts';
 import { networkOf } from '../../store/spaces.ts';
 import type { HeavyWrites } from './heavy-writes.ts';
 import type { Circle, Side } from './name-order.ts';
@@ -58,7 +59,7 @@ export type FreshList = 'own' | 'relay' | 'streamed';
 /** Lists of events to retransmit. */
 export type RepeatList = 'own' | Side;
 
-type Place = Pick<EntryAddress, 'table' | 'key'>;
+type Place = Pick<EntryPlace, 'table' | 'key'>;
 
 /** A queued event. */
 export interface WaitingEvent extends Place {
@@ -73,7 +74,7 @@ export interface WaitingEvent extends Place {
 
 /** The gossip queue of one space. */
 export class Broadcasts {
-  readonly space: string;
+  readonly space: Space;
   readonly heavy: HeavyWrites;
   readonly lists: Readonly<Record<FreshList | Side, EventList>>;
   readonly #all: readonly EventList[];
@@ -82,7 +83,7 @@ export class Broadcasts {
   /** When a neighbour last needed a retransmission. */
   #lossSeenAt = -Infinity;
 
-  constructor(state: Context, space: string, heavy: HeavyWrites) {
+  constructor(state: Context, space: Space, heavy: HeavyWrites) {
     this.#state = state;
     this.heavy = heavy;
     this.space = space;

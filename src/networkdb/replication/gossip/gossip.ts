@@ -1,10 +1,10 @@
-import type { TableEventReader } from '../../../codec/index.ts';
+import type { Space, TableEventReader } from '../../../codec/index.ts';
 import { GOSSIP_TYPE, wrapGossip } from '../../../codec/index.ts';
 import type { Address, Timer } from '../../../runtime/index.ts';
 import { randomBelow, Ticker } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import { PACKET_WINDOW_MS } from '../../replica/peers/pacing.ts';
-import type { EntryAddress } from '../../store/entry.ts';
+import type { EntryPlace } from '../../store/entry.ts';
 import { networkOf, spacesOf } from '../../store/spaces.ts';
 import type { Links } from '../../links/links.ts';
 import { Outboxes } from '../outboxes/outboxes.ts';
@@ -138,9 +138,9 @@ export class TableGossip {
   }
 
   /** Publishes a local write. */
-  publish(address: EntryAddress, message: Uint8Array): void {
+  publish(address: EntryPlace, message: Uint8Array): void {
     const { counters, options } = this.#state;
-    const queue = this.#queueOf(address.network);
+    const queue = this.#queueOf(address.space);
     const { circle, heavy } = queue;
     if (message.length <= this.eventRoomBytes) {
       heavy.count();
@@ -157,7 +157,7 @@ export class TableGossip {
       heavy.sendLarge(address, message, circle);
     } else {
       counters.add('tables.oversize.bulkOnly');
-      this.outboxes.noteBypassed(networkOf(address.network));
+      this.outboxes.noteBypassed(networkOf(address.space));
     }
   }
 
@@ -169,7 +169,7 @@ export class TableGossip {
    */
   relay(event: TableEventReader, path: EventPath, from?: Address): void {
     const { clock, counters, nodes, options } = this.#state;
-    const queue = this.#queueOf(event.network);
+    const queue = this.#queueOf(event.space);
     const isSynced = path === 'bulk-sync';
     if (!isSynced && path !== 'repair') queue.heavy.count();
     if ((path === 'repair' || path === 'link') && queue.circle.allCompare) return;
@@ -199,7 +199,7 @@ export class TableGossip {
     this.#prompt = this.#state.life.after(delayMs, () => this.#sendFresh());
   }
 
-  #queueOf(space: string): Broadcasts {
+  #queueOf(space: Space): Broadcasts {
     let queue = this.queues.get(space);
     if (queue === undefined) {
       queue = new Broadcasts(
@@ -274,12 +274,12 @@ export class TableGossip {
    */
   #spread(queue: Broadcasts, list: FreshList, aboveBytes: number): boolean {
     if (queue.lists[list].freshBytes <= aboveBytes) return false;
-    const { circle, heavy, space: network } = queue;
+    const { circle, heavy, space } = queue;
     const isDirect = list === 'own' && heavy.isDirect(circle);
     if (!isDirect && !heavy.canRelay(circle)) return false;
     const at = this.#state.clock.now();
     const events = queue.takeBatch(list, SPREAD_BYTES);
-    const writes = events.map(({ table, key, message }) => ({ network, table, key, message, at }));
+    const writes = events.map(({ table, key, message }) => ({ space, table, key, message, at }));
     heavy.send(writes, circle, isDirect);
     return queue.lists[list].freshBytes > aboveBytes;
   }
@@ -288,7 +288,7 @@ export class TableGossip {
   *#takeBack(...[writes, way]: Parameters<OnUndeliverable>): Generator<number, void> {
     const state = this.#state;
     for (const queued of writes) {
-      const queue = this.queues.get(queued.network);
+      const queue = this.queues.get(queued.space);
       const write = currentWrite(state, queued, state.clock.now());
       yield queued.message.length;
       if (queue === undefined || write === null) continue;

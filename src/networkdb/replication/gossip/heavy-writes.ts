@@ -1,6 +1,7 @@
+import type { Space } from '../../../codec/index.ts';
 import { randomBelow, TokenBucket } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
-import type { EntryAddress } from '../../store/entry.ts';
+import type { EntryPlace } from '../../store/entry.ts';
 import { networkOf } from '../../store/spaces.ts';
 import type { Outboxes } from '../outboxes/outboxes.ts';
 import type { Write } from '../outboxes/write.ts';
@@ -43,7 +44,7 @@ export class HeavyWrites {
   /** Drawn once per circle, so that relaying needs only two links. */
   #distant: { readonly circle: Circle; readonly name: string | undefined } | null = null;
 
-  constructor(state: Context, outboxes: Outboxes, space: string) {
+  constructor(state: Context, outboxes: Outboxes, space: Space) {
     this.#state = state;
     this.#outboxes = outboxes;
     this.#network = networkOf(space);
@@ -56,7 +57,7 @@ export class HeavyWrites {
   }
 
   /** Sends a small local write over links, if the space is busy and they work. @returns whether it was sent */
-  sendIfBusy(address: EntryAddress, message: Uint8Array, circle: Circle): boolean {
+  sendIfBusy(address: EntryPlace, message: Uint8Array, circle: Circle): boolean {
     const now = this.#state.clock.now();
     if (now >= this.#busyUntil || !circle.allHaveLinks) return false;
     const isDirect = circle.peers.length <= MAX_DIRECT;
@@ -68,7 +69,7 @@ export class HeavyWrites {
   }
 
   /** Sends a value that is too large for a packet. @param owner - its writer, if that is another member */
-  sendLarge(address: EntryAddress, message: Uint8Array, circle: Circle, owner?: string): void {
+  sendLarge(address: EntryPlace, message: Uint8Array, circle: Circle, owner?: string): void {
     const write = writeOf(address, message, this.#state.clock.now());
     const relays = circle.allHaveLinks && circle.peers.length > MAX_DIRECT && this.#relays(circle);
     if (relays === false || relays.length === 0) {
@@ -121,10 +122,6 @@ export class HeavyWrites {
 }
 
 /** Makes the write that all recipients' queues share. */
-export function writeOf(
-  { network, table, key }: EntryAddress,
-  message: Uint8Array,
-  at: number,
-): Write {
-  return { network, table, key, message, at };
+export function writeOf({ space, table, key }: EntryPlace, message: Uint8Array, at: number): Write {
+  return { space, table, key, message, at };
 }

@@ -1,3 +1,4 @@
+import type { Space } from '../../../codec/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import { FEATURE } from '../../replica/peers/capabilities.ts';
 
@@ -37,7 +38,7 @@ export interface Circle {
 /** @param participants - the members of the space's network, in name order */
 export function buildCircle(
   { clock, localName, nodes }: Context,
-  space: string,
+  space: Space,
   participants: readonly string[],
 ): Circle {
   const at = participants.indexOf(localName);

@@ -160,21 +160,21 @@ export function handleTableEvent(
   source: Source,
 ): void {
   const { state } = parts;
-  const { network, table, key, owner } = event;
+  const { space, table, key, owner } = event;
   // The event serves as its own version. Nothing stores it before the clock has accepted its time.
   const write = event as Write;
   if (owner !== source.sender && isFromFormerProcess(state, write)) return state.drop('stale');
   const problem = problemOf(event, state.options.limits.maxValueBytes);
   if (problem === 'value') {
     state.limits.reached('maxValueBytes', { node: owner });
-    state.forgotten.drop(network);
+    state.forgotten.drop(space);
     parts.comparison.refused();
   }
   if (problem !== null) return state.drop(problem);
   if (!isPlausible(state, state.tableClock, event.time, owner)) return;
-  const lasts = isLasting(network);
+  const lasts = isLasting(space);
   if (owner === state.localName && !lasts) {
-    const held = state.store.get(network, table, key);
+    const held = state.store.get(space, table, key);
     const order = held === undefined ? 1 : compareVersions(write, held);
     if (held !== undefined && order < 0 && source.path === 'repair')
       parts.comparison.standsAbove(held);
@@ -183,7 +183,7 @@ export function handleTableEvent(
     return;
   }
   state.tableClock.witness(write.time);
-  const own = state.attachments.joined(networkOf(network));
+  const own = state.attachments.joined(networkOf(space));
   if (own === undefined) return state.drop('notAttached');
   const isNew = lasts ? mergeLasting(parts, write, source) : mergeOwned(parts, write, source);
   // Peers already have the initial sync's entries. Still relay gossip, which may have reached only us.
@@ -194,15 +194,15 @@ export function handleTableEvent(
 /** Merges a write that belongs to a peer. @returns whether to relay it */
 function mergeOwned(parts: HandlerParts, write: Write, source: Source): boolean {
   const { state } = parts;
-  const { network, table, key, owner, time, isDeleted } = write;
-  const attachment = state.attachments.peer(owner, networkOf(network));
+  const { space, table, key, owner, time, isDeleted } = write;
+  const attachment = state.attachments.peer(owner, networkOf(space));
   if (attachment === undefined) {
-    parts.early.keep({ node: owner, network: networkOf(network), inner: write.encoded() });
+    parts.early.keep({ node: owner, network: networkOf(space), inner: write.encoded() });
     handleUnknownOwner(state, parts.rewrites, write);
     return refuse(state, 'ownerUnknown');
   }
   if (attachment.isLeaving) return refuse(state, 'ownerLeaving');
-  const held = state.store.get(network, table, key);
+  const held = state.store.get(space, table, key);
   const order = rank(parts, write, write, held);
   if (held !== undefined && order <= 0) {
     if (order === 0) acknowledge(parts, write, source);
@@ -210,7 +210,7 @@ function mergeOwned(parts: HandlerParts, write: Write, source: Source): boolean 
     if (source.path === 'repair') parts.comparison.standsAbove(held);
     return refuse(state, 'stale');
   }
-  if (held === undefined && state.expiry.isOver(network, write)) return refuse(state, 'stale');
+  if (held === undefined && state.expiry.isOver(space, write)) return refuse(state, 'stale');
   const residualMs = residualOf(state, write);
   // An entry that expires within one reaper tick was already reaped here, or would change nothing.
   if (held === undefined && residualMs > 0 && residualMs <= state.options.reapPeriodMs) {
@@ -232,32 +232,27 @@ function mergeOwned(parts: HandlerParts, write: Write, source: Source): boolean 
 /** Like `mergeOwned` for a network-owned entry. The writer may be any node, even a departed one or this one. */
 function mergeLasting(parts: HandlerParts, write: Write, source: Source): boolean {
   const { state } = parts;
-  const { network, table, key, owner, time, isDeleted, seenBefore, blindSince } = write;
+  const { space, table, key, owner, time, isDeleted, seenBefore, blindSince } = write;
   const value = isDeleted ? '' : write.value;
   const version = { time, owner, isDeleted, value, seenBefore, blindSince };
-  const held = state.store.get(network, table, key);
+  const held = state.store.get(space, table, key);
   const order = rank(parts, write, version, held);
   if (order === 0) acknowledge(parts, write, source);
   else if (held !== undefined && order > 0) reportIfBlind(state, write, version, held);
   else if (held !== undefined) reportIfBlind(state, write, held, version);
   if (order <= 0) return refuse(state, 'stale');
-  if (held === undefined && state.expiry.isOver(network, version)) return refuse(state, 'stale');
-  if (held === undefined && state.forgotten.isForgotten(network, time)) {
+  if (held === undefined && state.expiry.isOver(space, version)) return refuse(state, 'stale');
+  if (held === undefined && state.forgotten.isForgotten(space, time)) {
     if (isDeleted) return refuse(state, 'stale');
     // The sender was offline when the entry was deleted.
-    if (time <= state.forgotten.recordOf(network)) {
-      parts.writer.rewrite(
-        { network, table, key },
-        { isDeleted: true, value: '' },
-        undefined,
-        true,
-      );
+    if (time <= state.forgotten.recordOf(space)) {
+      parts.writer.rewrite({ space, table, key }, { isDeleted: true, value: '' }, undefined, true);
       return refuse(state, 'stale');
     }
   }
   const expiresAt = isDeleted ? lastingExpiry(time) : 0;
   if (!hasRoomForEntry(state, held, isDeleted, expiresAt)) {
-    state.forgotten.drop(network);
+    state.forgotten.drop(space);
     return refuseAtLimit(parts);
   }
   state.replica.write(write, version, expiresAt, 'remote', held ?? null);
@@ -282,7 +277,7 @@ function countAccepted({ comparison, state }: HandlerParts, { path }: Source): v
 
 /** A packet with a write that we hold shows that its sender needs no retransmission. */
 function acknowledge({ gossip }: HandlerParts, write: Write, { from }: Source): void {
-  if (from !== undefined) gossip.queues.get(write.network)?.acknowledge(write, from);
+  if (from !== undefined) gossip.queues.get(write.space)?.acknowledge(write, from);
 }
 
 /** Returns more than 0 if the version wins, and 0 if we hold it already. Reports writes with equal times. */
@@ -313,18 +308,16 @@ function rank(
  */
 function isFromFormerProcess({ replica: { formerEntries } }: Context, write: Write): boolean {
   const former = formerEntries.get(write.owner)?.tables;
-  const frozen = former?.find(
-    ({ network, table }) => network === write.network && table === write.table,
-  );
+  const frozen = former?.find(({ space, table }) => space === write.space && table === write.table);
   const dropped = frozen?.entries.get(write.key);
   return dropped?.time === write.time && compareVersions(write, dropped) === 0;
 }
 
 function problemOf(event: TableEventReader, maxValueBytes: number): DropReason | null {
   if (event.kind === 'invalid') return 'kind';
-  if (!isValidName('network', networkOf(event.network))) return 'name';
+  if (!isValidName('network', networkOf(event.space))) return 'name';
   if (!isValidName('table', event.table) || !isValidName('key', event.key)) return 'name';
-  if (isExpiring(event.network) && !event.isDeleted && event.valueBytes < DEADLINE_BYTES)
+  if (isExpiring(event.space) && !event.isDeleted && event.valueBytes < DEADLINE_BYTES)
     return 'malformed';
   return event.valueBytes > maxValueBytes ? 'value' : null;
 }

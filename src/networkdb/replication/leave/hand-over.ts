@@ -1,3 +1,4 @@
+import type { Space } from '../../../codec/index.ts';
 import type { WaitOptions } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import { isLasting, spacesOf } from '../../store/spaces.ts';
@@ -39,7 +40,7 @@ export async function handOver(
   const { clock, localName, nodes, options, store, waiters, warn } = state;
   const startedAt = clock.now();
   const spaces = lastingSpaces(network).filter((space) => store.sizeOf([space]) > 0);
-  const takers = (space: string, names: readonly string[]): string[] =>
+  const takers = (space: Space, names: readonly string[]): string[] =>
     names.filter((name) => nodes.holds(name, space));
   // Members that can take everything come first. Those that leave together start with different successors.
   const candidates = (): string[] => {
@@ -53,7 +54,7 @@ export async function handOver(
     const takesAll = (name: string): boolean => spaces.every((space) => nodes.holds(name, space));
     return [...inTurn.filter(takesAll), ...inTurn.filter((name) => !takesAll(name))];
   };
-  const unheld = (staying: readonly string[]): string[] => {
+  const unheld = (staying: readonly string[]): Space[] => {
     const holders = staying.filter((name) => confirmation.verdicts.has(name));
     return spaces.filter((space) => takers(space, holders).length === 0);
   };
@@ -80,6 +81,6 @@ export async function handOver(
   return waiter.promise;
 }
 
-function lastingSpaces(network: string): readonly string[] {
+function lastingSpaces(network: string): readonly Space[] {
   return spacesOf(network).filter(isLasting);
 }

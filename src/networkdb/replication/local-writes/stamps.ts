@@ -1,3 +1,4 @@
+import type { Space } from '../../../codec/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import { startOfClocks } from '../../store/clocks.ts';
 import type { StoredEntry } from '../../store/entry.ts';
@@ -20,7 +21,7 @@ type Context = Uses<'clock' | 'forgotten' | 'options' | 'store' | 'tableClock'>;
 /** Takes the time for a write. @param held - the key's newest known version, even if hidden or deleted */
 export function stampOf(
   state: Context,
-  space: string,
+  space: Space,
   held: Pick<StoredEntry, 'time'> | undefined,
 ): number {
   const { clock, forgotten, options, store, tableClock } = state;
@@ -37,7 +38,7 @@ export function stampOf(
 /** What a local write says of its writer's knowledge. Both numbers are 0 unless it is blind (`conflicts/blind-writes.ts`). */
 export function blindnessOf(
   { attachments, localName }: Uses<'attachments' | 'localName'>,
-  space: string,
+  space: Space,
   held: StoredEntry | undefined,
 ): Blindness {
   if (!isLasting(space) || isExpiring(space)) return SIGHTED;

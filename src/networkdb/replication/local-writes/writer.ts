@@ -1,10 +1,11 @@
 import { compareKept, encodeTableEventMessage, keepBytes } from '../../../codec/index.ts';
 import type { ErrorCode } from '../../../runtime/index.ts';
 import { StateError } from '../../../runtime/index.ts';
+import type { EntryAddress } from '../../replica/watch/change.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { TableGossip } from '../gossip/gossip.ts';
 import { blindnessOf, SIGHTED, stampOf } from './stamps.ts';
-import type { EntryAddress, EntryVersion, StoredEntry } from '../../store/entry.ts';
+import type { EntryPlace, EntryVersion, StoredEntry } from '../../store/entry.ts';
 import { isVisible } from '../../store/entry.ts';
 import { checkName } from '../../store/names.ts';
 import { isLasting, lastingExpiry, networkOf } from '../../store/spaces.ts';
@@ -50,7 +51,7 @@ export class Writer {
   }
 
   /** Writes a key that has no visible entry. */
-  create(address: EntryAddress, value: Uint8Array): void {
+  create(address: EntryPlace, value: Uint8Array): void {
     const held = this.#lookUp(address, 'any');
     if (isVisible(held))
       throw refusal('ERR_ENTRY_EXISTS', address, 'exists', { owner: held.owner });
@@ -58,12 +59,12 @@ export class Writer {
   }
 
   /** Writes a key that has a visible entry. */
-  update(address: EntryAddress, value: Uint8Array, writers: WritersPolicy = 'any'): void {
+  update(address: EntryPlace, value: Uint8Array, writers: WritersPolicy = 'any'): void {
     this.#put(address, value, this.#existing(address, writers));
   }
 
   /** Writes a key, whether or not it exists. */
-  set(address: EntryAddress, value: Uint8Array, writers: WritersPolicy = 'any'): void {
+  set(address: EntryPlace, value: Uint8Array, writers: WritersPolicy = 'any'): void {
     this.#put(address, value, this.#lookUp(address, writers));
   }
 
@@ -72,10 +73,10 @@ export class Writer {
    *
    * @returns false if there is no such entry and `ifPresent` is set
    */
-  delete(address: EntryAddress, writers: WritersPolicy = 'any', ifPresent = false): boolean {
+  delete(address: EntryPlace, writers: WritersPolicy = 'any', ifPresent = false): boolean {
     const held = ifPresent ? this.#lookUp(address, writers) : this.#existing(address, writers);
     if (!isVisible(held)) return false;
-    const value = isLasting(address.network) ? '' : held.value;
+    const value = isLasting(address.space) ? '' : held.value;
     this.rewrite(address, { isDeleted: true, value }, held);
     return true;
   }
@@ -87,7 +88,7 @@ export class Writer {
    * @param isAnswer - whether it answers a peer's write, and so is never blind
    */
   rewrite(
-    address: EntryAddress,
+    address: EntryPlace,
     { isDeleted, value, after }: Pick<EntryVersion, 'isDeleted' | 'value'> & { after?: number },
     held?: StoredEntry,
     isAnswer = false,
@@ -95,12 +96,12 @@ export class Writer {
     const { countdown, localName, options } = this.#state;
     const beaten = after !== undefined && after > (held?.time ?? 0) ? { time: after } : held;
     if (after !== undefined) this.#state.tableClock.witness(after);
-    const time = stampOf(this.#state, address.network, beaten);
+    const time = stampOf(this.#state, address.space, beaten);
     const { seenBefore, blindSince } = isAnswer
       ? SIGHTED
-      : blindnessOf(this.#state, address.network, held);
+      : blindnessOf(this.#state, address.space, held);
     const version = { time, owner: localName, isDeleted, value, seenBefore, blindSince };
-    const expiry = isLasting(address.network)
+    const expiry = isLasting(address.space)
       ? lastingExpiry(time)
       : countdown.after(options.reapEntryMs);
     this.#state.replica.write(address, version, isDeleted ? expiry : 0, 'local', held);
@@ -108,7 +109,7 @@ export class Writer {
   }
 
   /** @throws StateError `ERR_VALUE_TOO_LARGE` if writing the value would */
-  checkSize(address: EntryAddress, value: Uint8Array): void {
+  checkSize(address: EntryPlace, value: Uint8Array): void {
     const { localName: owner, options, tableClock } = this.#state;
     checkSize(address, value.length, options.limits.maxValueBytes);
     if (options.oversize !== 'reject') return;
@@ -118,16 +119,16 @@ export class Writer {
   }
 
   /** Encodes a new write. A tombstone gets the full retention time. */
-  encode(kind: WriteKind, address: EntryAddress, version: EntryVersion): Uint8Array {
+  encode(kind: WriteKind, address: EntryPlace, version: EntryVersion): Uint8Array {
     const { time, owner, value, seenBefore = 0, blindSince = 0 } = version;
-    const { network, table, key } = address;
+    const { space, table, key } = address;
     const residualReapSeconds =
       kind === 'delete' ? Math.max(1, Math.floor(this.#state.options.reapEntryMs / 1000)) : 0;
     const event = {
       kind,
       time,
       owner,
-      network,
+      space,
       table,
       key,
       value,
@@ -138,18 +139,18 @@ export class Writer {
     return encodeTableEventMessage(event);
   }
 
-  #existing(address: EntryAddress, writers: WritersPolicy): StoredEntry {
+  #existing(address: EntryPlace, writers: WritersPolicy): StoredEntry {
     const held = this.#lookUp(address, writers);
     if (isVisible(held)) return held;
     throw refusal('ERR_ENTRY_NOT_FOUND', address, 'does not exist');
   }
 
   /** Checks that we may write a key. Returns its entry, which may be hidden or a tombstone. */
-  #lookUp(address: EntryAddress, writers: WritersPolicy): StoredEntry | undefined {
+  #lookUp(address: EntryPlace, writers: WritersPolicy): StoredEntry | undefined {
     this.#state.life.assertWritable();
     const { attachments, expiry, localName, options } = this.#state;
     const { table, key } = address;
-    const network = networkOf(address.network);
+    const network = networkOf(address.space);
     // Most writes use the same network and table as the previous one.
     if (network !== this.#lastNetwork) checkName('network', network, options.allowSlash);
     this.#lastNetwork = network;
@@ -157,21 +158,21 @@ export class Writer {
     this.#lastTable = table;
     checkName('key', key, options.allowSlash);
     attachments.requireJoined(network);
-    const held = expiry.current(address.network, table, key);
+    const held = expiry.current(address.space, table, key);
     if (writers === 'any' || !isVisible(held) || held.owner === localName) return held;
     const { owner } = held;
     throw refusal('ERR_ENTRY_NOT_OWNED', address, `belongs to ${owner}`, { owner });
   }
 
   /** Stores and publishes a value, unless we already own the entry with this value. */
-  #put(address: EntryAddress, value: Uint8Array, held: StoredEntry | undefined): void {
+  #put(address: EntryPlace, value: Uint8Array, held: StoredEntry | undefined): void {
     const { localName: owner, options } = this.#state;
     const exists = isVisible(held);
     const kept = keepBytes(value);
     if (exists && held.owner === owner && compareKept(held.value, kept) === 0) return;
     checkSize(address, value.length, options.limits.maxValueBytes);
-    const time = stampOf(this.#state, address.network, held);
-    const { seenBefore, blindSince } = blindnessOf(this.#state, address.network, held);
+    const time = stampOf(this.#state, address.space, held);
+    const { seenBefore, blindSince } = blindnessOf(this.#state, address.space, held);
     const version = { time, owner, isDeleted: false, value: kept, seenBefore, blindSince };
     const message = this.encode(exists ? 'update' : 'create', address, version);
     if (options.oversize === 'reject') {
@@ -183,12 +184,12 @@ export class Writer {
   }
 }
 
-function refusal(code: ErrorCode, address: EntryAddress, problem: string, fields = {}): StateError {
+function refusal(code: ErrorCode, address: EntryPlace, problem: string, fields = {}): StateError {
   const text = `the key ${JSON.stringify(address.key)} ${problem}`;
   return new StateError(code, text, { ...fieldsOf(address), ...fields });
 }
 
-function checkSize(address: EntryAddress, sizeBytes: number, limitBytes: number): void {
+function checkSize(address: EntryPlace, sizeBytes: number, limitBytes: number): void {
   if (sizeBytes <= limitBytes) return;
   throw new StateError(
     'ERR_VALUE_TOO_LARGE',
@@ -197,6 +198,6 @@ function checkSize(address: EntryAddress, sizeBytes: number, limitBytes: number)
   );
 }
 
-function fieldsOf({ network, table, key }: EntryAddress): EntryAddress {
-  return { network: networkOf(network), table, key };
+function fieldsOf({ space, table, key }: EntryPlace): EntryAddress {
+  return { network: networkOf(space), table, key };
 }

@@ -80,7 +80,7 @@ export class Audit {
     const { isLastingOnly, table } = this.#audited;
     const tables = spacesOf(this.#outbox.network)
       .filter((space) => !isLastingOnly || isLasting(space))
-      .flatMap((network) => this.#state.store.snapshot({ network, table }));
+      .flatMap((space) => this.#state.store.snapshot({ space, table }));
     return (function* () {
       for (const { entries } of tables) yield* entries.range();
     })();

@@ -1,4 +1,4 @@
-import type { Receipt, WritesKind } from '../../../codec/index.ts';
+import type { Receipt, Space, WritesKind } from '../../../codec/index.ts';
 import { encodeWritesItem, LANE, laneId } from '../../../codec/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { Links } from '../../links/links.ts';
@@ -60,7 +60,7 @@ export class Outbox implements LaneOwner {
   add(name: string, write: Write, isRelayed: boolean): void {
     let lane = this.lanes.get(name);
     if (lane === undefined) {
-      const kind = { space: write.network, table: write.table, isRelayed };
+      const kind = { space: write.space, table: write.table, isRelayed };
       lane = new TableLane(this.#state, this, laneId(LANE.writes, this.network, name), kind);
       this.lanes.set(name, lane);
     }
@@ -137,6 +137,6 @@ export class Outbox implements LaneOwner {
 }
 
 /** The name of the lane for some writes. Its first character is never that of a topic. */
-export function laneName({ space, table, isRelayed }: LaneKind, spaces: readonly string[]): string {
+export function laneName({ space, table, isRelayed }: LaneKind, spaces: readonly Space[]): string {
   return `${isRelayed ? 'r' : 'd'}${spaces.indexOf(space)}:${table}`;
 }

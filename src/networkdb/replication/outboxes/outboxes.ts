@@ -2,7 +2,7 @@ import { decodeReceipt, LANE } from '../../../codec/index.ts';
 import type { Timer } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { Links } from '../../links/links.ts';
-import type { EntryAddress } from '../../store/entry.ts';
+import type { EntryPlace } from '../../store/entry.ts';
 import { networkOf, spacesOf } from '../../store/spaces.ts';
 import type { OutboxOwner } from './outbox.ts';
 import { laneName, Outbox } from './outbox.ts';
@@ -50,7 +50,7 @@ export class Outboxes implements OutboxOwner {
   /** By network, then by member. */
   readonly #outboxes = new Map<string, Map<string, Outbox>>();
   /** By network. */
-  readonly #gossiped = new Map<string, EntryAddress[]>();
+  readonly #gossiped = new Map<string, EntryPlace[]>();
   /** The lanes with new writes. */
   readonly #due = new Map<TableLane, Outbox>();
   /** The outboxes that have lanes. */
@@ -86,7 +86,7 @@ export class Outboxes implements OutboxOwner {
 
   /** Queues a write for some members. @param isRelayed - whether they pass it on */
   send(members: readonly string[], write: Write, isRelayed: boolean): void {
-    const { network: space, table } = write;
+    const { space, table } = write;
     let lane = this.#lastLane;
     if (lane.space !== space || lane.table !== table || lane.isRelayed !== isRelayed) {
       const network = networkOf(space);
@@ -120,12 +120,12 @@ export class Outboxes implements OutboxOwner {
   }
 
   /** Records a small local write that the members get another way. */
-  noteGossiped({ network: space, table, key }: EntryAddress): void {
+  noteGossiped({ space, table, key }: EntryPlace): void {
     const network = networkOf(space);
     const gossiped = this.#gossiped.get(network) ?? [];
     if (gossiped.length === 0) this.#gossiped.set(network, gossiped);
     if (gossiped.length === MAX_GOSSIPED) this.noteBypassed(network);
-    else gossiped.push({ network: space, table, key });
+    else gossiped.push({ space, table, key });
   }
 
   /** Records that a local write is not in every member's lanes, and will not be put there. */

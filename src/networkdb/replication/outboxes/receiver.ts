@@ -189,7 +189,7 @@ export class WriteReceiver {
       );
       if (store.putCount > putCount) return true;
     }
-    const { network: space, table, key, owner, time, isDeleted } = event;
+    const { space, table, key, owner, time, isDeleted } = event;
     if (typeof time !== 'number') return false;
     if (attachments.joined(networkOf(space)) === undefined) return false;
     const held = store.get(space, table, key);

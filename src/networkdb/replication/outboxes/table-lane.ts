@@ -1,4 +1,4 @@
-import type { LaneId, Receipt, WritesKind } from '../../../codec/index.ts';
+import type { LaneId, Receipt, Space, WritesKind } from '../../../codec/index.ts';
 import { encodeWritesItem, NO_BYTES, WRITES_KIND } from '../../../codec/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { Item, LaneSource } from '../../links/lane.ts';
@@ -18,7 +18,7 @@ export type OnReceipt = (receipt: Receipt | null) => void;
 
 /** Which writes a lane carries. */
 export interface LaneKind {
-  readonly space: string;
+  readonly space: Space;
   readonly table: string;
   /** Whether the member passes the writes on. */
   readonly isRelayed: boolean;

@@ -1,13 +1,13 @@
 import { encodeCompoundMessage, encodeTableEventMessage } from '../../../codec/index.ts';
 import type { Uses } from '../../replica/context.ts';
-import type { EntryAddress } from '../../store/entry.ts';
+import type { EntryPlace } from '../../store/entry.ts';
 import { eventOf } from '../repair/sync-content.ts';
 
 /** What it takes to encode a stored entry. */
 export type StoreContext = Parameters<typeof eventOf>[0] & Uses<'store'>;
 
 /** A write on its way to other members. All their queues share it. */
-export interface Write extends EntryAddress {
+export interface Write extends EntryPlace {
   /** The encoded event, including its envelope. */
   readonly message: Uint8Array;
   /** When it was queued. */
@@ -21,9 +21,9 @@ export function messageOf(events: readonly { readonly message: Uint8Array }[]): 
 }
 
 /** Encodes what is stored for a key now, which is the write to it or one that beats it. Null if nothing is. */
-export function currentWrite(state: StoreContext, address: EntryAddress, at: number): Write | null {
-  const { network, table, key } = address;
-  const entry = state.store.get(network, table, key);
+export function currentWrite(state: StoreContext, address: EntryPlace, at: number): Write | null {
+  const { space, table, key } = address;
+  const entry = state.store.get(space, table, key);
   if (entry === undefined) return null;
-  return { network, table, key, message: encodeTableEventMessage(eventOf(state, entry)), at };
+  return { space, table, key, message: encodeTableEventMessage(eventOf(state, entry)), at };
 }

@@ -1,3 +1,4 @@
+import type { Space } from '../../../codec/index.ts';
 import type { Timer } from '../../../runtime/index.ts';
 import { shuffle } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
@@ -177,7 +178,7 @@ export class JoinSync {
       end(false);
     });
     const request = comparison.client.open(({ spaces }) => end(spaces.length === 0));
-    const sumsOf = (space: string) =>
+    const sumsOf = (space: Space) =>
       isLasting(space)
         ? summarizeSpace(state.store, space)
         : summarizeOwners(state.store, space, [peer, state.localName]);

@@ -1,3 +1,4 @@
+import type { Space } from '../../../codec/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import { FEATURE } from '../../replica/peers/capabilities.ts';
 
@@ -28,7 +29,7 @@ export function sharedNetworks({ attachments }: Context, peer: string): string[]
 }
 
 /** The spaces that are compared with a peer. */
-export function comparedSpaces(state: Context, peer: string): string[] {
+export function comparedSpaces(state: Context, peer: string): Space[] {
   return comparedNetworks(state, peer).flatMap((name) => state.nodes.spacesWith(peer, name));
 }
 

@@ -1,8 +1,8 @@
-import type { BulkSyncWriter, ComparedSpace, KeptTableEvent } from '../../../codec/index.ts';
+import type { BulkSyncWriter, ComparedSpace, KeptTableEvent, Space } from '../../../codec/index.ts';
 import { encodeNetworkEvent, GOSSIP_TYPE, wrapGossip } from '../../../codec/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { OwnerGroup, StoredEntry } from '../../store/entry.ts';
-import { isLasting, networkOf } from '../../store/spaces.ts';
+import { isLasting, networkOf, spaceOf } from '../../store/spaces.ts';
 import {
   boundsOf,
   entriesIn,
@@ -99,7 +99,7 @@ export class SyncWalk {
     let chunkBytes = 0;
     for (const network of this.#networks) {
       for (const owner of new Set([this.#state.localName, ...this.#owners])) {
-        attached.add(this.#state.store.findGroup(network, owner));
+        attached.add(this.#state.store.findGroup(spaceOf(network, 'owner'), owner));
         const bytes = this.#addAttachment(chunk, network, owner);
         chunkBytes += bytes;
         yield bytes;
@@ -115,8 +115,8 @@ export class SyncWalk {
       const { group } = entry;
       let bytes = 0;
       if (group.state !== 'gone') {
-        if (!attached.has(group) && !isLasting(group.network))
-          bytes += this.#addAttachment(chunk, networkOf(group.network), group.owner);
+        if (!attached.has(group) && !isLasting(group.space))
+          bytes += this.#addAttachment(chunk, networkOf(group.space), group.owner);
         attached.add(group);
         bytes += chunk.addTableEvent(eventOf(this.#state, entry));
       }
@@ -138,8 +138,8 @@ export class SyncWalk {
 
 /** Converts an entry to an event that carries its remaining retention. */
 export function eventOf({ countdown, options }: Context, entry: StoredEntry): KeptTableEvent {
-  const { time, owner, network, table, key, value, isDeleted, expiresAt } = entry;
-  const hasRetention = (isDeleted || (expiresAt > 0 && entry.isLive)) && !isLasting(network);
+  const { time, owner, space, table, key, value, isDeleted, expiresAt } = entry;
+  const hasRetention = (isDeleted || (expiresAt > 0 && entry.isLive)) && !isLasting(space);
   // Retention shrinks only on reaper ticks, so an entry passed between nodes between ticks would never
   // expire. Each hop therefore subtracts one tick.
   const leftMs = countdown.leftMs(expiresAt) - options.reapPeriodMs;
@@ -147,7 +147,7 @@ export function eventOf({ countdown, options }: Context, entry: StoredEntry): Ke
     kind: isDeleted ? 'delete' : 'create',
     time,
     owner,
-    network,
+    space,
     table,
     key,
     value,
@@ -165,11 +165,10 @@ function select(state: Context, content: SyncContent): Iterable<StoredEntry>[] {
   const { localName, nodes, store } = state;
   const { peer, networks, scope, owners, entries, isRequest = false, summary = [] } = content;
   // Entries are immutable, so a copy of a list is a snapshot.
-  const ofOwner = (space: string, owner: string) =>
+  const ofOwner = (space: Space, owner: string) =>
     store.findGroup(space, owner)?.entries.toArray() ?? [];
-  const ofAll = (network: string) =>
-    store.snapshot({ network }).map(({ entries }) => entries.range());
-  const sumsOf = (space: string) => summary.find(({ name }) => name === space);
+  const ofAll = (space: Space) => store.snapshot({ space }).map(({ entries }) => entries.range());
+  const sumsOf = (space: Space) => summary.find(({ name }) => name === space);
   if (entries !== undefined) return [entries];
   const spaces = networks.flatMap((network) => nodes.spacesWith(peer, network));
   const [owned, lasting] = [spaces.filter((space) => !isLasting(space)), spaces.filter(isLasting)];

@@ -1,3 +1,4 @@
+import type { Space } from '../../../codec/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import { startOfClocks } from '../../store/clocks.ts';
 import type { StoredEntry } from '../../store/entry.ts';
@@ -14,7 +15,7 @@ type Context = Uses<'attachments' | 'clock' | 'forgotten' | 'options'>;
 
 /** The record and the cutoff of a space. */
 export interface SpaceCutoff extends Cutoff {
-  readonly space: string;
+  readonly space: Space;
   readonly record: number;
 }
 
@@ -24,7 +25,7 @@ const CATCH_UP_MS = 60_000;
 /** Tracks which cutoffs the file has, and which it should have. */
 export class SavedCutoffs {
   readonly #state: Context;
-  readonly #saved = new Map<string, SpaceCutoff>();
+  readonly #saved = new Map<Space, SpaceCutoff>();
   #doubtUntil = -Infinity;
 
   constructor(state: Context) {
@@ -32,7 +33,7 @@ export class SavedCutoffs {
   }
 
   /** Takes over what a file says. */
-  restore(records: ReadonlyMap<string, number>, cutoffs: ReadonlyMap<string, Cutoff>): void {
+  restore(records: ReadonlyMap<Space, number>, cutoffs: ReadonlyMap<Space, Cutoff>): void {
     const { clock, forgotten, options } = this.#state;
     for (const [space, record] of records) forgotten.restore(space, record);
     for (const [space, cutoff] of cutoffs) {

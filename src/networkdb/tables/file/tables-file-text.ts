@@ -1,8 +1,9 @@
+import type { Space } from '../../../codec/index.ts';
 import { crc32, keepBytes, NO_BYTES, toHex } from '../../../codec/index.ts';
 import { isWellFormed, utf8, utf8Length } from '../../../runtime/index.ts';
 import { MAX_ACCEPTED_TIME } from '../../store/clocks.ts';
 import { deadlineOf, MAX_DEADLINE, payloadOf, withDeadline } from '../../store/deadlines.ts';
-import type { EntryAddress, EntryVersion, SavedEntry } from '../../store/entry.ts';
+import type { EntryPlace, EntryVersion, SavedEntry } from '../../store/entry.ts';
 import type { Cutoff } from '../../store/forgotten-deletes.ts';
 import { isValidName } from '../../store/names.ts';
 import { isExpiring, networkOf, spaceOf } from '../../store/spaces.ts';
@@ -41,17 +42,17 @@ export function logHead(label: string, version: number = 1): string {
 }
 
 /** Formats an entry, without a newline. */
-export function entryLine(entry: EntryAddress & EntryVersion): string {
-  const { network, table, key, value, owner, time, isDeleted } = entry;
+export function entryLine(entry: EntryPlace & EntryVersion): string {
+  const { space, table, key, value, owner, time, isDeleted } = entry;
   const shown = isDeleted ? null : valueText(payloadOf(entry));
-  const deadline = isExpiring(network) ? [isDeleted ? 0 : deadlineOf(value)] : [];
+  const deadline = isExpiring(space) ? [isDeleted ? 0 : deadlineOf(value)] : [];
   const { seenBefore = 0, blindSince = 0 } = entry;
-  const blindness = seenBefore > 0 && !isExpiring(network) ? [[seenBefore, blindSince]] : [];
-  return lineOf([networkOf(network), table, key, shown, owner, time, ...deadline, ...blindness]);
+  const blindness = seenBefore > 0 && !isExpiring(space) ? [[seenBefore, blindSince]] : [];
+  return lineOf([networkOf(space), table, key, shown, owner, time, ...deadline, ...blindness]);
 }
 
 /** Formats a record, without a newline. */
-export function recordLine(space: string, record: number): string {
+export function recordLine(space: Space, record: number): string {
   return lineOf([networkOf(space), record, ...(isExpiring(space) ? [0] : [])]);
 }
 
@@ -68,8 +69,8 @@ export class LogWriter {
   #version = 1;
 
   /** @returns the size of its line */
-  addEntry(entry: EntryAddress & EntryVersion): number {
-    return this.#add(entry.network, entryLine(entry));
+  addEntry(entry: EntryPlace & EntryVersion): number {
+    return this.#add(entry.space, entryLine(entry));
   }
 
   addCutoff({ space, record, forgotten, sure }: SpaceCutoff): void {
@@ -88,7 +89,7 @@ export class LogWriter {
     return `\n${version}${this.#lines.join('')}`;
   }
 
-  #add(space: string, line: string): number {
+  #add(space: Space, line: string): number {
     if (isExpiring(space)) this.#version = 2;
     const bytes = utf8Length(line) + 1;
     this.#lines.push(`${line}\n`);
@@ -103,8 +104,8 @@ export class LogReader {
   /** Line numbers of the first few unreadable lines. */
   readonly damaged: number[] = [];
   /** By space. Final after `end`. */
-  readonly cutoffs: Map<string, Cutoff> = new Map();
-  readonly #records = new Map<string, number>();
+  readonly cutoffs: Map<Space, Cutoff> = new Map();
+  readonly #records = new Map<Space, number>();
   #lines = 0;
   #entries = 0;
   #hasVersion = false;
@@ -152,7 +153,7 @@ export class LogReader {
    * @returns its records, by space
    * @throws SyntaxError if this is not a tables file, or it lacks this cluster's label
    */
-  end(): ReadonlyMap<string, number> {
+  end(): ReadonlyMap<Space, number> {
     if (!this.#hasVersion && this.#entries === 0 && this.damaged.length > 0) {
       throw new SyntaxError(
         `line ${this.damaged[0]} is not in the tables file format: choose another file`,
@@ -207,7 +208,7 @@ function parseEntry(list: readonly unknown[]): SavedEntry | null {
   if (expires && !(isTime(deadline) && deadline <= MAX_DEADLINE)) return null;
   const value = keepBytes(expires && shown !== null ? withDeadline(bytes, deadline) : bytes);
   return {
-    address: { network: spaceOf(network, 'network', expires), table, key },
+    address: { space: spaceOf(network, 'network', expires), table, key },
     version: { time, owner, isDeleted: shown === null, value, ...blindness },
   };
 }

@@ -181,7 +181,7 @@ export class TablesFile {
   }
 
   #note(entry: StoredEntry): void {
-    if (!isLasting(entry.network)) return;
+    if (!isLasting(entry.space)) return;
     this.#cutoffs.stored(entry);
     if (this.#obstacle === 'full') return;
     // Only the holder of the lock collects changes. Taking over rewrites the file anyway.

@@ -1,7 +1,9 @@
+import type { Space } from '../../../codec/index.ts';
 import { bytesOf, NO_BYTES } from '../../../codec/index.ts';
 import { ExpiringSet, StateError } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { StoredEntry } from '../../store/entry.ts';
+import { spaceOf } from '../../store/spaces.ts';
 import type { Writer } from '../../replication/local-writes/writer.ts';
 import { Roster } from './roster.ts';
 
@@ -45,6 +47,7 @@ export class Topic {
   /** The number of the last change that the table had when the roster was built from it. */
   readonly builtAfter: number;
   readonly #parts: TopicParts;
+  readonly #space: Space;
   readonly #options: TopicOptions;
   /** Ended keys that wait to be deleted. */
   readonly #ended: ExpiringSet<string>;
@@ -53,16 +56,18 @@ export class Topic {
 
   constructor(parts: TopicParts, options: TopicOptions) {
     const { network, table, graceMs } = options;
+    const space = spaceOf(network, 'owner');
+    this.#space = space;
     const { clock, store } = parts.state;
     this.builtAfter = parts.state.watches.sequence;
     this.#parts = parts;
     this.#options = options;
     this.roster = new Roster(clock, graceMs, () => this.stopIfUnused());
     this.#ended = new ExpiringSet(clock, graceMs, (key) => {
-      if (this.#isWritable) parts.writer.delete({ network, table, key }, 'any', true);
+      if (this.#isWritable) parts.writer.delete({ space, table, key }, 'any', true);
       this.stopIfUnused();
     });
-    const frozen = store.frozen(network, table);
+    const frozen = store.frozen(space, table);
     for (const entry of frozen?.entries.range() ?? []) {
       if (frozen?.wasVisible(entry) === true) this.apply(entry);
     }
@@ -102,8 +107,7 @@ export class Topic {
 
   /** Reads a key's current entry, so reordered or merged changes do not matter. */
   refresh(key: string): void {
-    const { network, table } = this.#options;
-    const entry = this.#parts.state.store.visible(network, table, key);
+    const entry = this.#parts.state.store.visible(this.#space, this.#options.table, key);
     if (entry === undefined) this.roster.lost(key);
     else this.apply(entry);
   }
@@ -146,8 +150,7 @@ export class Topic {
   }
 
   #write(key: string, value: Uint8Array): void {
-    const { network, table } = this.#options;
-    this.#parts.writer.set({ network, table, key }, value);
+    this.#parts.writer.set({ space: this.#space, table: this.#options.table, key }, value);
     // The change has reached the roster, unless it is queued behind another.
     if (this.#parts.state.watches.hasBacklog) this.refresh(key);
   }

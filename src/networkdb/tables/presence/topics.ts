@@ -1,3 +1,4 @@
+import type { Space } from '../../../codec/index.ts';
 import { StateError } from '../../../runtime/index.ts';
 import { isCurrent } from '../../store/entry.ts';
 import { checkName } from '../../store/names.ts';
@@ -67,12 +68,12 @@ export class Topics implements ChangeSink {
     };
   }
 
-  follows(space: string): boolean {
+  follows(space: Space): boolean {
     return space === this.#network;
   }
 
   offer(notice: Notice, { sequence }: { readonly sequence: number }): void {
-    if (!('entry' in notice) || notice.entry.network !== this.#network) return;
+    if (!('entry' in notice) || notice.entry.space !== this.#network) return;
     const { kind, entry } = notice;
     // Only a lost entry cannot be read from the table later.
     const isLost = kind === 'delete' && entry.value.length > 0;

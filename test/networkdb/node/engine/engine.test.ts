@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { asSpace } from '../../../../src/codec/index.ts';
+import type { Space } from '../../../../src/codec/index.ts';
 import {
   MAX_PEER_SYNCS,
   PeerSyncs,
@@ -17,8 +19,8 @@ import {
  * users rely on, and cases where Go's NetworkDB loses data.
  */
 
-const at = (key: string, network = 'prod'): { network: string; table: string; key: string } => ({
-  network,
+const at = (key: string, network = 'prod'): { space: Space; table: string; key: string } => ({
+  space: asSpace(network),
   table: 't',
   key,
 });

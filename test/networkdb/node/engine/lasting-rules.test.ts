@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { asSpace } from '../../../../src/codec/index.ts';
 import type { CreateChange, Table } from '../../../../src/networkdb/index.ts';
 import { readBytes, toChange } from '../../../../src/networkdb/replica/watch/change.ts';
 import { encodeCapabilities, Network, utf8 } from '../../../../src/networkdb/index.ts';
@@ -78,7 +79,7 @@ test('a joiner gets every lasting entry even if nearly all other members are new
     node.engine.joinNetwork('prod', {
       done: () => {
         joined += 1;
-        const entry = node.engine.state.store.visible('prod\0', 'flags', 'dark');
+        const entry = node.engine.state.store.visible(asSpace('prod\0'), 'flags', 'dark');
         const held = entry && (toChange({ kind: 'create', entry }, readBytes) as CreateChange);
         assert.equal(held?.owner, 'admin');
         assert.equal(held.network, 'prod');

@@ -1,7 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { encodeNetworkEvent, GOSSIP_TYPE, wrapGossip } from '../../../../src/codec/index.ts';
+import {
+  asSpace,
+  encodeNetworkEvent,
+  GOSSIP_TYPE,
+  wrapGossip,
+} from '../../../../src/codec/index.ts';
 import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
 import { encode, FakeCluster } from '../../../../testkit/peers/fake-membership.ts';
 import { slow } from '../../../support/slow.ts';
@@ -11,7 +16,7 @@ import { slow } from '../../../support/slow.ts';
  * writes or drop its entries immediately. Gossip covers the rest of the cluster and any lost packets.
  */
 
-const ADDRESS = { network: 'prod', table: 't', key: 'k' };
+const ADDRESS = { space: asSpace('prod'), table: 't', key: 'k' };
 
 slow('all members see a leave and drop its entries within 5 ms', () => {
   const cluster = new FakeCluster({ seed: 3 });

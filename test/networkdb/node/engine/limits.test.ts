@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import type { Space } from '../../../../src/codec/index.ts';
 import {
+  asSpace,
   encodeCompoundMessage,
   encodeNetworkEvent,
   encodeTableEvent,
@@ -15,8 +17,8 @@ import { encode, FakeCluster, view } from '../../../../testkit/peers/fake-member
 
 /* Table limits and the warnings they cause. */
 
-const at = (key: string, network = 'prod'): { network: string; table: string; key: string } => ({
-  network,
+const at = (key: string, network = 'prod'): { space: Space; table: string; key: string } => ({
+  space: asSpace(network),
   table: 't',
   key,
 });

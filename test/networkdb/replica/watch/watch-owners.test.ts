@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { encodeTableEvent, GOSSIP_TYPE, wrapGossip } from '../../../../src/codec/index.ts';
+import type { Space } from '../../../../src/codec/index.ts';
+import { asSpace, encodeTableEvent, GOSSIP_TYPE, wrapGossip } from '../../../../src/codec/index.ts';
 import type { Change } from '../../../../src/networkdb/index.ts';
 import { Network, utf8 } from '../../../../src/networkdb/index.ts';
 import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
@@ -23,8 +24,8 @@ function withEntries(count: number): { cluster: FakeCluster; a: FakeNode; b: Fak
   return { cluster, a, b };
 }
 
-const at = (i: number): { network: string; table: string; key: string } => ({
-  network: 'n',
+const at = (i: number): { space: Space; table: string; key: string } => ({
+  space: asSpace('n'),
   table: 't',
   key: `k${String(i).padStart(5, '0')}`,
 });
@@ -152,7 +153,7 @@ test('an entry received while its owner is failed has its own retention, for tha
   lose({ a, b });
   cluster.clock.runFor(30_000);
   const event = { ...at(1), kind: 'create', time: 50, owner: 'a', value: encode('v') } as const;
-  const inner = encodeTableEvent({ ...event, residualReapSeconds: 0 });
+  const inner = encodeTableEvent({ ...event, network: event.space, residualReapSeconds: 0 });
   b.engine.events.onUserMessage(wrapGossip(GOSSIP_TYPE.tableEvent, inner));
   assert.deepEqual([b.engine.stats().hidden, b.tableSize('n', 't')], [1, 0]);
   cluster.clock.runFor(45_000);

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { asSpace } from '../../../../src/codec/index.ts';
+import type { Space } from '../../../../src/codec/index.ts';
 import type { Change } from '../../../../src/networkdb/index.ts';
 import { decode, encode, FakeCluster } from '../../../../testkit/peers/fake-membership.ts';
 import { pair } from './pair.ts';
@@ -13,7 +15,7 @@ const at = (
   key: string,
   table = 't',
   network = 'prod',
-): { network: string; table: string; key: string } => ({ network, table, key });
+): { space: Space; table: string; key: string } => ({ space: asSpace(network), table, key });
 
 const text = (change: Change): string => {
   switch (change.kind) {

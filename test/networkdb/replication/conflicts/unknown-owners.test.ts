@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { encodeTableEventMessage } from '../../../../src/codec/index.ts';
+import { asSpace, encodeTableEventMessage } from '../../../../src/codec/index.ts';
 import { LOCAL_FEATURES } from '../../../../src/networkdb/replica/peers/capabilities.ts';
 import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
 import {
@@ -14,7 +14,7 @@ import {
 import { MixedCluster } from '../../../../testkit/peers/go-node.ts';
 import { slow } from '../../../support/slow.ts';
 
-const at = (key: string) => ({ network: 'prod', table: 't', key });
+const at = (key: string) => ({ space: asSpace('prod'), table: 't', key });
 const count = (node: FakeNode, name: string): number => node.engine.stats().counters[name] ?? 0;
 const views = (nodes: readonly FakeNode[]) => nodes.map((node) => view(node));
 const timeOf = (node: FakeNode): number => node.engine.stats().clocks.table;

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { compoundParts, decodeGossip, GOSSIP_TYPE } from '../../../../src/codec/index.ts';
+import type { Space } from '../../../../src/codec/index.ts';
+import { asSpace, compoundParts, decodeGossip, GOSSIP_TYPE } from '../../../../src/codec/index.ts';
 import { FEATURE, LOCAL_FEATURES } from '../../../../src/networkdb/replica/peers/capabilities.ts';
 import { StateError } from '../../../../src/runtime/index.ts';
 import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
@@ -14,8 +15,8 @@ const NAMES = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h', 'i'];
 const NO_LINKS = LOCAL_FEATURES & ~FEATURE.links;
 const OFF = { bulkSyncIntervalMs: false } as const;
 
-const at = (key: string): { network: string; table: string; key: string } => ({
-  network: 'prod',
+const at = (key: string): { space: Space; table: string; key: string } => ({
+  space: asSpace('prod'),
   table: 't',
   key,
 });
@@ -414,7 +415,7 @@ test('a network that uses up the packets for a peer does not hold back another n
   assert.ok(a && b);
   for (const { engine } of [a, b]) engine.joinNetwork('quiet');
   cluster.clock.runFor(3_000);
-  const quiet = { ...at('k'), network: 'quiet' };
+  const quiet = { ...at('k'), space: asSpace('quiet') };
   // One packet each: more than a window allows, and too few bytes for a stream.
   for (let ms = 0; ms < 50; ms += 1) {
     for (let i = 0; i < 40; i += 1) a.engine.writer.set(at(`k${i}`), new Uint8Array(700).fill(ms));

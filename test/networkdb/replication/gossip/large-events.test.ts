@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import {
+  asSpace,
   decodeGossip,
   encodeNetworkEvent,
   GOSSIP_TYPE,
@@ -9,7 +10,7 @@ import {
 } from '../../../../src/codec/index.ts';
 import { encode, FakeCluster, FIRST_FEATURES } from '../../../../testkit/peers/fake-membership.ts';
 
-const at = (key: string) => ({ network: 'prod', table: 't', key });
+const at = (key: string) => ({ space: asSpace('prod'), table: 't', key });
 
 test('a value too large for a packet reaches every member by stream', () => {
   const cluster = new FakeCluster({ tables: { bulkSyncIntervalMs: false } });

@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import type { Space } from '../../../../src/codec/index.ts';
 import {
+  asSpace,
   decodeBulkSync,
   decodeGossip,
   encodeBulkSync,
@@ -24,8 +26,8 @@ import { slow } from '../../../support/slow.ts';
 const OFF = { bulkSyncIntervalMs: false } as const;
 const EMPTY = encodeCompoundMessage([]);
 
-const at = (key: string): { network: string; table: string; key: string } => ({
-  network: 'prod',
+const at = (key: string): { space: Space; table: string; key: string } => ({
+  space: asSpace('prod'),
   table: 't',
   key,
 });
@@ -258,7 +260,13 @@ function asking(tables: Partial<TablesOptions> = {}) {
   self.engine.joinNetwork('prod', { done: () => ends.push(entries(self)) });
   cluster.clock.runFor(10);
   const answer = (time: number, keys: readonly string[], numbers = time > 0 ? latest() : []) => {
-    const base = { time: 500, owner: 'p', network: 'prod', table: 't', residualReapSeconds: 0 };
+    const base = {
+      time: 500,
+      owner: 'p',
+      space: asSpace('prod'),
+      table: 't',
+      residualReapSeconds: 0,
+    };
     const parts = keys.map((key) =>
       encodeTableEventMessage({ ...base, kind: 'create', key, value: encode('v') }),
     );

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { decodeBulkSync, decodeGossip, GOSSIP_TYPE } from '../../../../src/codec/index.ts';
+import { asSpace, decodeBulkSync, decodeGossip, GOSSIP_TYPE } from '../../../../src/codec/index.ts';
 import type { TableContext } from '../../../../src/networkdb/replica/context.ts';
 import type { BulkSync, SyncDone } from '../../../../src/networkdb/replication/repair/bulk-sync.ts';
 import { GoPeers } from '../../../../src/networkdb/replication/repair/go-peers.ts';
@@ -12,7 +12,7 @@ import { encode, FIRST_FEATURES, view } from '../../../../testkit/peers/fake-mem
 import type { GoNode } from '../../../../testkit/peers/go-node.ts';
 import { MixedCluster } from '../../../../testkit/peers/go-node.ts';
 
-const at = (key: string) => ({ network: 'prod', table: 't', key });
+const at = (key: string) => ({ space: asSpace('prod'), table: 't', key });
 const LARGE = 'L'.repeat(5_000);
 /** Longer than any delay after a node returns, and shorter than the bulk sync interval. */
 const SOON_MS = 10_000;

@@ -1,4 +1,4 @@
-import type { ComparedRange, ComparedSpace } from '../../../../codec/index.ts';
+import type { ComparedRange, ComparedSpace, Space } from '../../../../codec/index.ts';
 import { MAX_COMPARED_IDS } from '../../../../codec/index.ts';
 import type { Place, Span } from '../../../store/entry-pages.ts';
 import {
@@ -52,11 +52,7 @@ function compareSpacePlaces(a: SpacePlace, b: SpacePlace): number {
 }
 
 /** Returns the number of entries in a range, and the sum of the counted ones. */
-export function measure(
-  store: EntryStore,
-  space: string,
-  range: Range,
-): { size: number; sum: Sum } {
+export function measure(store: EntryStore, space: Space, range: Range): { size: number; sum: Sum } {
   const sum = noSum();
   let size = 0;
   for (const { group, span } of partsOf(store, space, range)) {
@@ -68,28 +64,28 @@ export function measure(
 }
 
 /** The sum of all entries in some spaces. */
-export function sumOfSpaces(store: EntryStore, spaces: readonly string[]): Sum {
+export function sumOfSpaces(store: EntryStore, spaces: readonly Space[]): Sum {
   const sum = noSum();
   for (const space of spaces) addSum(sum, store.sumOf(space));
   return sum;
 }
 
 /** The total of the Lamport times in a space, as a uint32. */
-export function timeTotalOf(store: EntryStore, space: string): number {
+export function timeTotalOf(store: EntryStore, space: Space): number {
   let total = 0;
   for (const { entries } of store.presentGroups(space)) total = (total + entries.timeTotal) >>> 0;
   return total;
 }
 
 /** Describes a whole space by one sum. */
-export function summarizeSpace(store: EntryStore, name: string): ComparedSpace {
+export function summarizeSpace(store: EntryStore, name: Space): ComparedSpace {
   return { name, ranges: [sumRange(SPACE_END, store.sumOf(name))] };
 }
 
 /** Describes the writes of some owners up to a Lamport time by one sum each, and skips the rest. */
 export function summarizeOwners(
   store: EntryStore,
-  name: string,
+  name: Space,
   owners: readonly string[],
   time?: number,
 ): ComparedSpace {
@@ -108,7 +104,7 @@ export function rangeOfOwner(owner: string, time: number = LAST_PLACE.time): Ran
 /** The entries in a range. */
 export function* entriesIn(
   store: EntryStore,
-  space: string,
+  space: Space,
   range: Range,
 ): Generator<StoredEntry, void> {
   for (const { group, span } of partsOf(store, space, range)) yield* group.entries.entriesOf(span);
@@ -120,7 +116,7 @@ export function hasSum({ hashes }: ComparedRange, { hashA, hashB }: Sum): boolea
 }
 
 /** Describes a range by the sums of its parts: at most {@link PARTS}, and one for the rest. */
-export function split(store: EntryStore, space: string, range: Range): ComparedRange[] {
+export function split(store: EntryStore, space: Space, range: Range): ComparedRange[] {
   const partSize = Math.max(MIN_PART_ENTRIES, Math.ceil(measure(store, space, range).size / PARTS));
   const parts: ComparedRange[] = [];
   let [count, sum] = [0, noSum()];
@@ -185,7 +181,7 @@ function sumRange(end: SpacePlace, { hashA, hashB }: Sum): ComparedRange {
 }
 
 /** Describes a range by the hashes of its entries. */
-export function listOf(store: EntryStore, space: string, range: Range): ComparedRange {
+export function listOf(store: EntryStore, space: Space, range: Range): ComparedRange {
   const lists = { hashes: [] as number[], late: [] as number[] };
   for (const entry of entriesIn(store, space, range)) {
     lists[entry.isCounted ? 'hashes' : 'late'].push(entry.hashA, entry.hashB);
@@ -203,7 +199,7 @@ const ordered = new WeakMap<ReadonlySet<OwnerGroup>, readonly OwnerGroup[]>();
 /** Splits a range into one span per owner. */
 function* partsOf(
   store: EntryStore,
-  space: string,
+  space: Space,
   { after, upTo }: Range,
 ): Generator<{ readonly group: OwnerGroup; readonly span: Span }, void> {
   const present = store.presentGroups(space);

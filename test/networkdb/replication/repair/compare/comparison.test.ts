@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import {
+  asSpace,
   decodeGossip,
   encodeComparison,
   encodeTableEvent,
@@ -19,7 +20,7 @@ import {
 } from '../../../../../testkit/peers/fake-membership.ts';
 import { slow } from '../../../../support/slow.ts';
 
-const at = (key: string) => ({ network: 'prod', table: 't', key });
+const at = (key: string) => ({ space: asSpace('prod'), table: 't', key });
 
 function counter(nodes: readonly FakeNode[], name: string): number {
   return nodes.reduce((sum, { engine }) => sum + (engine.stats().counters[name] ?? 0), 0);
@@ -212,7 +213,7 @@ test('unordered ranges, unknown senders and unsolicited answers change nothing',
     isAnswer: false,
     number: 3,
     settled: 0,
-    spaces: [{ name: 'prod', ranges: [range, range] }],
+    spaces: [{ name: asSpace('prod'), ranges: [range, range] }],
   };
   const tell = (told: Parameters<typeof encodeComparison>[0]): void => {
     a.engine.events.onUserMessage(wrapGossip(GOSSIP_TYPE.comparison, encodeComparison(told)));
@@ -261,7 +262,7 @@ test('a joiner receives one copy of the tables, plus the ranges that the copy la
     const nodes = cluster.startOn('prod', ['a', 'b', 'c', 'd']);
     for (const { engine, localName } of nodes) {
       for (let i = 0; i < 200; i += 1) engine.writer.set(at(`${localName}${i}`), encode('x'));
-      engine.writer.set({ ...at(localName), network: 'prod\0' }, encode('lasting'));
+      engine.writer.set({ ...at(localName), space: asSpace('prod\0') }, encode('lasting'));
     }
     cluster.clock.runFor(5_000);
     deaf(cluster, nodes, () => {

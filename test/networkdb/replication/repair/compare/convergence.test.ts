@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { asSpace } from '../../../../../src/codec/index.ts';
 import type { Converged } from '../../../../../src/networkdb/index.ts';
 import {
   DEFAULT_TABLES_OPTIONS,
@@ -16,7 +17,7 @@ import {
   FIRST_FEATURES,
 } from '../../../../../testkit/peers/fake-membership.ts';
 
-const at = (key: string) => ({ network: 'prod', table: 't', key });
+const at = (key: string) => ({ space: asSpace('prod'), table: 't', key });
 
 function listen({ engine }: FakeNode): Converged[] {
   const events: Converged[] = [];
