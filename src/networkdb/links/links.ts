@@ -327,8 +327,11 @@ const WRITER = new LinkRecordWriter();
 const MAX_QUEUED_BYTES = 67_108_864;
 /** Above this, connections from further members are refused. */
 const MAX_LINKS = 4_096;
-/** Above this, the connections that were used least recently close. Their links resume on demand. */
-const MAX_IDLE_CONNECTIONS = 128;
+/**
+ * Above this, the connections that were used least recently close. Their links resume on demand. It covers the
+ * receivers of one message, or each message would dial some of them again.
+ */
+const MAX_IDLE_CONNECTIONS = 1_024;
 const MAX_PARSED_LANES = 4_096;
 const UNREACHABLE_MS = 10_000;
 const LEAVING_MS = 2_000;

@@ -103,4 +103,4 @@ function checkReceivers(count: number): void {
 }
 
 /** Each receiver costs the sender a connection and a copy. */
-const MAX_RECEIVERS = 128;
+const MAX_RECEIVERS = 1_024;

@@ -121,8 +121,8 @@ test('a watch stops waiting for a silent sender, and both hear of what it left o
   });
 });
 
-test('the limit of 128 counts the actual receivers', () => {
-  const names = Array.from({ length: 130 }, (_, i) => `n${i}`);
+test('the limit of 1,024 counts the actual receivers', () => {
+  const names = Array.from({ length: 1_026 }, (_, i) => `n${i}`);
   const routes = new Routes({
     localName: 'n0',
     attachments: { participants: () => names },
@@ -135,7 +135,7 @@ test('the limit of 128 counts the actual receivers', () => {
     } as unknown as MemberWatches);
   assert.throws(() => routes.toAll(everyone), { code: 'ERR_CHANNEL_LIMIT' });
   assert.throws(() => toWatchers(() => true), { code: 'ERR_CHANNEL_LIMIT' });
-  assert.equal(toWatchers((member) => member !== 'n7').linked.length, 128);
+  assert.equal(toWatchers((member) => member !== 'n7').linked.length, 1_024);
 });
 
 test('a local watch reads what this node publishes, and every watch what it sends itself', async () => {
