@@ -1,6 +1,6 @@
 import type { WireName } from '../../src/codec/index.ts';
 import { createWire, Keyring, Refusal, wireKeyLengths } from '../../src/codec/index.ts';
-import { ReplayGuard, ClusterTime } from '../../src/memberlist/packets/replay-guard.ts';
+import { ReplayGuard, ClusterTime } from '../../src/memberlist/replay-guard.ts';
 import type { Clock } from '../../src/runtime/index.ts';
 import { printable } from '../../src/runtime/index.ts';
 import { nodeClock, nodeEntropy } from '../../src/runtime/node/index.ts';

@@ -13,7 +13,7 @@ import type { MemberlistConfig, MemberlistOptions } from './config/config.ts';
 import { resolveMemberlistConfig } from './config/config.ts';
 import type { Ports } from './config/ports.ts';
 import { resolvePorts, runtimeOf } from './config/ports.ts';
-import type { MemberlistDelegates } from './events/delegates.ts';
+import type { MemberlistDelegates } from './delegates/delegates.ts';
 import type { EventStreamOptions } from './events/event-stream.ts';
 import { EventStream } from './events/event-stream.ts';
 import type { Listener, MemberEventMap } from './events/events.ts';
@@ -34,11 +34,11 @@ import type { RecordWatcher } from './members/member-table.ts';
 import type { Member, MemberRecord } from './members/member.ts';
 import { isMember, toMember } from './members/member.ts';
 import type { MemberSender } from './packets/packet-sender.ts';
-import type { MemberQueries } from './queries/query-client.ts';
-import { QueryClient } from './queries/query-client.ts';
+import type { MemberQueries } from './query-client.ts';
+import { QueryClient } from './query-client.ts';
 import type { MemberlistStats } from './stats.ts';
 import { collectStats } from './stats.ts';
-import type { WarningCode } from './warnings.ts';
+import type { WarningCode } from './warner.ts';
 
 /**
  * A cluster member. It tracks which nodes are alive and carries application data.

@@ -11,11 +11,11 @@ export type {
   MemberObserver,
   PingDelegate,
   UserDelegate,
-} from './events/delegates.ts';
+} from './delegates/delegates.ts';
 export type { EventItem, EventStreamOptions } from './events/event-stream.ts';
 export { EventStream } from './events/event-stream.ts';
 export type { Listener, MemberEvent, MemberEventMap, NameConflict } from './events/events.ts';
-export type { Warning, WarningCode } from './warnings.ts';
+export type { Warning, WarningCode } from './warner.ts';
 export type { JoinTarget, JoinTargetObject } from './join/join-targets.ts';
 export type { JoinAttempt } from './join/join.ts';
 export type { Member } from './members/member.ts';

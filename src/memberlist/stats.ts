@@ -1,6 +1,6 @@
 import type { NodeState } from '../codec/index.ts';
 import type { MemberlistLimits } from './config/tuning.ts';
-import type { SeedRefusal } from './join/refusals.ts';
+import type { SeedRefusal } from './health/refusals.ts';
 import type { MemberContext } from './member-context.ts';
 
 /** The result of a member's `stats()`. */

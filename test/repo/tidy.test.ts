@@ -86,9 +86,11 @@ test('the imports that the layers allow are not findings', () => {
   for (const [path, line] of fine) assert.deepEqual(checkDirections([sample(path, line)]), []);
 });
 
-test('the folders of src/networkdb import each other in one direction', () => {
-  assert.deepEqual(checkFolderCycles(sources, 'src/networkdb'), []);
-});
+for (const layer of ['src/memberlist', 'src/networkdb']) {
+  test(`the folders of ${layer} import each other in one direction`, () => {
+    assert.deepEqual(checkFolderCycles(sources, layer), []);
+  });
+}
 
 test('two folders that import each other are found, even if no two files do', () => {
   const files = [

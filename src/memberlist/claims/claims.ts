@@ -25,7 +25,7 @@ import { FalsePositiveGuard } from './false-positives.ts';
 import { asExchange, ClaimBroadcaster } from './broadcast-claim.ts';
 import { Suspicion } from './suspicion.ts';
 import type { ClaimPath, GossipContext, PathOf } from './broadcast-claim.ts';
-import type { PingContext } from '../probe/pinger.ts';
+import type { PingContext } from '../packets/pinger.ts';
 
 interface Context extends PingContext, GossipContext {
   readonly prober: { isRefusing(record: MemberRecord): boolean };

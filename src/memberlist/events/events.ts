@@ -3,8 +3,8 @@ import { printable } from '../../runtime/index.ts';
 import type { Ports } from '../config/ports.ts';
 import type { Member, MemberRecord } from '../members/member.ts';
 import { toMember } from '../members/member.ts';
-import type { Warning, WarningCode, Warnings } from '../warnings.ts';
-import type { MemberlistDelegates, MemberObserver } from './delegates.ts';
+import type { Warner, Warning, WarningCode } from '../warner.ts';
+import type { MemberlistDelegates, MemberObserver } from '../delegates/delegates.ts';
 import type { EventItem, EventTap } from './event-stream.ts';
 
 /** Two processes claim one name. */
@@ -123,7 +123,7 @@ interface Context {
   readonly delegates: MemberlistDelegates;
   readonly ports: Ports;
   readonly throttle: WarningThrottle;
-  readonly warn: Warnings;
+  readonly warn: Warner;
 }
 
 /** Reports each change after it takes effect: first to the observer, then to listeners. */

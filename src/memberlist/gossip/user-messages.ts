@@ -9,7 +9,7 @@ import type { MemberContext } from '../member-context.ts';
 import { requireBytes } from '../member-context.ts';
 import type { PacketSender } from '../packets/packet-sender.ts';
 import { USER_TYPE_BYTES } from '../packets/packet-sender.ts';
-import type { Peer } from '../probe/pinger.ts';
+import type { Peer } from '../packets/pinger.ts';
 
 /** A destination address, which need not belong to a member. */
 export interface MessageEndpoint {

@@ -1,6 +1,6 @@
 import type { Address, Random } from '../../runtime/index.ts';
 import { randomFraction, sameAddress } from '../../runtime/index.ts';
-import type { Peer } from '../probe/pinger.ts';
+import type { Peer } from '../packets/pinger.ts';
 
 interface Entry extends Peer {
   /** Clock time of its failure. */

@@ -3,7 +3,7 @@ import { ConfigError, formatAddress } from '../../runtime/index.ts';
 import { portsOf } from '../config/port-range.ts';
 import type { MemberContext } from '../member-context.ts';
 import { withoutMembers } from '../members/endpoint-index.ts';
-import type { PingContext } from '../probe/pinger.ts';
+import type { PingContext } from '../packets/pinger.ts';
 import type { PushPull } from '../push-pull/push-pull.ts';
 import { Joiner } from './join.ts';
 

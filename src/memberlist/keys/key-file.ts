@@ -1,7 +1,7 @@
 import type { RingKey } from '../../codec/index.ts';
 import { wireKeyLengths } from '../../codec/index.ts';
 import { GossipError, Ticker } from '../../runtime/index.ts';
-import { messageOf } from '../warnings.ts';
+import { messageOf } from '../warner.ts';
 import type { MemberContext } from '../member-context.ts';
 import { includesKey, isSameKey } from './held-keys.ts';
 import type { StoredKeys } from './key-file-text.ts';

@@ -10,7 +10,7 @@ import {
 import type { KeysContext } from './cluster-keys.ts';
 import type { KeyRotationResult } from './rotation-driver.ts';
 import type { NewRotation } from './shared-keys.ts';
-import { listed } from '../warnings.ts';
+import { listed } from '../warner.ts';
 
 /** Options for rotating the cluster's key. */
 export interface RotateKeyOptions extends WaitOptions {

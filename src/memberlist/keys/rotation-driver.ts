@@ -2,7 +2,7 @@ import type { RingKey } from '../../codec/index.ts';
 import { keyFingerprint } from '../../codec/index.ts';
 import type { GossipError, Timer } from '../../runtime/index.ts';
 import { randomFraction, StateError } from '../../runtime/index.ts';
-import { listed } from '../warnings.ts';
+import { listed } from '../warner.ts';
 import type { MemberContext } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { isMember } from '../members/member.ts';

@@ -5,7 +5,7 @@ import type { MemberContext } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { isMember } from '../members/member.ts';
 import { SAFE_PACKET_BYTES, USER_TYPE_BYTES } from '../packets/packet-sender.ts';
-import type { PingContext } from './pinger.ts';
+import type { PingContext } from '../packets/pinger.ts';
 
 /**
  * Discovers the path MTU to members and keeps packets within it.

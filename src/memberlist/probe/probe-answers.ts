@@ -7,8 +7,8 @@ import type {
 import { equalBytes, NO_BYTES } from '../../codec/index.ts';
 import type { Address } from '../../runtime/index.ts';
 import { isReachableHost, sameAddress } from '../../runtime/index.ts';
-import type { PingContext } from './pinger.ts';
-import { STREAM_PING_SHARE } from './pinger.ts';
+import type { PingContext } from '../packets/pinger.ts';
+import { STREAM_PING_SHARE } from '../packets/pinger.ts';
 import { callHook, peerPort, requireBytes } from '../member-context.ts';
 import { endpointOf, isMember, suspectClaim } from '../members/member.ts';
 

@@ -5,11 +5,11 @@ import { callHook } from '../member-context.ts';
 import { isMember, isLivePeer, suspectClaim, toMember } from '../members/member.ts';
 import type { MemberFacts, MemberRecord } from '../members/member.ts';
 import type { ClaimHandler } from '../claims/claims.ts';
-import type { OwnAddress } from '../config/own-address.ts';
+import type { OwnAddress } from '../own-address.ts';
 import { SAFE_PACKET_BYTES } from '../packets/packet-sender.ts';
 import type { PathSize } from './path-size.ts';
-import type { PingContext, StreamOutcome } from './pinger.ts';
-import { STREAM_PING_SHARE } from './pinger.ts';
+import type { PingContext, StreamOutcome } from '../packets/pinger.ts';
+import { STREAM_PING_SHARE } from '../packets/pinger.ts';
 import { checkUdpBlocked } from './udp-blocked.ts';
 
 type Context = PingContext & {

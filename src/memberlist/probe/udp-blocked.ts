@@ -1,6 +1,6 @@
 import type { MemberRecord } from '../members/member.ts';
 import { isMember } from '../members/member.ts';
-import type { PingContext } from './pinger.ts';
+import type { PingContext } from '../packets/pinger.ts';
 
 /**
  * Distinguishes a blocked UDP port from a busy machine.

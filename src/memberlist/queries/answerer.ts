@@ -7,7 +7,7 @@ import { askMember } from './ask-member.ts';
 import { Journal } from './journal.ts';
 import type { PathContext } from './path-tests.ts';
 import { probePaths } from './path-tests.ts';
-import type { Answerer, AnswerLine } from './query.ts';
+import type { Answerer, AnswerLine } from '../delegates/query.ts';
 import type { StatusContext } from './status.ts';
 import { statusReporter } from './status.ts';
 

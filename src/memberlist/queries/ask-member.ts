@@ -9,9 +9,9 @@ import {
 } from '../../runtime/index.ts';
 import type { MemberContext } from '../member-context.ts';
 import type { StandingStreams } from '../streams/standing-streams.ts';
-import type { StandingHandlers, StandingStream } from '../streams/standing.ts';
-import type { AnswerLine, Query } from './query.ts';
-import { BODY_RECORD, LineReader, readLine, RECORD_BYTES } from './query.ts';
+import type { StandingHandlers, StandingStream } from '../delegates/standing.ts';
+import type { AnswerLine, Query } from '../delegates/query.ts';
+import { BODY_RECORD, LineReader, readLine, RECORD_BYTES } from '../delegates/query.ts';
 
 export type AskContext = Pick<MemberContext, 'ports'> & {
   readonly queries: { readonly stopped: AbortSignal };

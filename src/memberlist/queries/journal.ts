@@ -1,7 +1,7 @@
 import type { Clock } from '../../runtime/index.ts';
 import { formatAddress, printable } from '../../runtime/index.ts';
 import type { MemberContext } from '../member-context.ts';
-import type { AnswerLine } from './query.ts';
+import type { AnswerLine } from '../delegates/query.ts';
 
 interface Entry {
   /** Counts from 1 in this process. */

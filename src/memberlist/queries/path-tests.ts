@@ -1,8 +1,8 @@
 import { randomFraction, sleep } from '../../runtime/index.ts';
 import { isMember } from '../members/member.ts';
 import type { LostMembers } from '../join/lost-members.ts';
-import type { Peer, PingContext, StreamOutcome } from '../probe/pinger.ts';
-import type { AnswerLine } from './query.ts';
+import type { Peer, PingContext, StreamOutcome } from '../packets/pinger.ts';
+import type { AnswerLine } from '../delegates/query.ts';
 import { packetSizes } from '../probe/path-size.ts';
 
 export type PathContext = PingContext & { readonly rejoin: { readonly lost: LostMembers } };

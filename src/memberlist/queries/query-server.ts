@@ -1,18 +1,10 @@
 import { closedError, CodecError, utf8 } from '../../runtime/index.ts';
-import { messageOf } from '../warnings.ts';
+import { messageOf } from '../warner.ts';
 import type { MemberContext } from '../member-context.ts';
 import { callHook } from '../member-context.ts';
-import type { AcceptedStream, StandingStream } from '../streams/standing.ts';
-import type { Answer, Answerer, AnswerLine, Query } from './query.ts';
-import { BODY_RECORD, LineReader, readQuery, RECORD_BYTES } from './query.ts';
-
-/** The client that sent a query. */
-export interface Asker {
-  /** Its IP address in canonical form. */
-  readonly host: string;
-  /** Whether its request was encrypted with a cluster key. */
-  readonly isSealed: boolean;
-}
+import type { AcceptedStream, StandingStream } from '../delegates/standing.ts';
+import type { Asker, Answer, Answerer, AnswerLine, Query } from '../delegates/query.ts';
+import { BODY_RECORD, LineReader, readQuery, RECORD_BYTES } from '../delegates/query.ts';
 
 /**
  * Answers operator queries.

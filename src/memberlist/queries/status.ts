@@ -2,10 +2,10 @@ import type { Clock } from '../../runtime/index.ts';
 import { namesChecksum, sleep, VERSION } from '../../runtime/index.ts';
 import type { StatsContext } from '../stats.ts';
 import { collectStats } from '../stats.ts';
-import type { PingContext } from '../probe/pinger.ts';
+import type { PingContext } from '../packets/pinger.ts';
 import { isMember } from '../members/member.ts';
 import type { Journal } from './journal.ts';
-import type { AnswerLine } from './query.ts';
+import type { AnswerLine } from '../delegates/query.ts';
 
 export type StatusContext = StatsContext & PingContext;
 

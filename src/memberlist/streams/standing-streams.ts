@@ -11,9 +11,14 @@ import type { Address, StreamConnection, StreamHandlers } from '../../runtime/in
 import { CodecError, CryptoError } from '../../runtime/index.ts';
 import type { MemberContext } from '../member-context.ts';
 import { callHook } from '../member-context.ts';
-import { isQuery } from '../queries/query.ts';
-import type { QueryServer } from '../queries/query-server.ts';
-import type { StandingDialler, StandingHandlers, StandingStream } from './standing.ts';
+import { isQuery } from '../delegates/query.ts';
+import type { Asker } from '../delegates/query.ts';
+import type {
+  AcceptedStream,
+  StandingDialler,
+  StandingHandlers,
+  StandingStream,
+} from '../delegates/standing.ts';
 import type { ServedStream } from './stream-server.ts';
 import type { StreamClient } from './stream-client.ts';
 
@@ -35,7 +40,9 @@ import type { StreamClient } from './stream-client.ts';
 
 interface Context extends MemberContext {
   readonly client: StreamClient;
-  readonly queries: QueryServer;
+  readonly queries: {
+    accept(greeting: Uint8Array, stream: StandingStream, asker: Asker): AcceptedStream;
+  };
   readonly prober: { probeSoon(node: string): void };
 }
 

@@ -8,7 +8,7 @@ import type {
 } from '../../runtime/index.ts';
 import { CodecError, CryptoError, StateError } from '../../runtime/index.ts';
 import type { KeysContext } from '../keys/cluster-keys.ts';
-import { asksForTime } from '../packets/replay-guard.ts';
+import { asksForTime } from '../replay-guard.ts';
 import { MessageStream } from './message-stream.ts';
 import { StreamAdmission } from './stream-admission.ts';
 

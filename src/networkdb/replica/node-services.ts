@@ -1,10 +1,10 @@
-import { Warnings } from '../../memberlist/index.ts';
 import type { Clock, Logger, Random } from '../../runtime/index.ts';
 import { Counters, silentLogger, SliceScheduler, Waiters } from '../../runtime/index.ts';
 import type { TablesOptions } from '../config.ts';
 import { Lifecycle } from './lifecycle.ts';
 import type { Membership } from './peers/membership.ts';
 import { LimitWarnings } from '../store/limit-warnings.ts';
+import { TableWarnings } from '../warnings.ts';
 
 /** Why an inbound event or message was dropped. */
 export type DropReason =
@@ -47,7 +47,7 @@ export interface NodeServices {
   readonly counters: Counters;
   /** Reports each limit that is reached. */
   readonly limits: LimitWarnings;
-  readonly warn: Warnings;
+  readonly warn: TableWarnings;
   /** Counts a dropped event or message. */
   readonly drop: (reason: DropReason) => void;
 }
@@ -60,7 +60,7 @@ export function nodeServices(
 ): NodeServices {
   const { clock, random, logger = silentLogger, onListenerThrow } = ports;
   const counters = new Counters();
-  const warn = new Warnings(clock, (...warning) => membership.warn(...warning));
+  const warn = new TableWarnings(clock, (...warning) => membership.warn(...warning));
   return {
     localName: membership.localName,
     options,

@@ -1,14 +1,14 @@
-import type { Warnings } from '../../memberlist/index.ts';
 import type { TableLimits } from '../config.ts';
+import type { TableWarnings } from '../warnings.ts';
 
 /** Reports limits that are reached. */
 export class LimitWarnings {
   readonly #limits: TableLimits;
-  readonly #warn: Warnings;
+  readonly #warn: TableWarnings;
   /** The limit that most recently refused an entry. */
   #refusing: keyof TableLimits | null = null;
 
-  constructor(limits: TableLimits, warn: Warnings) {
+  constructor(limits: TableLimits, warn: TableWarnings) {
     this.#limits = limits;
     this.#warn = warn;
   }

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 
 import { readExport } from '../../../src/cli/export-format.ts';
-import { LineReader } from '../../../src/memberlist/queries/query.ts';
+import { LineReader } from '../../../src/memberlist/delegates/query.ts';
 import { CodecError, utf8 } from '../../../src/runtime/index.ts';
 import { readStatus } from '../../../src/survey/index.ts';
 import type { FuzzTarget } from '../target.ts';

@@ -14,7 +14,7 @@ import type { FileTrouble } from './file-health.ts';
 import { walk } from './walk.ts';
 
 /*
- * Answers operators' queries about this node's tables. See `memberlist/queries/query.ts`.
+ * Answers operators' queries about this node's tables. See `memberlist/delegates/query.ts`.
  */
 
 /** What the answers need of the node around the engine. */

@@ -1,7 +1,8 @@
 import type { JoinTarget, Memberlist, Seeds, Seeker } from '../../../memberlist/index.ts';
-import { parseJoinTarget, Warnings } from '../../../memberlist/index.ts';
+import { parseJoinTarget } from '../../../memberlist/index.ts';
 import { GossipError, randomFraction, sample, sleep, StateError } from '../../../runtime/index.ts';
 import type { Clock, Random, Waiter } from '../../../runtime/index.ts';
+import { TableWarnings } from '../../warnings.ts';
 
 /**
  * Follows a seed source for the lifetime of the node.
@@ -18,7 +19,7 @@ export class SeedFollower {
   readonly #random: Random;
   readonly #memberlist: Memberlist;
   readonly #join: (targets: readonly JoinTarget[]) => Promise<number>;
-  readonly #warn: Warnings;
+  readonly #warn: TableWarnings;
   readonly #stop = new AbortController();
   #first: Waiter<number> | null = null;
   #ended: Promise<unknown> = Promise.resolve();
@@ -37,7 +38,7 @@ export class SeedFollower {
     this.#random = random;
     this.#memberlist = memberlist;
     this.#join = join;
-    this.#warn = new Warnings(clock, (...warning) => {
+    this.#warn = new TableWarnings(clock, (...warning) => {
       if (!this.#stop.signal.aborted) memberlist.warn(...warning);
     });
   }

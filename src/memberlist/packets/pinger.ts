@@ -1,12 +1,12 @@
 import type { PingMessage } from '../../codec/index.ts';
 import type { Address, GossipError } from '../../runtime/index.ts';
-import type { PacketSender } from '../packets/packet-sender.ts';
+import type { PacketSender } from './packet-sender.ts';
 import type { MemberContext } from '../member-context.ts';
 import { callHook } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { suspectClaim } from '../members/member.ts';
 import type { StreamClient } from '../streams/stream-client.ts';
-import { AckTable } from '../packets/acks.ts';
+import { AckTable } from './acks.ts';
 
 type Context = MemberContext & { readonly sender: PacketSender; readonly client: StreamClient };
 

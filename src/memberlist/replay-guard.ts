@@ -1,6 +1,6 @@
-import type { EntropySource } from '../../codec/index.ts';
-import { dateNonce, isNonceTime, dateOfNonce, nonceId } from '../../codec/index.ts';
-import type { Address, Clock } from '../../runtime/index.ts';
+import type { EntropySource } from '../codec/index.ts';
+import { dateNonce, isNonceTime, dateOfNonce, nonceId } from '../codec/index.ts';
+import type { Address, Clock } from '../runtime/index.ts';
 
 /**
  * Rejects replays of sealed packets and sealed stream requests.

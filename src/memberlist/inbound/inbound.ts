@@ -15,9 +15,9 @@ import { CryptoError, GossipError } from '../../runtime/index.ts';
 import type { ClaimHandler } from '../claims/claims.ts';
 import type { Rejoin } from '../join/rejoin.ts';
 import type { ClusterKeys } from '../keys/cluster-keys.ts';
-import { PADDING_SEQ } from './acks.ts';
+import { PADDING_SEQ } from '../packets/acks.ts';
 import type { PathSize } from '../probe/path-size.ts';
-import type { PingContext } from '../probe/pinger.ts';
+import type { PingContext } from '../packets/pinger.ts';
 import type { ProbeAnswers } from '../probe/probe-answers.ts';
 import { UserInbox } from './user-inbox.ts';
 

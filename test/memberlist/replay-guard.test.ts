@@ -2,15 +2,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { dateNonce, dateOfNonce } from '../../../src/codec/index.ts';
-import {
-  NonceSet,
-  ReplayGuard,
-  ClusterTime,
-} from '../../../src/memberlist/packets/replay-guard.ts';
-import type { Clock } from '../../../src/runtime/index.ts';
-import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
-import { seededEntropy, VirtualClock } from '../../../src/simulator/index.ts';
+import { dateNonce, dateOfNonce } from '../../src/codec/index.ts';
+import { NonceSet, ReplayGuard, ClusterTime } from '../../src/memberlist/replay-guard.ts';
+import type { Clock } from '../../src/runtime/index.ts';
+import { randomBelow, SeededRandom } from '../../src/runtime/index.ts';
+import { seededEntropy, VirtualClock } from '../../src/simulator/index.ts';
 
 const FROM = { host: '10.0.0.2', port: 7946 };
 

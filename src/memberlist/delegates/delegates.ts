@@ -1,6 +1,6 @@
 import type { Address } from '../../runtime/index.ts';
-import type { AnswersAbove } from '../queries/query.ts';
-import type { StandingAcceptor } from '../streams/standing.ts';
+import type { AnswersAbove } from './query.ts';
+import type { StandingAcceptor } from './standing.ts';
 import type { Member } from '../members/member.ts';
 
 /*

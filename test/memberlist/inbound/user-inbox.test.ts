@@ -6,7 +6,7 @@ import { MemberComponents } from '../../../src/memberlist/components.ts';
 import { resolvePorts } from '../../../src/memberlist/config/ports.ts';
 import type { MemberlistOptions } from '../../../src/memberlist/index.ts';
 import { resolveMemberlistConfig } from '../../../src/memberlist/index.ts';
-import { UserInbox } from '../../../src/memberlist/packets/user-inbox.ts';
+import { UserInbox } from '../../../src/memberlist/inbound/user-inbox.ts';
 import { SeededRandom } from '../../../src/runtime/index.ts';
 import { createMemoryRuntime, MemoryNetwork, VirtualClock } from '../../../src/simulator/index.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';

@@ -1,7 +1,7 @@
-import type { Address, InterfaceAddress, Timer } from '../../runtime/index.ts';
-import { hostToBytes, isLinkLocalV6, isLocalScope, isPrivateHost } from '../../runtime/index.ts';
-import type { MemberContext } from '../member-context.ts';
-import { isMember } from '../members/member.ts';
+import type { Address, InterfaceAddress, Timer } from '../runtime/index.ts';
+import { hostToBytes, isLinkLocalV6, isLocalScope, isPrivateHost } from '../runtime/index.ts';
+import type { MemberContext } from './member-context.ts';
+import { isMember } from './members/member.ts';
 
 type Interfaces = readonly InterfaceAddress[];
 

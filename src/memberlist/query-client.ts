@@ -1,23 +1,17 @@
-import type { PushPullNode } from '../../codec/index.ts';
-import { profileOf } from '../../codec/index.ts';
-import type { Address, Clock } from '../../runtime/index.ts';
-import {
-  formatAddress,
-  GossipError,
-  hostFromBytes,
-  sameAddress,
-  sleep,
-} from '../../runtime/index.ts';
-import { MemberComponents } from '../components.ts';
-import { resolvePorts, runtimeOf } from '../config/ports.ts';
-import { resolveMemberlistConfig } from '../config/config.ts';
-import type { MemberlistOptions } from '../config/config.ts';
-import { isRefusal } from '../join/refusals.ts';
-import type { Member } from '../members/member.ts';
-import { Inbound } from '../packets/inbound.ts';
-import type { StreamOutcome } from '../probe/pinger.ts';
-import { askMember } from './ask-member.ts';
-import type { AnswerLine, Query } from './query.ts';
+import type { PushPullNode } from '../codec/index.ts';
+import { profileOf } from '../codec/index.ts';
+import type { Address, Clock } from '../runtime/index.ts';
+import { formatAddress, GossipError, hostFromBytes, sameAddress, sleep } from '../runtime/index.ts';
+import { MemberComponents } from './components.ts';
+import { resolvePorts, runtimeOf } from './config/ports.ts';
+import { resolveMemberlistConfig } from './config/config.ts';
+import type { MemberlistOptions } from './config/config.ts';
+import { isRefusal } from './health/refusals.ts';
+import type { Member } from './members/member.ts';
+import { Inbound } from './inbound/inbound.ts';
+import type { StreamOutcome } from './packets/pinger.ts';
+import { askMember } from './queries/ask-member.ts';
+import type { AnswerLine, Query } from './delegates/query.ts';
 
 /** An empty name matches any node at the address. */
 type Peer = { readonly name: string; readonly address: Address };

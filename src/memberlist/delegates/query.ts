@@ -24,6 +24,14 @@ export interface Query {
   readonly [field: string]: unknown;
 }
 
+/** The client that sent a query. */
+export interface Asker {
+  /** Its IP address in canonical form. */
+  readonly host: string;
+  /** Whether its request was encrypted with a cluster key. */
+  readonly isSealed: boolean;
+}
+
 /** One line of an answer. */
 export type AnswerLine = Readonly<Record<string, unknown>>;
 

@@ -1,7 +1,7 @@
 import type { GossipError } from '../../runtime/index.ts';
 
 /*
- * The interface of long-lived ("standing") streams. `standing-streams.ts` implements it.
+ * The interface of long-lived ("standing") streams. `streams/standing-streams.ts` implements it.
  */
 
 /** Event handlers for a long-lived stream. */

@@ -1,0 +1,153 @@
+import type { Raise } from '../memberlist/index.ts';
+import { listed, messageOf, Warner } from '../memberlist/index.ts';
+import type { Clock, LogFields } from '../runtime/index.ts';
+import { TokenBucket } from '../runtime/index.ts';
+
+/** The warnings of the table layer. */
+export class TableWarnings extends Warner {
+  /** For warnings without a subject that are worth a few at once. */
+  readonly #burst: TokenBucket;
+
+  constructor(clock: Clock, raise: Raise) {
+    super(clock, raise);
+    this.#burst = new TokenBucket(clock, { perSecond: 1 / 60, burst: 5 });
+  }
+
+  // Seeds
+
+  alone(afterMs: number, seeds: readonly unknown[], error: unknown): void {
+    const text = `no other member was found within ${afterMs / 1_000} s: this node is running alone`;
+    this.raise('WARN_ALONE', text, { seeds, error });
+  }
+
+  /** Passes on a problem in the words of a seed source. */
+  seeds(message: string, fields: LogFields): void {
+    this.throttled('WARN_SEEDS', message, fields, message);
+  }
+
+  seedSourceFailed(error: unknown): void {
+    this.seeds(`the seed source failed: ${messageOf(error)}`, { error });
+  }
+
+  // Limits
+
+  /** @param fields - context, such as the affected node or network */
+  tableLimit(name: keyof typeof AT_TABLE_LIMIT, limit: number, fields: LogFields = {}): void {
+    const text = `the limit of ${limit} is reached: ${AT_TABLE_LIMIT[name]}`;
+    this.limit(name, text, { limit, ...fields });
+  }
+
+  tablesDiverge(name: keyof typeof AT_TABLE_LIMIT, limit: number, node: string): void {
+    const text = `tables will differ from those of ${node} until the limit is raised or entries are deleted`;
+    this.limit(name, text, { limit, node }, 'diverged');
+  }
+
+  /** Passes on a limit in the words of a feature built on networks. */
+  featureLimit(message: string, fields: LogFields): void {
+    if (this.throttle.isDue('featureLimit', message) && this.#burst.tryTake())
+      this.raise('WARN_LIMIT', message, fields);
+  }
+
+  /** Passes on a likely mistake in how a feature built on networks is called. */
+  featureUsage(message: string, fields: LogFields): void {
+    this.throttled('WARN_USAGE', message, fields, message);
+  }
+
+  // Writes
+
+  hostileTime(fields: LogFields): void {
+    const text =
+      "tables: an event was refused because its Lamport time is far ahead of the cluster's; it may be forged";
+    if (this.#burst.tryTake()) this.raise('WARN_HOSTILE_TIME', text, fields);
+  }
+
+  blindOverwrite(
+    write: Readonly<Record<'network' | 'table' | 'key' | 'writer' | 'replacedWriter', string>>,
+  ): void {
+    const { network, table, key, writer, replacedWriter } = write;
+    const text =
+      `${writer} wrote ${network}/${table}/${key} before it had met its cluster, and so replaced a value ` +
+      `from ${replacedWriter} that it had not seen: check the value, and read defaults with get(key) ?? default`;
+    this.throttled('WARN_BLIND_OVERWRITE', text, write, `${network}/${table}`);
+  }
+
+  joinedWithoutTables(network: string, members: readonly string[]): void {
+    const text =
+      `${listed(members)} did not send the tables of network ${network}, so this member goes on without ` +
+      'their entries until it reaches them: check that they run and that TCP is open';
+    this.throttled('WARN_SYNC_INCOMPLETE', text, { network, members }, network);
+  }
+
+  tableKindsDiffer(clash: Readonly<Record<'network' | 'table' | 'ours' | 'theirs', string>>): void {
+    const { network, table, ours, theirs } = clash;
+    const text =
+      `this member opened ${network}/${table} with ${ours}, and cannot see the entries that were written with ` +
+      `${theirs}: open it the same way everywhere, or give each kind its own name`;
+    this.throttled('WARN_TABLE_LIFETIME', text, { network, table }, `${network}/${table}`);
+  }
+
+  memberBehind(fields: { node: string; network: string; table: string; behindMs: number }): void {
+    const { node, network, table, behindMs } = fields;
+    const text =
+      `${node} is ${Math.round(behindMs / 1000)} s behind the writes to table ${table} on network ${network}: ` +
+      'check its load and the path to it, write less, or raise gossip.maxBytesPerSecond if it is set';
+    this.throttled('WARN_MEMBER_BEHIND', text, fields, node);
+  }
+
+  lastingEntriesLost(network: string, entries: number): void {
+    const text =
+      `no member that stays can take over the ${entries} lasting entries of network ${network}, ` +
+      'and no file keeps them: set tables.file';
+    this.raise('WARN_LASTING_LOST', text, { network, entries });
+  }
+
+  // The tables file
+
+  tablesFileLocked(path: string): void {
+    const text = `another process is using the tables file ${path}: this one has read it, and takes it over when the other has gone`;
+    this.raise('WARN_TABLES_FILE', text, { path });
+  }
+
+  tablesFileUnsaved(path: string, reason: string): void {
+    const text = `the node is stopping, and its latest changes are not in the tables file ${path}: ${reason}`;
+    this.raise('WARN_TABLES_FILE', text, { path });
+  }
+
+  tablesFileDamaged(path: string, lines: readonly number[], copy: string | null): void {
+    const others = lines.length > 1 ? ` (and ${lines.length - 1} more)` : '';
+    const text =
+      `the tables file ${path}: line ${String(lines[0])}${others} is damaged and was skipped; ` +
+      `all other lines were loaded${copy === null ? '' : `. The original is in ${copy}`}`;
+    this.raise('WARN_TABLES_FILE', text, { path });
+  }
+
+  tablesFileFull(path: string, maxBytes: number): void {
+    const text = `the tables file ${path} would be larger than ${maxBytes} bytes: changes are kept only in memory`;
+    this.raise('WARN_TABLES_FILE', text, { path });
+  }
+
+  tablesFileNotCompacted(path: string, { message }: Error): void {
+    const text = `${message}; the file was not compacted and keeps growing`;
+    this.raise('WARN_TABLES_FILE', text, { path });
+  }
+
+  tablesFileNotWritten(path: string, { message }: Error): void {
+    const text = `${message}; changes are kept in memory and will be written later`;
+    this.raise('WARN_TABLES_FILE', text, { path });
+  }
+}
+
+const AT_TABLE_LIMIT = {
+  maxEntries: 'members with this limit reject new entries from peers',
+  maxTombstones: 'deletions are forgotten early, so deleted entries may come back',
+  maxNetworks: 'members with this limit see no peers on additional networks',
+  maxNetworksPerNode: 'members with this limit do not see a node on further networks',
+  maxNodes: 'entries from additional members are rejected',
+  maxValueBytes: 'larger values from peers are rejected',
+  maxQueuedEvents:
+    'events are no longer retransmitted, and members that missed them wait for a bulk sync',
+  maxEarlyEventsPerOwner: 'writes of a member that is not known yet wait for a bulk sync',
+  maxEarlyEvents: 'writes of members that are not known yet wait for a bulk sync',
+  maxWaitingBytes: 'large messages are dropped, and a later bulk sync brings their content',
+  maxWaitingAnswers: 'some members get no answer to a bulk sync, and ask others',
+};
