@@ -2,7 +2,7 @@ import type { Outcome } from './run/run.ts';
 import { run } from './run/run.ts';
 import type { Plan, Variant } from './run/plan.ts';
 import { PLAIN, planOf, reduced } from './run/plan.ts';
-import { programOf } from './run/released.ts';
+import { programOf, releasesOf } from './run/released.ts';
 import { playHere, playShared } from './players.ts';
 import { shrink } from './shrink.ts';
 
@@ -47,8 +47,7 @@ export async function campaign(options: CampaignOptions): Promise<Findings> {
   const { seeds, maxFailures = 1, shrinkRuns = 0, jobs = 1, broken = null, onRun } = options;
   const { variant = PLAIN } = options;
   // Build the releases here, or all workers would build them at once.
-  if (variant.releases !== 'today') await programOf('0.2');
-  if (variant.releases === 'mixed') await programOf('0.1');
+  for (const release of releasesOf(variant)) await programOf(release);
   const failures: Failure[] = [];
   const counts: Record<string, number> = {};
   let [runs, longestCalmMs, largestCalmShare, virtualMs] = [0, 0, 0, 0];

@@ -15,7 +15,9 @@ import { readFiles } from '../support/repo/source-files.ts';
  */
 
 const NAMES = 'test/golden/public-names.json';
-const TYPE_TESTS = { '0.1': [], '0.2': ['test/repo/released-types.test.ts'] };
+const TYPE_TEST = 'test/repo/released-types.test.ts';
+/** Type tests, and what examples import from outside their folder. */
+const EXTRAS = { '0.1': [], '0.2': [TYPE_TEST], '0.3': [TYPE_TEST, 'testkit/child.ts'] };
 /** Exports that no release has declared in its types. */
 const UNTYPED = ['StreamCodec'];
 const COMPILER_OPTIONS = {
@@ -46,7 +48,10 @@ function importsOfAllNames(names: Names): string {
 function compiles(release: Release): boolean {
   const home = posix.join('.test-dist', `programs-${release}`);
   rmSync(home, { recursive: true, force: true });
-  extractRelease(release, ['examples', 'docs', 'README.md', NAMES, ...TYPE_TESTS[release]], home);
+  extractRelease(release, ['examples', 'docs', 'README.md', NAMES, ...EXTRAS[release]], home);
+  // The NestJS example needs packages of its own. A manifest would hide this package from an example.
+  rmSync(join(home, 'examples', 'nestjs'), { recursive: true, force: true });
+  for (const { path } of readFiles([home], ['package.json'])) rmSync(path);
   for (const { path, text } of readFiles([home], ['.ts'])) {
     const dist = posix.relative(posix.dirname(path), 'dist');
     // The type tests of 0.2 use one internal module, which has moved.

@@ -6,6 +6,7 @@ import { arrive, perform, useEverything } from '../../sim/campaign/service/acts.
 import { outcomeOf } from '../../sim/campaign/service/caller.ts';
 import { Service } from '../../sim/campaign/service/service.ts';
 import { cronCoordinator } from '../../src/cron/index.ts';
+import { rateLimiter } from '../../src/rate-limit/index.ts';
 import { NetworkDB } from '../../src/index.ts';
 import type { Answer, Order, Start, Told } from './messages.ts';
 import { NETWORK, sharedNow } from './messages.ts';
@@ -32,6 +33,7 @@ async function start(order: Start): Promise<Service> {
     db,
     life,
     release: TODAY,
+    rateLimiter,
     workload,
     cronCoordinator,
     record,

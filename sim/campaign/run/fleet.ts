@@ -133,7 +133,7 @@ export class Fleet {
     const host = start.host ?? this.nextHost();
     const disk = start.disk ?? new Disk(life);
     const program = nth(this.programs, (settings.seed >> 2) + this.#started) as Program;
-    const { release, cronCoordinator } = program;
+    const { release, cronCoordinator, rateLimiter } = program;
     // In half of the runs with files, one process in three has none.
     const isSpared = settings.seed % 2 === 0 && this.#started % 3 === 0;
     const hasFile = this.has('file') && release !== '0.1' && !isSpared;
@@ -145,7 +145,14 @@ export class Fleet {
     const promised = settings.variant.releases === '0.2' ? TODAY : release;
     this.#record(life, { kind: 'start', name, release: promised, disk: hasFile ? disk.id : null });
     const service = new Service({
-      ...{ db: node.db, life, release, cronCoordinator, workload: workloadOf(settings) },
+      ...{
+        db: node.db,
+        life,
+        release,
+        cronCoordinator,
+        rateLimiter,
+        workload: workloadOf(settings),
+      },
       record: (told) => this.#record(life, told),
       sleep: async (ms) => {
         if (node.isRunning) await world.sleep(ms);
@@ -279,7 +286,7 @@ export class Fleet {
     if (release === TODAY || checks === null) return;
     this.count(`processes of ${release}`);
     this.world.note(`${node.name} runs ${release}`);
-    checks.expiring.exempt(checks.lifeOf(node.db));
+    if (release < '0.3') checks.expiring.exempt(checks.lifeOf(node.db));
     if (release !== '0.1') return;
     checks.tables.departures.allowEarlyEviction(checks.lifeOf(node.db));
     checks.lasting.exempt(checks.lifeOf(node.db));

@@ -1,8 +1,12 @@
 import type * as Cron from '../../../src/cron/index.ts';
 import { cronCoordinator } from '../../../src/cron/index.ts';
 import { NetworkDB } from '../../../src/index.ts';
+import type * as Inspectors from '../../../src/networkdb/node/inspector.ts';
 import type { Inspector } from '../../../src/networkdb/node/inspector.ts';
 import { setInspector } from '../../../src/networkdb/node/inspector.ts';
+import type { FrozenTable, StoreWatcher } from '../../../src/networkdb/store/store.ts';
+import type * as RateLimit from '../../../src/rate-limit/index.ts';
+import { rateLimiter } from '../../../src/rate-limit/index.ts';
 import type { CreateDb } from '../../../src/simulator/process.ts';
 import { loadRelease } from '../../../testkit/released.ts';
 import type { Release } from '../history/events.ts';
@@ -16,44 +20,100 @@ export interface Program {
   readonly release: Release;
   readonly create: CreateDb;
   readonly cronCoordinator: typeof cronCoordinator | null;
+  readonly rateLimiter: typeof rateLimiter | null;
 }
 
-/** The hooks that earlier releases have on `NetworkDB` itself. */
+/** The hooks that 0.1 and 0.2 have on `NetworkDB` itself. */
 type ReleasedHooks = Omit<Inspector, 'isOpen' | 'watchState'> & {
   readonly isOpen: boolean;
   watchState(watcher: object): void;
 };
 
 const MIXES: readonly (readonly Release[])[] = [
-  ['0.2', TODAY],
+  ['0.3', TODAY],
   ['0.1', TODAY],
   ['0.2', TODAY],
-  ['0.1', TODAY, '0.2'],
+  ['0.3', TODAY],
+  ['0.1', TODAY, '0.2', '0.3'],
 ];
+
+/** Every release that some run of a campaign uses. */
+export function releasesOf({ releases }: Settings['variant']): readonly Release[] {
+  if (releases === 'mixed') return [...new Set(MIXES.flat())];
+  return [releases === 'today' ? TODAY : releases];
+}
 
 /** The programs that the processes of a run take in turn. @throws Error if the git history lacks a release */
 export async function programsOf({ seed, variant }: Settings): Promise<readonly Program[]> {
   const mix = MIXES[seed % MIXES.length] ?? [];
-  const releases = { today: [TODAY], '0.2': ['0.2' as const], mixed: mix }[variant.releases];
-  return Promise.all(releases.map(programOf));
+  return Promise.all((variant.releases === 'mixed' ? mix : releasesOf(variant)).map(programOf));
 }
 
 /** Loads a release, and builds it if needed. */
 export async function programOf(release: Release): Promise<Program> {
-  if (release === '0.3') {
-    return { release, create: (options) => NetworkDB.create(options), cronCoordinator };
+  if (release === TODAY) {
+    const create: CreateDb = (options) => NetworkDB.create(options);
+    return { release, create, cronCoordinator, rateLimiter };
   }
   const released = await loadRelease(release);
   const cron = release === '0.1' ? null : await loadRelease<typeof Cron>(release, 'cron/index.js');
+  const limits =
+    release < '0.3' ? null : await loadRelease<typeof RateLimit>(release, 'rate-limit/index.js');
+  const inspect =
+    release < '0.3'
+      ? inspectorOfHooks
+      : (await loadRelease<typeof Inspectors>(release, 'networkdb/inspector.js')).inspect;
   const create: CreateDb = async (options) => {
     const db = await released.NetworkDB.create(options);
-    setInspector(db, inspectorOfReleased(db as unknown as ReleasedHooks));
+    setInspector(db, withSpaces(inspect(db)));
     return db;
   };
-  return { release, create, cronCoordinator: cron?.cronCoordinator ?? null };
+  return {
+    release,
+    create,
+    cronCoordinator: cron?.cronCoordinator ?? null,
+    rateLimiter: limits?.rateLimiter ?? null,
+  };
 }
 
-function inspectorOfReleased(db: ReleasedHooks): Inspector {
+/** The stores of earlier releases say `network` where today's says `space`. */
+function withSpaces(inspector: Inspector): Inspector {
+  const nameSpace = (holder: object): void => {
+    if ('space' in holder) return;
+    Object.defineProperty(Object.getPrototypeOf(holder), 'space', {
+      get(this: { network: string }) {
+        return this.network;
+      },
+    });
+  };
+  const translated =
+    (stored: StoreWatcher['stored']): StoreWatcher['stored'] =>
+    (entry, ...rest) => {
+      nameSpace(entry);
+      stored(entry, ...rest);
+    };
+  const watcherOf = (watcher: StoreWatcher): StoreWatcher => ({
+    ...watcher,
+    attached(store) {
+      const snapshot = store.snapshot.bind(store) as (filter: object) => FrozenTable[];
+      store.snapshot = (filter) => snapshot({ network: filter.space, ...filter });
+      watcher.attached?.(store);
+    },
+    stored: translated(watcher.stored.bind(watcher)),
+    groupChanged(group) {
+      nameSpace(group);
+      watcher.groupChanged?.(group);
+    },
+  });
+  return {
+    ...inspector,
+    watchState: (watcher) => inspector.watchState({ ...watcher, store: watcherOf(watcher.store) }),
+    watchEntries: (stored) => inspector.watchEntries(translated(stored)),
+  };
+}
+
+function inspectorOfHooks(node: object): Inspector {
+  const db = node as ReleasedHooks;
   return {
     isOpen: () => db.isOpen,
     hasMembers: (names) => db.hasMembers(names),

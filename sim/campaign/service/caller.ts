@@ -1,5 +1,6 @@
 import type { cronCoordinator } from '../../../src/cron/index.ts';
 import type { NetworkDB } from '../../../src/index.ts';
+import type { rateLimiter } from '../../../src/rate-limit/index.ts';
 import type { Release, Told } from '../history/events.ts';
 
 /** The parts of the product that a run may leave unused. */
@@ -56,6 +57,8 @@ export interface Surroundings {
   readonly workload: Workload;
   /** From the same release as `db`; null for one that has none. */
   readonly cronCoordinator: typeof cronCoordinator | null;
+  /** Likewise. */
+  readonly rateLimiter: typeof rateLimiter | null;
   readonly record: (told: Told) => void;
   readonly sleep: (ms: number) => Promise<void>;
 }

@@ -1,6 +1,5 @@
 import type { Network } from '../../../src/networkdb/index.ts';
 import type { RateLimiter } from '../../../src/rate-limit/index.ts';
-import { rateLimiter } from '../../../src/rate-limit/index.ts';
 import type { EventFields } from '../history/events.ts';
 import { CLIENTS } from '../history/events.ts';
 import type { Caller } from './caller.ts';
@@ -15,6 +14,8 @@ export class Limits {
   readonly #limiter: RateLimiter;
 
   constructor(caller: Caller, network: Network, signal: AbortSignal) {
+    const { rateLimiter, release } = caller;
+    if (rateLimiter === null) throw new Error(`release ${release} has no rate limits`);
     this.#caller = caller;
     this.#network = network.name;
     this.#limiter = rateLimiter(network, { name: 'logins', windowMs: WINDOW_MS });

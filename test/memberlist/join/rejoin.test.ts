@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import { describe, test } from 'node:test';
 
 import { MemoryFiles } from '../../../src/simulator/index.ts';
@@ -320,6 +321,17 @@ describe('the peers file', () => {
     disk.set('/peers.json', JSON.stringify({ version: 1, peers: [...dead, `${live.host}:7946`] }));
     const back = await cluster.spawn({ rejoin: { peersFile: '/peers.json' } }, { files: disk });
     assert.ok(cluster.runUntil(() => isWhole([live, back]), 7_000));
+    await cluster.close();
+  });
+
+  test('opens the kept sample of version 1', async () => {
+    const cluster = new MemberCluster();
+    const disk = new MemoryFiles();
+    await cluster.spawn();
+    disk.set('/peers.json', readFileSync('test/golden/peers-file-1.txt', 'utf8'));
+    const node = await cluster.spawn({ rejoin: { peersFile: '/peers.json' } }, { files: disk });
+    assert.ok(cluster.runUntil(() => node.member.memberCount === 2, 7000));
+    assert.equal(node.member.stats().counters['warnings.WARN_PEERS_FILE'], undefined);
     await cluster.close();
   });
 

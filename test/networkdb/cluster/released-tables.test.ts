@@ -36,7 +36,11 @@ class Mixed extends Cluster {
 }
 
 for (const release of RELEASES) {
-  slow(`${release} neither sees nor repairs expiring tables`, needs(release), async () => {
+  const knowsExpiry = release >= '0.3';
+  const title = knowsExpiry
+    ? 'holds expiring tables without repair'
+    : 'neither sees nor repairs expiring tables';
+  slow(`${release} ${title}`, needs(release), async () => {
     const [cluster, old] = [new Mixed(), await loadRelease(release)];
     const networks: Network[] = [];
     const write = (key: string): void => {
@@ -55,7 +59,7 @@ for (const release of RELEASES) {
     assert.equal(cluster.total('tables.comparisons.begun'), begun);
     assert.equal(cluster.total('tables.dropped.name'), 0);
     const held = cluster.started.map((db) => db.stats().tables.entries);
-    assert.deepEqual(held, [12, 4, 12, 4]);
+    assert.deepEqual(held, knowsExpiry ? [12, 12, 12, 12] : [12, 4, 12, 4]);
   });
 
   slow(
@@ -82,7 +86,7 @@ for (const release of RELEASES) {
   );
 }
 
-slow('0.2 and 0.3 replace the lasting writes that they have seen', needs('0.2'), async () => {
+slow('0.2 and today replace the lasting writes that they have seen', needs('0.2'), async () => {
   const cluster = new Mixed();
   const ours = (await cluster.join(await cluster.add(NetworkDB))).table('t', utf8(), LASTING);
   ours.set('k', 'blind');
@@ -97,17 +101,21 @@ slow('0.2 and 0.3 replace the lasting writes that they have seen', needs('0.2'),
   }
 });
 
-slow('a tables file passes between 0.2 and 0.3 until an entry expires', needs('0.2'), async () => {
-  const [cluster, files] = [new Mixed(), new MemoryFiles()];
-  const old = (await loadRelease('0.2')).NetworkDB;
-  const options = { tables: { file: '/tables' } };
-  for (const [round, Class] of [old, NetworkDB, old, NetworkDB].entries()) {
-    const db = await cluster.add(Class, options, files);
-    const network = await cluster.join(db);
-    assert.equal(network.table('t', utf8(), LASTING).size, round);
-    network.table('t', utf8(), LASTING).set(`k${round}`, 'v');
-    if (round === 3) network.table('deny', utf8(), { ...LASTING, ttlMs: 1_000 }).set('k', 'v');
-    await cluster.settle(db.close());
-  }
-  await assert.rejects(cluster.add(old, options, files), /has version 2/);
-});
+slow(
+  'a tables file passes between 0.2 and today until an entry expires',
+  needs('0.2'),
+  async () => {
+    const [cluster, files] = [new Mixed(), new MemoryFiles()];
+    const old = (await loadRelease('0.2')).NetworkDB;
+    const options = { tables: { file: '/tables' } };
+    for (const [round, Class] of [old, NetworkDB, old, NetworkDB].entries()) {
+      const db = await cluster.add(Class, options, files);
+      const network = await cluster.join(db);
+      assert.equal(network.table('t', utf8(), LASTING).size, round);
+      network.table('t', utf8(), LASTING).set(`k${round}`, 'v');
+      if (round === 3) network.table('deny', utf8(), { ...LASTING, ttlMs: 1_000 }).set('k', 'v');
+      await cluster.settle(db.close());
+    }
+    await assert.rejects(cluster.add(old, options, files), /has version 2/);
+  },
+);

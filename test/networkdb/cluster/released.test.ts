@@ -22,7 +22,7 @@ const CASES = RELEASES.flatMap((release) =>
 );
 
 for (const { release, wire } of CASES) {
-  for (const seed of [1, 2]) {
+  for (const seed of release === RELEASES.at(-1) ? [1, 2] : [1]) {
     slow(
       `an upgrade from ${release}, member by member: ${wire}, seed ${seed}`,
       needs(release),

@@ -7,6 +7,7 @@ import { playShared } from '../../../sim/campaign/players.ts';
 import { failureText, replayLine } from '../../../sim/campaign/report.ts';
 import { PLAIN, planOf } from '../../../sim/campaign/run/plan.ts';
 import { run } from '../../../sim/campaign/run/run.ts';
+import { RELEASES } from '../../../testkit/released.ts';
 import { needs } from '../../support/releases.ts';
 import { slow } from '../../support/slow.ts';
 
@@ -48,7 +49,7 @@ slow(
   },
 );
 
-slow('a mixed campaign runs both earlier releases in its workers', needs('0.1'), async () => {
+slow('a mixed campaign runs all earlier releases in its workers', needs('0.1'), async () => {
   const variant = { ...PLAIN, releases: 'mixed' } as const;
   assert.match(replayLine(planOf(1, variant)), / --mixed/);
   const { failures, counts } = await campaign({ seeds: [1, 2, 3, 4, 65], variant, jobs: 2 });
@@ -56,7 +57,7 @@ slow('a mixed campaign runs both earlier releases in its workers', needs('0.1'),
     failures.map((each) => failureText(each)),
     [],
   );
-  assert.ok((counts['processes of 0.1'] ?? 0) >= 2 && (counts['processes of 0.2'] ?? 0) >= 2);
+  for (const release of RELEASES) assert.ok((counts[`processes of ${release}`] ?? 0) >= 2, release);
 });
 
 test('a campaign reports the events that it exercised too rarely', () => {
