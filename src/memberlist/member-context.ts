@@ -25,7 +25,7 @@ import type { Ports } from './config/ports.ts';
 
 /**
  * State shared by the components of one member. `components.ts` extends it with the components themselves,
- * and each component declares which of them it needs.
+ * and each component names what it needs with {@link Uses}.
  */
 export class MemberContext {
   readonly ports: Ports;
@@ -129,6 +129,9 @@ export class MemberContext {
   }
 }
 
+/** The shared state that a part uses. */
+export type Uses<Name extends keyof MemberContext> = Pick<MemberContext, Name>;
+
 function localRecord(config: MemberlistConfig, ports: Ports): MemberRecord {
   // The memberlist wire has no field for a start id.
   const startId = new Uint8Array(config.wire === 'memberlist' ? 0 : START_ID_BYTES);
@@ -150,13 +153,13 @@ function localRecord(config: MemberlistConfig, ports: Ports): MemberRecord {
  * Returns the port to use for a peer, given the port in a message. Go nodes send 0 for the cluster's
  * common port, and before protocol version 2 the common port is always assumed.
  */
-export function peerPort(context: MemberContext, port: number): number {
+export function peerPort(context: Uses<'config' | 'local'>, port: number): number {
   const { wire, protocolVersion } = context.config;
   return wire !== 'memberlist' || (protocolVersion > 1 && port !== 0) ? port : commonPort(context);
 }
 
 /** Returns the port to assume for a peer that names none. */
-export function commonPort({ config, local }: MemberContext): number {
+export function commonPort({ config, local }: Uses<'config' | 'local'>): number {
   if (config.bindPorts !== null) return config.bindPorts.from;
   return config.bindPort === 0 ? local.address.port : config.bindPort;
 }
@@ -170,7 +173,12 @@ export function usesCircleRelay({ wire, gossip }: MemberlistConfig): boolean {
 }
 
 /** Calls a hook. If it throws, counts and logs the error and returns `fallback`. */
-export function callHook<T>(context: MemberContext, name: string, hook: () => T, fallback: T): T {
+export function callHook<T>(
+  context: Uses<'counters' | 'ports'>,
+  name: string,
+  hook: () => T,
+  fallback: T,
+): T {
   try {
     return hook();
   } catch (error) {
@@ -179,7 +187,11 @@ export function callHook<T>(context: MemberContext, name: string, hook: () => T,
   }
 }
 
-export function hookFailed({ counters, ports }: MemberContext, hook: string, error: unknown): void {
+export function hookFailed(
+  { counters, ports }: Uses<'counters' | 'ports'>,
+  hook: string,
+  error: unknown,
+): void {
   counters.add('hooks.failed');
   ports.logger.error({ hook, error }, 'a hook threw');
 }

@@ -1,11 +1,11 @@
 import type { Address, InterfaceAddress, Timer } from '../runtime/index.ts';
 import { hostToBytes, isLinkLocalV6, isLocalScope, isPrivateHost } from '../runtime/index.ts';
-import type { MemberContext } from './member-context.ts';
+import type { Uses } from './member-context.ts';
 import { isMember } from './members/member.ts';
 
 type Interfaces = readonly InterfaceAddress[];
 
-interface Context extends MemberContext {
+interface Context extends Uses<'config' | 'keyring' | 'local' | 'ports' | 'warn'> {
   readonly claims: { announce(metadata: Uint8Array): unknown };
 }
 

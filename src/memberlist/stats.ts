@@ -1,7 +1,7 @@
 import type { NodeState } from '../codec/index.ts';
 import type { MemberlistLimits } from './config/tuning.ts';
 import type { SeedRefusal } from './health/refusals.ts';
-import type { MemberContext } from './member-context.ts';
+import type { Uses } from './member-context.ts';
 
 /** The result of a member's `stats()`. */
 export interface MemberlistStats {
@@ -41,7 +41,18 @@ export interface LimitUse {
 }
 
 /** The components that contribute to the stats. */
-export interface StatsContext extends MemberContext {
+export interface StatsContext extends Uses<
+  | 'awareness'
+  | 'config'
+  | 'counters'
+  | 'loopHealth'
+  | 'newcomers'
+  | 'ports'
+  | 'queue'
+  | 'refusals'
+  | 'table'
+  | 'userQueue'
+> {
   readonly claims: { accusersOf(name: string): readonly string[] };
   readonly server: { readonly openCount: number };
   readonly standing: { readonly inboundLinkCount: number };

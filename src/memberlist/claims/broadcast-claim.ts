@@ -1,13 +1,15 @@
 import type { AliveMessage, PacketMessage } from '../../codec/index.ts';
 import type { Address } from '../../runtime/index.ts';
-import type { MemberContext } from '../member-context.ts';
+import type { Uses } from '../member-context.ts';
 import { usesCircleRelay } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { aliveClaim } from '../members/member.ts';
 import type { Gossip } from '../gossip/gossip.ts';
 import type { PacketSender } from '../packets/packet-sender.ts';
 
-export interface GossipContext extends MemberContext {
+export interface GossipContext extends Uses<
+  'config' | 'counters' | 'local' | 'newcomers' | 'ports' | 'queue' | 'warn' | 'wire'
+> {
   readonly sender: PacketSender;
   readonly gossip: Gossip;
 }

@@ -3,6 +3,7 @@ import { equalBytes } from '../../codec/index.ts';
 import type { Address } from '../../runtime/index.ts';
 import { isReachableHost, sameAddress } from '../../runtime/index.ts';
 import { isSaneVersionVector } from '../config/compatibility.ts';
+import type { Uses } from '../member-context.ts';
 import { callHook, peerPort } from '../member-context.ts';
 import { expectedConfirmations, probeIntervalMs, suspicionMinMs } from '../members/formulas.ts';
 import type { MemberFacts } from '../members/member.ts';
@@ -27,7 +28,25 @@ import { Suspicion } from './suspicion.ts';
 import type { ClaimPath, GossipContext, PathOf } from './broadcast-claim.ts';
 import type { PingContext } from '../packets/pinger.ts';
 
-interface Context extends PingContext, GossipContext {
+interface Context
+  extends
+    Uses<
+      | 'allowedNetworks'
+      | 'awareness'
+      | 'config'
+      | 'counters'
+      | 'delegates'
+      | 'events'
+      | 'local'
+      | 'loopHealth'
+      | 'newcomers'
+      | 'ports'
+      | 'table'
+      | 'throttle'
+      | 'warn'
+    >,
+    PingContext,
+    GossipContext {
   readonly prober: { isRefusing(record: MemberRecord): boolean };
 }
 

@@ -1,8 +1,10 @@
 import { equalBytes } from '../../codec/index.ts';
 import { randomFraction } from '../../runtime/index.ts';
-import type { MemberContext } from '../member-context.ts';
+import type { Uses } from '../member-context.ts';
 import { probeIntervalMs } from '../members/formulas.ts';
 import type { MemberRecord } from '../members/member.ts';
+
+type Context = Uses<'config' | 'ports'>;
 
 /**
  * Keeps a live member on a bad path from being removed again and again. `claims.ts` applies these rules if
@@ -30,11 +32,11 @@ import type { MemberRecord } from '../members/member.ts';
  * that receives nothing for 20 s out of every 40, or loses 80% of its packets (ATC 2018, figures 9 and 10).
  */
 export class FalsePositiveGuard {
-  readonly #context: MemberContext;
+  readonly #context: Context;
   readonly #falseDeaths = new WeakMap<MemberRecord, { count: number; at: number }>();
   #refutations = { count: 0, until: -Infinity };
 
-  constructor(context: MemberContext) {
+  constructor(context: Context) {
     this.#context = context;
   }
 

@@ -1,11 +1,13 @@
 import type { Timer } from '../../runtime/index.ts';
 import { Ticker, TokenBucket } from '../../runtime/index.ts';
-import type { MemberContext } from '../member-context.ts';
+import type { Uses } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 import type { PacketSender } from '../packets/packet-sender.ts';
 import { isMember } from '../members/member.ts';
 
-type Context = MemberContext & { readonly sender: PacketSender };
+type Context = Uses<'config' | 'loopHealth' | 'newcomers' | 'ports' | 'table'> & {
+  readonly sender: PacketSender;
+};
 
 /**
  * Decides when gossip is sent, and to whom.

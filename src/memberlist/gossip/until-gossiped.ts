@@ -1,5 +1,5 @@
 import type { Waiters, WaitOptions } from '../../runtime/index.ts';
-import type { MemberContext } from '../member-context.ts';
+import type { Uses } from '../member-context.ts';
 import { isMember } from '../members/member.ts';
 
 /** A local update whose gossip a caller is waiting for. */
@@ -19,7 +19,7 @@ export interface LocalUpdate {
  * @throws TimeoutError with `ERR_TIMEOUT`, or the signal's reason; the update keeps spreading
  */
 export async function untilGossiped(
-  context: MemberContext,
+  context: Uses<'events' | 'local' | 'table'>,
   waiters: Waiters,
   wait: WaitOptions,
   { what, enqueue, onEnd }: LocalUpdate,

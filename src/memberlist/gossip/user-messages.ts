@@ -5,7 +5,7 @@ import {
   LINK_LOCAL_PROBLEM,
   StateError,
 } from '../../runtime/index.ts';
-import type { MemberContext } from '../member-context.ts';
+import type { Uses } from '../member-context.ts';
 import { requireBytes } from '../member-context.ts';
 import type { PacketSender } from '../packets/packet-sender.ts';
 import { USER_TYPE_BYTES } from '../packets/packet-sender.ts';
@@ -39,7 +39,7 @@ export interface BroadcastOptions {
  *
  * @throws StateError with `ERR_MEMBER_UNKNOWN`, `ERR_ARGUMENT_INVALID` or `ERR_NODE_NAME_REQUIRED`
  */
-export function resolveTarget(context: MemberContext, to: MessageTarget): Peer {
+export function resolveTarget(context: Uses<'config' | 'table'>, to: MessageTarget): Peer {
   if (typeof to === 'string') {
     const record = context.table.get(to);
     if (record !== undefined) return { name: to, address: record.address };
@@ -65,7 +65,7 @@ export function resolveTarget(context: MemberContext, to: MessageTarget): Peer {
 
 /** Queues a copy of the message for gossip, so the caller may reuse its buffer. */
 export function queueBroadcast(
-  context: MemberContext & { readonly sender: PacketSender },
+  context: Uses<'userQueue'> & { readonly sender: PacketSender },
   message: Uint8Array,
   { key, finished }: BroadcastOptions,
 ): void {
@@ -85,7 +85,7 @@ export function queueBroadcast(
 }
 
 /** @throws StateError with `ERR_MESSAGE_TOO_LARGE` */
-export function assertStreamSize(context: MemberContext, message: Uint8Array): void {
+export function assertStreamSize(context: Uses<'config'>, message: Uint8Array): void {
   const { length: sizeBytes } = requireBytes(message, 'a message');
   const limitBytes = context.config.limits.maxStreamMessageBytes;
   if (sizeBytes <= limitBytes) return;

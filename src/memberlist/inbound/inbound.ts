@@ -14,6 +14,7 @@ import type { Address } from '../../runtime/index.ts';
 import { CryptoError, GossipError } from '../../runtime/index.ts';
 import type { ClaimHandler } from '../claims/claims.ts';
 import type { Rejoin } from '../join/rejoin.ts';
+import type { Uses } from '../member-context.ts';
 import type { ClusterKeys } from '../keys/cluster-keys.ts';
 import { PADDING_SEQ } from '../packets/acks.ts';
 import type { PathSize } from '../probe/path-size.ts';
@@ -21,13 +22,25 @@ import type { PingContext } from '../packets/pinger.ts';
 import type { ProbeAnswers } from '../probe/probe-answers.ts';
 import { UserInbox } from './user-inbox.ts';
 
-type Context = PingContext & {
-  readonly answers: ProbeAnswers;
-  readonly claims: ClaimHandler;
-  readonly clusterKeys: ClusterKeys;
-  readonly pathSize: PathSize;
-  readonly rejoin: Rejoin;
-};
+type Context = Uses<
+  | 'allowedNetworks'
+  | 'config'
+  | 'counters'
+  | 'delegates'
+  | 'endpoints'
+  | 'ports'
+  | 'reachability'
+  | 'replays'
+  | 'warn'
+  | 'wire'
+> &
+  PingContext & {
+    readonly answers: ProbeAnswers;
+    readonly claims: ClaimHandler;
+    readonly clusterKeys: ClusterKeys;
+    readonly pathSize: PathSize;
+    readonly rejoin: Rejoin;
+  };
 
 /**
  * Decodes packets and dispatches their messages in order. User messages may be queued.

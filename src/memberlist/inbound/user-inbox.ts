@@ -1,6 +1,8 @@
 import type { Address, Timer } from '../../runtime/index.ts';
-import type { MemberContext } from '../member-context.ts';
+import type { Uses } from '../member-context.ts';
 import { hookFailed } from '../member-context.ts';
+
+type Context = Uses<'config' | 'counters' | 'delegates' | 'ports' | 'warn'>;
 
 interface Waiting {
   readonly payload: Uint8Array;
@@ -25,13 +27,13 @@ interface Waiting {
  * drops the newest when full. With a single thread, only user messages need a queue.
  */
 export class UserInbox {
-  readonly #context: MemberContext;
+  readonly #context: Context;
   readonly #waiting: Waiting[] = [];
   #waitingBytes = 0;
   #turn: Timer | null = null;
   #delivered = 0;
 
-  constructor(context: MemberContext) {
+  constructor(context: Context) {
     this.#context = context;
   }
 

@@ -9,7 +9,7 @@ import {
   TimeoutError,
 } from '../../runtime/index.ts';
 import { portsOf } from '../config/port-range.ts';
-import type { MemberContext } from '../member-context.ts';
+import type { Uses } from '../member-context.ts';
 import { commonPort } from '../member-context.ts';
 import type { PushPull, PushPullCallback } from '../push-pull/push-pull.ts';
 import type { JoinTarget } from './join-targets.ts';
@@ -20,6 +20,8 @@ import {
   parseJoinTarget,
   resolveJoinTarget,
 } from './join-targets.ts';
+
+type Context = Uses<'config' | 'counters' | 'local' | 'ports' | 'refusals' | 'table'>;
 
 /** Why one target could not be joined. */
 export interface JoinAttempt {
@@ -75,7 +77,7 @@ interface Search {
  * reject all but the first hundred or so nodes.
  */
 export class Joiner {
-  readonly #context: MemberContext;
+  readonly #context: Context;
   readonly #hooks: JoinerHooks;
   readonly #waiting: Step[];
   readonly #running = new Set<Step>();
@@ -87,7 +89,7 @@ export class Joiner {
   #isOver = false;
 
   /** @param targets - must already be validated */
-  constructor(context: MemberContext, targets: readonly JoinTarget[], hooks: JoinerHooks) {
+  constructor(context: Context, targets: readonly JoinTarget[], hooks: JoinerHooks) {
     this.#context = context;
     this.#hooks = hooks;
     this.#waiting = targets.map((target) => ({ target, to: null }));
@@ -201,7 +203,9 @@ export class Joiner {
  * lacks a required name
  */
 export function createJoin(
-  context: MemberContext & { readonly pushPull: PushPull },
+  context: Uses<'config' | 'counters' | 'local' | 'ports' | 'refusals' | 'table' | 'warn'> & {
+    readonly pushPull: PushPull;
+  },
   targets: readonly JoinTarget[],
   done: (error: GossipError | null, contacted: number) => void,
 ): Joiner {
@@ -249,7 +253,7 @@ function asAttempt({ target, error: { code, message } }: JoinFailure): JoinAttem
 }
 
 /** Whether an address is this node's. Includes loopback, to which `/etc/hosts` often maps the host name. */
-function isOwnAddress({ local, ports }: MemberContext, address: Address | null): boolean {
+function isOwnAddress({ local, ports }: Uses<'local' | 'ports'>, address: Address | null): boolean {
   const { host, port } = local.address;
   if (address === null || address.port !== port) return false;
   if (address.host === host) return true;

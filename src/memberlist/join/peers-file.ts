@@ -1,6 +1,6 @@
 import type { Address, Timer } from '../../runtime/index.ts';
 import { formatAddress, parseJson } from '../../runtime/index.ts';
-import type { MemberContext } from '../member-context.ts';
+import type { Uses } from '../member-context.ts';
 import { parseJoinTarget } from './join-targets.ts';
 import { isMember } from '../members/member.ts';
 
@@ -22,7 +22,7 @@ export interface PeersFile {
  * @param onRead - gets the peers that an earlier process saved
  */
 export function keepPeersFile(
-  context: MemberContext,
+  context: Uses<'counters' | 'events' | 'local' | 'ports' | 'table' | 'warn'>,
   path: string,
   onRead: (peers: readonly Address[]) => void,
 ): PeersFile {
@@ -90,7 +90,11 @@ export function keepPeersFile(
 }
 
 /** Skips an invalid entry, so that one typo does not lose the other peers. */
-function parsePeers({ local, warn }: MemberContext, path: string, text: string): Address[] {
+function parsePeers(
+  { local, warn }: Uses<'local' | 'warn'>,
+  path: string,
+  text: string,
+): Address[] {
   const orWarn = (what: 'format' | 'entry', parse: () => Address[]): Address[] => {
     try {
       return parse();

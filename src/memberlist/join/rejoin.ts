@@ -1,5 +1,6 @@
 import type { Address, TickerOptions, Timer } from '../../runtime/index.ts';
 import { sample, Ticker } from '../../runtime/index.ts';
+import type { Uses } from '../member-context.ts';
 import { withoutMembers } from '../members/endpoint-index.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { isMember } from '../members/member.ts';
@@ -14,7 +15,10 @@ import type { PeersFile } from './peers-file.ts';
 import { keepPeersFile } from './peers-file.ts';
 import { emptyLocalPorts } from './same-host.ts';
 
-type Context = PingContext & { readonly ownAddress: OwnAddress; readonly pushPull: PushPull };
+type Context = Uses<
+  'config' | 'counters' | 'events' | 'local' | 'ports' | 'refusals' | 'table' | 'warn'
+> &
+  PingContext & { readonly ownAddress: OwnAddress; readonly pushPull: PushPull };
 
 /**
  * Reconnects to lost members. It needs no configuration.

@@ -1,7 +1,7 @@
 import type { Address } from '../../runtime/index.ts';
 import { ConfigError, formatAddress } from '../../runtime/index.ts';
 import { portsOf } from '../config/port-range.ts';
-import type { MemberContext } from '../member-context.ts';
+import type { Uses } from '../member-context.ts';
 import { withoutMembers } from '../members/endpoint-index.ts';
 import type { PingContext } from '../packets/pinger.ts';
 import type { PushPull } from '../push-pull/push-pull.ts';
@@ -12,10 +12,15 @@ import { Joiner } from './join.ts';
  * any two that start together, at least one finds the other.
  */
 
-type Context = PingContext & { readonly pushPull: PushPull };
+type Context = Uses<'config' | 'counters' | 'local' | 'ports' | 'refusals' | 'table'> &
+  PingContext & { readonly pushPull: PushPull };
 
 /** The ports of the range on this host at which no member is known. Empty without a range. */
-export function emptyLocalPorts({ config, local, table }: MemberContext): Address[] {
+export function emptyLocalPorts({
+  config,
+  local,
+  table,
+}: Uses<'config' | 'local' | 'table'>): Address[] {
   if (config.bindPorts === null) return [];
   const { host } = local.address;
   const free = withoutMembers(

@@ -1,7 +1,7 @@
 import type { Refusal } from '../../codec/index.ts';
 import type { Address, GossipError, Timer } from '../../runtime/index.ts';
 import { CryptoError, randomFraction, sample, StateError, Ticker } from '../../runtime/index.ts';
-import type { MemberContext } from '../member-context.ts';
+import type { Uses } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { isMember } from '../members/member.ts';
 import type { SavedKeys } from './key-file.ts';
@@ -13,8 +13,20 @@ import { KeyRequests } from './key-requests.ts';
 import { RotationDriver } from './rotation-driver.ts';
 import { SharedKeys } from './shared-keys.ts';
 
+type Context = Uses<
+  | 'config'
+  | 'counters'
+  | 'delegates'
+  | 'endpoints'
+  | 'events'
+  | 'keyring'
+  | 'ports'
+  | 'table'
+  | 'warn'
+>;
+
 /** The context of a component that needs the cluster's keys. */
-export interface KeysContext extends MemberContext {
+export interface KeysContext {
   readonly clusterKeys: ClusterKeys;
 }
 
@@ -33,7 +45,7 @@ export class ClusterKeys {
   readonly driver: RotationDriver;
   readonly requests: KeyRequests;
   readonly post: KeyPost;
-  readonly #context: MemberContext;
+  readonly #context: Context;
   readonly #listener: KeyListener;
   readonly #file: KeyFile | null;
   readonly #logKeys: (() => void) | null;
@@ -43,7 +55,7 @@ export class ClusterKeys {
   /** Hosts whose traffic we could not decrypt, each with the timer for its warning. */
   readonly #pendingWarnings = new Map<string, Timer>();
 
-  constructor(context: MemberContext, saved: SavedKeys | null) {
+  constructor(context: Context, saved: SavedKeys | null) {
     this.#context = context;
     const { keyFile, keyLogFile, rotateEveryMs } = context.config.encryption;
     this.#logKeys = keyLogFile === null ? null : keyLog(context, keyLogFile);

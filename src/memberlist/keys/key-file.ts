@@ -2,14 +2,16 @@ import type { RingKey } from '../../codec/index.ts';
 import { wireKeyLengths } from '../../codec/index.ts';
 import { GossipError, Ticker } from '../../runtime/index.ts';
 import { messageOf } from '../warner.ts';
-import type { MemberContext } from '../member-context.ts';
+import type { Uses } from '../member-context.ts';
 import { includesKey, isSameKey } from './held-keys.ts';
 import type { StoredKeys } from './key-file-text.ts';
 import { keyFileText, parseKeyFile } from './key-file-text.ts';
 import { compareKeyStates } from './key-state.ts';
 import type { SharedKeys } from './shared-keys.ts';
 
-type Owner = Pick<MemberContext, 'config' | 'ports'>;
+type Context = Uses<'config' | 'ports' | 'warn'>;
+
+type Owner = Uses<'config' | 'ports'>;
 
 /** The key file as it was read at startup. */
 export interface SavedKeys {
@@ -47,7 +49,7 @@ export async function openKeyFile(path: string, member: Owner): Promise<SavedKey
  * keys that are gone are removed. The file is read before each write, so that an earlier edit is not lost.
  */
 export class KeyFile {
-  readonly #context: MemberContext;
+  readonly #context: Context;
   readonly #keys: SharedKeys;
   readonly #path: string;
   readonly #ticker: Ticker;
@@ -59,7 +61,7 @@ export class KeyFile {
   #onIdle: () => void = () => undefined;
   #isOpen = true;
 
-  constructor(context: MemberContext, keys: SharedKeys, path: string, saved: SavedKeys | null) {
+  constructor(context: Context, keys: SharedKeys, path: string, saved: SavedKeys | null) {
     this.#context = context;
     this.#keys = keys;
     this.#path = path;

@@ -1,6 +1,6 @@
 import type { RingKey } from '../../codec/index.ts';
 import type { Address } from '../../runtime/index.ts';
-import type { MemberContext } from '../member-context.ts';
+import type { Uses } from '../member-context.ts';
 import { includesKey, isSameKey } from './held-keys.ts';
 import type { Envelope, KeyPost } from './key-post.ts';
 import type { KeyRequests } from './key-requests.ts';
@@ -8,6 +8,8 @@ import type { KeyMessage } from './key-state.ts';
 import { compareKeyStates, FIRST_REQUEST_TOKEN, isUnderWay, lineageName } from './key-state.ts';
 import type { RotationDriver } from './rotation-driver.ts';
 import type { SharedKeys } from './shared-keys.ts';
+
+type Context = Uses<'table'>;
 
 interface Parts {
   readonly shared: SharedKeys;
@@ -27,10 +29,10 @@ interface Parts {
  * While an operator's key is awaited, it alone changes our keys, and former keys get no answer.
  */
 export class KeyListener {
-  readonly #context: MemberContext;
+  readonly #context: Context;
   readonly #parts: Parts;
 
-  constructor(context: MemberContext, parts: Parts) {
+  constructor(context: Context, parts: Parts) {
     this.#context = context;
     this.#parts = parts;
   }

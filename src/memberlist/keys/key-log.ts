@@ -1,6 +1,6 @@
 import type { RingKey } from '../../codec/index.ts';
 import { toHex } from '../../codec/index.ts';
-import type { MemberContext } from '../member-context.ts';
+import type { Uses } from '../member-context.ts';
 
 /**
  * Logs keys to a file, one line of lower-case hex each, so that captured traffic can be decrypted for
@@ -11,7 +11,10 @@ import type { MemberContext } from '../member-context.ts';
  *
  * @returns the function to call at startup and after each change to the keyring
  */
-export function keyLog({ keyring, ports, warn }: MemberContext, path: string): () => void {
+export function keyLog(
+  { keyring, ports, warn }: Uses<'keyring' | 'ports' | 'warn'>,
+  path: string,
+): () => void {
   let known: readonly RingKey[] = [];
   let unwritten = '';
   let isWriting = false;

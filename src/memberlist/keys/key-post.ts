@@ -1,12 +1,14 @@
 import type { RingKey } from '../../codec/index.ts';
 import { KeyMessageCodec, wireKeyLengths } from '../../codec/index.ts';
 import type { Address } from '../../runtime/index.ts';
-import type { MemberContext } from '../member-context.ts';
+import type { Uses } from '../member-context.ts';
 import { includesKey } from './held-keys.ts';
 import { decodeKeys, encodeKeys, fromBody1, toBody1 } from './older-key-body.ts';
 import { decodeKeyBody, encodeKeyBody, isKeyBody } from './key-body.ts';
 import type { KeyMessage } from './key-state.ts';
 import type { SharedKeys } from './shared-keys.ts';
+
+type Context = Uses<'config' | 'ports'>;
 
 /** How a datagram is sealed and written. Version 1 is for members of 0.2. */
 export interface Envelope {
@@ -16,11 +18,11 @@ export interface Envelope {
 
 /** Sends and opens key datagrams. It sends only what `SharedKeys.view` shows. */
 export class KeyPost {
-  readonly #context: MemberContext;
+  readonly #context: Context;
   readonly #keys: SharedKeys;
   readonly #codec: KeyMessageCodec;
 
-  constructor(context: MemberContext, keys: SharedKeys) {
+  constructor(context: Context, keys: SharedKeys) {
     const { config, ports } = context;
     this.#context = context;
     this.#keys = keys;

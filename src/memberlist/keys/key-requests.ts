@@ -1,10 +1,12 @@
 import type { RingKey } from '../../codec/index.ts';
 import type { Address, Timer } from '../../runtime/index.ts';
 import { sameAddress } from '../../runtime/index.ts';
-import type { MemberContext } from '../member-context.ts';
+import type { Uses } from '../member-context.ts';
 import type { KeyPost } from './key-post.ts';
 import { FIRST_REQUEST_TOKEN } from './key-state.ts';
 import type { SharedKeys } from './shared-keys.ts';
+
+type Context = Uses<'counters' | 'ports' | 'table'>;
 
 interface KeyRequest {
   readonly to: Address;
@@ -23,13 +25,13 @@ interface KeyRequest {
  * until we share a current key with the peer or 1.6 s have passed.
  */
 export class KeyRequests {
-  readonly #context: MemberContext;
+  readonly #context: Context;
   readonly #keys: SharedKeys;
   readonly #post: KeyPost;
   /** By token. */
   readonly #open = new Map<number, KeyRequest>();
 
-  constructor(context: MemberContext, keys: SharedKeys, post: KeyPost) {
+  constructor(context: Context, keys: SharedKeys, post: KeyPost) {
     this.#context = context;
     this.#keys = keys;
     this.#post = post;

@@ -1,7 +1,10 @@
 import type { Keyring } from '../../codec/index.ts';
+import type { Uses } from '../member-context.ts';
 import { isMember } from '../members/member.ts';
 import type { KeysContext } from './cluster-keys.ts';
 import type { ManualChange } from './shared-keys.ts';
+
+type Context = Uses<'endpoints' | 'keyring' | 'table'> & KeysContext;
 
 /** Describes a key without exposing the key itself. */
 export interface RingKeyInfo {
@@ -29,11 +32,11 @@ export interface RingKeyInfo {
  * optional if only one encoding gives a key. An invalid key throws `ERR_KEY_INVALID`, which never includes it.
  */
 export class RingKeys {
-  readonly #context: KeysContext;
+  readonly #context: Context;
   readonly #assertOpen: () => void;
 
   /** @param assertOpen - throws once the member is closed */
-  constructor(context: KeysContext, assertOpen: () => void) {
+  constructor(context: Context, assertOpen: () => void) {
     this.#context = context;
     this.#assertOpen = assertOpen;
   }

@@ -34,7 +34,7 @@ export interface RotateKeyOptions extends WaitOptions {
  * @throws the same errors as the member's `rotateKey`
  */
 export async function rotateKey(
-  context: KeysContext,
+  context: Uses<'config' | 'ports'> & KeysContext,
   waiters: Waiters,
   options: RotateKeyOptions,
 ): Promise<KeyRotationResult> {
@@ -65,7 +65,7 @@ export async function rotateKey(
 
 /** Validates the options and chooses the key. @throws StateError, CryptoError */
 export function newRotation(
-  { clusterKeys: { shared }, config }: KeysContext,
+  { clusterKeys: { shared }, config }: Uses<'config'> & KeysContext,
   { key, revoke = false }: RotateKeyOptions,
 ): NewRotation {
   if (shared.ring.length === 0 || !config.encryption.verifyOutgoing) {
@@ -89,3 +89,4 @@ export function newRotation(
 
 /** Allows for a dead member, which delays a rotation by several seconds until it is detected. */
 const DEFAULT_TIMEOUT_MS = 60_000;
+import type { Uses } from '../member-context.ts';

@@ -3,12 +3,14 @@ import { keyFingerprint } from '../../codec/index.ts';
 import type { GossipError, Timer } from '../../runtime/index.ts';
 import { randomFraction, StateError } from '../../runtime/index.ts';
 import { listed } from '../warner.ts';
-import type { MemberContext } from '../member-context.ts';
+import type { Uses } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { isMember } from '../members/member.ts';
 import type { KeyPost } from './key-post.ts';
 import { MAX_ROTATION } from './key-state.ts';
 import type { NewRotation, SharedKeys } from './shared-keys.ts';
+
+type Context = Uses<'delegates' | 'keyring' | 'ports' | 'table' | 'warn'>;
 
 /** The result of a key rotation. */
 export interface KeyRotationResult {
@@ -43,7 +45,7 @@ interface Order extends NewRotation {
  * request the keys when they return (`key-requests.ts`).
  */
 export class RotationDriver {
-  readonly #context: MemberContext;
+  readonly #context: Context;
   readonly #keys: SharedKeys;
   readonly #post: KeyPost;
   readonly #orders = new Set<Order>();
@@ -64,7 +66,7 @@ export class RotationDriver {
   #takeoverJitter = 1;
   #timer: Timer | null = null;
 
-  constructor(context: MemberContext, keys: SharedKeys, post: KeyPost) {
+  constructor(context: Context, keys: SharedKeys, post: KeyPost) {
     this.#context = context;
     this.#post = post;
     this.#keys = keys;

@@ -1,6 +1,6 @@
 import type { Keyring, RingKey } from '../../codec/index.ts';
 import { ringKeyOf } from '../../codec/index.ts';
-import type { MemberContext } from '../member-context.ts';
+import type { Uses } from '../member-context.ts';
 import { HeldKeys, includesKey, isSameKey } from './held-keys.ts';
 import type { StoredKeys } from './key-file-text.ts';
 import type { KeyState, KeyView, NamedKey } from './key-state.ts';
@@ -16,6 +16,8 @@ import {
   newest,
   NO_ROTATION,
 } from './key-state.ts';
+
+type Context = Uses<'config' | 'keyring' | 'ports' | 'table'>;
 
 /** The parameters of a new rotation. */
 export interface NewRotation {
@@ -42,7 +44,7 @@ export interface KeysObserver {
 /** This member's keys and their rotation state, with every way in which they change. It sends nothing. */
 export class SharedKeys {
   readonly held: HeldKeys;
-  readonly #context: MemberContext;
+  readonly #context: Context;
   readonly #observer: KeysObserver;
   #state = NO_ROTATION;
   #lineage: readonly string[] = [];
@@ -52,7 +54,7 @@ export class SharedKeys {
   #isByHand = false;
   #isUrgent = false;
 
-  constructor(context: MemberContext, saved: StoredKeys | null, observer: KeysObserver) {
+  constructor(context: Context, saved: StoredKeys | null, observer: KeysObserver) {
     this.#context = context;
     this.#observer = observer;
     this.held = new HeldKeys(context.keyring);

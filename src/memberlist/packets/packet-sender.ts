@@ -8,11 +8,25 @@ import {
 } from '../../codec/index.ts';
 import type { Address, GossipError } from '../../runtime/index.ts';
 import { SeededRandom, StateError } from '../../runtime/index.ts';
-import type { MemberContext } from '../member-context.ts';
+import type { Uses } from '../member-context.ts';
 import { callHook, requireBytes } from '../member-context.ts';
 import type { BroadcastQueue } from '../queues/broadcast-queue.ts';
 import { PADDING_SEQ } from './acks.ts';
 import { PROTOCOL_VERSION } from '../config/compatibility.ts';
+
+type Context = Uses<
+  | 'config'
+  | 'counters'
+  | 'delegates'
+  | 'endpoints'
+  | 'keyring'
+  | 'ports'
+  | 'queue'
+  | 'table'
+  | 'userQueue'
+  | 'warn'
+  | 'wire'
+>;
 
 /** Reports whether a packet was handed to the network. Null does not mean that it arrived. */
 export type SendCallback = (error: GossipError | null) => void;
@@ -42,14 +56,14 @@ export class PacketSender {
   readonly doubtfulPaths: WeakSet<Address> = new WeakSet();
   /** Bytes beyond the safe size in the packets sent since the last measurement. Infinite before the first. */
   bytesAtRisk: number = Infinity;
-  readonly #context: MemberContext;
+  readonly #context: Context;
   /** At 1 or more, user broadcasts get priority in the next packet. */
   #userCredit = 0;
   /** The queues were empty at the last check, and nothing has been queued since. */
   #isQuiet = false;
   #isStopped = false;
 
-  constructor(context: MemberContext) {
+  constructor(context: Context) {
     this.#context = context;
     this.resize(context.config.maxPacketBytes);
     // Encryption leaves less room.

@@ -1,17 +1,23 @@
 import type { PingMessage } from '../../codec/index.ts';
 import type { Address, GossipError } from '../../runtime/index.ts';
 import type { PacketSender } from './packet-sender.ts';
-import type { MemberContext } from '../member-context.ts';
+import type { Uses } from '../member-context.ts';
 import { callHook } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { suspectClaim } from '../members/member.ts';
 import type { StreamClient } from '../streams/stream-client.ts';
 import { AckTable } from './acks.ts';
 
-type Context = MemberContext & { readonly sender: PacketSender; readonly client: StreamClient };
+type Context = Uses<'config' | 'counters' | 'local' | 'ports'> & {
+  readonly sender: PacketSender;
+  readonly client: StreamClient;
+};
 
-/** The context of the components that ping. */
-export type PingContext = Context & { readonly pinger: Pinger };
+/** What the components that ping use. */
+export interface PingContext {
+  readonly pinger: Pinger;
+  readonly sender: PacketSender;
+}
 
 /** The target of a ping. Only the named node answers, or any node if the name is empty. */
 export interface Peer {

@@ -1,11 +1,15 @@
 import type { Address } from '../../runtime/index.ts';
 import { sharedAddress, TokenBucket } from '../../runtime/index.ts';
+import type { MemberlistConfig } from '../config/config.ts';
 import { minPacketBytes } from '../config/config.ts';
-import type { MemberContext } from '../member-context.ts';
+import type { Uses } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { isMember } from '../members/member.ts';
 import { SAFE_PACKET_BYTES, USER_TYPE_BYTES } from '../packets/packet-sender.ts';
 import type { PingContext } from '../packets/pinger.ts';
+
+type Context = Uses<'config' | 'newcomers' | 'ports' | 'queue' | 'userQueue' | 'warn'> &
+  PingContext;
 
 /**
  * Discovers the path MTU to members and keeps packets within it.
@@ -33,7 +37,7 @@ import type { PingContext } from '../packets/pinger.ts';
  * older members do not measure their own outgoing paths.
  */
 export class PathSize {
-  readonly #context: PingContext;
+  readonly #context: Context;
   readonly #sizes: readonly number[];
   /** Addresses due for measurement. Address objects are interned, so identity works as a key. */
   readonly #due = new WeakSet<Address>();
@@ -46,7 +50,7 @@ export class PathSize {
   #isMeasuring = false;
   #measuredAt = -Infinity;
 
-  constructor(context: PingContext) {
+  constructor(context: Context) {
     this.#context = context;
     this.#sizes = packetSizes(context.config);
     this.#doubts = new TokenBucket(context.ports.clock, DOUBTS);
@@ -125,7 +129,7 @@ export class PathSize {
 }
 
 /** Returns the packet sizes to try on a path, largest first. */
-export function packetSizes(config: MemberContext['config']): readonly number[] {
+export function packetSizes(config: MemberlistConfig): readonly number[] {
   const minBytes = minPacketBytes(config);
   const smaller = PATH_BYTES.filter((size) => size >= minBytes && size < config.maxPacketBytes);
   return [config.maxPacketBytes, ...smaller];

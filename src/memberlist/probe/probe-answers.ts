@@ -7,10 +7,16 @@ import type {
 import { equalBytes, NO_BYTES } from '../../codec/index.ts';
 import type { Address } from '../../runtime/index.ts';
 import { isReachableHost, sameAddress } from '../../runtime/index.ts';
+import type { Uses } from '../member-context.ts';
 import type { PingContext } from '../packets/pinger.ts';
 import { STREAM_PING_SHARE } from '../packets/pinger.ts';
 import { callHook, peerPort, requireBytes } from '../member-context.ts';
 import { endpointOf, isMember, suspectClaim } from '../members/member.ts';
+
+type Context = Uses<
+  'config' | 'counters' | 'delegates' | 'local' | 'ports' | 'reachability' | 'table' | 'warn'
+> &
+  PingContext;
 
 /**
  * Answers pings and runs indirect probes for peers.
@@ -23,9 +29,9 @@ import { endpointOf, isMember, suspectClaim } from '../members/member.ts';
 export class ProbeAnswers {
   /** The number of indirect probes in progress. */
   relayedCount = 0;
-  readonly #context: PingContext;
+  readonly #context: Context;
 
-  constructor(context: PingContext) {
+  constructor(context: Context) {
     this.#context = context;
   }
 

@@ -1,6 +1,7 @@
 import { equalBytes } from '../../codec/index.ts';
 import type { Timer } from '../../runtime/index.ts';
 import { sameAddress, Ticker } from '../../runtime/index.ts';
+import type { Uses } from '../member-context.ts';
 import { callHook } from '../member-context.ts';
 import { isMember, isLivePeer, suspectClaim, toMember } from '../members/member.ts';
 import type { MemberFacts, MemberRecord } from '../members/member.ts';
@@ -12,11 +13,23 @@ import type { PingContext, StreamOutcome } from '../packets/pinger.ts';
 import { STREAM_PING_SHARE } from '../packets/pinger.ts';
 import { checkUdpBlocked } from './udp-blocked.ts';
 
-type Context = PingContext & {
-  readonly claims: ClaimHandler;
-  readonly ownAddress: OwnAddress;
-  readonly pathSize: PathSize;
-};
+type Context = Uses<
+  | 'awareness'
+  | 'config'
+  | 'counters'
+  | 'delegates'
+  | 'local'
+  | 'loopHealth'
+  | 'ports'
+  | 'table'
+  | 'throttle'
+  | 'warn'
+> &
+  PingContext & {
+    readonly claims: ClaimHandler;
+    readonly ownAddress: OwnAddress;
+    readonly pathSize: PathSize;
+  };
 
 /** A probe in progress. */
 interface Probe {

@@ -1,3 +1,4 @@
+import type { Uses } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { isMember } from '../members/member.ts';
 import type { PingContext } from '../packets/pinger.ts';
@@ -8,7 +9,11 @@ import type { PingContext } from '../packets/pinger.ts';
  * If a member answers only the stream probe, it may just be slow or have lost a packet. So it gets ten more
  * pings, each with four times the usual timeout. If all fail and a final stream ping succeeds, UDP is blocked.
  */
-export function checkUdpBlocked(context: PingContext, peer: MemberRecord, done: () => void): void {
+export function checkUdpBlocked(
+  context: Uses<'config' | 'local' | 'loopHealth' | 'warn'> & PingContext,
+  peer: MemberRecord,
+  done: () => void,
+): void {
   const { config, local, loopHealth, pinger, warn } = context;
   const { lostMs } = loopHealth;
   const timeoutMs = TIMEOUT_MULTIPLIER * config.probe.timeoutMs;

@@ -15,7 +15,7 @@ import {
   Ticker,
 } from '../../runtime/index.ts';
 import { findIncompatible } from '../config/compatibility.ts';
-import type { MemberContext } from '../member-context.ts';
+import type { Uses } from '../member-context.ts';
 import { callHook, requireBytes, usesCircleRelay } from '../member-context.ts';
 import { pushPullScaleMs } from '../members/formulas.ts';
 import type { MemberFacts } from '../members/member.ts';
@@ -32,7 +32,9 @@ import type { ClaimHandler } from '../claims/claims.ts';
 
 export type PushPullCallback = (error: GossipError | null) => void;
 
-type Context = MemberContext & { readonly client: StreamClient; readonly claims: ClaimHandler };
+type Context = Uses<
+  'config' | 'counters' | 'delegates' | 'local' | 'ports' | 'table' | 'warn' | 'wire'
+> & { readonly client: StreamClient; readonly claims: ClaimHandler };
 
 /**
  * Exchanges member records and the delegate's state with a peer. Nodes use it to join and to recover

@@ -1,6 +1,6 @@
 import type { PushPullMessage } from '../../codec/index.ts';
 import { MAX_USER_STATE_BYTES } from '../../codec/index.ts';
-import type { MemberContext } from '../member-context.ts';
+import type { Uses } from '../member-context.ts';
 
 /**
  * Warns before a push/pull grows too large to exchange, which would stop nodes from joining.
@@ -11,7 +11,7 @@ import type { MemberContext } from '../member-context.ts';
  * @remarks memberlist warns at the same threshold, but only for received state
  */
 export function watchStateSize(
-  context: MemberContext,
+  context: Uses<'config' | 'table' | 'warn'>,
   way: 'sent' | 'received',
   { nodes, userState }: PushPullMessage,
 ): void {

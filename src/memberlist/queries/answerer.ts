@@ -1,5 +1,6 @@
 import { keyFingerprint } from '../../codec/index.ts';
 import { sleep } from '../../runtime/index.ts';
+import type { Uses } from '../member-context.ts';
 import type { KeysContext } from '../keys/cluster-keys.ts';
 import { newRotation } from '../keys/rotate-key.ts';
 import type { AskContext } from './ask-member.ts';
@@ -13,7 +14,7 @@ import { statusReporter } from './status.ts';
 
 /** Answers membership queries and passes all others to the layer above. */
 export function createAnswerer(
-  context: StatusContext & KeysContext & PathContext & AskContext,
+  context: Uses<'delegates' | 'events'> & StatusContext & KeysContext & PathContext & AskContext,
 ): Answerer {
   const journal = new Journal(context);
   const status = statusReporter(context, journal);
@@ -54,7 +55,9 @@ async function* forget(
  * Rotates the cluster to a random key. A key change closes the stream, so the new fingerprint is sent
  * before the rotation starts. Any error follows it.
  */
-async function* rotate(context: KeysContext): AsyncGenerator<AnswerLine, void> {
+async function* rotate(
+  context: Uses<'config' | 'ports'> & KeysContext,
+): AsyncGenerator<AnswerLine, void> {
   const rotation = newRotation(context, {});
   yield { fingerprint: keyFingerprint(rotation.key) };
   await sleep(context.ports.clock, READ_GRACE_MS);

@@ -7,13 +7,13 @@ import {
   StateError,
   utf8,
 } from '../../runtime/index.ts';
-import type { MemberContext } from '../member-context.ts';
+import type { Uses } from '../member-context.ts';
 import type { StandingStreams } from '../streams/standing-streams.ts';
 import type { StandingHandlers, StandingStream } from '../delegates/standing.ts';
 import type { AnswerLine, Query } from '../delegates/query.ts';
 import { BODY_RECORD, LineReader, readLine, RECORD_BYTES } from '../delegates/query.ts';
 
-export type AskContext = Pick<MemberContext, 'ports'> & {
+export type AskContext = Uses<'ports'> & {
   readonly queries: { readonly stopped: AbortSignal };
   readonly standing: Pick<StandingStreams, 'dial'>;
 };

@@ -1,6 +1,6 @@
 import type { Clock } from '../../runtime/index.ts';
 import { formatAddress, printable } from '../../runtime/index.ts';
-import type { MemberContext } from '../member-context.ts';
+import type { Uses } from '../member-context.ts';
 import type { AnswerLine } from '../delegates/query.ts';
 
 interface Entry {
@@ -22,7 +22,7 @@ export class Journal {
   readonly #warnings: Entry[] = [];
   #count = 0;
 
-  constructor({ events: { listeners }, ports }: Pick<MemberContext, 'events' | 'ports'>) {
+  constructor({ events: { listeners }, ports }: Uses<'events' | 'ports'>) {
     this.#clock = ports.clock;
     for (const kind of ['join', 'suspect', 'fail', 'leave'] as const) {
       listeners.on(kind, ({ name }) => this.#keep(this.#events, MAX_EVENTS, { kind, text: name }));

@@ -1,11 +1,13 @@
 import { randomFraction, sleep } from '../../runtime/index.ts';
+import type { Uses } from '../member-context.ts';
 import { isMember } from '../members/member.ts';
 import type { LostMembers } from '../join/lost-members.ts';
 import type { Peer, PingContext, StreamOutcome } from '../packets/pinger.ts';
 import type { AnswerLine } from '../delegates/query.ts';
 import { packetSizes } from '../probe/path-size.ts';
 
-export type PathContext = PingContext & { readonly rejoin: { readonly lost: LostMembers } };
+export type PathContext = Uses<'config' | 'ports' | 'table'> &
+  PingContext & { readonly rejoin: { readonly lost: LostMembers } };
 
 /**
  * Tests the paths to peers with small packets, a stream and full-size packets. The results never cause a
@@ -30,7 +32,7 @@ export async function* probePaths(
 }
 
 async function probePath(
-  context: PingContext,
+  context: Uses<'config' | 'ports'> & PingContext,
   record: Peer,
   signal: AbortSignal,
 ): Promise<AnswerLine> {
@@ -55,7 +57,7 @@ async function probePath(
 
 /** All members test at once, so a peer may drop a connection because it has too many. That one is tried again. */
 async function tryStream(
-  context: PingContext,
+  context: Uses<'config' | 'ports'> & PingContext,
   record: Peer,
   signal: AbortSignal,
 ): Promise<StreamOutcome> {

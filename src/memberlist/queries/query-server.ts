@@ -1,10 +1,12 @@
 import { closedError, CodecError, utf8 } from '../../runtime/index.ts';
 import { messageOf } from '../warner.ts';
-import type { MemberContext } from '../member-context.ts';
+import type { Uses } from '../member-context.ts';
 import { callHook } from '../member-context.ts';
 import type { AcceptedStream, StandingStream } from '../delegates/standing.ts';
 import type { Asker, Answer, Answerer, AnswerLine, Query } from '../delegates/query.ts';
 import { BODY_RECORD, LineReader, readQuery, RECORD_BYTES } from '../delegates/query.ts';
+
+type Context = Uses<'counters' | 'keyring' | 'ports'>;
 
 /**
  * Answers operator queries.
@@ -14,7 +16,7 @@ import { BODY_RECORD, LineReader, readQuery, RECORD_BYTES } from '../delegates/q
  * written one chunk per turn of the event loop and respects backpressure.
  */
 export class QueryServer {
-  readonly #context: MemberContext;
+  readonly #context: Context;
   readonly #answer: Answerer;
   /** For each open stream, the function that ends it, and whether its query was accepted. */
   readonly #open = new Map<() => void, boolean>();
@@ -23,7 +25,7 @@ export class QueryServer {
   /** Aborts when the member stops, and so ends the queries that it has asked. */
   readonly stopped: AbortSignal = this.#stop.signal;
 
-  constructor(context: MemberContext, answer: Answerer) {
+  constructor(context: Context, answer: Answerer) {
     this.#context = context;
     this.#answer = answer;
   }

@@ -1,5 +1,6 @@
 import type { Clock } from '../../runtime/index.ts';
 import { namesChecksum, sleep, VERSION } from '../../runtime/index.ts';
+import type { Uses } from '../member-context.ts';
 import type { StatsContext } from '../stats.ts';
 import { collectStats } from '../stats.ts';
 import type { PingContext } from '../packets/pinger.ts';
@@ -7,7 +8,11 @@ import { isMember } from '../members/member.ts';
 import type { Journal } from './journal.ts';
 import type { AnswerLine } from '../delegates/query.ts';
 
-export type StatusContext = StatsContext & PingContext;
+export type StatusContext = Uses<
+  'config' | 'counters' | 'delegates' | 'keyring' | 'local' | 'loopHealth' | 'ports' | 'table'
+> &
+  StatsContext &
+  PingContext;
 
 /** Returns the function that reports the member's health and warnings. */
 export function statusReporter(

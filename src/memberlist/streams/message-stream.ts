@@ -1,9 +1,11 @@
 import type { StreamMessage, StreamOpener, StreamReader, StreamSealer } from '../../codec/index.ts';
 import { hasStreamEnded, MAX_PUSH_PULL_NODES, MESSAGE_TYPE, NO_BYTES } from '../../codec/index.ts';
 import type { GossipError, StreamConnection, StreamHandlers, Timer } from '../../runtime/index.ts';
-import type { MemberContext } from '../member-context.ts';
+import type { Uses } from '../member-context.ts';
 import type { Steps } from './task.ts';
 import { Task } from './task.ts';
+
+type Context = Uses<'config' | 'counters' | 'loopHealth' | 'ports' | 'wire'>;
 
 /** What a stream reports to the client or the server. */
 export interface MessageStreamEvents {
@@ -34,7 +36,7 @@ export class MessageStream {
   /** Give these to the transport. */
   readonly handlers: StreamHandlers;
   receivedBytes = 0;
-  readonly #context: MemberContext;
+  readonly #context: Context;
   /** Received bytes that are not decrypted yet. Null marks the end of the stream. */
   readonly #arrived: (Uint8Array | null)[] = [];
   readonly #reading: Task;
@@ -45,7 +47,7 @@ export class MessageStream {
   #isStopped = false;
 
   constructor(
-    context: MemberContext,
+    context: Context,
     opener: StreamOpener,
     timeoutMs: number,
     events: MessageStreamEvents,

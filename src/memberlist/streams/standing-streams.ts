@@ -9,7 +9,7 @@ import {
 import type { RecordKey, StandingMessage } from '../../codec/index.ts';
 import type { Address, StreamConnection, StreamHandlers } from '../../runtime/index.ts';
 import { CodecError, CryptoError } from '../../runtime/index.ts';
-import type { MemberContext } from '../member-context.ts';
+import type { Uses } from '../member-context.ts';
 import { callHook } from '../member-context.ts';
 import { isQuery } from '../delegates/query.ts';
 import type { Asker } from '../delegates/query.ts';
@@ -38,7 +38,7 @@ import type { StreamClient } from './stream-client.ts';
  * streams of the layer above each have a limit of their own, so that neither can shut out the other.
  */
 
-interface Context extends MemberContext {
+interface Context extends Uses<'config' | 'counters' | 'delegates' | 'keyring' | 'ports' | 'warn'> {
   readonly client: StreamClient;
   readonly queries: {
     accept(greeting: Uint8Array, stream: StandingStream, asker: Asker): AcceptedStream;

@@ -9,8 +9,14 @@ import {
   TimeoutError,
   TransportError,
 } from '../../runtime/index.ts';
+import type { Uses } from '../member-context.ts';
 import type { KeysContext } from '../keys/cluster-keys.ts';
 import { MessageStream } from './message-stream.ts';
+
+type Context = Uses<
+  'config' | 'counters' | 'loopHealth' | 'ports' | 'reachability' | 'replays' | 'warn' | 'wire'
+> &
+  KeysContext;
 
 /** Called with an error or the reply. The reply is null if none was requested. */
 export type ExchangeCallback = (error: GossipError | null, reply: StreamMessage | null) => void;
@@ -30,11 +36,11 @@ export interface ExchangeOptions {
 
 /** The client side of streams: one request, at most one reply, then the stream ends. */
 export class StreamClient {
-  readonly #context: KeysContext;
+  readonly #context: Context;
   /** For each open stream, the function that abandons it. */
   readonly #open = new Set<() => void>();
 
-  constructor(context: KeysContext) {
+  constructor(context: Context) {
     this.#context = context;
   }
 

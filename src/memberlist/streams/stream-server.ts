@@ -7,10 +7,16 @@ import type {
   StreamHandlers,
 } from '../../runtime/index.ts';
 import { CodecError, CryptoError, StateError } from '../../runtime/index.ts';
+import type { Uses } from '../member-context.ts';
 import type { KeysContext } from '../keys/cluster-keys.ts';
 import { asksForTime } from '../replay-guard.ts';
 import { MessageStream } from './message-stream.ts';
 import { StreamAdmission } from './stream-admission.ts';
+
+type Context = Uses<
+  'config' | 'counters' | 'loopHealth' | 'ports' | 'reachability' | 'replays' | 'wire'
+> &
+  KeysContext;
 
 /** The stream that a request came over. */
 export interface ServedStream {
@@ -33,13 +39,13 @@ export type RequestHandler = (request: StreamMessage, stream: ServedStream) => S
  * about a wrong key or label. They never cause a throw or change any state.
  */
 export class StreamServer {
-  readonly #context: KeysContext;
+  readonly #context: Context;
   readonly #handle: RequestHandler;
   readonly #open = new Map<StreamConnection, () => void>();
   readonly #admission: StreamAdmission<StreamConnection>;
   #isOpen = true;
 
-  constructor(context: KeysContext, handle: RequestHandler) {
+  constructor(context: Context, handle: RequestHandler) {
     this.#context = context;
     this.#handle = handle;
     const { maxInboundStreams, maxStreamMessageBytes } = context.config.limits;
