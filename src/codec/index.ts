@@ -5,8 +5,8 @@
 export * from './public.ts';
 
 export * from './channels/batch.ts';
-export * from './channels/older-batch.ts';
-export * from './channels/older-session.ts';
+export * from './older/channel-batch.ts';
+export * from './older/channel-session.ts';
 export * from './channels/watch-lists.ts';
 export * from './ciphers/record-cipher.ts';
 export * from './links/calls.ts';

@@ -14,7 +14,7 @@ import {
   encodeCapabilities,
   TableEngine,
 } from '../../src/networkdb/index.ts';
-import { FEATURE, LOCAL_FEATURES } from '../../src/networkdb/replica/peers/capabilities.ts';
+import { FEATURE, LOCAL_FEATURES } from '../../src/networkdb/older/capabilities.ts';
 import { spacesOf } from '../../src/networkdb/store/spaces.ts';
 import { readEntry, TableSnapshot } from '../../src/networkdb/tables/table-snapshot.ts';
 import { readBytes } from '../../src/networkdb/replica/watch/change.ts';

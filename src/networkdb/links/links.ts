@@ -4,7 +4,7 @@ import type { StandingAcceptor } from '../../memberlist/index.ts';
 import type { Timer, Waiter, WaitOptions } from '../../runtime/index.ts';
 import { randomBelow } from '../../runtime/index.ts';
 import type { Uses } from '../replica/context.ts';
-import { FEATURE } from '../replica/peers/capabilities.ts';
+import { FEATURE } from '../older/capabilities.ts';
 import { FlushTimer } from './flush-timer.ts';
 import type { Item, Lane, LaneHandler, LaneSource, LinkLoss, Parcel } from './lane.ts';
 import type { LinkStats } from './link-stats.ts';

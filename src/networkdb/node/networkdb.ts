@@ -33,7 +33,7 @@ import { TablesFile } from '../tables/file/tables-file.ts';
 import { inspectorOf, setInspector } from './inspector.ts';
 import type { LocalNode } from './local-node.ts';
 import { Network } from './network.ts';
-import { LOCAL_FEATURES, LOCAL_GO_LEVEL } from '../replica/peers/capabilities.ts';
+import { LOCAL_FEATURES, LOCAL_GO_LEVEL } from '../older/capabilities.ts';
 import { MembershipBridge } from '../replica/peers/membership.ts';
 import { machineName, OwnProfile } from './own-profile.ts';
 import { tableAnswers } from './queries/answers.ts';

@@ -1,7 +1,7 @@
 import type { MemberProfile } from '../../codec/index.ts';
 import { NO_PROFILE, profileOf } from '../../codec/index.ts';
 import type { Uses } from '../replica/context.ts';
-import { FEATURE } from '../replica/peers/capabilities.ts';
+import { FEATURE } from '../older/capabilities.ts';
 import type { Tags } from '../tags.ts';
 import { hasTags } from '../tags.ts';
 

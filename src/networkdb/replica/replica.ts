@@ -5,7 +5,7 @@ import { attachmentRetentionMs, NODE_RETENTION_MS } from '../config.ts';
 import { Expiry } from './expiry.ts';
 import type { NodeServices } from './node-services.ts';
 import { Attachments } from './peers/attachments.ts';
-import { featuresOf } from './peers/capabilities.ts';
+import { featuresOf } from '../older/capabilities.ts';
 import type { NodeRecord } from './peers/nodes.ts';
 import { NodeTable } from './peers/nodes.ts';
 import { LamportClock, ReaperClock, startOfClocks } from '../store/clocks.ts';

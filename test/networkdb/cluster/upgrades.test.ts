@@ -18,7 +18,7 @@ import {
   GOSSIP_TYPE,
   wrapGossip,
 } from '../../../src/codec/index.ts';
-import { FEATURE, LOCAL_FEATURES } from '../../../src/networkdb/replica/peers/capabilities.ts';
+import { FEATURE, LOCAL_FEATURES } from '../../../src/networkdb/older/capabilities.ts';
 import {
   decodeCapabilities,
   encodeCapabilities,

@@ -4,7 +4,7 @@ import type { Uses } from '../../replica/context.ts';
 import type { Links } from '../../links/links.ts';
 import type { MessagesLost } from './losses.ts';
 import { Losses } from './losses.ts';
-import { OlderMembers } from './older/older-members.ts';
+import { OlderMembers } from '../../older/channels/older-members.ts';
 import { Readers } from './readers.ts';
 import { Senders } from './senders.ts';
 import { LIST_LANE_NAME } from './watch-keys.ts';

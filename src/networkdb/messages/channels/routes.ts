@@ -1,7 +1,7 @@
 import type { LaneId } from '../../../codec/index.ts';
 import { StateError } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
-import { FEATURE } from '../../replica/peers/capabilities.ts';
+import { FEATURE } from '../../older/capabilities.ts';
 import type { MemberWatches } from './member-watches.ts';
 import { allTopicsKey, channelKey, topicKey } from './watch-keys.ts';
 

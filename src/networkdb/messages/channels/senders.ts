@@ -12,7 +12,7 @@ import type { Uses } from '../../replica/context.ts';
 import { checkMessageSize } from '../../links/lane.ts';
 import type { Links } from '../../links/links.ts';
 import type { Losses } from './losses.ts';
-import type { OlderMembers } from './older/older-members.ts';
+import type { OlderMembers } from '../../older/channels/older-members.ts';
 import type { Readers } from './readers.ts';
 import type { Route } from './routes.ts';
 import { Routes } from './routes.ts';

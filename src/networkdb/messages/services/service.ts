@@ -4,7 +4,7 @@ import { addAbortListener, checkFields, checkWait } from '../../../runtime/index
 import { checkArgument, CODEC, FUNCTION, OBJECT, TEXT } from '../../arguments.ts';
 import type { Uses } from '../../replica/context.ts';
 import { checkMessageSize } from '../../links/lane.ts';
-import { FEATURE } from '../../replica/peers/capabilities.ts';
+import { FEATURE } from '../../older/capabilities.ts';
 import { checkName } from '../../store/names.ts';
 import type { TableCodec } from '../../replica/values/codecs.ts';
 import { decodeValue, encodeMessage } from '../../replica/values/codecs.ts';

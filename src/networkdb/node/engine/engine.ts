@@ -32,7 +32,7 @@ import { Writer } from '../../replication/local-writes/writer.ts';
 import { Confirmations } from '../../replication/flush/confirmations.ts';
 import { WriteReceiver } from '../../replication/outboxes/receiver.ts';
 import { Vacancies } from '../../replication/flush/vacancies.ts';
-import { LateJoiners } from '../../replication/without-links/late-joiners.ts';
+import { LateJoiners } from '../../older/late-joiners.ts';
 import type { NetworkDBEventMap } from './event-map.ts';
 import type { MembershipHandler } from './membership-events.ts';
 import { membershipHandler } from './membership-events.ts';

@@ -14,7 +14,7 @@ import { attachmentSum, localPushPull } from '../../replication/inbound/attachme
 import type { HandlerParts } from '../../replication/inbound/handlers.ts';
 import { replay } from '../../replication/inbound/handlers.ts';
 import type { Inbound } from '../../replication/inbound/inbound.ts';
-import { announces, FEATURE } from '../../replica/peers/capabilities.ts';
+import { announces, FEATURE } from '../../older/capabilities.ts';
 import type { NodeRecord } from '../../replica/peers/nodes.ts';
 import type { Services } from '../../messages/services/services.ts';
 import type { SyncRounds } from '../../replication/repair/sync-rounds.ts';

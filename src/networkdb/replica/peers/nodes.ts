@@ -3,7 +3,7 @@ import type { Address } from '../../../runtime/index.ts';
 import { formatAddress, sharedAddressText } from '../../../runtime/index.ts';
 import { isExpiring, isLasting, spacesOf } from '../../store/spaces.ts';
 import { sortedTexts } from '../../store/text-order.ts';
-import { FEATURE, LOCAL_GO_LEVEL } from './capabilities.ts';
+import { FEATURE, LOCAL_GO_LEVEL } from '../../older/capabilities.ts';
 
 /*
  * The nodes of the cluster as the tables see them. A node is in exactly one of three states:

@@ -2,7 +2,7 @@ import { encodeTableEventMessage } from '../../../codec/index.ts';
 import { TokenBucket } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { TableGossip } from '../gossip/gossip.ts';
-import { FEATURE } from '../../replica/peers/capabilities.ts';
+import { FEATURE } from '../../older/capabilities.ts';
 import type { StoredEntry } from '../../store/entry.ts';
 import { placeKey, tupleKey } from '../../store/map-keys.ts';
 import { eventOf } from '../repair/sync-content.ts';

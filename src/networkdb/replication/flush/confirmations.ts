@@ -9,8 +9,8 @@ import { Audit } from '../outboxes/audit.ts';
 import type { Outbox, Verdict } from '../outboxes/outbox.ts';
 import type { Outboxes } from '../outboxes/outboxes.ts';
 import type { OnReceipt } from '../outboxes/table-lane.ts';
-import type { Polled } from './polling.ts';
-import { Poll } from './polling.ts';
+import type { Polled } from '../../older/polling.ts';
+import { Poll } from '../../older/polling.ts';
 
 /*
  * Finds out which members hold our writes, and sends them what they lack. A member holds a write if it has

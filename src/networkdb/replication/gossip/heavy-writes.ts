@@ -4,7 +4,7 @@ import type { Uses } from '../../replica/context.ts';
 import type { EntryPlace } from '../../store/entry.ts';
 import { networkOf } from '../../store/spaces.ts';
 import type { Outboxes } from '../outboxes/outboxes.ts';
-import type { Write } from '../outboxes/write.ts';
+import type { Write } from '../../replica/write.ts';
 import type { Circle } from './name-order.ts';
 
 /*

@@ -1,6 +1,6 @@
 import type { Space } from '../../../codec/index.ts';
 import type { Uses } from '../../replica/context.ts';
-import { FEATURE } from '../../replica/peers/capabilities.ts';
+import { FEATURE } from '../../older/capabilities.ts';
 
 /*
  * The members of a network form a circle in name order, so nodes with the same member list see the same

@@ -7,8 +7,8 @@ import { addSum, encodeSum, noSum } from '../../store/sums.ts';
 import { eventOf } from '../repair/sync-content.ts';
 import type { Outbox, Verdict } from './outbox.ts';
 import { countSent } from './table-lane.ts';
-import type { StoreContext, Write } from './write.ts';
-import { currentWrite, messageOf } from './write.ts';
+import type { StoreContext, Write } from '../../replica/write.ts';
+import { currentWrite, messageOf } from '../../replica/write.ts';
 
 /*
  * Makes sure that a member holds some of our entries, whichever way they travelled so far.

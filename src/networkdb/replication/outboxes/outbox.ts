@@ -4,7 +4,7 @@ import type { Uses } from '../../replica/context.ts';
 import type { Links } from '../../links/links.ts';
 import type { LaneKind, LaneOwner, OnReceipt } from './table-lane.ts';
 import { TableLane } from './table-lane.ts';
-import type { Write } from './write.ts';
+import type { Write } from '../../replica/write.ts';
 
 /*
  * What this node sends to one member on one network: a lane per table, so that no table waits for another.

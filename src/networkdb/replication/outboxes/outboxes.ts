@@ -9,8 +9,8 @@ import { laneName, Outbox } from './outbox.ts';
 import type { TableLane } from './table-lane.ts';
 import type { OnUndeliverable } from '../without-links/one-way-streams.ts';
 import { OneWayStreams } from '../without-links/one-way-streams.ts';
-import type { Write } from './write.ts';
-import { currentWrite } from './write.ts';
+import type { Write } from '../../replica/write.ts';
+import { currentWrite } from '../../replica/write.ts';
 
 /*
  * Sends the writes that do not travel in packets, each member at its own pace: over a link if there is one

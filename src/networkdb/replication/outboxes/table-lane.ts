@@ -2,8 +2,8 @@ import type { LaneId, Receipt, Space, WritesKind } from '../../../codec/index.ts
 import { encodeWritesItem, NO_BYTES, WRITES_KIND } from '../../../codec/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { Item, LaneSource } from '../../links/lane.ts';
-import type { Write } from './write.ts';
-import { messageOf } from './write.ts';
+import type { Write } from '../../replica/write.ts';
+import { messageOf } from '../../replica/write.ts';
 import { WriteQueue } from './write-queue.ts';
 
 /*

@@ -1,8 +1,8 @@
 import { MAX_ITEM_EVENTS } from '../../../codec/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import { networkOf } from '../../store/spaces.ts';
-import type { StoreContext, Write } from './write.ts';
-import { currentWrite } from './write.ts';
+import type { StoreContext, Write } from '../../replica/write.ts';
+import { currentWrite } from '../../replica/write.ts';
 
 /*
  * The writes to one table that one member has not been sent yet. A key appears once. A newer write takes

@@ -9,7 +9,7 @@ import {
   TimeoutError,
 } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
-import { FEATURE } from '../../replica/peers/capabilities.ts';
+import { FEATURE } from '../../older/capabilities.ts';
 import { SPACES_PER_NETWORK, spacesOf } from '../../store/spaces.ts';
 import { comparisonBytes } from './compare/client.ts';
 import { isInOrder, PARTS } from './compare/ranges.ts';
@@ -18,8 +18,8 @@ import { compares } from './peers.ts';
 import type { SyncContent, SyncScope } from './sync-content.ts';
 import { summaryFor, SyncWalk } from './sync-content.ts';
 import { PeerSyncs } from './sync-stats.ts';
-import type { SentRequest } from './unnumbered.ts';
-import { absentNetworks, endsRequest, SECOND_ANSWER_MS } from './unnumbered.ts';
+import type { SentRequest } from '../../older/unnumbered.ts';
+import { absentNetworks, endsRequest, SECOND_ANSWER_MS } from '../../older/unnumbered.ts';
 
 /*
  * The exchange of whole networks between two nodes, over streams:

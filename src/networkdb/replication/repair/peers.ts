@@ -1,6 +1,6 @@
 import type { Space } from '../../../codec/index.ts';
 import type { Uses } from '../../replica/context.ts';
-import { FEATURE } from '../../replica/peers/capabilities.ts';
+import { FEATURE } from '../../older/capabilities.ts';
 
 type Context = Uses<'attachments' | 'localName' | 'nodes'>;
 

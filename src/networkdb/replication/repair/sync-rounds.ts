@@ -3,7 +3,7 @@ import { randomFraction, sample, shuffle, StateError, Ticker } from '../../../ru
 import type { Uses } from '../../replica/context.ts';
 import type { OwnAttachment } from '../../replica/peers/attachments.ts';
 import { spacesOf } from '../../store/spaces.ts';
-import { GoPeers } from './go-peers.ts';
+import { GoPeers } from '../../older/go-peers.ts';
 import type { SyncParts } from './join-sync.ts';
 import { JoinSync } from './join-sync.ts';
 import { compares, othersOn, sharedNetworks } from './peers.ts';

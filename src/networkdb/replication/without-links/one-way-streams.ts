@@ -3,8 +3,8 @@ import type { Uses } from '../../replica/context.ts';
 import type { Links } from '../../links/links.ts';
 import type { Outbox } from '../outboxes/outbox.ts';
 import type { TableLane } from '../outboxes/table-lane.ts';
-import type { Write } from '../outboxes/write.ts';
-import { messageOf } from '../outboxes/write.ts';
+import type { Write } from '../../replica/write.ts';
+import { messageOf } from '../../replica/write.ts';
 
 /*
  * Empties outboxes without a link: for Go members, for releases 0.1 and 0.2, and where no link can be

@@ -6,7 +6,7 @@ import { asSpace } from '../../../../src/codec/index.ts';
 import type { CreateChange, Table } from '../../../../src/networkdb/index.ts';
 import { readBytes, toChange } from '../../../../src/networkdb/replica/watch/change.ts';
 import { encodeCapabilities, Network, utf8 } from '../../../../src/networkdb/index.ts';
-import { FEATURE } from '../../../../src/networkdb/replica/peers/capabilities.ts';
+import { FEATURE } from '../../../../src/networkdb/older/capabilities.ts';
 import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
 import { FakeCluster } from '../../../../testkit/peers/fake-membership.ts';
 

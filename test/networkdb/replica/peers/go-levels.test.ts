@@ -12,7 +12,7 @@ import {
   decodeNetworkEvent,
   GOSSIP_TYPE,
 } from '../../../../src/codec/index.ts';
-import { LOCAL_FEATURES } from '../../../../src/networkdb/replica/peers/capabilities.ts';
+import { LOCAL_FEATURES } from '../../../../src/networkdb/older/capabilities.ts';
 import { decodeCapabilities, encodeCapabilities } from '../../../../src/networkdb/index.ts';
 import { Cluster } from '../../../../testkit/cluster.ts';
 import { encode } from '../../../../testkit/peers/fake-membership.ts';

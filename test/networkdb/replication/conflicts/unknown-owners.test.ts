@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { asSpace, encodeTableEventMessage } from '../../../../src/codec/index.ts';
-import { LOCAL_FEATURES } from '../../../../src/networkdb/replica/peers/capabilities.ts';
+import { LOCAL_FEATURES } from '../../../../src/networkdb/older/capabilities.ts';
 import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
 import {
   encode,

@@ -1,7 +1,7 @@
-import { encodeCompoundMessage, encodeTableEventMessage } from '../../../codec/index.ts';
-import type { Uses } from '../../replica/context.ts';
-import type { EntryPlace } from '../../store/entry.ts';
-import { eventOf } from '../repair/sync-content.ts';
+import { encodeCompoundMessage, encodeTableEventMessage } from '../../codec/index.ts';
+import type { Uses } from './context.ts';
+import type { EntryPlace } from '../store/entry.ts';
+import { eventOf } from '../replication/repair/sync-content.ts';
 
 /** What it takes to encode a stored entry. */
 export type StoreContext = Parameters<typeof eventOf>[0] & Uses<'store'>;

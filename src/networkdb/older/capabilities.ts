@@ -1,4 +1,4 @@
-import { readFeatures } from '../../../codec/index.ts';
+import { readFeatures } from '../../codec/index.ts';
 
 /*
  * A node announces its optional features in its metadata (`codec/node-metadata.ts`).

@@ -1,6 +1,6 @@
-import type { Channel, Network } from '../networkdb/index.ts';
-import { json } from '../networkdb/index.ts';
-import type { Timer } from '../runtime/index.ts';
+import type { Channel, Network } from '../../networkdb/index.ts';
+import { json } from '../../networkdb/index.ts';
+import type { Timer } from '../../runtime/index.ts';
 
 /*
  * Gateways of 0.2 have no services. They relay agents' requests over a channel:

@@ -1,11 +1,11 @@
-import type { Space } from '../../../codec/index.ts';
-import type { Uses } from '../../replica/context.ts';
-import type { EntryPlace, StoredEntry } from '../../store/entry.ts';
-import { placeKey } from '../../store/map-keys.ts';
-import type { ComparisonClient, Request } from '../repair/compare/client.ts';
-import { summarizeOwners } from '../repair/compare/ranges.ts';
-import type { StoreContext, Write } from '../outboxes/write.ts';
-import { currentWrite } from '../outboxes/write.ts';
+import type { Space } from '../../codec/index.ts';
+import type { Uses } from '../replica/context.ts';
+import type { EntryPlace, StoredEntry } from '../store/entry.ts';
+import { placeKey } from '../store/map-keys.ts';
+import type { ComparisonClient, Request } from '../replication/repair/compare/client.ts';
+import { summarizeOwners } from '../replication/repair/compare/ranges.ts';
+import type { StoreContext, Write } from '../replica/write.ts';
+import { currentWrite } from '../replica/write.ts';
 
 /*
  * Confirms writes without a link: with members of 0.2, and where no link can be opened. The member is

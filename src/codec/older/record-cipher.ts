@@ -2,8 +2,8 @@ import { createCipheriv } from 'node:crypto';
 
 import { concatBytes, NO_BYTES, plainBytes } from '../bytes/bytes.ts';
 import { slabCopy } from '../bytes/slab.ts';
-import { decryptFrom, encryptInto, TAG_BYTES } from './aes-gcm.ts';
-import { lowlevel } from './secretbox.ts';
+import { decryptFrom, encryptInto, TAG_BYTES } from '../ciphers/aes-gcm.ts';
+import { lowlevel } from '../ciphers/secretbox.ts';
 
 /*
  * The record cipher of release 0.2, used only with its members and tools.

@@ -1,10 +1,10 @@
-import { olderBatches, PROCESS_ID_BYTES } from '../../../../codec/index.ts';
-import type { LaneId } from '../../../../codec/index.ts';
-import type { WaitOptions } from '../../../../runtime/index.ts';
-import { randomBelow } from '../../../../runtime/index.ts';
-import type { Uses } from '../../../replica/context.ts';
-import type { LinkLoss } from '../../../links/lane.ts';
-import { FEATURE } from '../../../replica/peers/capabilities.ts';
+import { olderBatches, PROCESS_ID_BYTES } from '../../../codec/index.ts';
+import type { LaneId } from '../../../codec/index.ts';
+import type { WaitOptions } from '../../../runtime/index.ts';
+import { randomBelow } from '../../../runtime/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import type { LinkLoss } from '../../links/lane.ts';
+import { FEATURE } from '../capabilities.ts';
 import type { InboxEvents } from './inbox.ts';
 import { Inbox } from './inbox.ts';
 import type { SessionId } from './outbox.ts';

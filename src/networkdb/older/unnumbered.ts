@@ -1,8 +1,8 @@
-import type { BulkSync as BulkSyncMessage } from '../../../codec/index.ts';
-import type { Uses } from '../../replica/context.ts';
-import { isValidName } from '../../store/names.ts';
-import { compares } from './peers.ts';
-import type { SyncContent } from './sync-content.ts';
+import type { BulkSync as BulkSyncMessage } from '../../codec/index.ts';
+import type { Uses } from '../replica/context.ts';
+import { isValidName } from '../store/names.ts';
+import { compares } from '../replication/repair/peers.ts';
+import type { SyncContent } from '../replication/repair/sync-content.ts';
 
 /*
  * Bulk syncs with Go, 0.1 and 0.2, whose answers do not name their requests.

@@ -1,6 +1,6 @@
-import type { Uses } from '../../replica/context.ts';
-import type { BulkSync } from './bulk-sync.ts';
-import type { SyncContent } from './sync-content.ts';
+import type { Uses } from '../replica/context.ts';
+import type { BulkSync } from '../replication/repair/bulk-sync.ts';
+import type { SyncContent } from '../replication/repair/sync-content.ts';
 
 /*
  * Helps the Go nodes on our networks converge in bounded time:

@@ -3,8 +3,8 @@ import { NO_BYTES, slicesOf } from '../bytes/bytes.ts';
 import { CopyingReader } from '../bytes/protobuf.ts';
 import { encodeText } from '../bytes/text.ts';
 import { asCodecError, malformedError } from '../errors.ts';
-import type { BatchMessages } from './batch.ts';
-import { MAX_BATCH_BYTES, messagesFrom } from './batch.ts';
+import type { BatchMessages } from '../channels/batch.ts';
+import { MAX_BATCH_BYTES, messagesFrom } from '../channels/batch.ts';
 
 /*
  * With members of release 0.2, a batch of channel messages is one record on a standing stream:

@@ -1,15 +1,15 @@
-import type { BatchMessages, ChannelBatch, ChannelGreeting } from '../../../../codec/index.ts';
+import type { BatchMessages, ChannelBatch, ChannelGreeting } from '../../../codec/index.ts';
 import {
   decodeOlderBatch,
   decodeChannelGreeting,
   encodeChannelReceipt,
   equalBytes,
   GrowingBytes,
-} from '../../../../codec/index.ts';
-import type { StandingAcceptor, StandingStream } from '../../../../memberlist/index.ts';
-import type { Timer } from '../../../../runtime/index.ts';
-import { StateError } from '../../../../runtime/index.ts';
-import type { Uses } from '../../../replica/context.ts';
+} from '../../../codec/index.ts';
+import type { StandingAcceptor, StandingStream } from '../../../memberlist/index.ts';
+import type { Timer } from '../../../runtime/index.ts';
+import { StateError } from '../../../runtime/index.ts';
+import type { Uses } from '../../replica/context.ts';
 
 /*
  * Batches are numbered from 1 in each session, and a new stream resumes after the last one received. So each

@@ -3,14 +3,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { asSpace, decodeBulkSync, decodeGossip, GOSSIP_TYPE } from '../../../../src/codec/index.ts';
-import type { TableContext } from '../../../../src/networkdb/replica/context.ts';
-import type { BulkSync, SyncDone } from '../../../../src/networkdb/replication/repair/bulk-sync.ts';
-import { GoPeers } from '../../../../src/networkdb/replication/repair/go-peers.ts';
-import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
-import { encode, FIRST_FEATURES, view } from '../../../../testkit/peers/fake-membership.ts';
-import type { GoNode } from '../../../../testkit/peers/go-node.ts';
-import { MixedCluster } from '../../../../testkit/peers/go-node.ts';
+import { asSpace, decodeBulkSync, decodeGossip, GOSSIP_TYPE } from '../../../src/codec/index.ts';
+import type { TableContext } from '../../../src/networkdb/replica/context.ts';
+import type { BulkSync, SyncDone } from '../../../src/networkdb/replication/repair/bulk-sync.ts';
+import { GoPeers } from '../../../src/networkdb/older/go-peers.ts';
+import type { FakeNode } from '../../../testkit/peers/fake-membership.ts';
+import { encode, FIRST_FEATURES, view } from '../../../testkit/peers/fake-membership.ts';
+import type { GoNode } from '../../../testkit/peers/go-node.ts';
+import { MixedCluster } from '../../../testkit/peers/go-node.ts';
 
 const at = (key: string) => ({ space: asSpace('prod'), table: 't', key });
 const LARGE = 'L'.repeat(5_000);

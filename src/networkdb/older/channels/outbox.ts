@@ -1,10 +1,10 @@
-import type { ChannelGreeting } from '../../../../codec/index.ts';
-import { decodeChannelReceipt, encodeChannelGreeting } from '../../../../codec/index.ts';
-import type { StandingHandlers, StandingStream } from '../../../../memberlist/index.ts';
-import type { Timer, Waiter, WaitOptions } from '../../../../runtime/index.ts';
-import { CodecError } from '../../../../runtime/index.ts';
-import type { Uses } from '../../../replica/context.ts';
-import type { LinkLoss } from '../../../links/lane.ts';
+import type { ChannelGreeting } from '../../../codec/index.ts';
+import { decodeChannelReceipt, encodeChannelGreeting } from '../../../codec/index.ts';
+import type { StandingHandlers, StandingStream } from '../../../memberlist/index.ts';
+import type { Timer, Waiter, WaitOptions } from '../../../runtime/index.ts';
+import { CodecError } from '../../../runtime/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import type { LinkLoss } from '../../links/lane.ts';
 
 /*
  * The send queue for one member:

@@ -1,7 +1,7 @@
-import type { Uses } from '../../replica/context.ts';
-import { FEATURE } from '../../replica/peers/capabilities.ts';
-import { tupleKey } from '../../store/map-keys.ts';
-import type { BulkSync } from '../repair/bulk-sync.ts';
+import type { Uses } from '../replica/context.ts';
+import { FEATURE } from './capabilities.ts';
+import { tupleKey } from '../store/map-keys.ts';
+import type { BulkSync } from '../replication/repair/bulk-sync.ts';
 
 /*
  * Large values are not relayed to members that cannot compare tables, and such a joiner may skip its initial
