@@ -5,14 +5,13 @@
 export * from './public.ts';
 
 export * from './channels/batch.ts';
-export * from './older/channel-batch.ts';
-export * from './older/channel-session.ts';
 export * from './channels/watch-lists.ts';
 export * from './ciphers/record-cipher.ts';
 export * from './links/calls.ts';
 export * from './links/greeting.ts';
 export * from './links/lanes.ts';
 export * from './links/records.ts';
+export * from './older/index.ts';
 export * from './tables/comparison.ts';
 export * from './tables/link-writes.ts';
 export * from './tables/space.ts';

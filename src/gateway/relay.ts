@@ -1,7 +1,7 @@
 import type { Network, Service } from '../networkdb/index.ts';
 import { json, utf8 } from '../networkdb/index.ts';
 import { GossipError } from '../runtime/index.ts';
-import { OlderRelay } from './older/relay.ts';
+import { OlderRelay } from './older/index.ts';
 
 /** What one gateway wants from another: to run an agent's request, or to disconnect the agent. */
 export interface RelayCall {

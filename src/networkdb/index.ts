@@ -1,4 +1,4 @@
-export { decodeCapabilities, FEATURE } from './older/capabilities.ts';
+export { decodeCapabilities, operatorAbilities } from './older/index.ts';
 export { encodeCapabilities } from '../codec/index.ts';
 export type { ChannelMessage } from './messages/channels/channel-feed.ts';
 export type { MessagesLost } from './messages/channels/losses.ts';

@@ -1,5 +1,5 @@
 import type { ListedNode } from '../memberlist/index.ts';
-import { decodeCapabilities, FEATURE } from '../networkdb/index.ts';
+import { operatorAbilities } from '../networkdb/index.ts';
 import type { Address } from '../runtime/index.ts';
 import { groupBy } from './asking.ts';
 import type { Status } from './status.ts';
@@ -91,11 +91,7 @@ export function isOutOfReach({ absence, isReplaced }: Surveyed): boolean {
 export function traitsOf({
   metadata,
 }: Pick<ListedNode, 'metadata'>): Pick<Surveyed, 'canAnswer' | 'canAct'> {
-  const { features } = decodeCapabilities(metadata);
-  return {
-    canAnswer: (features & FEATURE.queries) !== 0,
-    canAct: (features & FEATURE.operations) !== 0,
-  };
+  return operatorAbilities(metadata);
 }
 
 /** The number of each running member's group, from 1. */

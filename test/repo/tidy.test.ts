@@ -11,6 +11,7 @@ import {
   checkErrorDocs,
   checkFolderCycles,
   checkLeftovers,
+  checkOlderDoors,
   checkSwitchedOff,
 } from '../support/repo/tidy-rules.ts';
 
@@ -99,6 +100,27 @@ test('two folders that import each other are found, even if no two files do', ()
   ];
   assert.equal(checkFolderCycles(files, 'src/a').length, 1);
   assert.deepEqual(checkFolderCycles(files.slice(1), 'src/a'), []);
+});
+
+test('only the folders named older read which release a peer runs', () => {
+  assert.deepEqual(checkOlderDoors(sources), []);
+});
+
+test('a feature bit outside older/, or an import that bypasses its index.ts, is found', () => {
+  const broken = [
+    'const isNew = has(peer, FEATURE.links);',
+    'const isNew = (record.features & 64) !== 0;',
+    "import { Poll } from './older/polling.ts';",
+  ];
+  for (const line of broken) {
+    assert.equal(checkOlderDoors([sample('src/a/one.ts', line)]).length, 1, line);
+  }
+  const fine = [
+    sample('src/a/older/one.ts', 'const isNew = has(peer, FEATURE.links);'),
+    sample('src/a/older/two.ts', "import { Poll } from './polling.ts';"),
+    sample('src/a/one.ts', "import { Poll } from './older/index.ts';"),
+  ];
+  assert.deepEqual(checkOlderDoors(fine), []);
 });
 
 test('there are no import cycles', () => {

@@ -14,7 +14,7 @@ import { slabAlloc } from '../bytes/slab.ts';
 import { encodeText } from '../bytes/text.ts';
 import { requireWithin } from '../errors.ts';
 import { decryptFrom, encryptInto, TAG_BYTES } from './aes-gcm.ts';
-import { OlderRecordCipher } from '../older/record-cipher.ts';
+import { OlderRecordCipher } from '../older/index.ts';
 
 /*
  * After its handshake, a standing stream carries records in each direction:

@@ -3,8 +3,8 @@ import { decodeLinkGreeting, LinkRecordWriter, parseLaneKey } from '../../codec/
 import type { StandingAcceptor } from '../../memberlist/index.ts';
 import type { Timer, Waiter, WaitOptions } from '../../runtime/index.ts';
 import { randomBelow } from '../../runtime/index.ts';
+import { hasLinks } from '../older/index.ts';
 import type { Uses } from '../replica/context.ts';
-import { FEATURE } from '../older/capabilities.ts';
 import { FlushTimer } from './flush-timer.ts';
 import type { Item, Lane, LaneHandler, LaneSource, LinkLoss, Parcel } from './lane.ts';
 import type { LinkStats } from './link-stats.ts';
@@ -77,7 +77,7 @@ export class Links {
 
   /** Whether the member's release has links. */
   supports(member: string): boolean {
-    return this.#state.nodes.announces(member, FEATURE.links);
+    return hasLinks(this.#state, member);
   }
 
   /** Whether it has them, and no dial failed in the last 10 s. */

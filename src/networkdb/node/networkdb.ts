@@ -19,6 +19,7 @@ import {
 } from '../../memberlist/index.ts';
 import type { WaitOptions } from '../../runtime/index.ts';
 import { checkWait, closedError, StateError, Waiters } from '../../runtime/index.ts';
+import { LOCAL_FEATURES, LOCAL_GO_LEVEL } from '../older/index.ts';
 import { checkArgument } from '../arguments.ts';
 import type { NetworkDBConfig, NetworkDBOptions } from '../config.ts';
 import { resolveNetworkDBConfig } from '../config.ts';
@@ -33,7 +34,6 @@ import { TablesFile } from '../tables/file/tables-file.ts';
 import { inspectorOf, setInspector } from './inspector.ts';
 import type { LocalNode } from './local-node.ts';
 import { Network } from './network.ts';
-import { LOCAL_FEATURES, LOCAL_GO_LEVEL } from '../older/capabilities.ts';
 import { MembershipBridge } from '../replica/peers/membership.ts';
 import { machineName, OwnProfile } from './own-profile.ts';
 import { tableAnswers } from './queries/answers.ts';

@@ -58,14 +58,9 @@ export const LOCAL_FEATURES: number = Object.values<number>(FEATURE).reduce(
 /** The Go NetworkDB level that we announce. From this level on, a bulk sync may carry attachments. */
 export const LOCAL_GO_LEVEL = 1;
 
-/** Returns the announced feature bits, or null if the metadata does not come from this library. */
-export function featuresOf(metadata: Uint8Array): number | null {
-  return readFeatures(metadata)?.features ?? null;
-}
-
 /** Whether metadata announces a feature, a bit of {@link FEATURE}. */
 export function announces(metadata: Uint8Array, feature: number): boolean {
-  return ((featuresOf(metadata) ?? 0) & feature) !== 0;
+  return ((readFeatures(metadata)?.features ?? 0) & feature) !== 0;
 }
 
 /** Decodes any metadata. Never throws. */

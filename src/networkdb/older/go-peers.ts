@@ -1,6 +1,6 @@
 import type { Uses } from '../replica/context.ts';
-import type { BulkSync } from '../replication/repair/bulk-sync.ts';
-import type { SyncContent } from '../replication/repair/sync-content.ts';
+import { isGo, takesAttachments } from './abilities.ts';
+import type { Push, Syncs } from './ports.ts';
 
 /*
  * Helps the Go nodes on our networks converge in bounded time:
@@ -25,14 +25,14 @@ const MAX_REMINDERS = 256;
 /** Serves the Go nodes assigned to this node. */
 export class GoPeers {
   readonly #state: Context;
-  readonly #bulkSync: BulkSync;
-  readonly #waiting: Omit<SyncContent, 'scope'>[] = [];
+  readonly #bulkSync: Syncs;
+  readonly #waiting: Push[] = [];
   /** Visits in progress. On a slow path one may span rounds, and a second would send everything twice. */
   readonly #visited = new Set<string>();
   #isSending = false;
   #turn = 0;
 
-  constructor(state: Context, bulkSync: BulkSync) {
+  constructor(state: Context, bulkSync: Syncs) {
     this.#state = state;
     this.#bulkSync = bulkSync;
   }
@@ -60,9 +60,9 @@ export class GoPeers {
   }
 
   #remind(returned: ReadonlySet<string>): void {
-    const { attachments, counters, nodes } = this.#state;
+    const { attachments, counters } = this.#state;
     for (const [peer, networks] of this.#share(returned)) {
-      if (nodes.takesAttachments(peer)) continue; // Only older Go versions drop state.
+      if (takesAttachments(this.#state, peer)) continue; // Only older Go versions drop state.
       const known = new Set(networks.flatMap((network) => attachments.participants(network)));
       known.delete(peer);
       const owners = [...known].filter((name) => returned.has(peer) || returned.has(name));
@@ -86,11 +86,11 @@ export class GoPeers {
    * @param except - non-Go members to exclude from the assignment
    */
   #share(except: ReadonlySet<string>): Map<string, string[]> {
-    const { attachments, localName, nodes } = this.#state;
+    const { attachments, localName } = this.#state;
     const share = new Map<string, string[]>();
     for (const network of attachments.joinedNetworks()) {
       const members = attachments.participants(network);
-      const foreign = members.filter((name) => name !== localName && nodes.isForeign(name));
+      const foreign = members.filter((name) => name !== localName && isGo(this.#state, name));
       if (foreign.length === 0) continue;
       const there = new Set(foreign);
       const ours = members.filter((name) => !there.has(name) && !except.has(name));

@@ -1,7 +1,7 @@
 import type { Uses } from '../replica/context.ts';
-import { FEATURE } from './capabilities.ts';
+import { compares } from './abilities.ts';
+import type { Syncs } from './ports.ts';
 import { tupleKey } from '../store/map-keys.ts';
-import type { BulkSync } from '../replication/repair/bulk-sync.ts';
 
 /*
  * Large values are not relayed to members that cannot compare tables, and such a joiner may skip its initial
@@ -25,13 +25,13 @@ const SETTLE_MS = 500;
 /** Serves Go members and members of 0.1 that may have missed a large write. */
 export class LateJoiners {
   readonly #state: Context;
-  readonly #bulkSync: BulkSync;
+  readonly #bulkSync: Syncs;
   /** By network and peer, oldest first. */
   readonly #joiners = new Map<string, { network: string; peer: string; isDue: boolean }>();
   #pushes = 0;
   #lastWriteAt = -Infinity;
 
-  constructor(state: Context, bulkSync: BulkSync) {
+  constructor(state: Context, bulkSync: Syncs) {
     this.#state = state;
     this.#bulkSync = bulkSync;
   }
@@ -41,10 +41,10 @@ export class LateJoiners {
   }
 
   participantAdded(network: string, peer: string): void {
-    const { clock, life, limits, localName, nodes, options } = this.#state;
+    const { clock, life, limits, localName, options } = this.#state;
     if (clock.now() - this.#lastWriteAt > RECENT_MS || peer === localName) return;
     const id = tupleKey(network, peer);
-    if (nodes.announces(peer, FEATURE.comparison) || this.#joiners.has(id)) return;
+    if (compares(this.#state, peer) || this.#joiners.has(id)) return;
     if (this.#joiners.size >= options.limits.maxQueuedEvents) {
       return limits.reached('maxQueuedEvents', { network });
     }

@@ -2,10 +2,10 @@ import type { Space } from '../../codec/index.ts';
 import type { Uses } from '../replica/context.ts';
 import type { EntryPlace, StoredEntry } from '../store/entry.ts';
 import { placeKey } from '../store/map-keys.ts';
-import type { ComparisonClient, Request } from '../replication/repair/compare/client.ts';
-import { summarizeOwners } from '../replication/repair/compare/ranges.ts';
 import type { StoreContext, Write } from '../replica/write.ts';
 import { currentWrite } from '../replica/write.ts';
+import { holds } from './abilities.ts';
+import type { Queries, Query } from './ports.ts';
 
 /*
  * Confirms writes without a link: with members of 0.2, and where no link can be opened. The member is
@@ -34,20 +34,20 @@ const MAX_OPEN_QUERIES = 8;
 interface Progress {
   /** How many of the carried keys the member has received. */
   delivered: number;
-  readonly requests: Request[];
+  readonly requests: Query[];
 }
 
 /** One confirmation's queries to members without a link. */
 export class Poll {
   readonly #state: Context;
-  readonly #client: ComparisonClient;
+  readonly #client: Queries;
   readonly #polled: Polled;
   readonly #time: number;
   /** The keys whose values go with the queries. Only ever appended to. */
   readonly #carried = new Map<string, EntryPlace>();
   readonly #progress = new Map<string, Progress>();
 
-  constructor(state: Context, client: ComparisonClient, polled: Polled) {
+  constructor(state: Context, client: Queries, polled: Polled) {
     this.#state = state;
     this.#client = client;
     this.#polled = polled;
@@ -74,7 +74,7 @@ export class Poll {
       if (bytes >= CARRIED_BYTES) break;
       upTo += 1;
       const write = currentWrite(state, address, state.clock.now());
-      if (write === null || !state.nodes.holds(member, address.space)) continue;
+      if (write === null || !holds(state, member, address.space)) continue;
       writes.push(write);
       bytes += write.message.length;
     }
@@ -85,8 +85,8 @@ export class Poll {
     });
     if (progress.requests.push(request) > MAX_OPEN_QUERIES) progress.requests.shift()?.cancel();
     const sums = this.#polled.spaces
-      .filter((space) => state.nodes.holds(member, space))
-      .map((space) => summarizeOwners(state.store, space, this.#polled.owners, this.#time));
+      .filter((space) => holds(state, member, space))
+      .map((space) => this.#client.summarize(space, this.#polled.owners, this.#time));
     const events = writes.map(({ message }) => message);
     request.sendBehind(member, events, sums);
   }

@@ -1,8 +1,7 @@
 import type { BulkSync as BulkSyncMessage } from '../../codec/index.ts';
 import type { Uses } from '../replica/context.ts';
 import { isValidName } from '../store/names.ts';
-import { compares } from '../replication/repair/peers.ts';
-import type { SyncContent } from '../replication/repair/sync-content.ts';
+import { compares } from './abilities.ts';
 
 /*
  * Bulk syncs with Go, 0.1 and 0.2, whose answers do not name their requests.
@@ -24,7 +23,9 @@ export const SECOND_ANSWER_MS = 250;
 const MAX_ABSENT = { names: 1_024, characters: 16_384 };
 
 /** What is known of a request once it has been sent. */
-export interface SentRequest extends SyncContent {
+interface SentRequest {
+  readonly networks: readonly string[];
+  readonly scope: 'all' | 'own';
   readonly time: number;
   /** Whether the peer was known to be on any of the networks. */
   readonly isToMember: boolean;

@@ -1,7 +1,7 @@
 import type { MemberProfile } from '../../codec/index.ts';
 import { NO_PROFILE, profileOf } from '../../codec/index.ts';
+import { knowsDraining } from '../older/index.ts';
 import type { Uses } from '../replica/context.ts';
-import { FEATURE } from '../older/capabilities.ts';
 import type { Tags } from '../tags.ts';
 import { hasTags } from '../tags.ts';
 
@@ -48,7 +48,7 @@ export function candidates(
   };
   let working = withoutDraining.get(peers);
   if (working === undefined) {
-    const allKnow = peers.every((name) => context.nodes.announces(name, FEATURE.draining));
+    const allKnow = peers.every((name) => knowsDraining(context, name));
     working = allKnow ? peers.filter((name) => !profile(name).isDraining) : peers;
     withoutDraining.set(peers, working);
   }

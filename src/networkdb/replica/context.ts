@@ -19,7 +19,7 @@ export function tableContext(services: NodeServices): TableContext {
   const { store, attachments, nodes, countdown, forgotten, networkClock, tableClock, watches } =
     replica;
   const { clock, options } = services;
-  const pacer = new TablePacing(clock, options.maxBytesPerSecond, (peer) => nodes.isForeign(peer));
+  const pacer = new TablePacing(clock, options.maxBytesPerSecond);
   return {
     ...services,
     store,

@@ -1,11 +1,10 @@
-import { equalBytes, NO_BYTES } from '../../codec/index.ts';
+import { equalBytes, NO_BYTES, readFeatures } from '../../codec/index.ts';
 import type { Timer } from '../../runtime/index.ts';
 import { sameAddress } from '../../runtime/index.ts';
 import { attachmentRetentionMs, NODE_RETENTION_MS } from '../config.ts';
 import { Expiry } from './expiry.ts';
 import type { NodeServices } from './node-services.ts';
 import { Attachments } from './peers/attachments.ts';
-import { featuresOf } from '../older/capabilities.ts';
 import type { NodeRecord } from './peers/nodes.ts';
 import { NodeTable } from './peers/nodes.ts';
 import { LamportClock, ReaperClock, startOfClocks } from '../store/clocks.ts';
@@ -174,7 +173,7 @@ export class Replica {
       name,
       address,
       metadata,
-      features: featuresOf(metadata),
+      features: readFeatures(metadata)?.features ?? null,
       state: 'active',
       startId: NO_BYTES,
       isMember: true,
@@ -192,7 +191,7 @@ export class Replica {
     this.nodes.setAddress(record, node.address);
     if (!equalBytes(record.metadata, node.metadata)) this.attachments.refresh(record.name);
     record.metadata = node.metadata;
-    record.features = featuresOf(node.metadata);
+    record.features = readFeatures(node.metadata)?.features ?? null;
     if (record.state !== 'active' || sameAddress(previous, node.address)) return;
     this.watches.notifyNode('nodeUpdate', record, previous);
   }

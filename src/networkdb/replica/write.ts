@@ -1,10 +1,11 @@
 import { encodeCompoundMessage, encodeTableEventMessage } from '../../codec/index.ts';
+import type { KeptTableEvent } from '../../codec/index.ts';
+import { isLasting } from '../store/spaces.ts';
 import type { Uses } from './context.ts';
-import type { EntryPlace } from '../store/entry.ts';
-import { eventOf } from '../replication/repair/sync-content.ts';
+import type { EntryPlace, StoredEntry } from '../store/entry.ts';
 
 /** What it takes to encode a stored entry. */
-export type StoreContext = Parameters<typeof eventOf>[0] & Uses<'store'>;
+export type StoreContext = Uses<'countdown' | 'options' | 'store'>;
 
 /** A write on its way to other members. All their queues share it. */
 export interface Write extends EntryPlace {
@@ -26,4 +27,28 @@ export function currentWrite(state: StoreContext, address: EntryPlace, at: numbe
   const entry = state.store.get(space, table, key);
   if (entry === undefined) return null;
   return { space, table, key, message: encodeTableEventMessage(eventOf(state, entry)), at };
+}
+
+/** Converts an entry to an event that carries its remaining retention. */
+export function eventOf(
+  { countdown, options }: Uses<'countdown' | 'options'>,
+  entry: StoredEntry,
+): KeptTableEvent {
+  const { time, owner, space, table, key, value, isDeleted, expiresAt } = entry;
+  const hasRetention = (isDeleted || (expiresAt > 0 && entry.isLive)) && !isLasting(space);
+  // Retention shrinks only on reaper ticks, so an entry passed between nodes between ticks would never
+  // expire. Each hop therefore subtracts one tick.
+  const leftMs = countdown.leftMs(expiresAt) - options.reapPeriodMs;
+  return {
+    kind: isDeleted ? 'delete' : 'create',
+    time,
+    owner,
+    space,
+    table,
+    key,
+    value,
+    residualReapSeconds: hasRetention ? Math.max(1, Math.floor(leftMs / 1000)) : 0,
+    seenBefore: entry.seenBefore,
+    blindSince: entry.blindSince,
+  };
 }

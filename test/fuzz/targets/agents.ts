@@ -1,5 +1,5 @@
 import { readAgentMessage } from '../../../src/gateway/messages.ts';
-import { readRelayMessage } from '../../../src/gateway/older/relay.ts';
+import { readRelayMessage } from '../../../src/gateway/older/index.ts';
 import { readRelayCall } from '../../../src/gateway/relay.ts';
 import { CodecError } from '../../../src/runtime/errors.ts';
 import { utf8 } from '../samples.ts';

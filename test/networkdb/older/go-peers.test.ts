@@ -141,7 +141,7 @@ test('only one sync per Go node runs at a time', () => {
     {
       localName: 'a',
       attachments: { joinedNetworks: () => ['prod'], participants: () => ['a', 'g1', 'g2'] },
-      nodes: { isForeign: (name: string) => name.startsWith('g') },
+      nodes: { get: (name: string) => ({ features: name.startsWith('g') ? null : 0 }) },
     } as unknown as TableContext,
     {
       request: (peer: string, _networks: unknown, _scope: unknown, done: SyncDone) => {

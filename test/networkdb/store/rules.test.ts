@@ -7,11 +7,7 @@ import {
   encodeCapabilities,
   MAX_NAME_BYTES,
 } from '../../../src/networkdb/index.ts';
-import {
-  GO_PACKETS,
-  PACKETS_PER_WINDOW,
-  TablePacing,
-} from '../../../src/networkdb/replica/peers/pacing.ts';
+import { PACKETS_PER_WINDOW, TablePacing } from '../../../src/networkdb/replica/peers/pacing.ts';
 import {
   LamportClock,
   MAX_ACCEPTED_TIME,
@@ -216,31 +212,6 @@ test('each destination has a packet limit per window', () => {
   assert.ok(pacer.hasRoomFor(['b']));
   clock.runFor(10);
   assert.ok(pacer.hasRoomFor(['a', 'b']));
-});
-
-test('each Go node has its own limit of packets per second', () => {
-  const clock = new VirtualClock();
-  const pacer = new TablePacing(clock, 1_000_000, (peer) => peer.startsWith('go'));
-  const send = (peer: string): number => {
-    let sent = 0;
-    for (; pacer.hasRoomFor([peer]) && sent < 1_000; sent += 1) pacer.notePacket(peer);
-    return sent;
-  };
-  const sendFor = (peer: string, durationMs: number): number => {
-    let sent = send(peer);
-    for (let ms = 0; ms < durationMs; ms += 10) {
-      clock.runFor(10);
-      sent += send(peer);
-    }
-    return sent;
-  };
-  assert.ok(Math.abs(sendFor('go1', 30) - GO_PACKETS) <= 4);
-  for (let i = 0; i < 2_000; i += 1) pacer.notePacket(`go of a crowd ${i}`);
-  assert.ok(send('go1') <= 4, 'it is not forgotten among many');
-  assert.ok(Math.abs(sendFor('go1', 1_000) - GO_PACKETS) <= 4);
-  clock.runFor(2_000);
-  assert.ok(Math.abs(sendFor('go1', 30) - GO_PACKETS) <= 4, 'after a pause all of it again');
-  assert.ok(sendFor('ours', 1_000) > 10 * GO_PACKETS);
 });
 
 test('long jobs take turns in slices of bounded size', () => {

@@ -146,6 +146,31 @@ function cyclesOf(targets: ReadonlyMap<string, readonly string[]>): string[] {
   return findings;
 }
 
+/** Names that read which release a peer runs. */
+const RELEASE_QUESTIONS = new Set(['FEATURE', 'announces']);
+
+/** Finds code outside the folders `older/` that reads feature bits, or that gets in past their index.ts. */
+export function checkOlderDoors(files: readonly SourceFile[]): string[] {
+  return files.flatMap((file) => {
+    const findings = importsOf(file).flatMap(({ to, line }) => {
+      const folder = /^.*\/older\//.exec(to)?.[0];
+      const isFine =
+        folder === undefined || file.path.startsWith(folder) || to === `${folder}index.ts`;
+      return isFine ? [] : `${file.path}:${line} imports ${to}: not through its index.ts`;
+    });
+    if (file.path.includes('/older/')) return findings;
+    walkNodes(parse(file), (node) => {
+      const isQuestion = ts.isIdentifier(node) && RELEASE_QUESTIONS.has(node.text);
+      const isBitTest =
+        ts.isBinaryExpression(node) &&
+        node.operatorToken.kind === ts.SyntaxKind.AmpersandToken &&
+        /\bfeatures\b/.test(node.getText());
+      if (isQuestion || isBitTest) findings.push(`${file.path}: ${node.getText()}: ask older/`);
+    });
+    return findings;
+  });
+}
+
 const AMBIENT = new Set([
   'setTimeout',
   'setInterval',

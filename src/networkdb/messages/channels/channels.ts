@@ -1,10 +1,10 @@
 import type { LaneId } from '../../../codec/index.ts';
 import { decodeMessageBatch, LANE, laneId, slabCopy } from '../../../codec/index.ts';
+import { OlderMembers } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { Links } from '../../links/links.ts';
 import type { MessagesLost } from './losses.ts';
 import { Losses } from './losses.ts';
-import { OlderMembers } from '../../older/channels/older-members.ts';
 import { Readers } from './readers.ts';
 import { Senders } from './senders.ts';
 import { LIST_LANE_NAME } from './watch-keys.ts';

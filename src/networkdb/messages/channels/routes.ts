@@ -1,7 +1,7 @@
 import type { LaneId } from '../../../codec/index.ts';
 import { StateError } from '../../../runtime/index.ts';
+import { hasChannels, hasLinks } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
-import { FEATURE } from '../../older/capabilities.ts';
 import type { MemberWatches } from './member-watches.ts';
 import { allTopicsKey, channelKey, topicKey } from './watch-keys.ts';
 
@@ -38,7 +38,7 @@ export class Routes {
     const absent = [...nodes.inactive()]
       .map(({ name }) => name)
       .filter((name) => attachments.peer(name, network)?.isLeaving === false)
-      .filter((name) => nodes.announces(name, FEATURE.channels));
+      .filter((name) => hasChannels(this.#state, name));
     const route = this.#among(
       participants.filter((name) => name !== localName),
       absent,
@@ -86,11 +86,10 @@ export class Routes {
   }
 
   #among(members: readonly string[], absent: readonly string[]): Route {
-    const { nodes } = this.#state;
     const [linked, older, without]: [string[], string[], string[]] = [[], [], []];
     for (const member of members) {
-      if (nodes.announces(member, FEATURE.links)) linked.push(member);
-      else (nodes.announces(member, FEATURE.channels) ? older : without).push(member);
+      if (hasLinks(this.#state, member)) linked.push(member);
+      else (hasChannels(this.#state, member) ? older : without).push(member);
     }
     return { linked, older, without, absent };
   }

@@ -8,11 +8,11 @@ import {
 } from '../../../codec/index.ts';
 import type { WaitOptions } from '../../../runtime/index.ts';
 import { StateError } from '../../../runtime/index.ts';
+import type { OlderMembers } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import { checkMessageSize } from '../../links/lane.ts';
 import type { Links } from '../../links/links.ts';
 import type { Losses } from './losses.ts';
-import type { OlderMembers } from '../../older/channels/older-members.ts';
 import type { Readers } from './readers.ts';
 import type { Route } from './routes.ts';
 import { Routes } from './routes.ts';

@@ -1,10 +1,10 @@
 import { LANE, laneId } from '../../../codec/index.ts';
 import type { WaitOptions } from '../../../runtime/index.ts';
 import { addAbortListener, checkFields, checkWait } from '../../../runtime/index.ts';
+import { hasLinks } from '../../older/index.ts';
 import { checkArgument, CODEC, FUNCTION, OBJECT, TEXT } from '../../arguments.ts';
 import type { Uses } from '../../replica/context.ts';
 import { checkMessageSize } from '../../links/lane.ts';
-import { FEATURE } from '../../older/capabilities.ts';
 import { checkName } from '../../store/names.ts';
 import type { TableCodec } from '../../replica/values/codecs.ts';
 import { decodeValue, encodeMessage } from '../../replica/values/codecs.ts';
@@ -114,12 +114,12 @@ export class Service<Request, Reply> {
     const body = this.#encode(this.#request, request);
     wait.signal?.throwIfAborted();
     this.#assertJoined();
-    const { attachments, localName, nodes } = this.#parts.state;
+    const { attachments, localName } = this.#parts.state;
     const target = { member, service: this.name };
     if (!attachments.isParticipant(this.#lanes.calls.network, member)) {
       throw refusedError(target, 'unknown');
     }
-    if (member !== localName && !nodes.announces(member, FEATURE.links)) {
+    if (member !== localName && !hasLinks(this.#parts.state, member)) {
       throw refusedError(target, 'unsupported');
     }
     const reply = await this.#parts.services.callers.call(member, this.#lanes, body, wait);

@@ -1,5 +1,6 @@
 import { Listeners } from '../../../memberlist/index.ts';
 import { closedError, StateError } from '../../../runtime/index.ts';
+import { LateJoiners } from '../../older/index.ts';
 import { Channels } from '../../messages/channels/channels.ts';
 import type { TablesOptions } from '../../config.ts';
 import { attachmentRetentionMs } from '../../config.ts';
@@ -32,7 +33,6 @@ import { Writer } from '../../replication/local-writes/writer.ts';
 import { Confirmations } from '../../replication/flush/confirmations.ts';
 import { WriteReceiver } from '../../replication/outboxes/receiver.ts';
 import { Vacancies } from '../../replication/flush/vacancies.ts';
-import { LateJoiners } from '../../older/late-joiners.ts';
 import type { NetworkDBEventMap } from './event-map.ts';
 import type { MembershipHandler } from './membership-events.ts';
 import { membershipHandler } from './membership-events.ts';

@@ -8,13 +8,13 @@ import {
 import type { Member, MemberlistDelegates, UserDelegate } from '../../../memberlist/index.ts';
 import type { Address } from '../../../runtime/index.ts';
 import { sameAddress, sharedAddress } from '../../../runtime/index.ts';
+import { followsKeyRotation } from '../../older/index.ts';
 import type { Channels } from '../../messages/channels/channels.ts';
 import type { TableContext } from '../../replica/context.ts';
 import { attachmentSum, localPushPull } from '../../replication/inbound/attachment-exchange.ts';
 import type { HandlerParts } from '../../replication/inbound/handlers.ts';
 import { replay } from '../../replication/inbound/handlers.ts';
 import type { Inbound } from '../../replication/inbound/inbound.ts';
-import { announces, FEATURE } from '../../older/capabilities.ts';
 import type { NodeRecord } from '../../replica/peers/nodes.ts';
 import type { Services } from '../../messages/services/services.ts';
 import type { SyncRounds } from '../../replication/repair/sync-rounds.ts';
@@ -71,7 +71,7 @@ export function membershipHandler(parts: EngineParts): MembershipHandler {
     probeAnswered: (node, payload) => {
       if (!state.life.isClosed) comparison.heardSum(node, payload);
     },
-    followsKeyRotation: (metadata) => announces(metadata, FEATURE.keyRotation),
+    followsKeyRotation,
     onUserMessage: inbound.message.bind(inbound),
     getBroadcasts: (...room) => (state.life.isClosed ? [] : clusterGossip.take(...room)),
     hasBroadcasts: () => !state.life.isClosed && clusterGossip.length > 0,

@@ -3,11 +3,10 @@ import type { LaneId } from '../../../codec/index.ts';
 import type { WaitOptions } from '../../../runtime/index.ts';
 import { randomBelow } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
-import type { LinkLoss } from '../../links/lane.ts';
-import { FEATURE } from '../capabilities.ts';
+import { hasLinks } from '../abilities.ts';
 import type { InboxEvents } from './inbox.ts';
 import { Inbox } from './inbox.ts';
-import type { SessionId } from './outbox.ts';
+import type { QueueLoss, SessionId } from './outbox.ts';
 import { Outbox } from './outbox.ts';
 
 /*
@@ -20,7 +19,7 @@ type Context = Uses<'clock' | 'life' | 'localName' | 'membership' | 'nodes' | 'r
 
 /** What this module tells the channels. */
 export interface OlderEvents extends InboxEvents {
-  lost(to: string, reason: LinkLoss): void;
+  lost(to: string, reason: QueueLoss): void;
 }
 
 /** Sends to and receives from members of release 0.2. */
@@ -83,7 +82,7 @@ export class OlderMembers {
   /** Drops the queue of a member that has restarted with links. It would arrive behind later messages. */
   memberUpdated(member: string): void {
     const outbox = this.#outboxes.get(member);
-    if (outbox === undefined || !this.#state.nodes.announces(member, FEATURE.links)) return;
+    if (outbox === undefined || !hasLinks(this.#state, member)) return;
     this.#outboxes.delete(member);
     outbox.stop('gone');
   }

@@ -4,7 +4,6 @@ import type { StandingHandlers, StandingStream } from '../../../memberlist/index
 import type { Timer, Waiter, WaitOptions } from '../../../runtime/index.ts';
 import { CodecError } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
-import type { LinkLoss } from '../../links/lane.ts';
 
 /*
  * The send queue for one member:
@@ -17,6 +16,9 @@ import type { LinkLoss } from '../../links/lane.ts';
  * The queue is dropped and a new session starts if the member acknowledges nothing for 10 s, fails or leaves,
  * or if the queue overflows. The member detects the loss from the new session number.
  */
+
+/** Why a queue was dropped. */
+export type QueueLoss = 'silent' | 'gone' | 'full' | 'closed';
 
 type Context = Uses<'clock' | 'life' | 'membership' | 'waiters'>;
 
@@ -33,7 +35,7 @@ export class Outbox {
   isGone = false;
   readonly #state: Context;
   readonly #newSession: () => SessionId;
-  readonly #onLost: (reason: LinkLoss) => void;
+  readonly #onLost: (reason: QueueLoss) => void;
   #session: SessionId;
   /** The last acknowledged batch, modulo 2^32. */
   #arrived = 0;
@@ -56,7 +58,7 @@ export class Outbox {
   /** Each waits for the queue to shrink to a number of bytes. */
   readonly #waiters = new Map<Waiter<boolean>, number>();
 
-  constructor(state: Context, newSession: () => SessionId, lost: (reason: LinkLoss) => void) {
+  constructor(state: Context, newSession: () => SessionId, lost: (reason: QueueLoss) => void) {
     this.#state = state;
     this.#newSession = newSession;
     this.#onLost = lost;
@@ -217,7 +219,7 @@ export class Outbox {
     });
   }
 
-  #dropSession(reason: LinkLoss): void {
+  #dropSession(reason: QueueLoss): void {
     const hadBatches = this.#batches.length > 0;
     this.#session = this.#newSession();
     this.#arrived = 0;

@@ -1,9 +1,6 @@
-import type { Space } from '../../../codec/index.ts';
 import type { Address } from '../../../runtime/index.ts';
 import { formatAddress, sharedAddressText } from '../../../runtime/index.ts';
-import { isExpiring, isLasting, spacesOf } from '../../store/spaces.ts';
 import { sortedTexts } from '../../store/text-order.ts';
-import { FEATURE, LOCAL_GO_LEVEL } from '../../older/capabilities.ts';
 
 /*
  * The nodes of the cluster as the tables see them. A node is in exactly one of three states:
@@ -98,36 +95,6 @@ export class NodeTable {
 
   isFailed(name: string): boolean {
     return this.#records.get(name)?.state === 'failed';
-  }
-
-  /** Whether the node is known and does not run this library. Such a node is treated as a Go node. */
-  isForeign(name: string): boolean {
-    return this.#records.get(name)?.features === null;
-  }
-
-  /** Whether the node has announced a feature, a bit of `FEATURE`. */
-  announces(name: string, feature: number): boolean {
-    return ((this.#records.get(name)?.features ?? 0) & feature) !== 0;
-  }
-
-  /** Whether the node's version knows the kind of entries in a space. It receives no others. */
-  holds(name: string, space: Space): boolean {
-    if (isExpiring(space)) return this.announces(name, FEATURE.expiringTables);
-    return !isLasting(space) || this.announces(name, FEATURE.lastingEntries);
-  }
-
-  /** The spaces of a network that the node holds. */
-  spacesWith(name: string, network: string): Space[] {
-    return spacesOf(network).filter((space) => this.holds(name, space));
-  }
-
-  /** Whether a bulk sync to the node may carry attachments. */
-  takesAttachments(name: string): boolean {
-    const record = this.#records.get(name);
-    return (
-      record !== undefined &&
-      (record.features !== null || (record.metadata[0] ?? 0) >= LOCAL_GO_LEVEL)
-    );
   }
 
   add(record: NodeRecord): void {

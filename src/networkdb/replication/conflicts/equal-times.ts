@@ -1,4 +1,5 @@
 import { randomFraction } from '../../../runtime/index.ts';
+import { isGo } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { EntryPlace, EntryVersion } from '../../store/entry.ts';
 import { placeKey, tupleKey } from '../../store/map-keys.ts';
@@ -33,10 +34,10 @@ export function resolveCollision(
   loser: EntryVersion,
 ): void {
   const { state, writer, rewrites, notices } = parts;
-  const { localName, nodes, random } = state;
-  if (!othersOn(state, address.space).some((name) => nodes.isForeign(name))) return;
+  const { localName, random } = state;
+  if (!othersOn(state, address.space).some((name) => isGo(state, name))) return;
   const isOneOwner = winner.owner === loser.owner;
-  const isForeignWinner = winner.owner !== localName && nodes.isForeign(winner.owner);
+  const isForeignWinner = winner.owner !== localName && isGo(state, winner.owner);
   const [rewritten, other] = isForeignWinner ? [loser, winner] : [winner, loser];
   if (isOneOwner || (winner.owner !== localName && loser.owner !== localName)) {
     const owners = tupleKey(winner.owner, loser.owner);
@@ -47,7 +48,7 @@ export function resolveCollision(
     const delayMs = DELAY_MIN_MS + randomFraction(random) * DELAY_SPAN_MS;
     // Nothing was written since: the key holds our write, or the one that beat it.
     const isNeeded = ({ time, owner }: EntryVersion): boolean =>
-      time === rewritten.time && (owner === localName || nodes.isForeign(owner));
+      time === rewritten.time && (owner === localName || isGo(state, owner));
     rewrites.plan({ address, mine: rewritten, delayMs, isNeeded });
   }
 }

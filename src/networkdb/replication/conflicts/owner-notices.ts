@@ -1,11 +1,11 @@
 import { encodeTableEventMessage } from '../../../codec/index.ts';
 import { TokenBucket } from '../../../runtime/index.ts';
+import { compares, isGo } from '../../older/index.ts';
+import { eventOf } from '../../replica/write.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { TableGossip } from '../gossip/gossip.ts';
-import { FEATURE } from '../../older/capabilities.ts';
 import type { StoredEntry } from '../../store/entry.ts';
 import { placeKey, tupleKey } from '../../store/map-keys.ts';
-import { eventOf } from '../repair/sync-content.ts';
 import { Cooldown } from './cooldown.ts';
 
 /*
@@ -49,7 +49,7 @@ export class OwnerNotices {
    */
   writeLost(owner: string, winner: StoredEntry): void {
     if (winner.group.state !== 'hidden' || winner.owner === owner) return;
-    if (this.#state.nodes.announces(owner, FEATURE.comparison)) return;
+    if (compares(this.#state, owner)) return;
     const id = tupleKey(placeKey(winner), tupleKey(owner, winner.owner));
     this.send(owner, id, () => encodeTableEventMessage(eventOf(this.#state, winner)));
   }
@@ -61,7 +61,7 @@ export class OwnerNotices {
    */
   send(owner: string, id: string, encode: () => Uint8Array): void {
     const state = this.#state;
-    if (!state.nodes.isActive(owner) || state.nodes.isForeign(owner)) return;
+    if (!state.nodes.isActive(owner) || isGo(state, owner)) return;
     const now = state.clock.now();
     if (now < this.#sent.freeAt(id)) return;
     const skip = (): void => state.counters.add('tables.rewrites.skipped');

@@ -1,4 +1,5 @@
 import type { TableEvent } from '../../../codec/index.ts';
+import { isGo } from '../../older/index.ts';
 import { MAX_RESIDUAL_MS } from '../../config.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { EntryPlace, EntryVersion, StoredEntry } from '../../store/entry.ts';
@@ -63,7 +64,7 @@ export function handleUnknownOwner(
     return;
   }
   // A Go node would never rewrite, so its entry stays visible.
-  if (nodes.get(owner)?.state === 'left' || nodes.isForeign(held.owner)) return;
+  if (nodes.get(owner)?.state === 'left' || isGo(state, held.owner)) return;
   const residualMs = Math.min(residualReapSeconds * 1000, MAX_RESIDUAL_MS);
   if (residualMs <= state.options.reapPeriodMs) return;
   const expiresAt = state.countdown.after(residualMs);

@@ -1,16 +1,16 @@
 import { NO_BYTES, WRITES_KIND } from '../../../codec/index.ts';
 import type { Timer } from '../../../runtime/index.ts';
+import { compares, Poll } from '../../older/index.ts';
+import type { Polled, Queries } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { StoredEntry } from '../../store/entry.ts';
 import { isLasting, spacesOf } from '../../store/spaces.ts';
+import { summarizeOwners } from '../repair/compare/ranges.ts';
 import type { ComparisonClient } from '../repair/compare/client.ts';
-import { compares } from '../repair/peers.ts';
 import { Audit } from '../outboxes/audit.ts';
 import type { Outbox, Verdict } from '../outboxes/outbox.ts';
 import type { Outboxes } from '../outboxes/outboxes.ts';
 import type { OnReceipt } from '../outboxes/table-lane.ts';
-import type { Polled } from '../../older/polling.ts';
-import { Poll } from '../../older/polling.ts';
 
 /*
  * Finds out which members hold our writes, and sends them what they lack. A member holds a write if it has
@@ -215,7 +215,11 @@ export class Confirmations {
         if (!nodes.isActive(owner) && owners.size < MAX_POLLED_OWNERS) owners.add(owner);
       }
     }
-    const poll = new Poll(this.#state, this.#client, { spaces, owners: [...owners], latest });
+    const queries: Queries = {
+      open: (onAnswer) => this.#client.open(onAnswer),
+      summarize: (...range) => summarizeOwners(store, ...range),
+    };
+    const poll = new Poll(this.#state, queries, { spaces, owners: [...owners], latest });
     this.#polls.add(poll);
     return poll;
   }

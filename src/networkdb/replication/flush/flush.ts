@@ -1,6 +1,7 @@
 import type { Space } from '../../../codec/index.ts';
 import type { WaitOptions } from '../../../runtime/index.ts';
 import { checkWait, StateError, TimeoutError } from '../../../runtime/index.ts';
+import { holds } from '../../older/index.ts';
 import type { Rule } from '../../arguments.ts';
 import { ANY, checkOptions, integer } from '../../arguments.ts';
 import type { Uses } from '../../replica/context.ts';
@@ -72,7 +73,7 @@ export async function flush(
 ): Promise<FlushResult> {
   checkFlush(options);
   const { members = 'all', majorityOf, signal, timeoutMs = TIMEOUT_MS } = options;
-  const { attachments, clock, nodes, waiters } = state;
+  const { attachments, clock, waiters } = state;
   attachments.requireJoined(network);
   const startedAt = clock.now();
   // A member of 0.2 confirms only the spaces that it knows.
@@ -81,9 +82,9 @@ export async function flush(
   const hasConfirmed = (name: string): boolean => confirmation.verdicts.get(name) === 'holds';
   const result = (): FlushResult => {
     const others = othersOn(state, network);
-    const holds = (name: string): boolean =>
-      hasConfirmed(name) && expiring.every((space) => nodes.holds(name, space));
-    const [holders, missing] = [others.filter(holds), others.filter((name) => !holds(name))];
+    const hasAll = (name: string): boolean =>
+      hasConfirmed(name) && expiring.every((space) => holds(state, name, space));
+    const [holders, missing] = [others.filter(hasAll), others.filter((name) => !hasAll(name))];
     return Object.freeze({ holders, missing, tookMs: clock.now() - startedAt });
   };
   const isEnough = ({ holders, missing }: FlushResult): boolean => {

@@ -2,13 +2,14 @@ import type { Space, TableEventReader } from '../../../codec/index.ts';
 import { GOSSIP_TYPE, wrapGossip } from '../../../codec/index.ts';
 import type { Address, Timer } from '../../../runtime/index.ts';
 import { randomBelow, Ticker } from '../../../runtime/index.ts';
+import type { LateJoiners } from '../../older/index.ts';
+import { GoPacing, isGo } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import { PACKET_WINDOW_MS } from '../../replica/peers/pacing.ts';
 import type { EntryPlace } from '../../store/entry.ts';
 import { networkOf, spacesOf } from '../../store/spaces.ts';
 import type { Links } from '../../links/links.ts';
 import { Outboxes } from '../outboxes/outboxes.ts';
-import type { LateJoiners } from '../../older/late-joiners.ts';
 import type { OnUndeliverable } from '../without-links/one-way-streams.ts';
 import { currentWrite, messageOf } from '../../replica/write.ts';
 import type { FreshList, RepeatList, WaitingEvent } from './broadcasts.ts';
@@ -78,6 +79,7 @@ export class TableGossip {
   /** The queues that wait for their turn to send fresh events, and to retransmit. */
   readonly #due = { fresh: new Set<Broadcasts>(), repeats: new Set<Broadcasts>() };
   readonly #ticker: Ticker;
+  readonly #goPacing: GoPacing;
   #prompt: Timer | null = null;
   /** Continues the retransmission round that the last tick started. */
   #restOfRound: Timer | null = null;
@@ -91,6 +93,7 @@ export class TableGossip {
   constructor(state: Context, links: Links, lateJoiners: LateJoiners) {
     this.#state = state;
     this.#lateJoiners = lateJoiners;
+    this.#goPacing = new GoPacing(state);
     this.outboxes = new Outboxes(state, links, (writes, way) => {
       state.slices.run(this.#takeBack(writes, way));
     });
@@ -168,7 +171,7 @@ export class TableGossip {
    * @param from - the packet's source address
    */
   relay(event: TableEventReader, path: EventPath, from?: Address): void {
-    const { clock, counters, nodes, options } = this.#state;
+    const { clock, counters, options } = this.#state;
     const queue = this.#queueOf(event.space);
     const isSynced = path === 'bulk-sync';
     if (!isSynced && path !== 'repair') queue.heavy.count();
@@ -187,7 +190,7 @@ export class TableGossip {
       counters.add('tables.relayed');
       this.#busy.add(queue);
       this.sendSoon();
-    } else if (isSynced && nodes.isForeign(event.owner) && options.oversize === 'reliable') {
+    } else if (isSynced && isGo(this.#state, event.owner) && options.oversize === 'reliable') {
       counters.add('tables.oversize.events');
       queue.heavy.sendLarge(event, message, queue.circle, event.owner);
     }
@@ -312,7 +315,7 @@ export class TableGossip {
     // A neighbour that has the event gets it too. That acts as our acknowledgement.
     const neighbours = [next, previous].filter((name) => name !== undefined);
     const recipients = this.#choose(peers, neighbours);
-    if (!pacer.hasRoomFor(recipients) || !this.#send(recipients, queue.takeFresh())) return false;
+    if (!this.#hasRoomFor(recipients) || !this.#send(recipients, queue.takeFresh())) return false;
     if (queue.hasRepeats) this.#ticker.wake();
     return true;
   }
@@ -340,7 +343,7 @@ export class TableGossip {
       const recipients =
         neighbour === undefined ? this.#choose(queue.circle.peers, []) : [neighbour];
       if (recipients.length === 0) return false;
-      if (!pacer.hasSpareCredit() || !pacer.hasRoomFor(recipients)) return true;
+      if (!pacer.hasSpareCredit() || !this.#hasRoomFor(recipients)) return true;
       if (!this.#send(recipients, queue.takeRepeats(list, this.#sentUntil))) return false;
     }
     return false;
@@ -363,6 +366,10 @@ export class TableGossip {
     return chosen;
   }
 
+  #hasRoomFor(peers: readonly string[]): boolean {
+    return this.#state.pacer.hasRoomFor(peers) && this.#goPacing.hasRoomFor(peers);
+  }
+
   /** @returns false if there are no events */
   #send(peers: readonly string[], events: readonly WaitingEvent[]): boolean {
     if (events.length === 0) return false;
@@ -370,7 +377,10 @@ export class TableGossip {
     const message = messageOf(events);
     membership.sender.sendToMembers(peers, message);
     this.#sentPackets += 1;
-    for (const peer of peers) pacer.notePacket(peer);
+    for (const peer of peers) {
+      pacer.notePacket(peer);
+      this.#goPacing.notePacket(peer);
+    }
     pacer.spend(message.length * peers.length);
     counters.add('tables.sent.packets', peers.length);
     counters.add('tables.sent.events', events.length * peers.length);

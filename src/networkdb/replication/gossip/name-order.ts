@@ -1,6 +1,6 @@
 import type { Space } from '../../../codec/index.ts';
+import { compares, hasLinks, holds } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
-import { FEATURE } from '../../older/capabilities.ts';
 
 /*
  * The members of a network form a circle in name order, so nodes with the same member list see the same
@@ -36,24 +36,21 @@ export interface Circle {
 }
 
 /** @param participants - the members of the space's network, in name order */
-export function buildCircle(
-  { clock, localName, nodes }: Context,
-  space: Space,
-  participants: readonly string[],
-): Circle {
+export function buildCircle(state: Context, space: Space, participants: readonly string[]): Circle {
+  const { clock, localName } = state;
   const at = participants.indexOf(localName);
   const isMember = at >= 0;
   const others = isMember
     ? participants.slice(at + 1).concat(participants.slice(0, at))
     : participants;
-  const peers = others.filter((name) => nodes.holds(name, space));
+  const peers = others.filter((name) => holds(state, name, space));
   return {
     participants,
     peers,
     next: isMember ? peers[0] : undefined,
     previous: isMember && peers.length > 1 ? peers.at(-1) : undefined,
-    allCompare: peers.every((name) => nodes.announces(name, FEATURE.comparison)),
-    allHaveLinks: peers.every((name) => nodes.announces(name, FEATURE.links)),
+    allCompare: peers.every((name) => compares(state, name)),
+    allHaveLinks: peers.every((name) => hasLinks(state, name)),
     builtAt: clock.now(),
   };
 }

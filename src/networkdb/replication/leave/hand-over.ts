@@ -1,5 +1,6 @@
 import type { Space } from '../../../codec/index.ts';
 import type { WaitOptions } from '../../../runtime/index.ts';
+import { holds } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import { isLasting, spacesOf } from '../../store/spaces.ts';
 import { othersOn } from '../repair/peers.ts';
@@ -37,11 +38,11 @@ export async function handOver(
   network: string,
   wait: WaitOptions,
 ): Promise<void> {
-  const { clock, localName, nodes, options, store, waiters, warn } = state;
+  const { clock, localName, options, store, waiters, warn } = state;
   const startedAt = clock.now();
   const spaces = lastingSpaces(network).filter((space) => store.sizeOf([space]) > 0);
   const takers = (space: Space, names: readonly string[]): string[] =>
-    names.filter((name) => nodes.holds(name, space));
+    names.filter((name) => holds(state, name, space));
   // Members that can take everything come first. Those that leave together start with different successors.
   const candidates = (): string[] => {
     const staying = othersOn(state, network).filter(
@@ -51,7 +52,7 @@ export async function handOver(
       ...staying.filter((name) => name > localName),
       ...staying.filter((name) => name < localName),
     ];
-    const takesAll = (name: string): boolean => spaces.every((space) => nodes.holds(name, space));
+    const takesAll = (name: string): boolean => spaces.every((space) => holds(state, name, space));
     return [...inTurn.filter(takesAll), ...inTurn.filter((name) => !takesAll(name))];
   };
   const unheld = (staying: readonly string[]): Space[] => {

@@ -4,11 +4,10 @@ import type { Uses } from '../../replica/context.ts';
 import type { StoredEntry } from '../../store/entry.ts';
 import { isLasting, spacesOf } from '../../store/spaces.ts';
 import { addSum, encodeSum, noSum } from '../../store/sums.ts';
-import { eventOf } from '../repair/sync-content.ts';
 import type { Outbox, Verdict } from './outbox.ts';
 import { countSent } from './table-lane.ts';
 import type { StoreContext, Write } from '../../replica/write.ts';
-import { currentWrite, messageOf } from '../../replica/write.ts';
+import { currentWrite, eventOf, messageOf } from '../../replica/write.ts';
 
 /*
  * Makes sure that a member holds some of our entries, whichever way they travelled so far.

@@ -22,7 +22,7 @@ import { currentWrite } from '../../replica/write.ts';
 
 type Context = ConstructorParameters<typeof Outbox>[0] &
   ConstructorParameters<typeof OneWayStreams>[0] &
-  Uses<'life'>;
+  Uses<'life' | 'localName'>;
 
 /**
  * Writes that follow each other closely are collected for this long, because waking a member costs more than

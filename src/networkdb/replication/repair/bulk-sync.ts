@@ -8,18 +8,23 @@ import {
   StateError,
   TimeoutError,
 } from '../../../runtime/index.ts';
+import {
+  absentNetworks,
+  compares,
+  endsRequest,
+  isGo,
+  numbersAnswers,
+  SECOND_ANSWER_MS,
+  syncsOwnEntries,
+} from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
-import { FEATURE } from '../../older/capabilities.ts';
 import { SPACES_PER_NETWORK, spacesOf } from '../../store/spaces.ts';
 import { comparisonBytes } from './compare/client.ts';
 import { isInOrder, PARTS } from './compare/ranges.ts';
 import { OrderedCompletions } from './ordered-completions.ts';
-import { compares } from './peers.ts';
 import type { SyncContent, SyncScope } from './sync-content.ts';
 import { summaryFor, SyncWalk } from './sync-content.ts';
 import { PeerSyncs } from './sync-stats.ts';
-import type { SentRequest } from '../../older/unnumbered.ts';
-import { absentNetworks, endsRequest, SECOND_ANSWER_MS } from '../../older/unnumbered.ts';
 
 /*
  * The exchange of whole networks between two nodes, over streams:
@@ -79,7 +84,11 @@ export type SyncDone = (error: GossipError | null) => void;
 type QueuedAnswer = SyncContent & { expiry?: Timer };
 
 /** A request that awaits its answer. */
-interface Pending extends SentRequest {
+interface Pending extends SyncContent {
+  /** The Lamport time that it carried. */
+  readonly time: number;
+  /** Whether the peer was known to be on any of the networks. */
+  readonly isToMember: boolean;
   readonly number: number;
   readonly done: SyncDone;
   /** The timeout and the overall deadline start once the request has been sent. */
@@ -174,7 +183,7 @@ export class BulkSync {
 
   /** Returns `own` if the peer supports that scope, otherwise `all`. */
   ownScope(peer: string): SyncScope {
-    return this.#state.nodes.announces(peer, FEATURE.ownOnlySync) ? 'own' : 'all';
+    return syncsOwnEntries(this.#state, peer) ? 'own' : 'all';
   }
 
   /** Handles a fully applied message, which may answer our requests and may itself be a request. */
@@ -247,11 +256,11 @@ export class BulkSync {
 
   /** Ends the requests that a message answers. An earlier chunk restarts their timeouts. */
   #matchRequests(message: BulkSyncMessage, time: number): void {
-    const { clock, nodes } = this.#state;
+    const { clock } = this.#state;
     const { node, networks, isRequest, numbers } = message;
     const requests = this.#pendingAt(node);
     // Our record of a peer's features may predate its upgrade.
-    const isNumbered = numbers !== undefined || nodes.announces(node, FEATURE.numberedSync);
+    const isNumbered = numbers !== undefined || numbersAnswers(this.#state, node);
     const answered = new Set(isRequest ? [] : numbers);
     for (const pending of requests) {
       // A repair's chunks name no network.
@@ -390,7 +399,7 @@ export class BulkSync {
   }
 
   #sendLast(content: SyncContent, chunk: BulkSyncWriter, done: SyncDone): void {
-    const { attachments, nodes, random, tableClock } = this.#state;
+    const { attachments, random, tableClock } = this.#state;
     const { peer, networks, scope, owners, numbers = [], isRequest = false } = content;
     // A push of some owners' entries carries no time, or an older peer would take it for a full answer.
     const time = owners === undefined ? tableClock.increment() : 0;
@@ -403,7 +412,7 @@ export class BulkSync {
     const number = (this.#number = ((this.#number ?? random.uint32()) + 1) >>> 0);
     const pending: Pending = { ...content, isToMember, time, number, done };
     this.#pending.set(peer, (this.#pending.get(peer) ?? new Set<Pending>()).add(pending));
-    const sent = nodes.isForeign(peer) ? [] : [number];
+    const sent = isGo(this.#state, peer) ? [] : [number];
     this.#write(peer, chunk.finish({ time, isRequest, numbers: sent }), (error) => {
       if (error !== null) this.#finish(pending, error);
       else if (pending.timer === undefined) this.#restartTimeout(pending);

@@ -1,12 +1,13 @@
 import type { Space } from '../../../codec/index.ts';
 import type { Timer } from '../../../runtime/index.ts';
 import { shuffle } from '../../../runtime/index.ts';
+import { compares, isGo, spacesWith } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import { isLasting } from '../../store/spaces.ts';
 import type { BulkSync } from './bulk-sync.ts';
 import type { TableComparison } from './compare/comparison.ts';
 import { summarizeOwners, summarizeSpace } from './compare/ranges.ts';
-import { compares, othersOn } from './peers.ts';
+import { othersOn } from './peers.ts';
 
 /*
  * The initial sync of a network. One member sends all its entries. Each of the others then confirms, by
@@ -91,7 +92,7 @@ export class JoinSync {
   start(asksOthers: boolean): void {
     const { state } = this.#parts;
     const others = (asksOthers ? state.nodes.names('active') : []).filter(
-      (name) => name !== state.localName && !this.#isMember(name) && !state.nodes.isForeign(name),
+      (name) => name !== state.localName && !this.#isMember(name) && !isGo(state, name),
     );
     this.#awaitsAnnouncements = others.length > MAX_OTHERS;
     const members = shuffle(state.random, othersOn(state, this.#network));
@@ -182,7 +183,7 @@ export class JoinSync {
       isLasting(space)
         ? summarizeSpace(state.store, space)
         : summarizeOwners(state.store, space, [peer, state.localName]);
-    request.send(peer, state.nodes.spacesWith(peer, this.#network).map(sumsOf));
+    request.send(peer, spacesWith(state, peer, this.#network).map(sumsOf));
   }
 
   #request(peer: string): void {

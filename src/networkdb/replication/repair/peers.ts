@@ -1,13 +1,8 @@
 import type { Space } from '../../../codec/index.ts';
+import { compares, spacesWith } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
-import { FEATURE } from '../../older/capabilities.ts';
 
 type Context = Uses<'attachments' | 'localName' | 'nodes'>;
-
-/** Whether a peer supports comparisons. They replace periodic bulk syncs with it. */
-export function compares({ nodes }: Context, peer: string): boolean {
-  return nodes.announces(peer, FEATURE.comparison);
-}
 
 /** The other members of a network, in name order. */
 export function othersOn({ attachments, localName }: Context, network: string): string[] {
@@ -30,7 +25,7 @@ export function sharedNetworks({ attachments }: Context, peer: string): string[]
 
 /** The spaces that are compared with a peer. */
 export function comparedSpaces(state: Context, peer: string): Space[] {
-  return comparedNetworks(state, peer).flatMap((name) => state.nodes.spacesWith(peer, name));
+  return comparedNetworks(state, peer).flatMap((name) => spacesWith(state, peer, name));
 }
 
 /** The shared networks whose initial sync has ended. Only those are compared. */

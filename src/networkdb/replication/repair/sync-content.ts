@@ -1,5 +1,7 @@
-import type { BulkSyncWriter, ComparedSpace, KeptTableEvent, Space } from '../../../codec/index.ts';
+import type { BulkSyncWriter, ComparedSpace, Space } from '../../../codec/index.ts';
 import { encodeNetworkEvent, GOSSIP_TYPE, wrapGossip } from '../../../codec/index.ts';
+import { spacesWith, takesAttachments } from '../../older/index.ts';
+import { eventOf } from '../../replica/write.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { OwnerGroup, StoredEntry } from '../../store/entry.ts';
 import { isLasting, networkOf, spaceOf } from '../../store/spaces.ts';
@@ -60,8 +62,8 @@ export interface SyncContent {
 
 /** Summarizes what we hold of the entries that a peer would send for the scope `own`. */
 export function summaryFor(state: Context, peer: string, network: string): ComparedSpace[] {
-  const { nodes, store } = state;
-  return nodes.spacesWith(peer, network).flatMap((name) => {
+  const { store } = state;
+  return spacesWith(state, peer, network).flatMap((name) => {
     if (isLasting(name)) return store.sizeOf([name]) > 0 ? [summarizeSpace(store, name)] : [];
     if (store.findGroup(name, peer) === undefined) return [];
     const range = rangeOfOwner(peer);
@@ -84,7 +86,7 @@ export class SyncWalk {
     const { peer, networks, owners } = content;
     this.#state = state;
     this.#networks = networks;
-    this.#hasAttachments = owners !== undefined || state.nodes.takesAttachments(peer);
+    this.#hasAttachments = owners !== undefined || takesAttachments(state, peer);
     this.#owners = owners ?? [];
     this.#entries = concat(select(state, content));
   }
@@ -136,33 +138,12 @@ export class SyncWalk {
   }
 }
 
-/** Converts an entry to an event that carries its remaining retention. */
-export function eventOf({ countdown, options }: Context, entry: StoredEntry): KeptTableEvent {
-  const { time, owner, space, table, key, value, isDeleted, expiresAt } = entry;
-  const hasRetention = (isDeleted || (expiresAt > 0 && entry.isLive)) && !isLasting(space);
-  // Retention shrinks only on reaper ticks, so an entry passed between nodes between ticks would never
-  // expire. Each hop therefore subtracts one tick.
-  const leftMs = countdown.leftMs(expiresAt) - options.reapPeriodMs;
-  return {
-    kind: isDeleted ? 'delete' : 'create',
-    time,
-    owner,
-    space,
-    table,
-    key,
-    value,
-    residualReapSeconds: hasRetention ? Math.max(1, Math.floor(leftMs / 1000)) : 0,
-    seenBefore: entry.seenBefore,
-    blindSince: entry.blindSince,
-  };
-}
-
 function* concat(parts: readonly Iterable<StoredEntry>[]): Generator<StoredEntry, void> {
   for (const part of parts) yield* part;
 }
 
 function select(state: Context, content: SyncContent): Iterable<StoredEntry>[] {
-  const { localName, nodes, store } = state;
+  const { localName, store } = state;
   const { peer, networks, scope, owners, entries, isRequest = false, summary = [] } = content;
   // Entries are immutable, so a copy of a list is a snapshot.
   const ofOwner = (space: Space, owner: string) =>
@@ -170,7 +151,7 @@ function select(state: Context, content: SyncContent): Iterable<StoredEntry>[] {
   const ofAll = (space: Space) => store.snapshot({ space }).map(({ entries }) => entries.range());
   const sumsOf = (space: Space) => summary.find(({ name }) => name === space);
   if (entries !== undefined) return [entries];
-  const spaces = networks.flatMap((network) => nodes.spacesWith(peer, network));
+  const spaces = networks.flatMap((network) => spacesWith(state, peer, network));
   const [owned, lasting] = [spaces.filter((space) => !isLasting(space)), spaces.filter(isLasting)];
   if (owners !== undefined)
     return owned.flatMap((space) => owners.map((owner) => ofOwner(space, owner)));

@@ -1,12 +1,12 @@
 import type { Timer } from '../../../runtime/index.ts';
 import { randomFraction, sample, shuffle, StateError, Ticker } from '../../../runtime/index.ts';
+import { compares, GoPeers, isGo } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { OwnAttachment } from '../../replica/peers/attachments.ts';
 import { spacesOf } from '../../store/spaces.ts';
-import { GoPeers } from '../../older/go-peers.ts';
 import type { SyncParts } from './join-sync.ts';
 import { JoinSync } from './join-sync.ts';
-import { compares, othersOn, sharedNetworks } from './peers.ts';
+import { othersOn, sharedNetworks } from './peers.ts';
 
 /*
  * Schedules bulk syncs:
@@ -169,7 +169,7 @@ export class SyncRounds {
    */
   nodeRestarted(node: string): void {
     const { bulkSync, state } = this.#parts;
-    if (state.nodes.isForeign(node)) return this.nodeReturned(node);
+    if (isGo(state, node)) return this.nodeReturned(node);
     const networks = sharedNetworks(state, node);
     if (networks.length > 0) bulkSync.request(node, networks, bulkSync.ownScope(node));
     this.#goPeers.returned([node]);

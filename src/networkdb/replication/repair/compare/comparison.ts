@@ -1,11 +1,12 @@
 import { decodeComparison, equalBytes, NO_BYTES } from '../../../../codec/index.ts';
 import type { Timer } from '../../../../runtime/index.ts';
 import { CodecError, sample } from '../../../../runtime/index.ts';
+import { compares } from '../../../older/index.ts';
 import type { Uses } from '../../../replica/context.ts';
 import type { StoredEntry } from '../../../store/entry.ts';
 import { encodeSum } from '../../../store/sums.ts';
 import type { BulkSync } from '../bulk-sync.ts';
-import { comparedNetworks, comparedSpaces, compares, comparingOn } from '../peers.ts';
+import { comparedNetworks, comparedSpaces, comparingOn } from '../peers.ts';
 import type { Route } from './client.ts';
 import { ComparisonClient } from './client.ts';
 import { isInOrder, sumOfSpaces } from './ranges.ts';

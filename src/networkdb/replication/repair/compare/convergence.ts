@@ -1,9 +1,10 @@
 import type { Timer } from '../../../../runtime/index.ts';
+import { compares, holds } from '../../../older/index.ts';
 import type { Uses } from '../../../replica/context.ts';
 import { spacesOf } from '../../../store/spaces.ts';
 import type { Sum } from '../../../store/sums.ts';
 import { isSameSum } from '../../../store/sums.ts';
-import { compares, comparingOn, othersOn } from '../peers.ts';
+import { comparingOn, othersOn } from '../peers.ts';
 import type { ComparisonClient, Request } from './client.ts';
 import { summarizeSpace, sumOfSpaces } from './ranges.ts';
 
@@ -105,7 +106,7 @@ export class ConvergenceMonitor {
 
   /** @returns the number of requests sent, at most `budget` */
   #ask(network: string, poll: Poll, budget: number): number {
-    const { clock, nodes, store } = this.#state;
+    const { clock, store } = this.#state;
     const due = [...poll.waiting].filter(([, { dueAt }]) => dueAt <= clock.now()).slice(0, budget);
     if (due.length === 0) return 0;
     const sums = spacesOf(network).map((space) => summarizeSpace(store, space));
@@ -114,7 +115,7 @@ export class ConvergenceMonitor {
       retry.dueAt = clock.now() + Math.min(TICK_MS * 2 ** retry.attempts, MAX_BACKOFF_MS);
       poll.request.send(
         peer,
-        sums.filter(({ name }) => nodes.holds(peer, name)),
+        sums.filter(({ name }) => holds(this.#state, peer, name)),
       );
     }
     this.#polls.delete(network);

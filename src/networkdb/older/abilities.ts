@@ -1,0 +1,80 @@
+import type { Space } from '../../codec/index.ts';
+import type { Uses } from '../replica/context.ts';
+import { isExpiring, isLasting, spacesOf } from '../store/spaces.ts';
+import { announces, FEATURE, LOCAL_GO_LEVEL } from './capabilities.ts';
+
+/*
+ * What a peer can do. A member of this release can do everything, and an unknown node nothing.
+ */
+
+type Context = Uses<'nodes'>;
+
+function has({ nodes }: Context, peer: string, feature: number): boolean {
+  return ((nodes.get(peer)?.features ?? 0) & feature) !== 0;
+}
+
+/** Whether the node is known and does not run this library. Such a node is treated as a Go node. */
+export function isGo({ nodes }: Context, peer: string): boolean {
+  return nodes.get(peer)?.features === null;
+}
+
+/** Whether a bulk sync to the node may carry attachments. Up to Docker 29.6, they confuse Go. */
+export function takesAttachments({ nodes }: Context, peer: string): boolean {
+  const record = nodes.get(peer);
+  if (record === undefined) return false;
+  return record.features !== null || (record.metadata[0] ?? 0) >= LOCAL_GO_LEVEL;
+}
+
+/** Whether it can limit a bulk sync to its own entries. Go cannot. */
+export function syncsOwnEntries(state: Context, peer: string): boolean {
+  return has(state, peer, FEATURE.ownOnlySync);
+}
+
+/** Whether it knows the kind of entries in a space. It receives no others. */
+export function holds(state: Context, peer: string, space: Space): boolean {
+  if (isExpiring(space)) return has(state, peer, FEATURE.expiringTables);
+  return !isLasting(space) || has(state, peer, FEATURE.lastingEntries);
+}
+
+/** The spaces of a network that it holds. */
+export function spacesWith(state: Context, peer: string, network: string): Space[] {
+  return spacesOf(network).filter((space) => holds(state, peer, space));
+}
+
+/** Whether it compares tables, and so fetches what it lacks and can confirm writes. Since 0.2. */
+export function compares(state: Context, peer: string): boolean {
+  return has(state, peer, FEATURE.comparison);
+}
+
+/** Whether it receives channel messages. Since 0.2. */
+export function hasChannels(state: Context, peer: string): boolean {
+  return has(state, peer, FEATURE.channels);
+}
+
+/** Whether a node with this metadata takes part in key rotations. Since 0.2. */
+export function followsKeyRotation(metadata: Uint8Array): boolean {
+  return announces(metadata, FEATURE.keyRotation);
+}
+
+/** Whether it accepts links. Since 0.3. */
+export function hasLinks(state: Context, peer: string): boolean {
+  return has(state, peer, FEATURE.links);
+}
+
+/** Whether its answer to a bulk sync repeats the request's number. Since 0.3. */
+export function numbersAnswers(state: Context, peer: string): boolean {
+  return has(state, peer, FEATURE.numberedSync);
+}
+
+/** Whether it leaves draining members out of `membersFor`. Since 0.3. */
+export function knowsDraining(state: Context, peer: string): boolean {
+  return has(state, peer, FEATURE.draining);
+}
+
+/** What a node with this metadata does for operators: answers queries, since 0.2, and acts, since 0.3. */
+export function operatorAbilities(metadata: Uint8Array): { canAnswer: boolean; canAct: boolean } {
+  return {
+    canAnswer: announces(metadata, FEATURE.queries),
+    canAct: announces(metadata, FEATURE.operations),
+  };
+}

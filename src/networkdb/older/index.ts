@@ -1,0 +1,15 @@
+/*
+ * The one door to all that only Go members and earlier releases need. The rest of the table layer never reads
+ * feature bits: it asks here what a peer can do, and hands over the work that is done differently for it.
+ */
+
+export * from './abilities.ts';
+export { decodeCapabilities, LOCAL_FEATURES, LOCAL_GO_LEVEL } from './capabilities.ts';
+export { OlderMembers } from './channels/older-members.ts';
+export { GoPacing } from './go-pacing.ts';
+export { GoPeers } from './go-peers.ts';
+export { LateJoiners } from './late-joiners.ts';
+export type { Polled } from './polling.ts';
+export { Poll } from './polling.ts';
+export type { Queries } from './ports.ts';
+export { absentNetworks, endsRequest, SECOND_ANSWER_MS } from './unnumbered.ts';

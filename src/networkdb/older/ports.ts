@@ -1,0 +1,31 @@
+import type { ComparedSpace, Comparison, Space } from '../../codec/index.ts';
+
+/*
+ * What this folder needs from replication, which lies above it.
+ */
+
+/** Some owners' attachments and entries, for one peer. */
+export interface Push {
+  readonly peer: string;
+  readonly networks: readonly string[];
+  readonly owners: readonly string[];
+}
+
+/** Bulk syncs. Each calls `done` once, whether or not it succeeded. */
+export interface Syncs {
+  request(peer: string, networks: readonly string[], scope: 'all', done: () => void): void;
+  tell(push: Push, done: () => void): void;
+}
+
+/** A question about sums. An answer without spaces means that they match. */
+export interface Query {
+  sendBehind(peer: string, events: readonly Uint8Array[], sums: readonly ComparedSpace[]): void;
+  cancel(): void;
+}
+
+/** Comparisons of tables. */
+export interface Queries {
+  open(onAnswer: (answer: Comparison) => void): Query;
+  /** The sums of some owners' writes up to a Lamport time. */
+  summarize(space: Space, owners: readonly string[], time: number): ComparedSpace;
+}
