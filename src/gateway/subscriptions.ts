@@ -200,7 +200,8 @@ export class Subscriptions {
     this.#sendTimer = this.#parts.clock.afterPendingInput(() => {
       try {
         for (let count = 1; steps.next().done !== true; count += 1) {
-          if (count === SLICE) return this.#sendInSlices(steps);
+          if (count % SLICE > 0 || this.#parts.clock.hasSpareTime?.() === true) continue;
+          return this.#sendInSlices(steps);
         }
       } catch (error) {
         this.#parts.logger.error({ error }, 'gateway: failed to send table changes');

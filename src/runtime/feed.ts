@@ -7,10 +7,13 @@ import { addAbortListener, removeAbortListener } from './time/waiters.ts';
  *   source ─▶ feed ─▶ iterator ─▶ for await
  *
  * Each kind of feed bounds its unread items in its own way. The iterator handles promises and signals.
- * A fast reader with a backlog would block the event loop, so it pauses after every 128 items.
+ * A fast reader with a backlog would block the event loop, so it pauses after 128 items, or later
+ * if the clock has spare time.
  */
 
 const ITEMS_PER_TURN = 128;
+/** Few, because the reader's own work on each item counts too. */
+const ITEMS_PER_SPARE_STEP = 16;
 
 /** Returned by a feed that did some work and has no item yet, so that the iterator can count the work. */
 export const SKIPPED: unique symbol = Symbol('skipped');
@@ -135,14 +138,7 @@ export class FeedIterator<T> implements AsyncIterableIterator<T, undefined>, Asy
   /** Resolves pending `next` calls, within this event loop turn's budget. */
   #resolveWaiters(): void {
     while (this.#waiters.length > 0 && !this.#isFinished && this.#pause === null) {
-      if (this.#taken >= ITEMS_PER_TURN && this.#clock !== undefined) {
-        this.#pause = this.#clock.afterPendingInput(() => {
-          this.#pause = null;
-          this.#taken = 0;
-          this.#serve();
-        });
-        return;
-      }
+      if (this.#taken >= ITEMS_PER_TURN && this.#pauses()) return;
       const value = this.#feed.take();
       if (value === null) {
         if (this.#feed.isEnded) this.#finish();
@@ -151,6 +147,20 @@ export class FeedIterator<T> implements AsyncIterableIterator<T, undefined>, Asy
       this.#taken += 1;
       if (value !== SKIPPED) this.#waiters.shift()?.resolve({ done: false, value });
     }
+  }
+
+  /** Pauses until a later turn, unless there is time for a few more items. */
+  #pauses(): boolean {
+    if (this.#clock === undefined || this.#clock.hasSpareTime?.() === true) {
+      this.#taken -= ITEMS_PER_SPARE_STEP;
+      return false;
+    }
+    this.#pause = this.#clock.afterPendingInput(() => {
+      this.#pause = null;
+      this.#taken = 0;
+      this.#serve();
+    });
+    return true;
   }
 
   #fail(reason: unknown): void {

@@ -77,6 +77,7 @@ export function observedClock(clock: Clock, health: LoopHealth): Clock {
       });
     },
     afterPendingInput: clock.afterPendingInput.bind(clock),
+    hasSpareTime: () => clock.hasSpareTime?.() ?? false,
     ...(clock.wallTime === undefined ? {} : { wallTime: clock.wallTime.bind(clock) }),
   };
 }

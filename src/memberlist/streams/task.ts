@@ -1,6 +1,6 @@
 import type { Clock, GossipError, Timer } from '../../runtime/index.ts';
 
-/** Work that yields what it waits for: the next turn of the event loop, or a call of `resume`. */
+/** Work that yields what it waits for: the next turn of the event loop, unless this one has spare time, or a call of `resume`. */
 export type Steps = Generator<'nextTurn' | 'resume', void>;
 
 /** Runs steps without promises, so that the clock alone decides their order. */
@@ -36,7 +36,8 @@ export class Task {
     let awaited;
     let failure: GossipError | null = null;
     try {
-      awaited = this.#steps?.next().value;
+      do awaited = this.#steps?.next().value;
+      while (awaited === 'nextTurn' && this.#clock.hasSpareTime?.() === true);
     } catch (error) {
       failure = error as GossipError;
     }

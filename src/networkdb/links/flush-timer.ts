@@ -3,7 +3,8 @@ import type { Clock } from '../../runtime/index.ts';
 /**
  * Decides when links write. After a quiet moment that is a microtask, so that a single item is not delayed.
  * Items that follow at once wait for the end of the turn. A burst waits a few more turns to fill its records,
- * because a write to each member costs more than a hundred small messages.
+ * because a write to each member costs more than a hundred small messages. On a busy host, where turns
+ * are long, it waits for none.
  */
 export class FlushTimer {
   readonly #clock: Clock;
@@ -38,11 +39,12 @@ export class FlushTimer {
   }
 
   #awaitTurn(turn: number): void {
-    const before = this.#queuedBytes;
+    const [before, since] = [this.#queuedBytes, this.#clock.now()];
     this.#clock.afterPendingInput(() => {
       const bytes = this.#queuedBytes;
       const isGrowing = bytes > before && bytes >= BURST_BYTES && bytes < FULL_BYTES;
-      if (isGrowing && turn < MAX_TURNS) this.#awaitTurn(turn + 1);
+      const isQuick = this.#clock.now() - since < LONG_TURN_MS;
+      if (isGrowing && isQuick && turn < MAX_TURNS) this.#awaitTurn(turn + 1);
       else this.#run();
     });
   }
@@ -63,3 +65,4 @@ const QUIET_MS = 0.2;
 const BURST_BYTES = 2_048;
 const FULL_BYTES = 32_768;
 const MAX_TURNS = 4;
+const LONG_TURN_MS = 5;

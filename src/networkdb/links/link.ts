@@ -111,7 +111,7 @@ export class Link {
     // First, so that a connection that this end keeps full still carries its acknowledgements.
     if (this.#isStatusDue) this.#sendStatus();
     for (let sentBytes = 0; connections.isWritable;) {
-      if (sentBytes >= TURN_BYTES) {
+      if (sentBytes >= TURN_BYTES && this.#state.clock.hasSpareTime?.() !== true) {
         this.#state.clock.afterPendingInput(() => this.#owner.flushSoon(this));
         break;
       }
@@ -253,7 +253,7 @@ export class Link {
   }
 }
 
-/** What one link writes in one turn of the event loop. */
+/** What one link writes in one turn of the event loop, unless there is spare time. */
 const TURN_BYTES = 262_144;
 /** Maximum delay of an acknowledgement. */
 const STATUS_MS = 200;

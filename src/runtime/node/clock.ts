@@ -1,4 +1,5 @@
 import type { Clock, Timer } from '../time/clock.ts';
+import { TurnShare } from '../time/turn-share.ts';
 import { GossipError } from '../errors.ts';
 
 /*
@@ -13,6 +14,9 @@ const MAX_TIMEOUT_MS = 0x7fff_ffff;
 const STALL_MS = 100;
 const PENDING_INPUT_TURNS = 2;
 const PENDING_INPUT_TURNS_AFTER_STALL = 4;
+
+/** The clocks of a thread share its event loop. */
+const SHARE = new TurnShare();
 
 /**
  * Real time: monotonic milliseconds and Node's timers. A pending timer keeps the process alive.
@@ -57,14 +61,20 @@ class NodeClock implements Clock {
     // The first turn may be past its poll phase; the second has a full one. A poll phase reads at most
     // 32 datagrams per socket, so wait two extra turns after a stall.
     let turns = this.#afterStall ? PENDING_INPUT_TURNS_AFTER_STALL : PENDING_INPUT_TURNS;
+    const yieldedAt = this.now();
     let handle: NodeJS.Immediate;
     const turn = (): void => {
       turns -= 1;
-      if (turns > 0) handle = setImmediate(turn);
-      else run();
+      if (turns > 0) return void (handle = setImmediate(turn));
+      SHARE.resumed(yieldedAt, this.now());
+      run();
     };
     handle = setImmediate(turn);
     return { cancel: () => clearImmediate(handle) };
+  }
+
+  hasSpareTime(): boolean {
+    return SHARE.hasSpareTime(this.now());
   }
 
   #run(lateMs: number, run: () => void): void {

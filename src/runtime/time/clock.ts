@@ -38,6 +38,13 @@ export interface Clock {
   afterPendingInput(run: () => void): Timer;
 
   /**
+   * Whether long work that has finished a step may take another, instead of yielding with `afterPendingInput`. On a
+   * busy event loop, this gives such work a share of the time. A clock without it allows one step per turn, which
+   * keeps a simulation independent of the machine's speed.
+   */
+  hasSpareTime?(): boolean;
+
+  /**
    * Only for clocks that know when the process stalled, such as a simulated clock. The upper layers then
    * need no timer to detect stalls, and can sleep while idle.
    *

@@ -2,8 +2,8 @@ import type { Clock, Timer } from './clock.ts';
 
 /*
  * Splits long work into slices. Probes are answered only between event loop turns, so a node that builds
- * or applies a large sync in one go looks dead. All of a node's jobs share one round-robin queue, which
- * runs at most 128 items or 64 KiB per turn.
+ * or applies a large sync in one go looks dead. All of a node's jobs share one round-robin queue. A turn runs
+ * one slice of 128 items or 64 KiB, and further ones while the clock has spare time (`turn-share.ts`).
  */
 
 /** Maximum number of items per slice. */
@@ -30,6 +30,7 @@ export class SliceScheduler {
   readonly #clock: Clock;
   readonly #jobs: Job[] = [];
   #timer: Timer | null = null;
+  #brakeCount = 0;
   readonly #counts = { slices: 0, items: 0, largestItems: 0, largestBytes: 0 };
 
   constructor(clock: Clock) {
@@ -66,6 +67,16 @@ export class SliceScheduler {
     else this.run(steps, done);
   }
 
+  /**
+   * Keeps to one slice per turn, which leaves the spare time to a reader that the jobs would otherwise outrun.
+   *
+   * @returns the function that ends this; call it once
+   */
+  brake(): () => void {
+    this.#brakeCount += 1;
+    return () => void (this.#brakeCount -= 1);
+  }
+
   /** Drops all jobs; their `done` never runs. */
   stop(): void {
     this.#jobs.length = 0;
@@ -77,9 +88,14 @@ export class SliceScheduler {
     if (this.#timer !== null || this.#jobs.length === 0) return;
     this.#timer = this.#clock.afterPendingInput(() => {
       this.#timer = null;
-      this.#slice();
+      do this.#slice();
+      while (this.#mayGoOn());
       this.#arm();
     });
+  }
+
+  #mayGoOn(): boolean {
+    return this.#jobs.length > 0 && this.#brakeCount === 0 && this.#clock.hasSpareTime?.() === true;
   }
 
   #slice(): void {

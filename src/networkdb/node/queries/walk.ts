@@ -10,7 +10,7 @@ export async function walk<T>(
   for (const item of items) {
     if (!visit(item)) return;
     count += 1;
-    if (count % ITEMS_PER_TURN > 0) continue;
+    if (count % ITEMS_PER_TURN > 0 || clock.hasSpareTime?.() === true) continue;
     await new Promise<void>((resolve) => clock.afterPendingInput(resolve));
     signal.throwIfAborted();
   }

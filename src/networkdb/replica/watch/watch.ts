@@ -8,6 +8,7 @@ import type { EntryStore, FrozenTable } from '../../store/store.ts';
 import type { Change, NodeChange, Notice, ValueReader } from './change.ts';
 import { NODE_TABLE, toChange } from './change.ts';
 import { BatchFeed } from './watch-batch.ts';
+import { WatchIndex } from './watch-index.ts';
 import type { AnyWatchOptions, Scope } from './watch-options.ts';
 import { checkWatch, DEFAULT_WATCH_BUFFER } from './watch-options.ts';
 
@@ -16,7 +17,7 @@ import { checkWatch, DEFAULT_WATCH_BUFFER } from './watch-options.ts';
  *
  *   state ─▶ hub ─▶ one feed per watch ─▶ (batches) ─▶ iterator
  *
- * An owner's 60,000 entries appear or disappear in one step, but the hub delivers 128 per event loop turn.
+ * An owner's 60,000 entries appear or disappear in one step, but the hub delivers them in slices.
  * Later changes queue behind them, which preserves the order.
  *
  * A feed reads its snapshot lazily from frozen tables, and keeps later changes in a bounded buffer. A slow
@@ -59,9 +60,7 @@ interface ChangeSet {
 
 /** Receives changes from the hub, in order. */
 export interface ChangeSink {
-  /** Whether it needs the changes of a space. */
-  follows(space: Space): boolean;
-  /** Takes any change, also of a space that it does not follow. Must not throw. */
+  /** Takes a change that it is listed for in `WatchHub.feeds`. Must not throw. */
   offer(notice: Notice, about: Pick<ChangeSet, 'sequence' | 'origin'>): void;
   /** The node has closed. */
   end(): void;
@@ -73,11 +72,13 @@ const MAX_PENDING = 1_048_576;
 const DELIVERY_BYTES = 64;
 /** This many skipped entries of a snapshot count as one read. */
 const SKIPS_PER_READ = 16;
+/** A reader is behind when this share of its buffer is used. */
+const BEHIND_SHARE = 1 / 16;
 
 /** Delivers changes to all watches of one node. */
 export class WatchHub {
   readonly state: WatchedState;
-  readonly feeds: Set<ChangeSink> = new Set();
+  readonly feeds: WatchIndex<ChangeSink> = new WatchIndex();
   /** Number of the newest change set. */
   sequence = 0;
   readonly #backlog = new Fifo<ChangeSet>();
@@ -124,7 +125,7 @@ export class WatchHub {
 
   /** Reports that all live entries of a group appeared or disappeared. */
   notifyGroup(group: OwnerGroup, kind: 'create' | 'delete'): void {
-    if (![...this.feeds].some((feed) => feed.follows(group.space))) return;
+    if (!this.feeds.follows(group.space)) return;
     // Entries are immutable, so a copy of the list is a snapshot.
     const entries = group.entries.toArray();
     this.#enqueue('remote', entries.length, (index) => {
@@ -143,8 +144,8 @@ export class WatchHub {
 
   /** Delivers all pending changes, then ends every watch. */
   end(): void {
-    while (this.#step());
-    for (const feed of this.feeds) feed.end();
+    this.#deliverAll();
+    for (const feed of this.feeds.all()) feed.end();
   }
 
   #enqueue(origin: Origin, length: number, noticeAt: ChangeSet['noticeAt']): void {
@@ -152,7 +153,7 @@ export class WatchHub {
     this.sequence += 1;
     this.#backlog.push({ sequence: this.sequence, origin, length, noticeAt, next: 0 });
     this.#pendingCount += length;
-    if (this.#pendingCount > MAX_PENDING) while (this.#step());
+    if (this.#pendingCount > MAX_PENDING) this.#deliverAll();
     if (this.#isSending) return;
     // Set before delivering, because `onUnreadable` may write, and that change must wait for this one.
     this.#isSending = true;
@@ -163,24 +164,31 @@ export class WatchHub {
   }
 
   *#steps(): Generator<number, void> {
-    while (this.#step()) yield DELIVERY_BYTES * this.feeds.size;
+    while (this.hasBacklog) yield DELIVERY_BYTES * this.#step();
     this.#isSending = false;
   }
 
-  /** Delivers one change. Returns false if none is queued. */
-  #step(): boolean {
+  #deliverAll(): void {
+    while (this.hasBacklog) this.#step();
+  }
+
+  /** Delivers the next change, if any. @returns how many feeds got it */
+  #step(): number {
     if (this.feeds.size === 0) {
       this.#backlog.clear();
       this.#pendingCount = 0;
     }
     const changes = this.#backlog.peek();
-    if (changes === undefined) return false;
+    if (changes === undefined) return 0;
     const notice = changes.noticeAt(changes.next);
     changes.next += 1;
     this.#pendingCount -= 1;
     if (changes.next >= changes.length) this.#backlog.take();
-    if (notice !== null) for (const feed of this.feeds) feed.offer(notice, changes);
-    return true;
+    if (notice === null) return 0;
+    const feeds =
+      'entry' in notice ? this.feeds.find(notice.entry) : this.feeds.findOutside(NODE_TABLE);
+    for (const feed of feeds) feed.offer(notice, changes);
+    return feeds.length;
   }
 }
 
@@ -200,6 +208,8 @@ export class WatchFeed<T> extends Feed<Change<T> | NodeChange> {
   #startsAfter = 0;
   /** Changes were lost since the snapshot. */
   #isStale = false;
+  /** Set while the reader is behind, so that a busy host does not apply changes faster than it reads them. */
+  #endBrake: (() => void) | null = null;
 
   /** Takes the snapshot and subscribes to the hub. */
   constructor(hub: WatchHub, options: AnyWatchOptions, read: ValueReader<T>, scope?: Scope) {
@@ -212,9 +222,10 @@ export class WatchFeed<T> extends Feed<Change<T> | NodeChange> {
     // Node changes have their own table and no network or key.
     this.#hasNodes = this.#spaces === null && (table ?? NODE_TABLE) === NODE_TABLE && prefix === '';
     this.#restart();
-    hub.feeds.add(this);
+    hub.feeds.add(this, { spaces: this.#spaces, table: this.#options.table ?? null, prefix });
     this.onEnd = () => {
       hub.feeds.delete(this);
+      this.#releaseBrake();
       if (this.#isStale) this.#restart();
     };
   }
@@ -223,22 +234,20 @@ export class WatchFeed<T> extends Feed<Change<T> | NodeChange> {
     return this.#buffer.length;
   }
 
-  /** Whether this feed needs the changes of a space. */
-  follows(space: Space): boolean {
-    return !this.#isStale && (this.#spaces?.includes(space) ?? true);
-  }
-
-  /** Buffers a notice if it matches the filter and is newer than the snapshot. */
+  /** Buffers a notice if it is newer than the snapshot. */
   offer(notice: Notice, { sequence, origin }: Pick<ChangeSet, 'sequence' | 'origin'>): void {
     const { buffer = DEFAULT_WATCH_BUFFER, overflow, local = false } = this.#options;
     if (this.#isStale || sequence <= this.#startsAfter || (origin === 'local' && !local)) return;
-    if (!('entry' in notice ? this.#matches(notice.entry) : this.#hasNodes)) return;
+    // The reader of another watch may have ended this one since the hub found it.
+    if (this.isEnded) return;
     if (this.#buffer.length < buffer) {
       const isFirst = this.#buffer.length === 0 && this.#snapshot === null;
       if (isFirst) this.readableSince = this.#hub.state.clock.now();
       this.#buffer.push(notice);
+      if (this.#isBehind()) this.#endBrake ??= this.#hub.state.slices.brake();
     } else if (overflow === 'resync') {
       this.#buffer.clear();
+      this.#releaseBrake();
       this.#isStale = true;
     } else {
       const text = 'the watch was read too slowly and lost changes';
@@ -249,6 +258,7 @@ export class WatchFeed<T> extends Feed<Change<T> | NodeChange> {
 
   take(): Change<T> | NodeChange | typeof SKIPPED | null {
     const notice = this.#nextNotice();
+    if (this.#endBrake !== null && !this.#isBehind()) this.#releaseBrake();
     if (notice === null || notice === SKIPPED) return notice;
     const change = toChange(notice, this.#read);
     return change === null ? SKIPPED : Object.freeze(change);
@@ -269,10 +279,13 @@ export class WatchFeed<T> extends Feed<Change<T> | NodeChange> {
     return this.#nextNotice();
   }
 
-  #matches(entry: StoredEntry): boolean {
-    const { table = entry.table, prefix = '' } = this.#options;
-    if (table !== entry.table || !this.follows(entry.space)) return false;
-    return prefix === '' || entry.key.startsWith(prefix);
+  #isBehind(): boolean {
+    return this.#buffer.length > (this.#options.buffer ?? DEFAULT_WATCH_BUFFER) * BEHIND_SHARE;
+  }
+
+  #releaseBrake(): void {
+    this.#endBrake?.();
+    this.#endBrake = null;
   }
 
   #restart(): void {

@@ -1,7 +1,7 @@
-import type { Space } from '../../../codec/index.ts';
 import { StateError } from '../../../runtime/index.ts';
 import { isCurrent } from '../../store/entry.ts';
 import { checkName } from '../../store/names.ts';
+import { spaceOf } from '../../store/spaces.ts';
 import type { Notice } from '../../replica/watch/change.ts';
 import type { ChangeSink } from '../../replica/watch/watch.ts';
 import type { TopicParts } from './topic.ts';
@@ -56,7 +56,9 @@ export class Topics implements ChangeSink {
       throw new StateError('ERR_ARGUMENT_INVALID', text, { graceMs: wantedMs });
     }
     this.#remember(table, graceMs);
-    if (!this.#hasLeft) this.#parts.state.watches.feeds.add(this);
+    const spaces = [spaceOf(this.#network, 'owner')];
+    if (!this.#hasLeft)
+      this.#parts.state.watches.feeds.add(this, { spaces, table: null, prefix: '' });
     return (action) => {
       this.#assertOpen();
       const topic = this.#inUse.get(table) ?? this.#build(table, graceMs);
@@ -68,12 +70,8 @@ export class Topics implements ChangeSink {
     };
   }
 
-  follows(space: Space): boolean {
-    return space === this.#network;
-  }
-
   offer(notice: Notice, { sequence }: { readonly sequence: number }): void {
-    if (!('entry' in notice) || notice.entry.space !== this.#network) return;
+    if (!('entry' in notice)) return;
     const { kind, entry } = notice;
     // Only a lost entry cannot be read from the table later.
     const isLost = kind === 'delete' && entry.value.length > 0;

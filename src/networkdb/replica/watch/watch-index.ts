@@ -1,0 +1,116 @@
+import type { Space } from '../../../codec/index.ts';
+import type { EntryPlace } from '../../store/entry.ts';
+
+/*
+ * Finds the watches that a write concerns, so that its cost does not grow with the others:
+ *
+ *   space or any ─▶ table or any ─▶ prefix ─▶ watches
+ *
+ * A key is looked up once for each length of prefix in use. There are few, however many the prefixes are.
+ */
+
+/** The entries that a watch wants. */
+export interface Interest {
+  /** Null for all. */
+  readonly spaces: readonly Space[] | null;
+  /** Null for all. */
+  readonly table: string | null;
+  readonly prefix: string;
+}
+
+/** A set of watches, by what they want. */
+export class WatchIndex<W> {
+  readonly #interests = new Map<W, Interest>();
+  readonly #bySpace = new Map<Space | null, Map<string | null, Prefixes<W>>>();
+
+  get size(): number {
+    return this.#interests.size;
+  }
+
+  all(): Iterable<W> {
+    return this.#interests.keys();
+  }
+
+  /** Does nothing if the watch is there. */
+  add(watch: W, interest: Interest): void {
+    if (this.#interests.has(watch)) return;
+    this.#interests.set(watch, interest);
+    for (const space of interest.spaces ?? [null]) {
+      const tables = this.#bySpace.get(space) ?? new Map<string | null, Prefixes<W>>();
+      const prefixes = tables.get(interest.table) ?? new Prefixes<W>();
+      this.#bySpace.set(space, tables.set(interest.table, prefixes));
+      prefixes.add(interest.prefix, watch);
+    }
+  }
+
+  delete(watch: W): void {
+    const interest = this.#interests.get(watch);
+    if (interest === undefined) return;
+    this.#interests.delete(watch);
+    for (const space of interest.spaces ?? [null]) {
+      const tables = this.#bySpace.get(space);
+      const prefixes = tables?.get(interest.table);
+      prefixes?.delete(interest.prefix, watch);
+      if (prefixes?.isEmpty === true) tables?.delete(interest.table);
+      if (tables?.size === 0) this.#bySpace.delete(space);
+    }
+  }
+
+  /** Whether a watch wants any entries of a space. */
+  follows(space: Space): boolean {
+    return this.#bySpace.has(space) || this.#bySpace.has(null);
+  }
+
+  /** The watches that want an entry. */
+  find(place: EntryPlace): readonly W[] {
+    const found: W[] = [];
+    collect(this.#bySpace.get(place.space), place, found);
+    collect(this.#bySpace.get(null), place, found);
+    return found;
+  }
+
+  /** The watches that want all of a table that belongs to no space. */
+  findOutside(table: string): readonly W[] {
+    const found: W[] = [];
+    collect(this.#bySpace.get(null), { table, key: '' }, found);
+    return found;
+  }
+}
+
+function collect<W>(
+  tables: ReadonlyMap<string | null, Prefixes<W>> | undefined,
+  { table, key }: Pick<EntryPlace, 'table' | 'key'>,
+  found: W[],
+): void {
+  tables?.get(table)?.collect(key, found);
+  tables?.get(null)?.collect(key, found);
+}
+
+class Prefixes<W> {
+  readonly #byLength = new Map<number, Map<string, Set<W>>>();
+
+  get isEmpty(): boolean {
+    return this.#byLength.size === 0;
+  }
+
+  add(prefix: string, watch: W): void {
+    const prefixes = this.#byLength.get(prefix.length) ?? new Map<string, Set<W>>();
+    prefixes.set(prefix, (prefixes.get(prefix) ?? new Set<W>()).add(watch));
+    this.#byLength.set(prefix.length, prefixes);
+  }
+
+  delete(prefix: string, watch: W): void {
+    const prefixes = this.#byLength.get(prefix.length);
+    const watches = prefixes?.get(prefix);
+    watches?.delete(watch);
+    if (watches?.size === 0) prefixes?.delete(prefix);
+    if (prefixes?.size === 0) this.#byLength.delete(prefix.length);
+  }
+
+  collect(key: string, found: W[]): void {
+    for (const [length, prefixes] of this.#byLength) {
+      const watches = length > key.length ? undefined : prefixes.get(key.slice(0, length));
+      if (watches !== undefined) for (const watch of watches) found.push(watch);
+    }
+  }
+}
