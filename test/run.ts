@@ -16,6 +16,7 @@ import { runGroup } from './runner/run-group.ts';
  *   npm test -- with-etcd                      tests with a real etcd (`apt-get install etcd-server`)
  *   npm test -- --only-pattern 'snapshot'      only tests whose name matches
  *   npm test -- --verbose                      a line for each test
+ *   npm test -- --dearest 30                   list the 30 tests that took longest, instead of 5
  *   NETWORKDB_SEED=1 npm test                  another seed for the property tests
  */
 
@@ -24,6 +25,7 @@ const { values, positionals: words } = parseArgs({
   options: {
     all: { type: 'boolean', default: false },
     verbose: { type: 'boolean', default: false },
+    dearest: { type: 'string', default: '5' },
     'only-pattern': { type: 'string' },
   },
 });
@@ -40,7 +42,10 @@ const waiting = [...groups];
 const failures = groups.length === 0 ? [`no test file matches ${words.join(' ')}`] : [];
 const totals = { passed: 0, skipped: 0, groups: 0 };
 
-function show({ test, name }: TestNews): void {
+const times: { readonly ms: number; readonly name: string }[] = [];
+
+function show({ test, name, ms }: TestNews): void {
+  if (ms !== undefined) times.push({ ms, name });
   if (values.verbose && !['queued', 'started', 'ended'].includes(test))
     console.log(`  ${test}: ${name}`);
 }
@@ -65,6 +70,9 @@ for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exi
 await Promise.all(Array.from({ length: Math.max(2, Math.min(availableParallelism(), 4)) }, work));
 rmSync(home, { recursive: true, force: true });
 
+console.log('\nThe dearest tests:');
+for (const { ms, name } of times.sort((a, b) => b.ms - a.ms).slice(0, Number(values.dearest)))
+  console.log(`${(ms / 1_000).toFixed(1).padStart(6)} s  ${name}`);
 for (const failure of failures) console.log(`\nFAILED: ${failure.replaceAll('\n', '\n    ')}`);
 if (isQuick) console.log('\nSlow tests were skipped. To run them: npm test -- --all');
 console.log(`${totals.passed} passed, ${failures.length} failed, ${totals.skipped} skipped`);

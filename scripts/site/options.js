@@ -1,12 +1,55 @@
-// Writes the page of all options of a node from their doc comments. Groups such as `probe` are flattened, which
-// TypeDoc's page for a type does not do.
+// Writes docs/options.md from the doc comments of the options. Groups such as `probe` are flattened, which TypeDoc's
+// page for a type does not do. `npm run docs:options` writes the page, and `npm run docs` checks it.
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+
+import { format, resolveConfig } from 'prettier';
 import ts from 'typescript';
+
+const PAGE = 'docs/options.md';
+const ENTRY = 'src/index.ts';
 
 /** Options whose value is an object to call, not a group of further options. */
 const WHOLE = /^(logger|tags|bindPorts|delegateVersion|runtime\.\w+)$/;
 
-/** @returns the page's Markdown, and a line for each option without a description or a default */
-export function optionsPage(program, entryFile) {
+/** The options that most services set. They open the page. */
+const COMMON = [
+  'nodeName',
+  'encryption.keys',
+  'encryption.keyFile',
+  'label',
+  'bindPort',
+  'advertiseAddress',
+  'tables.file',
+  'tags',
+  'logger',
+  'profile',
+  'probe.intervalMs',
+  'suspicion.mult',
+  'gossip.intervalMs',
+];
+
+const INTRO = `# Options
+
+<!-- Generated from the doc comments by npm run docs:options. -->
+
+\`joinCluster()\` and \`NetworkDB.create()\` take these options. A dot stands for a nested object, so
+\`gossip.intervalMs\` is \`{ gossip: { intervalMs: 100 } }\`. Times are in milliseconds. The defaults are those of
+\`NetworkDB.create()\`; \`joinCluster()\` [fills in some more](starting.md). [Tuning](tuning.md) says which option to
+change for which goal.`;
+
+/** A doc comment as Markdown, with the names that it links to as code. */
+function prose(parts) {
+  return ts.displayPartsToString(parts).replace(/\{@link ([^\s}]+)\s*\}/g, '`$1`');
+}
+
+/** @returns the options by group, and a line for each option without a description or a default */
+function readOptions() {
+  const { config } = ts.readConfigFile('tsconfig.json', ts.sys.readFile);
+  const program = ts.createProgram(
+    [ENTRY],
+    ts.parseJsonConfigFileContent(config, ts.sys, '.').options,
+  );
+  const entryFile = program.getSourceFile(ENTRY);
   const checker = program.getTypeChecker();
   const exported = checker.getExportsOfModule(checker.getSymbolAtLocation(entryFile));
   const root = checker.getAliasedSymbol(exported.find(({ name }) => name === 'NetworkDBOptions'));
@@ -26,30 +69,63 @@ export function optionsPage(program, entryFile) {
       if (tags.some(({ name }) => name === 'internal')) continue;
       const path = group === '' ? option.name : `${group}.${option.name}`;
       const value = checker.getNonNullableType(checker.getTypeOfSymbol(option));
-      const text = ts.displayPartsToString(option.getDocumentationComment(checker));
-      const tag = (wanted) =>
-        ts.displayPartsToString(tags.find(({ name }) => name === wanted)?.text);
+      const text = prose(option.getDocumentationComment(checker));
+      const byDefault = prose(tags.find(({ name }) => name === 'defaultValue')?.text);
       const groups = WHOLE.test(path)
         ? []
         : (value.isUnion() ? value.types : [value]).filter(isGroup);
       for (const inner of groups) visit(inner, path, text);
       if (groups.length > 0 || section.options.has(path)) continue;
       if (text === '') problems.push(`the option ${path} has no description`);
-      if (tag('defaultValue') === '') problems.push(`the option ${path} has no @defaultValue`);
+      if (byDefault === '') problems.push(`the option ${path} has no @defaultValue`);
       const written = option.valueDeclaration ?? option.declarations[0];
       const shown = written.type.getText().replace(/\s+/g, ' ').replace(' | undefined', '');
-      const about = `\`${shown}\` · default: ${tag('defaultValue')}`;
-      section.options.set(path, `### ${path}\n\n${about}\n\n${text}\n`);
+      section.options.set(path, { path, shown, byDefault, text });
     }
   }
 
-  const intro =
-    'The options of other calls are under their types in the API reference.\n\n## General';
-  visit(checker.getDeclaredTypeOfSymbol(root), '', intro);
-  const parts = [...sections].map(
-    ([group, { intro: text, options }]) =>
-      `${group === '' ? '' : `## ${group}\n\n`}${text}\n\n${[...options.values()].join('\n')}`,
-  );
-  const head = '# Options\n\nEvery option of `NetworkDB.create()`, with its type and default.';
-  return { text: `${head} ${parts.join('\n')}`, problems };
+  visit(checker.getDeclaredTypeOfSymbol(root), '', '');
+  return { sections, problems };
+}
+
+function commonRow({ path, byDefault, text }) {
+  const oneLine = (cell) => cell.replace(/\s+/g, ' ').replaceAll('|', '\\|');
+  const [summary] = oneLine(text).split(/(?<=\.) (?=[A-Z`])/);
+  return `| [\`${path}\`](#${path.toLowerCase().replaceAll('.', '')}) | ${summary} | ${oneLine(byDefault)} |`;
+}
+
+function entry({ path, shown, byDefault, text }) {
+  return `### ${path}\n\n${text}\n\nType: \`${shown}\`. Default: ${byDefault.replace(/\.$/, '')}.`;
+}
+
+async function optionsPage() {
+  const { sections, problems } = readOptions();
+  const all = new Map([...sections.values()].flatMap(({ options }) => [...options]));
+  problems.push(...COMMON.filter((path) => !all.has(path)).map((path) => `${path} is no option`));
+  const rows = COMMON.filter((path) => all.has(path)).map((path) => commonRow(all.get(path)));
+  const parts = [
+    INTRO,
+    '## The options that most services need',
+    ['| option | meaning | default |', '| - | - | - |', ...rows].join('\n'),
+    ...[...sections].flatMap(([group, { intro, options }]) => [
+      `## ${group === '' ? 'General' : group}`,
+      intro,
+      ...[...options.values()].map(entry),
+    ]),
+  ];
+  const text = await format(parts.join('\n\n'), { ...(await resolveConfig(PAGE)), filepath: PAGE });
+  return { text, problems };
+}
+
+/** Returns a line for each option without a description or a default, and one if the page is outdated. */
+export async function optionsProblems() {
+  const { text, problems } = await optionsPage();
+  const isCurrent = existsSync(PAGE) && readFileSync(PAGE, 'utf8') === text;
+  return isCurrent ? problems : [...problems, `${PAGE} is outdated: run npm run docs:options`];
+}
+
+if (process.argv.includes('--write')) {
+  const { text, problems } = await optionsPage();
+  writeFileSync(PAGE, text);
+  for (const problem of problems) console.error(problem);
 }

@@ -1,86 +1,87 @@
-// Copies the manual into a folder for TypeDoc. A page gets its first heading as its title. A linked source file
-// becomes a page too, so that a reader of the site sees it instead of downloading it.
-import { copyFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+// Copies the manual into a folder for VitePress. A linked source file becomes a page too, so that a reader of the
+// site sees it instead of downloading it.
+import {
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  writeFileSync,
+} from 'node:fs';
 import { posix } from 'node:path';
 
-/** The site's navigation, in order. A page that is only linked to is listed under the last heading. */
-export const CONTENTS = {
-  Learn: [
-    'docs/guide.md',
-    'docs/concepts.md',
-    'docs/guarantees.md',
-    'docs/alternatives.md',
-    'docs/discovery.md',
-    'docs/agents.md',
-    'docs/socket.io.md',
-    'docs/interop.md',
-    'docs/simulator.md',
-    'examples/README.md',
-  ],
-  Operate: [
-    'docs/deploy.md',
-    'docs/keys.md',
-    'docs/monitor.md',
-    'docs/troubleshoot.md',
-    'docs/cli.md',
-    'SECURITY.md',
-  ],
-  'Look up': [
-    'docs/options.md',
-    'docs/errors.md',
-    'docs/limits.md',
-    'docs/counters.md',
-    'docs/performance.md',
-    'CHANGELOG.md',
-  ],
-  API: [],
-  Contribute: ['CONTRIBUTING.md', 'docs/internals/algorithms.md', 'docs/internals/protocol.md'],
-  'Linked files': [],
-};
+/** The manual's table of contents. The site's menu shows its headings and the first link of each row. */
+const CONTENTS = 'docs/README.md';
 
-const LANGUAGES = { '.ts': 'ts', '.js': 'js', '.mjs': 'js', '.yaml': 'yaml', '': 'text' };
-const LINK_OR_CODE = /^```[^]*?^```|`[^`]*`|(?<=\]\()([^\s)#]+)/gm;
+const LANGUAGES = {
+  '.ts': 'ts',
+  '.js': 'js',
+  '.mjs': 'js',
+  '.cjs': 'js',
+  '.json': 'json',
+  '.yaml': 'yaml',
+  '': 'text',
+};
+const LINK_OR_CODE = /^ *```[^]*?^ *```|`[^`]*`|(?<=\]\()([^\s)#]+)/gm;
+/** Declarations that let a test compile the next example. */
+const GIVEN = /^<!-- given\n[^]*?^-->\n/gm;
 
 /**
- * @param generated - the text of pages that are not in the repository, by path
- * @returns the staged pages in the order of the navigation, without the README
+ * @returns the menu, as VitePress takes it
+ * @throws Error if the table of contents lacks a page of docs/
  */
-export function stagePages(folder, generated) {
-  const listed = Object.entries(CONTENTS).flatMap(([group, paths]) =>
-    paths.map((path) => [path, group]),
-  );
-  // A map also iterates over what is added meanwhile, so this follows every link.
-  const groups = new Map([['README.md', null], ...listed]);
-  const staged = [];
-  for (const [path, group] of groups) {
+export function stagePages(folder) {
+  // A set also iterates over what is added meanwhile, so this follows every link.
+  const paths = new Set(['README.md', CONTENTS]);
+  for (const path of paths) {
     const target = posix.join(folder, pageName(path));
     mkdirSync(posix.dirname(target), { recursive: true });
     if (!isPage(path)) {
       copyFileSync(path, target);
       continue;
     }
-    const text = generated[path] ?? markdownOf(path);
-    const body = text.replace(LINK_OR_CODE, (all, link) => {
+    const text = markdownOf(path).replace(LINK_OR_CODE, (all, link) => {
       if (link === undefined || URL.canParse(link)) return all;
       const linked = posix.join(posix.dirname(path), link);
-      if (!existsSync(linked)) return all; // TypeDoc reports it
-      if (!groups.has(linked)) groups.set(linked, 'Linked files');
-      return pageName(link);
+      if (!existsSync(linked)) return all; // VitePress reports it
+      paths.add(linked);
+      return `./${pageName(link)}`;
     });
-    const title = JSON.stringify(/^# (.+)/.exec(text)[1]);
-    writeFileSync(target, group ? `---\ntitle: ${title}\ngroup: ${group}\n---\n\n${body}` : body);
-    if (group) staged.push(target);
+    writeFileSync(target, text);
   }
-  return staged;
+  return menu();
+}
+
+function menu() {
+  const unlisted = new Set(
+    readdirSync('docs', { recursive: true }).map((path) => `docs/${path.replaceAll('\\', '/')}`),
+  );
+  const sections = readFileSync(CONTENTS, 'utf8').split(/^## /m).slice(1);
+  const groups = sections.map((section) => ({
+    text: section.split('\n', 1)[0],
+    items: [...section.matchAll(/^\| \[(.+?)\]\((.+?)\)/gm)].map(([, text, link]) => {
+      const path = posix.join('docs', link);
+      unlisted.delete(path);
+      return { text, link: `/${pageName(path)}` };
+    }),
+  }));
+  const missing = [...unlisted].filter((path) => path.endsWith('.md') && path !== CONTENTS);
+  if (missing.length > 0) throw new Error(`${CONTENTS} does not list ${missing.join(', ')}`);
+  return groups;
 }
 
 const isSource = (path) => posix.extname(path) in LANGUAGES;
 const isPage = (path) => path.endsWith('.md') || isSource(path);
-const pageName = (path) => (isSource(path) ? `${path}.md` : path);
+
+/** A source's page has no further dot in its name, or the link to it would look like a download. */
+function pageName(path) {
+  if (!isSource(path)) return path.replace(/README\.md$/, 'index.md');
+  return posix.join(posix.dirname(path), `${posix.basename(path).replaceAll('.', '-')}.md`);
+}
 
 function markdownOf(path) {
   const text = readFileSync(path, 'utf8');
-  if (!isSource(path)) return text;
+  if (!isSource(path)) return text.replace(GIVEN, '').replace(/^```ts run$/gm, '```ts');
   const name = path.replace(/^examples\/|^docs\/.*\//, '');
   return `# ${name}\n\n\`\`\`\`${LANGUAGES[posix.extname(path)]}\n${text}\`\`\`\`\n`;
 }

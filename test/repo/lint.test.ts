@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 
 import { ESLint } from 'eslint';
 import { slow } from '../support/slow.ts';
@@ -70,7 +69,7 @@ slow('type-aware lint rules fire', async () => {
   await assertRefused(samples);
 });
 
-test('events, helpers and plain computation pass', async () => {
+slow('events, helpers and plain computation pass', async () => {
   const code = [
     "import { EventEmitter } from 'node:events';",
     'export const emitter: EventEmitter = new EventEmitter();',

@@ -9,6 +9,8 @@ export interface TestNews {
   readonly name: string;
   /** Where the test is declared, and why it failed. */
   readonly detail?: string;
+  /** How long a test that passed has run. */
+  readonly ms?: number;
 }
 
 function newsOf(event: TestEvent): TestNews | null {
@@ -18,7 +20,10 @@ function newsOf(event: TestEvent): TestNews | null {
   if (event.type === 'test:diagnostic') return { test: 'noted', name: event.data.message };
   if (event.type === 'test:pass') {
     const { name, skip = false, details } = event.data;
-    return details.type === 'suite' ? null : { test: skip === false ? 'passed' : 'skipped', name };
+    if (details.type === 'suite') return null;
+    return skip === false
+      ? { test: 'passed', name, ms: details.duration_ms }
+      : { test: 'skipped', name };
   }
   if (event.type !== 'test:fail') return null;
   const { name, file = '', details } = event.data;

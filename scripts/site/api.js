@@ -1,0 +1,53 @@
+// Writes the API reference from the doc comments, with TypeDoc.
+import { readFileSync } from 'node:fs';
+
+import { importTool } from './install.js';
+
+const { name, exports } = JSON.parse(readFileSync('package.json', 'utf8'));
+const subpaths = Object.entries(exports).filter(([, target]) => typeof target !== 'string');
+const sourceOf = ({ types }) => types.replace('dist', 'src').replace('.d.ts', '.ts');
+
+const OPTIONS = {
+  name: `${name} API`,
+  entryPoints: subpaths.map(([, target]) => sourceOf(target)),
+  readme: 'none',
+  navigationLinks: { Manual: process.env.SITE_BASE ?? '/' },
+  markdownItOptions: { linkify: false }, // "socket.io" is a name, not an address
+  disableSources: true,
+  excludeExternals: true,
+  excludeInternal: true,
+  excludePrivate: true,
+  skipErrorChecking: true, // the build does that
+  searchInComments: true,
+  sortEntryPoints: false,
+  highlightLanguages: ['typescript', 'javascript', 'bash', 'json', 'yaml'],
+  ignoredHighlightLanguages: ['text'],
+  validation: { notDocumented: true, notExported: false },
+  // Methods of the shapes that other packages' objects must have.
+  intentionallyNotDocumented: [
+    'networkdb.ProtobufType.encode.__type.finish',
+    'networkdb.Schema.__type.parse',
+    'networkdb.Schema.__type.~standard.__type.validate',
+  ],
+  requiredToBeDocumented: ['Class', 'Interface', 'TypeAlias', 'Function', 'Variable', 'Method'],
+};
+
+/** @returns false if an export or an option lacks its description, or a comment has a dead link */
+export async function writeApiReference(folder) {
+  const { Application, ReflectionKind, TSConfigReader } = await importTool('typedoc');
+  const app = await Application.bootstrap(OPTIONS, [new TSConfigReader()]);
+  const entries = app.getEntryPoints();
+  // Name each module as users import it.
+  entries.forEach((entry, at) => (entry.displayName = subpaths[at][0].replace('.', name)));
+  const project = app.converter.convert(entries);
+  app.validate(project);
+  for (const type of project.getReflectionsByKind(ReflectionKind.Interface)) {
+    if (!type.name.endsWith('Options')) continue;
+    for (const option of type.getChildrenByKind(ReflectionKind.Property)) {
+      if (!option.hasComment())
+        app.logger.warn(`${option.getFriendlyFullName()} has no description`);
+    }
+  }
+  await app.generateDocs(project, folder);
+  return !app.logger.hasErrors() && !app.logger.hasWarnings();
+}

@@ -1,0 +1,129 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { extname, join } from 'node:path';
+import type { TestContext } from 'node:test';
+import { test } from 'node:test';
+import { setTimeout as wait } from 'node:timers/promises';
+
+import { openPage } from '../support/chromium.ts';
+
+/*
+ * Opens every page of the built manual in headless Chromium, at the widths of a laptop and a phone. It needs
+ * `chromium`, so .ci/run starts it, not `npm test`. With `--screenshots`, it saves each in .test-dist/site-pages/.
+ *
+ *   npm run docs && npm run compile && node .test-dist/test/site/site-in-chromium.js
+ */
+
+const SCREENSHOTS = process.argv.includes('--screenshots') ? '.test-dist/site-pages' : null;
+const WIDTHS = { laptop: 1_360, phone: 390 };
+const TYPES: Readonly<Record<string, string>> = {
+  '.html': 'text/html',
+  '.js': 'text/javascript',
+  '.css': 'text/css',
+  '.svg': 'image/svg+xml',
+};
+
+const pages = readdirSync('site', { recursive: true, encoding: 'utf8' })
+  .map((path) => path.replaceAll('\\', '/'))
+  .filter((path) => path.endsWith('.html') && !/^(api\/|404)/.test(path));
+
+/** Runs in the page, and returns what a reader would find broken. */
+const FAULTS = `(() => {
+  const page = document.querySelector('.vp-doc');
+  const prose = page.cloneNode(true);
+  for (const code of prose.querySelectorAll('code')) code.remove();
+  const markup = prose.textContent.match(/<!--|-->|<\\/?[a-z]+[ >]|&(lt|gt|amp);|\\]\\(|\\*\\*|\`|\\| -+ \\||\\{@\\w+/g) ?? [];
+  const missing = [...page.querySelectorAll('img')].filter((image) => image.naturalWidth === 0);
+  const { scrollWidth, clientWidth } = document.documentElement;
+  return [
+    ...markup.map((text) => 'markup shown as text: ' + text),
+    ...missing.map((image) => 'a missing picture: ' + image.alt),
+    ...(scrollWidth > clientWidth ? ['wider than the screen'] : []),
+  ];
+})()`;
+
+/** Serves site/ on loopback, and opens a browser on it. */
+async function openSite(t: TestContext) {
+  const server = createServer((request, response) => {
+    const path = join('site', new URL(request.url ?? '', 'http://site').pathname);
+    const isFile = extname(path) !== '' && existsSync(path);
+    response.writeHead(isFile ? 200 : 404, { 'content-type': TYPES[extname(path)] ?? '' });
+    response.end(isFile ? readFileSync(path) : '');
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  t.after(() => server.close().closeAllConnections());
+  const origin = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const call = await openPage(t, 'about:blank');
+  const read = async <Value>(expression: string): Promise<Value> => {
+    const params = { expression, returnByValue: true };
+    return (await call<{ result: { value: Value } }>('Runtime.evaluate', params)).result.value;
+  };
+  const until = async (expression: string): Promise<void> => {
+    for (let tries = 0; (await read<unknown>(expression)) !== true; tries += 1) {
+      assert.ok(tries < 1_200, `never true: ${expression}`);
+      await wait(50);
+    }
+  };
+  const visit = async (page: string): Promise<void> => {
+    await call('Page.navigate', { url: `${origin}/${page}` });
+    // Vue marks the root once the page reacts to input.
+    await until(`location.pathname.startsWith('/${page.replace('index.html', '')}') && document.readyState === 'complete'
+      && document.querySelector('#app').__vue_app__ !== undefined`);
+  };
+  const resize = (width: number, height = 900): Promise<void> =>
+    call('Emulation.setDeviceMetricsOverride', {
+      width,
+      height,
+      deviceScaleFactor: 1,
+      mobile: false,
+    });
+  const photograph = async (name: string, width: number): Promise<void> => {
+    if (SCREENSHOTS === null) return;
+    await resize(width, 1_800);
+    await wait(600); // The menu slides.
+    const { data } = await call<{ data: string }>('Page.captureScreenshot');
+    mkdirSync(SCREENSHOTS, { recursive: true });
+    writeFileSync(join(SCREENSHOTS, `${name.replaceAll('/', '-')}.png`), data, 'base64');
+  };
+  return { call, read, until, visit, resize, photograph };
+}
+
+void test('no page shows markup as text, lacks a picture, or is wider than a phone', async (t) => {
+  const site = await openSite(t);
+  assert.ok(pages.includes('docs/guide.html'));
+  const faults: string[] = [];
+  for (const page of pages) {
+    await site.visit(page);
+    for (const [device, width] of Object.entries(WIDTHS)) {
+      await site.resize(width);
+      faults.push(
+        ...(await site.read<string[]>(FAULTS)).map((what) => `${page}, ${device}: ${what}`),
+      );
+      await site.photograph(`${device}/${page}`, width);
+    }
+  }
+  assert.deepEqual(faults, []);
+
+  await site.read(`document.querySelector('.vp-doc').append('<!-- given', '<abbr title="x">')`);
+  assert.equal((await site.read<string[]>(FAULTS)).length, 2, 'the check finds escaped markup');
+});
+
+void test('the menu is open on a laptop, and the search finds an option', async (t) => {
+  const site = await openSite(t);
+  await site.resize(WIDTHS.laptop);
+  await site.visit('index.html');
+  const shown = await site.read<string[]>(`[...document.querySelectorAll('.VPSidebar a')]
+    .filter((link) => link.offsetHeight > 0 && link.getBoundingClientRect().left >= 0).map((link) => link.innerText)`);
+  for (const name of ['Guide', 'Tuning', 'Keys', 'Options']) assert.ok(shown.includes(name), name);
+
+  await site.read(`document.querySelector('#local-search button').click()`);
+  await site.until(`document.activeElement.id === 'localsearch-input'`);
+  await site.call('Input.insertText', { text: 'gossip.intervalMs' });
+  await site.until(
+    `document.querySelector('a.result[href$="options.html#gossipintervalms"]') !== null`,
+  );
+  await site.photograph('search', WIDTHS.laptop);
+});
