@@ -26,6 +26,12 @@ const ambientGlobals = [
   'require',
 ].map((name) => ({ name, message: BY_PORT }));
 
+const REAL_TIMERS = 'Test runners fake this; use src/runtime/node/timers.ts.';
+
+const fakedGlobals = ambientGlobals
+  .filter(({ name }) => /^(set|clear|queue|performance)/.test(name))
+  .map(({ name }) => ({ name, message: REAL_TIMERS }));
+
 const ambientProperties = [
   { object: 'Date', property: 'now', message: BY_PORT },
   { object: 'Math', property: 'random', message: BY_PORT },
@@ -141,8 +147,20 @@ export default defineConfig(
     rules: { 'no-restricted-imports': ['error', nodeModulesOfBytes] },
   },
   {
+    // The application's async context and the state that copies of the package share affect no trace.
+    files: ['src/runtime/host/callbacks.ts', 'src/runtime/host/shared-state.ts'],
+    rules: { 'no-restricted-imports': 'off', 'no-restricted-globals': 'off' },
+  },
+  {
     files: ['src/runtime/node/**/*.ts'],
-    rules: { 'no-restricted-syntax': ['error', ...ambientSyntax.slice(2)] },
+    rules: {
+      'no-restricted-syntax': ['error', ...ambientSyntax.slice(2)],
+      'no-restricted-globals': ['error', ...fakedGlobals],
+      'no-restricted-properties': [
+        'error',
+        { object: 'process', property: 'nextTick', message: REAL_TIMERS },
+      ],
+    },
   },
   {
     files: [

@@ -2,8 +2,8 @@ import type { Seeds } from '../memberlist/index.ts';
 import {
   addAbortListener,
   checkFields,
-  forgivingLogger,
   GossipError,
+  hostLogger,
   isWellFormed,
   quietLogger,
   removeAbortListener,
@@ -12,7 +12,7 @@ import {
   utf8,
   Validator,
 } from '../runtime/index.ts';
-import { nodeClock, nodeRandom, nodeWallClock } from '../runtime/node/index.ts';
+import { emitProcessWarning, nodeClock, nodeRandom, nodeWallClock } from '../runtime/node/index.ts';
 import type { RecordedAgent } from './agents.ts';
 import { AgentRecords } from './agents.ts';
 import { COMPARE } from './grpc/api.ts';
@@ -300,7 +300,7 @@ export class Etcd implements AsyncDisposable {
 export function etcd(url: string | readonly string[], options: EtcdOptions = {}): Etcd {
   const { prefix, ...client } = resolveOptions(url, options);
   const clock = nodeClock();
-  const logger = quietLogger(forgivingLogger(options.logger ?? silentLogger), clock);
+  const logger = quietLogger(hostLogger(options.logger ?? silentLogger, emitProcessWarning), clock);
   return new Etcd({
     rpc: new EtcdClient(clock, client),
     clock,

@@ -25,3 +25,4 @@ export type { SeedRefusal } from './health/refusals.ts';
 export type { ListedNode, MemberQueries } from './query-client.ts';
 export { QueryClient } from './query-client.ts';
 export type * from './delegates/standing.ts';
+export { EVENT_STREAM_FIELDS } from './events/event-stream.ts';

@@ -111,10 +111,7 @@ export class MemberContext {
       nodeCount: () => this.table.size,
       retransmitMult: this.config.gossip.retransmitMult,
       maxQueued: this.config.limits.maxQueuedBroadcasts,
-      onError: (error) => {
-        this.counters.add('hooks.failed');
-        this.ports.logger.error({ error }, 'a broadcast callback threw');
-      },
+      onError: (error) => hookFailed(this, 'finished', error),
     });
   }
 
@@ -172,9 +169,9 @@ export function usesCircleRelay({ wire, gossip }: MemberlistConfig): boolean {
   return wire !== 'memberlist' && gossip.intervalMs !== false && gossip.prompt;
 }
 
-/** Calls a hook. If it throws, counts and logs the error and returns `fallback`. */
+/** Calls a hook. If it throws, reports the error and returns `fallback`. */
 export function callHook<T>(
-  context: Uses<'counters' | 'ports'>,
+  context: Uses<'counters' | 'ports' | 'warn'>,
   name: string,
   hook: () => T,
   fallback: T,
@@ -188,12 +185,13 @@ export function callHook<T>(
 }
 
 export function hookFailed(
-  { counters, ports }: Uses<'counters' | 'ports'>,
+  { counters, ports, warn }: Uses<'counters' | 'ports' | 'warn'>,
   hook: string,
   error: unknown,
 ): void {
   counters.add('hooks.failed');
   ports.logger.error({ hook, error }, 'a hook threw');
+  warn.listenerThrew(hook, error);
 }
 
 /**

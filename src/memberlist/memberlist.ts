@@ -6,7 +6,9 @@ import {
   formatAddress,
   StateError,
   TimeoutError,
+  tolerateFields,
   Waiters,
+  waitFields,
 } from '../runtime/index.ts';
 import { MemberComponents } from './components.ts';
 import type { MemberlistConfig, MemberlistOptions } from './config/config.ts';
@@ -15,7 +17,7 @@ import type { Ports } from './config/ports.ts';
 import { resolvePorts, runtimeOf } from './config/ports.ts';
 import type { MemberlistDelegates } from './delegates/delegates.ts';
 import type { EventStreamOptions } from './events/event-stream.ts';
-import { EventStream } from './events/event-stream.ts';
+import { EVENT_STREAM_FIELDS, EventStream } from './events/event-stream.ts';
 import type { Listener, MemberEventMap } from './events/events.ts';
 import type { LocalUpdate } from './gossip/until-gossiped.ts';
 import { untilGossiped } from './gossip/until-gossiped.ts';
@@ -29,7 +31,7 @@ import { RingKeys } from './keys/ring-keys.ts';
 import type { RotateKeyOptions } from './keys/rotate-key.ts';
 import { rotateKey } from './keys/rotate-key.ts';
 import type { KeyRotationResult } from './keys/rotation-driver.ts';
-import { requireBytes } from './member-context.ts';
+import { hookFailed, requireBytes } from './member-context.ts';
 import type { RecordWatcher } from './members/member-table.ts';
 import type { Member, MemberRecord } from './members/member.ts';
 import { isMember, toMember } from './members/member.ts';
@@ -39,6 +41,7 @@ import { QueryClient } from './query-client.ts';
 import type { MemberlistStats } from './stats.ts';
 import { collectStats } from './stats.ts';
 import type { WarningCode } from './warner.ts';
+import { checkDelegates, hostDelegates } from './delegates/host-delegates.ts';
 
 /**
  * A cluster member. It tracks which nodes are alive and carries application data.
@@ -85,15 +88,20 @@ export class Memberlist implements AsyncDisposable {
     delegates: MemberlistDelegates = {},
   ): Promise<Memberlist> {
     const config = resolveMemberlistConfig(options);
-    const memberlist = await Memberlist.start(
-      config,
-      resolvePorts(runtimeOf(options), config.dns),
-      delegates,
-    );
-    await memberlist.joinSameHost().catch(async (error: unknown) => {
+    const onRejection = (hook: string, error: unknown): void => {
+      // A hook may reject while the member still starts.
+      starting.then((started) => hookFailed(started.#parts, hook, error), ignore);
+    };
+    const ports = resolvePorts(runtimeOf(options), config.dns);
+    const starting = Memberlist.start(config, ports, hostDelegates(delegates, onRejection));
+    const memberlist = await starting;
+    try {
+      checkDelegates(delegates, memberlist.#parts.warn);
+      await memberlist.joinSameHost();
+    } catch (error) {
       await memberlist.close();
       throw error;
-    });
+    }
     return memberlist;
   }
 
@@ -111,7 +119,9 @@ export class Memberlist implements AsyncDisposable {
     const saved = keyFile === null ? null : await openKeyFile(keyFile, { config, ports });
     const parts = new MemberComponents(config, ports, delegates, saved);
     const memberlist = new Memberlist(parts);
+    ports.clock.onCrash?.((death) => memberlist.abandon(death));
     try {
+      memberlist.#assertOpen();
       const bound = await memberlist.#await<Address>('binding', {}, (done) => {
         parts.listen(done);
         return null;
@@ -201,6 +211,7 @@ export class Memberlist implements AsyncDisposable {
    */
   async join(targets: readonly JoinTarget[], wait: WaitOptions = {}): Promise<number> {
     this.#assertActive();
+    tolerateFields(waitFields('join'), wait, this.#parts.warn);
     return this.#join(targets, wait, () => {
       this.#parts.rejoin.remember(targets);
     });
@@ -225,6 +236,7 @@ export class Memberlist implements AsyncDisposable {
    */
   async rejoin(targets?: readonly JoinTarget[], wait: WaitOptions = {}): Promise<number> {
     this.#assertOpen();
+    tolerateFields(waitFields('rejoin'), wait, this.#parts.warn);
     if (this.#phase !== 'left') {
       throw new StateError('ERR_NOT_LEFT', 'this node has not left its cluster');
     }
@@ -274,6 +286,7 @@ export class Memberlist implements AsyncDisposable {
    */
   async waitForMembers(count: number, wait: WaitOptions = {}): Promise<readonly Member[]> {
     this.#assertOpen();
+    tolerateFields(waitFields('waitForMembers'), wait, this.#parts.warn);
     const { listeners } = this.#parts.events;
     const check = (): void => {
       if (this.memberCount >= count) waiter.resolve(this.#sorted(isMember));
@@ -301,6 +314,7 @@ export class Memberlist implements AsyncDisposable {
    */
   async updateNode(wait: WaitOptions = {}): Promise<void> {
     this.#assertActive();
+    tolerateFields(waitFields('updateNode'), wait, this.#parts.warn);
     const { claims } = this.#parts;
     const metadata = this.#parts.localMetadata();
     const enqueue = (done: () => void): void => {
@@ -326,6 +340,7 @@ export class Memberlist implements AsyncDisposable {
    */
   async ping(to: MessageTarget, wait: WaitOptions = {}): Promise<number> {
     this.#assertOpen();
+    tolerateFields(waitFields('ping'), wait, this.#parts.warn);
     checkWait(wait);
     const { config, pinger } = this.#parts;
     const peer = resolveTarget(this.#parts, to);
@@ -371,6 +386,7 @@ export class Memberlist implements AsyncDisposable {
     wait: WaitOptions = {},
   ): Promise<void> {
     this.#assertOpen();
+    tolerateFields(waitFields('sendReliable'), wait, this.#parts.warn);
     const { address } = resolveTarget(this.#parts, to);
     assertStreamSize(this.#parts, message);
     await this.#await(`a message to be sent to ${formatAddress(address)}`, wait, (done) =>
@@ -447,6 +463,7 @@ export class Memberlist implements AsyncDisposable {
    */
   async leave(wait: WaitOptions = {}): Promise<void> {
     this.#assertOpen();
+    tolerateFields(waitFields('leave'), wait, this.#parts.warn);
     checkWait(wait);
     this.#leaving ??= this.#leave({ ...wait, timeoutMs: wait.timeoutMs ?? LEAVE_TIMEOUT_MS });
     return this.#leaving;
@@ -504,6 +521,7 @@ export class Memberlist implements AsyncDisposable {
    */
   events(options: EventStreamOptions = {}): EventStream<MemberEventMap> {
     this.#assertOpen();
+    tolerateFields(EVENT_STREAM_FIELDS, options, this.#parts.warn);
     return new EventStream(this.#parts.events.listeners, options, () => {
       this.countLostEvent();
     });
@@ -615,6 +633,10 @@ export class Memberlist implements AsyncDisposable {
     this.#assertOpen();
     if (this.#phase === 'left') throw new StateError('ERR_LEFT', 'this node has left its cluster');
   }
+}
+
+function ignore(): void {
+  // `create` rejects with the same error.
 }
 
 const LEAVE_TIMEOUT_MS = 5000;

@@ -69,6 +69,11 @@ export class Warner {
     this.raise('WARN_LISTENER', `a listener (${hook}) threw: ${reason}`, { hook, error });
   }
 
+  /** Passes on a likely mistake in how something is called. */
+  usage(message: string, fields: LogFields): void {
+    this.throttled('WARN_USAGE', message, fields, message);
+  }
+
   protected limit(name: string, text: string, fields: LogFields, subject: string = name): void {
     if (!this.throttle.isDue('WARN_LIMIT', subject)) return;
     const option = `limits.${name}`;

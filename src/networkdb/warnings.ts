@@ -48,9 +48,18 @@ export class TableWarnings extends Warner {
       this.raise('WARN_LIMIT', message, fields);
   }
 
-  /** Passes on a likely mistake in how a feature built on networks is called. */
-  featureUsage(message: string, fields: LogFields): void {
-    this.throttled('WARN_USAGE', message, fields, message);
+  // Services
+
+  serviceBusy(service: string, calls: number): void {
+    const text = `the service ${service} refuses calls as busy, because its handler has not finished ${calls} earlier ones`;
+    this.throttled('WARN_LIMIT', text, { service, calls }, `service ${service}`);
+  }
+
+  handlerHangs(service: string, calls: number, graceMs: number): void {
+    const text =
+      `the handler of the service ${service} has not finished ${calls} call(s), ${graceMs / 1_000} s after ` +
+      'their callers stopped waiting: let it end when the signal of its call aborts';
+    this.throttled('WARN_LISTENER', text, { hook: 'serve', service, calls }, service);
   }
 
   // Writes

@@ -86,6 +86,9 @@ export interface ErrorDetails {
 }
 
 const BRAND = Symbol.for('networkdb.GossipError');
+const SUBCLASS_NAMES = ['Check', 'Codec', 'Config', 'Crypto', 'State', 'Timeout', 'Transport'].map(
+  (kind) => `${kind}Error`,
+);
 
 /**
  * Base of every error this package throws or rejects with.
@@ -110,10 +113,12 @@ export class GossipError extends Error {
     Object.defineProperty(this, BRAND, { value: true });
   }
 
-  /** Lets `instanceof GossipError` work across copies of this package. */
+  /** Lets `instanceof` work across copies of this package, for this class and the package's subclasses. */
   static override [Symbol.hasInstance](value: unknown): boolean {
-    if (this !== GossipError) return Function.prototype[Symbol.hasInstance].call(this, value);
-    return typeof value === 'object' && value !== null && BRAND in value;
+    if (Function.prototype[Symbol.hasInstance].call(this, value)) return true;
+    if (typeof value !== 'object' || value === null || !(BRAND in value)) return false;
+    const isOurs = SUBCLASS_NAMES.includes(this.name);
+    return this === GossipError || (isOurs && 'name' in value && value.name === this.name);
   }
 }
 

@@ -1,3 +1,4 @@
+import { inContext } from './host/callbacks.ts';
 import type { Clock, Timer } from './time/clock.ts';
 import { addAbortListener, removeAbortListener } from './time/waiters.ts';
 
@@ -75,7 +76,7 @@ export class FeedIterator<T> implements AsyncIterableIterator<T, undefined>, Asy
     feed.onReadable = () => {
       // The signal must not keep an ended, unread feed in memory.
       if (feed.isEnded) removeAbortListener(signal, this.#onAbort);
-      this.#serve();
+      if (this.#waiters.length > 0) this.#wake();
     };
     if (signal?.aborted === true) this.#onAbort();
     else addAbortListener(signal, this.#onAbort);
@@ -124,6 +125,9 @@ export class FeedIterator<T> implements AsyncIterableIterator<T, undefined>, Asy
 
   readonly #onAbort = (): void => this.#fail(this.#signal?.reason);
 
+  /** Taking an item runs the reader's codec, which must not see the context of whoever wrote the item. */
+  readonly #wake = inContext(() => this.#serve());
+
   #serve(): void {
     // Taking an item can run user code that queues another, which must not overtake it.
     if (this.#isServing) return;
@@ -158,7 +162,7 @@ export class FeedIterator<T> implements AsyncIterableIterator<T, undefined>, Asy
     this.#pause = this.#clock.afterPendingInput(() => {
       this.#pause = null;
       this.#taken = 0;
-      this.#serve();
+      this.#wake();
     });
     return true;
   }

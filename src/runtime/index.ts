@@ -31,7 +31,7 @@ export type { FileLock, FileState, FileStore, ReadingRules } from './files.ts';
 export { fileText, parseJson } from './files.ts';
 export type { TextSocket, TextSocketHandlers } from './network/text-socket.ts';
 export type { LogFields, Logger } from './logger.ts';
-export { forgivingLogger, quietLogger, silentLogger, WarningThrottle } from './logger.ts';
+export { quietLogger, silentLogger, WarningThrottle } from './logger.ts';
 export { Counters } from './metrics.ts';
 export type { Entropy, Random } from './random.ts';
 export { randomBelow, randomFraction, sample, SeededRandom, shuffle } from './random.ts';
@@ -75,12 +75,17 @@ export { VERSION } from './version.ts';
 export type { Waiter, WaitOptions } from './time/waiters.ts';
 export {
   addAbortListener,
-  checkFields,
   checkWait,
   removeAbortListener,
+  WAIT_FIELDS,
   Waiters,
 } from './time/waiters.ts';
 export * from './feed.ts';
+export * from './host/callbacks.ts';
+export * from './host/host-logger.ts';
+export * from './host/shared-state.ts';
+export * from './host/unknown-options.ts';
+export * from './time/within.ts';
 export * from './time/slices.ts';
 export * from './time/expiring-set.ts';
 export * as rule from './option-rules.ts';

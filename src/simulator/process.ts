@@ -89,10 +89,23 @@ export class SimProcess {
     return this.#isRunning;
   }
 
-  /** Kills it without a leave: stops timers, resets peers, frees its port. @throws as {@link SimProcess.pause} */
+  /**
+   * Kills it without a leave: stops timers, resets peers, frees its port. Pending and later calls on its nodes fail
+   * with `ERR_CLOSED`.
+   *
+   * @throws as {@link SimProcess.pause}
+   */
   crash(): void {
     this.#assertRunning('crash()');
     this.halt();
+    this.runtime.abandon(this.death());
+  }
+
+  /** Returns the function that creates the error for calls after a crash at this moment. @internal */
+  protected death(): () => StateError {
+    const { name, network } = this;
+    const text = `${name} crashed at ${network.clock.now()} ms, so its db is unusable; use the node that restart() returns, or start() it again`;
+    return () => new StateError('ERR_CLOSED', text, { process: name });
   }
 
   /** Stops the process itself. Used by `crash` and when the simulation ends. @internal */
@@ -332,9 +345,8 @@ export class SimNode extends SimProcess {
    */
   override crash(): void {
     super.crash();
-    const { name, network } = this;
-    const text = `${name} crashed at ${network.clock.now()} ms, so its db is unusable; use the node that restart() returns`;
-    this.#inspector?.abandon(() => new StateError('ERR_CLOSED', text, { process: name }));
+    // A node of an earlier release does not listen to its clock.
+    this.#inspector?.abandon(this.death());
   }
 
   override halt(): void {

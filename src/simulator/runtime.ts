@@ -1,4 +1,4 @@
-import type { Clock, Entropy, FileStore, Logger, Random } from '../runtime/index.ts';
+import type { Clock, Entropy, FileStore, Logger, Random, StateError } from '../runtime/index.ts';
 import { SeededRandom, silentLogger } from '../runtime/index.ts';
 import { ClockView } from './time/clock-view.ts';
 import { VirtualClock } from './time/clock.ts';
@@ -29,6 +29,8 @@ export interface MemoryRuntime {
   setDateOffset(ms: number): void;
   /** Lets readers finish their closed watches, which pause between batches, although the process has ended. @internal */
   finishDeferred(): void;
+  /** Makes the pending and later calls of its nodes fail with the error from `death`. @internal */
+  abandon(death: () => StateError): void;
   /** Counts the timers, streams and ports that it holds. @internal */
   held(): Readonly<Record<string, number>>;
 }
@@ -94,6 +96,10 @@ class ProcessRuntime implements MemoryRuntime {
     this.#view?.stop();
     this.#disk.unlock(this.clock);
     this.transport.crash();
+  }
+
+  abandon(death: () => StateError): void {
+    this.#view?.reportCrash(death);
   }
 
   finishDeferred(): void {

@@ -14,6 +14,9 @@ import { asCodecError } from '../errors.ts';
 /** A batch holds more than this only if it has a single message. */
 export const MAX_BATCH_BYTES = 65_536;
 
+/** The topics of a batch that has none. */
+export const NO_TOPICS: readonly string[] = Object.freeze([]);
+
 const DIRECT = 1;
 
 /** What the messages of a batch have in common. */
@@ -62,7 +65,9 @@ export function decodeMessageBatch(item: Uint8Array): MessageBatch {
     const topics: string[] = [];
     for (let left = reader.uint32(); left > 0; left -= 1) topics.push(reader.stringVerify());
     const isDirect = ((item[0] ?? 0) & DIRECT) !== 0;
-    return { isDirect, topics, messages: messagesFrom(reader) };
+    // All readers of the batch get this list.
+    const frozen = topics.length === 0 ? NO_TOPICS : Object.freeze(topics);
+    return { isDirect, topics: frozen, messages: messagesFrom(reader) };
   } catch (error) {
     throw asCodecError('channel batch', error);
   }

@@ -26,8 +26,6 @@ const KINDS = [
   'lost',
   'running',
 ] as const;
-/** A larger body is not copied. */
-const MAX_COPIED_BYTES = 65_536;
 
 /** One message of a call. */
 export interface CallMessage {
@@ -44,15 +42,11 @@ export function callNotice(kind: CallMessage['kind'], id: number): CallMessage {
   return { kind, id, timeoutMs: 0, body: NO_BYTES };
 }
 
-/** @returns the parts of the item */
+/** Copies the body, which may be a buffer of the application. @returns the parts of the item */
 export function encodeCallMessage({ kind, id, timeoutMs, body }: CallMessage): Uint8Array[] {
-  const isCopied = body.length <= MAX_COPIED_BYTES;
-  const out = slabAlloc(
-    1 + varintBytes(id) + varintBytes(timeoutMs) + (isCopied ? body.length : 0),
-  );
+  const out = slabAlloc(1 + varintBytes(id) + varintBytes(timeoutMs) + body.length);
   out[0] = KINDS.indexOf(kind) + 1;
   const at = writeVarint(out, writeVarint(out, 1, id), timeoutMs);
-  if (!isCopied) return [out, body];
   out.set(body, at);
   return [out];
 }

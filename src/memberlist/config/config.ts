@@ -189,7 +189,7 @@ export interface MemberlistOptions {
   /** Caps on what peers can make this node hold or do. */
   readonly limits?: Partial<tuning.MemberlistLimits>;
   /**
-   * Receives log lines; pino fits as it is. The same as `runtime.logger`.
+   * Receives log lines; pino, winston and `console` fit as they are. The same as `runtime.logger`.
    *
    * @defaultValue none: only warnings that no listener hears are printed, by `process.emitWarning`
    */

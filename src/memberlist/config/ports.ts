@@ -1,5 +1,5 @@
 import type { Logger, Resolver } from '../../runtime/index.ts';
-import { forgivingLogger, quietLogger, silentLogger } from '../../runtime/index.ts';
+import { hostLogger, quietLogger, silentLogger } from '../../runtime/index.ts';
 import {
   emitProcessWarning,
   nodeClock,
@@ -35,7 +35,8 @@ export function runtimeOf({
  * @param dns - configures the default resolver, or a custom resolver's timeout; omit it for the defaults
  */
 export function resolvePorts(options: RuntimeOptions = {}, dns?: DnsConfig): Ports {
-  const logger = options.logger === undefined ? silentLogger : forgivingLogger(options.logger);
+  const logger =
+    options.logger === undefined ? silentLogger : hostLogger(options.logger, emitProcessWarning);
   const clock = options.clock ?? nodeClock();
   return {
     clock,

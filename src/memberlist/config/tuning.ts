@@ -1,7 +1,7 @@
 import type { WireName } from '../../codec/index.ts';
 import { wireStreamLimits } from '../../codec/index.ts';
-import type { Rule } from '../../runtime/index.ts';
-import { rule } from '../../runtime/index.ts';
+import type { Rule, Validator } from '../../runtime/index.ts';
+import { rule, synchronous } from '../../runtime/index.ts';
 
 /*
  * The groups of options that tune the protocol. The numbers of the profiles are those that memberlist publishes.
@@ -54,11 +54,7 @@ export function probeRule(profile: Profile): Rule<ProbeOptions> {
     intervalMs: rule.durationOrOff({ lan: 1000, wan: 5000, local: 1000 }[profile]),
     timeoutMs: rule.duration({ lan: 500, wan: 3000, local: 200 }[profile]),
     indirectChecks: rule.integer({ lan: 3, wan: 3, local: 1 }[profile], 0, 64),
-    streamFallback: rule.where(
-      true,
-      'true, false, or a function that returns a boolean for a node name',
-      (given) => typeof given === 'boolean' || typeof given === 'function',
-    ),
+    streamFallback: streamFallbackRule,
     nacks: rule.boolean(true),
   };
   return rule.group<ProbeOptions>(rules, ({ intervalMs, timeoutMs }, validator) => {
@@ -390,4 +386,15 @@ export function limitsRule(profile: Profile, wire: WireName): Rule<MemberlistLim
     maxRelayedProbes: rule.integer(1024, 1, 65_536),
     maxWaitingUserMessages: rule.integer(1024, 64, 1_048_576),
   });
+}
+
+function streamFallbackRule(
+  given: unknown = true,
+  path: string,
+  validator: Validator,
+): ProbeOptions['streamFallback'] {
+  if (typeof given === 'function') return synchronous(path, given as (nodeName: string) => boolean);
+  const text = 'true, false, or a function that returns a boolean for a node name';
+  validator.check(typeof given === 'boolean', path, given, text);
+  return given === true;
 }

@@ -1,4 +1,5 @@
 import { checkWait, Feed, FeedIterator, Fifo, StateError } from '../../runtime/index.ts';
+import type { ToleratedFields } from '../../runtime/index.ts';
 
 /** An item in an event stream: the event's name and its payload. */
 export type EventItem<Events extends { [Name in keyof Events]: unknown[] }> =
@@ -19,6 +20,9 @@ export interface EventStreamOptions {
    */
   readonly buffer?: number | undefined;
 }
+
+/** The names in {@link EventStreamOptions}. */
+export const EVENT_STREAM_FIELDS: ToleratedFields = { what: 'events', known: ['signal', 'buffer'] };
 
 /** Receives every event from a source, and is notified when the source ends. */
 export interface EventTap {

@@ -1,5 +1,5 @@
 import type { Counters, LogFields, Logger, WarningThrottle } from '../../runtime/index.ts';
-import { printable } from '../../runtime/index.ts';
+import { guarded, printable } from '../../runtime/index.ts';
 import type { Ports } from '../config/ports.ts';
 import type { Member, MemberRecord } from '../members/member.ts';
 import { toMember } from '../members/member.ts';
@@ -40,11 +40,12 @@ export type Listener<Args extends unknown[]> = (...args: Args) => void;
 type AnyListener = (...args: unknown[]) => void;
 
 /**
- * Typed listeners, isolated from the protocol. They run in registration order, and any error they
- * throw is counted and logged.
+ * Typed listeners, isolated from the protocol. They run in registration order, and what they throw or
+ * reject with is reported.
  */
 export class Listeners<Events extends { [Name in keyof Events]: unknown[] }> {
-  readonly #byName = new Map<keyof Events, Set<AnyListener>>();
+  /** Each listener with its guarded form. */
+  readonly #byName = new Map<keyof Events, Map<object, AnyListener>>();
   readonly #observers = new WeakSet<object>();
   readonly #taps = new Set<EventTap>();
   readonly #onThrow: (event: keyof Events, error: unknown) => void;
@@ -54,8 +55,10 @@ export class Listeners<Events extends { [Name in keyof Events]: unknown[] }> {
   }
 
   on<Name extends keyof Events>(name: Name, listener: Listener<Events[Name]>): void {
-    const listeners = this.#byName.get(name) ?? new Set();
-    this.#byName.set(name, listeners.add(listener as unknown as AnyListener));
+    const listeners = this.#byName.get(name) ?? new Map<object, AnyListener>();
+    if (listeners.has(listener)) return;
+    const call = guarded(listener as unknown as AnyListener, (error) => this.#onThrow(name, error));
+    this.#byName.set(name, listeners.set(listener, call));
   }
 
   /** Adds a listener of the library's own, which shows the user nothing. */
@@ -65,19 +68,13 @@ export class Listeners<Events extends { [Name in keyof Events]: unknown[] }> {
   }
 
   off<Name extends keyof Events>(name: Name, listener: Listener<Events[Name]>): void {
-    this.#byName.get(name)?.delete(listener as unknown as AnyListener);
+    this.#byName.get(name)?.delete(listener);
   }
 
   emit<Name extends keyof Events>(name: Name, ...args: Events[Name]): void {
     const listeners = this.#byName.get(name);
     // Iterate over a copy, so that a listener added during the emit does not get this event.
-    for (const listener of [...(listeners ?? [])]) {
-      try {
-        listener(...args);
-      } catch (error) {
-        this.#onThrow(name, error);
-      }
-    }
+    for (const listener of [...(listeners?.values() ?? [])]) listener(...args);
     for (const tap of this.#taps) tap.push(name, args[0]);
   }
 
@@ -90,7 +87,7 @@ export class Listeners<Events extends { [Name in keyof Events]: unknown[] }> {
   isHeard(name: keyof Events): boolean {
     return (
       this.#taps.size > 0 ||
-      [...(this.#byName.get(name) ?? [])].some((each) => !this.#observers.has(each))
+      [...(this.#byName.get(name)?.keys() ?? [])].some((each) => !this.#observers.has(each))
     );
   }
 

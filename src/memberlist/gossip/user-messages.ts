@@ -1,12 +1,14 @@
 import {
   canonicalHost,
+  guarded,
   isLinkLocalV6,
   isReachableHost,
   LINK_LOCAL_PROBLEM,
   StateError,
+  tolerateFields,
 } from '../../runtime/index.ts';
 import type { Uses } from '../member-context.ts';
-import { requireBytes } from '../member-context.ts';
+import { hookFailed, requireBytes } from '../member-context.ts';
 import type { PacketSender } from '../packets/packet-sender.ts';
 import { USER_TYPE_BYTES } from '../packets/packet-sender.ts';
 import type { Peer } from '../packets/pinger.ts';
@@ -65,10 +67,12 @@ export function resolveTarget(context: Uses<'config' | 'table'>, to: MessageTarg
 
 /** Queues a copy of the message for gossip, so the caller may reuse its buffer. */
 export function queueBroadcast(
-  context: Uses<'userQueue'> & { readonly sender: PacketSender },
+  context: Uses<'counters' | 'ports' | 'userQueue' | 'warn'> & { readonly sender: PacketSender },
   message: Uint8Array,
-  { key, finished }: BroadcastOptions,
+  options: BroadcastOptions,
 ): void {
+  tolerateFields({ what: 'broadcast', known: ['key', 'finished'] }, options, context.warn);
+  const { key, finished } = options;
   const isKey = key === undefined || typeof key === 'string';
   const isNotice = finished === undefined || typeof finished === 'function';
   if (!(message instanceof Uint8Array) || !isKey || !isNotice) {
@@ -81,7 +85,8 @@ export function queueBroadcast(
     const text = `a broadcast of ${sizeBytes} bytes exceeds the ${limitBytes} bytes that a packet holds`;
     throw new StateError('ERR_PACKET_TOO_LARGE', text, { sizeBytes, limitBytes });
   }
-  context.userQueue.queue({ message: new Uint8Array(message), key: key ?? null, finished });
+  const call = finished && guarded(finished, (error) => hookFailed(context, 'finished', error));
+  context.userQueue.queue({ message: new Uint8Array(message), key: key ?? null, finished: call });
 }
 
 /** @throws StateError with `ERR_MESSAGE_TOO_LARGE` */

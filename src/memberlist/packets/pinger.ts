@@ -8,7 +8,7 @@ import { suspectClaim } from '../members/member.ts';
 import type { StreamClient } from '../streams/stream-client.ts';
 import { AckTable } from './acks.ts';
 
-type Context = Uses<'config' | 'counters' | 'local' | 'ports'> & {
+type Context = Uses<'config' | 'counters' | 'local' | 'ports' | 'warn'> & {
   readonly sender: PacketSender;
   readonly client: StreamClient;
 };

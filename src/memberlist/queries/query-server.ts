@@ -6,7 +6,7 @@ import type { AcceptedStream, StandingStream } from '../delegates/standing.ts';
 import type { Asker, Answer, Answerer, AnswerLine, Query } from '../delegates/query.ts';
 import { BODY_RECORD, LineReader, readQuery, RECORD_BYTES } from '../delegates/query.ts';
 
-type Context = Uses<'counters' | 'keyring' | 'ports'>;
+type Context = Uses<'counters' | 'keyring' | 'ports' | 'warn'>;
 
 /**
  * Answers operator queries.

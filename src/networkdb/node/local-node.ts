@@ -1,5 +1,6 @@
 import { NO_BYTES, profileOf } from '../../codec/index.ts';
 import type { Clock, LogFields, Logger, Random } from '../../runtime/index.ts';
+import { guarded, inContext, refusePromise } from '../../runtime/index.ts';
 import type { Uses } from '../replica/context.ts';
 
 /** One row of an add-on's state, for the operators' tools. They know the kinds `task` and `gateway`. */
@@ -31,7 +32,7 @@ export interface LocalNode {
   isSuspect(member: string): boolean;
   /**
    * Calls a function when `db.leave()` begins. What it writes or publishes before it returns is still sent, so an
-   * add-on that collects changes can pass on its last ones. If it throws, the node raises `WARN_LISTENER`.
+   * add-on that collects changes can pass on its last ones. If it throws or rejects, the node raises `WARN_LISTENER`.
    *
    * @returns a function that removes the listener
    */
@@ -46,7 +47,7 @@ export interface LocalNode {
    * @returns a function that removes the source
    */
   report(source: () => Iterable<AddOnReport>): () => void;
-  /** The current rows of all sources. A source that throws is logged and skipped. */
+  /** The current rows of all sources. A source that throws is skipped, and raises `WARN_LISTENER`. */
   reports(): readonly AddOnReport[];
 }
 
@@ -57,12 +58,13 @@ export function localNode(
   >,
 ): LocalNode {
   const { clock, life, localName, logger, membership, nodes, random, warn } = context;
-  const sources = new Set<() => Iterable<AddOnReport>>();
-  const read = (source: () => Iterable<AddOnReport>): AddOnReport[] => {
+  const sources = new Map<object, () => AddOnReport[]>();
+  const read = (rows: () => AddOnReport[]): AddOnReport[] => {
     try {
-      return [...source()];
+      return rows();
     } catch (error) {
       logger.error({ error }, 'the report of an add-on threw');
+      warn.listenerThrew('report', error);
       return [];
     }
   };
@@ -79,22 +81,20 @@ export function localNode(
     },
     isSuspect: (member) => membership.isSuspect(member),
     beforeLeave: (listener) => {
-      const guarded = (): void => {
-        try {
-          listener();
-        } catch (error) {
-          warn.listenerThrew('beforeLeave', error);
-        }
-      };
-      life.beforeLeave.add(guarded);
-      return () => void life.beforeLeave.delete(guarded);
+      const call = guarded(listener, (error) => warn.listenerThrew('beforeLeave', error));
+      life.beforeLeave.add(call);
+      return () => void life.beforeLeave.delete(call);
     },
     warnOfLimit: (message, fields) => warn.featureLimit(message, fields),
-    warnOfUsage: (message, fields) => warn.featureUsage(message, fields),
+    warnOfUsage: (message, fields) => warn.usage(message, fields),
     report: (source) => {
-      sources.add(source);
+      // A generator runs only when it is read.
+      sources.set(
+        source,
+        inContext(() => [...refusePromise('a source of reports', source())]),
+      );
       return () => void sources.delete(source);
     },
-    reports: () => [...sources].flatMap(read),
+    reports: () => [...sources.values()].flatMap(read),
   };
 }

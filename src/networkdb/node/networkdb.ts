@@ -11,6 +11,7 @@ import type {
   Seeds,
 } from '../../memberlist/index.ts';
 import {
+  EVENT_STREAM_FIELDS,
   EventStream,
   Memberlist,
   randomNodeName,
@@ -18,7 +19,14 @@ import {
   runtimeOf,
 } from '../../memberlist/index.ts';
 import type { WaitOptions } from '../../runtime/index.ts';
-import { checkWait, closedError, StateError, Waiters } from '../../runtime/index.ts';
+import {
+  checkWait,
+  closedError,
+  StateError,
+  tolerateFields,
+  Waiters,
+  waitFields,
+} from '../../runtime/index.ts';
 import { LOCAL_FEATURES, LOCAL_GO_LEVEL } from '../older/index.ts';
 import { checkArgument } from '../arguments.ts';
 import type { NetworkDBConfig, NetworkDBOptions } from '../config.ts';
@@ -124,7 +132,9 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
     this.#nameCheckMs = 2 * config.memberlist.probe.timeoutMs;
     this.#followSeeds = () => new SeedFollower(ports, memberlist, (targets) => this.#join(targets));
     this.#waiters = new Waiters(ports.clock);
-    setInspector(this, inspectorOf(memberlist, engine, this.#waiters));
+    const inspector = inspectorOf(memberlist, engine, this.#waiters);
+    setInspector(this, inspector);
+    ports.clock.onCrash?.((death) => inspector.abandon(death));
     for (const name of FORWARDED_EVENTS) {
       memberlist.on(name, (...args: unknown[]) => engine.listeners.emit(name, ...(args as never)));
     }
@@ -246,6 +256,7 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
       return this.#join(targets, wait);
     }
     this.#assertActive();
+    tolerateFields(waitFields('join'), wait, this.#engine.state.warn);
     const first = this.#waiters.create<number>('the first list of seeds', wait);
     if (!first.isOpen) return first.promise;
     const former = this.#seeds?.end();
@@ -380,6 +391,7 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
    */
   async joinNetwork(name: string, wait: JoinNetworkWait = {}): Promise<Network> {
     this.#assertActive();
+    tolerateFields(JOIN_NETWORK_FIELDS, wait, this.#engine.state.warn);
     const waiter = this.#waiters.create<Network>(`the first sync of network ${name}`, wait);
     if (!waiter.isOpen) return waiter.promise;
     try {
@@ -440,7 +452,8 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
   async leave(wait: WaitOptions = {}): Promise<void> {
     this.#assertOpen();
     checkWait(wait);
-    this.#leaving ??= this.#leave(wait);
+    tolerateFields(waitFields('leave'), wait, this.#engine.state.warn);
+    this.#leaving ??= this.#leave({ signal: wait.signal, timeoutMs: wait.timeoutMs });
     return this.#leaving;
   }
 
@@ -472,6 +485,7 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
    */
   events(options: EventStreamOptions = {}): EventStream<NetworkDBEventMap> {
     this.#assertOpen();
+    tolerateFields(EVENT_STREAM_FIELDS, options, this.#engine.state.warn);
     return new EventStream(this.#engine.listeners, options, () => {
       this.#memberlist.countLostEvent();
     });
@@ -548,6 +562,7 @@ function ignore(): void {
   // The caller does not need this result or notification.
 }
 
+const JOIN_NETWORK_FIELDS = { what: 'joinNetwork', known: ['signal', 'timeoutMs', 'waitForSync'] };
 const LEAVE_TIMEOUT_MS = 5000;
 /** The rest of a leave's time is kept for announcing it. */
 const HAND_OVER_SHARE = 0.8;

@@ -39,7 +39,8 @@ export interface NodeServices {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
-  readonly onListenerThrow: EnginePorts['onListenerThrow'];
+  /** Reports what a callback of the application threw or rejected with. For `guarded`. */
+  readonly listenerThrew: (hook: string, error: unknown) => void;
   readonly membership: Membership;
   readonly life: Lifecycle;
   readonly slices: SliceScheduler;
@@ -67,7 +68,11 @@ export function nodeServices(
     clock,
     random,
     logger,
-    onListenerThrow,
+    listenerThrew: (hook, error) => {
+      logger.error({ hook, error }, 'a listener threw');
+      onListenerThrow?.(error);
+      warn.listenerThrew(hook, error);
+    },
     membership,
     life: new Lifecycle(clock),
     slices: new SliceScheduler(clock),

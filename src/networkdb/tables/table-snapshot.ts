@@ -5,6 +5,8 @@ import type { EntryStore, FrozenTable } from '../store/store.ts';
 import { checkOptions, FLAG, integer, TEXT } from '../arguments.ts';
 import type { ValueReader } from '../replica/watch/change.ts';
 import { ABSENT } from '../replica/watch/change.ts';
+import type { ToleratedFields, UsageWarner } from '../../runtime/index.ts';
+import { tolerateFields } from '../../runtime/index.ts';
 
 /** An entry with its value. */
 export interface TableEntry<T> {
@@ -34,9 +36,18 @@ export class TableSnapshot<T> {
   readonly #table: FrozenTable | undefined;
   readonly #read: ValueReader<T>;
   readonly #takenAt: number;
+  readonly #warn: UsageWarner | undefined;
 
   /** @param takenAt - the date. Entries that are due by then are left out, even if they have not been ended yet */
-  constructor(store: EntryStore, space: Space, table: string, read: ValueReader<T>, takenAt = 0) {
+  constructor(
+    store: EntryStore,
+    space: Space,
+    table: string,
+    read: ValueReader<T>,
+    takenAt = 0,
+    warn?: UsageWarner,
+  ) {
+    this.#warn = warn;
     this.#takenAt = takenAt;
     this.#size = store.visibleCount(space, table);
     this.#table = store.frozen(space, table);
@@ -53,6 +64,7 @@ export class TableSnapshot<T> {
   /** The value with its owner and time. */
   get(key: string, options: { readonly detail: true }): TableEntry<T> | undefined;
   get(key: string, options?: { readonly detail: true }): T | TableEntry<T> | undefined {
+    if (this.#warn !== undefined) tolerateFields(GET_FIELDS, options, this.#warn);
     const stored = this.#visible(key);
     const entry = stored && readEntry(stored, this.#read);
     return options?.detail === true ? entry : entry?.value;
@@ -120,6 +132,9 @@ export function* readEntries<T>(
     yield entry;
   }
 }
+
+/** The options of `get`. */
+export const GET_FIELDS: ToleratedFields = { what: 'get', known: ['detail'], decisive: ['detail'] };
 
 const RANGE_RULES = { prefix: TEXT, from: TEXT, to: TEXT, limit: integer(0), reverse: FLAG };
 

@@ -1,5 +1,5 @@
 import type { Space } from '../../codec/index.ts';
-import { StateError } from '../../runtime/index.ts';
+import { guarded, StateError, tolerateFields } from '../../runtime/index.ts';
 import {
   ANY,
   checkArgument,
@@ -32,10 +32,11 @@ import type { Watch } from '../replica/watch/watch.ts';
 import type { Writer, WritersPolicy } from '../replication/local-writes/writer.ts';
 import { cached } from './table-cache.ts';
 import type { KeyRange, TableEntry } from './table-snapshot.ts';
-import { checkRange, readEntries, readEntry, TableSnapshot } from './table-snapshot.ts';
+import { checkRange, GET_FIELDS, readEntries, readEntry, TableSnapshot } from './table-snapshot.ts';
+import { checkPlainWrite } from './write-options.ts';
 
 type Context = Uses<
-  'counters' | 'expiry' | 'life' | 'localName' | 'logger' | 'onListenerThrow' | 'store' | 'watches'
+  'counters' | 'expiry' | 'life' | 'localName' | 'listenerThrew' | 'store' | 'warn' | 'watches'
 >;
 
 /** Options of a table handle. */
@@ -72,7 +73,7 @@ export interface TableOptions {
   readonly cache?: boolean | undefined;
   /**
    * Called on every read of a value that the codec cannot decode. This handle treats such a value as
-   * absent. Errors thrown by the callback are logged.
+   * absent. If the callback throws or rejects, the node raises `WARN_LISTENER`.
    *
    * @defaultValue no callback; `stats()` counts these reads as `tables.unreadable`
    */
@@ -179,14 +180,12 @@ export class Table<T> {
     this.#isCached = cache;
     this.#writers = writers;
     this.#onUnreadable = onUnreadable;
+    const tell =
+      onUnreadable &&
+      guarded(onUnreadable, (error) => parts.state.listenerThrew('onUnreadable', error));
     const read = readWith(codec, (unreadable) => {
       parts.state.counters.add('tables.unreadable');
-      try {
-        onUnreadable?.(unreadable);
-      } catch (error) {
-        parts.state.logger.error({ error }, 'tables: a listener of unreadable values threw');
-        parts.state.onListenerThrow?.(error);
-      }
+      tell?.(unreadable);
     });
     this.#read = cache ? cached(codec, read) : read;
   }
@@ -244,6 +243,7 @@ export class Table<T> {
   /** The value with its owner and time, or undefined if there is none. */
   get(key: string, options: { readonly detail: true }): TableEntry<T> | undefined;
   get(key: string, options?: { readonly detail: true }): T | TableEntry<T> | undefined {
+    tolerateFields(GET_FIELDS, options, this.#parts.state.warn);
     const entry = this.#visible(key);
     if (entry === undefined) return undefined;
     if (options?.detail === true) return readEntry(entry, this.#read);
@@ -311,7 +311,14 @@ export class Table<T> {
    */
   snapshot(): TableSnapshot<T> {
     const now = this.#parts.state.expiry.now();
-    return new TableSnapshot(this.#store(), this.#space, this.name, this.#read, now);
+    return new TableSnapshot(
+      this.#store(),
+      this.#space,
+      this.name,
+      this.#read,
+      now,
+      this.#parts.state.warn,
+    );
   }
 
   /**
@@ -347,6 +354,7 @@ export class Table<T> {
     const bytes = encodeValue(this.#codec, value);
     const { ttlMs, expiresAt } = options ?? {};
     if (this.#ttlMs === undefined) {
+      checkPlainWrite(options, this.#parts.state.warn);
       if (ttlMs === undefined && expiresAt === undefined) return bytes;
       const text = `entries of the table ${JSON.stringify(this.name)} do not expire: open it with ttlMs`;
       throw new StateError('ERR_ARGUMENT_INVALID', text, { ttlMs, expiresAt });

@@ -1,6 +1,7 @@
 import type { Clock, Timer } from '../time/clock.ts';
 import { TurnShare } from '../time/turn-share.ts';
 import { GossipError } from '../errors.ts';
+import { realImmediate, realNow, realTimeout } from './timers.ts';
 
 /*
  * Node timers can fire up to a millisecond early by `performance.now()`, and a delay above 2^31 - 1
@@ -31,7 +32,7 @@ class NodeClock implements Clock {
   #afterStall = false;
 
   now(): number {
-    return performance.now();
+    return realNow();
   }
 
   wallTime(): number {
@@ -43,18 +44,18 @@ class NodeClock implements Clock {
       throw new GossipError('ERR_ARGUMENT_INVALID', `a delay must be finite, got ${delayMs}`);
     }
     const delay = Math.max(0, delayMs);
-    const due = performance.now() + delay;
-    let handle: NodeJS.Timeout;
+    const due = realNow() + delay;
+    let timer: Timer;
     const arm = (ms: number): void => {
-      handle = setTimeout(fire, Math.min(Math.ceil(ms), MAX_TIMEOUT_MS));
+      timer = realTimeout(Math.min(Math.ceil(ms), MAX_TIMEOUT_MS), fire);
     };
     const fire = (): void => {
-      const left = due - performance.now();
+      const left = due - realNow();
       if (left > 0) arm(left);
       else this.#run(-left, run);
     };
     arm(delay);
-    return { cancel: () => clearTimeout(handle) };
+    return { cancel: () => timer.cancel() };
   }
 
   afterPendingInput(run: () => void): Timer {
@@ -62,15 +63,15 @@ class NodeClock implements Clock {
     // 32 datagrams per socket, so wait two extra turns after a stall.
     let turns = this.#afterStall ? PENDING_INPUT_TURNS_AFTER_STALL : PENDING_INPUT_TURNS;
     const yieldedAt = this.now();
-    let handle: NodeJS.Immediate;
+    let timer: Timer;
     const turn = (): void => {
       turns -= 1;
-      if (turns > 0) return void (handle = setImmediate(turn));
+      if (turns > 0) return void (timer = realImmediate(turn));
       SHARE.resumed(yieldedAt, this.now());
       run();
     };
-    handle = setImmediate(turn);
-    return { cancel: () => clearImmediate(handle) };
+    timer = realImmediate(turn);
+    return { cancel: () => timer.cancel() };
   }
 
   hasSpareTime(): boolean {

@@ -5,6 +5,8 @@ import { hostname } from 'node:os';
 import type { FileLock } from '../files.ts';
 import { finalPath } from './final-path.ts';
 import { systemCode } from './transport/sockets.ts';
+import type { Timer } from '../time/clock.ts';
+import { realInterval, realNow } from './timers.ts';
 
 /*
  * Node has no `flock`, so the lock is a file beside the locked one, `NAME.lock`, with one line:
@@ -33,7 +35,7 @@ interface Claim {
 export class NodeFileLock implements FileLock {
   readonly #path: string;
   readonly #token = randomUUID();
-  #held: { readonly path: string; readonly timer: NodeJS.Timeout } | null = null;
+  #held: { readonly path: string; readonly timer: Timer } | null = null;
   /** Another holder's latest touch, and when we first saw it. Its clock may be ahead of ours. */
   #seen = { touchedAt: 0, at: 0 };
 
@@ -62,8 +64,8 @@ export class NodeFileLock implements FileLock {
       });
     }
     if (!(await createClaim(path, `${process.pid} ${this.#token} ${place}`))) return 'busy';
-    const timer = setInterval(() => void this.#touch(path).catch(() => undefined), TOUCH_MS);
-    this.#held = { path, timer: timer.unref() };
+    const timer = realInterval(TOUCH_MS, () => void this.#touch(path).catch(() => undefined));
+    this.#held = { path, timer };
     return 'taken';
   }
 
@@ -71,7 +73,7 @@ export class NodeFileLock implements FileLock {
     if (this.#held === null) return;
     const { path, timer } = this.#held;
     this.#held = null;
-    clearInterval(timer);
+    timer.cancel();
     if (this.#isOurs(await readClaim(path))) await unlink(path);
   }
 
@@ -84,8 +86,8 @@ export class NodeFileLock implements FileLock {
   }
 
   #isAbandoned({ line, touchedAt }: Claim, place: string): boolean {
-    if (touchedAt !== this.#seen.touchedAt) this.#seen = { touchedAt, at: performance.now() };
-    const idleMs = Math.max(Date.now() - touchedAt, performance.now() - this.#seen.at);
+    if (touchedAt !== this.#seen.touchedAt) this.#seen = { touchedAt, at: realNow() };
+    const idleMs = Math.max(Date.now() - touchedAt, realNow() - this.#seen.at);
     const [, pid, theirPlace] = /^([1-9]\d*) \S+ (.*)/.exec(line) ?? [];
     return idleMs > ABANDONED_MS || (theirPlace === place && hasEnded(Number(pid)));
   }

@@ -12,4 +12,4 @@ export { endProcess, nodeTerminal } from './terminal.ts';
 export type { NodeTransportOptions } from './transport/transport.ts';
 export { NodeTransport } from './transport/transport.ts';
 export { nodeTurns } from './turn.ts';
-export { emitProcessWarning } from './process-warning.ts';
+export { emitProcessWarning, processWarner } from './process-warning.ts';

@@ -1,4 +1,11 @@
+import type { UsageWarner } from '../host/unknown-options.ts';
+
 /** Prints a warning the way Node prints its own. `process.on('warning')` hears it, and `--no-warnings` hides it. */
 export function emitProcessWarning(code: string, message: string): void {
   process.emitWarning(message, { type: 'NetworkDBWarning', code });
 }
+
+/** For calls that have no node to raise a warning on. */
+export const processWarner: UsageWarner = {
+  usage: (message) => emitProcessWarning('WARN_USAGE', message),
+};

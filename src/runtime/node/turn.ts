@@ -1,3 +1,5 @@
+import { realImmediate } from './timers.ts';
+
 /**
  * Runs a step repeatedly. All pending promise callbacks run between steps, however long their chains.
  *
@@ -25,10 +27,10 @@ export async function nodeTurns(step: () => boolean): Promise<void> {
     const runSome = (): void => {
       run();
       if (isOver) return;
-      for (let ahead = 1; ahead < STEPS_AHEAD; ahead += 1) setImmediate(run);
-      setImmediate(runSome);
+      for (let ahead = 1; ahead < STEPS_AHEAD; ahead += 1) realImmediate(run);
+      realImmediate(runSome);
     };
-    setImmediate(runSome);
+    realImmediate(runSome);
   });
 }
 

@@ -1,3 +1,5 @@
+import type { StateError } from '../errors.ts';
+
 /** A callback scheduled on a {@link Clock}. */
 export interface Timer {
   /** Cancels the callback. Does nothing if it has already run. */
@@ -51,4 +53,12 @@ export interface Clock {
    * @param listener - called with the start and end of each stall, before any callbacks that are due
    */
   onStall?(listener: (beganAt: number, endedAt: number) => void): void;
+
+  /**
+   * Only for a simulated process: calls the listener when it crashes, or at once if it has.
+   *
+   * @param listener - gets the function that creates the error for all pending and later calls
+   * @internal
+   */
+  onCrash?(listener: (death: () => StateError) => void): void;
 }

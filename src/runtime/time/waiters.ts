@@ -11,6 +11,9 @@ export interface WaitOptions {
   readonly timeoutMs?: number | undefined;
 }
 
+/** The names in {@link WaitOptions}. */
+export const WAIT_FIELDS: readonly string[] = ['signal', 'timeoutMs'];
+
 /**
  * Validates wait options before any work starts.
  *
@@ -28,19 +31,6 @@ export function checkWait(wait: unknown): void {
   const rule = isTimeout ? 'an AbortSignal' : 'milliseconds from 0 to 30 days';
   const text = isObject ? `${wrong} must be ${rule}` : 'options must be an object';
   throw new StateError('ERR_ARGUMENT_INVALID', text, { argument: wrong, value: timeoutMs });
-}
-
-/**
- * Rejects unknown options, so that a misspelt name does not silently fall back to the default.
- *
- * @param what - the name of the call, for the error message
- * @throws StateError with `ERR_ARGUMENT_INVALID`
- */
-export function checkFields(what: string, options: object, known: readonly string[]): void {
-  const unknown = Object.keys(options).find((field) => !known.includes(field));
-  if (unknown === undefined) return;
-  const text = `${what}: there is no option '${unknown}'; it takes ${known.join(', ')}`;
-  throw new StateError('ERR_ARGUMENT_INVALID', text, { argument: unknown });
 }
 
 function isAbortSignal(signal: unknown): boolean {

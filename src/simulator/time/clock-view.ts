@@ -1,4 +1,4 @@
-import type { Clock, Timer } from '../../runtime/index.ts';
+import type { Clock, StateError, Timer } from '../../runtime/index.ts';
 import { GossipError } from '../../runtime/index.ts';
 import { checkClockRate } from '../arguments.ts';
 import type { EventClock } from './event-queue.ts';
@@ -145,6 +145,8 @@ export class ClockView implements Clock {
   readonly onStall?: NonNullable<Clock['onStall']>;
   readonly #stallListeners: ((beganAt: number, endedAt: number) => void)[] = [];
   #stallEnd: StallEnd | null = null;
+  readonly #crashListeners: ((death: () => StateError) => void)[] = [];
+  #death: (() => StateError) | null = null;
 
   constructor(clock: EventClock, tellsStalls: boolean) {
     this.#clock = clock;
@@ -201,6 +203,18 @@ export class ClockView implements Clock {
     this.#runsFreely = false;
     for (const pending of this.#pending) this.#clock.dequeue(pending);
     this.#pending.clear();
+  }
+
+  /** @internal */
+  onCrash(listener: (death: () => StateError) => void): void {
+    if (this.#death === null) this.#crashListeners.push(listener);
+    else listener(this.#death);
+  }
+
+  /** Tells the nodes on this clock that their process has crashed. @internal */
+  reportCrash(death: () => StateError): void {
+    this.#death = death;
+    for (const listener of this.#crashListeners.splice(0)) listener(death);
   }
 
   /** Still runs deferred calls after `stop`, as a real process does before it exits by itself. @internal */

@@ -192,13 +192,15 @@ const BUFFER_FILES = [
   'src/codec/bytes/kept-bytes.ts',
   'src/socket.io/message.ts',
 ];
+/** These use the application's async context, and state that copies of the package share. */
+const HOST_FILES = ['src/runtime/host/callbacks.ts', 'src/runtime/host/shared-state.ts'];
 const PURE_NODE_MODULES = new Set(['node:events', 'node:util']);
 
 /** Finds direct use of time, randomness, sockets or the process in protocol code. */
 export function checkAmbient(files: readonly SourceFile[]): string[] {
   return files
     .filter(({ path }) => path.startsWith('src/') && !path.startsWith(NODE_RUNTIME))
-    .filter(({ path }) => path !== AGENT_PORTS)
+    .filter(({ path }) => path !== AGENT_PORTS && !HOST_FILES.includes(path))
     .flatMap((file) => {
       const modules = importsOf(file)
         .filter((edge) => !edge.isTypeOnly && edge.to.startsWith('node:'))

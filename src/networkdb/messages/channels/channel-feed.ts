@@ -14,10 +14,12 @@ export interface ChannelMessage<T> {
   readonly from: string;
   /** The decoded message. */
   readonly message: T;
+  /** The topics that it was published with; empty if it has none. A watch always gives them. */
+  readonly topics?: readonly string[];
 }
 
 /** Decodes a message for the reader. Must not throw. */
-export type MessageDecoder<T> = (bytes: Uint8Array, from: string) => T | typeof SKIPPED;
+export type MessageDecoder<T> = (bytes: Uint8Array, arrival: Arrival) => T | typeof SKIPPED;
 
 /** A batch that has arrived, shared by the feeds that got it. */
 export interface Arrival {
@@ -101,7 +103,7 @@ export class ChannelFeed<T> extends Feed<T> {
       this.#queue.take();
       this.#release(messages.sizeBytes + ITEM_COST_BYTES);
     }
-    const decoded = this.#decode(message, arrival.from);
+    const decoded = this.#decode(message, arrival);
     if (decoded === SKIPPED && miss(arrival, at, at + 1)) this.#events.unread(arrival.from);
     return decoded;
   }

@@ -22,14 +22,14 @@ export const TOPICS: Rule = [
 
 /** What a watch uses of its channel. */
 interface ChannelWatchParts<T> {
-  readonly feed: ChannelFeed<ChannelMessage<T>>;
+  readonly feed: ChannelFeed<Required<ChannelMessage<T>>>;
   readonly lane: LaneId;
   readonly list: OwnWatches;
   readonly clock: Clock;
 }
 
 /** The messages of a channel, for `for await`. */
-export class ChannelWatch<T> extends Watch<ChannelMessage<T>> {
+export class ChannelWatch<T> extends Watch<Required<ChannelMessage<T>>> {
   /**
    * Resolves when the members that send with `route: 'watchers'` know of this watch. What they publish from then
    * on is read or reported. Other senders need not know. Rejects with `ERR_CLOSED` if the node closes first.

@@ -1,19 +1,25 @@
 import type { LaneId } from '../../../codec/index.ts';
 import { LANE, laneId } from '../../../codec/index.ts';
-import type { WaitOptions } from '../../../runtime/index.ts';
-import { checkWait, SKIPPED, StateError } from '../../../runtime/index.ts';
+import type { ToleratedFields, WaitOptions } from '../../../runtime/index.ts';
+import {
+  checkWait,
+  SKIPPED,
+  StateError,
+  tolerateFields,
+  WAIT_FIELDS,
+} from '../../../runtime/index.ts';
 import { ANY, checkArgument, checkOptions, CODEC, either, FLAG, TEXT } from '../../arguments.ts';
 import type { Uses } from '../../replica/context.ts';
 import { checkName } from '../../store/names.ts';
 import type { TableCodec } from '../../replica/values/codecs.ts';
 import { decodeValue, encodeMessage } from '../../replica/values/codecs.ts';
-import type { ChannelMessage } from './channel-feed.ts';
+import type { Arrival, ChannelMessage } from './channel-feed.ts';
 import { ChannelWatch, TOPICS } from './channel-watch.ts';
 import type { Channels } from './channels.ts';
 import type { Destination } from './senders.ts';
 import { allTopicsKey, channelKey, topicKey } from './watch-keys.ts';
 
-type Context = Uses<'attachments' | 'clock' | 'counters' | 'life' | 'logger'>;
+type Context = Uses<'attachments' | 'clock' | 'counters' | 'life' | 'logger' | 'warn'>;
 
 /** What a channel handle uses of its node. */
 interface ChannelParts {
@@ -54,8 +60,8 @@ export interface ChannelWatchOptions {
 /** How to publish one message. */
 export interface PublishOptions extends WaitOptions {
   /**
-   * Limits the message to watches of one of these topics, and watches that name none. Members of release 0.2
-   * know no topics, and read everything.
+   * Limits the message to watches of one of these topics, and watches that name none. With an empty list it
+   * goes to nobody. Members of release 0.2 know no topics, and read everything.
    *
    * @defaultValue none: every watch reads it
    */
@@ -98,8 +104,8 @@ export class Channel<T> {
    * Sends a message to the other members of the network, and to this node's watches with `local`.
    *
    * @param options - `signal` and `timeoutMs` limit the wait for queue space; the message is sent even if they end it
-   * @returns immediately if all members keep up, otherwise when the slowest has queue space again. Do not
-   * modify the encoded bytes afterwards
+   * @returns immediately if all members keep up, otherwise when the slowest has queue space again. The message
+   * is copied before the call returns
    * @throws StateError `ERR_CHANNEL_UNSUPPORTED`: `fields.members` do not support channels; all others receive it
    * @throws StateError `ERR_SESSION_LOST`: `fields.members` may have missed the message; all others receive it
    * @throws StateError `ERR_CHANNEL_LIMIT`, `ERR_MESSAGE_TOO_LARGE`, `ERR_TABLE_CODEC`, `ERR_NETWORK_NOT_JOINED`,
@@ -155,9 +161,12 @@ export class Channel<T> {
     return new ChannelWatch({ feed, lane, list, clock: state.clock }, options.signal);
   }
 
-  readonly #decode = (bytes: Uint8Array, from: string): ChannelMessage<T> | typeof SKIPPED => {
+  readonly #decode = (
+    bytes: Uint8Array,
+    { from, batch }: Arrival,
+  ): Required<ChannelMessage<T>> | typeof SKIPPED => {
     try {
-      return { from, message: decodeValue(this.#codec, bytes) };
+      return { from, message: decodeValue(this.#codec, bytes), topics: batch.topics };
     } catch (error) {
       const { counters, logger } = this.#parts.state;
       const fields = { network: this.#lane.network, channel: this.name, from, error };
@@ -169,11 +178,14 @@ export class Channel<T> {
 
   async #send(to: string | null, message: T, options: PublishOptions): Promise<void> {
     checkWait(options);
+    tolerateFields(to === null ? PUBLISH_FIELDS : SEND_FIELDS, options, this.#parts.state.warn);
     const destination = this.#destination(to, options);
     options.signal?.throwIfAborted();
     this.#assertJoined();
     const { senders } = this.#parts.channels;
-    const sent = senders.send(this.#lane, destination, encodeMessage(this.#codec, message));
+    const bytes = encodeMessage(this.#codec, message);
+    if (to === null && options.topics?.length === 0) return;
+    const sent = senders.send(this.#lane, destination, bytes);
     if (sent.crowded.length > 0) await senders.untilRoom(this.#lane, sent, options);
     const members = sent.route.without;
     if (members.length === 0) return;
@@ -193,3 +205,17 @@ export class Channel<T> {
     this.#parts.state.attachments.requireJoined(this.#lane.network);
   }
 }
+
+const SEND_FIELDS: ToleratedFields = {
+  what: 'send',
+  known: WAIT_FIELDS,
+  decisive: ['topics'],
+  // How brokers and socket.io name a message's receivers.
+  foreign:
+    /^(?:to|for)$|topic|room|channel|subject|rout|tag|group|member|recipient|receiver|target|only|except|exclude|filter/i,
+};
+const PUBLISH_FIELDS: ToleratedFields = {
+  ...SEND_FIELDS,
+  what: 'publish',
+  known: [...WAIT_FIELDS, 'topics'],
+};

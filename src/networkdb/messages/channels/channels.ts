@@ -1,5 +1,5 @@
 import type { LaneId } from '../../../codec/index.ts';
-import { decodeMessageBatch, LANE, laneId, slabCopy } from '../../../codec/index.ts';
+import { decodeMessageBatch, LANE, laneId, NO_TOPICS, slabCopy } from '../../../codec/index.ts';
 import { OlderMembers } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { Links } from '../../links/links.ts';
@@ -46,7 +46,7 @@ export class Channels {
     const older = new OlderMembers(state, {
       received: (from, { network, channel }, messages, pause) => {
         const lane = laneId(LANE.channel, network, channel);
-        readers.deliver(from, lane, { isDirect: false, topics: [], messages }, pause);
+        readers.deliver(from, lane, { isDirect: false, topics: NO_TOPICS, messages }, pause);
       },
       missed: (from) => losses.missed(from),
       lost: (to, reason) => losses.notDelivered(to, reason),

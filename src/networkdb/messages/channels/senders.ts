@@ -89,7 +89,8 @@ export class Senders {
     out.varint(message.length);
     batch.sizeBytes += sizeBytes;
     if (sizeBytes > MAX_BATCH_BYTES) {
-      this.#close(batch, message);
+      // A copy, because the caller may reuse its buffer while the message waits.
+      this.#close(batch, new Uint8Array(message));
       return { route, crowded: this.#crowded(lane, route, isLocal) };
     }
     out.put(message);

@@ -1,13 +1,14 @@
 import type { CallMessage, LaneId } from '../../../codec/index.ts';
 import { callNotice, LANE, laneId, NO_BYTES } from '../../../codec/index.ts';
 import type { Timer } from '../../../runtime/index.ts';
-import { closedError, StateError, TimeoutError } from '../../../runtime/index.ts';
+import { closedError, inContext, StateError, TimeoutError } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import { EarlyItems } from '../../links/early-items.ts';
 import { encodeError } from './call-errors.ts';
 import type { Post, ServiceLanes } from './callers.ts';
+import { HandlerLoad } from './handler-load.ts';
 
-type Context = Uses<'attachments' | 'clock' | 'counters' | 'life'>;
+type Context = Uses<'attachments' | 'clock' | 'counters' | 'life' | 'warn'>;
 
 /** What a handler knows about a call besides the request. */
 export interface CallContext {
@@ -23,8 +24,18 @@ export interface CallContext {
 /** A handler with its codecs. */
 export interface Server {
   readonly lanes: ServiceLanes;
-  /** Decodes a request, or throws. @returns the function that runs the handler and encodes its reply */
-  prepare(body: Uint8Array): (call: CallContext) => Promise<Uint8Array | null>;
+  /** Decodes a request, or throws. */
+  decode(body: Uint8Array): unknown;
+  /** Runs the handler. @returns its encoded reply, or null for none */
+  handle(request: unknown, call: CallContext): Promise<Uint8Array | null> | Uint8Array | null;
+}
+
+/** A service that this node serves. */
+interface Served {
+  readonly lanes: ServiceLanes;
+  readonly load: HandlerLoad<Request>;
+  /** Runs a call in the async context of `serve()`. */
+  readonly run: (request: Request) => Promise<void>;
 }
 
 /** A call whose handler runs, or that waits for one. Its signal and timer are made on demand, since they cost more than the call. */
@@ -33,8 +44,11 @@ class RunningCall implements CallContext {
   readonly #state: Context;
   readonly #deadline: number;
   #controller: AbortController | null = null;
+  /** Runs the signal's listeners in the handler's context. */
+  #abortSignal: ((reason: Error) => void) | null = null;
   #timer: Timer | null = null;
   #reason: Error | null = null;
+  #abortedAt = Infinity;
   #isFinished = false;
 
   constructor(state: Context, from: string, timeoutMs: number) {
@@ -46,14 +60,20 @@ class RunningCall implements CallContext {
   get signal(): AbortSignal {
     if (this.#controller !== null) return this.#controller.signal;
     const { clock, life } = this.#state;
-    this.#controller = new AbortController();
-    if (this.#reason !== null) this.#controller.abort(this.#reason);
+    const controller = new AbortController();
+    this.#controller = controller;
+    this.#abortSignal = inContext((reason: Error) => controller.abort(reason));
+    if (this.#reason !== null) controller.abort(this.#reason);
     else if (!this.#isFinished) {
       const timedOut = (): void =>
         this.abort(new TimeoutError('ERR_TIMEOUT', 'the caller timed out'));
       this.#timer = life.after(this.#deadline - clock.now(), timedOut);
     }
     return this.#controller.signal;
+  }
+
+  get abandonedAt(): number {
+    return Math.min(this.#deadline, this.#abortedAt);
   }
 
   /** Whether nobody waits for its reply any more. */
@@ -73,7 +93,8 @@ class RunningCall implements CallContext {
   abort(reason: Error): void {
     this.#reason ??= reason;
     this.#timer?.cancel();
-    this.#controller?.abort(this.#reason);
+    this.#abortedAt = Math.min(this.#abortedAt, this.#state.clock.now());
+    this.#abortSignal?.(this.#reason);
   }
 
   finish(): void {
@@ -88,6 +109,7 @@ interface Request {
   readonly id: number;
   readonly body: Uint8Array;
   readonly call: RunningCall;
+  readonly costBytes: number;
 }
 
 /** The services that this node serves, and their running calls. */
@@ -97,10 +119,9 @@ export class Servers {
   readonly #state: Context;
   readonly #post: Post;
   /** By the key of the lane of calls. */
-  readonly #servers = new Map<string, Server>();
+  readonly #servers = new Map<string, Served>();
   /** Unanswered calls: by caller, then by the number of the call. */
   readonly #running = new Map<string, Map<number, RunningCall>>();
-  #runningBytes = 0;
 
   constructor(state: Context, post: Post) {
     this.#state = state;
@@ -115,7 +136,9 @@ export class Servers {
       const text = `this node already serves ${JSON.stringify(name)}`;
       throw new StateError('ERR_ARGUMENT_INVALID', text, { service: name });
     }
-    this.#servers.set(key, server);
+    const load = new HandlerLoad<Request>(this.#state, name, (request) => this.#forget(request));
+    const run = inContext((request: Request) => this.#run(server, load, request));
+    this.#servers.set(key, { lanes: server.lanes, load, run });
     // Later, so that no handler runs inside `serve()`.
     this.#state.life.after(0, () => this.#beginKept(server.lanes.calls));
     return () => this.#servers.delete(key);
@@ -125,14 +148,15 @@ export class Servers {
     const call = new RunningCall(this.#state, from, timeoutMs);
     const calls = this.#running.get(from) ?? new Map<number, RunningCall>();
     this.#running.set(from, calls.set(id, call));
+    const costBytes = body.length + CALL_COST_BYTES;
     const kept = this.early.of(lane.network);
     if (this.#servers.has(lane.key)) this.#beginKept(lane);
     else if (kept?.isFull === false) {
       // A view would keep its whole record alive.
-      const request = { lane, id, body: new Uint8Array(body), call };
-      return kept.add(lane, request, body.length + CALL_COST_BYTES);
+      const request = { lane, id, body: new Uint8Array(body), call, costBytes };
+      return kept.add(lane, request, costBytes);
     }
-    this.#begin({ lane, id, body, call });
+    this.#begin({ lane, id, body, call, costBytes });
   }
 
   cancel(from: string, id: number): void {
@@ -178,30 +202,30 @@ export class Servers {
   }
 
   #begin(request: Request): void {
-    const { lane, body } = request;
-    const server = this.#state.attachments.joined(lane.network) && this.#servers.get(lane.key);
-    if (server === undefined) return this.#refuse(request, 'unserved');
-    if (this.#runningBytes >= MAX_RUNNING_BYTES) return this.#refuse(request, 'busy');
-    try {
-      void this.#run(request, server.prepare(body));
-    } catch (error) {
-      this.#refuse(request, 'unreadable', encodeError((error as Error).cause ?? error));
-    }
+    const { lane } = request;
+    const served = this.#state.attachments.joined(lane.network) && this.#servers.get(lane.key);
+    if (served === undefined) this.#refuse(request, 'unserved');
+    else if (served.load.admit(request)) void served.run(request);
+    else this.#refuse(request, 'busy');
   }
 
-  async #run(request: Request, handle: ReturnType<Server['prepare']>): Promise<void> {
+  async #run(server: Server, load: Served['load'], request: Request): Promise<void> {
     const { counters } = this.#state;
-    const costBytes = request.body.length + CALL_COST_BYTES;
-    this.#runningBytes += costBytes;
-    counters.add('services.served');
+    let isDecoded = false;
     try {
-      const reply = await handle(request.call);
+      const decoded = server.decode(request.body);
+      isDecoded = true;
+      counters.add('services.served');
+      const outcome = server.handle(decoded, request.call);
+      const reply = outcome instanceof Promise ? await outcome : outcome;
       this.#conclude(request, reply === null ? 'empty' : 'reply', reply ?? NO_BYTES);
     } catch (error) {
-      counters.add('services.failed');
-      this.#conclude(request, 'failed', encodeError(error));
+      if (isDecoded) {
+        counters.add('services.failed');
+        this.#conclude(request, 'failed', encodeError(error));
+      } else this.#refuse(request, 'unreadable', encodeError((error as Error).cause ?? error));
     }
-    this.#runningBytes -= costBytes;
+    load.release(request);
   }
 
   /** A handler that was told to stop may have done half its work. A caller that still waits learns so in a review. */
@@ -238,5 +262,3 @@ function abandoned(text: string): StateError {
 }
 
 const CALL_COST_BYTES = 2_048;
-/** Allows 32,768 small calls at once. */
-const MAX_RUNNING_BYTES = 67_108_864;

@@ -1,6 +1,12 @@
 import { LANE, laneId } from '../../../codec/index.ts';
 import type { WaitOptions } from '../../../runtime/index.ts';
-import { addAbortListener, checkFields, checkWait } from '../../../runtime/index.ts';
+import {
+  addAbortListener,
+  checkFields,
+  checkWait,
+  isThenable,
+  WAIT_FIELDS,
+} from '../../../runtime/index.ts';
 import { hasLinks } from '../../older/index.ts';
 import { checkArgument, CODEC, FUNCTION, OBJECT, TEXT } from '../../arguments.ts';
 import type { Uses } from '../../replica/context.ts';
@@ -69,7 +75,8 @@ export class Service<Request, Reply> {
 
   /**
    * Answers the calls that reach this node. Calls begin in each caller's order, and run concurrently. Calls that
-   * arrive during `joinNetwork()` wait for this until a second after it.
+   * arrive during `joinNetwork()` wait for this until a second after it. The handler runs in the
+   * `AsyncLocalStorage` context of this call, never in that of a caller.
    *
    * @throws StateError `ERR_ARGUMENT_INVALID`, also if this node already serves it; `ERR_NETWORK_NOT_JOINED`,
    * `ERR_LEFT`, `ERR_CLOSED`
@@ -80,14 +87,15 @@ export class Service<Request, Reply> {
     checkFields('serve', options, ['signal']);
     this.#assertJoined();
     if (options.signal?.aborted === true) return;
+    const encode = (reply: Reply): Uint8Array | null =>
+      reply === undefined ? null : this.#encode(this.#reply, reply);
     const stop = this.#parts.services.servers.add({
       lanes: this.#lanes,
-      prepare: (body) => {
-        const request = decodeValue(this.#request, body);
-        return async (call) => {
-          const reply = await handler(request, call);
-          return reply === undefined ? null : this.#encode(this.#reply, reply);
-        };
+      decode: (body) => decodeValue(this.#request, body),
+      handle: (request, call) => {
+        const reply = handler(request as Request, call);
+        // At once if possible, because the next call may reuse the reply's buffer.
+        return isThenable(reply) ? Promise.resolve(reply).then(encode) : encode(reply);
       },
     });
     addAbortListener(options.signal, stop);
@@ -142,5 +150,3 @@ export class Service<Request, Reply> {
     this.#parts.state.attachments.requireJoined(this.#lanes.calls.network);
   }
 }
-
-const WAIT_FIELDS = ['signal', 'timeoutMs'];

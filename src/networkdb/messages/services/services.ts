@@ -19,7 +19,15 @@ import { Servers } from './servers.ts';
  */
 
 type Context = Uses<
-  'attachments' | 'clock' | 'counters' | 'life' | 'localName' | 'nodes' | 'random' | 'waiters'
+  | 'attachments'
+  | 'clock'
+  | 'counters'
+  | 'life'
+  | 'localName'
+  | 'nodes'
+  | 'random'
+  | 'waiters'
+  | 'warn'
 >;
 
 /** Connects a node's calls and handlers to its links. */

@@ -1,13 +1,20 @@
 import { EventEmitter } from 'node:events';
 
 import type { Listener } from '../../../memberlist/index.ts';
-import { closedError } from '../../../runtime/index.ts';
+import { closedError, guarded } from '../../../runtime/index.ts';
 import type { TableEngine } from './engine.ts';
 import type { NetworkDBEventMap } from './event-map.ts';
 import { checkListener } from './event-map.ts';
 
 type Name = keyof NetworkDBEventMap;
 type AnyListener = (...args: unknown[]) => void;
+
+/** An event that has listeners. */
+interface Subscription {
+  readonly deliver: AnyListener;
+  /** Each listener's guarded form. */
+  readonly calls: WeakMap<object, AnyListener>;
+}
 
 /** Where an emitter's events come from. */
 export interface EventSource {
@@ -36,20 +43,20 @@ export function eventSource(engine: TableEngine): EventSource {
       listeners.off(name, deliver);
       if (name === 'converged') convergence.stop();
     },
-    threw: (name, error) => engine.listenerThrew(name, error),
+    threw: (name, error) => state.listenerThrew(`on ${name}`, error),
   };
 }
 
 /**
  * The events of a node, as a Node.js `EventEmitter`, so that `once()` and `on()` of `node:events` work.
  *
- * It differs from a plain emitter in three ways. A listener that throws does not disturb the node or other
+ * It differs from a plain emitter in three ways. A listener that throws or rejects does not disturb the node or other
  * listeners, and raises the warning `WARN_LISTENER`. A listener is added only once. Unknown event names are refused.
- * `error` is never emitted.
+ * `error` is never emitted. Each listener runs in the `AsyncLocalStorage` context in which it was added.
  */
 export class NodeEmitter extends EventEmitter {
   readonly #source: EventSource;
-  readonly #deliverers = new Map<Name, AnyListener>();
+  readonly #subscriptions = new Map<Name, Subscription>();
 
   /** @internal */
   constructor(source: EventSource) {
@@ -108,25 +115,30 @@ export class NodeEmitter extends EventEmitter {
     checkListener(name, listener);
     if (this.rawListeners(name).includes(listener)) return this;
     super[how](name, listener);
-    if (this.#deliverers.has(name)) return this;
-    const deliver: AnyListener = (...args) => {
-      for (const each of this.rawListeners(name)) {
-        try {
-          Reflect.apply(each, this, args);
-        } catch (error) {
-          this.#source.threw(name, error);
-        }
-      }
-    };
-    this.#deliverers.set(name, deliver);
-    this.#source.subscribe(name, deliver);
+    const call = (...args: unknown[]): unknown => Reflect.apply(listener, this, args);
+    const { calls } = this.#subscriptions.get(name) ?? this.#subscribe(name);
+    calls.set(
+      listener,
+      guarded(call, (error) => this.#source.threw(name, error)),
+    );
     return this;
   }
 
+  #subscribe(name: Name): Subscription {
+    const calls = new WeakMap<object, AnyListener>();
+    const deliver: AnyListener = (...args) => {
+      for (const each of this.rawListeners(name)) calls.get(each)?.(...args);
+    };
+    const subscription = { deliver, calls };
+    this.#subscriptions.set(name, subscription);
+    this.#source.subscribe(name, deliver);
+    return subscription;
+  }
+
   #dropUnused(): this {
-    for (const [name, deliver] of this.#deliverers) {
+    for (const [name, { deliver }] of this.#subscriptions) {
       if (this.listenerCount(name) > 0) continue;
-      this.#deliverers.delete(name);
+      this.#subscriptions.delete(name);
       this.#source.unsubscribe(name, deliver);
     }
     return this;

@@ -89,7 +89,7 @@ export class TableEngine {
     state.replica.onParticipantLeft = (network) => this.vacancies.participantLeft(network);
     this.state = state;
     this.node = localNode(state);
-    this.listeners = new Listeners((event, error) => this.listenerThrew(event, error));
+    this.listeners = new Listeners((event, error) => state.listenerThrew(`on ${event}`, error));
     this.ownership = new Ownership(state, {
       isListening: () => this.listeners.isHeard('peers'),
       emit: (event) => this.listeners.emit('peers', event),
@@ -162,14 +162,6 @@ export class TableEngine {
     waiters.failAll(closedError());
     watches.end();
     this.ownership.release();
-  }
-
-  /** Reports an error that a listener of an event threw. */
-  listenerThrew(event: string, error: unknown): void {
-    const { logger, onListenerThrow, warn } = this.state;
-    logger.error({ event, error }, 'a listener threw');
-    onListenerThrow?.(error);
-    warn.listenerThrew(`on ${event}`, error);
   }
 
   /**

@@ -1,5 +1,5 @@
 import { slabText } from '../../../codec/index.ts';
-import { StateError, utf8 as encodeUtf8 } from '../../../runtime/index.ts';
+import { refusePromise, StateError, utf8 as encodeUtf8 } from '../../../runtime/index.ts';
 import type { Schema } from './schema.ts';
 import { checkOf } from './schema.ts';
 
@@ -99,7 +99,7 @@ export function encodeMessage<T>(codec: TableCodec<T>, value: T): Uint8Array {
 /** Encodes with the codec. @throws StateError `ERR_TABLE_CODEC`, caused by the codec's error */
 export function encodeValue<T>(codec: TableCodec<T>, value: T): Uint8Array {
   try {
-    const encoded: unknown = codec.encode(value);
+    const encoded: unknown = refusePromise('encode', codec.encode(value));
     if (encoded instanceof Uint8Array) return encoded;
     throw new TypeError(`a codec's encode must return a Uint8Array, got ${typeof encoded}`);
   } catch (error) {
@@ -110,7 +110,7 @@ export function encodeValue<T>(codec: TableCodec<T>, value: T): Uint8Array {
 /** Decodes with the codec. @throws StateError `ERR_TABLE_CODEC`, caused by the codec's error */
 export function decodeValue<T>(codec: TableCodec<T>, value: Uint8Array): T {
   try {
-    return codec.decode(value);
+    return refusePromise('decode', codec.decode(value));
   } catch (error) {
     throw codecError('decode', error);
   }

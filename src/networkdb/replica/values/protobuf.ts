@@ -1,6 +1,7 @@
-import { StateError } from '../../../runtime/index.ts';
+import { StateError, tolerateFields } from '../../../runtime/index.ts';
 import { checkArgument, FLAG, integer, withMethods } from '../../arguments.ts';
 import type { TableCodec } from './codecs.ts';
+import { processWarner } from '../../../runtime/node/index.ts';
 
 /*
  * A codec for protobuf messages. The user supplies the type, from protobufjs or a compatible library,
@@ -48,6 +49,7 @@ export function protobuf<T extends object>(
   type: ProtobufType,
   options: ProtobufOptions = {},
 ): TableCodec<T> {
+  tolerateFields({ what: 'protobuf', known: ['maxBytes', 'verify'] }, options, processWarner);
   const { maxBytes = DEFAULT_MAX_BYTES, verify = true } = options;
   const fields = { maxBytes, verify };
   checkArgument('protobuf', 'type', type, withMethods('verify', 'encode', 'decode'), fields);

@@ -5,6 +5,7 @@ import { createSecureContext } from 'node:tls';
 
 import type { Peer } from './answer.ts';
 import { Answer, framed, GrpcError } from './answer.ts';
+import { realInterval, realTimeout } from '../timers.ts';
 
 /*
  * A gRPC client for one server. Each call is an HTTP/2 stream on a shared connection.
@@ -103,9 +104,9 @@ export class GrpcChannel {
     const session = this.#connection?.session;
     if (session === undefined || session.connecting || session.destroyed) return false;
     return new Promise((resolve) => {
-      const timer = setTimeout(resolve, QUICK_PONG_MS, false);
+      const timer = realTimeout(QUICK_PONG_MS, () => resolve(false));
       session.ping((error) => {
-        clearTimeout(timer);
+        timer.cancel();
         resolve(error === null);
       });
     });
@@ -152,17 +153,16 @@ export class GrpcChannel {
 
 function pingWhileOpen(connection: Connection): void {
   const { session } = connection;
-  const timer = setInterval(() => {
+  const timer = realInterval(PING_INTERVAL_MS, () => {
     if (connection.openCount === 0 || session.connecting || session.destroyed) return;
-    const late = setTimeout(() => {
-      session.destroy(new Error('the server does not answer'));
-    }, PONG_LIMIT_MS).unref();
+    const giveUp = (): void => session.destroy(new Error('the server does not answer'));
+    const late = realTimeout(PONG_LIMIT_MS, giveUp, false);
     session.ping(() => {
-      clearTimeout(late);
+      late.cancel();
     });
-  }, PING_INTERVAL_MS).unref();
+  });
   session.on('close', () => {
-    clearInterval(timer);
+    timer.cancel();
   });
 }
 

@@ -6,6 +6,7 @@ import { CodecError, TimeoutError, TransportError } from '../../errors.ts';
 import type { Address } from '../../network/transport.ts';
 import type { AddressRecord } from './dns-message.ts';
 import { decodeAnswer, encodeQuestion } from './dns-message.ts';
+import { realTimeout } from '../timers.ts';
 
 /*
  * Sends one DNS query over its own TCP connection:
@@ -46,7 +47,7 @@ export function askOverTcp(
   const finish = (error: GossipError | null, hosts: readonly string[]): void => {
     if (isOver) return;
     isOver = true;
-    clearTimeout(timer);
+    timer.cancel();
     socket.destroy();
     done(error, hosts);
   };
@@ -54,10 +55,10 @@ export function askOverTcp(
     const text = `the connection to the name server ${server.host} failed`;
     finish(new TransportError('ERR_NAME_LOOKUP', text, { server: server.host, cause }), []);
   };
-  const timer = setTimeout(() => {
+  const timer = realTimeout(timeoutMs, () => {
     const text = `${server.host} did not answer within ${timeoutMs} ms`;
     finish(new TimeoutError('ERR_TIMEOUT', text, { timeoutMs }), []);
-  }, timeoutMs);
+  });
   socket.on('data', (chunk: Uint8Array) => {
     unread = Buffer.concat([unread, chunk]);
     if (unread.length < LENGTH_BYTES) return;

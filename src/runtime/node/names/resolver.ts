@@ -11,6 +11,7 @@ import { askOverTcp } from './dns-tcp.ts';
 import { firstNameServer } from './resolv-conf.ts';
 import type { SystemLookup } from './system-lookup.ts';
 import { askSystem, systemLookup } from './system-lookup.ts';
+import { soon } from '../timers.ts';
 
 /*
  * Resolves names like any other program on the machine, but completes truncated answers.
@@ -73,12 +74,12 @@ export function nodeResolver(options: NodeResolverOptions = {}): Resolver {
     lookup(host, done): void {
       const literal = canonicalHost(host);
       if (literal !== null) {
-        process.nextTick(done, null, [literal]);
+        soon(() => done(null, [literal]));
         return;
       }
       if (host === '') {
         // The system would resolve an empty name to the local host.
-        process.nextTick(done, lookupFailed(host, new Error('the name is empty')), []);
+        soon(() => done(lookupFailed(host, new Error('the name is empty')), []));
         return;
       }
       const systemMs = dnsConfigPath === false ? timeoutMs : timeoutMs - limitMs;

@@ -1,6 +1,7 @@
 import { lookup } from 'node:dns';
 
 import { TimeoutError } from '../../errors.ts';
+import { realTimeout, soon } from '../timers.ts';
 
 /** The address family to look up; 0 means both. */
 export type Family = 0 | 4 | 6;
@@ -21,7 +22,7 @@ export const systemLookup: SystemLookup = (host, family, done) => {
       done(cause, cause === null ? found.map(({ address }) => address) : []);
     });
   } catch (cause) {
-    process.nextTick(done, cause, []);
+    soon(() => done(cause, []));
   }
 };
 
@@ -43,13 +44,13 @@ export function askSystem(
   const finish = (cause: unknown, addresses: readonly string[]): void => {
     if (isOver) return;
     isOver = true;
-    clearTimeout(timer);
+    timer.cancel();
     done(cause, addresses);
   };
-  const timer = setTimeout(() => {
+  const timer = realTimeout(timeoutMs, () => {
     const text = `the system did not answer within ${timeoutMs} ms`;
     finish(new TimeoutError('ERR_TIMEOUT', text, { timeoutMs }), []);
-  }, timeoutMs);
+  });
   ask(host, 0, (cause, addresses) => {
     if (isOver || addresses.length > 0 || isNoSuchName(cause)) return finish(cause, addresses);
     let openCount = 2;

@@ -15,6 +15,8 @@ import type {
   StreamHandlers,
   StreamLimits,
 } from '../../network/transport.ts';
+import type { Timer } from '../../time/clock.ts';
+import { realTimeout, soon } from '../timers.ts';
 
 /*
  * Implements `StreamConnection` over one TCP connection.
@@ -47,7 +49,7 @@ export class NodeStream implements StreamConnection {
   readonly #owner: StreamOwner;
   readonly #socket: Socket;
   #handlers: StreamHandlers;
-  #dialTimer: NodeJS.Timeout | undefined;
+  #dialTimer: Timer | undefined;
   #failure: GossipError | null = null;
   #isOpen = false;
   #hasPeerEnded = false;
@@ -139,9 +141,8 @@ export class NodeStream implements StreamConnection {
     const { dialTimeoutMs } = this.#owner.limits;
     const { host, port } = this.remote;
     this.#socket.setNoDelay(true);
-    this.#dialTimer = setTimeout(
-      () => this.#fail(dialFailed(this.remote, `no answer within ${dialTimeoutMs} ms`)),
-      Math.min(dialTimeoutMs, MAX_TIMEOUT_MS),
+    this.#dialTimer = realTimeout(Math.min(dialTimeoutMs, MAX_TIMEOUT_MS), () =>
+      this.#fail(dialFailed(this.remote, `no answer within ${dialTimeoutMs} ms`)),
     );
     try {
       this.#socket.connect({ host, port, lookup: refuseName });
@@ -165,7 +166,7 @@ export class NodeStream implements StreamConnection {
   }
 
   #opened(): void {
-    clearTimeout(this.#dialTimer);
+    this.#dialTimer?.cancel();
     this.#isOpen = true;
     this.#watchIdle();
     this.#notify(() => this.#handlers.onOpen?.());
@@ -210,14 +211,14 @@ export class NodeStream implements StreamConnection {
 
   #fail(failure: GossipError): void {
     this.#failure ??= failure;
-    clearTimeout(this.#dialTimer);
+    this.#dialTimer?.cancel();
     if (this.#socket.destroyed) return;
     if (this.#isOpen && !this.#socket.writableEnded) this.#socket.resetAndDestroy();
     else this.#socket.destroy();
   }
 
   #closed(): void {
-    clearTimeout(this.#dialTimer);
+    this.#dialTimer?.cancel();
     const orderly = this.#hasEndedInOrder ? null : streamClosed(this.remote, 'reset');
     const outcome = this.#failure ?? orderly;
     this.#owner.guard(() => this.#handlers.onClose(outcome));
@@ -230,7 +231,7 @@ const NO_HANDLERS: StreamHandlers = { onData: () => undefined, onClose: () => un
 
 /** Only IP addresses can be dialled. Names must go through the resolver first. */
 function refuseName(name: string, _options: unknown, answer: (error: Error, address: '') => void) {
-  process.nextTick(answer, new Error(`${JSON.stringify(name)} is not an IP address`), '');
+  soon(() => answer(new Error(`${JSON.stringify(name)} is not an IP address`), ''));
 }
 
 function messageOf(cause: unknown): string {

@@ -25,6 +25,7 @@ import type { SocketPair } from './sockets.ts';
 import { bindSocketPair, peerHost } from './sockets.ts';
 import type { StreamOwner } from './stream.ts';
 import { NodeStream } from './stream.ts';
+import { realImmediate, soon } from '../timers.ts';
 
 /*
  * Implements `Transport` over UDP and TCP.
@@ -77,7 +78,7 @@ export class NodeTransport implements Transport {
     const wanted: Address = { host: options.bindAddress, port: options.bindPort };
     const refusal = this.#refuseListen(options);
     if (refusal !== null) {
-      process.nextTick(() => this.#guard(() => done(refusal, wanted)));
+      soon(() => this.#guard(() => done(refusal, wanted)));
       return;
     }
     const host = canonicalHost(options.bindAddress) ?? options.bindAddress;
@@ -101,13 +102,13 @@ export class NodeTransport implements Transport {
       if (done !== undefined) this.#guard(() => done(error));
     };
     if (this.#phase !== 'open' || this.#pair === null) {
-      process.nextTick(answer, this.#closedError());
+      soon(() => answer(this.#closedError()));
       return;
     }
     const { udp } = this.#pair;
     const isToIpv6 = to.host.includes(':');
     if (isToIpv6 && !this.#isIpv6) {
-      process.nextTick(answer, sendFailed(to, IPV4_ONLY));
+      soon(() => answer(sendFailed(to, IPV4_ONLY)));
       return;
     }
     // An IPv6 socket accepts IPv4 destinations only in mapped form.
@@ -117,7 +118,7 @@ export class NodeTransport implements Transport {
         answer(cause === null ? null : sendFailed(to, cause.message, cause));
       });
     } catch (cause) {
-      process.nextTick(answer, sendFailed(to, String(cause), cause));
+      soon(() => answer(sendFailed(to, String(cause), cause)));
     }
   }
 
@@ -146,7 +147,7 @@ export class NodeTransport implements Transport {
 
   close(done: () => void): void {
     if (this.#phase === 'closed') {
-      process.nextTick(() => this.#guard(done));
+      soon(() => this.#guard(done));
       return;
     }
     this.#closers.push(done);
@@ -244,7 +245,7 @@ export class NodeTransport implements Transport {
     if (this.#openSockets > 0 || this.#streams.size > 0) return;
     this.#isFinishing = true;
     // Handles are released in the event loop's close phase, which has passed after two turns.
-    setImmediate(() => setImmediate(() => this.#finish()));
+    realImmediate(() => realImmediate(() => this.#finish()));
   }
 
   #finish(): void {

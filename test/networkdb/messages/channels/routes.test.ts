@@ -57,8 +57,8 @@ test('topics choose the receivers and the watches, and keep one order', async ()
     const [rooms, all] = [routed(b!).watch({ topics: ['x'] }), routed(c!).watch()];
     const [heard, heardAll] = [gather(rooms), gather(all)];
     const round = async (): Promise<void> => {
-      for (const topics of [['x'], ['y'], ['x', 'y'], []]) {
-        await routed(a!).publish(topics.join('+'), { topics });
+      for (const topics of [['x'], ['y'], ['x', 'y'], undefined]) {
+        await routed(a!).publish(topics?.join('+') ?? '', { topics });
       }
       await routed(a!).send('n2', 'direct');
       await world.sleep(100);

@@ -1,0 +1,24 @@
+import type { ToleratedFields, UsageWarner } from '../../runtime/index.ts';
+import { tolerateFields } from '../../runtime/index.ts';
+import { checkArgument, OBJECT } from '../arguments.ts';
+
+const WRITE: ToleratedFields = {
+  what: 'write',
+  known: ['ttlMs', 'expiresAt'],
+  decisive: ['ttlMs', 'expiresAt'],
+  // How Redis, etcd, Consul and caches ask for an expiry or a condition.
+  foreign:
+    /^(?:[ep]x(?:at)?|[nx]x|exp|get|cas|mode)$|^if|ttl|expir|maxage|life|lease|until|deadline|duration|seconds|^timeout$|only|exist|absent|overwrite|replace|condition|version|prev/i,
+};
+
+/**
+ * Checks the options of a write to a table without `ttlMs`.
+ *
+ * @throws StateError `ERR_ARGUMENT_INVALID` if they ask for an expiry or a condition
+ */
+export function checkPlainWrite(options: unknown, warn: UsageWarner): void {
+  if (options === undefined || options === null) return;
+  // As in `set(key, value, 60_000)` and `set(key, value, 'EX', 60)`.
+  checkArgument('write', 'options', options, OBJECT);
+  tolerateFields(WRITE, options, warn);
+}

@@ -1,0 +1,61 @@
+import type { LogFields, Logger } from '../logger.ts';
+import { printable } from '../text.ts';
+import { guarded } from './callbacks.ts';
+
+type Level = keyof Logger;
+type Write = (level: Level, fields: LogFields, message: string) => unknown;
+
+/**
+ * Wraps the application's logger, so that it gets lines in the form it expects and cannot break anything. Control
+ * characters in messages and fields are escaped, because they contain names chosen by other members.
+ *
+ * @param printWarning - is told of the logger's first failure
+ */
+export function hostLogger(
+  logger: Logger,
+  printWarning: (code: string, message: string) => void,
+): Logger {
+  let hasFailed = false;
+  const write = guarded(writerFor(logger), (error) => {
+    if (hasFailed) return;
+    hasFailed = true;
+    const reason = error instanceof Error ? `: ${printable(error.message)}` : '';
+    printWarning('WARN_LISTENER', `the logger threw, so lines are lost${reason}`);
+  });
+  const at = (level: Level) => (fields: LogFields, message: string) =>
+    write(level, mapValues(fields, printableValue), printable(message));
+  return { debug: at('debug'), info: at('info'), warn: at('warn'), error: at('error') };
+}
+
+function writerFor(logger: Logger): Write {
+  const loose = logger as unknown as Record<Level, (...args: unknown[]) => unknown>;
+  // winston takes one object. With the message first, a `%` in it would cost the fields.
+  if ('transports' in logger && 'log' in logger) {
+    return (level, fields, message) => loose[level]({ ...mapValues(fields, plainError), message });
+  }
+  // `console`
+  if ('table' in logger && 'dir' in logger) {
+    return (level, fields, message) => loose[level]('%s', `networkdb: ${message}`, fields);
+  }
+  return (level, fields, message) => {
+    // pino prints an Error only under the name `err`.
+    const { error } = fields;
+    return loose[level](error instanceof Error ? { ...fields, err: error } : fields, message);
+  };
+}
+
+function mapValues(fields: LogFields, change: (value: unknown) => unknown): LogFields {
+  return Object.fromEntries(Object.entries(fields).map(([name, value]) => [name, change(value)]));
+}
+
+function printableValue(value: unknown): unknown {
+  if (typeof value === 'string') return printable(value);
+  return Array.isArray(value) ? value.map(printableValue) : value;
+}
+
+/** JSON shows neither the message nor the stack of an Error. */
+function plainError(value: unknown): unknown {
+  if (!(value instanceof Error)) return value;
+  const { name, message, stack, code } = value as Error & { readonly code?: unknown };
+  return { name, message, code, stack };
+}

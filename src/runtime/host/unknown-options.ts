@@ -1,0 +1,79 @@
+import { StateError } from '../errors.ts';
+import type { LogFields } from '../logger.ts';
+import { WAIT_FIELDS } from '../time/waiters.ts';
+
+/*
+ * No call ignores an unknown option in silence. A call refuses it, unless a release has accepted it: such a call
+ * warns, so that programs keep running, and refuses only the names that ask for another result.
+ */
+
+/**
+ * Rejects unknown options, so that a misspelt name does not silently fall back to the default.
+ *
+ * @param what - the name of the call, for the error message
+ * @throws StateError with `ERR_ARGUMENT_INVALID`
+ */
+export function checkFields(what: string, options: object, known: readonly string[]): void {
+  const unknown = Object.keys(options).find((field) => !known.includes(field));
+  if (unknown !== undefined) refuse(what, unknown, known);
+}
+
+/** The options of a call that a release let pass unchecked. */
+export interface ToleratedFields {
+  /** The name of the call. */
+  readonly what: string;
+  readonly known: readonly string[];
+  /** Options that decide the result. A name that looks like a misspelling of one is refused. */
+  readonly decisive?: readonly string[];
+  /** Names by which other libraries ask for another result. They are refused too. */
+  readonly foreign?: RegExp;
+}
+
+/** For a call that takes only `signal` and `timeoutMs`. */
+export function waitFields(what: string): ToleratedFields {
+  return { what, known: WAIT_FIELDS };
+}
+
+/** Raises `WARN_USAGE`. */
+export interface UsageWarner {
+  usage(message: string, fields: LogFields): void;
+}
+
+/**
+ * Warns of unknown options. Does nothing unless `options` is an object.
+ *
+ * @throws StateError with `ERR_ARGUMENT_INVALID` if ignoring one would give a wrong result
+ */
+export function tolerateFields(call: ToleratedFields, options: unknown, warn: UsageWarner): void {
+  if (typeof options !== 'object' || options === null) return;
+  const { what, known, decisive = [], foreign } = call;
+  const unknown = Object.keys(options).filter((field) => !known.includes(field));
+  for (const field of unknown) {
+    const isMisspelt = decisive.some((name) => isNear(name.toLowerCase(), field.toLowerCase()));
+    if (isMisspelt || foreign?.test(field) === true) refuse(what, field, known);
+  }
+  for (const field of unknown.slice(0, MAX_WARNINGS)) {
+    const text = `${what}: there is no option '${field}', so it is ignored; it takes ${known.join(', ')}`;
+    warn.usage(text, { call: what, option: field });
+  }
+}
+
+function refuse(what: string, field: string, known: readonly string[]): never {
+  const text = `${what}: there is no option '${field}'; it takes ${known.join(', ')}`;
+  throw new StateError('ERR_ARGUMENT_INVALID', text, { argument: field });
+}
+
+/** Whether this many letters, added, dropped or replaced, turn one word into the other. */
+function isNear(one: string, other: string, edits = 2): boolean {
+  if (one === '' || other === '') return one.length + other.length <= edits;
+  if (one[0] === other[0]) return isNear(one.slice(1), other.slice(1), edits);
+  return (
+    edits > 0 &&
+    (isNear(one.slice(1), other, edits - 1) ||
+      isNear(one, other.slice(1), edits - 1) ||
+      isNear(one.slice(1), other.slice(1), edits - 1))
+  );
+}
+
+/** A caller may pass a large object, such as a request, for the sake of its `signal`. */
+const MAX_WARNINGS = 4;

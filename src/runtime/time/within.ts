@@ -1,0 +1,42 @@
+import { TimeoutError } from '../errors.ts';
+import type { Clock } from './clock.ts';
+import { addAbortListener, removeAbortListener } from './waiters.ts';
+
+/** How long to wait for a callback of the application. */
+export interface Patience {
+  readonly clock: Clock;
+  /** The name of the callback. */
+  readonly what: string;
+  readonly timeoutMs: number;
+  readonly signal?: AbortSignal | undefined;
+}
+
+/**
+ * Waits for a callback's result, which may never come. A later rejection is ignored.
+ *
+ * @throws TimeoutError with `ERR_TIMEOUT`; the signal's reason; what the callback rejects with
+ */
+export function within<T>(patience: Patience, result: T | PromiseLike<T>): Promise<T> {
+  const { clock, what, timeoutMs, signal } = patience;
+  return new Promise<T>((resolve, reject) => {
+    const end = (): void => {
+      timer.cancel();
+      removeAbortListener(signal, onAbort);
+    };
+    const fail = (reason: unknown): void => {
+      end();
+      reject(reason as Error);
+    };
+    const onAbort = (): void => fail(signal?.reason);
+    const timer = clock.schedule(timeoutMs, () => {
+      const text = `${what} did not finish within ${timeoutMs} ms`;
+      fail(new TimeoutError('ERR_TIMEOUT', text, { timeoutMs }));
+    });
+    Promise.resolve(result).then((value) => {
+      end();
+      resolve(value);
+    }, fail);
+    if (signal?.aborted === true) onAbort();
+    else addAbortListener(signal, onAbort);
+  });
+}
