@@ -113,7 +113,7 @@ export class TableWarnings extends Warner {
   // The tables file
 
   tablesFileLocked(path: string): void {
-    const text = `another process is using the tables file ${path}: this one has read it, and takes it over when the other has gone`;
+    const text = `another process is using the tables file ${path}, and is not a member of this node's networks: this one has read the file, and takes it over when the other has gone`;
     this.raise('WARN_TABLES_FILE', text, { path });
   }
 
@@ -130,9 +130,9 @@ export class TableWarnings extends Warner {
     this.raise('WARN_TABLES_FILE', text, { path });
   }
 
-  tablesFileFull(path: string, maxBytes: number): void {
-    const text = `the tables file ${path} would be larger than ${maxBytes} bytes: changes are kept only in memory`;
-    this.raise('WARN_TABLES_FILE', text, { path });
+  tablesFileFull(path: string, limit: number): void {
+    const text = `the limit of ${limit} is reached: changes are not saved to ${path} until the entries fit`;
+    this.limit('tablesFileBytes', text, { limit, path });
   }
 
   tablesFileNotCompacted(path: string, { message }: Error): void {

@@ -33,13 +33,30 @@ export interface FileStore {
    * link, its target is replaced.
    */
   write(path: string, text: string, done: (error: GossipError | null) => void): void;
-  /** Creates a lock for a file, not yet acquired. Without this method, processes must not share a file. */
-  lock?(path: string): FileLock;
+  /**
+   * Creates a lock for a file, not yet acquired. Without this method, processes must not share a file.
+   *
+   * @param name - of the node, which others are told while it holds the lock
+   */
+  lock?(path: string, name?: string): FileLock;
   /**
    * Looks at a file, or gives null if that is not possible. Without this method, a node does not notice that its
    * tables file was removed, replaced or edited.
    */
   stat?(path: string, done: (state: FileState | null) => void): void;
+  /** @internal */
+  readonly [FILE_STREAMS]?: FileStreams;
+}
+
+/** Where the file system keeps its streams. A symbol, so that no field of a user's store is taken for them. */
+export const FILE_STREAMS: unique symbol = Symbol('file streams');
+
+/** Reads and replaces files of any size, with the checks of {@link FileStore}. */
+export interface FileStreams {
+  /** The text of a log, in pieces. A missing file has none. */
+  read(path: string): AsyncIterable<string>;
+  /** Replaces a file atomically. If `pieces` throws, the old file stays and this rejects with that error. */
+  replace(path: string, pieces: AsyncIterable<string>): Promise<void>;
 }
 
 /** What tells one state of a file from another. Both numbers are 0 if it does not exist. */
@@ -56,9 +73,10 @@ export interface FileLock {
    * Takes the lock if it is free, or confirms that it is still ours. Never waits for it.
    *
    * @param done - `kept`: nobody else has had it since the last call. `taken`: it is ours now, but the file
-   * may have changed. `busy`: another process has it
+   * may have changed. `busy`: another process has it. `holder` is then the name that it gave; without one, a
+   * node cannot know that a member saves its entries, and reports the file as unwritable
    */
-  acquire(done: (outcome: 'kept' | 'taken' | 'busy') => void): void;
+  acquire(done: (outcome: 'kept' | 'taken' | 'busy', holder?: string) => void): void;
   /** Frees the lock, if it is ours. */
   release(done: () => void): void;
 }
@@ -83,7 +101,7 @@ export function fileText(bytes: Uint8Array, isLog = false): string {
 }
 
 /** Uses the byte order mark, or else detects UTF-16 by a zero byte in the first character. */
-function encodingOf([first, second]: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be' {
+export function encodingOf([first, second]: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be' {
   if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return 'utf-16le';
   if ((first === 0xfe && second === 0xff) || (first === 0 && second !== 0)) return 'utf-16be';
   return 'utf-8';

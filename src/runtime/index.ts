@@ -27,8 +27,9 @@ export {
   TransportError,
   withheld,
 } from './errors.ts';
-export type { FileLock, FileState, FileStore, ReadingRules } from './files.ts';
-export { fileText, parseJson } from './files.ts';
+export type { FileLock, FileState, FileStore, FileStreams, ReadingRules } from './files.ts';
+export { FILE_STREAMS, fileText, parseJson } from './files.ts';
+export { decodePieces, linesOf } from './lines.ts';
 export type { TextSocket, TextSocketHandlers } from './network/text-socket.ts';
 export type { LogFields, Logger } from './logger.ts';
 export { quietLogger, silentLogger, WarningThrottle } from './logger.ts';

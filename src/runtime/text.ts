@@ -7,6 +7,7 @@ export function isWellFormed(text: string): boolean {
 
 /** Returns the UTF-8 length of a well-formed string. */
 export function utf8Length(text: string): number {
+  if (text.length > 64 && !BEYOND_ASCII.test(text)) return text.length;
   let bytes = 0;
   for (let i = 0; i < text.length; i += 1) {
     const unit = text.charCodeAt(i);
@@ -35,6 +36,7 @@ export function printable(text: string): string {
   });
 }
 
+const BEYOND_ASCII = /[\u0080-\uffff]/;
 const UNPRINTABLE = /[\p{C}\p{Zl}\p{Zp}]/u;
 const EACH_UNPRINTABLE = /[\p{C}\p{Zl}\p{Zp}]/gu;
 

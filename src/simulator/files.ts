@@ -4,7 +4,10 @@ import type { Clock, FileLock, FileStore, GossipError } from '../runtime/index.t
 export class MemoryFiles {
   readonly #texts = new Map<string, string>();
   /** The holder of each locked path. A process is known by its clock. */
-  readonly #locks = new Map<string, { readonly lock: FileLock; readonly clock: Clock }>();
+  readonly #locks = new Map<
+    string,
+    { readonly lock: FileLock; readonly clock: Clock; readonly name: string | undefined }
+  >();
 
   /** The text of a file; null when there is none. */
   get(path: string): string | null {
@@ -34,7 +37,7 @@ export class MemoryFiles {
           done(null);
         });
       },
-      lock: (path) => this.#lock(path, clock),
+      lock: (path, name) => this.#lock(path, clock, name),
     };
   }
 
@@ -43,13 +46,14 @@ export class MemoryFiles {
     for (const [path, holder] of this.#locks) if (holder.clock === clock) this.#locks.delete(path);
   }
 
-  #lock(path: string, clock: Clock): FileLock {
+  #lock(path: string, clock: Clock, name: string | undefined): FileLock {
     const lock: FileLock = {
       acquire: (done) => {
         clock.schedule(0, () => {
           const holder = this.#locks.get(path);
-          if (holder !== undefined) return done(holder.lock === lock ? 'kept' : 'busy');
-          this.#locks.set(path, { lock, clock });
+          if (holder?.lock === lock) return done('kept');
+          if (holder !== undefined) return done('busy', holder.name);
+          this.#locks.set(path, { lock, clock, name });
           done('taken');
         });
       },

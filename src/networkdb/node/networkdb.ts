@@ -173,7 +173,8 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
     const file =
       path === null
         ? null
-        : new TablesFile(engine.state, ports.files, path, config.memberlist.label);
+        : new TablesFile(engine.state, given.files, path, config.memberlist.label);
+    if (file !== null) file.onOutcome = fileHealth.note.bind(fileHealth);
     await file?.open().catch(abort);
     const goLevel = config.memberlist.wire === 'memberlist' ? LOCAL_GO_LEVEL : null;
     const hostname = config.hostname ?? machineName(ports.transport);
@@ -493,9 +494,10 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
 
   /** Sizes and counters at this moment. */
   stats(): NetworkDBStats {
+    const tables = this.#engine.stats();
     return {
       membership: this.#memberlist.stats(),
-      tables: this.#engine.stats(),
+      tables: { ...tables, limits: { ...tables.limits, ...this.#file?.limits } },
       failed: this.#health.failed.list(),
       files: this.#health.files.list(),
     };

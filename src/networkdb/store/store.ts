@@ -69,6 +69,8 @@ export interface StoreWatcher {
   stored(entry: StoredEntry, isNew: boolean, occupied: number): void;
   /** An entry was removed from the store. */
   removed?(entry: StoredEntry): void;
+  /** The store no longer holds this entry's value: it was replaced, deleted or removed, or has expired. */
+  freed?(entry: StoredEntry): void;
   /** A group became hidden, present or gone. */
   groupChanged?(group: OwnerGroup): void;
 }
@@ -365,6 +367,7 @@ export class EntryStore {
   /** Updates the counts and the tombstone index for an entry that enters or leaves its group. */
   #count(entry: StoredEntry, change: 1 | -1): void {
     const { group, table } = entry;
+    if (change < 0 && entry.isLive) for (const watcher of this.watchers) watcher.freed?.(entry);
     if (entry instanceof Tombstone) {
       const isPermanent = entry.isDeleted && isLasting(group.space);
       const tombstones = isPermanent ? this.#lastingTombstones : this.#tombstones;

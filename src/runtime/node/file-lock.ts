@@ -9,9 +9,10 @@ import type { Timer } from '../time/clock.ts';
 import { realInterval, realNow } from './timers.ts';
 
 /*
- * Node has no `flock`, so the lock is a file beside the locked one, `NAME.lock`, with one line:
+ * Node has no `flock`, so the lock is a file beside the locked one, `NAME.lock`, with two lines:
  *
  *   process id, random token, the place where that id is valid (host and pid namespace)
+ *   the name of the holder's node
  *
  * The holder touches it every two seconds. It is abandoned once its process has ended, which only a process
  * in the same place can see, or after ten seconds without a touch, which also works between containers and
@@ -22,9 +23,9 @@ import { realInterval, realNow } from './timers.ts';
 
 const TOUCH_MS = 2_000;
 const ABANDONED_MS = 10_000;
-const MAX_LINE_BYTES = 512;
+const MAX_CLAIM_BYTES = 4_096;
 
-type Outcome = Parameters<Parameters<FileLock['acquire']>[0]>[0];
+type Outcome = Parameters<Parameters<FileLock['acquire']>[0]>;
 
 interface Claim {
   readonly line: string;
@@ -34,17 +35,22 @@ interface Claim {
 /** A lock between the processes that share a file system. */
 export class NodeFileLock implements FileLock {
   readonly #path: string;
+  readonly #name: string;
   readonly #token = randomUUID();
   #held: { readonly path: string; readonly timer: Timer } | null = null;
   /** Another holder's latest touch, and when we first saw it. Its clock may be ahead of ours. */
   #seen = { touchedAt: 0, at: 0 };
 
-  constructor(path: string) {
+  constructor(path: string, name = '') {
     this.#path = path;
+    this.#name = name;
   }
 
-  acquire(done: (outcome: Outcome) => void): void {
-    void this.#acquire().then(done, () => done('kept'));
+  acquire(done: (...outcome: Outcome) => void): void {
+    void this.#acquire().then(
+      (outcome) => done(...outcome),
+      () => done('kept'),
+    );
   }
 
   release(done: () => void): void {
@@ -54,19 +60,20 @@ export class NodeFileLock implements FileLock {
   async #acquire(): Promise<Outcome> {
     const path = `${await finalPath(this.#path)}.lock`;
     const claim = await readClaim(path);
-    if (this.#isOurs(claim)) return 'kept';
+    if (this.#isOurs(claim)) return ['kept'];
     await this.#release();
     const place = await placeOfProcess();
     if (claim !== null) {
-      if (!this.#isAbandoned(claim, place)) return 'busy';
+      if (!this.#isAbandoned(claim, place)) return ['busy', claim.line.split('\n')[1] ?? ''];
       await unlink(path).catch((error: unknown) => {
         if (systemCode(error) !== 'ENOENT') throw error;
       });
     }
-    if (!(await createClaim(path, `${process.pid} ${this.#token} ${place}`))) return 'busy';
+    const lines = `${process.pid} ${this.#token} ${place}\n${this.#name}`;
+    if (!(await createClaim(path, lines))) return ['busy'];
     const timer = realInterval(TOUCH_MS, () => void this.#touch(path).catch(() => undefined));
     this.#held = { path, timer };
-    return 'taken';
+    return ['taken'];
   }
 
   async #release(): Promise<void> {
@@ -100,7 +107,7 @@ async function readClaim(path: string): Promise<Claim | null> {
   });
   if (file === null) return null;
   try {
-    const { buffer, bytesRead } = await file.read(Buffer.alloc(MAX_LINE_BYTES));
+    const { buffer, bytesRead } = await file.read(Buffer.alloc(MAX_CLAIM_BYTES));
     return { line: buffer.toString('utf8', 0, bytesRead), touchedAt: (await file.stat()).mtimeMs };
   } finally {
     await file.close();

@@ -1,17 +1,19 @@
 import type { Stats } from 'node:fs';
+import type { FileHandle } from 'node:fs/promises';
 import { open, rename, stat, unlink } from 'node:fs/promises';
 import { dirname, isAbsolute, resolve, sep } from 'node:path';
 
 import type { GossipError } from '../errors.ts';
 import { TransportError } from '../errors.ts';
 import type { FileStore, ReadingRules } from '../files.ts';
-import { fileText } from '../files.ts';
+import { encodingOf, FILE_STREAMS, fileText } from '../files.ts';
+import { decodePieces } from '../lines.ts';
 import { NodeFileLock } from './file-lock.ts';
 import { finalPath } from './final-path.ts';
 import { systemCode } from './transport/sockets.ts';
 
 /*
- * Small files. Permissions are checked on each access:
+ * Permissions are checked on each access:
  *
  *   file                           readable by others   writable by others
  *   keys that we write             rejected             rejected
@@ -43,9 +45,13 @@ export function nodeFiles(): FileStore {
       settle(appendPrivately(full(path), text), path, done);
     },
     write: (path, text, done) => {
-      settle(replace(full(path), text), path, done);
+      settle(replace(full(path), [text]), path, done);
     },
-    lock: (path) => new NodeFileLock(full(path)),
+    [FILE_STREAMS]: {
+      read: (path) => readLog(full(path), path),
+      replace: (path, pieces) => replaceWith(full(path), path, pieces),
+    },
+    lock: (path, name) => new NodeFileLock(full(path), name),
     stat: (path, done) => {
       void stat(full(path)).then(
         ({ size, mtimeMs }) => done({ bytes: size, changedAt: mtimeMs }),
@@ -81,7 +87,7 @@ async function readShared(
     throw error;
   }
   if (stats.size > maxBytes) throw new Error(`the file is too large (${stats.size} bytes)`);
-  if (isOpenFor(stats, WRITE_BY_ALL)) throw new Error('every user can write to it: chmod o-w');
+  refuseIfOpen(stats);
   const file = await open(path);
   try {
     const text = fileText(await file.readFile(), isLog);
@@ -93,14 +99,38 @@ async function readShared(
   }
 }
 
+async function* readLog(path: string, named: string): AsyncGenerator<string, void> {
+  let file: FileHandle | undefined;
+  try {
+    file = await open(path);
+    refuseIfOpen(await file.stat());
+    yield* decodePieces(
+      file.createReadStream({ autoClose: false, highWaterMark: PIECE_BYTES }),
+      true,
+    );
+  } catch (error) {
+    if (systemCode(error) !== 'ENOENT') throw fileError('read', named, error);
+  } finally {
+    await file?.close();
+  }
+}
+
+function refuseIfOpen(stats: Stats): void {
+  if (isOpenFor(stats, WRITE_BY_ALL)) throw new Error('every user can write to it: chmod o-w');
+}
+
 /** Checks the open handle, so that the file cannot be swapped between the check and the write. */
 async function appendPrivately(path: string, text: string): Promise<void> {
-  const file = await open(path, 'a', PRIVATE);
+  const file = await open(path, 'a+', PRIVATE);
   try {
     const stats = await file.stat();
     if (isOpenFor(stats, ANY_BY_OTHERS)) throw new Error('other users can read it: chmod 600');
     if (process.getuid !== undefined && stats.uid !== process.getuid()) {
       throw new Error('it belongs to another user');
+    }
+    if (stats.size >= 2) {
+      const { buffer } = await file.read(new Uint8Array(2), 0, 2, 0);
+      if (encodingOf(buffer) !== 'utf-8') throw new Error('it is not UTF-8');
     }
     await file.appendFile(text);
     await file.datasync();
@@ -109,29 +139,52 @@ async function appendPrivately(path: string, text: string): Promise<void> {
   }
 }
 
+/** Passes on what `pieces` throws, and names the file in every other error. */
+async function replaceWith(
+  path: string,
+  named: string,
+  pieces: AsyncIterable<string>,
+): Promise<void> {
+  let theirs: unknown;
+  const watched = async function* (): AsyncGenerator<string, void> {
+    try {
+      yield* pieces;
+    } catch (error) {
+      throw (theirs = error);
+    }
+  };
+  await replace(path, watched()).catch((error: unknown) => {
+    throw error === theirs ? error : fileError('write', named, error);
+  });
+}
+
 /** Syncs before renaming, so that a power failure leaves either the old file or the new one. */
-async function replace(named: string, text: string): Promise<void> {
+async function replace(
+  named: string,
+  pieces: Iterable<string> | AsyncIterable<string>,
+): Promise<void> {
   const path = await finalPath(named);
   const beside = `${path}.new`;
   await unlink(beside).catch(ignore);
+  const file = await open(beside, 'wx', PRIVATE);
+  // If this process freezes and loses its lock, the next holder begins a file of the same name.
+  let made: Stats | undefined;
+  const isOurs = async (): Promise<boolean> => (await stat(beside)).ino === made?.ino;
   try {
-    await writeNew(beside, text);
+    try {
+      made = await file.stat();
+      for await (const piece of pieces) await file.writeFile(piece);
+      await file.sync();
+    } finally {
+      await file.close();
+    }
+    if (!(await isOurs())) throw new Error('another process is writing it');
     await rename(beside, path);
   } catch (error) {
-    await unlink(beside).catch(ignore);
+    if (await isOurs().catch(() => false)) await unlink(beside).catch(ignore);
     throw error;
   }
   await keepNames(dirname(path)).catch(ignore);
-}
-
-async function writeNew(path: string, text: string): Promise<void> {
-  const file = await open(path, 'wx', PRIVATE);
-  try {
-    await file.writeFile(text);
-    await file.sync();
-  } finally {
-    await file.close();
-  }
 }
 
 /** Syncs a directory's entries to disk. Not every system supports this. */
@@ -175,6 +228,7 @@ function fileError(what: 'read' | 'write', path: string, cause: unknown): Transp
 /** World-readable files that we have already warned about. */
 const warnedPaths = new Set<string>();
 const MAX_FILE_BYTES = 1024 * 1024;
+const PIECE_BYTES = 262_144;
 const PRIVATE = 0o600;
 const ANY_BY_OTHERS = 0o077;
 const WRITE_BY_ALL = 0o002;

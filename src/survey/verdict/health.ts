@@ -74,7 +74,10 @@ export function findFullLimits(members: readonly Answered[]): Finding[] {
         code: 'limit',
         member: name,
         problem: `${name} has used ${used} of ${allowed} of limits.${limit}`,
-        fix: `raise limits.${limit} on all members, or find the member that causes the load; docs/limits.md says what happens at the limit`,
+        fix:
+          limit === 'tablesFileBytes'
+            ? 'delete lasting entries, or remove runtime.files: the file system has no such limit'
+            : `raise limits.${limit} on all members, or find the member that causes the load; docs/limits.md says what happens at the limit`,
       })),
   );
 }

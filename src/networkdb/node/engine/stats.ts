@@ -14,7 +14,10 @@ export interface TableStats {
   readonly tombstones: number;
   /** Entries of failed nodes, and those that `tables.file` keeps for networks that this node is not on. */
   readonly hidden: number;
-  /** Usage of each of the `limits` except `maxValueBytes`. Raise a limit before it is reached. */
+  /**
+   * Usage of each of the `limits` except `maxValueBytes`. Raise a limit before it is reached. A node whose
+   * `tables.file` is in a store given as `runtime.files` also lists `tablesFileBytes`.
+   */
   readonly limits: Readonly<Record<CountedLimit, LimitUse>>;
   /** Entry counts and queue lengths for each joined network. */
   readonly networks: Readonly<Record<string, NetworkStats>>;

@@ -1,4 +1,4 @@
-import type { Clock, FileLock, FileStore } from '../../../runtime/index.ts';
+import type { Clock, FileStore } from '../../../runtime/index.ts';
 
 /** A file that the node has failed to write at least once. */
 export interface FileTrouble {
@@ -21,7 +21,7 @@ export class FileHealth {
     const observed = (method: 'append' | 'write'): FileStore['write'] => {
       return (path, text, done) => {
         files[method](path, text, (error) => {
-          this.#note(path, error?.message ?? null);
+          this.note(path, error?.message ?? null);
           done(error);
         });
       };
@@ -30,9 +30,6 @@ export class FileHealth {
     this.files = new Proxy(files, {
       get: (target, name): unknown => {
         if (name === 'append' || name === 'write') return observed(name);
-        if (name === 'lock' && target.lock !== undefined) {
-          return (path: string) => this.#observed(path, target.lock?.(path) as FileLock);
-        }
         const member: unknown = Reflect.get(target, name);
         return typeof member === 'function' ? member.bind(target) : member;
       },
@@ -46,20 +43,8 @@ export class FileHealth {
     });
   }
 
-  #observed(path: string, lock: FileLock): FileLock {
-    return {
-      acquire: (done) => {
-        lock.acquire((outcome) => {
-          if (outcome === 'busy') this.#note(path, BUSY);
-          else if (this.#troubles.get(path)?.error === BUSY) this.#note(path, null);
-          done(outcome);
-        });
-      },
-      release: (done) => lock.release(done),
-    };
-  }
-
-  #note(path: string, error: string | null): void {
+  /** @param error - why the latest write failed; null if it succeeded */
+  note(path: string, error: string | null): void {
     const known = this.#troubles.get(path);
     const wasFailing = known !== undefined && known.error !== null;
     if (error === null && !wasFailing) return;
@@ -67,5 +52,3 @@ export class FileHealth {
     this.#troubles.set(path, { error, since });
   }
 }
-
-const BUSY = 'another process is using it';

@@ -85,8 +85,13 @@ export class LogWriter {
 
   /** The leading newline ends any partial line left by a power cut or a full disk. */
   asAppendix(): string {
+    return `\n${this.asLines()}`;
+  }
+
+  /** For a later piece of a new file. */
+  asLines(): string {
     const version = this.#version === 1 ? '' : `${VERSION_WORD} ${this.#version}\n`;
-    return `\n${version}${this.#lines.join('')}`;
+    return version + this.#lines.join('');
   }
 
   #add(space: Space, line: string): number {
@@ -242,11 +247,16 @@ function readValue(shown: unknown): Uint8Array | null {
 }
 
 function checksumOf(text: string): string {
-  return crc32(utf8(text)).toString(16).padStart(8, '0');
+  const fits = 3 * text.length <= scratch.length;
+  const bytes = fits ? scratch.subarray(0, encoder.encodeInto(text, scratch).written) : utf8(text);
+  return crc32(bytes).toString(16).padStart(8, '0');
 }
 
 const VERSION_WORD = 'networkdb-tables';
 const LABEL_WORD = 'cluster';
 const CUTOFF_MARK = '#cutoff ';
 const MAX_DAMAGED = 16;
+const encoder = new TextEncoder();
+/** Saves an allocation for each line. */
+const scratch = new Uint8Array(8_192);
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });

@@ -1,29 +1,20 @@
-import type {
-  FileLock,
-  FileState,
-  FileStore,
-  Timer,
-  Waiters,
-  WaitOptions,
-} from '../../../runtime/index.ts';
-import {
-  SliceScheduler,
-  TimeoutError,
-  TransportError,
-  utf8Length,
-} from '../../../runtime/index.ts';
+import type { LimitUse } from '../../../memberlist/index.ts';
+import type { FileStore, Timer, Waiters, WaitOptions } from '../../../runtime/index.ts';
+import { TimeoutError } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { StoredEntry } from '../../store/entry.ts';
-import { placeKey } from '../../store/map-keys.ts';
-import { isLasting } from '../../store/spaces.ts';
-import { SavedCutoffs } from './saved-cutoffs.ts';
-import { logHead, LogReader, LogWriter } from './tables-file-text.ts';
+import { isLasting, networkOf } from '../../store/spaces.ts';
+import type { Pace } from './log-contents.ts';
+import { LogContents } from './log-contents.ts';
+import { LogFile } from './log-file.ts';
+import { Sharing } from './sharing.ts';
+import { FileFullError } from './whole-texts.ts';
 
 /*
  * Persists network-owned entries in case all members stop. Changes are appended within a second. After
- * startup, and when the file reaches twice the size of its entries, a new file is written and replaces
- * the old one once complete. A power cut therefore loses only the latest changes, and startup undoes
- * manual changes to the file's encoding or permissions.
+ * startup, and when half of the file is dead, a new file is written and replaces the old one once complete.
+ * A power cut therefore loses only the latest changes, and startup undoes manual changes to the file's
+ * encoding or permissions.
  *
  * The newest tombstones are saved too, so files of different ages can return in any order. Each key's
  * newest write or delete wins, and no file can revive an entry that another has deleted. A cutoff covers
@@ -31,62 +22,63 @@ import { logHead, LogReader, LogWriter } from './tables-file-text.ts';
  *
  * Every write is one pass of `#save`:
  *
- *   confirm the lock ─▶ read the file, if somebody else has had it ─▶ rewrite it, or append the changes
+ *   confirm the lock ─▶ read the file, if somebody else has had it ─▶ append the changes ─▶ compact, if due
+ *                                                                     or else rewrite it
  *
  * So during a deploy the second process waits, then takes over with everything that the first has saved.
  * A file that was removed, replaced or edited shows by its size or time. Appending to it would lose entries.
- * No append takes the file past the size for a rewrite, so the rewrite's check of the limit covers all writes.
  *
  * A failure at startup is an error, because a service that configures a file relies on it. Later
  * failures are warnings: every member still has the entries in memory, and the pass is repeated.
  */
 
 type Context = Uses<
-  'attachments' | 'clock' | 'forgotten' | 'options' | 'replica' | 'store' | 'warn'
+  'attachments' | 'clock' | 'forgotten' | 'localName' | 'options' | 'replica' | 'store' | 'warn'
 >;
 
 /** Why a pass left changes unsaved. */
-type Obstacle = 'locked' | 'full' | Error;
+type Obstacle = 'locked' | Error;
 
 /** An append-only log of network-owned entries, with compaction. */
 export class TablesFile {
+  /** Hears after each pass why nobody saves this node's entries, or null if somebody does. */
+  onOutcome: ((path: string, problem: string | null) => void) | null = null;
   readonly #state: Context;
-  readonly #files: FileStore;
-  readonly #lock: FileLock | undefined;
-  readonly #path: string;
-  readonly #label: string;
-  /** Not the node's own queue, because the last write comes after the tables have stopped. */
-  readonly #slices: SliceScheduler;
-  /** Unsaved changes, by `placeKey`. */
-  readonly #changed = new Map<string, StoredEntry>();
-  readonly #cutoffs: SavedCutoffs;
+  readonly #file: LogFile;
+  readonly #contents: LogContents;
+  readonly #sharing: Sharing;
   /** Warnings that wait for the end of a pass. During `open`, nobody listens yet. */
   readonly #reports: (() => void)[] = [];
-  /** A damaged file, until it has been backed up. */
-  #damage: { readonly text: string; readonly lines: readonly number[] } | null = null;
-  #bytes = 0;
-  /** How our last write left the file. Null before the first, and after one that failed. */
-  #left: FileState | null = null;
+  /** The damaged lines of the file, until it has been backed up. */
+  #damaged: readonly number[] = [];
   /** Negative until this process has written the whole file. */
-  #rewriteAbove = -1;
+  #compactAbove = -1;
+  /** The size of the values that were replaced, deleted or have expired since the last rewrite began. */
+  #deadBytes = 0;
   /** Whether the file may hold writes of another process that we lack. */
   #isUnread = true;
-  /** Whether the file lacks more than `#changed`, so that only a rewrite will do. */
+  /** Whether the file lacks more than the noted changes, so that only a rewrite will do. */
   #isIncomplete = false;
   #obstacle: Obstacle | null = null;
+  #hasWarnedOfLock = false;
   #phase: 'opening' | 'running' | 'closing' = 'opening';
+  /** How many calls of `flush` wait. */
+  #flushes = 0;
   #pass: Promise<void> | null = null;
   #timer: Timer | null = null;
 
   /** @param label - the label of the cluster; empty for none */
   constructor(state: Context, files: FileStore, path: string, label: Uint8Array) {
     this.#state = state;
-    this.#files = files;
-    this.#lock = files.lock?.(path);
-    this.#path = path;
-    this.#label = new TextDecoder().decode(label);
-    this.#cutoffs = new SavedCutoffs(state);
-    this.#slices = new SliceScheduler(state.clock);
+    this.#file = new LogFile(files, path, state.localName);
+    this.#contents = new LogContents(state, this.#file, new TextDecoder().decode(label));
+    this.#sharing = new Sharing(state);
+  }
+
+  /** The limit on the file's size, if the store has one. */
+  get limits(): { readonly tablesFileBytes?: LimitUse } {
+    const { bytes: used, maxBytes: allowed } = this.#file;
+    return allowed === Infinity ? {} : { tablesFileBytes: { used, allowed } };
   }
 
   /**
@@ -96,19 +88,23 @@ export class TablesFile {
    * @throws GossipError with `ERR_FILE`
    */
   async open(): Promise<void> {
+    const { cutoffs } = this.#contents;
     const isOurs = await this.#acquire();
     await this.#read();
     this.#isUnread = !isOurs;
-    this.#state.store.watchers.push({ stored: (entry) => this.#note(entry) });
+    this.#state.store.watchers.push({
+      stored: (entry) => this.#note(entry),
+      freed: (entry) => this.#noteDead(entry),
+    });
     const onTick = (): void => {
-      if (this.#cutoffs.unsaved().length > 0) this.#saveAfter(DELAY_MS);
+      if (cutoffs.unsaved().length > 0) this.#saveAfter(DELAY_MS);
     };
     const onVoid = (): void => {
-      this.#cutoffs.doubt();
+      cutoffs.doubt();
       onTick();
     };
     this.#state.forgotten.watcher = { onTick, onVoid };
-    if (isOurs) await this.#appendText('').catch(() => this.#rewrite());
+    if (isOurs) await this.#file.append('').catch(() => this.#rewrite());
   }
 
   /** Starts writing, and reports the problems found while opening. */
@@ -118,13 +114,15 @@ export class TablesFile {
   }
 
   /**
-   * Writes pending changes now, or warns that it cannot, or has not in time.
+   * Writes pending changes now, or warns that it cannot, or has not in time. Call it after the hand-over of a leave.
    *
    * @throws the signal's reason
    */
   async flush(waiters: Waiters, wait: WaitOptions): Promise<void> {
     const waiter = waiters.create<undefined>('the tables file', wait);
     const before = this.#pass;
+    if (this.#obstacle === 'locked') this.#sharing.found(this.#file.holder, true);
+    this.#flushes += 1;
     const pass = (async () => {
       await before;
       this.#timer?.cancel();
@@ -132,12 +130,13 @@ export class TablesFile {
       await this.#saveOrWarn();
     })();
     this.#track(pass, () => {
+      this.#flushes -= 1;
       waiter.resolve(undefined);
       if (this.#hasUnsaved) this.#saveAfter(RETRY_MS);
     });
     await waiter.promise.catch((error: unknown) => {
       if (!(error instanceof TimeoutError)) throw error;
-      this.#state.warn.tablesFileUnsaved(this.#path, 'the write has not finished');
+      this.#state.warn.tablesFileUnsaved(this.#file.path, 'the write has not finished');
     });
   }
 
@@ -147,28 +146,28 @@ export class TablesFile {
     this.#phase = 'closing';
     this.#timer?.cancel();
     await this.#pass;
-    if (wasStarted || this.#changed.size > 0) await this.#saveOrWarn();
+    if (wasStarted || this.#contents.changeCount > 0) await this.#saveOrWarn();
     else this.#report();
-    const lock = this.#lock;
-    if (lock !== undefined) await new Promise<void>((done) => lock.release(done)).catch(() => null);
+    await this.#file.release();
   }
 
   get #hasUnsaved(): boolean {
-    return this.#isIncomplete || this.#changed.size > 0;
+    return this.#isIncomplete || this.#contents.changeCount > 0;
+  }
+
+  get #isCompactionDue(): boolean {
+    const { bytes } = this.#file;
+    return bytes > this.#compactAbove || 2 * this.#deadBytes > bytes + SPARE_BYTES;
   }
 
   /** A pass after which the process may end. Never rejects. */
   async #saveOrWarn(): Promise<void> {
-    if (await this.#wasReplaced()) this.#isIncomplete = true;
-    const hasCutoffs = this.#obstacle === null && this.#cutoffs.unsaved().length > 0;
-    let obstacle = this.#hasUnsaved || hasCutoffs ? await this.#save() : null;
-    // A rewrite needs the folder and an append needs the file, so one may work where the other fails.
-    if (obstacle instanceof Error && !this.#isIncomplete) {
-      this.#isIncomplete = true;
-      obstacle = await this.#save();
-    }
+    if (await this.#file.wasReplaced()) this.#isIncomplete = true;
+    const hasCutoffs = this.#obstacle === null && this.#contents.cutoffs.unsaved().length > 0;
+    const obstacle = this.#hasUnsaved || hasCutoffs ? await this.#save() : null;
     this.#report();
-    if (obstacle !== null) this.#state.warn.tablesFileUnsaved(this.#path, reasonOf(obstacle));
+    if (obstacle === null || (obstacle === 'locked' && this.#sharing.isSaved)) return;
+    this.#state.warn.tablesFileUnsaved(this.#file.path, reasonOf(obstacle));
   }
 
   /** Keeps other passes from starting until this one has ended. */
@@ -182,39 +181,50 @@ export class TablesFile {
 
   #note(entry: StoredEntry): void {
     if (!isLasting(entry.space)) return;
-    this.#cutoffs.stored(entry);
-    if (this.#obstacle === 'full') return;
-    // Only the holder of the lock collects changes. Taking over rewrites the file anyway.
-    if (this.#obstacle === 'locked') this.#isIncomplete = true;
-    else this.#changed.set(placeKey(entry), entry);
+    const { maxEntries, maxTombstones } = this.#state.options.limits;
+    this.#contents.cutoffs.stored(entry);
+    this.#sharing.changed(networkOf(entry.space));
+    // Only the holder of the lock collects changes, and no more of them than a rewrite would write.
+    if (this.#obstacle === 'locked' || this.#contents.changeCount > maxEntries + maxTombstones)
+      this.#isIncomplete = true;
+    else this.#contents.note(entry);
     this.#saveAfter(DELAY_MS);
+  }
+
+  #noteDead({ space, value }: StoredEntry): void {
+    if (!isLasting(space)) return;
+    this.#deadBytes += value.length;
+    if (this.#isCompactionDue) this.#saveAfter(DELAY_MS);
   }
 
   #saveAfter(delayMs: number): void {
     if (this.#phase !== 'running' || this.#pass !== null) return;
     this.#timer ??= this.#state.clock.schedule(delayMs, () => {
       this.#timer = null;
-      const wasLocked = this.#obstacle === 'locked';
       this.#track(this.#save(), (obstacle) => {
-        if (this.#phase === 'running') this.#passEnded(obstacle, wasLocked);
+        if (this.#phase === 'running') this.#passEnded(obstacle);
       });
     });
   }
 
-  #passEnded(obstacle: Obstacle | null, wasLocked: boolean): void {
+  #passEnded(obstacle: Obstacle | null): void {
     const { warn } = this.#state;
     this.#report();
+    if (obstacle === 'locked') this.#sharing.found(this.#file.holder, false);
+    const { isUnserved } = this.#sharing;
+    if (isUnserved && !this.#hasWarnedOfLock) warn.tablesFileLocked(this.#file.path);
+    this.#hasWarnedOfLock = isUnserved;
+    const isFailing = isUnserved || obstacle instanceof Error;
+    this.onOutcome?.(this.#file.path, isFailing ? reasonOf(obstacle) : null);
     if (obstacle === null) {
-      if (this.#hasUnsaved) this.#saveAfter(DELAY_MS);
+      if (this.#hasUnsaved || this.#isCompactionDue) this.#saveAfter(DELAY_MS);
     } else if (obstacle === 'locked') {
-      if (!wasLocked) warn.tablesFileLocked(this.#path);
       this.#saveAfter(LOCKED_MS);
-    } else if (obstacle === 'full') {
-      warn.tablesFileFull(this.#path, MAX_BYTES);
-      this.#saveAfter(FULL_MS);
     } else {
-      warn.tablesFileNotWritten(this.#path, obstacle);
-      this.#saveAfter(RETRY_MS);
+      const isFull = obstacle instanceof FileFullError;
+      if (isFull) warn.tablesFileFull(this.#file.path, this.#file.maxBytes);
+      warn.tablesFileNotWritten(this.#file.path, obstacle);
+      this.#saveAfter(isFull ? FULL_MS : RETRY_MS);
     }
   }
 
@@ -225,13 +235,19 @@ export class TablesFile {
   /** One pass. Never rejects. */
   async #save(): Promise<Obstacle | null> {
     try {
-      if (!(await this.#acquire())) return (this.#obstacle = 'locked');
-      if (await this.#wasReplaced()) this.#isUnread = this.#isIncomplete = true;
+      if (!(await this.#acquire())) {
+        this.#isIncomplete = this.#hasUnsaved;
+        this.#contents.forgetChanges();
+        return (this.#obstacle = 'locked');
+      }
+      if (await this.#file.wasReplaced()) this.#isUnread = this.#isIncomplete = true;
       if (this.#isUnread) await this.#read();
       this.#obstacle = null;
-      if (this.#isIncomplete) await this.#rewrite();
-      else if (!(await this.#appendChanges(this.#rewriteAbove))) await this.#compact();
-      return this.#isIncomplete ? (this.#obstacle = 'full') : null;
+      this.#sharing.taken();
+      // A rewrite needs the folder and an append needs the file, so one may work where the other fails.
+      if (this.#isIncomplete || !(await this.#tryAppend())) await this.#rewrite();
+      else if (this.#isCompactionDue) await this.#compact();
+      return null;
     } catch (error) {
       return (this.#obstacle = error instanceof Error ? error : new Error(String(error)));
     }
@@ -239,180 +255,82 @@ export class TablesFile {
 
   /** @returns whether this process may write */
   async #acquire(): Promise<boolean> {
-    const lock = this.#lock;
-    if (lock === undefined) return true;
-    const outcome = await new Promise<string>((done) => lock.acquire(done));
-    if (outcome !== 'kept') [this.#isUnread, this.#left] = [true, null];
+    const outcome = await this.#file.acquire();
+    if (outcome !== 'kept') this.#isUnread = true;
     return outcome !== 'busy';
   }
 
-  /** Whether the file is not as we left it. Never rejects. */
-  async #wasReplaced(): Promise<boolean> {
-    const left = this.#left;
-    if (left === null) return false;
-    const { bytes, changedAt } = (await this.#stat()) ?? left;
-    return bytes !== left.bytes || changedAt !== left.changedAt;
-  }
-
-  async #stat(): Promise<FileState | null> {
-    return new Promise<FileState | null>((done) => {
-      if (this.#files.stat === undefined) done(null);
-      else this.#files.stat(this.#path, done);
-    }).catch(() => null);
-  }
-
-  /** @param bytes - the size that our write should have left, if known */
-  async #noteState(bytes: number | undefined): Promise<void> {
-    const found = await this.#stat();
-    this.#left = found && { bytes: bytes ?? found.bytes, changedAt: found.changedAt };
-    this.#bytes = this.#left?.bytes ?? this.#bytes;
-  }
-
-  /** Merges the file into the store. */
   async #read(): Promise<void> {
-    const path = this.#path;
-    const text = await new Promise<string>((resolve, reject) => {
-      this.#files.read(
-        path,
-        (error, read) => (error ? reject(error) : resolve(read ?? '')),
-        READING,
-      );
-    });
-    const reader = new LogReader(this.#label);
-    if (!logHead(this.#label).startsWith(text)) {
-      await new Promise<void>((done, fail) =>
-        this.#slices.run(this.#restore(reader, text, fail), done),
-      );
-    }
+    this.#damaged = await this.#contents.read();
     this.#isUnread = false;
-    this.#bytes = utf8Length(text);
-    this.#rewriteAbove = -1;
-    this.#damage = reader.damaged.length > 0 ? { text, lines: reader.damaged } : null;
+    this.#compactAbove = -1;
   }
 
-  *#restore(
-    reader: LogReader,
-    text: string,
-    fail: (error: Error) => void,
-  ): Generator<number, void> {
-    try {
-      for (const line of text.split(/\r\n?|\n/)) {
-        const saved = reader.read(line);
-        if (saved !== null) this.#state.replica.restore(saved);
-        yield line.length;
-      }
-      this.#cutoffs.restore(reader.end(), reader.cutoffs);
-      if (reader.damaged.length > 0) this.#cutoffs.doubt();
-    } catch (error) {
-      if (!(error instanceof SyntaxError)) throw error;
-      const path = this.#path;
-      fail(new TransportError('ERR_FILE', `the tables file ${path}: ${error.message}`, { path }));
-    }
+  async #tryAppend(): Promise<boolean> {
+    return this.#contents.append().then(
+      () => true,
+      () => false,
+    );
   }
 
-  /**
-   * Appends the changes noted so far, then the cutoffs that cover them. Later changes wait for the next pass.
-   *
-   * @returns false if it stopped because the file would exceed `maxBytes`
-   */
-  async #appendChanges(maxBytes: number): Promise<boolean> {
-    const [changes, cutoffs] = [[...this.#changed], this.#cutoffs.unsaved()];
-    let to = 0;
-    do {
-      const [from, writer] = [to, new LogWriter()];
-      while (to < changes.length && writer.bytes <= BATCH_BYTES) {
-        writer.addEntry((changes[to] as [string, StoredEntry])[1]);
-        to += 1;
-      }
-      if (to === changes.length) for (const cutoff of cutoffs) writer.addCutoff(cutoff);
-      const text = writer.bytes === 0 ? '' : writer.asAppendix();
-      if (this.#bytes + utf8Length(text) > maxBytes) return false;
-      if (text !== '') await this.#appendText(text);
-      for (const [place, entry] of changes.slice(from, to)) {
-        if (this.#changed.get(place) === entry) this.#changed.delete(place);
-      }
-    } while (to < changes.length);
-    this.#cutoffs.written(cutoffs, 'appended');
-    return true;
-  }
-
-  async #appendText(text: string): Promise<void> {
-    const [before, bytes] = [this.#left, utf8Length(text)];
-    this.#left = null;
-    await settled((done) => this.#files.append(this.#path, text, done));
-    this.#bytes += bytes;
-    if (text !== '') await this.#noteState(before === null ? undefined : before.bytes + bytes);
-  }
-
-  /** A rewrite that only saves space. If it fails, appending goes on while the file stays small enough to open. */
+  /** A rewrite that only saves space. It makes way for a node that stops, and appending goes on if it fails. */
   async #compact(): Promise<void> {
+    const { clock, warn } = this.#state;
+    let appendedAt = clock.now();
+    const pace: Pace = () => {
+      if (this.#flushes > 0 || this.#phase === 'closing') return 'stop';
+      if (clock.now() - appendedAt < DELAY_MS) return 'write';
+      appendedAt = clock.now();
+      return 'append';
+    };
+    await this.#rewrite(pace).catch((error: unknown) => {
+      this.#reports.push(() => warn.tablesFileNotCompacted(this.#file.path, error as Error));
+      this.#postponeCompaction();
+    });
+  }
+
+  async #rewrite(pace: Pace | null = null): Promise<void> {
+    const wasIncomplete = this.#isIncomplete;
+    const confirm = async (): Promise<void> => {
+      // A process that froze in the middle may have lost the lock.
+      if (!(await this.#acquire()) || this.#isUnread) throw new Error(reasonOf('locked'));
+    };
+    this.#deadBytes = 0;
+    await this.#backUpDamaged();
+    this.#isIncomplete = false;
     try {
-      await this.#rewrite();
+      if (await this.#contents.rewrite(pace, confirm)) this.#postponeCompaction();
     } catch (error) {
-      if (!(await this.#appendChanges(MAX_UNCOMPACTED_BYTES))) throw error;
-      this.#reports.push(() => this.#state.warn.tablesFileNotCompacted(this.#path, error as Error));
-      this.#rewriteAbove = Math.min(2 * this.#bytes + SPARE_BYTES, MAX_UNCOMPACTED_BYTES);
+      this.#isIncomplete ||= wasIncomplete;
+      throw error;
     }
   }
 
-  /** Replaces the file. If the entries exceed the size limit, only marks it as incomplete. */
-  async #rewrite(): Promise<void> {
-    await this.#backUpDamaged();
-    const covered = [...this.#changed];
-    // Taken with the entries: a later cutoff would also cover entries that this file lacks.
-    const [cutoffs, entries] = [this.#cutoffs.all(), this.#state.store.lastingEntries()];
-    const writer = new LogWriter();
-    await new Promise<void>((done) => this.#slices.run(format(entries, writer), done));
-    if (writer.bytes > MAX_BYTES) {
-      this.#changed.clear();
-      this.#isIncomplete = true;
-      return;
-    }
-    for (const cutoff of cutoffs) writer.addCutoff(cutoff);
-    const text = writer.asFile(this.#label);
-    await settled((done) => this.#files.write(this.#path, text, done));
-    this.#bytes = utf8Length(text);
-    await this.#noteState(this.#bytes);
-    this.#cutoffs.written(cutoffs, 'replaced');
-    for (const [place, entry] of covered) {
-      if (this.#changed.get(place) === entry) this.#changed.delete(place);
-    }
-    this.#isIncomplete = false;
-    this.#rewriteAbove = Math.min(2 * this.#bytes + SPARE_BYTES, MAX_LOG_BYTES);
+  /** Until the file has doubled, or has used half of the room that is left. */
+  #postponeCompaction(): void {
+    const { bytes, maxBytes } = this.#file;
+    this.#compactAbove = Math.min(2 * bytes + SPARE_BYTES, (bytes + maxBytes) / 2);
   }
 
   async #backUpDamaged(): Promise<void> {
-    const [damage, path] = [this.#damage, this.#path];
-    if (damage === null) return;
+    const [lines, { path }] = [this.#damaged, this.#file];
+    if (lines.length === 0) return;
     const report = (copy: string | null): void => {
-      this.#reports.push(() => this.#state.warn.tablesFileDamaged(path, damage.lines, copy));
+      this.#reports.push(() => this.#state.warn.tablesFileDamaged(path, lines, copy));
     };
     try {
-      await settled((done) => this.#files.write(path + COPY, damage.text, done));
+      await this.#file.copyTo(path + COPY);
     } catch (error) {
       report(null);
       throw error;
     }
     report(path + COPY);
-    this.#damage = null;
+    this.#damaged = [];
   }
 }
 
-/** Formats one entry per step, until all are done or the size limit is passed. */
-function* format(entries: Iterable<StoredEntry>, writer: LogWriter): Generator<number, void> {
-  for (const entry of entries) {
-    yield writer.addEntry(entry);
-    if (writer.bytes > MAX_BYTES) return;
-  }
-}
-
-async function settled(begin: (done: (error: Error | null) => void) => void): Promise<void> {
-  return new Promise((resolve, reject) => begin((error) => (error ? reject(error) : resolve())));
-}
-
-function reasonOf(obstacle: Obstacle): string {
-  if (obstacle === 'locked') return 'another process is using it';
-  return obstacle === 'full' ? `it would be larger than ${MAX_BYTES} bytes` : obstacle.message;
+function reasonOf(obstacle: Obstacle | null): string {
+  return obstacle instanceof Error ? obstacle.message : 'another process is using it';
 }
 
 /** Suffix for the backup of a damaged file. */
@@ -423,15 +341,5 @@ const DELAY_MS = 500;
 const LOCKED_MS = 500;
 const RETRY_MS = 5_000;
 const FULL_MS = 60_000;
-/** Approximate size of one append. */
-const BATCH_BYTES = 262_144;
 /** The file may exceed twice the size of its entries by this much. */
 const SPARE_BYTES = 65_536;
-/** Cap on the size of the current entries. Superseded lines can make the file larger. */
-const MAX_BYTES = 33_554_432;
-/** A file of this size is rewritten, which also checks the cap. */
-const MAX_LOG_BYTES = 1.25 * MAX_BYTES;
-/** Cap on a file that cannot be rewritten. 0.2 opens no larger one. */
-const MAX_UNCOMPACTED_BYTES = 4 * MAX_BYTES;
-/** 0.2 appended without a cap, so this is nearly the longest string there can be. */
-const READING = { maxBytes: 15 * MAX_BYTES, isLog: true };

@@ -58,7 +58,7 @@ async function churn(world: World, table: Table<string>, count: number): Promise
   }
 }
 
-slow('a burst beyond the size limit warns, and leaves a file that opens', async () => {
+slow('a burst of 45 MB is saved, and so is a delete after it', async () => {
   await simulate({ nodes: 0 }, async (world) => {
     const files = new Disk();
     const { node, table, warnings } = await start(world, files);
@@ -66,10 +66,12 @@ slow('a burst beyond the size limit warns, and leaves a file that opens', async 
     await world.sleep(1_000);
     for (let at = 0; at < 45; at += 1) table.set(`large-${at}`, 'x'.repeat(1_000_000));
     await world.sleep(5_000);
-    assert.match(warnings.join(), /would be larger than/);
-    await node.close();
-    assert.ok((files.get(PATH) ?? '').length < 2 ** 25);
-    assert.equal((await start(world, files)).table.get('flag'), 'on');
+    table.delete('flag');
+    await world.sleep(1_000);
+    node.crash();
+    assert.deepEqual(warnings, []);
+    const next = await start(world, files);
+    assert.deepEqual([next.table.size, next.table.has('flag')], [45, false]);
   });
 });
 

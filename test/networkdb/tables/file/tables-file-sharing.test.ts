@@ -8,7 +8,6 @@ import type { Clock, FileStore } from '../../../../src/runtime/index.ts';
 import { TransportError } from '../../../../src/runtime/index.ts';
 import type { SimNode, World } from '../../../../src/simulator/index.ts';
 import { MemoryFiles, simulate } from '../../../../src/simulator/index.ts';
-import { slow } from '../../../support/slow.ts';
 
 const PATH = '/data/tables';
 
@@ -18,14 +17,15 @@ interface Started {
   readonly warnings: string[];
 }
 
-/** Starts a process that meets no other, so that only the file connects them. */
-async function start(world: World, files: MemoryFiles): Promise<Started> {
-  const node = await world.spawn({ files, join: false, config: { tables: { file: PATH } } });
+/** @param meets - a network to join in the cluster. Without it, only the file connects the process to others */
+async function start(world: World, files: MemoryFiles, meets?: string): Promise<Started> {
+  const join = meets === undefined ? { join: false as const } : {};
+  const node = await world.spawn({ files, ...join, config: { tables: { file: PATH } } });
   const warnings: string[] = [];
   node.db.on('warning', ({ code, message }) => {
     if (code === 'WARN_TABLES_FILE') warnings.push(message);
   });
-  const network = await node.db.joinNetwork('prod');
+  const network = await node.db.joinNetwork(meets ?? 'prod');
   return { node, warnings, table: network.table('t', utf8(), { lifetime: 'network' }) };
 }
 
@@ -117,18 +117,51 @@ test('close() resolves and warns if the file is in use, or the disk fails or thr
   }
 });
 
-slow('a file that was too large is saved on close() once it fits, and else warns', async () => {
-  for (const shrinks of [true, false]) {
-    await simulate({ nodes: 0 }, async (world) => {
-      const files = new MemoryFiles();
-      const { node, table, warnings } = await start(world, files);
-      for (let at = 0; at < 34; at += 1) table.set(`large-${at}`, 'x'.repeat(1_000_000));
-      await world.until(() => warnings.length > 0);
-      if (shrinks) for (const key of table.keys()) table.delete(key);
-      table.set('last', 'v');
-      await node.close();
-      if (shrinks) assert.deepEqual([...(await start(world, files)).table.keys()], ['last']);
-      else assert.match(warnings.at(-1) ?? '', /latest changes are not in .*larger than/);
-    });
-  }
+function unwritable({ node }: Started): number {
+  return node.db.stats().files.filter(({ error }) => error !== null).length;
+}
+
+test('replicas that share a file are healthy while one of them saves it', async () => {
+  await simulate({ nodes: 0 }, async (world) => {
+    const files = new MemoryFiles();
+    const all: Started[] = [];
+    for (let at = 0; at < 4; at += 1) all.push(await start(world, files, 'prod'));
+    const [holder, leaver, closer, heir] = all as [Started, Started, Started, Started];
+    for (const [at, { table }] of all.entries()) table.set(`of-${at}`, 'v');
+    await world.sleep(20_000);
+    assert.deepEqual(
+      all.flatMap(({ node }) => node.db.stats().files),
+      [],
+    );
+    await closer.node.close();
+    await world.sleep(20_000);
+    leaver.table.set('last', 'v');
+    await leaver.node.stop();
+    await world.sleep(1_000);
+    assert.match(files.get(PATH) ?? '', /"last"/);
+    holder.node.crash();
+    heir.table.set('later', 'v');
+    await world.sleep(2_000);
+    assert.match(files.get(PATH) ?? '', /"later"/);
+    assert.deepEqual(
+      all.flatMap(({ warnings }) => warnings),
+      [],
+    );
+  });
+});
+
+test('a shared file is unwritable while its holder is on another network, or cut off', async () => {
+  await simulate({ nodes: 0 }, async (world) => {
+    const files = new MemoryFiles();
+    const [holder, other] = [await start(world, files, 'one'), await start(world, files, 'two')];
+    other.table.set('k', 'v');
+    await world.sleep(10_000);
+    assert.deepEqual([unwritable(other), other.warnings.length], [1, 1]);
+    await holder.node.db.joinNetwork('two');
+    await world.sleep(5_000);
+    assert.equal(unwritable(other), 0);
+    world.cut(holder.node.name, other.node.name);
+    await world.sleep(60_000);
+    assert.deepEqual([unwritable(other), other.warnings.length], [1, 2]);
+  });
 });

@@ -1,0 +1,226 @@
+import { linesOf, SliceScheduler, TransportError } from '../../../runtime/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import type { StoredEntry } from '../../store/entry.ts';
+import type { Change } from './changes.ts';
+import { Changes } from './changes.ts';
+import type { LogFile } from './log-file.ts';
+import type { SpaceCutoff } from './saved-cutoffs.ts';
+import { SavedCutoffs } from './saved-cutoffs.ts';
+import { logHead, LogReader, LogWriter } from './tables-file-text.ts';
+
+/*
+ * Moves entries between the store and the file. Each way works in pieces, and each piece in slices, so neither
+ * memory nor a turn of the event loop grows with the tables.
+ */
+
+type Context = Uses<'attachments' | 'clock' | 'forgotten' | 'options' | 'replica' | 'store'>;
+
+/** Asked between two pieces of a new file: whether to go on, to append the latest changes first, or to give up. */
+export type Pace = () => 'write' | 'append' | 'stop';
+
+/** Ends a rewrite that `Pace` has given up. */
+class Stopped extends Error {}
+
+/** What the tables file holds, and what it lacks. */
+export class LogContents {
+  readonly cutoffs: SavedCutoffs;
+  readonly #state: Context;
+  readonly #file: LogFile;
+  readonly #label: string;
+  /** Not the node's own queue, because the last write comes after the tables have stopped. */
+  readonly #slices: SliceScheduler;
+  #changed = new Changes();
+  #hasHead = false;
+
+  constructor(state: Context, file: LogFile, label: string) {
+    this.#state = state;
+    this.#file = file;
+    this.#label = label;
+    this.cutoffs = new SavedCutoffs(state);
+    this.#slices = new SliceScheduler(state.clock);
+  }
+
+  get changeCount(): number {
+    return this.#changed.size;
+  }
+
+  note(entry: StoredEntry): void {
+    this.#changed.note(entry);
+  }
+
+  /** After this, only `rewrite` makes the file whole. */
+  forgetChanges(): void {
+    this.#changed = new Changes();
+  }
+
+  /**
+   * Merges the file into the store.
+   *
+   * @returns the numbers of the first damaged lines
+   * @throws GossipError with `ERR_FILE`
+   */
+  async read(): Promise<readonly number[]> {
+    const [reader, head] = [new LogReader(this.#label), logHead(this.#label)];
+    this.#hasHead = false;
+    try {
+      for await (const lines of linesOf(afterHead(this.#file.read(), head), MAX_LINE_LENGTH)) {
+        this.#hasHead ||= lines.some((line) => line !== '');
+        await this.#inSlices(this.#restore(reader, lines));
+      }
+      this.cutoffs.restore(reader.end(), reader.cutoffs);
+    } catch (error) {
+      if (!(error instanceof SyntaxError)) throw error;
+      const { path } = this.#file;
+      throw new TransportError('ERR_FILE', `the tables file ${path}: ${error.message}`, { path });
+    }
+    if (reader.damaged.length > 0) this.cutoffs.doubt();
+    return reader.damaged;
+  }
+
+  /** Appends the changes noted so far, then the cutoffs that cover them. Later changes wait for the next call. */
+  async append(): Promise<void> {
+    const cutoffs = this.cutoffs.unsaved();
+    await this.#appendChanges(cutoffs);
+    this.cutoffs.written(cutoffs, 'appended');
+  }
+
+  /**
+   * Replaces the file with the entries of the store.
+   *
+   * @param pace - given if the old file can be appended to. Without it, the new file settles the noted changes
+   * @param confirm - runs before each write to the file in place, and throws if that is no longer allowed
+   * @returns false if `pace` has given up. The old file then stays, and so it does if this rejects
+   */
+  async rewrite(pace: Pace | null, confirm: () => Promise<void>): Promise<boolean> {
+    const covered = this.#changed;
+    if (pace === null) this.#changed = new Changes();
+    // Taken with the entries: a later cutoff would also cover entries that this file lacks.
+    const [cutoffs, entries] = [this.cutoffs.all(), this.#state.store.lastingEntries()];
+    try {
+      await this.#file.replace(this.#newFile(entries, cutoffs, pace, confirm));
+    } catch (error) {
+      if (pace === null) for (const { entry } of this.#changed.pending()) covered.note(entry);
+      this.#changed = covered;
+      if (error instanceof Stopped) return false;
+      throw error;
+    }
+    this.#hasHead = true;
+    this.cutoffs.written(cutoffs, 'replaced');
+    return true;
+  }
+
+  /** A large file takes seconds. Changes of that time go to the old file, and to the end of the new one. */
+  async *#newFile(
+    entries: Iterable<StoredEntry>,
+    cutoffs: readonly SpaceCutoff[],
+    pace: Pace | null,
+    confirm: () => Promise<void>,
+  ): AsyncGenerator<string, void> {
+    const meanwhile: Change[][] = [];
+    let isFirst = true;
+    for await (const { writer, isLast } of this.#pieces(followed(entries, meanwhile))) {
+      if (isLast) for (const cutoff of cutoffs) writer.addCutoff(cutoff);
+      yield isFirst ? writer.asFile(this.#label) : writer.asLines();
+      isFirst = false;
+      const next = isLast || pace === null ? 'write' : pace();
+      if (next === 'stop') throw new Stopped();
+      if (next === 'write') continue;
+      await confirm();
+      // What the old file refuses stays a change, which the next pass appends to the new one.
+      await this.#appendChanges([], meanwhile).catch(() => null);
+    }
+    await confirm();
+  }
+
+  /** @param saved - gets the changes of each append */
+  async #appendChanges(cutoffs: readonly SpaceCutoff[], saved?: Change[][]): Promise<void> {
+    for await (const { writer, changes, isLast } of this.#pieces(this.#changed.pending())) {
+      if (isLast) for (const cutoff of cutoffs) writer.addCutoff(cutoff);
+      if (writer.bytes === 0) return;
+      await this.#file.append((this.#hasHead ? '' : logHead(this.#label)) + writer.asAppendix());
+      this.#hasHead = true;
+      saved?.push(changes);
+      for (const { settle } of changes) settle?.();
+    }
+  }
+
+  /** Formats entries, piece by piece. There is at least one. */
+  async *#pieces(changes: Iterable<Change>): AsyncGenerator<Piece, void> {
+    const all = changes[Symbol.iterator]();
+    for (let isLast = false; !isLast;) {
+      const piece: Piece = { writer: new LogWriter(), changes: [], isLast };
+      await this.#inSlices(fill(piece, all));
+      ({ isLast } = piece);
+      yield piece;
+    }
+  }
+
+  *#restore(reader: LogReader, lines: readonly string[]): Generator<number, void> {
+    for (const line of lines) {
+      const saved = reader.read(line);
+      if (saved !== null) this.#state.replica.restore(saved);
+      yield line.length;
+    }
+  }
+
+  /** Runs a job to its end. Rejects with what a step throws. */
+  async #inSlices(steps: Generator<number, void>): Promise<void> {
+    return new Promise((resolve, reject: (error: Error) => void) => {
+      const guarded = function* (): Generator<number, void> {
+        try {
+          yield* steps;
+        } catch (error) {
+          reject(error as Error);
+        }
+      };
+      this.#slices.run(guarded(), resolve);
+    });
+  }
+}
+
+interface Piece {
+  readonly writer: LogWriter;
+  readonly changes: Change[];
+  isLast: boolean;
+}
+
+function* fill(piece: Piece, all: Iterator<Change>): Generator<number, void> {
+  while (piece.writer.bytes < PIECE_BYTES) {
+    const next = all.next();
+    if (next.done === true) {
+      piece.isLast = true;
+      return;
+    }
+    piece.changes.push(next.value);
+    yield piece.writer.addEntry(next.value.entry);
+  }
+}
+
+/** The pieces of a file, or none if it is only the start of a header, which a power cut can leave. */
+async function* afterHead(
+  pieces: AsyncIterable<string>,
+  head: string,
+): AsyncGenerator<string, void> {
+  let start: string | null = '';
+  for await (const piece of pieces) {
+    if (start === null) yield piece;
+    else if (!head.startsWith((start += piece))) {
+      yield start;
+      start = null;
+    }
+  }
+}
+
+/** @param later - may still grow while the entries are read */
+function* followed(
+  entries: Iterable<StoredEntry>,
+  later: readonly Change[][],
+): Generator<Change, void> {
+  for (const entry of entries) yield { entry };
+  for (const changes of later) yield* changes;
+}
+
+/** Approximate size of one write. Each append waits for the disk, so smaller ones would be slow. */
+const PIECE_BYTES = 1_048_576;
+/** Half of the longest string. No value makes such a line, so it counts as damaged. */
+const MAX_LINE_LENGTH = 2 ** 28;

@@ -1,0 +1,108 @@
+import type { FileLock, FileState, FileStore, FileStreams } from '../../../runtime/index.ts';
+import { FILE_STREAMS, utf8Length } from '../../../runtime/index.ts';
+import { FileFullError, MAX_WHOLE_BYTES, settled, wholeTexts } from './whole-texts.ts';
+
+/** A file of text that one process at a time appends to and replaces. It knows nothing of tables. */
+export class LogFile {
+  readonly path: string;
+  /** The largest size that the store can read back. */
+  readonly maxBytes: number;
+  /** The size, as of the last read or write. */
+  bytes = 0;
+  /** The name of the node that had the lock when it was last found busy, if the lock tells it. */
+  holder: string | null = null;
+  readonly #files: FileStore;
+  readonly #streams: FileStreams;
+  readonly #lock: FileLock | undefined;
+  /** How our last write left the file. Null before the first, and after one that failed. */
+  #left: FileState | null = null;
+
+  /** @param name - of this node, for others that find the file locked */
+  constructor(files: FileStore, path: string, name: string) {
+    const streams = files[FILE_STREAMS];
+    this.path = path;
+    this.maxBytes = streams === undefined ? MAX_WHOLE_BYTES : Infinity;
+    this.#files = files;
+    this.#streams = streams ?? wholeTexts(files);
+    this.#lock = files.lock?.(path, name);
+  }
+
+  /** Takes or confirms the lock. See {@link FileLock.acquire}. */
+  async acquire(): Promise<'kept' | 'taken' | 'busy'> {
+    const lock = this.#lock;
+    if (lock === undefined) return 'kept';
+    return new Promise((done) => {
+      lock.acquire((outcome, holder) => {
+        if (outcome !== 'kept') this.#left = null;
+        this.holder = holder === undefined || holder === '' ? null : holder;
+        done(outcome);
+      });
+    });
+  }
+
+  /** Frees the lock. Never rejects. */
+  async release(): Promise<void> {
+    const lock = this.#lock;
+    if (lock !== undefined) await new Promise<void>((done) => lock.release(done)).catch(() => null);
+  }
+
+  /** Whether the file is not as we left it. Never rejects. */
+  async wasReplaced(): Promise<boolean> {
+    const left = this.#left;
+    if (left === null) return false;
+    const { bytes, changedAt } = (await this.#stat()) ?? left;
+    return bytes !== left.bytes || changedAt !== left.changedAt;
+  }
+
+  /** The text in pieces. A missing file has none. */
+  async *read(): AsyncGenerator<string, void> {
+    const size = { bytes: 0 };
+    yield* measured(this.#streams.read(this.path), size);
+    this.bytes = size.bytes;
+  }
+
+  async append(text: string): Promise<void> {
+    const [before, bytes] = [this.#left, utf8Length(text)];
+    if (this.bytes + bytes > this.maxBytes) throw new FileFullError(this.path);
+    this.#left = null;
+    await settled((done) => this.#files.append(this.path, text, done));
+    this.bytes += bytes;
+    if (text !== '') await this.#noteState(before === null ? undefined : before.bytes + bytes);
+  }
+
+  /** Puts a new file in place once it is complete. If `pieces` throws, the old one stays. */
+  async replace(pieces: AsyncIterable<string>): Promise<void> {
+    const size = { bytes: 0 };
+    await this.#streams.replace(this.path, measured(pieces, size));
+    this.bytes = size.bytes;
+    await this.#noteState(size.bytes);
+  }
+
+  async copyTo(path: string): Promise<void> {
+    await this.#streams.replace(path, this.#streams.read(this.path));
+  }
+
+  async #stat(): Promise<FileState | null> {
+    return new Promise<FileState | null>((done) => {
+      if (this.#files.stat === undefined) done(null);
+      else this.#files.stat(this.path, done);
+    }).catch(() => null);
+  }
+
+  /** @param bytes - the size that our write should have left, if known */
+  async #noteState(bytes: number | undefined): Promise<void> {
+    const found = await this.#stat();
+    this.#left = found && { bytes: bytes ?? found.bytes, changedAt: found.changedAt };
+    this.bytes = this.#left?.bytes ?? this.bytes;
+  }
+}
+
+async function* measured(
+  pieces: AsyncIterable<string>,
+  size: { bytes: number },
+): AsyncGenerator<string, void> {
+  for await (const piece of pieces) {
+    size.bytes += utf8Length(piece);
+    yield piece;
+  }
+}

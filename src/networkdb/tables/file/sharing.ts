@@ -1,0 +1,73 @@
+import type { Uses } from '../../replica/context.ts';
+import { spacesFor } from '../../store/spaces.ts';
+
+/*
+ * Replicas may share one file, as workers on a host or pods on a volume do. The one with the lock saves it. That
+ * serves the others too, as long as it is a member of every network in which they have lasting entries.
+ */
+
+type Context = Uses<'attachments' | 'clock' | 'localName' | 'store'>;
+
+/** How long a member needs to receive a change and to save it. */
+const SAVING_MS = 2_000;
+/** A node that has just started gets this long to meet the holder of the lock. */
+const MEETING_MS = 4_000;
+
+/** Tells a node without the lock whether the holder saves its entries. */
+export class Sharing {
+  readonly #state: Context;
+  /** When each network last changed, until the holder has had time to save that. */
+  readonly #unsaved = new Map<string, number>();
+  #unservedSince: number | null = null;
+
+  constructor(state: Context) {
+    this.#state = state;
+  }
+
+  /** Whether the holder has been a stranger for too long to be a replica that starts with us. */
+  get isUnserved(): boolean {
+    return this.#state.clock.now() - (this.#unservedSince ?? Infinity) >= MEETING_MS;
+  }
+
+  /** Whether the holder was there to save every change. */
+  get isSaved(): boolean {
+    return this.#unsaved.size === 0;
+  }
+
+  changed(network: string): void {
+    this.#unsaved.set(network, this.#state.clock.now());
+  }
+
+  /**
+   * Notes who has the lock.
+   *
+   * @param holder - null if the lock does not tell
+   * @param isHandedOver - whether the members have just confirmed that they hold our entries
+   */
+  found(holder: string | null, isHandedOver: boolean): void {
+    const now = this.#state.clock.now();
+    if (holder === null || !this.#serves(holder)) {
+      this.#unservedSince ??= now;
+      return;
+    }
+    this.#unservedSince = null;
+    for (const [network, changedAt] of this.#unsaved) {
+      if (isHandedOver || now - changedAt >= SAVING_MS) this.#unsaved.delete(network);
+    }
+  }
+
+  /** Notes that this node has the lock. */
+  taken(): void {
+    this.#unservedSince = null;
+    this.#unsaved.clear();
+  }
+
+  #serves(holder: string): boolean {
+    const { attachments, localName, store } = this.#state;
+    const kept = attachments
+      .joinedNetworks()
+      .filter((one) => store.sizeOf(spacesFor(one, 'network')) > 0);
+    const isOn = (network: string): boolean => attachments.isParticipant(network, holder);
+    return holder !== localName && kept.every(isOn) && [...this.#unsaved.keys()].every(isOn);
+  }
+}

@@ -1,0 +1,48 @@
+import type { FileStore, FileStreams } from '../../../runtime/index.ts';
+import { TransportError, utf8Length } from '../../../runtime/index.ts';
+
+/*
+ * The file system reads and replaces a file piece by piece. A store from the user or the simulator takes a file as
+ * one string, so the file can be no longer than a string.
+ */
+
+/** Nearly the longest string there can be. */
+export const MAX_WHOLE_BYTES: number = 480 * 2 ** 20;
+
+/** The file would not fit into one string. */
+export class FileFullError extends TransportError {
+  constructor(path: string) {
+    const text = `cannot write ${path}: it would be larger than ${MAX_WHOLE_BYTES} bytes, the most that runtime.files can read`;
+    super('ERR_FILE', text, { path });
+  }
+}
+
+/** Streams on top of a store that has none. */
+export function wholeTexts(files: FileStore): FileStreams {
+  return {
+    async *read(path) {
+      const text = await new Promise<string>((resolve, reject) => {
+        files.read(path, (error, read) => (error ? reject(error) : resolve(read ?? '')), READING);
+      });
+      for (let at = 0; at < text.length; at += PIECE_LENGTH)
+        yield text.slice(at, at + PIECE_LENGTH);
+    },
+    async replace(path, pieces) {
+      let [text, bytes] = ['', 0];
+      for await (const piece of pieces) {
+        bytes += utf8Length(piece);
+        if (bytes > MAX_WHOLE_BYTES) throw new FileFullError(path);
+        text += piece;
+      }
+      await settled((done) => files.write(path, text, done));
+    },
+  };
+}
+
+/** Waits for a call of a store. */
+export async function settled(begin: (done: (error: Error | null) => void) => void): Promise<void> {
+  return new Promise((resolve, reject) => begin((error) => (error ? reject(error) : resolve())));
+}
+
+const READING = { maxBytes: MAX_WHOLE_BYTES, isLog: true };
+const PIECE_LENGTH = 262_144;

@@ -1,0 +1,39 @@
+import assert from 'node:assert/strict';
+import { Readable } from 'node:stream';
+import { test } from 'node:test';
+
+import { decodePieces, linesOf } from '../../src/runtime/index.ts';
+
+async function read(bytes: Buffer, chunkBytes: number, maxLength = 100): Promise<string[]> {
+  const chunks: Buffer[] = [];
+  for (let at = 0; at < bytes.length; at += chunkBytes)
+    chunks.push(bytes.subarray(at, at + chunkBytes));
+  const all: string[] = [];
+  for await (const lines of linesOf(decodePieces(Readable.from(chunks)), maxLength))
+    all.push(...lines);
+  return all;
+}
+
+test('lines are the same in every encoding, wherever the chunks end', async () => {
+  const text = 'a\r\nä😀\ufffd\r\r\n\nlast';
+  const wide = Buffer.from(`\ufeff${text}`, 'utf16le');
+  const forms = [Buffer.from(text), Buffer.from(`\ufeff${text}`), wide, Buffer.from(wide).swap16()];
+  for (const bytes of forms) {
+    for (const chunkBytes of [1, 2, 3, 5, 100]) {
+      assert.deepEqual(await read(bytes, chunkBytes), ['a', 'ä😀\ufffd', '', '', 'last']);
+    }
+  }
+});
+
+test('a long line is cut one character past the limit', async () => {
+  assert.deepEqual(await read(Buffer.from('abcdefgh\nabc\n'), 2, 3), ['abcd', 'abc', '']);
+});
+
+test('invalid bytes are refused with their line', async () => {
+  for (const chunkBytes of [1, 4, 100]) {
+    await assert.rejects(
+      read(Buffer.from('a\r\nb\rgrün\nd', 'latin1'), chunkBytes),
+      /line 3 is not UTF-8/,
+    );
+  }
+});
