@@ -19,6 +19,7 @@ const FRAMES = 1;
 const STATUS = 2;
 const WANTS_STATUS = 1;
 const HOLDS_ALL = 2;
+const IS_RECEIVING = 4;
 
 /** The most that one frame carries of an item. */
 export const MAX_LINK_FRAME_BYTES = 66_560;
@@ -51,7 +52,11 @@ export interface LinkStatus {
   readonly held: readonly string[] | 'all';
   /** Whether the other end should answer with its own status now. */
   readonly wantsStatus: boolean;
+  /** Whether part of a record has arrived since the previous status. */
+  readonly isReceiving: boolean;
 }
+
+type StatusFlags = Pick<LinkStatus, 'wantsStatus' | 'isReceiving'>;
 
 /** A decoded record. */
 export type LinkRecord =
@@ -85,9 +90,13 @@ export class LinkRecordWriter {
   }
 
   /** Writes a status. If the held lanes do not fit, it holds all. @returns as `finish` */
-  status(arrived: number, held: Iterable<LaneId>, wantsStatus: boolean): Uint8Array {
+  status(
+    arrived: number,
+    held: Iterable<LaneId>,
+    { wantsStatus, isReceiving }: StatusFlags,
+  ): Uint8Array {
     const bytes = this.#bytes;
-    const flags = wantsStatus ? WANTS_STATUS : 0;
+    const flags = (wantsStatus ? WANTS_STATUS : 0) | (isReceiving ? IS_RECEIVING : 0);
     bytes[0] = STATUS;
     bytes[1] = flags;
     this.#at = writeVarint(bytes, 2, arrived);
@@ -148,7 +157,8 @@ function readStatus(record: Uint8Array): LinkRecord {
   const lanes: string[] = [];
   while (reader.pos < reader.len) lanes.push(readLane(record));
   const held = (flags & HOLDS_ALL) === 0 ? lanes : 'all';
-  return { kind: 'status', arrived, held, wantsStatus: (flags & WANTS_STATUS) !== 0 };
+  const wantsStatus = (flags & WANTS_STATUS) !== 0;
+  return { kind: 'status', arrived, held, wantsStatus, isReceiving: (flags & IS_RECEIVING) !== 0 };
 }
 
 function readLane(record: Uint8Array): string {

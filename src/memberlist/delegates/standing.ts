@@ -8,6 +8,8 @@ import type { GossipError } from '../../runtime/index.ts';
 export interface StandingHandlers {
   /** Receives each record in order, and may keep the bytes. Throwing closes the stream. */
   onRecord(record: Uint8Array): void;
+  /** Called when bytes have arrived that do not yet complete a record. */
+  onPartOfRecord?(): void;
   /** Called when writing can resume after `write` returned false. */
   onDrain?(): void;
   /** Called once, as the last event. The error is null after a clean close. */

@@ -169,7 +169,9 @@ export class StandingStreams {
       counters.add('streams.receivedBytes', bytes.length);
       if (!mayCarry()) return;
       try {
-        for (const record of opener.push(bytes)) {
+        const records = opener.push(bytes);
+        if (records.length === 0) handlers.onPartOfRecord?.();
+        for (const record of records) {
           // The handler of the previous record may have closed the stream.
           if (!this.#open.has(end)) return;
           handlers.onRecord(record);

@@ -2,8 +2,9 @@ import type { LinkGreeting } from '../../codec/index.ts';
 import { decodeLinkGreeting, encodeLinkGreeting } from '../../codec/index.ts';
 import type { AcceptedStream, StandingHandlers, StandingStream } from '../../memberlist/index.ts';
 import type { GossipError, Timer } from '../../runtime/index.ts';
-import { CodecError, randomBelow } from '../../runtime/index.ts';
+import { CodecError } from '../../runtime/index.ts';
 import type { Uses } from '../replica/context.ts';
+import type { Backoff } from './backoff.ts';
 
 /*
  * The connections under one link. Either end dials when it has something to send and no connection. If both
@@ -11,6 +12,10 @@ import type { Uses } from '../replica/context.ts';
  * numbers, so the ends need not agree on one.
  *
  * The dialler writes first. Until then the acceptor ignores the connection, which may be an abandoned dial.
+ *
+ * A connection that falls silent is either dead or slow, and only a new one can tell: after a partition it recovers
+ * sooner than TCP's retransmissions, and on a slow path it waits behind the old one. So the old one stays until the
+ * new one has opened, and if it shows life first, nothing is sent twice.
  */
 
 type Context = Uses<'clock' | 'counters' | 'life' | 'membership' | 'random'>;
@@ -19,7 +24,9 @@ type Context = Uses<'clock' | 'counters' | 'life' | 'membership' | 'random'>;
 export interface ConnectionEvents {
   /** There is a new connection to write to. @param former - the other end until now, if it has changed */
   opened(peer: LinkGreeting, former: LinkGreeting | null): void;
-  record(record: Uint8Array): void;
+  /** @param isCurrent - whether it came on the connection that this end writes to */
+  record(record: Uint8Array, isCurrent: boolean): void;
+  partOfRecord(isCurrent: boolean): void;
   writable(): void;
   dialFailed(): void;
   /** Whether the link has something to send. */
@@ -29,6 +36,7 @@ export interface ConnectionEvents {
 
 /** Dials, accepts and replaces the connections of one link. */
 export class Connections {
+  readonly backoff: Backoff;
   readonly #state: Context;
   readonly #own: LinkGreeting;
   readonly #events: ConnectionEvents;
@@ -40,19 +48,19 @@ export class Connections {
   #isBackedUp = false;
   #cancelDial: (() => void) | null = null;
   #retry: Timer | null = null;
-  #dialledAt = -Infinity;
-  #retryMs = MIN_RETRY_MS;
+  #isInDoubt = false;
 
-  /** @param peer - the other end, if an earlier link knew it */
+  /** @param past - what an earlier link knew of the other end */
   constructor(
     state: Context,
     own: LinkGreeting,
-    peer: LinkGreeting | null,
+    past: { readonly peer: LinkGreeting | null; readonly backoff: Backoff },
     events: ConnectionEvents,
   ) {
     this.#state = state;
     this.#own = own;
-    this.#peer = peer;
+    this.#peer = past.peer;
+    this.backoff = past.backoff;
     this.#events = events;
   }
 
@@ -65,6 +73,11 @@ export class Connections {
     return this.#current !== null;
   }
 
+  /** Whether there is a connection, and it has not fallen silent. */
+  get isWorking(): boolean {
+    return this.#current !== null && !this.#isInDoubt;
+  }
+
   get isWritable(): boolean {
     return this.#current !== null && !this.#isBackedUp;
   }
@@ -73,15 +86,39 @@ export class Connections {
     if (this.#current?.write([record]) === false) this.#isBackedUp = true;
   }
 
-  /** Dials unless there is a connection or an attempt. Attempts keep a distance. */
+  /** Dials unless there is a working connection or an attempt. Attempts keep a distance. */
   connect(): void {
-    if (this.#current !== null || this.#cancelDial !== null || this.#retry !== null) return;
-    const waitMs = this.#dialledAt + this.#retryMs - this.#state.clock.now();
+    if (this.isWorking || this.#cancelDial !== null || this.#retry !== null) return;
+    const { clock, life, random } = this.#state;
+    const waitMs = this.backoff.waitMs(clock.now(), random);
     if (waitMs <= 0) return this.#dial();
-    this.#retry = this.#state.life.after(waitMs, () => {
+    this.#retry = life.after(waitMs, () => {
       this.#retry = null;
-      if (this.#current === null && this.#events.isNeeded()) this.#dial();
+      if (!this.isWorking && this.#events.isNeeded()) this.#dial();
     });
+  }
+
+  /** Dials now, if a dial waits for its time. */
+  hurry(): void {
+    if (this.#retry === null) return;
+    this.#retry.cancel();
+    this.#retry = null;
+    if (!this.isWorking && this.#events.isNeeded()) this.#dial();
+  }
+
+  /** The other end is silent, so a new connection is to replace the present one. */
+  doubt(): void {
+    this.#isInDoubt = this.isOpen;
+    this.connect();
+  }
+
+  /** The other end has made progress. @returns whether that clears a connection that was in doubt */
+  trust(): boolean {
+    this.backoff.reset();
+    if (!this.#isInDoubt) return false;
+    this.#isInDoubt = false;
+    this.#stopDialling();
+    return true;
   }
 
   accept(peer: LinkGreeting, stream: StandingStream): AcceptedStream {
@@ -106,33 +143,35 @@ export class Connections {
       this.#streams[side] = null;
     }
     this.#current = null;
+    this.#isInDoubt = false;
   }
 
   /** Also ends all attempts. */
   stop(): void {
     this.disconnect();
-    this.#cancelDial?.();
-    this.#retry?.cancel();
-    this.#cancelDial = this.#retry = null;
+    this.#stopDialling();
     for (const stream of this.#unproven) stream.close();
     this.#unproven.clear();
   }
 
+  #stopDialling(): void {
+    this.#cancelDial?.();
+    this.#retry?.cancel();
+    this.#cancelDial = this.#retry = null;
+  }
+
   #dial(): void {
-    const { clock, counters, life, membership, random } = this.#state;
+    const { clock, counters, life, membership } = this.#state;
     const { from, to } = this.#own;
     const known = this.#peer;
-    this.#dialledAt = clock.now();
+    this.backoff.dialled(clock.now());
     const onFailed = (error?: GossipError): void => {
       this.#cancelDial = null;
-      if (this.#current !== null) return;
+      if (this.isWorking) return;
       // A member whose inbound streams are all taken for a moment accepts a connection and drops it.
-      const mayBeBusy = error?.code === 'ERR_STREAM_CLOSED' && this.#retryMs <= MAX_BUSY_RETRY_MS;
-      this.#retryMs = Math.min(2 * this.#retryMs, MAX_RETRY_MS);
+      const mayBeBusy = error?.code === 'ERR_STREAM_CLOSED' && this.backoff.dialCount <= BUSY_DIALS;
       counters.add('links.failedDials');
-      // Members that dialled together should not meet again.
-      if (mayBeBusy) this.#dialledAt -= randomBelow(random, this.#retryMs / 2);
-      else this.#events.dialFailed();
+      if (!mayBeBusy) this.#events.dialFailed();
       this.#reconnect();
     };
     if (!this.#events.mayDial()) {
@@ -168,14 +207,11 @@ export class Connections {
       stream.close();
       return false;
     }
-    if (isSame) this.#streams[side]?.close();
-    else {
-      this.disconnect();
-      this.#peer = peer;
-    }
+    if (isSame && !this.#isInDoubt) this.#streams[side]?.close();
+    else this.disconnect();
+    if (!isSame) this.#peer = peer;
     this.#streams[side] = this.#current = stream;
     this.#isBackedUp = false;
-    this.#retryMs = MIN_RETRY_MS;
     this.#state.counters.add(isSame ? 'links.resumed' : 'links.opened');
     this.#events.opened(peer, isSame ? null : last);
     return true;
@@ -183,7 +219,10 @@ export class Connections {
 
   #handlersOf(stream: StandingStream): StandingHandlers {
     return {
-      onRecord: (record) => this.#events.record(record),
+      onRecord: (record) => this.#events.record(record, stream === this.#current),
+      onPartOfRecord: () => {
+        if (!this.#unproven.has(stream)) this.#events.partOfRecord(stream === this.#current);
+      },
       onDrain: () => {
         if (stream !== this.#current) return;
         this.#isBackedUp = false;
@@ -205,8 +244,6 @@ export class Connections {
 
 const SIDES = ['dialled', 'accepted'] as const;
 type Side = (typeof SIDES)[number];
-const MIN_RETRY_MS = 125;
-/** Allows two more dials before the link's users hear of a failure. */
-const MAX_BUSY_RETRY_MS = 250;
-const MAX_RETRY_MS = 1_000;
+/** So many dials may be dropped before the link's users hear of a failure. */
+const BUSY_DIALS = 2;
 const MAX_UNPROVEN = 2;

@@ -7,7 +7,7 @@ import { Fifo, StateError } from '../../runtime/index.ts';
 export type Item = readonly Uint8Array[];
 
 /**
- * Why items were lost: no acknowledgement for 10 s; the other process failed, left, restarted or forgot the
+ * Why items were lost: no progress for 10 s; the other process failed, left, restarted or forgot the
  * link; too much was queued; this node closed.
  */
 export type LinkLoss = 'silent' | 'gone' | 'full' | 'closed';

@@ -13,7 +13,7 @@ export interface LaneStats {
   readonly queued: number;
   /** What they cost in memory. */
   readonly queuedBytes: number;
-  /** Age of the oldest. Up to 200 ms is the usual delay of an acknowledgement. */
+  /** Age of the oldest. An acknowledgement usually takes up to 200 ms, and a second for writes. */
   readonly waitedMs: number;
   /** Whether the member has paused the lane, because it reads too slowly. */
   readonly isHeld: boolean;
@@ -21,7 +21,7 @@ export interface LaneStats {
 
 /** The link to one member. */
 export interface LinkStats {
-  /** Whether it has a connection now. */
+  /** Whether it has a connection now, which has not fallen silent. */
   readonly isOpen: boolean;
   /** The lanes on which something waits. */
   readonly lanes: readonly LaneStats[];
@@ -45,5 +45,5 @@ export function statsOfLink({ connections, outgoing }: Link, now: number): LinkS
       isHeld: outgoing.isHeld(lane),
     };
   });
-  return { isOpen: connections.isOpen, lanes: lanes.filter(({ queued }) => queued > 0) };
+  return { isOpen: connections.isWorking, lanes: lanes.filter(({ queued }) => queued > 0) };
 }

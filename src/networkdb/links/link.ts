@@ -1,13 +1,15 @@
-import type { LaneId, LinkGreeting, LinkRecordWriter } from '../../codec/index.ts';
-import { decodeLinkRecord } from '../../codec/index.ts';
+import type { IncomingFrame, LaneId, LinkGreeting, LinkRecordWriter } from '../../codec/index.ts';
+import { decodeLinkRecord, LANE } from '../../codec/index.ts';
 import type { Timer, Waiter, WaitOptions } from '../../runtime/index.ts';
 import type { Uses } from '../replica/context.ts';
+import { Backoff } from './backoff.ts';
 import { Connections } from './connections.ts';
 import type { Reception } from './incoming.ts';
 import { Incoming } from './incoming.ts';
 import type { Lane, LinkLoss } from './lane.ts';
 import { WINDOW_BYTES } from './lane.ts';
 import { Outgoing } from './outgoing.ts';
+import { Silence } from './silence.ts';
 
 /*
  * One end of a link. It outlives its connections, and ends when the member goes, stays silent or is not
@@ -23,13 +25,14 @@ import { Outgoing } from './outgoing.ts';
 
 export type LinkContext = Uses<'clock' | 'counters' | 'life' | 'membership' | 'random' | 'waiters'>;
 
-/** How far a link that has ended had read. */
+/** How far a link that has ended had read, and how its dials went. */
 export interface Bookmark {
   /** The serial of the link that began to count. */
   readonly since: number;
   /** The end whose frames were counted. */
   readonly peer: LinkGreeting | null;
   readonly arrived: number;
+  readonly backoff: Backoff;
 }
 
 /** What a link needs of the node's other links. */
@@ -39,7 +42,11 @@ export interface LinkOwner {
   /** Has `flush` called in this turn or the next. */
   flushSoon(link: Link): void;
   mayDial(): boolean;
+  /** Whether links have lately waited long for bytes that did arrive. */
+  isUplinkSlow(): boolean;
   opened(link: Link): void;
+  /** A connection that was in doubt works. @param wasSlow - whether its silence was the time that its bytes took */
+  recovered(link: Link, wasSlow: boolean): void;
   dialFailed(link: Link): void;
   /** The other end is new, and these lanes were dropped. */
   renewed(link: Link, lost: readonly Lane[], isRestart: boolean): void;
@@ -58,20 +65,21 @@ export class Link {
   readonly #owner: LinkOwner;
   readonly #since: number;
   readonly #drainers = new Set<Waiter<void>>();
+  readonly #silence: Silence;
   #incoming: Incoming;
   #statusTimer: Timer | null = null;
+  #statusDelayMs = 0;
   #isStatusDue = false;
   #wantsStatus = false;
-  #silenceTimer: Timer | null = null;
-  #silentChecks = 0;
-  #hasProgress = false;
+  #isReceiving = false;
   #idleTimer: Timer;
   #wasUsed = false;
   #isEnded = false;
 
   /** @param mark - of the previous link to this member */
   constructor(state: LinkContext, owner: LinkOwner, own: LinkGreeting, mark?: Bookmark) {
-    const { since, peer, arrived } = mark ?? { since: own.serial, peer: null, arrived: 0 };
+    const past = mark ?? { since: own.serial, peer: null, arrived: 0, backoff: new Backoff() };
+    const { since, arrived } = past;
     this.member = own.to;
     this.usedAt = state.clock.now();
     this.#state = state;
@@ -79,13 +87,29 @@ export class Link {
     this.#since = since;
     this.outgoing = new Outgoing(state.clock);
     this.#incoming = new Incoming(own.to, owner.reception, arrived);
-    this.connections = new Connections(state, { ...own, since }, peer, {
+    this.connections = new Connections(state, { ...own, since }, past, {
       opened: (latest, former) => this.#opened(latest, former),
-      record: (record) => this.#read(record),
+      record: (record, isCurrent) => this.#read(record, isCurrent),
+      partOfRecord: (isCurrent) => {
+        this.#isReceiving = true;
+        this.#receiving(isCurrent, LATE_STATUS_MS);
+      },
       writable: () => owner.flushSoon(this),
-      dialFailed: () => owner.dialFailed(this),
+      dialFailed: () => {
+        // On a slow uplink, a second connection times out behind the bytes of the first.
+        if (!this.connections.isOpen || !owner.isUplinkSlow()) owner.dialFailed(this);
+      },
       mayDial: () => owner.mayDial(),
       isNeeded: () => this.#hasWork,
+    });
+    this.#silence = new Silence(state.clock, {
+      isWaiting: () => this.#hasWork,
+      isUplinkSlow: () => owner.isUplinkSlow(),
+      doubt: (isLastChance) => {
+        this.connections.doubt();
+        if (isLastChance) this.connections.hurry();
+      },
+      giveUp: () => this.end('silent'),
     });
     this.#idleTimer = this.#checkIdleLater();
   }
@@ -103,9 +127,10 @@ export class Link {
   flush(): void {
     if (this.#isEnded) return;
     const { connections, outgoing } = this;
+    let isAsking = this.#drainers.size > 0;
     if (this.#hasWork) {
       this.#wasUsed = true;
-      this.#silenceTimer ??= this.#checkSilenceLater();
+      if (this.#silence.begin(connections.isOpen)) isAsking = true;
       connections.connect();
     }
     // First, so that a connection that this end keeps full still carries its acknowledgements.
@@ -119,7 +144,7 @@ export class Link {
       if (record === null) break;
       sentBytes += record.length;
       connections.write(record);
-      if (this.#drainers.size > 0) this.#isStatusDue = this.#wantsStatus = true;
+      if (isAsking) this.#isStatusDue = this.#wantsStatus = true;
     }
     if (this.#isStatusDue) this.#sendStatus();
     if (!this.#hasWork) for (const waiter of this.#drainers) waiter.resolve();
@@ -135,9 +160,14 @@ export class Link {
     };
   }
 
+  /** Acknowledges what has arrived, without the usual delay. */
+  acknowledge(): void {
+    if (this.#statusTimer !== null) this.#sendStatus();
+  }
+
   /** Acknowledges what has arrived, and waits until everything queued is acknowledged or lost. */
   async drained(wait: WaitOptions): Promise<void> {
-    if (this.#statusTimer !== null) this.#sendStatus();
+    this.acknowledge();
     if (!this.#hasWork) return;
     const waiter: Waiter<void> = this.#state.waiters.create(
       `${this.member} to acknowledge`,
@@ -154,7 +184,8 @@ export class Link {
   end(reason: LinkLoss | null): void {
     if (this.#isEnded) return;
     this.#isEnded = true;
-    for (const timer of [this.#statusTimer, this.#silenceTimer, this.#idleTimer]) timer?.cancel();
+    for (const timer of [this.#statusTimer, this.#idleTimer]) timer?.cancel();
+    this.#silence.stop();
     this.connections.stop();
     const mark = this.#bookmark();
     this.#incoming.discard();
@@ -164,10 +195,10 @@ export class Link {
 
   /** @returns null if the other end could not go on from here: pieces are dropped, or it would count from 0 */
   #bookmark(): Bookmark | null {
-    const { peer } = this.connections;
+    const { peer, backoff } = this.connections;
     const { arrived, isMidItem } = this.#incoming;
     if (isMidItem || (peer !== null && peer.since === undefined)) return null;
-    return { since: this.#since, peer, arrived };
+    return { since: this.#since, peer, arrived, backoff };
   }
 
   #opened(peer: LinkGreeting, former: LinkGreeting | null): void {
@@ -184,20 +215,40 @@ export class Link {
     this.#statusSoon();
   }
 
-  #read(bytes: Uint8Array): void {
+  #read(bytes: Uint8Array, isCurrent: boolean): void {
     const record = decodeLinkRecord(bytes);
     if (record.kind === 'status') {
-      const hasAcknowledged = this.outgoing.confirm(record);
+      const { outgoing } = this;
+      const hadBacklog = outgoing.costBytes >= BACKLOG_BYTES;
       // A member that only holds lanes is alive, but one that answers and takes nothing is stuck.
-      if (hasAcknowledged || !this.outgoing.hasUnacknowledged) this.#hasProgress = true;
+      const isTaking = outgoing.confirm(record) || record.isReceiving;
+      if (isTaking || !outgoing.hasUnacknowledged) this.#progress(hadBacklog);
       if (record.wantsStatus) this.#statusSoon();
       else if (this.#hasWork || this.#drainers.size > 0) this.#owner.flushSoon(this);
       return;
     }
-    this.#wasUsed = true;
-    this.#statusTimer ??= this.#state.life.after(STATUS_MS, () => this.#sendStatus());
+    this.#receiving(isCurrent, record.frames.every(isReplication) ? LATE_STATUS_MS : STATUS_MS);
     this.#incoming.accept(record.first, record.frames);
     if (this.#incoming.unconfirmedBytes >= WINDOW_BYTES / 4) this.#statusSoon();
+  }
+
+  /** The member's acknowledgements may wait behind its own bytes, so those count too, if this end writes there. */
+  #receiving(isCurrent: boolean, statusMs: number): void {
+    this.#wasUsed = true;
+    this.#statusWithin(statusMs);
+    if (isCurrent) this.#progress(false);
+  }
+
+  #progress(hadBacklog: boolean): void {
+    if (this.connections.trust()) this.#owner.recovered(this, hadBacklog && this.#silence.isLong);
+    this.#silence.progress();
+  }
+
+  #statusWithin(delayMs: number): void {
+    if (this.#statusTimer !== null && this.#statusDelayMs <= delayMs) return;
+    this.#statusTimer?.cancel();
+    this.#statusDelayMs = delayMs;
+    this.#statusTimer = this.#state.life.after(delayMs, () => this.#sendStatus());
   }
 
   #statusSoon(): void {
@@ -214,31 +265,12 @@ export class Link {
     this.#isStatusDue = connections.isOpen && !connections.isWritable;
     if (!connections.isWritable) return;
     const { writer } = this.#owner;
-    connections.write(writer.status(incoming.arrived, incoming.heldLanes(), this.#wantsStatus));
-    this.#wantsStatus = false;
+    const flags = { wantsStatus: this.#wantsStatus, isReceiving: this.#isReceiving };
+    connections.write(writer.status(incoming.arrived, incoming.heldLanes(), flags));
+    this.#wantsStatus = this.#isReceiving = false;
     incoming.unconfirmedBytes = 0;
-    if (!incoming.isHolding) return;
-    this.#statusTimer = this.#state.life.after(HOLDING_STATUS_MS, () => this.#sendStatus());
-  }
-
-  /** Counts silent checks rather than time, so that a local stall is not blamed on the member. */
-  #checkSilenceLater(): Timer {
-    const { clock } = this.#state;
-    return clock.schedule(SILENCE_CHECK_MS, () => {
-      this.#silenceTimer = clock.afterPendingInput(() => this.#checkSilence());
-    });
-  }
-
-  #checkSilence(): void {
-    this.#silentChecks = this.#hasProgress || !this.#hasWork ? 0 : this.#silentChecks + 1;
-    this.#hasProgress = false;
-    this.#silenceTimer = this.#hasWork ? this.#checkSilenceLater() : null;
-    if (this.#silentChecks >= MAX_SILENT_CHECKS) this.end('silent');
-    else if (this.#silentChecks > 0) {
-      // During a partition TCP backs off its retransmissions, so a new connection recovers sooner.
-      this.connections.disconnect();
-      this.connections.connect();
-    }
+    // The sender of a held lane would give up on silence.
+    if (incoming.isHolding) this.#statusWithin(LATE_STATUS_MS);
   }
 
   #checkIdleLater(idleChecks = 0): Timer {
@@ -253,13 +285,17 @@ export class Link {
   }
 }
 
+function isReplication({ lane }: IncomingFrame): boolean {
+  const kind = lane.charCodeAt(0);
+  return kind === LANE.writes || kind === LANE.confirmations;
+}
+
 /** What one link writes in one turn of the event loop, unless there is spare time. */
 const TURN_BYTES = 262_144;
-/** Maximum delay of an acknowledgement. */
+/** The delay of an acknowledgement. If the link breaks meanwhile, messages that did arrive are reported as lost. */
 const STATUS_MS = 200;
-/** A status repeats while lanes are held, because the sender gives up on silence. */
-const HOLDING_STATUS_MS = 1_000;
-const SILENCE_CHECK_MS = 2_500;
-/** Amounts to 10 s of silence, plus at most one check. */
-const MAX_SILENT_CHECKS = 4;
+/** For writes, which have receipts of their own, and for signs of life. A status costs as much as a small write. */
+const LATE_STATUS_MS = 1_000;
+/** A silence with less than this on its way is not explained by a slow path. */
+const BACKLOG_BYTES = 16_384;
 const IDLE_CHECK_MS = 60_000;

@@ -45,6 +45,7 @@ export class Links {
   #process: number | null = null;
   #serial = 0;
   #isRefusing = false;
+  #wasSlowAt = -Infinity;
 
   constructor(state: Context) {
     this.#state = state;
@@ -59,6 +60,11 @@ export class Links {
       mayDial: () => !this.#isRefusing,
       flushSoon: (link) => this.#flushSoon(link),
       opened: (link) => this.#opened(link),
+      isUplinkSlow: () => state.clock.now() - this.#wasSlowAt < SLOW_UPLINK_MS,
+      recovered: ({ member }, wasSlow) => {
+        this.#stopTimer(this.#unreachable, member);
+        if (wasSlow) this.#wasSlowAt = state.clock.now();
+      },
       dialFailed: (link) => this.#dialFailed(link),
       renewed: ({ member }, lost, isRestart) => this.#reset(member, lost, 'gone', isRestart),
       ended: ({ member }, lost, reason, mark) => {
@@ -85,8 +91,9 @@ export class Links {
     return this.supports(member) && !this.#unreachable.has(member);
   }
 
+  /** Whether there is a connection that has not fallen silent. */
   isOpen(member: string): boolean {
-    return this.#links.get(member)?.connections.isOpen ?? false;
+    return this.#links.get(member)?.connections.isWorking ?? false;
   }
 
   /** Queues an item, and opens the link if necessary. */
@@ -163,7 +170,10 @@ export class Links {
     if (life.isClosed || this.#isRefusing) return null;
     if (peer.to !== localName || peer.from === localName) return null;
     if (!this.#links.has(peer.from) && !this.#makeRoom()) return null;
-    return this.#linkTo(peer.from).connections.accept(peer, stream);
+    const link = this.#linkTo(peer.from);
+    // The member may dial because it doubts the present connection. This answers it first, if that one works.
+    link.acknowledge();
+    return link.connections.accept(peer, stream);
   };
 
   /** Ends a member's link. One that left may still be sending its last items, so it gets a moment. */
@@ -180,6 +190,9 @@ export class Links {
   memberBack(member: string): void {
     this.#stopTimer(this.#unreachable, member);
     this.#stopTimer(this.#leaving, member);
+    const connections = this.#links.get(member)?.connections;
+    (connections ?? this.#bookmarks.get(member))?.backoff.reset();
+    connections?.hurry();
   }
 
   /** Replaces the connection to a member that may have restarted. One to a vanished process still looks open. */
@@ -187,6 +200,7 @@ export class Links {
     const connections = this.#links.get(member)?.connections;
     connections?.disconnect();
     connections?.connect();
+    connections?.hurry();
   }
 
   /** For simulations: breaks all connections and refuses new ones, or allows them again. */
@@ -334,4 +348,5 @@ const MAX_LINKS = 4_096;
 const MAX_IDLE_CONNECTIONS = 1_024;
 const MAX_PARSED_LANES = 4_096;
 const UNREACHABLE_MS = 10_000;
+const SLOW_UPLINK_MS = 15_000;
 const LEAVING_MS = 2_000;

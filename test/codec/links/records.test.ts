@@ -70,7 +70,9 @@ test('greetings and records keep their bytes', () => {
   writer.begin(300);
   writer.add({ laneId: lane, itemBytes: 9, parts: [Uint8Array.of(7)], sizeBytes: 1 });
   assert.equal(hex(writer.finish()), '01ac020501313a6e63090107');
-  assert.equal(hex(writer.status(5, [lane], true)), '0201050501313a6e63');
+  const asking = { wantsStatus: true, isReceiving: false };
+  assert.equal(hex(writer.status(5, [lane], asking)), '0201050501313a6e63');
+  assert.equal(hex(writer.status(5, [], { wantsStatus: false, isReceiving: true })), '020405');
 });
 
 test('the largest frame of the longest lane fits a record, and too many held lanes hold all', () => {
@@ -89,12 +91,13 @@ test('the largest frame of the longest lane fits a record, and too many held lan
     first: 2 ** 48,
     frames: [{ lane: lane.key, itemBytes: 2 ** 30, bytes }],
   });
+  const flags = { wantsStatus: false, isReceiving: true };
   const status = decodeLinkRecord(
     writer.status(
       1,
       Array.from({ length: 200 }, () => lane),
-      false,
+      flags,
     ),
   );
-  assert.deepEqual(status, { kind: 'status', arrived: 1, held: 'all', wantsStatus: false });
+  assert.deepEqual(status, { kind: 'status', arrived: 1, held: 'all', ...flags });
 });

@@ -160,7 +160,7 @@ test('an idle link closes its connection, resumes without loss, and is released 
 test('what is sent to an end that has given up arrives once, also after further ends', async () => {
   const [wires, a, b] = pair();
   a.links.send('b', X, numbered(1));
-  await wires.run(500, 5);
+  await wires.run(1_500, 5);
   a.links.send('b', X, numbered(2));
   await wires.run(10);
   assert.deepEqual([numbersOn(b, 'x'), a.links.stats().b?.lanes[0]?.queued], [[1, 2], 1]);
@@ -168,7 +168,7 @@ test('what is sent to an end that has given up arrives once, also after further 
   b.links.send('a', Y, numbered(0));
   b.links.memberGone('a', false);
   a.links.send('b', X, numbered(3));
-  await wires.run(1_000, 5);
+  await wires.run(2_000, 5);
   assert.deepEqual([numbersOn(b, 'x'), a.lost, b.lost], [[1, 2, 3], [], ['y gone']]);
   assert.deepEqual(a.links.stats().b?.lanes, []);
 });
@@ -215,4 +215,45 @@ test('above 64 MiB the largest lane is dropped, and the others stay', async () =
   a.links.send('b', Y, numbered(2));
   await wires.run(20);
   assert.deepEqual([a.lost, numbersOn(b, 'x'), numbersOn(b, 'y')], [['x full'], [], [2]]);
+});
+
+test('a connection that a firewall forgot while it was quiet is replaced within a second or so', async () => {
+  const [wires, a, b] = pair();
+  a.links.send('b', X, numbered(1));
+  await wires.run(30_000, 100);
+  a.links.send('b', X, numbered(2));
+  await wires.run(30_000, 100);
+  assert.equal(wires.dials.length, 1);
+  wires.forgetAll();
+  a.links.send('b', X, numbered(3));
+  await wires.run(1_100, 10);
+  assert.deepEqual([numbersOn(b, 'x'), a.lost, wires.dials.length], [[1, 2, 3], [], 2]);
+});
+
+test('dials to a member that refuses grow rare, across links, and start anew when it returns', async () => {
+  const [wires, a, b] = pair();
+  wires.isRefusing = true;
+  for (let second = 0; second < 65; second += 1) {
+    a.links.send('b', X, numbered(second));
+    await wires.run(1_000, 100);
+  }
+  const late = wires.dials.filter((at) => at >= 15_000).length;
+  assert.ok(late >= 10 && late <= 20, `${late} dials in 50 s`);
+  wires.isRefusing = false;
+  a.links.send('b', X, numbered(65));
+  a.links.memberBack('b');
+  await wires.run(200, 10);
+  assert.equal(numbersOn(b, 'x').at(-1), 65);
+});
+
+test('an outage of 7 s loses nothing, although dials back off', async () => {
+  for (let seed = 1; seed <= 10; seed += 1) {
+    const [wires, a, b] = pair(seed);
+    wires.isRefusing = true;
+    a.links.send('b', X, numbered(1));
+    await wires.run(7_000, 100);
+    wires.isRefusing = false;
+    await wires.run(1_000, 100);
+    assert.deepEqual([numbersOn(b, 'x'), a.lost], [[1], []]);
+  }
 });

@@ -29,6 +29,8 @@ export interface End {
 interface Side {
   handlers: StandingHandlers | null;
   isClosed: boolean;
+  /** Whether all that is sent to this side vanishes. */
+  isForgotten: boolean;
   /** When the last event for this side is due. */
   dueAt: number;
 }
@@ -41,6 +43,8 @@ export class Wires {
   readonly forgotten: Set<string> = new Set();
   isRefusing = false;
   maxDelayMs = 1;
+  /** When each dial began. */
+  readonly dials: number[] = [];
   readonly #ends = new Map<string, End>();
   readonly #sides = new Set<Side>();
 
@@ -62,7 +66,7 @@ export class Wires {
       ...{ clock, random, counters, localName, logger: silentLogger },
       life: new Lifecycle(clock),
       waiters: new Waiters(clock),
-      nodes: { announces: () => true, isActive: () => false, isFailed },
+      nodes: { get: () => ({ features: 0xffff }), isActive: () => false, isFailed },
       membership: { maxStreamMessageBytes: 4_000_000, openStream },
     } as unknown as TableContext);
     const end: End = { links, counters, received: [], lost: [] };
@@ -79,6 +83,11 @@ export class Wires {
     for (const side of this.#sides) this.clock.schedule(this.#delay(), () => this.#close(side));
   }
 
+  /** Silently drops all that the present connections carry, as a firewall does that has forgotten them. */
+  forgetAll(): void {
+    for (const side of this.#sides) side.isForgotten = true;
+  }
+
   async run(durationMs: number, stepMs = 1): Promise<void> {
     for (let ranMs = 0; ranMs < durationMs; ranMs += stepMs) {
       await Promise.resolve();
@@ -87,6 +96,7 @@ export class Wires {
   }
 
   #dial(to: string, greeting: Uint8Array, dialler: StandingDialler): () => void {
+    this.dials.push(this.clock.now());
     const [near, far] = [this.#side(), this.#side()];
     const stream = this.#stream(near, far);
     const refuse = (): void => {
@@ -105,7 +115,7 @@ export class Wires {
   }
 
   #side(): Side {
-    const side = { handlers: null, isClosed: false, dueAt: 0 };
+    const side = { handlers: null, isClosed: false, isForgotten: false, dueAt: 0 };
     this.#sides.add(side);
     return side;
   }
@@ -135,7 +145,7 @@ export class Wires {
   #later(side: Side, run: () => void): void {
     side.dueAt = Math.max(side.dueAt + 0.001, this.clock.now() + this.#delay());
     this.clock.schedule(side.dueAt - this.clock.now(), () => {
-      if (!side.isClosed) run();
+      if (!side.isClosed && !side.isForgotten) run();
     });
   }
 

@@ -30,6 +30,8 @@ import { realTimeout, soon } from '../timers.ts';
 
 /** `write` returns false at this queue size. Node's own high-water mark varies between versions. */
 const HIGH_WATER_BYTES = 64 * 1024;
+/** A quiet stream that stays open is probed this often, so that a firewall keeps it, or its loss is noticed. */
+const KEEPALIVE_MS = 20_000;
 const MAX_TIMEOUT_MS = 0x7fff_ffff;
 
 /** The part of the transport that a stream uses. */
@@ -123,6 +125,7 @@ export class NodeStream implements StreamConnection {
     this.#isKeptOpen = true;
     this.#owner.keptOpen(this);
     this.#socket.setTimeout(0);
+    this.#socket.setKeepAlive(true, KEEPALIVE_MS);
   }
 
   destroy(): void {

@@ -68,8 +68,8 @@ test('a stalled member blocks no one, and both sides report the lost messages', 
     assert.equal(second!.heard.length, 201);
     assert.deepEqual(first!.lost, [{ from: 'n1', to: 'n3', reason: 'silent' }]);
     assert.deepEqual(third!.lost, [{ from: 'n1', to: 'n3', reason: 'missed' }]);
-    assert.equal(third!.heard.at(-1), 'n1: 199');
-    assert.ok(third!.heard.length > 40 && third!.heard.length < 201);
+    // The sender cannot know that all of them waited in the connection.
+    assert.deepEqual(third!.heard, second!.heard);
   });
 });
 

@@ -126,7 +126,7 @@ test('the limit of 1,024 counts the actual receivers', () => {
   const routes = new Routes({
     localName: 'n0',
     attachments: { participants: () => names },
-    nodes: { announces: () => true, inactive: () => [] },
+    nodes: { get: () => ({ features: 0xffff }), inactive: () => [] },
   } as unknown as TableContext);
   const everyone = routes.everyone('n');
   const toWatchers = (watches: (member: string) => boolean) =>

@@ -1,0 +1,86 @@
+import type { Clock, Timer } from '../../runtime/index.ts';
+
+/*
+ * Watches a link that waits for the other end:
+ *
+ *   progress ── 2.5 s without ──▶ doubt: dial a second connection ── 10 s without ──▶ give up
+ *
+ * A firewall may forget a connection that was quiet, so its first use is doubted after one second. A link whose
+ * bytes may still wait behind those of other links, on a slow uplink, gets up to a minute.
+ *
+ * Only checks add to the silence, not the time between them, so a local stall is not blamed on the member.
+ */
+
+/** What the watch asks and tells its link. */
+export interface SilenceEvents {
+  isWaiting(): boolean;
+  isUplinkSlow(): boolean;
+  /** @param isLastChance - whether the next check may give up */
+  doubt(isLastChance: boolean): void;
+  giveUp(): void;
+}
+
+/** Measures how long a link has waited without progress. */
+export class Silence {
+  readonly #clock: Clock;
+  readonly #events: SilenceEvents;
+  #timer: Timer | null = null;
+  #silentMs = 0;
+  #hasProgress = false;
+  #progressAt: number;
+
+  constructor(clock: Clock, events: SilenceEvents) {
+    this.#clock = clock;
+    this.#events = events;
+    this.#progressAt = clock.now();
+  }
+
+  /** Whether the link has waited for longer than a healthy path explains. */
+  get isLong(): boolean {
+    return this.#silentMs >= CHECK_MS;
+  }
+
+  /** Starts to watch, if it does not yet. @returns whether the other end must be asked to answer at once */
+  begin(isConnected: boolean): boolean {
+    if (this.#timer !== null) return false;
+    const wasQuiet = isConnected && this.#clock.now() - this.#progressAt >= QUIET_MS;
+    this.#hasProgress = false;
+    this.#checkAfter(wasQuiet ? CHECK_AFTER_QUIET_MS : CHECK_MS);
+    return wasQuiet;
+  }
+
+  progress(): void {
+    this.#hasProgress = true;
+    this.#silentMs = 0;
+    this.#progressAt = this.#clock.now();
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+  }
+
+  #checkAfter(delayMs: number): void {
+    this.#timer = this.#clock.schedule(delayMs, () => {
+      this.#timer = this.#clock.afterPendingInput(() => this.#check(delayMs));
+    });
+  }
+
+  #check(elapsedMs: number): void {
+    const events = this.#events;
+    const isWaiting = events.isWaiting();
+    this.#silentMs = this.#hasProgress || !isWaiting ? 0 : this.#silentMs + elapsedMs;
+    this.#hasProgress = false;
+    this.#timer = null;
+    if (!isWaiting) return;
+    const limitMs = events.isUplinkSlow() ? MAX_SILENT_ON_SLOW_UPLINK_MS : MAX_SILENT_MS;
+    if (this.#silentMs >= limitMs) return events.giveUp();
+    this.#checkAfter(CHECK_MS);
+    if (this.#silentMs > 0) events.doubt(this.#silentMs + CHECK_MS >= limitMs);
+  }
+}
+
+const CHECK_MS = 2_500;
+const QUIET_MS = 10_000;
+const CHECK_AFTER_QUIET_MS = 1_000;
+const MAX_SILENT_MS = 10_000;
+const MAX_SILENT_ON_SLOW_UPLINK_MS = 60_000;
