@@ -93,3 +93,4 @@ export type { FailedMember } from './node/queries/failed-members.ts';
 export type { FileTrouble } from './node/queries/file-health.ts';
 export type { Inspector } from './node/inspector.ts';
 export { inspect } from './node/inspector.ts';
+export { endOf, hashIn, isRemnant } from './store/remnants.ts';

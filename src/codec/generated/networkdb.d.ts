@@ -430,6 +430,9 @@ export namespace networkdb {
         /** TableEvent blindSince. */
         blindSince: (number|Long);
 
+        /** TableEvent outlasts. */
+        outlasts: (number|Long);
+
         /**
          * Encodes the specified TableEvent message. Does not implicitly {@link networkdb.TableEvent.verify|verify} messages.
          * @param message TableEvent message or plain object to encode
@@ -483,6 +486,9 @@ export namespace networkdb {
 
             /** TableEvent blindSince */
             blindSince?: (number|Long|null);
+
+            /** TableEvent outlasts */
+            outlasts?: (number|Long|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

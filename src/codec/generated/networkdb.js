@@ -608,6 +608,8 @@ export const networkdb = $root.networkdb = (() => {
 
         TableEvent.prototype.blindSince = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 
+        TableEvent.prototype.outlasts = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+
         TableEvent.encode = function (message, writer, _depth) {
             if (!writer)
                 writer = $Writer.create();
@@ -635,6 +637,8 @@ export const networkdb = $root.networkdb = (() => {
                 writer.uint32(/* id 16, wireType 0 =*/128).uint64(message.seenBefore);
             if (message.blindSince != null && $Object.hasOwnProperty.call(message, "blindSince") && (typeof message.blindSince === "object" ? message.blindSince.low || message.blindSince.high : message.blindSince !== 0))
                 writer.uint32(/* id 17, wireType 0 =*/136).uint64(message.blindSince);
+            if (message.outlasts != null && $Object.hasOwnProperty.call(message, "outlasts") && (typeof message.outlasts === "object" ? message.outlasts.low || message.outlasts.high : message.outlasts !== 0))
+                writer.uint32(/* id 18, wireType 0 =*/144).uint64(message.outlasts);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -756,6 +760,15 @@ export const networkdb = $root.networkdb = (() => {
                             message.blindSince = value;
                         else
                             delete message.blindSince;
+                        continue;
+                    }
+                case 18: {
+                        if (wireType !== 0)
+                            break;
+                        if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+                            message.outlasts = value;
+                        else
+                            delete message.outlasts;
                         continue;
                     }
                 }

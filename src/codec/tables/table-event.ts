@@ -20,7 +20,7 @@ import { beginGossip, fieldBytes, GOSSIP_TYPE, numberBytes, varintAt } from './e
  * The message in which a write travels:
  *
  *   TableEvent  08 kind  10 time  1a owner  22 network  2a table  32 key  3a value  40 residual time
- *               80 01 seen before  88 01 blind since
+ *               80 01 seen before  88 01 blind since  90 01 outlasts
  *
  * A bulk sync can hold 100,000 events, so this file avoids the generated code, which allocates for each.
  * `test/codec/tables/table-event.test.ts` checks that the results match those of the generated code.
@@ -42,6 +42,8 @@ export interface TableEvent {
   readonly seenBefore?: number;
   /** For a blind write that follows others to its key: the time of the first. Otherwise 0 or absent. */
   readonly blindSince?: number;
+  /** Our extension for expiring tables: a later deadline of a write that this one replaced. Otherwise 0 or absent. */
+  readonly outlasts?: number;
 }
 
 /** A table event as the tables use it: its `network` is known as a space, and its value is in the stored form. */
@@ -67,6 +69,7 @@ const VALUE_TAG = 0x3a;
 const RESIDUAL_TAG = 0x40;
 const SEEN_TAG = 0x80;
 const BLIND_SINCE_TAG = 0x88;
+const OUTLASTS_TAG = 0x90;
 const TABLE_KINDS = ['invalid', 'create', 'update', 'delete'] as const;
 
 /**
@@ -109,6 +112,7 @@ export function writeTableEvent(
   if (
     !isSafe ||
     (event.seenBefore ?? 0) > 0 ||
+    (event.outlasts ?? 0) > 0 ||
     seconds !== (seconds & 0x7fff_ffff) ||
     !ASCII.test(key)
   ) {
@@ -130,7 +134,7 @@ export function writeTableEvent(
     .numberField(RESIDUAL_TAG, seconds);
 }
 
-/** Uses the generated code, for 64-bit numbers, keys beyond ASCII and blind writes. */
+/** Uses the generated code, for 64-bit numbers, keys beyond ASCII and the extensions. */
 function encodeGeneral(event: KeptTableEvent): Uint8Array {
   const { owner, space, table, key, residualReapSeconds } = event;
   if (residualReapSeconds !== (residualReapSeconds | 0)) {
@@ -139,9 +143,10 @@ function encodeGeneral(event: KeptTableEvent): Uint8Array {
   const head = { type: TABLE_KINDS.indexOf(event.kind), lTime: toWireTime(event.time) };
   const place = { nodeName: owner, networkId: space, tableName: table, key };
   const content = { value: arrayOf(event.value), residualReapTime: residualReapSeconds };
-  const { seenBefore = 0, blindSince = 0 } = event;
+  const { seenBefore = 0, blindSince = 0, outlasts = 0 } = event;
   const seen = { seenBefore: toWireTime(seenBefore), blindSince: toWireTime(blindSince) };
-  return encodeBody(schema.TableEvent, Object.assign(head, place, content, seen));
+  const replaced = { outlasts: toWireTime(outlasts) };
+  return encodeBody(schema.TableEvent, Object.assign(head, place, content, seen, replaced));
 }
 
 /**
@@ -156,8 +161,9 @@ export function decodeTableEvent(data: Uint8Array): TableEvent {
     const { kind, time, owner, space, table, key, residualReapSeconds } = reader;
     const { bytes, start, end } = reader.valuePlace;
     const value = slabCopy(bytes, start, end);
-    const event = { kind, time, owner, network: space, table, key, value, residualReapSeconds };
-    const { seenBefore, blindSince } = reader;
+    const plain = { kind, time, owner, network: space, table, key, value, residualReapSeconds };
+    const { seenBefore, blindSince, outlasts } = reader;
+    const event = outlasts === 0 ? plain : { ...plain, outlasts };
     if (seenBefore === 0) return event;
     return blindSince === 0 ? { ...event, seenBefore } : { ...event, seenBefore, blindSince };
   } finally {
@@ -176,6 +182,7 @@ export class TableEventReader implements ReadTableEvent {
   residualReapSeconds = 0;
   seenBefore = 0;
   blindSince = 0;
+  outlasts = 0;
   readonly #value = { bytes: NO_BYTES, start: 0, end: 0 };
   readonly #reader = new FieldReader(NO_BYTES);
   #start = 0;
@@ -225,7 +232,7 @@ export class TableEventReader implements ReadTableEvent {
     reader.pos = this.#start = start;
     reader.len = this.#value.start = this.#value.end = end;
     this.kind = 'invalid';
-    this.time = this.residualReapSeconds = this.seenBefore = this.blindSince = 0;
+    this.time = this.residualReapSeconds = this.seenBefore = this.blindSince = this.outlasts = 0;
     this.owner = this.table = this.key = '';
     this.space = NO_SPACE;
     try {
@@ -240,6 +247,7 @@ export class TableEventReader implements ReadTableEvent {
         else if (tag === RESIDUAL_TAG) this.residualReapSeconds = reader.int32();
         else if (tag === SEEN_TAG) this.seenBefore = readSafeTime(reader);
         else if (tag === BLIND_SINCE_TAG) this.blindSince = readSafeTime(reader);
+        else if (tag === OUTLASTS_TAG) this.outlasts = readSafeTime(reader);
         else if (tag === VALUE_TAG) {
           this.#value.start = reader.pass();
           this.#value.end = reader.pos;

@@ -71,6 +71,11 @@ export function knowsDraining(state: Context, peer: string): boolean {
   return has(state, peer, FEATURE.draining);
 }
 
+/** Whether it keeps the remnants of expired entries, and lets others touch the entries that it owns. Since 0.4. */
+export function knowsTouches(state: Context, peer: string): boolean {
+  return has(state, peer, FEATURE.touches);
+}
+
 /** What a node with this metadata does for operators: answers queries, since 0.2, and acts, since 0.3. */
 export function operatorAbilities(metadata: Uint8Array): { canAnswer: boolean; canAct: boolean } {
   return {

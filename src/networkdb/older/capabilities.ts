@@ -48,6 +48,8 @@ export const FEATURE = {
   links: 64,
   /** Leaves draining members out of `membersFor`. */
   draining: 512,
+  /** Knows touches and remnants, and says when it is still joining: see `expiry.ts` and `joiners.ts`. */
+  touches: 8192,
 } as const;
 
 /** The bits that this version announces. */

@@ -1,10 +1,11 @@
 import type { Space } from '../../codec/index.ts';
 import type { Timer } from '../../runtime/index.ts';
 import type { NodeServices } from './node-services.ts';
-import type { ReaperClock } from '../store/clocks.ts';
-import { deadlineOf } from '../store/deadlines.ts';
+import type { LamportClock, ReaperClock } from '../store/clocks.ts';
+import { MAX_DEADLINE } from '../store/deadlines.ts';
 import type { EntryVersion, StoredEntry } from '../store/entry.ts';
-import { TimedEntry } from '../store/entry.ts';
+import { compareVersions, isSameWrite, LapsedEntry, TimedEntry } from '../store/entry.ts';
+import { endOf, isRemnant } from '../store/remnants.ts';
 import { isExpiring } from '../store/spaces.ts';
 import type { EntryStore } from '../store/store.ts';
 import { REMOVAL_BYTES } from '../store/store.ts';
@@ -12,20 +13,46 @@ import { REMOVAL_BYTES } from '../store/store.ts';
 /*
  * Ends the entries of expiring tables. Each member does so by its own date, and sends nothing:
  *
- *   live ── deadline ──> lapsed: hidden, but still beats older writes ── `reapEntryMs` ──> freed
+ *   live ── deadline ──> lapsed: a remnant, which still beats older writes ── `reapEntryMs` ──> freed
  *
  * A sweep would have to write deletes, and could delete a value that another member has just renewed.
- * A lapsed entry stays in the sums almost until it is freed, as a tombstone does, so members whose clocks
- * differ by a few minutes find nothing to repair.
+ * A remnant stays in the sums almost until it is freed, as a tombstone does, so members whose clocks
+ * differ by a few minutes find nothing to repair. It never takes a value from a member whose own date is
+ * before the deadline.
+ *
+ * A touch is the same write with a later deadline. It keeps the writer and the Lamport time, so whatever
+ * beats the write beats its touches. It carries the value, so it needs nothing to have arrived before it.
+ *
+ * A write or delete that replaces a later deadline names it as `outlasts`. Its remnant is kept until then,
+ * because a member or file that missed it may return with the older write.
  */
 
 type Context = Pick<NodeServices, 'clock' | 'counters' | 'life' | 'options' | 'slices'> & {
   readonly countdown: ReaperClock;
   readonly store: EntryStore;
+  readonly tableClock: LamportClock;
 };
 
 /** Timers do not follow the date when it is set, so we look at it at least this often. */
 const LONGEST_WAIT_MS = 1_000;
+
+/** What decides how long a write is remembered. */
+type Ending = Pick<EntryVersion, 'isDeleted' | 'value' | 'outlasts'>;
+
+/** Far reap times are rounded to this share of the retention. Members may differ by twice as much. */
+const FAR_STEPS = 12;
+
+/** The `outlasts` of a version that replaces an entry of an expiring space. */
+export function outlastsOf(version: Ending, replaced: Ending | undefined): number {
+  const own = version.isDeleted ? 0 : endOf(version.value);
+  const latest = Math.max(lastDeadlineOf(version), replaced ? lastDeadlineOf(replaced) : 0);
+  return latest > own ? latest : 0;
+}
+
+/** The latest deadline of a write and of those that it replaced. */
+function lastDeadlineOf({ isDeleted, value, outlasts = 0 }: Ending): number {
+  return Math.max(isDeleted ? 0 : endOf(value), Math.min(outlasts, MAX_DEADLINE));
+}
 
 /** Watches the deadlines of one node's entries. */
 export class Expiry {
@@ -34,6 +61,10 @@ export class Expiry {
   #timer: Timer | null = null;
   /** The date of the next look. -Infinity while a look is running. */
   #looksAt = Infinity;
+  /** The date at the latest check of whether it has been set back, or at which an entry has ended since. */
+  #latestDate = 0;
+  /** The latest date that was taken back, and the table clock's time when that last happened. */
+  #wrong = { date: 0, time: 0 };
 
   /** @param lapse - ends an entry, which must take it out of the store's deadlines */
   constructor(state: Context, lapse: (entry: TimedEntry) => void) {
@@ -69,20 +100,73 @@ export class Expiry {
     });
   }
 
-  /** The reaper time at which an entry with a past deadline is freed. */
-  reapTimeOf(deadline: number): number {
-    // In whole seconds, which bounds the buckets of the tombstone index.
-    return this.#state.countdown.after(1_000 * Math.ceil(this.#retentionMs(deadline) / 1_000));
+  /** Like `compareVersions`, and orders the touches and the remnant of one write too. */
+  compare(version: EntryVersion, held: StoredEntry): number {
+    if (!isSameWrite(held.space, version, held)) return compareVersions(version, held);
+    const { value } = version;
+    const [end, isWhole] = [endOf(value), !isRemnant(value)];
+    const later = end - endOf(held.value);
+    if (!(held instanceof LapsedEntry))
+      return isWhole ? compareVersions(version, held) : -Math.abs(later) || 0;
+    // It wins if it brings a value that is still due, or confirms a remnant that came early.
+    return later || Number(end > this.now() ? isWhole : held.isEarly);
+  }
+
+  /** Whether a write is to be stored without its value. */
+  hasEnded({ isDeleted, value }: Ending): boolean {
+    return !isDeleted && (isRemnant(value) || endOf(value) <= this.now());
+  }
+
+  /** The reaper time at which the remnant of a write is freed. Call this for each new remnant. */
+  reapTimeOf(version: Ending): number {
+    const { countdown, options } = this.#state;
+    this.#latestDate = Math.max(this.#latestDate, this.now());
+    const retentionMs = this.#retentionMs(version);
+    // Rounding bounds the buckets of the tombstone index.
+    const stepMs = retentionMs > options.reapEntryMs ? options.reapEntryMs / FAR_STEPS : 1_000;
+    return stepMs * Math.ceil(countdown.after(retentionMs) / stepMs);
   }
 
   /** Whether a write expired so long ago that members have freed it, or are about to. */
-  isOver(space: Space, version: Pick<EntryVersion, 'isDeleted' | 'value'>): boolean {
+  isOver(space: Space, version: Ending): boolean {
     if (!isExpiring(space) || version.isDeleted) return false;
-    return this.#retentionMs(deadlineOf(version.value)) <= this.#state.options.reapPeriodMs;
+    return this.#retentionMs(version) <= this.#state.options.reapPeriodMs;
   }
 
-  #retentionMs(deadline: number): number {
-    return Math.max(0, deadline + this.#state.options.reapEntryMs - this.now());
+  /** Runs periodically. If the date was set back, marks what it ended too early, so that it is fetched again. */
+  checkDate(): void {
+    const now = this.now();
+    if (now < this.#latestDate - LONGEST_WAIT_MS) {
+      const date = Math.max(this.#wrong.date, this.#latestDate);
+      this.#wrong = { date, time: this.#state.tableClock.time };
+      this.#state.slices.run(this.#markEarly());
+    }
+    this.#latestDate = now;
+  }
+
+  /** Whether this node may have freed a write by its date, be that right or wrong. Lacking it then proves nothing. */
+  mayHaveFreed(space: Space, version: EntryVersion): boolean {
+    if (!isExpiring(space) || version.isDeleted) return false;
+    this.checkDate();
+    const { date, time } = this.#wrong;
+    return this.isOver(space, version) || (version.time <= time && lastDeadlineOf(version) <= date);
+  }
+
+  #retentionMs(version: Ending): number {
+    return Math.max(0, lastDeadlineOf(version) + this.#state.options.reapEntryMs - this.now());
+  }
+
+  *#markEarly(): Generator<number, void> {
+    const { store } = this.#state;
+    for (const { entries } of store.snapshot({}).filter(({ space }) => isExpiring(space))) {
+      for (const entry of entries.range()) {
+        const now = this.now();
+        const isStored = entry.page !== null && entry.group.state !== 'gone';
+        if (isStored && entry instanceof LapsedEntry && !entry.isEarly && endOf(entry.value) > now)
+          store.putLapsed(entry.group, entry, entry, { expiresAt: this.reapTimeOf(entry), now });
+        yield REMOVAL_BYTES;
+      }
+    }
   }
 
   *#endDue(): Generator<number, void> {

@@ -2,13 +2,12 @@ import { equalBytes, NO_BYTES, readFeatures } from '../../codec/index.ts';
 import type { Timer } from '../../runtime/index.ts';
 import { sameAddress } from '../../runtime/index.ts';
 import { attachmentRetentionMs, NODE_RETENTION_MS } from '../config.ts';
-import { Expiry } from './expiry.ts';
+import { Expiry, outlastsOf } from './expiry.ts';
 import type { NodeServices } from './node-services.ts';
 import { Attachments } from './peers/attachments.ts';
 import type { NodeRecord } from './peers/nodes.ts';
 import { NodeTable } from './peers/nodes.ts';
 import { LamportClock, ReaperClock, startOfClocks } from '../store/clocks.ts';
-import { deadlineOf } from '../store/deadlines.ts';
 import type {
   EntryPlace,
   EntryVersion,
@@ -18,7 +17,7 @@ import type {
   StoredEntry,
   TimedEntry,
 } from '../store/entry.ts';
-import { compareVersions, isVisible } from '../store/entry.ts';
+import { isVisible } from '../store/entry.ts';
 import { ForgottenDeletes } from '../store/forgotten-deletes.ts';
 import { tally } from '../store/map-keys.ts';
 import type { TableLifetime } from '../store/spaces.ts';
@@ -113,8 +112,8 @@ export class Replica {
       nodes: this.nodes,
       store: this.store,
     });
-    const { countdown, store } = this;
-    this.expiry = new Expiry({ ...services, countdown, store }, (entry) => this.#lapse(entry));
+    const { countdown, store, tableClock } = this;
+    this.expiry = new Expiry({ ...services, countdown, store, tableClock }, (entry) => this.#lapse(entry));
   }
 
   /**
@@ -138,13 +137,15 @@ export class Replica {
     if (isHidden && group.hiddenUntil === 0) {
       group.hiddenUntil = this.countdown.after(this.#services.options.reapEntryMs);
     }
-    const entry = this.#put(group, address, version, expiresAt);
+    const entry = this.#put(group, address, version, expiresAt, held);
     if (origin === 'local' && this.store.occupied > this.#services.options.limits.maxEntries) {
       this.#services.limits.reached('maxEntries', { entries: this.store.occupied });
     }
     // Network-owned entries never count as local.
     const reported = isLasting(space) ? 'remote' : origin;
-    this.watches.notifyWrite(previous, isVisible(entry) ? entry : undefined, reported);
+    if (previous !== undefined && !entry.isLive && !entry.isDeleted)
+      this.watches.notifyExpiry(previous, reported);
+    else this.watches.notifyWrite(previous, isVisible(entry) ? entry : undefined, reported);
   }
 
   /** Restores a saved entry unless a newer one exists. It stays hidden while we are not on its network. */
@@ -152,7 +153,7 @@ export class Replica {
     const { space, table, key } = address;
     const held = this.store.get(space, table, key);
     const isKnown =
-      held === undefined ? this.expiry.isOver(space, version) : compareVersions(version, held) <= 0;
+      held === undefined ? this.expiry.isOver(space, version) : this.expiry.compare(version, held) <= 0;
     if (isKnown) return;
     const isJoined = this.attachments.joined(networkOf(space)) !== undefined;
     // A running node may have deleted the entry long ago. It then knows better than the file.
@@ -162,7 +163,7 @@ export class Replica {
     if (isJoined) return this.write(address, version, expiresAt, 'remote', held ?? null);
     const group = this.store.group(space, version.owner, 'hidden');
     group.hiddenUntil = lastingExpiry(0);
-    this.#put(group, address, version, expiresAt);
+    this.#put(group, address, version, expiresAt, held);
   }
 
   /** Adds a previously unknown node as active. */
@@ -329,17 +330,38 @@ export class Replica {
     return spacesFor(network, lifetime).flatMap((space) => this.store.groupsOf(space));
   }
 
-  /** Stores a write. One whose deadline has passed is stored too, because it replaces older writes. */
-  #put(group: OwnerGroup, at: EntryPlace, version: NewVersion, expiresAt: number): StoredEntry {
-    const { expiry, store } = this;
-    const deadline =
-      isExpiring(group.space) && !version.isDeleted ? deadlineOf(version.value) : null;
-    const entry =
-      deadline !== null && deadline <= expiry.now()
-        ? store.putLapsed(group, at, version, expiry.reapTimeOf(deadline))
-        : store.put(group, at, version, expiresAt);
+  #put(
+    group: OwnerGroup,
+    at: EntryPlace,
+    version: NewVersion,
+    expiresAt: number,
+    replaced?: StoredEntry,
+  ): StoredEntry {
+    const entry = isExpiring(group.space)
+      ? this.#putTimed(group, at, version, expiresAt, replaced)
+      : this.store.put(group, at, version, expiresAt);
     if (!entry.isLive) this.#limitTombstones();
-    else if (deadline !== null) expiry.expect(deadline);
+    return entry;
+  }
+
+  /** Stores a write to an expiring table. One that has ended is stored too, because it replaces older writes. */
+  #putTimed(
+    group: OwnerGroup,
+    at: EntryPlace,
+    given: NewVersion,
+    expiresAt: number,
+    replaced: StoredEntry | undefined,
+  ): StoredEntry {
+    const { expiry, store } = this;
+    const { time, isDeleted, value, isTouchedHere = false } = given;
+    const outlasts = outlastsOf({ isDeleted, value, outlasts: given.outlasts ?? 0 }, replaced);
+    const version = { time, isDeleted, value: isDeleted ? '' : value, outlasts, isTouchedHere };
+    if (expiry.hasEnded(version)) {
+      const times = { expiresAt: expiry.reapTimeOf(version), now: expiry.now() };
+      return store.putLapsed(group, at, version, times);
+    }
+    const entry = store.put(group, at, version, expiresAt);
+    expiry.expect(entry.deadline ?? Infinity);
     return entry;
   }
 
@@ -347,11 +369,11 @@ export class Replica {
   #lapse(entry: TimedEntry): void {
     if (entry.group.state === 'gone') return this.store.remove(entry);
     const wasVisible = entry.group.state === 'present';
-    this.store.lapse(entry, this.expiry.reapTimeOf(entry.deadline));
+    this.store.lapse(entry, this.expiry.reapTimeOf(entry));
     this.#limitTombstones();
     // A watch without `local` has never reported this node's own entry.
     const isOwn = entry.owner === this.#services.localName && !isLasting(entry.space);
-    if (wasVisible) this.watches.notifyWrite(entry, undefined, isOwn ? 'local' : 'remote');
+    if (wasVisible) this.watches.notifyExpiry(entry, isOwn ? 'local' : 'remote');
   }
 
   /** If there are too many tombstones, evicts the next one to expire. */

@@ -50,5 +50,6 @@ export function eventOf(
     residualReapSeconds: hasRetention ? Math.max(1, Math.floor(leftMs / 1000)) : 0,
     seenBefore: entry.seenBefore,
     blindSince: entry.blindSince,
+    outlasts: entry.outlasts,
   };
 }

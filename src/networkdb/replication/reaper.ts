@@ -19,6 +19,7 @@ type Context = Uses<
   | 'clock'
   | 'countdown'
   | 'counters'
+  | 'expiry'
   | 'forgotten'
   | 'nodes'
   | 'options'
@@ -80,6 +81,7 @@ export class Reaper {
     state.countdown.advance(state.options.reapPeriodMs);
     this.#reapOwn();
     this.#settleForgotten();
+    state.expiry.checkDate();
     this.#hooks.onTick();
     for (const record of [...state.nodes.inactive()]) {
       if (state.countdown.leftMs(record.expiresAt) > 0) this.#reinstate(record);

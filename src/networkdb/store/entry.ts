@@ -3,6 +3,8 @@ import { compareKept } from '../../codec/index.ts';
 import { deadlineOf } from './deadlines.ts';
 import type { Page, Paged } from './entry-pages.ts';
 import { EntryPages } from './entry-pages.ts';
+import { endOf, hashIn, isRemnant, remnantOf } from './remnants.ts';
+import { isExpiring } from './spaces.ts';
 import type { Sum } from './sums.ts';
 import { hashOf, hashStartOf } from './sums.ts';
 import { compareText } from './text-order.ts';
@@ -28,12 +30,18 @@ export interface EntryVersion {
   readonly seenBefore?: number;
   /** Above 0 if its writer has made blind writes to the key before: the time of the first. */
   readonly blindSince?: number;
+  /** Above 0 if a write that it replaced has a later deadline: the latest. See `expiry.ts`. */
+  readonly outlasts?: number;
 }
 
 /** A write to be stored. */
 export interface NewVersion extends Omit<EntryVersion, 'owner'> {
   /** The value's location in a received buffer. Values received together are stored together. */
   readonly valuePlace?: BytePlace;
+  /** Takes the place of the hash of its fields. */
+  readonly sum?: Sum;
+  /** Whether this node has just moved its deadline. */
+  readonly isTouchedHere?: boolean;
 }
 
 /** Where the store keeps an entry. */
@@ -101,7 +109,7 @@ export class StoredEntry implements EntryVersion, EntryPlace, Paged {
     this.table = table;
     this.key = key;
     this.time = time;
-    const hash = hashOf(this, valuePlace ?? version.value, group.hashStart);
+    const hash = version.sum ?? hashOf(this, valuePlace ?? version.value, group.hashStart);
     this.hashA = hash.hashA;
     this.hashB = hash.hashB;
     if (valuePlace !== undefined && fitsPage(valuePlace.end - valuePlace.start)) {
@@ -153,6 +161,15 @@ export class StoredEntry implements EntryVersion, EntryPlace, Paged {
     return 0;
   }
 
+  get outlasts(): number {
+    return 0;
+  }
+
+  /** Whether its deadline comes from a touch on this node. A flush covers it then, whoever wrote it. */
+  get isTouchedHere(): boolean {
+    return false;
+  }
+
   get isCounted(): boolean {
     return true;
   }
@@ -187,9 +204,25 @@ export class TimedEntry extends OrphanEntry {
   /** Its position in the store's {@link DeadlineQueue}. */
   index = -1;
   readonly #deadline = deadlineOf(this.value);
+  readonly #outlasts: number;
+  readonly #isTouchedHere: boolean;
+
+  constructor(expiresAt: number, ...entry: EntryArguments) {
+    super(expiresAt, ...entry);
+    this.#outlasts = entry[2].outlasts ?? 0;
+    this.#isTouchedHere = entry[2].isTouchedHere ?? false;
+  }
 
   override get deadline(): number {
     return this.#deadline;
+  }
+
+  override get outlasts(): number {
+    return this.#outlasts;
+  }
+
+  override get isTouchedHere(): boolean {
+    return this.#isTouchedHere;
   }
 }
 
@@ -266,14 +299,54 @@ export class BlindTombstone extends Tombstone {
   }
 }
 
+/** A tombstone of an expiring table. */
+export class TimedTombstone extends Tombstone {
+  readonly #outlasts: number;
+
+  constructor(expiresAt: number, ...entry: EntryArguments) {
+    super(expiresAt, ...entry);
+    this.#outlasts = entry[2].outlasts ?? 0;
+  }
+
+  override get outlasts(): number {
+    return this.#outlasts;
+  }
+}
+
 /**
- * An entry past its deadline. Readers and the reaper treat it as a tombstone. Between members it remains the
- * write that it was, with the same hash, so they agree even if their clocks do not.
+ * An entry whose value has given way to a remnant (`remnants.ts`). Readers and the reaper treat it as a
+ * tombstone. Between members it remains the write that it was.
  */
-export class LapsedEntry extends Tombstone {
+export class LapsedEntry extends TimedTombstone {
+  /**
+   * Whether another member's clock ended it before ours would. It then lacks the hash of the whole entry, so
+   * that comparisons fetch the value from a member that still has it.
+   */
+  readonly isEarly: boolean;
+
+  /** @param version - whole, or a remnant; `now` is this node's date */
+  constructor(expiresAt: number, now: number, ...[group, address, version]: EntryArguments) {
+    const { time, value, outlasts = 0 } = version;
+    const { space, owner } = group;
+    const { table, key } = address;
+    const end = endOf(value);
+    const sum = isRemnant(value)
+      ? hashIn(value)
+      : (version.sum ?? hashOf({ space, owner, table, key, time, isDeleted: false }, value));
+    const lapsed = { time, isDeleted: false, value: remnantOf(end, sum), outlasts };
+    super(expiresAt, group, address, end > now ? lapsed : { ...lapsed, sum });
+    this.isEarly = end > now;
+  }
+
   override get isDeleted(): boolean {
     return false;
   }
+}
+
+/** Whether two versions of an expiring entry come from one write. Touches and lapses make them differ. */
+export function isSameWrite(space: Space, a: EntryVersion, b: EntryVersion): boolean {
+  if (a.time !== b.time || a.owner !== b.owner) return false;
+  return !a.isDeleted && !b.isDeleted && isExpiring(space);
 }
 
 /**

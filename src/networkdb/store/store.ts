@@ -11,6 +11,7 @@ import {
   OwnerGroup,
   StoredEntry,
   TimedEntry,
+  TimedTombstone,
   Tombstone,
 } from './entry.ts';
 import { tally } from './map-keys.ts';
@@ -211,19 +212,21 @@ export class EntryStore {
     return this.#insert(newEntry(group, address, version, expiresAt));
   }
 
-  /** Like `put`, for a write whose deadline has passed. */
+  /** Like `put`, for a write whose deadline has passed, or for its remnant. @param now - the date */
   putLapsed(
     group: OwnerGroup,
     address: TableKey,
     version: NewVersion,
-    expiresAt: number,
+    { expiresAt, now }: { readonly expiresAt: number; readonly now: number },
   ): StoredEntry {
-    return this.#insert(new LapsedEntry(expiresAt, group, address, version));
+    return this.#insert(new LapsedEntry(expiresAt, now, group, address, version));
   }
 
-  /** Ends a stored entry at its deadline. That is no write, so watchers of the store are not told. */
-  lapse(entry: StoredEntry, expiresAt: number): void {
-    this.#replace(new LapsedEntry(expiresAt, entry.group, entry, entry));
+  /** Ends a stored entry at its deadline, and frees its value. That is no write. */
+  lapse(entry: TimedEntry, expiresAt: number): void {
+    const { group, time, value, outlasts, deadline } = entry;
+    const version = { time, isDeleted: false, value, outlasts, sum: entry };
+    this.#replace(new LapsedEntry(expiresAt, deadline, group, entry, version));
   }
 
   /** Removes an entry if it is still stored. */
@@ -399,9 +402,10 @@ function newEntry(
   expiresAt: number,
 ): StoredEntry {
   const isBlind = (version.seenBefore ?? 0) > 0;
+  if (isExpiring(group.space))
+    return new (version.isDeleted ? TimedTombstone : TimedEntry)(expiresAt, group, address, version);
   if (version.isDeleted)
     return new (isBlind ? BlindTombstone : Tombstone)(expiresAt, group, address, version);
-  if (isExpiring(group.space)) return new TimedEntry(expiresAt, group, address, version);
   if (expiresAt > 0) return new OrphanEntry(expiresAt, group, address, version);
   return new (isBlind ? BlindEntry : StoredEntry)(group, address, version);
 }

@@ -11,7 +11,7 @@ import type { Tombstone } from './entry.ts';
 
 /** A store's expiring tombstones. They leave the sums shortly before expiry, since members reap at different times. */
 export class Tombstones {
-  /** Earliest first. Bounded because times are whole seconds, at most a day ahead. */
+  /** Earliest first. Few, because times are whole seconds, and far ones are rounded further. */
   readonly #buckets: { readonly expiresAt: number; readonly list: Tombstone[] }[] = [];
   /** Tombstones that expire by this time are excluded from the sums. */
   #lateUntil = 0;

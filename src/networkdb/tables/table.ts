@@ -80,7 +80,7 @@ export interface TableOptions {
   readonly onUnreadable?: ((unreadable: Unreadable) => void) | undefined;
 }
 
-/** Options of a write to a table with `ttlMs`. Give at most one. Other tables refuse both. */
+/** Options of a write or a touch in a table with `ttlMs`. Give at most one. Other tables refuse both. */
 export interface WriteOptions {
   /**
    * Milliseconds until this entry expires.
@@ -89,7 +89,7 @@ export interface WriteOptions {
    */
   readonly ttlMs?: number | undefined;
   /**
-   * When this entry expires, in milliseconds since 1970.
+   * When this entry expires, in milliseconds since 1970. A date in seconds is refused.
    *
    * @defaultValue `ttlMs` from now
    */
@@ -117,6 +117,11 @@ export interface BatchTableWatchOptions extends TableWatchOptions, BatchWatchOpt
 
 /** A hundred years. */
 const TTL = integer(1, 3_155_760_000_000);
+
+/** March 1973 in milliseconds, and the year 5138 in seconds. */
+const EARLIEST_DATE = 1e11;
+/** September 2001 in seconds. */
+const EARLIEST_SECONDS = 1e9;
 
 const WRITE_RULES = { ttlMs: TTL, expiresAt: integer(0, MAX_DEADLINE) };
 
@@ -218,6 +223,21 @@ export class Table<T> {
    */
   set(key: string, value: T, options?: WriteOptions): void {
     this.#parts.writer.set(this.#at(key), this.#encode(value, options), this.#writers);
+  }
+
+  /**
+   * Extends the life of an entry without writing it again. Its value, `owner` and `time` stay, so a write or a
+   * delete that replaces this version wins on every member, even if it was made earlier. A deadline never moves
+   * back: of two touches the later one counts.
+   *
+   * @returns false if the key is absent
+   * @throws StateError `ERR_ARGUMENT_INVALID` (also if the table has no `ttlMs`), `ERR_NETWORK_NOT_JOINED`,
+   * `ERR_NAME_INVALID`, `ERR_ENTRY_NOT_OWNED` (only with `writers: 'owner'`), `ERR_CLOSED`
+   * @remarks Sends as many bytes as a write of the value.
+   */
+  touch(key: string, options: WriteOptions = {}): boolean {
+    checkOptions('touch', options, WRITE_RULES);
+    return this.#parts.writer.touch(this.#at(key), this.#deadline('touch', options), this.#writers);
   }
 
   /**
@@ -352,22 +372,32 @@ export class Table<T> {
   /** Encodes a value as it is stored. */
   #encode(value: T, options: WriteOptions | undefined): Uint8Array {
     const bytes = encodeValue(this.#codec, value);
-    const { ttlMs, expiresAt } = options ?? {};
     if (this.#ttlMs === undefined) {
       checkPlainWrite(options, this.#parts.state.warn);
-      if (ttlMs === undefined && expiresAt === undefined) return bytes;
-      const text = `entries of the table ${JSON.stringify(this.name)} do not expire: open it with ttlMs`;
+      if (options?.ttlMs === undefined && options?.expiresAt === undefined) return bytes;
+    } else if (options !== undefined) checkOptions('write', options, WRITE_RULES);
+    return withDeadline(bytes, this.#deadline('write', options));
+  }
+
+  /** The deadline that checked options ask for. */
+  #deadline(call: string, { ttlMs, expiresAt }: WriteOptions = {}): number {
+    const { expiry, warn } = this.#parts.state;
+    const refuse = (text: string): never => {
       throw new StateError('ERR_ARGUMENT_INVALID', text, { ttlMs, expiresAt });
-    }
-    if (options !== undefined) checkOptions('write', options, WRITE_RULES);
-    if (ttlMs !== undefined && expiresAt !== undefined) {
-      const text = 'write: give ttlMs or expiresAt, not both';
-      throw new StateError('ERR_ARGUMENT_INVALID', text, { ttlMs, expiresAt });
-    }
-    return withDeadline(
-      bytes,
-      expiresAt ?? this.#parts.state.expiry.now() + (ttlMs ?? this.#ttlMs),
-    );
+    };
+    if (this.#ttlMs === undefined)
+      return refuse(
+        `entries of the table ${JSON.stringify(this.name)} do not expire: open it with ttlMs`,
+      );
+    const now = expiry.now();
+    if (expiresAt === undefined) return now + (ttlMs ?? this.#ttlMs);
+    if (ttlMs !== undefined) refuse(`${call}: give ttlMs or expiresAt, not both`);
+    if (expiresAt >= EARLIEST_DATE || now < EARLIEST_DATE) return expiresAt;
+    if (expiresAt >= EARLIEST_SECONDS)
+      refuse(`${call}: expiresAt seems to be in seconds, but must be in milliseconds since 1970`);
+    const text = `an entry of the table ${JSON.stringify(this.name)} expires in 1970: expiresAt is a date, and a duration goes into ttlMs`;
+    warn.featureUsage(text, { table: this.name, expiresAt });
+    return expiresAt;
   }
 
   #at(key: string): EntryPlace {

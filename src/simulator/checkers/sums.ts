@@ -2,7 +2,7 @@ import type { Space } from '../../codec/index.ts';
 import { bytesOf } from '../../codec/index.ts';
 import type { MemberRecord } from '../../memberlist/index.ts';
 import type { EntryStore, NetworkDB, StoredEntry, Sum } from '../../networkdb/index.ts';
-import { inspect } from '../../networkdb/index.ts';
+import { endOf, hashIn, inspect, isExpiring, isRemnant } from '../../networkdb/index.ts';
 import { digestOf } from '../trace.ts';
 import type { Checker } from './checker.ts';
 import { CheckError } from './checker.ts';
@@ -140,12 +140,18 @@ function totalOf(sums: readonly Readonly<Sum>[]): string {
 /** Entries are immutable, so each is hashed once. */
 const digests = new WeakMap<StoredEntry, string>();
 
+/** A remnant equals the entry that it stands for, unless it has come early and has a hash of its own. */
+function contentOf({ space, value, hashA }: StoredEntry): Uint8Array | string {
+  if (!isExpiring(space)) return bytesOf(value);
+  return isRemnant(value) && hashIn(value).hashA !== hashA ? value : String(endOf(value));
+}
+
 function entryDigest(entry: StoredEntry): string {
   let digest = digests.get(entry);
   if (digest === undefined) {
     const { space: network, table, key, owner, time, isDeleted } = entry;
     const fields = JSON.stringify([network, table, key, owner, time, isDeleted]);
-    digest = digestOf(fields, isDeleted ? '' : bytesOf(entry.value));
+    digest = digestOf(fields, isDeleted ? '' : contentOf(entry));
     digests.set(entry, digest);
   }
   return digest;

@@ -1,6 +1,7 @@
 import type { GossipType } from '../../../src/codec/index.ts';
 import {
   asSpace,
+  bytesOf,
   compoundParts,
   decodeBulkSync,
   decodeComparison,
@@ -26,6 +27,7 @@ import {
 } from '../../../src/codec/index.ts';
 import { parseJoinTarget } from '../../../src/memberlist/join/join-targets.ts';
 import { decodeCapabilities, encodeCapabilities } from '../../../src/networkdb/index.ts';
+import { remnantOf } from '../../../src/networkdb/store/remnants.ts';
 import { withDeadline } from '../../../src/networkdb/store/deadlines.ts';
 import { NETWORK_PUSH_PULL, TABLE_EVENTS, utf8 } from '../samples.ts';
 import type { FuzzTarget } from '../target.ts';
@@ -54,6 +56,13 @@ const tableEvents = [
   ...['prod\0\0', 'prod\0\0\0'].map((network) => {
     return { ...lasting, network, value: withDeadline(utf8('v'), 2 ** 41), residualReapSeconds: 0 };
   }),
+  {
+    ...lasting,
+    network: 'prod\0\0',
+    value: bytesOf(remnantOf(2 ** 41, { hashA: 1, hashB: -1 })),
+    residualReapSeconds: 0,
+    outlasts: 2 ** 42,
+  },
 ].map(encodeTableEvent);
 const pushPull = encodeNetworkPushPull(NETWORK_PUSH_PULL);
 

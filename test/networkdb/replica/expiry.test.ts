@@ -5,28 +5,10 @@ import { test } from 'node:test';
 
 import fc from 'fast-check';
 
-import type { NetworkDB, Table, TableOptions } from '../../../src/index.ts';
 import { utf8 } from '../../../src/index.ts';
 import { DeadlineQueue } from '../../../src/networkdb/store/deadlines.ts';
-import type { World } from '../../../src/simulator/index.ts';
 import { MemoryFiles, simulate } from '../../../src/simulator/index.ts';
-
-const LIFETIMES = ['owner', 'network'] as const;
-const PATH = '/data/tables';
-const tables = { reapEntryMs: 30_000, reapPeriodMs: 1_000 };
-
-async function open(db: NetworkDB, options: TableOptions = {}): Promise<Table<string>> {
-  const network = db.network('prod') ?? (await db.joinNetwork('prod'));
-  return network.table('deny', utf8(), { lifetime: 'network', ttlMs: 5_000, ...options });
-}
-
-async function openAll(world: World, options?: TableOptions): Promise<Table<string>[]> {
-  return Promise.all(world.nodes.map(({ db }) => open(db, options)));
-}
-
-function total(world: World, counter: string): number {
-  return world.nodes.reduce((sum, { db }) => sum + (db.stats().tables.counters[counter] ?? 0), 0);
-}
+import { LIFETIMES, open, openAll, PATH, tables, total } from './expiring-tables.ts';
 
 for (const lifetime of LIFETIMES) {
   test(`an entry ends everywhere at once, without a write, and is freed later: ${lifetime}`, async () => {
@@ -44,7 +26,7 @@ for (const lifetime of LIFETIMES) {
       const seen = [await watch.next(), await watch.next(), await watch.next()];
       assert.deepEqual(seen[2]?.value, {
         ...{ kind: 'delete', network: 'prod', table: 'deny', key: 'short' },
-        ...{ owner: 'n1', previous: 'a' },
+        ...{ owner: 'n1', previous: 'a', isExpired: true },
       });
       assert.equal(world.node('n2').db.stats().tables.entries, 2);
       await world.sleep(32_000);
@@ -211,7 +193,17 @@ test('expiry options are refused where they would be ignored or are invalid', as
     const kind = { code: 'ERR_TABLE_LIFETIME' };
     assert.throws(() => network.table('plain', utf8(), { ttlMs: 5 }), kind);
     assert.throws(() => network.table('deny', utf8(), { lifetime: 'network' }), kind);
-    table!.set('past', 'v', { expiresAt: 1 });
+    assert.throws(() => plain.touch('k'), { ...wrong, message: /ttlMs/ });
+    assert.throws(() => table!.touch('k', { EX: 1 } as never), wrong);
+    const inSeconds = { expiresAt: Math.floor(world.date / 1_000) + 900 };
+    assert.throws(() => table!.set('k', 'v', inSeconds), { ...wrong, message: /seconds/ });
+    assert.throws(() => table!.touch('k', inSeconds), { ...wrong, message: /seconds/ });
+    const warnings: string[] = [];
+    world.node('n1').db.on('warning', ({ code }) => warnings.push(code));
+    table!.set('past', 'v', { expiresAt: world.date - 1 });
+    table!.set('duration', 'v', { expiresAt: 60_000 });
+    await world.sleep(1);
+    assert.deepEqual(warnings, ['WARN_USAGE']);
     assert.deepEqual([table!.size, plain.size], [0, 0]);
   });
 });

@@ -35,7 +35,7 @@ export interface CreateChange<T = Uint8Array> extends EntryAddress {
   readonly expiresAt?: number;
 }
 
-/** A key's entry was replaced, possibly by a different owner. */
+/** A key's entry was replaced, possibly by a different owner, or a touch has moved its deadline. */
 export interface UpdateChange<T = Uint8Array> extends EntryAddress {
   readonly kind: 'update';
   readonly owner: string;
@@ -52,6 +52,8 @@ export interface DeleteChange<T = Uint8Array> extends EntryAddress {
   /** The owner of the last visible entry. */
   readonly owner: string;
   readonly previous: T;
+  /** Only in a table with `ttlMs`: true if the entry ended by its deadline, and false if for another reason. */
+  readonly isExpired?: boolean;
 }
 
 /** Changes were lost. Discard your state: the current entries follow as creates. */
@@ -117,6 +119,7 @@ export interface EntryNotice {
   readonly entry: StoredEntry;
   /** The entry before an update. */
   readonly previous?: StoredEntry | undefined;
+  readonly isExpired?: boolean;
 }
 
 /** A queued change of a node. */
@@ -169,7 +172,9 @@ export function toChange<T>(notice: Notice, read: ValueReader<T>): Change<T> | N
   const { table, key, owner, time } = entry;
   const network = networkOf(entry.space);
   if (value === ABSENT) {
-    return previous === ABSENT ? null : { kind: 'delete', network, table, key, owner, previous };
+    if (previous === ABSENT) return null;
+    const gone: DeleteChange<T> = { kind: 'delete', network, table, key, owner, previous };
+    return entry.deadline === undefined ? gone : { ...gone, isExpired: notice.isExpired === true };
   }
   const change: CreateChange<T> | UpdateChange<T> =
     previous === ABSENT

@@ -123,6 +123,11 @@ export class WatchHub {
     this.#enqueue(origin, 1, () => ({ kind, entry, previous }));
   }
 
+  /** Reports that a visible entry has expired. */
+  notifyExpiry(entry: StoredEntry, origin: Origin): void {
+    this.#enqueue(origin, 1, () => ({ kind: 'delete', entry, isExpired: true }));
+  }
+
   /** Reports that all live entries of a group appeared or disappeared. */
   notifyGroup(group: OwnerGroup, kind: 'create' | 'delete'): void {
     if (!this.feeds.follows(group.space)) return;

@@ -98,7 +98,7 @@ export class StaleStateRefuter {
     if (claimed.isDeleted && held === undefined) return this.#keepTombstone(event, claimed);
     if (claimed.isDeleted && !isOurs) return;
     if (!this.#mayAnswer()) return;
-    const isDeleted = !isOurs || held.isDeleted;
+    const isDeleted = !isOurs || !held.isLive;
     this.#writer.rewrite(event, { isDeleted, value: isOurs ? held.value : value });
     state.counters.add('tables.ghosts.entries');
   }

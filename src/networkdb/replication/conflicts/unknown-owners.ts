@@ -49,14 +49,14 @@ export function handleUnknownOwner(
   if (!isDeleted && residualReapSeconds <= 0) return;
   if (owner.length > MAX_OWNER_LENGTH) return;
   const held = state.store.get(space, table, key);
-  if (held === undefined || held.isDeleted || nodes.isActive(owner)) return;
+  if (held === undefined || !held.isLive || nodes.isActive(owner)) return;
   if (compareVersions(write, held) <= 0) return;
   // A pending rewrite does not keep the value, which never breaks a tie between different owners.
   const version: EntryVersion = { owner, time, isDeleted, value: '' };
   if (held.owner === localName) {
     const isNeeded = (current: StoredEntry): boolean =>
       current.owner === localName &&
-      !current.isDeleted &&
+      current.isLive &&
       compareVersions(version, current) > 0 &&
       !nodes.isActive(owner) &&
       attachments.peer(owner, networkOf(space)) === undefined;

@@ -202,7 +202,7 @@ export class Confirmations {
   }
 
   #isOurs(entry: StoredEntry): boolean {
-    return entry.owner === this.#state.localName || this.#heirs.has(entry);
+    return entry.owner === this.#state.localName || entry.isTouchedHere || this.#heirs.has(entry);
   }
 
   #startPoll(network: string, scope: Scope, latest: Polled['latest']): Poll {

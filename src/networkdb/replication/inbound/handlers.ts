@@ -17,7 +17,7 @@ import type { DropReason } from '../../replica/node-services.ts';
 import type { LamportClock } from '../../store/clocks.ts';
 import { DEADLINE_BYTES } from '../../store/deadlines.ts';
 import type { EntryVersion, StoredEntry } from '../../store/entry.ts';
-import { compareVersions } from '../../store/entry.ts';
+import { compareVersions, isSameWrite } from '../../store/entry.ts';
 import { isValidName } from '../../store/names.ts';
 import { isExpiring, isLasting, lastingExpiry, networkOf } from '../../store/spaces.ts';
 import type { BulkSync } from '../repair/bulk-sync.ts';
@@ -160,7 +160,7 @@ export function handleTableEvent(
   source: Source,
 ): void {
   const { state } = parts;
-  const { space, table, key, owner } = event;
+  const { space, owner } = event;
   // The event serves as its own version. Nothing stores it before the clock has accepted its time.
   const write = event as Write;
   if (owner !== source.sender && isFromFormerProcess(state, write)) return state.drop('stale');
@@ -173,15 +173,7 @@ export function handleTableEvent(
   if (problem !== null) return state.drop(problem);
   if (!isPlausible(state, state.tableClock, event.time, owner)) return;
   const lasts = isLasting(space);
-  if (owner === state.localName && !lasts) {
-    const held = state.store.get(space, table, key);
-    const order = held === undefined ? 1 : compareVersions(write, held);
-    if (held !== undefined && order < 0 && source.path === 'repair')
-      parts.comparison.standsAbove(held);
-    if (order === 0 && source.from !== undefined) acknowledge(parts, write, source);
-    else parts.refuter.refuteWrite(event.toEvent(), write.time);
-    return;
-  }
+  if (owner === state.localName && !lasts) return mergeOwn(parts, write, source);
   state.tableClock.witness(write.time);
   const own = state.attachments.joined(networkOf(space));
   if (own === undefined) return state.drop('notAttached');
@@ -191,10 +183,32 @@ export function handleTableEvent(
   if (isNew && (own.isSynced || path === 'gossip')) parts.gossip.relay(event, path, from);
 }
 
+/**
+ * Handles an entry that belongs to this node. A peer may have touched it, or kept it while our date was wrong.
+ * Anything else that we do not hold is refuted.
+ */
+function mergeOwn(parts: HandlerParts, write: Write, source: Source): void {
+  const { attachments, expiry, replica, store } = parts.state;
+  const { space, table, key } = write;
+  const held = store.get(space, table, key);
+  const order = held === undefined ? 1 : expiry.compare(write, held);
+  if (held !== undefined && order < 0 && source.path === 'repair')
+    parts.comparison.standsAbove(held);
+  if (order === 0 && source.from !== undefined) return acknowledge(parts, write, source);
+  const isOurs =
+    held === undefined ? expiry.mayHaveFreed(space, write) : isSameWrite(space, write, held);
+  if (!isOurs) return parts.refuter.refuteWrite(write.toEvent(), write.time);
+  if (order <= 0 || expiry.isOver(space, write) || !attachments.joined(networkOf(space))) return;
+  // A watch without `local` does not report this node's entries.
+  replica.write(write, write, 0, 'local', held ?? null);
+  countAccepted(parts, source);
+  parts.gossip.relay(write, source.path, source.from);
+}
+
 /** Merges a write that belongs to a peer. @returns whether to relay it */
 function mergeOwned(parts: HandlerParts, write: Write, source: Source): boolean {
   const { state } = parts;
-  const { space, table, key, owner, time, isDeleted } = write;
+  const { space, table, key, owner, time, isDeleted, outlasts } = write;
   const attachment = state.attachments.peer(owner, networkOf(space));
   if (attachment === undefined) {
     parts.early.keep({ node: owner, network: networkOf(space), inner: write.encoded() });
@@ -220,7 +234,7 @@ function mergeOwned(parts: HandlerParts, write: Write, source: Source): boolean 
   if (!hasRoomForEntry(state, held, isDeleted, expiresAt)) return refuseAtLimit(parts);
   // Only values from a bulk sync share pages: see `value-pages.ts`.
   const version =
-    source.path === 'bulk-sync' ? write : { time, owner, isDeleted, value: write.value };
+    source.path === 'bulk-sync' ? write : { time, owner, isDeleted, value: write.value, outlasts };
   state.replica.write(write, version, expiresAt, 'remote', held ?? null);
   countAccepted(parts, source);
   // Relay an unknown delete only while it is young: it may have overtaken a create that peers hold (Go
@@ -232,20 +246,23 @@ function mergeOwned(parts: HandlerParts, write: Write, source: Source): boolean 
 /** Like `mergeOwned` for a network-owned entry. The writer may be any node, even a departed one or this one. */
 function mergeLasting(parts: HandlerParts, write: Write, source: Source): boolean {
   const { state } = parts;
-  const { space, table, key, owner, time, isDeleted, seenBefore, blindSince } = write;
+  const { space, table, key, owner, time, isDeleted, seenBefore, blindSince, outlasts } = write;
   const value = isDeleted ? '' : write.value;
-  const version = { time, owner, isDeleted, value, seenBefore, blindSince };
+  const version = { time, owner, isDeleted, value, seenBefore, blindSince, outlasts };
   const held = state.store.get(space, table, key);
   const order = rank(parts, write, version, held);
   if (order === 0) acknowledge(parts, write, source);
   else if (held !== undefined && order > 0) reportIfBlind(state, write, version, held);
   else if (held !== undefined) reportIfBlind(state, write, held, version);
+  if (held !== undefined && order < 0 && source.path === 'repair' && isExpiring(space))
+    parts.comparison.standsAbove(held);
   if (order <= 0) return refuse(state, 'stale');
   if (held === undefined && state.expiry.isOver(space, version)) return refuse(state, 'stale');
   if (held === undefined && state.forgotten.isForgotten(space, time)) {
     if (isDeleted) return refuse(state, 'stale');
     // The sender was offline when the entry was deleted.
-    if (time <= state.forgotten.recordOf(space)) {
+    const hasEnded = isExpiring(space) && state.expiry.hasEnded(version);
+    if (time <= state.forgotten.recordOf(space) && !hasEnded) {
       parts.writer.rewrite({ space, table, key }, { isDeleted: true, value: '' }, undefined, true);
       return refuse(state, 'stale');
     }
@@ -288,8 +305,8 @@ function rank(
   held?: StoredEntry,
 ): number {
   if (held === undefined) return 1;
-  const order = compareVersions(version, held);
-  if (version.time === held.time && order !== 0) {
+  const order = parts.state.expiry.compare(version, held);
+  if (version.time === held.time && order !== 0 && !isSameWrite(held.space, version, held)) {
     const [winner, loser] = order > 0 ? [version, held] : [held, version];
     const isOneOwner = winner.owner === loser.owner;
     if (!isOneOwner) parts.conflicts.note(address, winner, loser);
@@ -310,7 +327,8 @@ function isFromFormerProcess({ replica: { formerEntries } }: Context, write: Wri
   const former = formerEntries.get(write.owner)?.tables;
   const frozen = former?.find(({ space, table }) => space === write.space && table === write.table);
   const dropped = frozen?.entries.get(write.key);
-  return dropped?.time === write.time && compareVersions(write, dropped) === 0;
+  if (dropped?.time !== write.time) return false;
+  return isSameWrite(write.space, write, dropped) || compareVersions(write, dropped) === 0;
 }
 
 function problemOf(event: TableEventReader, maxValueBytes: number): DropReason | null {

@@ -2,13 +2,16 @@ import { compareKept, encodeTableEventMessage, keepBytes } from '../../../codec/
 import type { ErrorCode } from '../../../runtime/index.ts';
 import { StateError } from '../../../runtime/index.ts';
 import type { EntryAddress } from '../../replica/watch/change.ts';
+import { knowsTouches } from '../../older/index.ts';
+import { outlastsOf } from '../../replica/expiry.ts';
+import { payloadOf, withDeadline } from '../../store/deadlines.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { TableGossip } from '../gossip/gossip.ts';
 import { blindnessOf, SIGHTED, stampOf } from './stamps.ts';
 import type { EntryPlace, EntryVersion, StoredEntry } from '../../store/entry.ts';
 import { isVisible } from '../../store/entry.ts';
 import { checkName } from '../../store/names.ts';
-import { isLasting, lastingExpiry, networkOf } from '../../store/spaces.ts';
+import { isExpiring, isLasting, lastingExpiry, networkOf } from '../../store/spaces.ts';
 
 /*
  * Local writes. Validating, advancing the clock and storing are one step, then the event is queued.
@@ -23,6 +26,7 @@ type Context = Uses<
   | 'forgotten'
   | 'life'
   | 'localName'
+  | 'nodes'
   | 'options'
   | 'replica'
   | 'store'
@@ -69,14 +73,39 @@ export class Writer {
   }
 
   /**
-   * Replaces a visible entry with a tombstone, which keeps the value unless it is permanent.
+   * Moves the deadline of a visible entry to a later date. The entry remains the write that it was.
+   *
+   * @returns false if there is no such entry
+   */
+  touch(address: EntryPlace, deadline: number, writers: WritersPolicy): boolean {
+    const state = this.#state;
+    const held = this.#lookUp(address, writers);
+    if (!isVisible(held)) return false;
+    if (deadline <= (held.deadline ?? Infinity)) return true;
+    const { time, owner } = held;
+    const isOwn = owner === state.localName;
+    const bytes = withDeadline(payloadOf(held), deadline);
+    if (!isOwn && !isLasting(address.space) && !knowsTouches(state, owner)) {
+      // The owner would take a touch for a write of its former process, and undo it.
+      this.#put(address, bytes, held);
+      return true;
+    }
+    const touched = { time, owner, isDeleted: false, value: keepBytes(bytes), isTouchedHere: true };
+    const version = { ...touched, outlasts: outlastsOf(touched, held) };
+    state.replica.write(address, version, 0, isOwn ? 'local' : 'remote', held);
+    this.#gossip.publish(address, this.encode('update', address, version));
+    return true;
+  }
+
+  /**
+   * Replaces a visible entry with a tombstone. Go expects that to keep the value, in the tables that it knows.
    *
    * @returns false if there is no such entry and `ifPresent` is set
    */
   delete(address: EntryPlace, writers: WritersPolicy = 'any', ifPresent = false): boolean {
     const held = ifPresent ? this.#lookUp(address, writers) : this.#existing(address, writers);
     if (!isVisible(held)) return false;
-    const value = isLasting(address.space) ? '' : held.value;
+    const value = isLasting(address.space) || isExpiring(address.space) ? '' : held.value;
     this.rewrite(address, { isDeleted: true, value }, held);
     return true;
   }
@@ -100,7 +129,8 @@ export class Writer {
     const { seenBefore, blindSince } = isAnswer
       ? SIGHTED
       : blindnessOf(this.#state, address.space, held);
-    const version = { time, owner: localName, isDeleted, value, seenBefore, blindSince };
+    const outlasts = isExpiring(address.space) ? outlastsOf({ isDeleted, value }, held) : 0;
+    const version = { time, owner: localName, isDeleted, value, seenBefore, blindSince, outlasts };
     const expiry = isLasting(address.space)
       ? lastingExpiry(time)
       : countdown.after(options.reapEntryMs);
@@ -120,7 +150,7 @@ export class Writer {
 
   /** Encodes a new write. A tombstone gets the full retention time. */
   encode(kind: WriteKind, address: EntryPlace, version: EntryVersion): Uint8Array {
-    const { time, owner, value, seenBefore = 0, blindSince = 0 } = version;
+    const { time, owner, value, seenBefore = 0, blindSince = 0, outlasts = 0 } = version;
     const { space, table, key } = address;
     const residualReapSeconds =
       kind === 'delete' ? Math.max(1, Math.floor(this.#state.options.reapEntryMs / 1000)) : 0;
@@ -135,6 +165,7 @@ export class Writer {
       residualReapSeconds,
       seenBefore,
       blindSince,
+      outlasts,
     };
     return encodeTableEventMessage(event);
   }
@@ -173,7 +204,9 @@ export class Writer {
     checkSize(address, value.length, options.limits.maxValueBytes);
     const time = stampOf(this.#state, address.space, held);
     const { seenBefore, blindSince } = blindnessOf(this.#state, address.space, held);
-    const version = { time, owner, isDeleted: false, value: kept, seenBefore, blindSince };
+    const isDeleted = false;
+    const outlasts = isExpiring(address.space) ? outlastsOf({ isDeleted, value: kept }, held) : 0;
+    const version = { time, owner, isDeleted, value: kept, seenBefore, blindSince, outlasts };
     const message = this.encode(exists ? 'update' : 'create', address, version);
     if (options.oversize === 'reject') {
       // A later delete must fit too, and it adds the retention time.

@@ -18,7 +18,6 @@ import { CodecError } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { Links } from '../../links/links.ts';
 import type { EntryVersion } from '../../store/entry.ts';
-import { compareVersions } from '../../store/entry.ts';
 import { tupleKey } from '../../store/map-keys.ts';
 import { isLasting, networkOf } from '../../store/spaces.ts';
 import { compareText } from '../../store/text-order.ts';
@@ -197,7 +196,7 @@ export class WriteReceiver {
       const order = held.time - time || compareText(held.owner, owner);
       if (order > 0 || (order === 0 && isDeleted && held.isDeleted)) return true;
       if (order === 0 && isOffer) return compareKept(keepBytes(digestOf(held)), event.value) === 0;
-      if (order === 0) return compareVersions(held, event as EntryVersion) >= 0;
+      if (order === 0) return expiry.compare(event as EntryVersion, held) <= 0;
     }
     // It has ended by our date, and nothing older stands in its place. An offer does not show the deadline.
     if (held === undefined && !isOffer && expiry.isOver(space, event)) return true;

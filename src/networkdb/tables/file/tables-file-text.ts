@@ -28,7 +28,8 @@ import type { SpaceCutoff } from './saved-cutoffs.ts';
  *
  * Version 2 adds one item to the lines of expiring tables: the entry's deadline in milliseconds since 1970,
  * or 0 for a delete or a record. Only text with such lines is marked as version 2, so a service that uses
- * no expiry can return to 0.2.
+ * no expiry can return to 0.2. An expired entry has its remnant for a value (`remnants.ts`), and so the deadline 0.
+ * A further item is the entry's `outlasts`, which 0.3 ignores.
  */
 
 /** Formats the file header. */
@@ -45,8 +46,9 @@ export function logHead(label: string, version: number = 1): string {
 export function entryLine(entry: EntryPlace & EntryVersion): string {
   const { space, table, key, value, owner, time, isDeleted } = entry;
   const shown = isDeleted ? null : valueText(payloadOf(entry));
+  const { seenBefore = 0, blindSince = 0, outlasts = 0 } = entry;
   const deadline = isExpiring(space) ? [isDeleted ? 0 : deadlineOf(value)] : [];
-  const { seenBefore = 0, blindSince = 0 } = entry;
+  if (outlasts > 0) deadline.push(outlasts);
   const blindness = seenBefore > 0 && !isExpiring(space) ? [[seenBefore, blindSince]] : [];
   return lineOf([networkOf(space), table, key, shown, owner, time, ...deadline, ...blindness]);
 }
@@ -198,7 +200,7 @@ function isTime(time: unknown): time is number {
 }
 
 function parseEntry(list: readonly unknown[]): SavedEntry | null {
-  const [network, table, key, shown, owner, time, last] = list;
+  const [network, table, key, shown, owner, time, last, later] = list;
   if (typeof network !== 'string' || typeof table !== 'string' || typeof key !== 'string')
     return null;
   if (typeof owner !== 'string' || !isTime(time)) return null;
@@ -212,9 +214,10 @@ function parseEntry(list: readonly unknown[]): SavedEntry | null {
   const expires = deadline !== undefined;
   if (expires && !(isTime(deadline) && deadline <= MAX_DEADLINE)) return null;
   const value = keepBytes(expires && shown !== null ? withDeadline(bytes, deadline) : bytes);
+  const outlasts = expires && isTime(later) ? { outlasts: later } : null;
   return {
     address: { space: spaceOf(network, 'network', expires), table, key },
-    version: { time, owner, isDeleted: shown === null, value, ...blindness },
+    version: { time, owner, isDeleted: shown === null, value, ...blindness, ...outlasts },
   };
 }
 

@@ -35,6 +35,7 @@ type Context = Uses<
   | 'attachments'
   | 'clock'
   | 'counters'
+  | 'expiry'
   | 'life'
   | 'limits'
   | 'localName'

@@ -1,6 +1,8 @@
 import type { ComparedRange, ComparedSpace, Comparison } from '../../../../codec/index.ts';
+import { knowsTouches } from '../../../older/index.ts';
 import type { Uses } from '../../../replica/context.ts';
 import type { StoredEntry } from '../../../store/entry.ts';
+import { LapsedEntry } from '../../../store/entry.ts';
 import { networkOf } from '../../../store/spaces.ts';
 import type { BulkSync } from '../bulk-sync.ts';
 import { comparedNetworks, sharedNetworks } from '../peers.ts';
@@ -22,6 +24,7 @@ type Context = Uses<
   | 'attachments'
   | 'clock'
   | 'counters'
+  | 'expiry'
   | 'life'
   | 'localName'
   | 'membership'
@@ -84,7 +87,7 @@ export class ComparisonServer {
     this.#running.add(id);
     const differing: ComparedSpace[] = [];
     const missing: StoredEntry[] = [];
-    state.slices.start(this.#compare(spaces, newest, differing, missing), () => {
+    state.slices.start(this.#compare(node, spaces, newest, differing, missing), () => {
       this.#running.delete(id);
       if (!state.nodes.isActive(node)) return;
       if (missing.length > 0) this.#lastServed.set(node, number);
@@ -108,7 +111,14 @@ export class ComparisonServer {
     });
   }
 
+  /** Whether the peer will drop this remnant at once. Our sums would then differ for as long as we count it. */
+  #isNeverKept(peer: string, entry: StoredEntry): boolean {
+    if (!(entry instanceof LapsedEntry)) return false;
+    return !knowsTouches(this.#state, peer) || this.#state.expiry.isOver(entry.space, entry);
+  }
+
   *#compare(
+    peer: string,
     spaces: readonly ComparedSpace[],
     newest: number,
     differing: ComparedSpace[],
@@ -127,7 +137,10 @@ export class ComparisonServer {
         for (const entry of entriesIn(store, name, within)) {
           const id = idOf(entry.hashA, entry.hashB);
           if (late.has(id)) entry.group.entries.uncount(entry);
-          else if (entry.isCounted && entry.time <= newest && !listed.has(id)) missing.push(entry);
+          else if (entry.isCounted && entry.time <= newest && !listed.has(id)) {
+            missing.push(entry);
+            if (this.#isNeverKept(peer, entry)) entry.group.entries.uncount(entry);
+          }
           yield ENTRY_BYTES;
         }
       }
