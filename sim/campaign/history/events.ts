@@ -74,6 +74,8 @@ export interface EventFields {
     isAlone: boolean;
     ttlMs?: number;
   };
+  /** `before` and `after` are what `get()` returned, and `isTouched` is the answer of `touch()`. */
+  touched: Place & { before: Entry | null; after: Entry | null; isTouched: boolean; ttlMs: number };
   /** A write that the table must refuse; `isUnchanged` says whether the key read the same afterwards. */
   misused: Place & Ended & { isUnchanged: boolean };
   conflict: Place & { time: number; winner: string; loser: string };

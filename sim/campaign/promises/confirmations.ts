@@ -200,15 +200,13 @@ function lastingKeys(history: History, { network, n }: Event<'read'>): number {
 
 /** Whether a stay's name has written entries that members of 0.2 cannot hold. They outlast a restart. */
 function hasExpiringWrites(history: History, { life, network }: Stay, before: number): boolean {
-  return history
-    .of('wrote')
-    .some(
-      (write) =>
-        write.n < before &&
-        write.network === network &&
-        EXPIRING.some((table) => table === write.table) &&
-        history.lifeOf(write).name === life.name,
-    );
+  return [...history.of('wrote'), ...history.of('touched')].some(
+    (write) =>
+      write.n < before &&
+      write.network === network &&
+      EXPIRING.some((table) => table === write.table) &&
+      history.lifeOf(write).name === life.name,
+  );
 }
 
 /** Whether all processes with a name must keep the promises of a release. */

@@ -51,6 +51,7 @@ const ACTS: Weights = [
   ['watch', 3],
   ['call', 10],
   ['lease', 10],
+  ['touch', 10],
   ['drain', 3],
   ['tag', 3],
   ['hit', 12],

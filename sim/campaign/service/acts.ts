@@ -32,7 +32,6 @@ const LENGTHS = [0, 0, 0, 0, 40, 40, 300, 1_100];
 const LARGE_LENGTHS = [3_000, 9_000, 40_000, 150_000];
 /** A draw that sets a unique value, which exceeds a packet in runs with large values. */
 const LARGE = 256;
-/** Each key keeps its time, because a deadline that was shortened is not promised to hold. */
 const TTLS_MS = [2_000, 3_600_000, 8_000];
 const BURSTS = [30, 30, 120, 400];
 
@@ -52,6 +51,7 @@ const ACTS = {
   track: ['presence', track],
   call: ['calls', call],
   lease: ['expiry', lease],
+  touch: ['expiry', touch],
   drain: ['shards', drain],
   tag: ['shards', tag],
   hit: ['limits', hit],
@@ -232,8 +232,17 @@ function call({ calls, network }: Site, { key, other }: Draws, caller: Caller): 
 
 function lease({ tables }: Site, { key, other }: Draws, caller: Caller): void {
   const value = other % 16 > 13 ? null : padded(caller.nextLabel(), lengthOf(caller, other));
-  const ttlMs = nth(TTLS_MS, key) as number;
-  tables.write(nth(EXPIRING, key >> 8) as string, `${caller.db.name} ${ttlMs}`, value, { ttlMs });
+  const ttlMs = nth(TTLS_MS, other >> 4) as number;
+  tables.write(nth(EXPIRING, key >> 8) as string, `${caller.db.name} ${key % 2}`, value, { ttlMs });
+}
+
+/** Others' keys are touched only in the lasting table: in the other, a touch takes a key from a member of 0.3. */
+function touch({ tables }: Site, { key, other }: Draws, caller: Caller): void {
+  if (caller.release < '0.4') return;
+  const table = nth(EXPIRING, key >> 8) as string;
+  const own = `${caller.db.name} ${key % 2}`;
+  const chosen = table === EXPIRING[0] ? own : (nth(tables.keys(table), key) ?? own);
+  tables.touch(table, chosen, nth(TTLS_MS, other) as number);
 }
 
 function hit({ limits }: Site, { key, other }: Draws): void {

@@ -56,6 +56,21 @@ export class Tables {
     });
   }
 
+  keys(table: string): string[] {
+    return [...(this.#tables.get(table)?.keys() ?? [])];
+  }
+
+  /** Touches a key, and reads it before and after. */
+  touch(name: string, key: string, ttlMs: number): void {
+    const table = this.#tables.get(name);
+    if (table === undefined) return;
+    const before = entryOf(table.get(key, { detail: true }));
+    const isTouched = table.touch(key, { ttlMs });
+    const after = entryOf(table.get(key, { detail: true }));
+    const place = { network: this.#network.name, table: name, key };
+    this.#caller.record({ kind: 'touched', ...place, before, after, isTouched, ttlMs });
+  }
+
   /** Creates a key that exists, or updates one that does not. */
   misuse(name: string, key: string): void {
     const table = this.#tables.get(name);

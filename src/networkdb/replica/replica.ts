@@ -113,7 +113,9 @@ export class Replica {
       store: this.store,
     });
     const { countdown, store, tableClock } = this;
-    this.expiry = new Expiry({ ...services, countdown, store, tableClock }, (entry) => this.#lapse(entry));
+    this.expiry = new Expiry({ ...services, countdown, store, tableClock }, (entry) =>
+      this.#lapse(entry),
+    );
   }
 
   /**
@@ -153,7 +155,9 @@ export class Replica {
     const { space, table, key } = address;
     const held = this.store.get(space, table, key);
     const isKnown =
-      held === undefined ? this.expiry.isOver(space, version) : this.expiry.compare(version, held) <= 0;
+      held === undefined
+        ? this.expiry.isOver(space, version)
+        : this.expiry.compare(version, held) <= 0;
     if (isKnown) return;
     const isJoined = this.attachments.joined(networkOf(space)) !== undefined;
     // A running node may have deleted the entry long ago. It then knows better than the file.

@@ -403,7 +403,12 @@ function newEntry(
 ): StoredEntry {
   const isBlind = (version.seenBefore ?? 0) > 0;
   if (isExpiring(group.space))
-    return new (version.isDeleted ? TimedTombstone : TimedEntry)(expiresAt, group, address, version);
+    return new (version.isDeleted ? TimedTombstone : TimedEntry)(
+      expiresAt,
+      group,
+      address,
+      version,
+    );
   if (version.isDeleted)
     return new (isBlind ? BlindTombstone : Tombstone)(expiresAt, group, address, version);
   if (expiresAt > 0) return new OrphanEntry(expiresAt, group, address, version);

@@ -396,7 +396,7 @@ export class Table<T> {
     if (expiresAt >= EARLIEST_SECONDS)
       refuse(`${call}: expiresAt seems to be in seconds, but must be in milliseconds since 1970`);
     const text = `an entry of the table ${JSON.stringify(this.name)} expires in 1970: expiresAt is a date, and a duration goes into ttlMs`;
-    warn.featureUsage(text, { table: this.name, expiresAt });
+    warn.usage(text, { table: this.name, expiresAt });
     return expiresAt;
   }
 

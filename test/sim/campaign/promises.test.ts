@@ -59,6 +59,11 @@ class Story {
     this.set(life, table, '', { value: null, before, after: null });
   }
 
+  touch(life: string, before: Entry, ttlMs: number, after = before): void {
+    const place = { network, table: 'denied', key: 'k' };
+    this.tell(life, { kind: 'touched', ...place, before, after, isTouched: true, ttlMs });
+  }
+
   saw(life: string, table: string, entry: Entry | null, previous: string | null = null): void {
     this.tell(life, { kind: 'saw', network, table, key: 'k', entry, previous });
   }
@@ -217,10 +222,33 @@ const STORIES: Readonly<Record<string, (s: Story, isKept: boolean) => void>> = {
     s.wait(isKept ? 3_000 : 1_000);
     s.rest(() => ({ tables: { leases: [] } }));
   },
-  'unexpired: an entry goes early, and only a reader has a wrong clock': (s, isKept) => {
+  'unexpired: an entry goes early, when the clock of its writer goes wrong': (s, isKept) => {
+    if (isKept) s.tell('a', { kind: 'wrongClock' });
     s.set('a', 'leases', 'v', { ttlMs: 60_000 });
-    s.tell(isKept ? 'a' : 'b', { kind: 'wrongClock' });
+    s.tell('a', { kind: 'wrongClock' });
     s.rest(() => ({ tables: { leases: [] } }));
+  },
+  'expired: an entry outlives its touch': (s, isKept) => {
+    const entry = s.set('a', 'denied', 'v', { ttlMs: 2_000 });
+    s.touch('b', entry, 8_000);
+    s.wait(isKept ? 7_000 : 9_000);
+    s.read('c', { denied: [entry] });
+  },
+  'unexpired: a touch is lost': (s, isKept) => {
+    const entry = s.set('a', 'denied', 'v', { ttlMs: 2_000 });
+    s.touch('b', entry, 60_000);
+    s.wait(5_000);
+    s.rest(() => ({ tables: { denied: isKept ? [entry] : [] } }));
+  },
+  'touched: a touch writes the entry again': (s, isKept) => {
+    const entry = s.set('a', 'denied', 'v', { ttlMs: 2_000 });
+    s.touch('b', entry, 8_000, isKept ? entry : { ...entry, owner: 'b' });
+  },
+  'replaced: a shortened deadline is undone': (s, isKept) => {
+    const entry = s.set('a', 'denied', 'long', { ttlMs: 3_600_000 });
+    s.set('a', 'denied', 'brief', { ttlMs: 2_000 });
+    s.wait(5_000);
+    s.rest(() => ({ tables: { denied: isKept ? [] : [entry] } }));
   },
   'joined: half a table': (s, isKept) => {
     const entry = s.set('a', 't0', 'v');
