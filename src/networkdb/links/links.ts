@@ -135,6 +135,11 @@ export class Links {
     return this.#links.get(member)?.outgoing.lanes.get(key)?.hasRoom ?? true;
   }
 
+  /** What waits on all lanes to a member. */
+  queuedBytes(member: string): number {
+    return this.#links.get(member)?.outgoing.costBytes ?? 0;
+  }
+
   /** Resolves to true when the lane has room, or to false if its items are lost. */
   async untilRoom(member: string, { key }: LaneId, wait: WaitOptions): Promise<boolean> {
     const lane = this.#links.get(member)?.outgoing.lanes.get(key);

@@ -37,6 +37,8 @@ export interface FeedEvents {
   resume(): void;
   /** Messages of this member were discarded or undecodable, and it should hear of that. */
   unread(from: string): void;
+  /** How many calls of this node have found a queue full. */
+  waitCount(): number;
 }
 
 /** Queues a channel's messages for one reader. */
@@ -46,6 +48,9 @@ export class ChannelFeed<T> extends Feed<T> {
   isLocal = false;
   /** Null for all topics. */
   topics: Set<string> | null = null;
+  /** For `passes.ts`: the wait count when the reader took its latest message, and the passes given since. */
+  waitsBeforeRead: number = Infinity;
+  usedPasses = 0;
   readonly #clock: Clock;
   readonly #decode: MessageDecoder<T>;
   readonly #events: FeedEvents;
@@ -89,6 +94,8 @@ export class ChannelFeed<T> extends Feed<T> {
     this.#hasRead = true;
     const arrival = this.#queue.peek();
     if (arrival === undefined) return null;
+    this.waitsBeforeRead = this.#events.waitCount();
+    this.usedPasses = 0;
     const { messages } = arrival.batch;
     if (this.#reader === null) {
       this.#reader = messages.open();

@@ -6,6 +6,7 @@ import { checkArgument } from '../../arguments.ts';
 import { Watch } from '../../replica/watch/watch.ts';
 import type { ChannelFeed, ChannelMessage } from './channel-feed.ts';
 import type { OwnWatches } from './own-watches.ts';
+import type { Readers } from './readers.ts';
 import { topicKey } from './watch-keys.ts';
 
 const MAX_TOPIC_BYTES = 1_024;
@@ -25,6 +26,7 @@ interface ChannelWatchParts<T> {
   readonly feed: ChannelFeed<Required<ChannelMessage<T>>>;
   readonly lane: LaneId;
   readonly list: OwnWatches;
+  readonly readers: Readers;
   readonly clock: Clock;
 }
 
@@ -52,9 +54,10 @@ export class ChannelWatch<T> extends Watch<Required<ChannelMessage<T>>> {
    */
   addTopic(topic: string): Promise<void> {
     checkArgument('addTopic', 'topic', topic, TOPIC);
-    const { feed, lane, list } = this.#parts;
+    const { feed, lane, list, readers } = this.#parts;
     if (!feed.isEnded && feed.topics?.has(topic) === false) {
       feed.topics.add(topic);
+      readers.of(lane)?.addTopic(feed, topic);
       list.count(topicKey(lane.name, topic), 1);
     }
     return list.known();
@@ -62,7 +65,9 @@ export class ChannelWatch<T> extends Watch<Required<ChannelMessage<T>>> {
 
   /** Stops reading a topic. Messages that have arrived stay queued. */
   deleteTopic(topic: string): void {
-    const { feed, lane, list } = this.#parts;
-    if (feed.topics?.delete(topic) === true) list.count(topicKey(lane.name, topic), -1);
+    const { feed, lane, list, readers } = this.#parts;
+    if (feed.topics?.delete(topic) !== true) return;
+    readers.of(lane)?.deleteTopic(feed, topic);
+    list.count(topicKey(lane.name, topic), -1);
   }
 }

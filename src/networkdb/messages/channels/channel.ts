@@ -158,7 +158,8 @@ export class Channel<T> {
     count(1);
     const filter = { isLocal: options.local === true, topics };
     const feed = channels.readers.subscribe(lane, this.#decode, filter, onEnd);
-    return new ChannelWatch({ feed, lane, list, clock: state.clock }, options.signal);
+    const parts = { feed, lane, list, readers: channels.readers, clock: state.clock };
+    return new ChannelWatch(parts, options.signal);
   }
 
   readonly #decode = (

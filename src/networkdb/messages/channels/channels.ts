@@ -113,7 +113,8 @@ export class Channels {
 
   #receive(from: string, lane: LaneId, item: Uint8Array): void {
     // A view that waits would keep its whole record alive, which the reader's limit does not count.
-    const mustCopy = !this.readers.keepUp(lane) && 4 * item.length < item.buffer.byteLength;
+    const mustCopy =
+      this.readers.of(lane)?.keepUp() !== true && 4 * item.length < item.buffer.byteLength;
     const own = mustCopy ? slabCopy(item, 0, item.length) : item;
     this.readers.deliver(from, lane, decodeMessageBatch(own), () => this.#links.hold(from, lane));
   }

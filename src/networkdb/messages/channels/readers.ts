@@ -1,34 +1,29 @@
 import type { LaneId, MessageBatch } from '../../../codec/index.ts';
-import type { Waiter, WaitOptions } from '../../../runtime/index.ts';
+import type { WaitOptions } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { Arrival, MessageDecoder } from './channel-feed.ts';
 import { ChannelFeed } from './channel-feed.ts';
 import { EarlyMessages } from './early-messages.ts';
 import type { Losses } from './losses.ts';
+import { Passes } from './passes.ts';
+import { WatchedChannel } from './watched-channel.ts';
 
 type Context = Uses<'clock' | 'counters' | 'life' | 'localName' | 'waiters'>;
-
-/** The watches of one channel. */
-interface Watched {
-  readonly feeds: Set<ChannelFeed<unknown>>;
-  /** By paused sender: the function that lets it go on. */
-  readonly paused: Map<string, () => void>;
-  /** This node's own calls that wait for room. */
-  readonly waiters: Set<Waiter<boolean>>;
-}
 
 /** Passes arriving messages to this node's watches, and pauses the senders of a channel that is read slowly. */
 export class Readers {
   readonly early: EarlyMessages;
+  readonly passes: Passes;
   readonly #state: Context;
   readonly #losses: Losses;
   /** By the key of the channel's lane. */
-  readonly #watched = new Map<string, Watched>();
+  readonly #watched = new Map<string, WatchedChannel>();
 
   constructor(state: Context, losses: Losses) {
     this.#state = state;
     this.#losses = losses;
     this.early = new EarlyMessages(state, losses);
+    this.passes = new Passes(state);
   }
 
   /** Creates a feed of a channel's messages. @param onEnd - called once when it ends */
@@ -38,41 +33,33 @@ export class Readers {
     filter: Pick<ChannelFeed<T>, 'isLocal' | 'topics'>,
     onEnd: () => void,
   ): ChannelFeed<T> {
-    const watched = this.#watched.get(lane.key) ?? {
-      feeds: new Set(),
-      paused: new Map(),
-      waiters: new Set(),
-    };
-    const feed = new ChannelFeed(this.#state.clock, decode, {
-      resume: () => resumeIfRoom(watched),
+    const watched = this.#watched.get(lane.key) ?? new WatchedChannel();
+    const feed: ChannelFeed<T> = new ChannelFeed(this.#state.clock, decode, {
+      resume: () => {
+        this.passes.noteRoom(feed);
+        watched.hasRoomAgain(feed);
+      },
       unread: (from) => this.#losses.notRead(from),
+      waitCount: () => this.passes.waitCount,
     });
     feed.isLocal = filter.isLocal;
     feed.topics = filter.topics;
-    watched.feeds.add(feed);
+    watched.add(feed);
     this.#watched.set(lane.key, watched);
     feed.onEnd = () => {
-      watched.feeds.delete(feed);
+      this.passes.noteRoom(feed);
+      watched.delete(feed);
       if (watched.feeds.size === 0) this.#watched.delete(lane.key);
-      resumeIfRoom(watched);
       onEnd();
     };
-    for (const arrival of this.early.take(lane)) this.#push([feed], arrival);
+    // Only a channel's first watch finds any.
+    for (const arrival of this.early.take(lane)) this.#push(watched, arrival);
     return feed;
   }
 
-  /** Whether a watch wants what this node publishes on the channel. */
-  hasLocal({ key }: LaneId): boolean {
-    for (const { isLocal } of this.#watched.get(key)?.feeds ?? []) if (isLocal) return true;
-    return false;
-  }
-
-  /** Whether the channel has watches, and they have read everything. */
-  keepUp({ key }: LaneId): boolean {
-    const watched = this.#watched.get(key);
-    if (watched === undefined) return false;
-    for (const { bufferedCount } of watched.feeds) if (bufferedCount > 0) return false;
-    return true;
+  /** The watches of a channel, if it has any. */
+  of({ key }: LaneId): WatchedChannel | undefined {
+    return this.#watched.get(key);
   }
 
   /** @param pause - pauses the sender, and returns the function that ends the pause */
@@ -85,11 +72,11 @@ export class Readers {
       if (batch.isDirect) this.#losses.notRead(from);
       return;
     }
-    this.#push(watched.feeds, arrival);
-    if (!isFull(watched)) return;
+    this.#push(watched, arrival);
+    if (watched.full.size === 0) return;
     if (pause === undefined) {
       // This node's own callers need not wait for room, so only a limit stops them.
-      for (const feed of watched.feeds)
+      for (const feed of watched.full)
         if (feed.queuedBytes > MAX_LOCAL_BYTES) feed.overflow(FLOODED);
       return;
     }
@@ -100,13 +87,19 @@ export class Readers {
   }
 
   hasRoom({ key }: LaneId): boolean {
-    const watched = this.#watched.get(key);
-    return watched === undefined || !isFull(watched);
+    return (this.#watched.get(key)?.full.size ?? 0) === 0;
+  }
+
+  /** What waits in the fullest watch, if one is full. */
+  queuedBytes({ key }: LaneId): number {
+    let most = 0;
+    for (const feed of this.#watched.get(key)?.full ?? []) most = Math.max(most, feed.queuedBytes);
+    return most;
   }
 
   async untilRoom({ key, name }: LaneId, wait: WaitOptions): Promise<boolean> {
     const watched = this.#watched.get(key);
-    if (watched === undefined || !isFull(watched)) return true;
+    if (watched === undefined || watched.full.size === 0) return true;
     const waiter = this.#state.waiters.create<boolean>(`this node to read ${name}`, wait);
     watched.waiters.add(waiter);
     return waiter.promise.finally(() => watched.waiters.delete(waiter));
@@ -117,37 +110,16 @@ export class Readers {
     for (const { feeds } of this.#watched.values()) for (const feed of feeds) feed.end();
   }
 
-  #push(feeds: Iterable<ChannelFeed<unknown>>, arrival: Arrival): void {
-    const isOwn = arrival.from === this.#state.localName;
+  #push(watched: WatchedChannel, arrival: Arrival): void {
     // Counted first, because a feed may read during the push.
-    const readers = [...feeds].filter((feed) => wants(feed, arrival.batch, isOwn));
+    const readers = watched.readersOf(arrival.batch, arrival.from === this.#state.localName);
     arrival.readerCount = readers.length;
-    for (const feed of readers) feed.push(arrival);
+    for (const feed of readers) {
+      feed.push(arrival);
+      watched.pushed(feed);
+      if (watched.full.has(feed)) this.passes.noteFull(feed);
+    }
   }
-}
-
-function wants(
-  { isLocal, topics }: ChannelFeed<unknown>,
-  batch: MessageBatch,
-  isOwn: boolean,
-): boolean {
-  if (batch.isDirect) return true;
-  if (isOwn && !isLocal) return false;
-  return (
-    topics === null || batch.topics.length === 0 || batch.topics.some((topic) => topics.has(topic))
-  );
-}
-
-function isFull({ feeds }: Watched): boolean {
-  for (const feed of feeds) if (feed.isFull) return true;
-  return false;
-}
-
-function resumeIfRoom(watched: Watched): void {
-  if (isFull(watched)) return;
-  for (const resume of watched.paused.values()) resume();
-  watched.paused.clear();
-  for (const waiter of watched.waiters) waiter.resolve(true);
 }
 
 const MAX_LOCAL_BYTES = 67_108_864;

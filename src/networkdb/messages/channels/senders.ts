@@ -103,15 +103,23 @@ export class Senders {
     const { clock, counters, localName } = this.#state;
     const { links, older, readers } = this.#parts;
     const startedAt = clock.now();
-    const waits = crowded.map(async (member) => {
+    const mayPass = (member: string): boolean =>
+      !route.older.includes(member) &&
+      (member === localName ? readers.queuedBytes(lane) : links.queuedBytes(member)) <
+        MAX_PASS_BYTES;
+    const untilRoom = async (member: string): Promise<boolean> => {
       if (member === localName) return readers.untilRoom(lane, wait);
       if (route.older.includes(member)) return older.untilRoom(member, wait);
       return links.untilRoom(member, lane, wait);
-    });
-    const results = await Promise.all(waits).finally(() => {
+    };
+    const waited = readers.passes.wait(
+      () => crowded.every(mayPass),
+      () => Promise.all(crowded.map(untilRoom)),
+    );
+    const results = await waited.finally(() => {
       counters.add('channels.waitedMs', Math.round(clock.now() - startedAt));
     });
-    const members = crowded.filter((_, index) => results[index] === false);
+    const members = crowded.filter((_, index) => results?.[index] === false);
     if (members.length === 0) return;
     const text = `messages to ${members.join(', ')} were lost: they were not acknowledged in time`;
     throw new StateError('ERR_SESSION_LOST', text, { members });
@@ -144,7 +152,8 @@ export class Senders {
   #begin(lane: LaneId, destination: Destination, everyone: Route, listVersion: number): Batch {
     const { to, topics } = destination;
     const route = this.#route(lane, destination, everyone);
-    const isLocal = to === null ? this.#parts.readers.hasLocal(lane) : to === this.#state.localName;
+    const isLocal =
+      to === null ? this.#parts.readers.of(lane)?.hasLocal === true : to === this.#state.localName;
     this.#parts.losses.leftOut(route.absent);
     const out = this.#spareWriters.pop() ?? new ByteWriter(new Uint8Array(WRITER_BYTES));
     const head: BatchHead = { isDirect: to !== null, topics };
@@ -217,6 +226,8 @@ function isSameDestination(a: Destination, b: Destination): boolean {
   return a.topics.length === b.topics.length && a.topics.every((topic, i) => topic === b.topics[i]);
 }
 
+/** With this much queued, even a reader waits. It stays well below the size at which queues are dropped. */
+const MAX_PASS_BYTES = 33_554_432;
 const MAX_LENGTH_BYTES = 5;
 const WRITER_BYTES = 4_096;
 const MAX_SPARE_WRITERS = 64;

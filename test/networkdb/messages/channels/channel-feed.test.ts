@@ -11,6 +11,7 @@ test('a reader that never catches up does not keep the batches it has read in me
   const feed = new ChannelFeed(new VirtualClock(), ({ length }) => length, {
     resume: () => undefined,
     unread: () => undefined,
+    waitCount: () => 0,
   });
   const batches = Array.from({ length: 20 }, () => {
     const unread = [new Uint8Array(8)];

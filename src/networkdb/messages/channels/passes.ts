@@ -1,0 +1,90 @@
+import type { Timer } from '../../../runtime/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import type { ChannelFeed } from './channel-feed.ts';
+
+/*
+ * A reader that answers inside its loop can wait for a member whose reader waits in the same way:
+ *
+ *   A's reader ─ waits for room at ─▶ B's full watch, whose reader ─ waits for room at ─▶ A's full watch
+ *
+ * Every reader in such a circle has a full watch. So a call need not wait for room if it may come from the reader
+ * of a full watch, which is so if it began after that reader took its latest message.
+ *
+ * Other callers must still wait, or a fast publisher would fill the memory. So each message that is read lets only a
+ * few calls pass. A caller that then waits is older than the next message, and stays waiting. If it was the reader
+ * after all, no next message is taken, and a timer lets it go.
+ */
+
+interface Wait {
+  readonly number: number;
+  /** Whether its queues are below the limit that even a pass must keep. */
+  readonly mayPass: () => boolean;
+  readonly release: () => void;
+}
+
+/** Keeps the readers of a node's channels from waiting for each other forever. */
+export class Passes {
+  /** How many calls have found a queue full. */
+  waitCount = 0;
+  readonly #state: Uses<'life'>;
+  readonly #full = new Set<ChannelFeed<unknown>>();
+  readonly #waits = new Set<Wait>();
+  #timer: Timer | null = null;
+
+  constructor(state: Uses<'life'>) {
+    this.#state = state;
+  }
+
+  noteFull(feed: ChannelFeed<unknown>): void {
+    if (this.#full.has(feed)) return;
+    this.#full.add(feed);
+    for (const wait of this.#waits) if (this.#takePass(wait)) wait.release();
+    this.#arm();
+  }
+
+  noteRoom(feed: ChannelFeed<unknown>): void {
+    this.#full.delete(feed);
+  }
+
+  /** Waits like `untilRoom`, unless the caller gets a pass. @returns null in that case */
+  async wait<T>(mayPass: () => boolean, untilRoom: () => Promise<T>): Promise<T | null> {
+    const number = (this.waitCount += 1);
+    if (this.#takePass({ number, mayPass })) return null;
+    return new Promise((resolve, reject) => {
+      const end = (result: T | null): void => {
+        this.#waits.delete(wait);
+        resolve(result);
+      };
+      const wait = { number, mayPass, release: () => end(null) };
+      this.#waits.add(wait);
+      this.#arm();
+      void untilRoom()
+        .then(end, reject)
+        .finally(() => this.#waits.delete(wait));
+    });
+  }
+
+  #takePass({ number, mayPass }: Omit<Wait, 'release'>): boolean {
+    for (const feed of this.#full) {
+      if (number <= feed.waitsBeforeRead || feed.usedPasses >= PASSES_PER_MESSAGE) continue;
+      if (!mayPass()) return false;
+      feed.usedPasses += 1;
+      return true;
+    }
+    return false;
+  }
+
+  #arm(): void {
+    if (this.#waits.size === 0 || this.#full.size === 0) return;
+    this.#timer ??= this.#state.life.after(STUCK_MS, () => {
+      this.#timer = null;
+      let oldest = Infinity;
+      for (const feed of this.#full) oldest = Math.min(oldest, feed.waitsBeforeRead);
+      for (const wait of this.#waits) if (wait.number > oldest && wait.mayPass()) wait.release();
+      this.#arm();
+    });
+  }
+}
+
+const PASSES_PER_MESSAGE = 16;
+const STUCK_MS = 20;

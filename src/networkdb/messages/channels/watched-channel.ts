@@ -1,0 +1,86 @@
+import type { MessageBatch } from '../../../codec/index.ts';
+import type { Waiter } from '../../../runtime/index.ts';
+import type { ChannelFeed } from './channel-feed.ts';
+
+type AnyFeed = ChannelFeed<unknown>;
+
+/** The watches of one channel. A message with topics costs the same however many watch other topics. */
+export class WatchedChannel {
+  readonly feeds: Set<AnyFeed> = new Set();
+  /** The feeds for which senders must pause. */
+  readonly full: Set<AnyFeed> = new Set();
+  /** By paused sender: the function that lets it go on. */
+  readonly paused: Map<string, () => void> = new Map();
+  /** This node's own calls that wait for room. */
+  readonly waiters: Set<Waiter<boolean>> = new Set();
+  readonly #ofAllTopics = new Set<AnyFeed>();
+  readonly #byTopic = new Map<string, Set<AnyFeed>>();
+  /** Has all feeds with unread messages, and some that have caught up since. */
+  readonly #behind = new Set<AnyFeed>();
+  #localCount = 0;
+
+  /** Whether a watch wants what this node publishes. */
+  get hasLocal(): boolean {
+    return this.#localCount > 0;
+  }
+
+  add(feed: AnyFeed): void {
+    this.feeds.add(feed);
+    if (feed.isLocal) this.#localCount += 1;
+    if (feed.topics === null) this.#ofAllTopics.add(feed);
+    for (const topic of feed.topics ?? []) this.addTopic(feed, topic);
+  }
+
+  delete(feed: AnyFeed): void {
+    for (const feeds of [this.feeds, this.#ofAllTopics, this.#behind]) feeds.delete(feed);
+    if (feed.isLocal) this.#localCount -= 1;
+    for (const topic of feed.topics ?? []) this.deleteTopic(feed, topic);
+    this.hasRoomAgain(feed);
+  }
+
+  addTopic(feed: AnyFeed, topic: string): void {
+    this.#byTopic.set(topic, (this.#byTopic.get(topic) ?? new Set()).add(feed));
+  }
+
+  deleteTopic(feed: AnyFeed, topic: string): void {
+    const feeds = this.#byTopic.get(topic);
+    if (feeds?.delete(feed) === true && feeds.size === 0) this.#byTopic.delete(topic);
+  }
+
+  /** The feeds that get a batch. @param isOwn - whether this node sent it */
+  readersOf({ isDirect, topics }: MessageBatch, isOwn: boolean): readonly AnyFeed[] {
+    const readers = [...(isDirect || topics.length === 0 ? this.feeds : this.#watching(topics))];
+    return isOwn && !isDirect ? readers.filter(({ isLocal }) => isLocal) : readers;
+  }
+
+  /** Notes what a batch has left in a feed. */
+  pushed(feed: AnyFeed): void {
+    if (feed.bufferedCount === 0 || feed.isEnded) return;
+    this.#behind.add(feed);
+    if (feed.isFull) this.full.add(feed);
+  }
+
+  /** Whether the watches have read everything. */
+  keepUp(): boolean {
+    for (const feed of this.#behind) {
+      if (feed.bufferedCount > 0) return false;
+      this.#behind.delete(feed);
+    }
+    return true;
+  }
+
+  /** Lets the senders go on, unless another feed is full. */
+  hasRoomAgain(feed: AnyFeed): void {
+    this.full.delete(feed);
+    if (this.full.size > 0) return;
+    for (const resume of this.paused.values()) resume();
+    this.paused.clear();
+    for (const waiter of this.waiters) waiter.resolve(true);
+  }
+
+  #watching(topics: readonly string[]): ReadonlySet<AnyFeed> {
+    const found = new Set(this.#ofAllTopics);
+    for (const topic of topics) for (const feed of this.#byTopic.get(topic) ?? []) found.add(feed);
+    return found;
+  }
+}
