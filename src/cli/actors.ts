@@ -18,6 +18,7 @@ import type { Merged, MergedTable } from './copies.ts';
 import { mergeCopies } from './copies.ts';
 import { EXIT, Failure } from './failure.ts';
 import type { Sight } from './sight.ts';
+import type { Scratch } from './spool.ts';
 
 /** How far the changes have spread. */
 export interface Spread {
@@ -68,9 +69,13 @@ export class Actor {
   }
 
   /** A lasting table, or one key of it, as all members that answer hold it together. */
-  merged(table: string, about: { key?: string } = {}): Promise<MergedTable> {
+  merged(scratch: Scratch, table: string, about: { key?: string } = {}): Promise<MergedTable> {
     const members = [...new Set([this.member, ...this.#members])];
-    return mergeCopies(this.#client, members, { network: this.network, table, ...about });
+    return mergeCopies({ client: this.#client, scratch }, members, {
+      network: this.network,
+      table,
+      ...about,
+    });
   }
 
   /** The entries of a table, or the one of a key. */

@@ -14,9 +14,9 @@ export async function changeEntry(
   change: Change,
 ): Promise<number> {
   const { table, key, value } = change;
-  const { keys, doubts } = await actor.merged(table, { key });
+  const { keys, doubts } = await actor.merged(context.terminal, table, { key });
   tellNotes(context.terminal, doubts);
-  const held = keys.get(key);
+  const [held] = [...keys];
   const old = held?.live?.value ?? null;
   // The member still gets a delete of a key that nobody holds, since it knows if the table is of the wrong kind.
   const due = value === null && old === null ? change : beating(change, held);

@@ -2,6 +2,8 @@ import type { Answered } from '../survey/index.ts';
 import { collect, field, groupBy, mapSome } from '../survey/index.ts';
 import type { Value } from './change.ts';
 import type { Cluster } from './connect.ts';
+import type { Scratch } from './spool.ts';
+import { byKey, paired, Spool } from './spool.ts';
 
 /*
  * Any one member may be behind, so commands that back up or change a table merge the copies of all.
@@ -10,6 +12,7 @@ import type { Cluster } from './connect.ts';
 
 /** What the members hold of one key. */
 export interface Merged {
+  readonly key: string;
   /** The newest version. Its value is null if it is a delete. */
   readonly newest: Version;
   /** The newest version that has a value. */
@@ -29,7 +32,8 @@ export interface Version {
 
 /** A table as all members together hold it. */
 export interface MergedTable {
-  readonly keys: ReadonlyMap<string, Merged>;
+  /** In the order of `byKey`. Read them once, to the end, which frees their temporary files. */
+  readonly keys: Iterable<Merged>;
   /** The members whose copies were read. */
   readonly sources: readonly string[];
   /** Why some member may hold something newer. */
@@ -47,53 +51,107 @@ export interface Place {
 
 type Client = Cluster['client'];
 
+/** A key while the copies are merged. */
+interface Merging {
+  readonly key: string;
+  readonly newest: Version;
+  /** The newest version with a value, if `newest` is a delete. */
+  readonly older: Version | null;
+  readonly isDisputed: boolean;
+  /** How many members that tell versions hold the key. */
+  readonly copies: number;
+}
+
+type KeyedVersion = Version & { readonly key: string };
+
 /** Merges the copies of a lasting table. @param members - those on the network, the preferred one first */
 export async function mergeCopies(
-  client: Client,
+  { client, scratch }: { readonly client: Client; readonly scratch: Scratch },
   members: readonly Answered[],
   place: Place,
 ): Promise<MergedTable> {
   const doubts: string[] = [];
   const odd: string[] = [];
   const sources: string[] = [];
-  const keys = new Map<string, Merged & { readonly copies: number }>();
-  const read = async ({ name, via, canAct }: Answered): Promise<void> => {
-    let [unread, isOdd] = [0, false];
+  const read = async (
+    { name, via, canAct }: Answered,
+    copy: Spool<KeyedVersion>,
+  ): Promise<void> => {
+    let unread = 0;
     const query = { ask: canAct ? 'copy' : 'entries', ...place };
     for await (const line of client.ask(via, query, LONGEST_MS)) {
-      const { key, entries } = line;
-      if (typeof key !== 'string') {
-        if (place.key === undefined) unread += field.number(entries);
-        continue;
-      }
-      unread -= 1;
-      const version = { time: 0, ...line } as unknown as Version;
-      const known = keys.get(key);
-      const isSame = known !== undefined && isEqual(known.newest, version, canAct);
-      isOdd ||= !canAct && !isSame;
-      const live = known?.live ?? null;
-      keys.set(key, {
-        newest: newerOf(known?.newest ?? null, version),
-        live: version.value === null ? live : newerOf(live, version),
-        isDisputed: known === undefined ? !canAct : known.isDisputed || !isSame,
-        copies: (known?.copies ?? 0) + Number(canAct),
-      });
+      if (typeof line['key'] === 'string') copy.add({ time: 0, ...line } as never);
+      else if (place.key === undefined) unread += field.number(line['entries']);
     }
-    if (isOdd) odd.push(`${name} holds other values, and runs 0.2, which does not tell their age`);
-    if (unread > 0) doubts.push(`${name} runs 0.2, which gives only a part of so large a table`);
+    if (unread > copy.length)
+      doubts.push(`${name} runs 0.2, which gives only a part of so large a table`);
     if (canAct) sources.push(name);
   };
   const doubt = ({ name }: Answered, error: unknown): void =>
     void doubts.push(`the copy of ${name} could not be read: ${(error as Error).message}`);
   const able = members.filter(({ canAct }) => canAct);
   const old = members.filter(({ canAct }) => !canAct);
-  for (const member of [...(await distinct(client, able, place, doubt)), ...old]) {
-    await read(member).catch((error: unknown) => doubt(member, error));
+  let merged: Iterable<Merging> = [];
+  for (const [at, member] of [...(await distinct(client, able, place, doubt)), ...old].entries()) {
+    const copy = new Spool<KeyedVersion>(scratch, byKey);
+    await read(member, copy).catch((error: unknown) => doubt(member, error));
+    const onOdd = (): number =>
+      odd.push(`${member.name} holds other values, and runs 0.2, which does not tell their age`);
+    merged = withCopy(merged, closing(copy), member.canAct, onOdd);
+    // Merging at once keeps the temporary files at three copies, however many members differ.
+    if (at > 0 || !member.canAct) merged = spooled(merged, scratch);
   }
-  for (const [key, merged] of keys) {
-    if (merged.copies < sources.length) keys.set(key, { ...merged, isDisputed: true });
-  }
+  const keys = finished(merged, sources.length);
   return { keys, sources, doubts: [...doubts, ...odd], isWhole: doubts.length === 0 };
+}
+
+/** @param onOdd - called once if the copy has no versions, and differs */
+function* withCopy(
+  merged: Iterable<Merging>,
+  copy: Iterable<KeyedVersion>,
+  hasTimes: boolean,
+  onOdd: () => void,
+): Generator<Merging, void> {
+  let isOdd = false;
+  for (const [known, version] of paired(merged, copy)) {
+    if (version === undefined) {
+      yield known as Merging;
+      continue;
+    }
+    const isSame = known !== undefined && isEqual(known.newest, version, hasTimes);
+    isOdd ||= !hasTimes && !isSame;
+    const [newest, live] = [newerOf(known?.newest ?? null, version), known ? liveOf(known) : null];
+    yield {
+      key: version.key,
+      newest,
+      older: newest.value !== null ? null : version.value === null ? live : newerOf(live, version),
+      isDisputed: known === undefined ? !hasTimes : known.isDisputed || !isSame,
+      copies: (known?.copies ?? 0) + Number(hasTimes),
+    };
+  }
+  if (isOdd) onOdd();
+}
+
+function* finished(merged: Iterable<Merging>, allCopies: number): Generator<Merged, void> {
+  for (const one of merged) {
+    const { key, newest, isDisputed, copies } = one;
+    yield { key, newest, live: liveOf(one), isDisputed: isDisputed || copies < allCopies };
+  }
+}
+
+function liveOf({ newest, older }: Merging): Version | null {
+  return newest.value === null ? older : newest;
+}
+
+function spooled<Item>(items: Iterable<Item>, scratch: Scratch): Iterable<Item> {
+  const spool = new Spool<Item>(scratch);
+  for (const item of items) spool.add(item);
+  return closing(spool);
+}
+
+function* closing<Item>(spool: Spool<Item>): Generator<Item, void> {
+  yield* spool;
+  spool.close();
 }
 
 /** One member for each different copy. The survey's checksums are not used: they are as old as the survey. */

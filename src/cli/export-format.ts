@@ -1,5 +1,5 @@
-import { fileText } from '../runtime/index.ts';
-import type { Change } from './change.ts';
+import { utf8Length } from '../runtime/index.ts';
+import type { Change, Value } from './change.ts';
 
 /*
  * The backup of lasting tables, version 1. It is JSON Lines, in ASCII so that no shell can garble it:
@@ -24,51 +24,59 @@ const FORMAT = 'networkdb-export';
 export const FIRST_LINE: string = `${JSON.stringify({ format: FORMAT, version: 1 })}\n`;
 export const LAST_LINE = '{"end":true}\n';
 
+/** A member takes 8 MiB as the body of one query, which leaves this much for a value as JSON. */
+const MAX_VALUE_BYTES = 7 * 1024 * 1024;
+/** Fits such a value with all of its characters escaped. */
+export const MAX_LINE_LENGTH: number = 7 * MAX_VALUE_BYTES;
+
+/** Whether `import` can send a value. All that the default of `maxValueBytes` allows fit. */
+export function isRestorable(value: Change['value']): boolean {
+  const length = typeof value === 'string' ? value.length : (value?.hex.length ?? 0);
+  return 6 * length < MAX_VALUE_BYTES || utf8Length(JSON.stringify(value)) <= MAX_VALUE_BYTES;
+}
+
 /** The line of an entry. */
 export function entryLine(entry: SavedEntry): string {
   const escape = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`;
   return `${JSON.stringify(entry).replace(/[^ -~]/g, escape)}\n`;
 }
 
-/** Reads a backup in UTF-8 or UTF-16, with any line endings. @throws SyntaxError that names the first bad line */
-export function readExport(bytes: Uint8Array): readonly NumberedEntry[] {
-  const entries: NumberedEntry[] = [];
-  const seen = new Map<string, number>();
-  const expiring = new Map<string, boolean>();
-  let place: 'before' | 'within' | 'after' = 'before';
-  for (const [at, text] of fileText(bytes).split(/\r|\n/).entries()) {
-    if (text.trim() === '') continue;
-    const line = at + 1;
+/** Reads a backup line by line. */
+export class ExportReader {
+  #line = 0;
+  #place: 'before' | 'within' | 'after' = 'before';
+
+  /** @returns the entry on the next line, if there is one @throws SyntaxError that names the line */
+  read(text: string): NumberedEntry | null {
+    const line = (this.#line += 1);
+    if (text.trim() === '') return null;
     const fail = (problem: string): never => {
       throw new SyntaxError(`line ${line}: ${problem}`);
     };
+    if (text.length > MAX_LINE_LENGTH) fail('it is too long');
     const fields = objectIn(text) ?? fail('it is not a JSON object');
-    if (place === 'after') fail('it follows the end of the export');
-    if (place === 'before') {
+    if (this.#place === 'after') fail('it follows the end of the export');
+    if (this.#place === 'before') {
       if (fields['format'] !== FORMAT) fail(`an export starts with ${FIRST_LINE.trim()}`);
       if (fields['version'] !== 1) fail('this release reads only version 1 of the format');
-      place = 'within';
-    } else if (fields['end'] === true) place = 'after';
-    else {
-      const problem = problemOf(fields);
-      if (problem !== null) fail(problem);
-      const entry = { ...(fields as unknown as SavedEntry), line };
-      const id = JSON.stringify([entry.network, entry.table, entry.key]);
-      if (seen.has(id)) fail(`line ${String(seen.get(id))} has the same key`);
-      seen.set(id, line);
-      const [table, expires] = [JSON.stringify([entry.network, entry.table]), 'expiresAt' in entry];
-      if (expiring.get(table) === !expires)
-        fail('all entries of a table have "expiresAt", or none');
-      expiring.set(table, expires);
-      entries.push(entry);
+      this.#place = 'within';
+      return null;
     }
+    if (fields['end'] === true) {
+      this.#place = 'after';
+      return null;
+    }
+    const problem = problemOf(fields);
+    if (problem !== null) fail(problem);
+    return Object.assign(fields as unknown as SavedEntry, { line });
   }
-  if (place === 'after') return entries;
-  throw new SyntaxError(
-    place === 'before'
-      ? 'it is empty'
-      : `it is cut short: the last line must be ${LAST_LINE.trim()}`,
-  );
+
+  /** @throws SyntaxError unless the backup is whole */
+  end(): void {
+    if (this.#place === 'before') throw new SyntaxError('it is empty');
+    if (this.#place === 'within')
+      throw new SyntaxError(`it is cut short: the last line must be ${LAST_LINE.trim()}`);
+  }
 }
 
 function objectIn(text: string): Readonly<Record<string, unknown>> | null {
@@ -90,6 +98,7 @@ function problemOf(fields: Readonly<Record<string, unknown>>): string | null {
   const { hex } = (value ?? {}) as { hex?: unknown };
   const isHex = typeof hex === 'string' && hex.length % 2 === 0 && !/[^\da-f]/i.test(hex);
   if (typeof value !== 'string' && !isHex) return '"value" must be text, or {"hex":"…"} for bytes';
+  if (!isRestorable(value as Value)) return 'the value is too large';
   const isDate =
     expiresAt === undefined || (Number.isSafeInteger(expiresAt) && Number(expiresAt) > 0);
   return isDate ? null : '"expiresAt" must be milliseconds since 1970';

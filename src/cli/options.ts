@@ -1,5 +1,6 @@
 import { parseArgs } from 'node:util';
 
+import { portMistake, splitSeeds } from '../discovery/index.ts';
 import type { WireName } from '../codec/index.ts';
 import { WIRE_NAMES } from '../codec/index.ts';
 import { nodeEnvironment } from '../runtime/node/index.ts';
@@ -67,7 +68,8 @@ export function readOptions(args: readonly string[]): Options {
   if (values.wire !== undefined && wire === null) {
     throw new Failure(EXIT.usage, `--wire must be ${WIRE_NAMES.join(' or ')}`);
   }
-  const seeds = values.seed?.flatMap((text) => text.split(/[\s,]+/)).filter((text) => text !== '');
+  const seeds = values.seed?.flatMap((list) => splitSeeds(list).map(({ text }) => text));
+  for (const [at, seed] of seeds?.entries() ?? []) refusePort(seed, seeds?.[at - 1]);
   // An unset shell variable must not make a script fall back to another cluster.
   if (seeds?.length === 0) throw new Failure(EXIT.usage, '--seed is empty: name a member');
   return {
@@ -83,6 +85,12 @@ export function readOptions(args: readonly string[]): Options {
     wantsVersion: values.version ?? false,
     flags: Object.fromEntries(Object.entries(values).filter(([name]) => name in FLAGS)),
   };
+}
+
+/** @throws Failure if a word is a port that belongs to the seed before it */
+export function refusePort(word: string, seed: string | undefined): void {
+  const mistake = portMistake(word, seed);
+  if (mistake !== null) throw new Failure(EXIT.usage, `--seed: ${mistake}`);
 }
 
 /** Reads the value of an option as a whole number. @throws Failure */

@@ -27,7 +27,7 @@ import { connect } from './connect.ts';
 import { EXIT, Failure } from './failure.ts';
 import { commandHelp, generalHelp, usageOf } from './help.ts';
 import type { Options } from './options.ts';
-import { readOptions } from './options.ts';
+import { readOptions, refusePort } from './options.ts';
 import { Sight } from './sight.ts';
 
 const COMMANDS: ReadonlyMap<string, Command> = new Map([
@@ -95,8 +95,10 @@ export async function run(terminal: Terminal, makeRuntime?: MakeRuntime): Promis
   }
 }
 
-function commandOf({ command, words, flags }: Options): Command {
+function commandOf({ command, words, flags, seeds }: Options): Command {
   const known = COMMANDS.get(command ?? '');
+  const spare = known === undefined ? [command ?? ''] : words.slice(known.wordCount?.[1] ?? 0);
+  if (seeds.length > 0) for (const word of spare) refusePort(word, seeds.at(-1));
   if (known === undefined) {
     const names = [...COMMANDS.keys()].join(', ');
     throw new Failure(

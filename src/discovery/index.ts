@@ -6,4 +6,4 @@ export * from './public.ts';
 
 export { sourcesIn } from './env.ts';
 export { openEtcd } from './etcd-urls.ts';
-export { splitSeeds } from './written-seeds.ts';
+export { portMistake, splitSeeds } from './written-seeds.ts';

@@ -15,13 +15,27 @@ export interface WrittenSeed {
 const ENTRY =
   /(?!srv:)[a-z][\w.-]*:(?!\d+[\s,;])(?:(?![\s,;](?:etcd|https?|srv):).){0,2048}@[^\s,;]*|[^\s,;]+/gi;
 
-/** Splits a seed list on newlines, commas, semicolons and whitespace. `#` starts a comment. */
+/**
+ * Splits a seed list on newlines, commas, semicolons and whitespace. `#` starts a comment. Quotes around a line or
+ * an entry are dropped, because `docker --env-file` passes them on.
+ */
 export function splitSeeds(text: string): readonly WrittenSeed[] {
   const lines = text.split('\n');
   return lines.flatMap((line, at) => {
-    const entries = line.replace(/(^|\s)#.*/, '').match(ENTRY) ?? [];
-    return entries.map((entry) => ({ text: entry, line: at + 1 }));
+    const entries = unquoted(line.replace(/(^|\s)#.*/, '').trim()).match(ENTRY) ?? [];
+    return entries.map((entry) => ({ text: unquoted(entry), line: at + 1 }));
   });
+}
+
+function unquoted(text: string): string {
+  return /^"([^"]*)"$/.exec(text)?.[1] ?? /^'([^']*)'$/.exec(text)?.[1] ?? text;
+}
+
+/** Says what is wrong if an entry is only a port, as in `host 7946`. @param before - the entry before it */
+export function portMistake(text: string, before: string | undefined): string | null {
+  if (!/^:?\d{1,5}$/.test(text)) return null;
+  const host = before !== undefined && /^[\w.-]*[\w]$/.test(before) ? before : 'HOST';
+  return `${text} is a port without a host: write ${host}:${text.replace(':', '')}`;
 }
 
 /** Returns the valid addresses and host names. Warns about other entries with their line numbers. */
@@ -30,10 +44,12 @@ export function readableSeeds(
   source: string,
   node: Seeker,
 ): readonly string[] {
-  return seeds.flatMap(({ text, line }) => {
-    if (isAddress(text, node.port)) return [text];
+  return seeds.flatMap(({ text, line }, at) => {
+    const mistake = portMistake(text, seeds[at - 1]?.text);
+    if (mistake === null && isAddress(text, node.port)) return [text];
     const shown = maySecretBeIn(text) ? 'a URL' : JSON.stringify(text);
-    node.warn(`${source}, line ${line}: ${shown} is not an address`, { source, line });
+    const problem = mistake ?? `${shown} is not an address`;
+    node.warn(`${source}, line ${line}: ${problem}`, { source, line });
     return [];
   });
 }

@@ -37,7 +37,7 @@ export { Counters } from './metrics.ts';
 export type { Entropy, Random } from './random.ts';
 export { randomBelow, randomFraction, sample, SeededRandom, shuffle } from './random.ts';
 export { sleep } from './time/sleep.ts';
-export type { Terminal } from './terminal.ts';
+export type { ScratchFile, Terminal } from './terminal.ts';
 export type { TickerOptions } from './time/ticker.ts';
 export { TokenBucket } from './time/token-bucket.ts';
 export { Ticker } from './time/ticker.ts';

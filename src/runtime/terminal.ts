@@ -11,6 +11,17 @@ export interface Terminal {
   write(text: string): Promise<void>;
   /** Writes a line to standard error. */
   tell(line: string): void;
-  /** Reads all of a file or, by default, of standard input. @throws Error if that fails or is longer than `maxBytes`, by default 1 MiB */
-  readInput(from?: { readonly path?: string; readonly maxBytes?: number }): Promise<Uint8Array>;
+  /** Reads all of standard input. @throws Error if that fails, or it is longer than 1 MiB */
+  readInput(): Promise<Uint8Array>;
+  /** Reads a file or, by default, standard input, of any length. */
+  streamInput(path?: string): AsyncIterable<Uint8Array>;
+  /** Creates a temporary file. Without this method, commands keep everything in memory. */
+  openScratch?(): ScratchFile;
+}
+
+/** A temporary file for what does not fit into memory. */
+export interface ScratchFile {
+  /** @returns a function that reads the text back @throws Error if the disk is full */
+  keep(text: string): () => string;
+  close(): void;
 }

@@ -2,10 +2,9 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 
-import { readExport } from '../../src/cli/export-format.ts';
 import { bytes, json } from '../../src/index.ts';
 import { Cluster } from '../../testkit/cluster.ts';
-import { runCommand } from '../support/command.ts';
+import { readExport, runCommand } from '../support/command.ts';
 import { KEY, Shop } from '../support/shop.ts';
 import { slow } from '../support/slow.ts';
 
@@ -144,7 +143,10 @@ slow('an export that is empty or of one side of a split does not pass for a back
   shop.split(1);
   await shop.sleep(40_000);
   const partial = await shop.run(['export']);
-  assert.deepEqual([partial.exitCode, readExport(Buffer.from(partial.output)).length], [1, 1]);
+  assert.deepEqual(
+    [partial.exitCode, (await readExport(Buffer.from(partial.output))).length],
+    [1, 1],
+  );
   const tables = await shop.run(['tables']);
   assert.deepEqual([tables.exitCode, tables.told], [1, ['note: the cluster is split in 2 groups']]);
   for (const at of [2, 3]) shop.node(at).runtime.pause(600_000);
@@ -213,17 +215,17 @@ test('prune deletes only in the tables of the file, and expired entries stay out
   await shop.close();
 });
 
-test('a backup is read as editors and shells on Windows save it', () => {
-  const expected = readExport(Buffer.from(SAMPLE));
+test('a backup is read as editors and shells on Windows save it', async () => {
+  const expected = await readExport(Buffer.from(SAMPLE));
   const text = `\ufeff${SAMPLE.replace('\\u00fc', 'ü').replaceAll('\n', '\r\n')}\r\n`;
   for (const saved of [
     Buffer.from(text),
     Buffer.from(text, 'utf16le'),
     Buffer.from(text, 'utf16le').swap16(),
   ]) {
-    assert.deepEqual(readExport(saved), expected);
+    assert.deepEqual(await readExport(saved), expected);
   }
-  assert.throws(() => readExport(Buffer.from(text.slice(1), 'latin1')), /line 4 is not UTF-8/);
+  await assert.rejects(readExport(Buffer.from(text.slice(1), 'latin1')), /line 4 is not UTF-8/);
 });
 
 test('a bad line is named, and nothing before it is imported', async () => {

@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { FIRST_LINE, LAST_LINE, readExport } from '../../src/cli/export-format.ts';
+import { FIRST_LINE, LAST_LINE } from '../../src/cli/export-format.ts';
 import { json } from '../../src/index.ts';
+import { readExport } from '../support/command.ts';
 import { Shop } from '../support/shop.ts';
 import { slow } from '../support/slow.ts';
 
@@ -49,7 +50,7 @@ test('export holds the newest version of each key that any member has', async ()
   shop.flags(2).delete('b');
   const { output, exitCode } = await shop.run(['export']);
   assert.deepEqual(
-    readExport(Buffer.from(output)).map(({ key, value }) => [key, value]),
+    (await readExport(Buffer.from(output))).map(({ key, value }) => [key, value]),
     ['a', 'junk', 'x', 'y'].map((key) => [key, JSON.stringify(NEW)]),
   );
   assert.equal(exitCode, 0);

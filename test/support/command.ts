@@ -1,5 +1,7 @@
 import { setImmediate as turn } from 'node:timers/promises';
 
+import { readBackup } from '../../src/cli/backup.ts';
+import type { NumberedEntry } from '../../src/cli/export-format.ts';
 import { run } from '../../src/cli/run.ts';
 import type { Terminal } from '../../src/runtime/index.ts';
 import { utf8 } from '../../src/runtime/index.ts';
@@ -38,6 +40,10 @@ export function recordingTerminal(
 ): RecordingTerminal {
   let output = '';
   const told: string[] = [];
+  const contentOf = (path: string | undefined): Uint8Array => {
+    const content = path === undefined ? (piped ?? input) : input;
+    return typeof content === 'string' ? utf8(content) : content;
+  };
   const terminal: Terminal = {
     args,
     columns: columns ?? null,
@@ -47,10 +53,8 @@ export function recordingTerminal(
       output += text;
     },
     tell: (line) => told.push(line),
-    readInput: async ({ path } = {}) => {
-      const content = path === undefined ? (piped ?? input) : input;
-      return typeof content === 'string' ? utf8(content) : content;
-    },
+    readInput: async () => contentOf(undefined),
+    streamInput: (path) => chunksOf(contentOf(path)),
   };
   return { terminal, output: () => output, told };
 }
@@ -90,4 +94,14 @@ export async function settleFully<T>({ clock }: MemberCluster, promise: Promise<
     if (wait.isOver) return promise;
     if (clock.now() > limit || !clock.runNext()) throw new Error('it did not end in virtual time');
   }
+}
+
+/** Bytes as a file's stream gives them. */
+export async function* chunksOf(bytes: Uint8Array): AsyncGenerator<Uint8Array, void> {
+  for (let at = 0; at < bytes.length; at += 65_536) yield bytes.subarray(at, at + 65_536);
+}
+
+/** The entries of a backup. @throws SyntaxError */
+export async function readExport(bytes: Uint8Array): Promise<readonly NumberedEntry[]> {
+  return [...(await readBackup(chunksOf(bytes), recordingTerminal([]).terminal)).entries];
 }

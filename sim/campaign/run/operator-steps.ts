@@ -69,6 +69,9 @@ async function command<Result>(
     write: (text) => Promise.resolve(void (output += text)),
     tell: (line) => world.note(`${name}: ${line}`),
     readInput: () => Promise.resolve(new TextEncoder().encode(keyFile)),
+    streamInput: () => {
+      throw new Error('no step imports a backup');
+    },
   };
   // The command opens new ports for each key that it tries.
   const machines: SimProcess[] = [];

@@ -4,7 +4,7 @@ import type { ClusterEvent } from '../../survey/index.ts';
 import { answeredOf, pauseAfter, queryNotes, Timeline, versionNotes } from '../../survey/index.ts';
 import type { Command } from '../command.ts';
 import { EXIT, Failure } from '../failure.ts';
-import { dateText, tellNotes } from '../output.ts';
+import { dateText, jsonText, tellNotes } from '../output.ts';
 
 /** `networkdb events`: what happened, as all members saw it. */
 export const events: Command = {
@@ -18,7 +18,7 @@ export const events: Command = {
     const origin = nodeWallClock() - client.now();
     const lineOf = ({ at, kind, text, by }: ClusterEvent): string => {
       const time = dateText(origin + at);
-      if (options.isJson) return JSON.stringify(sight.marked({ time, kind, text, by }));
+      if (options.isJson) return jsonText(sight.marked({ time, kind, text, by }));
       const witness = by.length === 1 ? by.join() : `${by.length} members`;
       return printable(`${time ?? ''}  ${kind.padEnd(7)}  ${text}  (${witness})`);
     };

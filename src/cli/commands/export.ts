@@ -2,9 +2,9 @@ import { printable } from '../../runtime/index.ts';
 import { answeredOf, counted, countTables, named, queryNotes } from '../../survey/index.ts';
 import { Actor, unansweredOf } from '../actors.ts';
 import type { Command } from '../command.ts';
-import { entryLine, FIRST_LINE, LAST_LINE } from '../export-format.ts';
+import { entryLine, FIRST_LINE, isRestorable, LAST_LINE } from '../export-format.ts';
 import { EXIT, Failure } from '../failure.ts';
-import { tellNotes } from '../output.ts';
+import { tellNotes, writeAll } from '../output.ts';
 
 /** `networkdb export`: prints a backup of the lasting tables. */
 export const exportTables: Command = {
@@ -51,27 +51,31 @@ export const exportTables: Command = {
         terminal.tell(
           printable(`${network}/${table}: ${counted(count, 'entry', 'entries')}${end}`),
         );
-      let [text, count] = ['', 0];
-      const { keys, sources, doubts } = await actor.merged(table);
+      const { keys, sources, doubts } = await actor.merged(terminal, table);
       if (sources.length === 0) throw new Failure(EXIT.noAnswer, doubts.join('\n'));
       gaps.push(...doubts.map((doubt) => `${network}/${table}: ${doubt}`));
-      for (const [key, { newest }] of [...keys].sort(([a], [b]) => (a < b ? -1 : 1))) {
-        const { value, expiresAt } = newest;
-        if (value === null) continue;
-        text += entryLine({
-          network,
-          table,
-          key,
-          value,
-          ...(expiresAt !== undefined && { expiresAt }),
-        });
-        count += 1;
-        if (count % PROGRESS_ENTRIES === 0) progress(count, ' so far');
-        if (text.length < WRITE_LENGTH) continue;
-        await terminal.write(text);
-        text = '';
+      let [count, tooLarge] = [0, 0];
+      const lines = function* (): Generator<string, void> {
+        for (const { key, newest } of keys) {
+          const { value, expiresAt } = newest;
+          if (value === null) continue;
+          yield entryLine({
+            network,
+            table,
+            key,
+            value,
+            ...(expiresAt !== undefined && { expiresAt }),
+          });
+          count += 1;
+          if (!isRestorable(value)) tooLarge += 1;
+          if (count % PROGRESS_ENTRIES === 0) progress(count, ' so far');
+        }
+      };
+      await writeAll(terminal, lines());
+      if (tooLarge > 0) {
+        const values = counted(tooLarge, 'value is', 'values are');
+        gaps.push(`${network}/${table}: ${values} too large for import, which sends at most 7 MiB`);
       }
-      await terminal.write(text);
       progress(count, ` from ${named(sources)}`);
     }
     await terminal.write(LAST_LINE);
@@ -84,4 +88,3 @@ export const exportTables: Command = {
 };
 
 const PROGRESS_ENTRIES = 50_000;
-const WRITE_LENGTH = 65_536;

@@ -1,9 +1,10 @@
 import type { Command } from '../command.ts';
 import { EXIT, Failure } from '../failure.ts';
 import { askEntries, findOnNetwork, valueShown } from '../holders.ts';
-import { printJson } from '../output.ts';
+import { printJson, writeAll } from '../output.ts';
 import type { Column } from '../columns.ts';
-import { tableText } from '../columns.ts';
+import { tableLines } from '../columns.ts';
+import { Spool } from '../spool.ts';
 
 /** `networkdb get`: one value, or all entries of a table. */
 export const get: Command = {
@@ -16,10 +17,10 @@ export const get: Command = {
     const [network = '', table = '', key] = options.words;
     const holder = await findOnNetwork(session, network, table);
     await context.sight.readsFrom(holder.name);
-    const rows: Entry[] = [];
+    const rows = new Spool<Entry>(terminal);
     let entries = 0;
     for await (const line of askEntries(session, holder, { network, table, key })) {
-      if (typeof line['key'] === 'string') rows.push(line as unknown as Entry);
+      if (typeof line['key'] === 'string') rows.add(line as unknown as Entry);
       else if (key === undefined) entries = Number(line['entries']);
     }
     if (rows.length === 0) {
@@ -29,13 +30,14 @@ export const get: Command = {
     const omitted = entries - rows.length;
     if (options.isJson) {
       await printJson(context, { network, table, entries: rows, ...(omitted > 0 && { omitted }) });
-    } else if (key === undefined) await terminal.write(tableText(COLUMNS, rows, terminal));
+    } else if (key === undefined) await writeAll(terminal, tableLines(COLUMNS, rows, terminal));
     else {
-      const value = valueShown(rows[0]?.value);
+      const value = valueShown([...rows][0]?.value);
       // A pipe gets the exact text. On a terminal, control characters must not move the cursor.
       const isShown = terminal.columns !== null;
       await terminal.write(`${isShown ? value.replace(CONTROLS, '\uFFFD') : value}\n`);
     }
+    rows.close();
     if (omitted > 0)
       terminal.tell(
         `note: ${omitted} more entries are not shown; networkdb export prints all of a lasting table`,

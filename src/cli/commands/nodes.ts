@@ -2,6 +2,7 @@ import type { Command } from '../command.ts';
 import { SEEDS_VARIABLE } from '../seeds.ts';
 import { EXIT, Failure } from '../failure.ts';
 import { etcdUrls, withStore } from '../store.ts';
+import { jsonText } from '../output.ts';
 
 /** `networkdb nodes`: lists the nodes registered in etcd, including those that are down. */
 export const nodes: Command = {
@@ -18,7 +19,7 @@ export const nodes: Command = {
     const list = await withStore(urls, terminal, (store) =>
       store.nodes({ stale: options.flags.stale === true }),
     );
-    const text = options.isJson ? JSON.stringify({ nodes: list }, null, 2) : list.toString();
+    const text = options.isJson ? jsonText({ nodes: list }, 2) : list.toString();
     await terminal.write(`${text}\n`);
     return [...list].every(({ status }) => status === 'up') ? EXIT.fine : EXIT.problem;
   },

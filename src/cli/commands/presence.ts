@@ -5,6 +5,7 @@ import type { Command, CommandContext } from '../command.ts';
 import { EXIT, Failure } from '../failure.ts';
 import { askEntries, findOnNetwork, valueShown } from '../holders.ts';
 import { printRows, tellNotes } from '../output.ts';
+import { Spool } from '../spool.ts';
 
 /** `networkdb presence`: the topics, or who is present in one. */
 export const presence: Command = {
@@ -46,13 +47,14 @@ async function listUsers(context: CommandContext, network: string, topic: string
   const session = await context.session();
   const holder = await findOnNetwork(session, network, PREFIX + topic);
   await context.sight.readsFrom(holder.name);
-  const users: User[] = [];
+  const users = new Spool<User>(context.terminal);
   const about = { network, table: PREFIX + topic, isWhole: true };
   for await (const { key, owner, value } of askEntries(session, holder, about)) {
     const [id, state] = [idIn(key), stateIn(value)];
-    if (id !== null && state !== null) users.push({ id, member: field.text(owner), state });
+    if (id !== null && state !== null) users.add({ id, member: field.text(owner), state });
   }
   await printRows(context, { name: 'users', columns: USERS, ifNone: 'nobody is present' }, users);
+  users.close();
   return EXIT.fine;
 }
 

@@ -6,7 +6,7 @@ import type { Cluster } from '../connect.ts';
 import { EXIT, Failure } from '../failure.ts';
 import type { Holder } from '../holders.ts';
 import { findOnNetwork, holdersOf, valueShown } from '../holders.ts';
-import { tellNotes } from '../output.ts';
+import { jsonText, tellNotes } from '../output.ts';
 
 /** `networkdb watch`: prints the current entries, then every change until interrupted. */
 export const watch: Command = {
@@ -106,7 +106,7 @@ async function nextHolder(cluster: Cluster, scope: Scope, former: string): Promi
 }
 
 function print({ options, sight, terminal }: CommandContext, line: AnswerLine): Promise<void> {
-  if (options.isJson) return terminal.write(`${JSON.stringify(sight.marked(line))}\n`);
+  if (options.isJson) return terminal.write(`${jsonText(sight.marked(line))}\n`);
   const { change, network, table, key, owner, value } = line;
   const place = [network, table, key].map((name) => printable(textOf(name))).join(' ');
   const mark = MARKS.get(change) ?? '?';

@@ -32,6 +32,7 @@ export async function* askMember(
   const fault = (what: string) => new StateError('ERR_REMOTE', `${address} ${what}`, { address });
   // An error waits behind the lines that arrived before it.
   const arrived: (AnswerLine | GossipError)[] = [];
+  let waitingBytes = 0;
   let wake: (() => void) | undefined;
   let stream: StandingStream | undefined;
   let keepalive: Timer | undefined;
@@ -47,7 +48,8 @@ export async function* askMember(
   const reader = new LineReader();
   const onRecord = (record: Uint8Array): void => {
     reader.push(record).forEach(put);
-    if (arrived.length <= MAX_WAITING_LINES) return;
+    waitingBytes += record.length;
+    if (waitingBytes <= MAX_WAITING_BYTES) return;
     stream?.close();
     onClose(fault('sends lines faster than they can be shown'));
   };
@@ -72,6 +74,7 @@ export async function* askMember(
   try {
     for (;;) {
       if (arrived.length === 0) await new Promise<void>((resolve) => (wake = resolve));
+      waitingBytes = 0;
       for (const line of arrived.splice(0)) {
         if (line instanceof GossipError) throw line;
         if ('failed' in line) throw fault(`failed to answer: ${JSON.stringify(line['failed'])}`);
@@ -96,4 +99,4 @@ function sendBody(stream: StandingStream, body: readonly AnswerLine[]): void {
 }
 
 const KEEPALIVE_MS = 10_000;
-const MAX_WAITING_LINES = 1_000_000;
+const MAX_WAITING_BYTES = 64 * 1024 * 1024;

@@ -1,6 +1,7 @@
 import { createReadStream, fstatSync, writeFileSync } from 'node:fs';
 
 import type { Terminal } from '../terminal.ts';
+import { openScratchFile } from './scratch-file.ts';
 
 /**
  * Returns this process's terminal or pipes. The process exits silently on a broken pipe, and with a
@@ -44,17 +45,18 @@ export function nodeTerminal(): Terminal {
     tell: (line) => {
       stderr.write(`${line}\n`);
     },
-    readInput: async ({ path, maxBytes = MAX_INPUT_BYTES } = {}) => {
+    readInput: async () => {
       const chunks: Uint8Array[] = [];
-      let left = maxBytes;
-      const input = path === undefined ? stdin : createReadStream(path);
-      for await (const chunk of input as AsyncIterable<Uint8Array>) {
+      let left = MAX_INPUT_BYTES;
+      for await (const chunk of stdin as AsyncIterable<Uint8Array>) {
         left -= chunk.length;
-        if (left < 0) throw new Error(`it is longer than ${maxBytes} bytes`);
+        if (left < 0) throw new Error(`it is longer than ${MAX_INPUT_BYTES} bytes`);
         chunks.push(chunk);
       }
       return Buffer.concat(chunks);
     },
+    streamInput: (path) => (path === undefined ? stdin : createReadStream(path)),
+    openScratch: openScratchFile,
   };
 }
 

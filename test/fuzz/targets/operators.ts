@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 
-import { readExport } from '../../../src/cli/export-format.ts';
+import { fileText } from '../../../src/runtime/index.ts';
+import { ExportReader } from '../../../src/cli/export-format.ts';
 import { LineReader } from '../../../src/memberlist/delegates/query.ts';
 import { CodecError, utf8 } from '../../../src/runtime/index.ts';
 import { readStatus } from '../../../src/survey/index.ts';
@@ -31,7 +32,12 @@ export function operatorTargets(): FuzzTarget[] {
       seeds: [readFileSync('test/golden/export-1.jsonl')],
       run: (bytes) => {
         try {
-          return readExport(bytes);
+          const reader = new ExportReader();
+          const entries = fileText(bytes)
+            .split('\n')
+            .map((line) => reader.read(line));
+          reader.end();
+          return entries;
         } catch (error) {
           throw error instanceof SyntaxError
             ? new CodecError('ERR_CODEC_MALFORMED', error.message)
