@@ -65,6 +65,23 @@ export const CONFIRMATION_RULES: readonly Rule[] = [
     },
   },
   {
+    name: 'spared',
+    promise: 'a joiner that flush() did not wait for has the writes when joinNetwork() resolves',
+    *check(history) {
+      for (const [asked, result, stay] of flushesOf(history)) {
+        if (asked.members !== 'all' || !keep('0.4', stay.life)) continue;
+        for (const joiner of history.staysDuring(asked.network, asked.n, result.n)) {
+          const read = during(joiner, 'read').find(({ why }) => why === 'entered');
+          if (read === undefined || read.n < result.n || !keep('0.4', joiner.life)) continue;
+          if (!result.peers.includes(joiner.life.name) || !lastsUntil(stay, read.n)) continue;
+          if (!read.peers.includes(stay.life.name) || !history.isCalmAt(read)) continue;
+          const wanted = writesOf(stay, asked.n).filter((one) => !isForgedAway(history, read, one));
+          yield* lacks(history, read, wanted, `the flush of ${asked.life} had covered`);
+        }
+      }
+    },
+  },
+  {
     name: 'enough',
     promise: 'flush() resolves only when as many members hold the writes as the caller asked for',
     *check(history) {
@@ -80,7 +97,9 @@ export const CONFIRMATION_RULES: readonly Rule[] = [
           if (2 * (holders.length + 1) <= size) yield `${text}, in a network of ${size}`;
         } else {
           const release = hasExpiringWrites(history, stay, asked.n) ? '0.3' : '0.2';
-          for (const { life } of history.staysDuring(asked.network, asked.n, result.n)) {
+          for (const other of history.staysDuring(asked.network, asked.n, result.n)) {
+            const { life } = other;
+            if (wasJoining(other, asked)) continue;
             const isDue = peers.includes(life.name) && keepsName(history, release, life.name);
             if (isDue && !holders.includes(life.name)) yield `${text}, without ${life.id}`;
           }
@@ -153,6 +172,12 @@ function* flushesOf(history: History): Generator<[Event<'flushing'>, Event<'flus
     const [result, stay] = [results.get(asked.id), history.stayOf(asked)];
     if (result?.error === null && stay !== undefined) yield [asked, result, stay];
   }
+}
+
+/** Whether a member was inside `joinNetwork()` when a flush began, or so shortly before that the flusher could not know. */
+function wasJoining(stay: Stay, asked: Event): boolean {
+  const enteredMs = during(stay, 'entered')[0]?.atMs ?? Infinity;
+  return keep('0.4', stay.life) && enteredMs + KNOWN_MS > asked.atMs;
 }
 
 /** A stay's last write to each lasting key and each key of its own, before a position. */

@@ -18,7 +18,12 @@ export const LANE = {
   replies: 4,
   writes: 5,
   confirmations: 6,
+  /** Between a member that flushes and one that joins. An item is one byte: a {@link JOIN_NOTE}. */
+  joins: 7,
 } as const;
+
+/** The items of the lane `joins`. Append only. A member skips those that it does not know. */
+export const JOIN_NOTE = { ask: 1, joining: 2, joined: 3, closing: 4, caughtUp: 5 } as const;
 
 /** A value of {@link LANE}. */
 export type LaneKind = (typeof LANE)[keyof typeof LANE];

@@ -401,6 +401,8 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
       const isReady = (): void => {
         waiter.resolve(network);
       };
+      const release = (): void => this.#engine.joiners.release(name);
+      waiter.promise.then(release, release);
       if (wait.waitForSync === false) isReady();
       else network.synced.then(isReady, isReady);
     } catch (error) {

@@ -71,6 +71,11 @@ export function knowsDraining(state: Context, peer: string): boolean {
   return has(state, peer, FEATURE.draining);
 }
 
+/** Whether it says when it is still joining, and then fetches a flusher's writes itself. Since 0.4. */
+export function tellsOfJoining(state: Context, peer: string): boolean {
+  return has(state, peer, FEATURE.touches);
+}
+
 /** Whether it keeps the remnants of expired entries, and lets others touch the entries that it owns. Since 0.4. */
 export function knowsTouches(state: Context, peer: string): boolean {
   return has(state, peer, FEATURE.touches);

@@ -256,6 +256,14 @@ const STORIES: Readonly<Record<string, (s: Story, isKept: boolean) => void>> = {
     s.enter('b');
     s.read('b', { t0: isKept ? [entry] : [] }, { why: 'entered' });
   },
+  'spared: a joiner lacks a flushed write': (s, isKept) => {
+    s.tell('c', { kind: 'exited', network });
+    s.tell('c', { kind: 'entering', network });
+    const entry = s.set('a', 'settings', 'v');
+    s.flush('all', ['b']);
+    s.tell('c', { kind: 'entered', network });
+    s.read('c', { settings: isKept ? [entry] : [] }, { why: 'entered' });
+  },
   'holders: neither the value nor its successor': (s, isKept) => {
     s.set('a', 'settings', 'first');
     s.flush('majority', ['b']);

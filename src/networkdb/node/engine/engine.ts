@@ -32,6 +32,7 @@ import { SyncRounds } from '../../replication/repair/sync-rounds.ts';
 import { Writer } from '../../replication/local-writes/writer.ts';
 import { Confirmations } from '../../replication/flush/confirmations.ts';
 import { WriteReceiver } from '../../replication/outboxes/receiver.ts';
+import { Joiners } from '../../replication/flush/joiners.ts';
 import { Vacancies } from '../../replication/flush/vacancies.ts';
 import type { NetworkDBEventMap } from './event-map.ts';
 import type { MembershipHandler } from './membership-events.ts';
@@ -63,6 +64,7 @@ export class TableEngine {
   readonly convergence: ConvergenceMonitor;
   readonly gossip: TableGossip;
   readonly confirmations: Confirmations;
+  readonly joiners: Joiners;
   readonly clusterGossip: ClusterGossip;
   readonly writer: Writer;
   readonly early: EarlyEvents;
@@ -84,6 +86,7 @@ export class TableEngine {
     state.replica.onParticipant = (network, node) => {
       this.vacancies.participantAdded(network, node);
       this.gossip.participantAdded(network, node);
+      this.joiners.participantAdded(network, node);
       this.rounds.participantAdded(network, node);
     };
     state.replica.onParticipantLeft = (network) => this.vacancies.participantLeft(network);
@@ -101,6 +104,7 @@ export class TableEngine {
     this.convergence = new ConvergenceMonitor(state, this.comparison.client);
     this.gossip = new TableGossip(state, this.links, new LateJoiners(state, this.bulkSync));
     this.confirmations = new Confirmations(state, this.gossip.outboxes, this.comparison.client);
+    this.joiners = new Joiners(state, this.links, this.confirmations);
     this.clusterGossip = new ClusterGossip(state);
     this.writer = new Writer(state, this.gossip);
     this.early = new EarlyEvents(state);
@@ -148,6 +152,7 @@ export class TableEngine {
     this.state.life.isClosed = true;
     this.gossip.stop();
     this.early.stop();
+    this.joiners.stop();
     this.rounds.stop();
     this.reaper.stop();
     this.convergence.stop();
@@ -193,10 +198,13 @@ export class TableEngine {
     this.clusterGossip.announceNetwork('join', network, time);
     const early = [this.channels.readers.early, this.services.servers.early];
     const onJoined = early.map((items) => items.begin(network));
+    const afterFlushers = this.joiners.begin(network);
     this.rounds.joinSync(network, (reason) => {
-      for (const joined of onJoined) joined();
-      own.isSynced = true;
-      options.done?.(reason);
+      afterFlushers(() => {
+        for (const joined of onJoined) joined();
+        own.isSynced = true;
+        options.done?.(reason ?? (this.state.life.isClosed ? closedError() : null));
+      });
     });
   }
 
@@ -217,6 +225,7 @@ export class TableEngine {
     own.expiresAt = this.state.countdown.after(attachmentRetentionMs(this.state.options));
     this.state.slices.start(this.state.replica.leaveNetwork(network));
     this.clusterGossip.announceNetwork('leave', network, time);
+    this.joiners.leaveNetwork(network);
   }
 
   /** Names of the active nodes on a network, ourselves included, in byte order. */

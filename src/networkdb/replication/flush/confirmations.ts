@@ -37,6 +37,8 @@ export interface Task {
   readonly scope: Scope;
   /** The members to ask now. Called before each round. */
   readonly members: () => readonly string[];
+  /** Whether the task can do without a member for now. That one gets the latest writes, but no audit. */
+  readonly spares?: (member: string) => boolean;
   /** Called before each round, and after each verdict. It may stop the confirmation. */
   readonly onProgress: () => void;
   /** Called when this node leaves the network, while it still has the entries. The confirmation has stopped. */
@@ -119,7 +121,7 @@ export class Confirmations {
         if (isLinked && !asking.has(member)) {
           asking.add(member);
           const outbox = this.#outboxes.of(network, member);
-          this.#confirm(outbox, scope, (verdict) => {
+          this.#confirm(outbox, task, (verdict) => {
             asking.delete(member);
             if (verdict === 'holds') reportedSize = Math.max(reportedSize, outbox.fullSize);
             hear(member, verdict);
@@ -148,6 +150,11 @@ export class Confirmations {
     return confirmation;
   }
 
+  /** Lets the tasks of a network decide again whether they are done. */
+  reconsider(network: string): void {
+    for (const task of this.#running.values()) if (task.network === network) task.onProgress();
+  }
+
   /** Ends the confirmations of a network. Call this before its entries are dropped. */
   leaveNetwork(network: string): void {
     for (const [confirmation, task] of [...this.#running]) {
@@ -158,7 +165,7 @@ export class Confirmations {
   }
 
   /** Makes one attempt over a link. */
-  #confirm(outbox: Outbox, scope: Scope, done: (verdict: Verdict) => void): void {
+  #confirm(outbox: Outbox, { scope, spares }: Task, done: (verdict: Verdict) => void): void {
     const tables = scope === 'lasting' ? undefined : scope.tables;
     const lanes = [...outbox.lanes.values()].filter(({ kind, isIdle }) => {
       if (kind.isRelayed || isIdle) return false;
@@ -166,6 +173,7 @@ export class Confirmations {
     });
     const marked = all(Math.max(1, lanes.length), (verdict) => {
       if (verdict !== 'holds') return done(verdict);
+      if (spares?.(outbox.member) === true) return done('unknown');
       if (scope === 'lasting') {
         new Audit(this.#state, outbox, { isLastingOnly: true, includes: () => true }, done);
         return;

@@ -9,18 +9,21 @@ import { isExpiring, spacesOf } from '../../store/spaces.ts';
 import type { Vacancies } from './vacancies.ts';
 import { othersOn } from '../repair/peers.ts';
 import type { Confirmations } from './confirmations.ts';
+import type { Joiners } from './joiners.ts';
 
 /** The parts of the engine that a flush uses. */
 export interface FlushParts {
   readonly state: Uses<'attachments' | 'clock' | 'localName' | 'nodes' | 'store' | 'waiters'>;
   readonly confirmations: Confirmations;
+  readonly joiners: Joiners;
   readonly vacancies: Vacancies;
 }
 
 /** Options of `Network.flush`. */
 export interface FlushOptions extends WaitOptions {
   /**
-   * How many members must have the writes. `all`: every other member whose version can confirm them.
+   * How many members must have the writes. `all`: every other member whose version can confirm them,
+   * except those still inside `joinNetwork()`, which get the writes before that call resolves.
    * `majority`: more than half of the members, including this one. A number counts only other members.
    *
    * @defaultValue 'all'
@@ -45,7 +48,7 @@ export interface FlushOptions extends WaitOptions {
 export interface FlushResult {
   /** Names of the other members that have all the writes. */
   readonly holders: readonly string[];
-  /** Members that lack some writes, have not answered yet, or run a version that cannot hold or confirm them. */
+  /** Members that lack some writes, have not answered yet, are still joining, or run a version that cannot hold or confirm them. */
   readonly missing: readonly string[];
   readonly tookMs: number;
 }
@@ -67,7 +70,7 @@ const TABLE_NAMES: Rule = [
  * `fields.missing`; the signal's reason
  */
 export async function flush(
-  { state, confirmations, vacancies }: FlushParts,
+  { state, confirmations, joiners, vacancies }: FlushParts,
   network: string,
   options: FlushOptions = {},
 ): Promise<FlushResult> {
@@ -80,6 +83,7 @@ export async function flush(
   const expiring = expiringSpaces(state, network, options.tables);
 
   const hasConfirmed = (name: string): boolean => confirmation.verdicts.get(name) === 'holds';
+  const spares = (name: string): boolean => members === 'all' && joiners.isJoining(network, name);
   const result = (): FlushResult => {
     const others = othersOn(state, network);
     const hasAll = (name: string): boolean =>
@@ -93,12 +97,15 @@ export async function flush(
       return 2 * (holders.length + 1) > size;
     }
     if (members !== 'all') return holders.length >= members;
-    return !missing.some((name) => confirmations.canConfirm(name) && !hasConfirmed(name));
+    return missing.every(
+      (name) => hasConfirmed(name) || spares(name) || !confirmations.canConfirm(name),
+    );
   };
   const confirmation = confirmations.create({
     network,
     scope: { tables: options.tables?.slice() },
     members: () => othersOn(state, network),
+    spares,
     onProgress: () => {
       const now = result();
       if (isEnough(now)) waiter.resolve(now);
@@ -118,7 +125,10 @@ export async function flush(
     limit.cancel();
     confirmation.stop();
   });
-  if (waiter.isOpen) confirmation.start();
+  if (waiter.isOpen) {
+    if (members === 'all') joiners.ask(network);
+    confirmation.start();
+  }
   return waiter.promise;
 }
 

@@ -1,0 +1,107 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import type { Network } from '../../../../src/index.ts';
+import { bytes } from '../../../../src/index.ts';
+import type { SimNode, World } from '../../../../src/simulator/index.ts';
+import { simulate } from '../../../../src/simulator/index.ts';
+
+const tableOf = (network: Network) => network.table('sessions', bytes, { lifetime: 'network' });
+
+/** Fills a table that takes a new member two seconds to fetch. */
+async function crowd(world: World): Promise<{ network: Network; joiner: SimNode }> {
+  const networks = await Promise.all(world.nodes.map(({ db }) => db.joinNetwork('n')));
+  const noise = () => Uint8Array.from({ length: 2_000 }, () => world.random.uint32());
+  for (let at = 0; at < 200; at += 1) tableOf(networks[at % 2]!).set(`old-${at}`, noise());
+  await world.sleep(5_000);
+  for (const { host } of world.nodes) world.network.setBandwidth(host, 200_000);
+  return { network: networks[0]!, joiner: await world.spawn() };
+}
+
+/** Waits until a flush goes on without the joiner. */
+async function untilSpared(world: World, network: Network): Promise<void> {
+  await world.until(() => network.peers().length === 3);
+  assert.deepEqual((await network.flush()).missing, ['n3']);
+}
+
+test('a flush does not wait for a joiner, which has every flushed write when its join resolves', async () => {
+  for (const seed of [1, 2, 3]) {
+    await simulate({ seed, nodes: 2, checks: true }, async (world) => {
+      const { network, joiner } = await crowd(world);
+      const flushed: string[] = [];
+      let spared = 0;
+      const lacking: string[][] = [];
+      void joiner.db.joinNetwork('n').then((joined) => {
+        lacking.push(flushed.filter((key) => !tableOf(joined).has(key)));
+      });
+      await untilSpared(world, network);
+      while (lacking.length === 0) {
+        const key = `login-${flushed.length}`;
+        tableOf(network).set(key, new Uint8Array(10));
+        // The uplink is one queue, so the old peer's answer shows how fast a flush can be.
+        const [all, one] = await Promise.all([network.flush(), network.flush({ members: 1 })]);
+        assert.ok(all.tookMs < one.tookMs + 100, `${key} waited ${all.tookMs} ms`);
+        spared += all.missing.length;
+        flushed.push(key);
+        await world.sleep(20);
+      }
+      assert.deepEqual(lacking, [[]]);
+      assert.ok(spared > 0);
+      assert.deepEqual((await network.flush()).holders, ['n2', 'n3']);
+    });
+  }
+});
+
+test('a joiner waits for a flushed write that a broken path has held up', async () => {
+  await simulate({ nodes: 2 }, async (world) => {
+    const { network, joiner } = await crowd(world);
+    const joining = joiner.db.joinNetwork('n');
+    await untilSpared(world, network);
+    joiner.pause(2_000);
+    tableOf(network).set('login', new Uint8Array(5_000));
+    assert.ok((await network.flush()).tookMs < 1_000);
+    world.clog('n1', 'n3', 4_000);
+    assert.ok(tableOf(await joining).has('login'));
+  });
+});
+
+test('a join ends if the flusher crashes, and if the joiner leaves or closes meanwhile', async () => {
+  for (const end of ['crash', 'leave', 'close'] as const) {
+    await simulate({ nodes: 2, checks: true }, async (world) => {
+      const { network, joiner } = await crowd(world);
+      const joining = joiner.db.joinNetwork('n');
+      const { synced } = joiner.db.network('n')!;
+      const ended = Promise.allSettled([joining, synced]);
+      await untilSpared(world, network);
+      if (end === 'crash') world.node('n1').crash();
+      else if (end === 'leave') joiner.db.network('n')!.leave();
+      else await joiner.db.close();
+      await ended;
+    });
+  }
+});
+
+test('a flush waits for a member whose joinNetwork() did not wait, or has timed out', async () => {
+  for (const wait of [{ waitForSync: false }, { timeoutMs: 300 }]) {
+    await simulate({ nodes: 2 }, async (world) => {
+      const { network, joiner } = await crowd(world);
+      const joining = joiner.db.joinNetwork('n', wait).catch(() => null);
+      await world.until(() => network.peers().length === 3);
+      void network.flush();
+      await joining;
+      await world.sleep(300);
+      assert.deepEqual((await network.flush()).holders, ['n2', 'n3']);
+    });
+  }
+});
+
+test('a joiner counts for a number of members only once it has the writes', async () => {
+  await simulate({ nodes: 2 }, async (world) => {
+    const { network, joiner } = await crowd(world);
+    void joiner.db.joinNetwork('n');
+    await untilSpared(world, network);
+    await network.flush({ members: 2 });
+    const theirs = tableOf(joiner.db.network('n')!);
+    for (const { key } of tableOf(network).ownEntries()) assert.ok(theirs.has(key));
+  });
+});
