@@ -8,7 +8,7 @@ import { simulate } from '../../../../src/simulator/index.ts';
 
 const tableOf = (network: Network) => network.table('sessions', bytes, { lifetime: 'network' });
 
-/** Fills a table that takes a new member two seconds to fetch. */
+/** Fills a table that takes a new member three seconds to fetch. */
 async function crowd(world: World): Promise<{ network: Network; joiner: SimNode }> {
   const networks = await Promise.all(world.nodes.map(({ db }) => db.joinNetwork('n')));
   const noise = () => Uint8Array.from({ length: 2_000 }, () => world.random.uint32());
@@ -38,15 +38,15 @@ test('a flush does not wait for a joiner, which has every flushed write when its
       while (lacking.length === 0) {
         const key = `login-${flushed.length}`;
         tableOf(network).set(key, new Uint8Array(10));
-        // The uplink is one queue, so the old peer's answer shows how fast a flush can be.
-        const [all, one] = await Promise.all([network.flush(), network.flush({ members: 1 })]);
-        assert.ok(all.tookMs < one.tookMs + 100, `${key} waited ${all.tookMs} ms`);
+        const all = await network.flush();
+        // The copy takes three seconds, and delays the old peer's answers too.
+        assert.ok(all.tookMs < 1_000, `${key} waited ${all.tookMs} ms`);
         spared += all.missing.length;
         flushed.push(key);
         await world.sleep(20);
       }
       assert.deepEqual(lacking, [[]]);
-      assert.ok(spared > 0);
+      assert.ok(spared > 2);
       assert.deepEqual((await network.flush()).holders, ['n2', 'n3']);
     });
   }
