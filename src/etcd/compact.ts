@@ -1,7 +1,8 @@
+import { isAborted } from '../leadership/index.ts';
 import { sleep, TransportError, utf8 } from '../runtime/index.ts';
 import { COMPARE } from './grpc/api.ts';
 import type { StoreParts } from './follow.ts';
-import { isAborted, isRefused, retryMs } from './follow.ts';
+import { isRefused, retryMs } from './follow.ts';
 
 /*
  * Follows the compaction protocol of the Kubernetes API server, so both can share an etcd. In each

@@ -1,16 +1,13 @@
+import type { Term } from '../leadership/index.ts';
+import { checkDuration, checkName, DEFAULT_TTL_MS, MIN_TTL_MS, Tasks } from '../leadership/index.ts';
 import type { Seeds } from '../memberlist/index.ts';
 import {
-  addAbortListener,
   checkFields,
   GossipError,
   hostLogger,
-  isWellFormed,
   quietLogger,
-  removeAbortListener,
   silentLogger,
-  StateError,
   utf8,
-  Validator,
 } from '../runtime/index.ts';
 import { emitProcessWarning, nodeClock, nodeRandom, nodeWallClock } from '../runtime/node/index.ts';
 import type { RecordedAgent } from './agents.ts';
@@ -21,7 +18,6 @@ import { compactEvery } from './compact.ts';
 import { follow } from './follow.ts';
 import type { HeartbeatOptions } from './heartbeat.ts';
 import { resolveHeartbeat } from './heartbeat.ts';
-import type { Term } from './lead.ts';
 import { lead } from './lead.ts';
 import type { NodeList } from './nodes.ts';
 import { storedNodes } from './nodes.ts';
@@ -70,14 +66,13 @@ export interface CompactOptions extends EndOptions {
 export class Etcd implements AsyncDisposable {
   readonly #parts: SeedParts;
   readonly #agents: AgentRecords;
-  readonly #tasks = new Set<AbortController>();
+  readonly #tasks = new Tasks();
   /** The leader of each office, or null while they are not watched. */
   #leaders: ReadonlyMap<string, string> | null = null;
   /** The node that joined with `seeds()`. Its signal aborts when it leaves or closes. */
   #node: { readonly name: string; readonly stopped: AbortSignal } | null = null;
   /** A source that failed is started again with the same signal. */
   #source: AbortSignal | null = null;
-  #isClosed = false;
 
   /** @internal */
   constructor(parts: SeedParts) {
@@ -96,7 +91,7 @@ export class Etcd implements AsyncDisposable {
     return (node, signal) => {
       if (this.#source !== signal) this.#node = { name: node.name, stopped: nodeStopped(signal) };
       this.#source = signal;
-      return this.#until({ signal }, (end) => find(node, end));
+      return this.#tasks.iterate(signal, (end) => find(node, end));
     };
   }
 
@@ -110,7 +105,7 @@ export class Etcd implements AsyncDisposable {
   follow(prefix: string, options: EndOptions = {}): AsyncIterable<ReadonlyMap<string, string>> {
     checkFields('follow', options, ['signal']);
     checkName('prefix', prefix);
-    return this.#until(options, (signal) => follow(this.#parts, prefix, signal));
+    return this.#tasks.iterate(options.signal, (signal) => follow(this.#parts, prefix, signal));
   }
 
   /**
@@ -122,12 +117,12 @@ export class Etcd implements AsyncDisposable {
   lead(office: string, options: LeadOptions = {}): AsyncIterable<Term> {
     checkFields('lead', options, ['as', 'ttlMs', 'signal']);
     checkName('office', office);
-    const { as = this.#node?.name, ttlMs = 15_000 } = options;
+    const { as = this.#node?.name, ttlMs = DEFAULT_TTL_MS } = options;
     checkName('as', as, ': join with seeds() of this store first, or name the candidate');
-    checkDuration('ttlMs', ttlMs, 2_000);
+    checkDuration('ttlMs', ttlMs, MIN_TTL_MS);
     // A stopped node answers no requests, so it must not keep the office from the others.
     const ends = options.as === undefined && this.#node !== null ? [this.#node.stopped] : [];
-    return this.#until(options, (signal) =>
+    return this.#tasks.iterate(options.signal, (signal) =>
       lead(this.#parts, { office, as, ttlMs }, AbortSignal.any([signal, ...ends])),
     );
   }
@@ -142,7 +137,7 @@ export class Etcd implements AsyncDisposable {
    */
   leader(office: string): string | undefined {
     checkName('office', office);
-    this.#assertOpen();
+    this.#tasks.assertOpen();
     if (this.#leaders === null) void this.#watchLeaders();
     return this.#leaders?.get(office);
   }
@@ -155,7 +150,7 @@ export class Etcd implements AsyncDisposable {
    */
   async nodes(options: { readonly stale?: boolean } = {}): Promise<NodeList> {
     checkFields('nodes', options, ['stale']);
-    this.#assertOpen();
+    this.#tasks.assertOpen();
     return storedNodes(this.#parts.rpc, this.#parts.prefix, options.stale === true);
   }
 
@@ -167,7 +162,7 @@ export class Etcd implements AsyncDisposable {
    */
   async recordAgents(agents: readonly RecordedAgent[], options: EndOptions = {}): Promise<void> {
     checkFields('recordAgents', options, ['signal']);
-    const { signal, end } = this.#begin(options.signal);
+    const { signal, end } = this.#tasks.begin(options.signal);
     try {
       await this.#agents.record(agents, signal);
     } finally {
@@ -185,7 +180,7 @@ export class Etcd implements AsyncDisposable {
     checkFields('recordLostGateway', options, ['signal']);
     checkName('gateway', gateway);
     if (forMs !== 0) checkDuration('forMs', forMs, 1);
-    const { signal, end } = this.#begin(options.signal);
+    const { signal, end } = this.#tasks.begin(options.signal);
     try {
       await this.#agents.markLost(gateway, forMs, signal);
     } finally {
@@ -201,7 +196,7 @@ export class Etcd implements AsyncDisposable {
    */
   async forget(name: string): Promise<boolean> {
     checkName('name', name);
-    this.#assertOpen();
+    this.#tasks.assertOpen();
     const { rpc, prefix } = this.#parts;
     const [live, node] = [utf8(`${prefix}live/${name}`), utf8(`${prefix}nodes/${name}`)];
     const isDown = { key: live, target: COMPARE.createRevision, createRevision: 0n };
@@ -225,7 +220,7 @@ export class Etcd implements AsyncDisposable {
     checkFields('compact', options, ['everyMs', 'signal']);
     const { everyMs = 300_000 } = options;
     checkDuration('everyMs', everyMs, 1);
-    const { signal, end } = this.#begin(options.signal);
+    const { signal, end } = this.#tasks.begin(options.signal);
     try {
       await compactEvery(this.#parts, everyMs, signal);
     } finally {
@@ -235,8 +230,7 @@ export class Etcd implements AsyncDisposable {
 
   /** Stops all of the store's tasks. Nodes that joined through it stay in their cluster. Idempotent. */
   close(): void {
-    this.#isClosed = true;
-    for (const task of this.#tasks) task.abort(closed());
+    this.#tasks.close();
     this.#parts.rpc.close();
   }
 
@@ -252,42 +246,9 @@ export class Etcd implements AsyncDisposable {
       for await (const leaders of this.follow(`${this.#parts.prefix}leader/`))
         this.#leaders = leaders;
     } catch (error) {
-      if (!this.#isClosed) this.#parts.onProblem(error);
+      if (!this.#tasks.isClosed) this.#parts.onProblem(error);
     }
     this.#leaders = null; // The next call tries again.
-  }
-
-  async *#until<T>(
-    options: EndOptions,
-    run: (signal: AbortSignal) => AsyncIterable<T>,
-  ): AsyncGenerator<T, void, undefined> {
-    const { signal, end } = this.#begin(options.signal);
-    try {
-      yield* run(signal);
-    } finally {
-      end();
-    }
-  }
-
-  /** Returns a signal that aborts when the caller's signal does or the store closes. */
-  #begin(outer: AbortSignal | undefined): { signal: AbortSignal; end: () => void } {
-    this.#assertOpen();
-    const task = new AbortController();
-    const onAbort = (): void => {
-      task.abort(outer?.reason);
-    };
-    if (outer?.aborted === true) onAbort();
-    else addAbortListener(outer, onAbort);
-    this.#tasks.add(task);
-    const end = (): void => {
-      removeAbortListener(outer, onAbort);
-      this.#tasks.delete(task);
-    };
-    return { signal: task.signal, end };
-  }
-
-  #assertOpen(): void {
-    if (this.#isClosed) throw closed();
   }
 }
 
@@ -323,21 +284,4 @@ function nodeStopped(source: AbortSignal): AbortSignal {
     if (isStopped) stopped.abort(reason);
   });
   return stopped.signal;
-}
-
-function checkName(argument: string, value: unknown, hint = ''): asserts value is string {
-  if (typeof value === 'string' && value !== '' && isWellFormed(value)) return;
-  const text = `${argument} must be a non-empty string${hint}`;
-  throw new StateError('ERR_ARGUMENT_INVALID', text, { argument, value });
-}
-
-function checkDuration(path: string, value: number, min: number): void {
-  const validator = new Validator();
-  const isDuration = validator.duration(path, value);
-  if (isDuration) validator.check(value >= min, path, value, `${min} or more`);
-  validator.throwIfAny();
-}
-
-function closed(): StateError {
-  return new StateError('ERR_CLOSED', 'this store is closed');
 }

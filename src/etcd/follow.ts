@@ -1,3 +1,4 @@
+import { isAborted } from '../leadership/index.ts';
 import type { Clock, Random } from '../runtime/index.ts';
 import { GossipError, randomFraction, sleep, TransportError } from '../runtime/index.ts';
 import type { Rpc } from './grpc/api.ts';
@@ -54,11 +55,6 @@ export async function* follow(
 
 function cancelled(reason: string): TransportError {
   return new TransportError('ERR_STORE_FAILED', `etcd cancelled a watch: ${reason}`);
-}
-
-/** Reads `aborted` after an await, where TypeScript would wrongly keep an earlier narrowing. */
-export function isAborted(signal: AbortSignal): boolean {
-  return signal.aborted;
 }
 
 /** Whether the error is permanent, so retrying cannot help. */

@@ -7,7 +7,7 @@ export type { CompactOptions, EndOptions, LeadOptions } from './etcd.ts';
 export { Etcd, etcd } from './etcd.ts';
 export type { HeartbeatOptions } from './heartbeat.ts';
 export { parseDiscoveryOptions } from './heartbeat.ts';
-export type { Term } from './lead.ts';
+export type { Term } from '../leadership/index.ts';
 export type { Consistency, NodeInfo } from './nodes.ts';
 export { NodeList, nodes } from './nodes.ts';
 export type { EtcdOptions } from './options.ts';

@@ -1,22 +1,10 @@
+import type { Term } from '../leadership/index.ts';
+import { isAborted } from '../leadership/index.ts';
 import { sleep, utf8 } from '../runtime/index.ts';
 import { COMPARE, DELETED } from './grpc/api.ts';
 import type { StoreParts } from './follow.ts';
-import { follow, isAborted, isRefused, retryMs } from './follow.ts';
+import { follow, isRefused, retryMs } from './follow.ts';
 import { Lease } from './lease.ts';
-
-/** A period during which this process is the leader. */
-export interface Term {
-  /**
-   * The fencing token, which increases with each term. Send it with every write and have the receiver
-   * reject older tokens, because a paused process may not know yet that it has lost leadership.
-   */
-  readonly revision: bigint;
-  /**
-   * Aborts when the term ends, before another candidate can be elected. If an operator deletes the key or
-   * revokes the lease, it aborts as soon as etcd reports that, so the next term may already have begun.
-   */
-  readonly signal: AbortSignal;
-}
 
 /** Campaigns until aborted, and yields each term that it wins. */
 export async function* lead(

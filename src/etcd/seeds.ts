@@ -1,10 +1,11 @@
+import { isAborted } from '../leadership/index.ts';
 import type { JoinTarget, Seeds, Seeker } from '../memberlist/index.ts';
 import { parseJoinTarget } from '../memberlist/index.ts';
 import { formatAddress, randomFraction, sleep, utf8 } from '../runtime/index.ts';
 import type { Rpc } from './grpc/api.ts';
 import { COMPARE } from './grpc/api.ts';
 import type { StoreParts } from './follow.ts';
-import { follow, isAborted, retryMs } from './follow.ts';
+import { follow, retryMs } from './follow.ts';
 import type { HeartbeatOptions } from './heartbeat.ts';
 import { Lease } from './lease.ts';
 import type { NodeRecord } from './node-records.ts';

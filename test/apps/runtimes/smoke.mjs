@@ -54,6 +54,17 @@ const CHECKS = {
     here.hit('ann');
     await until(() => there.get('ann') === 1);
   },
+  async './kubernetes'({ kubernetes }) {
+    const store = async ({ body }) => ({ ...body, metadata: { resourceVersion: '7' } });
+    const api = {
+      readNamespacedLease: () => Promise.reject({ code: 404 }),
+      createNamespacedLease: store,
+      replaceNamespacedLease: store,
+    };
+    for await (const term of kubernetes(api, { namespace: 'shop' }).lead('jobs')) {
+      return assert.equal(term.revision, 7n);
+    }
+  },
   './codec'({ crc32 }) {
     assert.equal(crc32(new TextEncoder().encode('123456789')), 0xcbf43926);
   },

@@ -33,6 +33,7 @@ const SUBPATHS: Readonly<Record<string, string>> = {
   'networkdb/diagnostics': 'src/diagnostics/index',
   'networkdb/gateway': 'src/gateway/index',
   'networkdb/agent': 'src/agent/index',
+  'networkdb/kubernetes': 'src/kubernetes/index',
   'networkdb/rate-limit': 'src/rate-limit/index',
   'networkdb/simulator': 'src/simulator/index',
 };

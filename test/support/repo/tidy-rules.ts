@@ -19,7 +19,9 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   gateway: ['runtime', 'networkdb'],
   'rate-limit': ['runtime', 'networkdb'],
   agent: [],
-  etcd: ['runtime', 'memberlist'],
+  leadership: ['runtime'],
+  etcd: ['runtime', 'memberlist', 'leadership'],
+  kubernetes: ['runtime', 'leadership'],
   discovery: ['runtime', 'memberlist', 'etcd'],
   root: ['runtime', 'codec', 'memberlist', 'networkdb', 'discovery'],
   simulator: ['runtime', 'codec', 'memberlist', 'networkdb', 'discovery'],
@@ -43,6 +45,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
 /** Folders whose public edge may fall back to the real clock, random generator and sockets. */
 const MAY_IMPORT_NODE_RUNTIME = [
   ...['memberlist', 'networkdb', 'discovery', 'etcd', 'gateway', 'rate-limit', 'root', 'cli'],
+  'kubernetes',
 ];
 
 /** Files that may too: the simulation driver needs the real event loop, and the trace needs a hash. */

@@ -1,6 +1,5 @@
 import type { RemoteInfo } from 'node:dgram';
 import type { Socket } from 'node:net';
-import { hostname } from 'node:os';
 
 import type { GossipError } from '../../errors.ts';
 import { StateError, TransportError } from '../../errors.ts';
@@ -19,6 +18,7 @@ import type {
   TransportHandlers,
 } from '../../network/transport.ts';
 import { addressUnavailable, sendFailed } from '../../network/transport.ts';
+import { nodeHostname } from '../hostname.ts';
 import { interfaceAddresses } from '../interfaces.ts';
 import { enlargeReceiveBuffer, warnIfBufferSmall } from './receive-buffer.ts';
 import type { SocketPair } from './sockets.ts';
@@ -133,12 +133,7 @@ export class NodeTransport implements Transport {
   }
 
   hostname(): string {
-    try {
-      return hostname();
-    } catch {
-      // A sandbox may deny it.
-      return '';
-    }
+    return nodeHostname();
   }
 
   interfaceAddresses(): readonly InterfaceAddress[] {

@@ -1,0 +1,202 @@
+import type { Term } from '../leadership/index.ts';
+import { isAborted } from '../leadership/index.ts';
+import type { Clock, Random } from '../runtime/index.ts';
+import { GossipError, randomFraction, sleep } from '../runtime/index.ts';
+import type { Claim, Lease, Leases, Limit } from './leases.ts';
+import { Observer } from './observer.ts';
+
+/*
+ * The rules for time are those of client-go's leaderelection, so Go programs can stand for the same Lease:
+ *
+ *   lease duration   ttlMs          15 s   others wait this long after they last saw the Lease change
+ *   renew deadline   2/3 of it      10 s   the leader ends its term if no renewal has succeeded for this long
+ *   retry period     2/15 of it      2 s   between renewals; candidates add up to 120 % at random
+ *
+ * Unlike client-go, a candidate does not take over a Lease that merely has its name: two processes may share one.
+ */
+
+/** What a campaign uses. */
+export interface CampaignParts {
+  readonly leases: Leases;
+  readonly clock: Clock;
+  readonly random: Random;
+  /** Milliseconds since 1970. */
+  readonly today: () => number;
+  /** Called for failures that will be retried. */
+  readonly onProblem: (error: unknown) => void;
+}
+
+/** Who stands for which office. */
+export interface Candidacy {
+  readonly office: string;
+  readonly as: string;
+  readonly ttlMs: number;
+}
+
+/** One candidate's attempts to lead. */
+export class Campaign {
+  readonly #parts: CampaignParts;
+  readonly #candidacy: Candidacy;
+  readonly #observer: Observer;
+  readonly #renewDeadlineMs: number;
+  readonly #retryMs: number;
+  /** The claim that this candidate has written, or may have: an answer can be lost. */
+  #claim: Claim | null = null;
+  #refusedSince: number | null = null;
+
+  constructor(parts: CampaignParts, candidacy: Candidacy) {
+    this.#parts = parts;
+    this.#candidacy = candidacy;
+    this.#observer = new Observer(parts.clock);
+    this.#renewDeadlineMs = (candidacy.ttlMs * 2) / 3;
+    this.#retryMs = (candidacy.ttlMs * 2) / 15;
+  }
+
+  /** Campaigns until aborted, and yields each term that it wins. */
+  async *terms(signal: AbortSignal): AsyncGenerator<Term, void, undefined> {
+    const { clock, random } = this.#parts;
+    try {
+      while (!signal.aborted) {
+        const won = await this.#tryToWin(signal).catch((error: unknown) => {
+          if (!isAborted(signal)) this.#reportOrThrow(error);
+          return null;
+        });
+        if (won !== null && !isAborted(signal)) {
+          yield* this.#serve(won, signal);
+          await this.#release();
+        }
+        const pauseMs = this.#retryMs * (1 + JITTER * randomFraction(random));
+        await sleep(clock, Math.min(pauseMs, this.#observer.leftMs || pauseMs), signal).catch(() => undefined);
+      }
+    } finally {
+      await this.#release();
+    }
+  }
+
+  async #tryToWin(signal: AbortSignal): Promise<Held | null> {
+    const { clock, leases, today } = this.#parts;
+    const { as: holder, office, ttlMs: durationMs } = this.#candidacy;
+    const timeoutMs = this.#renewDeadlineMs / 2;
+    const lease = await leases.read(office, { timeoutMs, signal });
+    this.#observer.saw(lease);
+    const isFree = this.#observer.leftMs === 0 || this.#isOurs(lease);
+    if (!isFree) return (this.#refusedSince = null);
+    const now = Math.floor(today());
+    const transitions = lease === null ? 0 : lease.transitions + 1;
+    this.#claim = { holder, durationMs, acquiredAt: now, renewedAt: now, transitions };
+    const since = clock.now();
+    // The signal does not end this wait, so that a Lease which was just won is also released.
+    const written = await leases.write(office, lease, this.#claim, { timeoutMs });
+    this.#refusedSince = null;
+    if (written === null) return (this.#claim = null);
+    // A process that was frozen reads its answer too late.
+    return clock.now() - since < this.#renewDeadlineMs ? { lease: written, since } : null;
+  }
+
+  async *#serve(won: Held, signal: AbortSignal): AsyncGenerator<Term, void, undefined> {
+    const term = new AbortController();
+    const end = (): void => term.abort(signal.reason);
+    signal.addEventListener('abort', end, { once: true });
+    const kept = this.#keep(won, term);
+    try {
+      yield { revision: won.lease.revision, signal: term.signal };
+    } finally {
+      signal.removeEventListener('abort', end);
+      term.abort(new Error('the leader resigned'));
+      await kept;
+    }
+  }
+
+  /** Renews the Lease, and ends the term before others can find it expired. */
+  async #keep({ lease: first, since }: Held, term: AbortController): Promise<void> {
+    const { clock, onProblem } = this.#parts;
+    const { signal } = term;
+    const endAfter = (renewedAt: number) =>
+      clock.schedule(Math.max(0, renewedAt + this.#renewDeadlineMs - clock.now()), () => {
+        term.abort(new Error('the lease could not be renewed in time'));
+      });
+    let deadline = endAfter(since);
+    let lease: Lease | null = first;
+    let triedAt = since;
+    while (lease !== null && !signal.aborted) {
+      try {
+        await sleep(clock, Math.max(0, triedAt + this.#retryMs - clock.now()), signal);
+        triedAt = clock.now();
+        lease = await this.#renew(lease, { timeoutMs: this.#renewDeadlineMs / 2, signal });
+        deadline.cancel();
+        deadline = endAfter(triedAt);
+      } catch (error) {
+        if (!isAborted(signal)) onProblem(error);
+      }
+    }
+    deadline.cancel();
+    term.abort(new Error('the lease was deleted or taken'));
+  }
+
+  /** @returns null if the Lease is no longer ours */
+  async #renew(known: Lease, limit: Limit): Promise<Lease | null> {
+    const { leases, today } = this.#parts;
+    const { office } = this.#candidacy;
+    // Others watch this date for changes, so it must change even if our clock was set back.
+    const write = (over: Lease) =>
+      leases.write(office, over, { ...over, renewedAt: Math.max(Math.floor(today()), over.renewedAt + 1) }, limit);
+    const renewed = await write(known);
+    if (renewed !== null) return renewed;
+    // A label was added, or an earlier renewal took effect although its answer was lost.
+    const current = await leases.read(office, limit);
+    if (!this.#isOurs(current)) return null;
+    const again = await write(current);
+    if (again === null) throw new GossipError('ERR_STORE_FAILED', `the Lease ${office} keeps changing`);
+    return again;
+  }
+
+  /** Lets the next leader start at once. Failures do not matter, because the Lease expires anyway. */
+  async #release(): Promise<void> {
+    if (this.#claim === null) return;
+    const { clock, leases } = this.#parts;
+    const { office } = this.#candidacy;
+    const endsAt = clock.now() + RELEASE_MS;
+    const limit = (): Limit => ({ timeoutMs: Math.max(1, endsAt - clock.now()) });
+    try {
+      // A renewal that was under way may come between the read and the write.
+      for (let tries = 0; tries < 2; tries += 1) {
+        const lease = await leases.read(office, limit());
+        if (!this.#isOurs(lease)) break;
+        const vacant = { ...lease, holder: '', durationMs: 1_000 };
+        if ((await leases.write(office, lease, vacant, limit())) !== null) break;
+      }
+      this.#claim = null;
+    } catch {
+      // The claim is kept, so this candidate need not wait for it to expire.
+    }
+  }
+
+  #isOurs(lease: Lease | null): lease is Lease {
+    const claim = this.#claim;
+    if (lease === null || claim === null) return false;
+    return (['holder', 'acquiredAt', 'transitions'] as const).every((name) => lease[name] === claim[name]);
+  }
+
+  /** An API server that restarts refuses everybody for a moment. So a refusal of what used to work must last to count. */
+  #reportOrThrow(error: unknown): void {
+    const { clock, onProblem } = this.#parts;
+    if (!(error instanceof GossipError)) throw error;
+    if (error.code === 'ERR_STORE_REFUSED') {
+      this.#refusedSince ??= clock.now();
+      const hasLasted = clock.now() - this.#refusedSince >= Math.max(this.#candidacy.ttlMs, MIN_REFUSAL_MS);
+      if (error.fields['wasAccepted'] !== true || hasLasted) throw error;
+    } else this.#refusedSince = null;
+    onProblem(error);
+  }
+}
+
+interface Held {
+  readonly lease: Lease;
+  /** Clock time at which the request that won it was sent. */
+  readonly since: number;
+}
+
+const JITTER = 1.2;
+/** Keeps an unreachable server from delaying shutdown. */
+const RELEASE_MS = 2_000;
+const MIN_REFUSAL_MS = 15_000;
