@@ -1,20 +1,28 @@
 import type { WireName } from '../codec/index.ts';
 import { WIRE_NAMES, wireKeyLengths } from '../codec/index.ts';
-import type { JoinTarget, ListedNode, QueryClient, RuntimeOptions } from '../memberlist/index.ts';
-import { parseJoinTarget, resolveJoinTarget, resolvePorts } from '../memberlist/index.ts';
+import type {
+  JoinTarget,
+  ListedNode,
+  MemberQueries,
+  Ports,
+  QueryClient,
+  RuntimeOptions,
+} from '../memberlist/index.ts';
+import { resolveJoinTarget, resolvePorts } from '../memberlist/index.ts';
 import type { Address, Terminal } from '../runtime/index.ts';
 import { formatAddress, GossipError } from '../runtime/index.ts';
-import { Surveyor } from '../survey/index.ts';
+import { Surveyor, throughSeed, traitsOf } from '../survey/index.ts';
 import { Clients, firstOf } from './attempts.ts';
 import { EXIT, Failure } from './failure.ts';
 import type { Secrets } from './keys.ts';
 import { readSecrets } from './keys.ts';
 import type { Options } from './options.ts';
-import { DEFAULT_PORT, seedsOf } from './seeds.ts';
+import type { SeedPorts } from './seeds.ts';
+import { seedPortsOf, seedsOf } from './seeds.ts';
 
 /** A reachable member and the settings needed to talk to it. */
 export interface Session {
-  readonly client: QueryClient;
+  readonly client: MemberQueries;
   readonly wire: WireName;
   readonly secrets: Secrets;
   readonly seed: Address;
@@ -25,6 +33,15 @@ export interface Session {
 /** A session, and the means to survey the cluster through all seeds. */
 export interface Cluster extends Session {
   readonly surveyor: Surveyor;
+  close(): Promise<void>;
+}
+
+type Contact = Session & { readonly client: QueryClient };
+
+/** Secrets, and the wires that they fit. */
+interface Try {
+  readonly secrets: Secrets;
+  readonly wires: readonly WireName[];
 }
 
 /** Creates separate runtime ports for each client. Omitted ports default to the real ones. */
@@ -43,45 +60,81 @@ export async function connect(
   const ports = resolvePorts(makeRuntime());
   const candidates = await readSecrets(options, terminal, ports.files);
   const targets = options.seeds.length > 0 ? options.seeds : await seedsOf(terminal);
-  const tries = candidates.map((secrets) => ({ secrets, wires: wiresFor(options, secrets) }));
-  if (tries.every(({ wires }) => wires.length === 0)) {
+  const tries = candidates
+    .map((secrets) => ({ secrets, wires: wiresFor(options, secrets) }))
+    .filter(({ wires }) => wires.length > 0);
+  if (tries.length === 0) {
     const wire = options.wire ?? WIRE_NAMES.join(' or ');
     throw new Failure(EXIT.usage, `the key has the wrong length for the ${wire} wire`);
   }
   // A first seed that is no address is a mistake. A later one is, only if no other answers.
-  targets.slice(0, 1).forEach(endpointOf);
+  targets.slice(0, 1).forEach(seedPortsOf);
   const failures: string[] = [];
-  const resolving = targets.map((target) =>
-    addressesOf(target, ports.resolver, failures).catch(() => []),
-  );
-  const all = (await Promise.all(resolving)).flat();
-  const seeds = [...new Map(all.map((seed) => [formatAddress(seed), seed])).values()].slice(
-    0,
-    MAX_SEEDS,
-  );
+  const hosts = await resolveAll(targets, ports, failures);
+  const seeds = addressesOf(hosts, 'ports');
+  const search = (at: readonly Address[], how: readonly Try[], reasons: string[] = []) =>
+    firstContact(at, how, { makeRuntime, ports, reasons });
+  let contact = await search(seeds, tries, failures);
+  const named = contact === null ? [] : seeds;
+  // The worker on a host's first port may have ended.
+  contact ??= await search(addressesOf(hosts, 'laterPorts'), tries);
+  if (contact === null && options.seeds.length === 0) {
+    // In a pod, DNS may still list only pods that are gone. The key shows that a member here is of the same cluster.
+    const here = seedPortsOf('127.0.0.1');
+    const keyed = tries.filter(({ secrets }) => secrets.keys.length > 0);
+    if (!hosts.some(({ host }) => host === here.host))
+      contact = await search(
+        [...addressesOf([here], 'ports'), ...addressesOf([here], 'laterPorts')],
+        keyed,
+      );
+  }
+  if (contact !== null) return clusterOf(contact, named, terminal);
+  targets.forEach(seedPortsOf);
+  throw new Failure(EXIT.noAnswer, [...new Set(failures)].slice(0, MAX_SHOWN_FAILURES).join('\n'));
+}
+
+async function clusterOf(
+  contact: Contact,
+  seeds: readonly Address[],
+  terminal: Terminal,
+): Promise<Cluster> {
+  const { client: direct, nodes, seed } = contact;
+  const inOrder = [seed, ...seeds.filter((other) => other !== seed)] as const;
+  const forwarded = await throughSeed(direct, inOrder, nodes);
+  if (forwarded !== null) {
+    terminal.tell(
+      `note: this machine reaches only ${formatAddress(seed)}, so that member asks the others`,
+    );
+  }
+  const client = forwarded ?? direct;
+  const surveyor = new Surveyor(client, () => inOrder, nodes);
+  return { ...contact, client, surveyor, close: () => direct.close() };
+}
+
+/** Tries all addresses together. Adds why each one failed to `reasons`. */
+async function firstContact(
+  seeds: readonly Address[],
+  tries: readonly Try[],
+  { makeRuntime, ports, reasons }: { makeRuntime: MakeRuntime; ports: Ports; reasons: string[] },
+): Promise<Contact | null> {
   const clients = new Clients(makeRuntime);
-  const reasons = seeds.map((): string[] => []);
+  const failed = seeds.map((): string[] => []);
   const attempts = seeds.map((seed, at) => async () => {
-    for (const { secrets, wires } of tries.filter((each) => each.wires.length > 0)) {
+    for (const { secrets, wires } of tries) {
       const result = await tryWires(seed, wires, secrets, clients);
       if (typeof result !== 'string') return result;
-      reasons[at]?.push(result);
+      failed[at]?.push(result);
     }
     return null;
   });
-  let session: Session | null = null;
+  let contact: Contact | null = null;
   try {
-    session = await firstOf(attempts, ports.clock);
+    contact = await firstOf(attempts, ports.clock);
   } finally {
-    await clients.closeAllBut(session?.client);
+    await clients.closeAllBut(contact?.client);
   }
-  if (session !== null) {
-    const inOrder = [...new Set([session.seed, ...seeds])];
-    return { ...session, surveyor: new Surveyor(session.client, () => inOrder, session.nodes) };
-  }
-  targets.forEach(endpointOf);
-  const shown = [...new Set([...failures, ...reasons.flat()])].slice(0, MAX_SHOWN_FAILURES);
-  throw new Failure(EXIT.noAnswer, shown.join('\n'));
+  reasons.push(...failed.flat());
+  return contact;
 }
 
 async function tryWires(
@@ -89,8 +142,10 @@ async function tryWires(
   wires: readonly WireName[],
   secrets: Secrets,
   clients: Clients,
-): Promise<Session | string> {
+): Promise<Contact | string> {
   const errors: GossipError[] = [];
+  const wasRefused = (): boolean =>
+    errors.some(({ code }) => code !== 'ERR_DIAL_FAILED' && code !== 'ERR_TIMEOUT');
   for (const wire of wires) {
     const client = await clients.open({
       wire,
@@ -100,11 +155,15 @@ async function tryWires(
     });
     if (client === null) break;
     try {
-      return { client, wire, secrets, seed, nodes: await client.members(seed) };
+      const nodes = await client.members(seed);
+      // A Go member would only log the disclaimer as junk.
+      if (wasRefused() && nodes.some((node) => traitsOf(node).canAct)) await client.disclaim(seed);
+      return { client, wire, secrets, seed, nodes };
     } catch (error) {
-      await clients.close(client);
       if (!(error instanceof GossipError)) throw error;
       errors.push(error);
+      if (wire === wires.at(-1) && wasRefused()) await client.disclaim(seed);
+      await clients.close(client);
       // Nothing is listening, so another wire format would not help.
       if (error.code === 'ERR_DIAL_FAILED') break;
     }
@@ -128,7 +187,7 @@ function explain(seed: Address, errors: readonly GossipError[], { keys, label }:
   const isSealed = errors.some(({ message }) => /encrypt/i.test(message));
   if (has('ERR_KEY_MISMATCH', 'ERR_NOT_SEALED', 'ERR_SEALED') || isSealed) {
     return keys.length === 0
-      ? `${where}: the cluster is encrypted: give its key with --key-file PATH`
+      ? `${where}: the cluster is encrypted: set CLUSTER_KEY, or give --key-file PATH`
       : `${where}: the members do not use this key, or use none`;
   }
   if (has('ERR_TIMEOUT')) {
@@ -147,32 +206,30 @@ function wiresFor({ wire }: Options, { keys }: Secrets): readonly WireName[] {
   return (wire === null ? WIRE_NAMES : [wire]).filter(fits);
 }
 
-async function addressesOf(
-  target: JoinTarget,
-  resolver: Parameters<typeof resolveJoinTarget>[0],
+/** Looks up the targets' hosts. Those that fail are left out, and named in `failures`. */
+async function resolveAll(
+  targets: readonly JoinTarget[],
+  { resolver }: Ports,
   failures: string[],
-): Promise<readonly Address[]> {
-  const endpoint = endpointOf(target);
-  return new Promise((resolve) => {
-    resolveJoinTarget(resolver, endpoint, (error, endpoints) => {
-      if (error !== null) failures.push(error.message);
-      resolve(endpoints);
+): Promise<readonly SeedPorts[]> {
+  const resolve = (target: JoinTarget): Promise<SeedPorts[]> =>
+    new Promise((done) => {
+      const seed = seedPortsOf(target);
+      resolveJoinTarget(resolver, { host: seed.host, port: seed.ports[0] ?? 0 }, (error, found) => {
+        if (error !== null) failures.push(error.message);
+        done(found.map(({ host }) => ({ ...seed, host })));
+      });
     });
-  });
+  return (await Promise.all(targets.map((target) => resolve(target).catch(() => [])))).flat();
 }
 
-function endpointOf(target: JoinTarget): Address {
-  try {
-    return parseJoinTarget(target, DEFAULT_PORT);
-  } catch {
-    throw new Failure(
-      EXIT.usage,
-      `${JSON.stringify(target)} is not an address: HOST, HOST:PORT or [IPv6]:PORT`,
-    );
-  }
+function addressesOf(seeds: readonly SeedPorts[], which: 'ports' | 'laterPorts'): Address[] {
+  const all = seeds.flatMap(({ host, [which]: ports }) => ports.map((port) => ({ host, port })));
+  const distinct = new Map(all.map((address) => [formatAddress(address), address]));
+  return [...distinct.values()].slice(0, MAX_SEEDS);
 }
 
 /** Timeout for one member's answer. */
 const TIMEOUT_MS = 3_000;
-const MAX_SEEDS = 64;
+const MAX_SEEDS = 256;
 const MAX_SHOWN_FAILURES = 5;

@@ -3,6 +3,7 @@ import { parseEnv } from 'node:util';
 import { readKey } from '../codec/index.ts';
 import type { FileStore, Terminal } from '../runtime/index.ts';
 import { fileText, printable } from '../runtime/index.ts';
+import { nodeEnvironment } from '../runtime/node/index.ts';
 import { parseKeyFile } from '../memberlist/index.ts';
 import { EXIT, Failure } from './failure.ts';
 import type { Options } from './options.ts';
@@ -14,7 +15,7 @@ export interface Secrets {
 }
 
 /**
- * Reads keys from a file or standard input. Accepts a member's key file, or an environment file.
+ * Reads keys from a file or standard input, or else from the environment. Accepts a member's key file, or an environment file.
  *
  * @returns what to try, in order. A variable may hold another service's secret, so each is tried alone.
  * @throws Failure with a line number or a variable's name, never a value
@@ -26,7 +27,9 @@ export async function readSecrets(
 ): Promise<readonly Secrets[]> {
   if (keyFile === null && keyVariable !== null)
     throw new Failure(EXIT.usage, '--key-variable names a variable in a file: give --key-file too');
-  if (keyFile === null) return [{ keys: [], label: label ?? '' }];
+  // The variable may be meant for another cluster, so a cluster without a key is tried too.
+  if (keyFile === null)
+    return [...keysInEnvironment(terminal), []].map((keys) => ({ keys, label: label ?? '' }));
   const source = keyFile === '-' ? 'standard input' : keyFile;
   try {
     const text =
@@ -54,6 +57,18 @@ async function read(path: string, terminal: Terminal, files: FileStore): Promise
       else if (text === null) reject(new Failure(EXIT.usage, `there is no file ${path}`));
       else resolve(text);
     });
+  });
+}
+
+/** Returns the keys of each variable that `joinCluster()` reads. */
+function keysInEnvironment(terminal: Terminal): Uint8Array[][] {
+  return PREFERRED.flatMap((name) => {
+    const value = nodeEnvironment(name);
+    if (value === null) return [];
+    const keys = keysOf(value);
+    if (typeof keys !== 'string') return [keys];
+    terminal.tell(`warning: ${name} is ignored, because it is not a key: it must be ${keys}`);
+    return [];
   });
 }
 

@@ -89,7 +89,7 @@ export async function run(terminal: Terminal, makeRuntime?: MakeRuntime): Promis
     return error.code === 'ERR_CONFIG_INVALID' ? EXIT.usage : EXIT.noAnswer;
   } finally {
     await (session as Promise<Cluster> | null)?.then(
-      ({ client }) => client.close(),
+      (cluster) => cluster.close(),
       () => undefined,
     );
   }

@@ -1,5 +1,6 @@
 import { every, openEtcd, sourcesIn } from '../discovery/index.ts';
 import type { JoinTarget, Seeds, Seeker } from '../memberlist/index.ts';
+import { parseJoinTarget } from '../memberlist/index.ts';
 import type { Terminal } from '../runtime/index.ts';
 import { nodeEnvironment } from '../runtime/node/index.ts';
 import { EXIT, Failure } from './failure.ts';
@@ -7,6 +8,36 @@ import { EXIT, Failure } from './failure.ts';
 /** The environment variable that lists seeds, for members and for the CLI. */
 export const SEEDS_VARIABLE = 'NETWORKDB_SEEDS';
 export const DEFAULT_PORT = 7946;
+/** The last port that the workers of `joinCluster()` take. */
+const LAST_DEFAULT_PORT = 7961;
+const MAX_RANGE = 256;
+
+/** A seed's host, the ports that are surely meant, and those to try if nobody answers there. */
+export interface SeedPorts {
+  readonly host: string;
+  readonly ports: readonly number[];
+  readonly laterPorts: readonly number[];
+}
+
+/** Reads `HOST`, `HOST:PORT` or `HOST:FROM-TO`. @throws Failure */
+export function seedPortsOf(target: JoinTarget): SeedPorts {
+  const [, first = target, last] =
+    (typeof target === 'string' && /^(.+:\d+)-(\d+)$/.exec(target)) || [];
+  try {
+    const { host, port } = parseJoinTarget(first, DEFAULT_PORT);
+    const ports = last === undefined ? [port] : range(port, Number(last));
+    const hasPort = parseJoinTarget(first, LAST_DEFAULT_PORT).port === port;
+    return { host, ports, laterPorts: hasPort ? [] : range(port + 1, LAST_DEFAULT_PORT) };
+  } catch {
+    const forms = `HOST, HOST:PORT, [IPv6]:PORT, or HOST:FROM-TO for up to ${MAX_RANGE} ports`;
+    throw new Failure(EXIT.usage, `${JSON.stringify(target)} is not an address: ${forms}`);
+  }
+}
+
+function range(from: number, to: number): number[] {
+  if (to < from || to - from >= MAX_RANGE || to > 65_535) throw new RangeError('not a range');
+  return Array.from({ length: to - from + 1 }, (_, at) => from + at);
+}
 
 /**
  * The seeds in the environment. Each source is asked once, and one that fails only gives a warning.
@@ -14,7 +45,7 @@ export const DEFAULT_PORT = 7946;
  * @throws Failure if the variable is invalid, or no source names a seed
  */
 export async function seedsOf(terminal: Terminal): Promise<readonly JoinTarget[]> {
-  if (nodeEnvironment(SEEDS_VARIABLE) === null) return [`127.0.0.1:${DEFAULT_PORT}`];
+  if (nodeEnvironment(SEEDS_VARIABLE) === null) return ['127.0.0.1'];
   const seeker: Seeker = {
     ...{ name: 'networkdb', host: '127.0.0.1', port: DEFAULT_PORT },
     pause: () => Promise.resolve(),

@@ -58,6 +58,11 @@ export function metrics(db: NetworkDB): readonly Metric[] {
       'Equal on all nodes that list the same members.',
       namesChecksum(db.members()),
     ),
+    single(
+      'networkdb_name_checksum',
+      'Stands for the name of this node. It keeps changing if several workers answer on one port.',
+      namesChecksum([db]),
+    ),
     labelled(
       'networkdb_limit_used',
       'limit',
@@ -138,6 +143,14 @@ function taskMetrics(tasks: ReturnType<typeof readReports>['tasks']): Metric[] {
       each(sum, ({ failures }) => failures),
     ),
     labelled(
+      'networkdb_task_failing',
+      'task',
+      '1 if the latest run on any member was on this node, and threw.',
+      each(most, ({ outcome, ranAt, lastRunAt }) =>
+        Number(outcome === 'failed' && (ranAt ?? 0) >= (lastRunAt ?? 0)),
+      ),
+    ),
+    labelled(
       'networkdb_task_missed_total',
       'task',
       'Runs that were due here and that nobody took.',
@@ -194,6 +207,11 @@ const GAUGES: readonly (readonly [string, string, (stats: NetworkDBStats) => num
     'networkdb_health_score',
     'Signs that this node is overloaded or badly connected; 0 is healthy.',
     ({ membership }) => membership.healthScore,
+  ],
+  [
+    'networkdb_loop_stalled_ratio',
+    'The part of the last minute that the event loop was blocked, in stalls of 0.1 s or more.',
+    ({ membership }) => membership.stalledShare,
   ],
   [
     'networkdb_networks',

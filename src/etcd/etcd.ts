@@ -1,5 +1,11 @@
 import type { Term } from '../leadership/index.ts';
-import { checkDuration, checkName, DEFAULT_TTL_MS, MIN_TTL_MS, Tasks } from '../leadership/index.ts';
+import {
+  checkDuration,
+  checkName,
+  DEFAULT_TTL_MS,
+  MIN_TTL_MS,
+  Tasks,
+} from '../leadership/index.ts';
 import type { Seeds } from '../memberlist/index.ts';
 import {
   checkFields,

@@ -66,7 +66,9 @@ export class Campaign {
           await this.#release();
         }
         const pauseMs = this.#retryMs * (1 + JITTER * randomFraction(random));
-        await sleep(clock, Math.min(pauseMs, this.#observer.leftMs || pauseMs), signal).catch(() => undefined);
+        await sleep(clock, Math.min(pauseMs, this.#observer.leftMs || pauseMs), signal).catch(
+          () => undefined,
+        );
       }
     } finally {
       await this.#release();
@@ -139,14 +141,20 @@ export class Campaign {
     const { office } = this.#candidacy;
     // Others watch this date for changes, so it must change even if our clock was set back.
     const write = (over: Lease) =>
-      leases.write(office, over, { ...over, renewedAt: Math.max(Math.floor(today()), over.renewedAt + 1) }, limit);
+      leases.write(
+        office,
+        over,
+        { ...over, renewedAt: Math.max(Math.floor(today()), over.renewedAt + 1) },
+        limit,
+      );
     const renewed = await write(known);
     if (renewed !== null) return renewed;
     // A label was added, or an earlier renewal took effect although its answer was lost.
     const current = await leases.read(office, limit);
     if (!this.#isOurs(current)) return null;
     const again = await write(current);
-    if (again === null) throw new GossipError('ERR_STORE_FAILED', `the Lease ${office} keeps changing`);
+    if (again === null)
+      throw new GossipError('ERR_STORE_FAILED', `the Lease ${office} keeps changing`);
     return again;
   }
 
@@ -174,7 +182,9 @@ export class Campaign {
   #isOurs(lease: Lease | null): lease is Lease {
     const claim = this.#claim;
     if (lease === null || claim === null) return false;
-    return (['holder', 'acquiredAt', 'transitions'] as const).every((name) => lease[name] === claim[name]);
+    return (['holder', 'acquiredAt', 'transitions'] as const).every(
+      (name) => lease[name] === claim[name],
+    );
   }
 
   /** An API server that restarts refuses everybody for a moment. So a refusal of what used to work must last to count. */
@@ -183,7 +193,8 @@ export class Campaign {
     if (!(error instanceof GossipError)) throw error;
     if (error.code === 'ERR_STORE_REFUSED') {
       this.#refusedSince ??= clock.now();
-      const hasLasted = clock.now() - this.#refusedSince >= Math.max(this.#candidacy.ttlMs, MIN_REFUSAL_MS);
+      const hasLasted =
+        clock.now() - this.#refusedSince >= Math.max(this.#candidacy.ttlMs, MIN_REFUSAL_MS);
       if (error.fields['wasAccepted'] !== true || hasLasted) throw error;
     } else this.#refusedSince = null;
     onProblem(error);

@@ -1,9 +1,15 @@
 import type { Term } from '../leadership/index.ts';
-import { checkDuration, checkName, DEFAULT_TTL_MS, isAborted, MIN_TTL_MS, Tasks } from '../leadership/index.ts';
+import {
+  checkDuration,
+  checkName,
+  DEFAULT_TTL_MS,
+  isAborted,
+  MIN_TTL_MS,
+  Tasks,
+} from '../leadership/index.ts';
 import type { Logger } from '../runtime/index.ts';
 import {
   checkFields,
-
   GossipError,
   hostLogger,
   quietLogger,
@@ -11,7 +17,13 @@ import {
   sleep,
   StateError,
 } from '../runtime/index.ts';
-import { emitProcessWarning, nodeClock, nodeHostname, nodeRandom, nodeWallClock } from '../runtime/node/index.ts';
+import {
+  emitProcessWarning,
+  nodeClock,
+  nodeHostname,
+  nodeRandom,
+  nodeWallClock,
+} from '../runtime/node/index.ts';
 import type { CampaignParts } from './campaign.ts';
 import { Campaign } from './campaign.ts';
 import type { LeaseApi } from './leases.ts';
@@ -159,7 +171,11 @@ function checkObjectName(argument: string, value: unknown): void {
   throw new StateError('ERR_ARGUMENT_INVALID', text, { argument, value });
 }
 
-const API_METHODS = ['readNamespacedLease', 'createNamespacedLease', 'replaceNamespacedLease'] as const;
+const API_METHODS = [
+  'readNamespacedLease',
+  'createNamespacedLease',
+  'replaceNamespacedLease',
+] as const;
 const DNS_LABEL = /^[a-z\d]([a-z\d-]*[a-z\d])?$/;
 const OBSERVE_EVERY_MS = 1_000;
 const READ_MS = 5_000;

@@ -9,7 +9,11 @@ export interface LeaseApi {
   /** Needs the verb `create`. */
   createNamespacedLease(request: { namespace: string; body: object }): Promise<object>;
   /** Needs the verb `update`. */
-  replaceNamespacedLease(request: { name: string; namespace: string; body: object }): Promise<object>;
+  replaceNamespacedLease(request: {
+    name: string;
+    namespace: string;
+    body: object;
+  }): Promise<object>;
 }
 
 /** Who holds a Lease. Dates are milliseconds since 1970, on the holder's clock. */
@@ -167,7 +171,12 @@ function statusOf(error: unknown): number | null {
 }
 
 /** The client's own error text holds the whole response, so only the cause has it. */
-function failure(what: string, status: number | null, wasAccepted: boolean, cause: unknown): TransportError {
+function failure(
+  what: string,
+  status: number | null,
+  wasAccepted: boolean,
+  cause: unknown,
+): TransportError {
   if (status === null) {
     const why = cause instanceof Error ? cause.message : String(cause);
     return new TransportError('ERR_STORE_UNREACHABLE', `cannot ${what}: ${why}`, { cause });

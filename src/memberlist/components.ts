@@ -1,7 +1,7 @@
 import type { StreamMessage } from '../codec/index.ts';
 import { NO_BYTES, wireStreamLimits } from '../codec/index.ts';
 import type { Address, GossipError } from '../runtime/index.ts';
-import { StateError, TransportError } from '../runtime/index.ts';
+import { StateError, isPortTaken, TransportError } from '../runtime/index.ts';
 import { ClaimHandler } from './claims/claims.ts';
 import type { MemberlistConfig } from './config/config.ts';
 import type { Ports } from './config/ports.ts';
@@ -14,7 +14,9 @@ import type { SavedKeys } from './keys/key-file.ts';
 import { callHook, MemberContext, requireBytes } from './member-context.ts';
 import { aliveClaim } from './members/member.ts';
 import { MAX_INCARNATION } from './members/precedence.ts';
-import { chooseBindHost, OwnAddress } from './own-address.ts';
+import { chooseBindHost } from './config/choose-address.ts';
+import { OwnAddress } from './own-address.ts';
+import { Journal } from './queries/journal.ts';
 import { PacketSender } from './packets/packet-sender.ts';
 import { PathSize } from './probe/path-size.ts';
 import { Pinger } from './packets/pinger.ts';
@@ -53,6 +55,7 @@ export class MemberComponents extends MemberContext {
   readonly ownAddress: OwnAddress = new OwnAddress(this);
   readonly client: StreamClient = new StreamClient(this);
   readonly standing: StandingStreams = new StandingStreams(this);
+  readonly journal: Journal = new Journal(this);
   readonly server: StreamServer = new StreamServer(this, this.#serve.bind(this));
   readonly queries: QueryServer = new QueryServer(this, createAnswerer(this));
   readonly clusterKeys: ClusterKeys;
@@ -89,9 +92,10 @@ export class MemberComponents extends MemberContext {
         { bindAddress, bindPort, limits },
         { onPacket, onStream },
         (error, bound) => {
-          if (error?.code !== 'ERR_ADDRESS_IN_USE' || bindPorts === null) return done(error, bound);
+          if (error === null || bindPorts === null || !isPortTaken(error))
+            return done(error, bound);
           if (bindPort < to) return tryPort(bindPort + 1);
-          const text = `all ports from ${from} to ${to} are in use: widen bindPorts`;
+          const text = `all ports from ${from} to ${to} are in use or reserved: widen bindPorts`;
           done(
             new TransportError('ERR_ADDRESS_IN_USE', text, { ...error.fields, cause: error }),
             bound,

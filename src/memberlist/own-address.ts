@@ -1,5 +1,6 @@
 import type { Address, InterfaceAddress, Timer } from '../runtime/index.ts';
-import { hostToBytes, isLinkLocalV6, isLocalScope, isPrivateHost } from '../runtime/index.ts';
+import { hostToBytes, isLocalScope, isPrivateHost } from '../runtime/index.ts';
+import { chooseAdvertiseHost, isOnBridge, isWildcard, rivalsOf } from './config/choose-address.ts';
 import type { Uses } from './member-context.ts';
 import { isMember } from './members/member.ts';
 
@@ -45,6 +46,7 @@ export class OwnAddress {
     // These warnings wait until the caller can attach a listener.
     this.#warning = ports.clock.afterPendingInput(() => {
       if (isLocalScope(host) && !this.#isFixed) this.#context.warn.loopback(host);
+      this.#warnIfGuessed(interfaces);
       this.#warnIfExposed();
     });
   }
@@ -66,7 +68,8 @@ export class OwnAddress {
     const next = interfaces.find((each) => each.host === host);
     // While switching networks, a machine has only loopback and perhaps a container bridge.
     const isRoutable = next?.hasDefaultRoute === true || this.#found.hasDefaultRoute !== true;
-    if (!isLocalScope(host) && isRoutable) this.#move(former, host, interfaces);
+    const isReal = next !== undefined && !isLocalScope(host) && !isOnBridge(next);
+    if (isReal && isRoutable) this.#move(former, host, interfaces);
   }
 
   /** Returns a member's current address. A member at one of our old addresses shares this machine and moved too. */
@@ -84,6 +87,13 @@ export class OwnAddress {
     this.#context.claims.announce(local.metadata);
     this.#warnIfExposed();
     this.#context.warn.addressChanged(former, host);
+    this.#warnIfGuessed(interfaces);
+  }
+
+  #warnIfGuessed(interfaces: Interfaces): void {
+    const { host } = this.#context.local.address;
+    const rivals = this.#isFixed ? [] : rivalsOf(host, interfaces);
+    if (rivals.length > 0) this.#context.warn.addressGuessed(host, rivals);
   }
 
   /**
@@ -126,54 +136,6 @@ export class OwnAddress {
     this.#found = interfaces.find((each) => each.host === host) ?? null;
     local.amend({ addressBytes: hostToBytes(host), address: { host, port } });
   }
-}
-
-/**
- * Chooses the default bind address: all of IPv4, or both families if peers will use IPv6.
- *
- * @param explicitHost - the address to advertise, or null if it has not been chosen yet
- */
-export function chooseBindHost(explicitHost: string | null, interfaces: Interfaces): string {
-  if (explicitHost !== null) return isV6(explicitHost) ? '::' : '0.0.0.0';
-  const routable = interfaces.filter(({ host }) => !isLocalScope(host));
-  return routable.length > 0 && routable.every(({ host }) => isV6(host)) ? '::' : '0.0.0.0';
-}
-
-/**
- * Chooses the address that this node advertises.
- *
- * A specific bind address is used as is. For a wildcard, private addresses come
- * first, then other routable ones, then loopback. Ties prefer an interface with a default route (container
- * bridges have none), then IPv4 (IPv6 when bound to `::`), then the larger network. String order
- * decides the rest, so that every start makes the same choice.
- *
- * @remarks memberlist finalAdvertiseAddr, with a fallback instead of a failure on hosts that have no
- * private address
- */
-export function chooseAdvertiseHost(bound: Address, interfaces: Interfaces): string {
-  if (!isWildcard(bound.host)) return bound.host;
-  const prefersV6 = bound.host === '::';
-  const rank = (address: InterfaceAddress): number => {
-    const scope = isPrivateHost(address.host) ? 0 : isLocalScope(address.host) ? 2 : 1;
-    const route = address.hasDefaultRoute === true ? 0 : 1;
-    return scope * 4 + route * 2 + (isV6(address.host) === prefersV6 ? 0 : 1);
-  };
-  const usable = interfaces.filter(({ host }) => {
-    return !isV6(host) || (prefersV6 && !isLinkLocalV6(host));
-  });
-  const [best] = usable.sort(
-    (a, b) => rank(a) - rank(b) || a.prefixBits - b.prefixBits || (a.host < b.host ? -1 : 1),
-  );
-  return best?.host ?? (prefersV6 ? '::1' : '127.0.0.1');
-}
-
-/** Whether a bind address stands for all interfaces. */
-function isWildcard(host: string | undefined): boolean {
-  return host === '0.0.0.0' || host === '::';
-}
-
-function isV6(host: string): boolean {
-  return host.includes(':');
 }
 
 const HOUR_MS = 3_600_000;

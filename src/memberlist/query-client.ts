@@ -1,23 +1,20 @@
-import type { PushPullNode } from '../codec/index.ts';
-import { profileOf } from '../codec/index.ts';
 import type { Address, Clock } from '../runtime/index.ts';
-import { formatAddress, GossipError, hostFromBytes, sameAddress, sleep } from '../runtime/index.ts';
+import { sameAddress, sleep } from '../runtime/index.ts';
 import { MemberComponents } from './components.ts';
 import { resolvePorts, runtimeOf } from './config/ports.ts';
 import { resolveMemberlistConfig } from './config/config.ts';
 import type { MemberlistOptions } from './config/config.ts';
-import { isRefusal } from './health/refusals.ts';
-import type { Member } from './members/member.ts';
 import { Inbound } from './inbound/inbound.ts';
-import type { StreamOutcome } from './packets/pinger.ts';
 import { askMember } from './queries/ask-member.ts';
+import type { ListedNode } from './queries/member-list.ts';
+import { fetchMemberList, listedNode } from './queries/member-list.ts';
+import type { Presence } from './queries/presence-at.ts';
+import { presenceAt } from './queries/presence-at.ts';
+import { sendDisclaimer } from './streams/disclaimer.ts';
 import type { AnswerLine, Query } from './delegates/query.ts';
 
 /** An empty name matches any node at the address. */
 type Peer = { readonly name: string; readonly address: Address };
-
-/** A node in a member's list. */
-export type ListedNode = Omit<Member, 'incarnation' | 'isLocal'>;
 
 /**
  * Asks members about themselves, as the command line does. The queries are listed in
@@ -79,20 +76,9 @@ export class QueryClient {
    * @throws GossipError if the request fails
    */
   async members(at: Address): Promise<readonly ListedNode[]> {
-    if (this.#isHere(at)) {
-      return this.#parts.table.all().map(({ name, address, state, metadata }) => {
-        return { name, ...address, state, metadata, ...profileOf(metadata) };
-      });
-    }
-    const none = new Uint8Array(0);
-    const request = { type: 'pushPull', join: false, nodes: [], userState: none } as const;
-    const options = { wantsReply: true, timeoutMs: this.#parts.config.limits.streamTimeoutMs };
-    return new Promise((resolve, reject) => {
-      this.#parts.client.exchange(at, request, options, (error, reply) => {
-        if (reply?.type === 'pushPull') return resolve(reply.nodes.map(listed));
-        const text = `${formatAddress(at)} sent an unexpected reply`;
-        reject(error ?? new GossipError('ERR_REMOTE', text));
-      });
+    if (!this.#isHere(at)) return fetchMemberList(this.#parts, at);
+    return this.#parts.table.all().map(({ name, address, state, metadata }) => {
+      return listedNode({ name, ...address, state, metadata });
     });
   }
 
@@ -102,12 +88,13 @@ export class QueryClient {
   }
 
   /** Pings the member over a stream. `foreign` means that the process there has another key or label. */
-  async streamPing(peer: Peer, timeoutMs: number): Promise<StreamOutcome | 'foreign'> {
-    return new Promise((resolve) => {
-      this.#parts.pinger.streamPing(peer, timeoutMs, (outcome, error) => {
-        resolve(error !== null && isRefusal(error) ? 'foreign' : outcome);
-      });
-    });
+  async streamPing(peer: Peer, timeoutMs: number): Promise<Presence> {
+    return presenceAt(this.#parts.pinger, peer, timeoutMs);
+  }
+
+  /** Tells a member that this client sent the requests that it has just refused. @internal */
+  async disclaim(at: Address): Promise<void> {
+    return sendDisclaimer(this.#parts, at);
   }
 
   /**
@@ -170,17 +157,6 @@ export class QueryClient {
       });
     });
   }
-}
-
-function listed({ name, address, port, state, metadata }: PushPullNode): ListedNode {
-  return {
-    name,
-    host: hostFromBytes(address) ?? '',
-    port,
-    state,
-    metadata,
-    ...profileOf(metadata),
-  };
 }
 
 /**

@@ -22,6 +22,8 @@ export interface MemberlistStats {
   readonly queuedUserBroadcasts: number;
   /** Total milliseconds of event loop stalls since startup, counting stalls of 100 ms or more. */
   readonly stalledMs: number;
+  /** The part of the last minute that those stalls took, from 0 to 1. */
+  readonly stalledShare: number;
   /** The longest of those stalls in milliseconds; 0 when there was none. */
   readonly longestStallMs: number;
   /** Current usage of each cumulative limit in `limits`. */
@@ -82,6 +84,7 @@ export function collectStats(context: StatsContext): MemberlistStats {
     queuedBroadcasts,
     queuedUserBroadcasts: userQueue.length,
     stalledMs: loopHealth.lostMs,
+    stalledShare: loopHealth.lastMinute(ports.clock.now()).share,
     longestStallMs: loopHealth.stalls.longestMs,
     limits: {
       maxMembers: use('maxMembers', table.size),

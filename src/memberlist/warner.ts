@@ -43,7 +43,8 @@ export type WarningCode =
   | 'WARN_LASTING_LOST'
   | 'WARN_LISTENER'
   | 'WARN_TABLE_LIFETIME'
-  | 'WARN_SYNC_INCOMPLETE';
+  | 'WARN_SYNC_INCOMPLETE'
+  | 'WARN_ADVERTISE_GUESSED';
 
 export type Raise = (code: WarningCode, message: string, fields: LogFields) => void;
 

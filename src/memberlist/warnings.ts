@@ -18,6 +18,11 @@ export class Warnings extends Warner {
     this.raise('WARN_ADVERTISE_LOOPBACK', text, { host });
   }
 
+  addressGuessed(host: string, others: readonly string[]): void {
+    const text = `this machine is on several networks, and ${host} is a guess: if other members reach it at ${listed(others)}, set advertiseAddress`;
+    this.raise('WARN_ADVERTISE_GUESSED', text, { host, others });
+  }
+
   addressLost(former: string, interfaces: readonly string[]): void {
     const text =
       `this machine no longer has the address ${former}, which this node advertises: restart it ` +

@@ -188,3 +188,6 @@ function parseEditedJson(text: string): unknown {
 function lineAt(text: string, at: number): number {
   return text.slice(0, at).split('\n').length;
 }
+
+/** How the doubt about a file that others can read begins. The verdict knows it by this, also from earlier releases. */
+export const EXPOSED_FILE = 'every user of this machine can read';

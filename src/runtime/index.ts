@@ -28,7 +28,7 @@ export {
   withheld,
 } from './errors.ts';
 export type { FileLock, FileState, FileStore, FileStreams, ReadingRules } from './files.ts';
-export { FILE_STREAMS, fileText, parseJson } from './files.ts';
+export { EXPOSED_FILE, FILE_STREAMS, fileText, parseJson } from './files.ts';
 export { decodePieces, linesOf } from './lines.ts';
 export type { TextSocket, TextSocketHandlers } from './network/text-socket.ts';
 export type { LogFields, Logger } from './logger.ts';
@@ -47,6 +47,7 @@ export {
   addressUnavailable,
   dialFailed,
   dialRefused,
+  isPortTaken,
   NO_DESCRIPTORS,
   sendFailed,
   streamClosed,

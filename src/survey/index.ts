@@ -8,6 +8,7 @@ export { diagnose, queryNotes, runTests, versionNotes } from './verdict/diagnosi
 export type { Difference } from './differences.ts';
 export { findDifferences } from './differences.ts';
 export * as field from './fields.ts';
+export { throughSeed } from './forwarded.ts';
 export type { Finding } from './verdict/finding.ts';
 export { cutOffOf } from './verdict/reach.ts';
 export type { Pair } from './paths.ts';

@@ -1,5 +1,5 @@
 import type { ListedNode, MemberQueries } from '../memberlist/index.ts';
-import { isRefusal, parseJoinTarget } from '../memberlist/index.ts';
+import { isClosedPort, isRefusal, parseJoinTarget } from '../memberlist/index.ts';
 import type { Address } from '../runtime/index.ts';
 import { formatAddress, GossipError, namesChecksum, sameAddress } from '../runtime/index.ts';
 import { collect, groupBy, mapSome } from './asking.ts';
@@ -47,7 +47,7 @@ export async function fetchList(
     return { from, nodes: await client.members(from) };
   } catch (error) {
     if (!(error instanceof GossipError)) throw error;
-    const isClosed = error.fields['reason'] === 'refused';
+    const isClosed = isClosedPort(error);
     return { address: from, message: error.message, isRefusal: isRefusal(error), isClosed };
   }
 }

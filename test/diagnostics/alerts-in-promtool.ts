@@ -29,6 +29,8 @@ class Scraped {
   readonly shop: Shop;
   readonly #samples = new Map<string, string[]>();
   #steps = 0;
+  /** Whether the members are workers behind one port, so that each scrape reaches another. */
+  sharesPort = false;
 
   constructor(shop: Shop) {
     this.shop = shop;
@@ -43,11 +45,13 @@ class Scraped {
 
   async pass(seconds: number): Promise<void> {
     for (let ms = 0; ms < seconds * 1_000; ms += STEP_MS) {
-      for (const { db } of this.shop.dbs.filter((node) => node.db.node.isOpen)) {
+      const open = this.shop.dbs.filter((node) => node.db.node.isOpen);
+      for (const { db } of this.sharesPort ? [open[this.#steps % open.length]!] : open) {
+        const instance = this.sharesPort ? 'host' : db.name;
         for (const [, name, labels = '', value] of metricsText(db).matchAll(
           /^(\w+)(?:\{(.*)\})? (\S+)$/gm,
         )) {
-          const series = `${name!}{job="shop",instance="${db.name}",${labels}}`;
+          const series = `${name!}{job="shop",instance="${instance}",${labels}}`;
           const values = this.#samples.get(series) ?? [];
           values[this.#steps] = value!;
           this.#samples.set(series, values);
@@ -198,6 +202,33 @@ void test('a task whose only run fails fires', async () => {
   await assert.rejects(shop.settle(coordinator.run('backup', () => assert.fail('no disk'))));
   await scraped.pass(60);
   scraped.expect(['ClusterTaskFailed'], /^networkdb_task/);
+});
+
+void test('workers that share a port fire for what happens now, and not for what one of them once counted', async () => {
+  const scraped = new Scraped(await Shop.of(3));
+  const { shop } = scraped;
+  const coordinators = shop.dbs.map(({ db }) => cronCoordinator(db.network('shop')!));
+  const runAll = (job: () => void) =>
+    shop.settle(Promise.allSettled(coordinators.map((each) => each.run('backup', job))));
+  const stall = async (): Promise<void> => {
+    shop.node(2).runtime.pause(2_000);
+    await scraped.pass(15);
+  };
+  await runAll(() => assert.fail('no disk'));
+  for (let times = 0; times < 4; times += 1) await stall();
+  await scraped.pass(60);
+  await runAll(() => undefined);
+  const later = new Scraped(shop);
+  later.sharesPort = true;
+  await later.pass(1_500);
+  later.expect([]);
+
+  await runAll(() => assert.fail('no disk'));
+  for (let times = 0; times < 50; times += 1) {
+    shop.node(2).runtime.pause(2_000);
+    await later.pass(15);
+  }
+  later.expect(['ClusterMemberUnhealthy', 'ClusterTaskFailed']);
 });
 
 void test('a node with the wrong key fires', async () => {

@@ -37,7 +37,11 @@ class Election {
       stop: () => stop.abort(),
       leads: () => one.terms.some(({ signal }) => !signal.aborted),
       store: new Kubernetes({
-        leases: new Leases(this.#api((verb): Fault => one.fault(verb)), 'shop', clock),
+        leases: new Leases(
+          this.#api((verb): Fault => one.fault(verb)),
+          'shop',
+          clock,
+        ),
         clock,
         random: new SeededRandom(as.length),
         today: () => 1.8e12 + dateOffsetMs + clock.now(),
@@ -72,9 +76,12 @@ class Election {
       metadata['resourceVersion'] === this.lease?.metadata['resourceVersion'];
     return {
       readNamespacedLease: () => answer('get', () => this.lease ?? 404),
-      createNamespacedLease: ({ body }) => answer('create', () => (this.lease ? 409 : this.put(body as Stored))),
+      createNamespacedLease: ({ body }) =>
+        answer('create', () => (this.lease ? 409 : this.put(body as Stored))),
       replaceNamespacedLease: ({ body }) =>
-        answer('update', () => (isCurrent(body as Stored) ? this.put(body as Stored) : this.lease ? 409 : 404)),
+        answer('update', () =>
+          isCurrent(body as Stored) ? this.put(body as Stored) : this.lease ? 409 : 404,
+        ),
     };
   }
 }
@@ -106,7 +113,10 @@ test("a process with the leader's name waits, and takes over soon after the lead
   const { election, a, b } = await twoCandidates('a');
   a.stop();
   await election.pass(4.5);
-  assert.deepEqual([a.leads(), b.leads(), election.lease?.spec['leaseTransitions']], [false, true, 1]);
+  assert.deepEqual(
+    [a.leads(), b.leads(), election.lease?.spec['leaseTransitions']],
+    [false, true, 1],
+  );
 });
 
 test('a term outlasts a lost answer and a new label, and the label is kept', async () => {
@@ -164,7 +174,11 @@ test('a missing permission ends a campaign at once, and a withdrawn one only if 
 
 test('wrong arguments are refused at the call', () => {
   const never = () => new Promise<object>(() => undefined);
-  const api = { readNamespacedLease: never, createNamespacedLease: never, replaceNamespacedLease: never };
+  const api = {
+    readNamespacedLease: never,
+    createNamespacedLease: never,
+    replaceNamespacedLease: never,
+  };
   const store = kubernetes(api, { namespace: 'shop' });
   assert.throws(() => kubernetes({} as LeaseApi, { namespace: 'shop' }), /CoordinationV1Api/);
   assert.throws(() => kubernetes(api, undefined as never), /namespace must be/);

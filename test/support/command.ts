@@ -69,11 +69,12 @@ export async function runCommand(
   options: CommandOptions = {},
 ): Promise<CommandResult> {
   const { terminal, output, told } = recordingTerminal(args, options);
+  const host = `10.9.${(visits + 1) >> 8}.${(visits + 1) & 255}`;
   const makeRuntime = (): ReturnType<typeof createMemoryRuntime> => {
     visits += 1;
     const runtime = createMemoryRuntime({
       network: cluster.network,
-      host: `10.9.${visits >> 8}.${visits & 255}`,
+      host,
       seed: visits,
     });
     runtime.setDateOffset(options.aheadMs ?? 0);

@@ -79,12 +79,19 @@ groups:
         annotations:
           summary: No member took the latest run of the task {{ $labels.task }}.
           description: Too few members are present for its majorityOf. See networkdb cron.
+      # Workers that share a metrics port answer in turn, so their counters seem to rise and fall.
+      # For such targets, the two alerts below read gauges.
+      - record: instance:networkdb_shared_port:changes10m
+        expr: max by (job, instance) (changes(networkdb_name_checksum[10m])) > 0
       # A task's series starts with its first run, so increase() does not see that run fail.
       - alert: ClusterTaskFailed
         expr: >
           sum by (job, task) (
-            (networkdb_task_failures_total unless networkdb_task_failures_total offset 10m)
-            or increase(networkdb_task_failures_total[10m])
+            (
+              (networkdb_task_failures_total unless max_over_time(networkdb_task_failures_total[10m] offset 10m))
+              or increase(networkdb_task_failures_total[10m])
+            ) unless on (job, instance) instance:networkdb_shared_port:changes10m
+            or max_over_time(networkdb_task_failing[10m]) and on (job, instance) instance:networkdb_shared_port:changes10m
           ) > 0
         labels:
           severity: ticket
@@ -92,7 +99,11 @@ groups:
           summary: The task {{ $labels.task }} threw in the last ten minutes.
           description: networkdb cron shows the runner and the error.
       - alert: ClusterMemberUnhealthy
-        expr: rate(networkdb_loop_stalled_seconds_total[5m]) > 0.05
+        expr: >
+          rate(networkdb_loop_stalled_seconds_total[5m]) > 0.05
+          unless on (job, instance) instance:networkdb_shared_port:changes10m
+          or max_over_time(networkdb_loop_stalled_ratio[5m]) > 0.05
+          and on (job, instance) instance:networkdb_shared_port:changes10m
         for: 10m
         labels:
           severity: page

@@ -62,6 +62,10 @@ export class LostMembers {
     return this.#byName.get(name);
   }
 
+  hasAddress(address: Address): boolean {
+    return [...this.#byName.values()].some((lost) => sameAddress(lost.address, address));
+  }
+
   delete(name: string): void {
     this.#byName.delete(name);
   }

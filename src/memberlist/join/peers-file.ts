@@ -16,8 +16,8 @@ export interface PeersFile {
  * Saves the last known members to a file, so that a restarted process finds its cluster even when
  * every seed it was configured with has moved.
  *
- * The whole file is rewritten a few seconds after a membership change, or when the node stops. An unreadable
- * file is reported once and then ignored, since the node can run without it.
+ * The whole file is rewritten a few seconds after a membership change, or when the node stops. A failed write
+ * is repeated in the same way. An unreadable file is reported once and then ignored, since the node can run without it.
  *
  * @param onRead - gets the peers that an earlier process saved
  */
@@ -30,13 +30,15 @@ export function keepPeersFile(
   let timer: Timer | null = null;
   let isOpen = true;
   let saved = '';
+  /** The last list that had a peer. */
+  let latest: string | null = null;
   /** The first is being written. Two writes at once would share a temporary file. */
   const writes: string[] = [];
   let written = Promise.resolve();
   const write = (text: string, done: () => void): void => {
     if (text === saved) return done();
     ports.files.write(path, text, (error) => {
-      if (error !== null) warn.peersFile(path, 'write', error);
+      if (error !== null) failed(error);
       else {
         saved = text;
         counters.add('rejoin.peersSaved');
@@ -53,8 +55,13 @@ export function keepPeersFile(
     });
   };
   const failed = (error: unknown): void => {
-    writes.length = 0;
     warn.peersFile(path, 'write', error);
+    saved = '';
+    saveSoon();
+  };
+  const threw = (error: unknown): void => {
+    writes.length = 0;
+    failed(error);
   };
   const save = (): void => {
     timer?.cancel();
@@ -63,8 +70,9 @@ export function keepPeersFile(
     const peers = members.map(({ address }) => formatAddress(address)).sort();
     const text = `${JSON.stringify({ version: 1, peers: peers.slice(0, MAX_PEERS) }, null, 2)}\n`;
     // Never save an empty list: this node may only be cut off.
-    if (peers.length === 0) return;
-    if (writes.push(text) === 1) written = new Promise<void>(writeAll).catch(failed);
+    if (peers.length > 0) latest = text;
+    if (latest === null) return;
+    if (writes.push(latest) === 1) written = new Promise<void>(writeAll).catch(threw);
   };
   const saveSoon = (): void => {
     if (isOpen) timer ??= ports.clock.schedule(SAVE_DELAY_MS, save);

@@ -1,5 +1,6 @@
 import type { Address } from '../../runtime/index.ts';
 import { ConfigError, formatAddress } from '../../runtime/index.ts';
+import { isWildcard } from '../config/choose-address.ts';
 import { portsOf } from '../config/port-range.ts';
 import type { Uses } from '../member-context.ts';
 import { withoutMembers } from '../members/endpoint-index.ts';
@@ -27,10 +28,9 @@ export function emptyLocalPorts({
     table,
     portsOf(config.bindPorts).map((port) => ({ host, port })),
   );
-  if (config.advertiseAddress === null) return free;
-  // An address that is only advertised may not lead back to this machine.
-  const isWildcard = [null, '0.0.0.0', '::'].includes(config.bindAddress);
-  const bound = isWildcard ? '127.0.0.1' : (config.bindAddress as string);
+  // Loopback is the surest way: an advertised address may not lead back here, and Windows takes 2 s to refuse on any other.
+  const { bindAddress } = config;
+  const bound = bindAddress === null || isWildcard(bindAddress) ? '127.0.0.1' : bindAddress;
   return free.map(({ port }) => ({ host: bound, port }));
 }
 
@@ -57,11 +57,16 @@ export function joinSameHost(context: Context, done: (error: ConfigError | null)
   if (open === 0) return done(null);
   for (const address of ports) {
     // Only a node with this name answers.
-    pinger.streamPing({ name: local.name, address }, 2 * config.probe.timeoutMs, (outcome) => {
-      if (outcome === 'answered') namesake = address;
-      else if (outcome !== 'refused') taken.push(address);
-      open -= 1;
-      if (open === 0) join();
-    });
+    pinger.streamPing(
+      { name: local.name, address },
+      2 * config.probe.timeoutMs,
+      (outcome, error) => {
+        const isEmpty = outcome === 'refused' || error?.fields['isConnected'] === false;
+        if (outcome === 'answered') namesake = address;
+        else if (!isEmpty) taken.push(address);
+        open -= 1;
+        if (open === 0) join();
+      },
+    );
   }
 }

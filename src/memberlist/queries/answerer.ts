@@ -5,7 +5,9 @@ import type { KeysContext } from '../keys/cluster-keys.ts';
 import { newRotation } from '../keys/rotate-key.ts';
 import type { AskContext } from './ask-member.ts';
 import { askMember } from './ask-member.ts';
-import { Journal } from './journal.ts';
+import type { ForwardContext } from './forward.ts';
+import { forward } from './forward.ts';
+import type { Journal } from './journal.ts';
 import type { PathContext } from './path-tests.ts';
 import { probePaths } from './path-tests.ts';
 import type { Answerer, AnswerLine } from '../delegates/query.ts';
@@ -14,14 +16,19 @@ import { statusReporter } from './status.ts';
 
 /** Answers membership queries and passes all others to the layer above. */
 export function createAnswerer(
-  context: Uses<'delegates' | 'events'> & StatusContext & KeysContext & PathContext & AskContext,
+  context: Uses<'delegates' | 'events'> &
+    StatusContext &
+    KeysContext &
+    PathContext &
+    ForwardContext & { readonly journal: Journal },
 ): Answerer {
-  const journal = new Journal(context);
+  const { journal } = context;
   const status = statusReporter(context, journal);
   return (query, signal, body) => {
     const { ask, members } = query;
     if (ask === 'status') return status(signal);
     if (ask === 'relay') return relay(context, String(query['name']), signal);
+    if (ask === 'forward') return forward(context, query, signal, body);
     if (ask === 'events') return journal.all();
     if (ask === 'probe') return probePaths(context, Array.isArray(members) ? members : [], signal);
     if (ask === 'rotate') return rotate(context);

@@ -19,7 +19,7 @@ interface Entry {
 export class Journal {
   readonly #clock: Clock;
   readonly #events: Entry[] = [];
-  readonly #warnings: Entry[] = [];
+  #warnings: Entry[] = [];
   #count = 0;
 
   constructor({ events: { listeners }, ports }: Uses<'events' | 'ports'>) {
@@ -48,6 +48,14 @@ export class Journal {
     });
   }
 
+  /** Drops the warnings about traffic that a command on this host has just sent with a wrong key, label or wire. */
+  excuse(host: string): void {
+    const since = this.#clock.now() - EXCUSED_MS;
+    this.#warnings = this.#warnings.filter(({ at, kind, about }) => {
+      return kind !== 'WARN_FOREIGN_TRAFFIC' || about?.host !== host || at < since;
+    });
+  }
+
   /** Events and warnings, oldest first. */
   all(): AnswerLine[] {
     const now = this.#clock.now();
@@ -63,5 +71,7 @@ export class Journal {
   }
 }
 
+/** A command tries one seed for no longer than this. */
+const EXCUSED_MS = 10_000;
 const MAX_EVENTS = 100;
 const MAX_WARNINGS = 32;

@@ -125,13 +125,14 @@ export class StreamClient {
     };
     // A custom transport may report a failure before `dial` returns.
     let connection: StreamConnection | null = null;
+    let isConnected = false;
     let unwritable: GossipError | null = null;
     const codec = wire.streams.initiate();
     const stream: MessageStream = new MessageStream(this.#context, codec.reply, timeoutMs, {
       onWhole: () => onReply(stream.reader.message),
       onCut: () => (wantsReply ? settle(closedEarly(stream, address)) : connection?.end()),
       onFailed: (error) => settle(explain(error, address)),
-      onTimeout: () => settle(timedOut(address, timeoutMs)),
+      onTimeout: () => settle(timedOut(address, timeoutMs, isConnected)),
       onClose: (error) => {
         if (!this.#open.has(abandon)) return;
         const isSent = error === null && !wantsReply;
@@ -139,7 +140,8 @@ export class StreamClient {
       },
     });
     this.#open.add(abandon);
-    connection = ports.transport.dial(to, stream.handlers);
+    const onOpen = (): void => void (isConnected = true);
+    connection = ports.transport.dial(to, { ...stream.handlers, onOpen });
     stream.write(connection, codec.request, request, (error) => {
       unwritable = error;
       if (error !== null) connection.destroy();
@@ -149,18 +151,18 @@ export class StreamClient {
   }
 }
 
-function timedOut(address: string, timeoutMs: number): GossipError {
+function timedOut(address: string, timeoutMs: number, isConnected: boolean): GossipError {
   const text = `the exchange with ${address} timed out`;
-  return new TimeoutError('ERR_TIMEOUT', text, { address, timeoutMs });
+  return new TimeoutError('ERR_TIMEOUT', text, { address, timeoutMs, isConnected });
 }
 
 function closedEarly(stream: MessageStream, address: string, cause?: GossipError): GossipError {
   if (cause !== undefined && cause.code !== 'ERR_STREAM_CLOSED') return cause;
-  const why =
-    stream.receivedBytes > 0
-      ? 'before its answer was complete'
-      : 'without an answer; it may use another label or wire';
-  const fields = { address, ...(cause && { reason: cause.fields['reason'], cause }) };
+  const isEmpty = stream.receivedBytes === 0;
+  const why = isEmpty
+    ? 'without an answer; it may use another label or wire'
+    : 'before its answer was complete';
+  const fields = { address, isEmpty, ...(cause && { reason: cause.fields['reason'], cause }) };
   return new TransportError('ERR_STREAM_CLOSED', `${address} closed the stream ${why}`, fields);
 }
 

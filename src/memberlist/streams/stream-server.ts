@@ -10,13 +10,14 @@ import { CodecError, CryptoError, StateError } from '../../runtime/index.ts';
 import type { Uses } from '../member-context.ts';
 import type { KeysContext } from '../keys/cluster-keys.ts';
 import { asksForTime } from '../replay-guard.ts';
+import { isDisclaimer } from './disclaimer.ts';
 import { MessageStream } from './message-stream.ts';
 import { StreamAdmission } from './stream-admission.ts';
 
 type Context = Uses<
   'config' | 'counters' | 'loopHealth' | 'ports' | 'reachability' | 'replays' | 'wire'
 > &
-  KeysContext;
+  KeysContext & { readonly journal: { excuse(host: string): void } };
 
 /** The stream that a request came over. */
 export interface ServedStream {
@@ -134,7 +135,13 @@ export class StreamServer {
     this.#open.set(connection, release);
     const evicted = this.#admission.enter(connection);
     if (evicted !== null) this.#drop(evicted, 'crowded');
-    return stream.handlers;
+    const onData = (bytes: Uint8Array): void => {
+      if (stream.receivedBytes > 0 || !isDisclaimer(bytes)) return stream.handlers.onData(bytes);
+      stream.stopReading();
+      this.#context.journal.excuse(connection.remote.host);
+      connection.end();
+    };
+    return { ...stream.handlers, onData };
   }
 
   /** Streams that count against `maxInboundStreams`. */

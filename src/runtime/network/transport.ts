@@ -70,6 +70,8 @@ export interface InterfaceAddress {
   readonly isInternal: boolean;
   /** Whether its interface has a default route. Omitted if unknown. */
   readonly hasDefaultRoute?: boolean;
+  /** Whether its interface is named like a bridge to containers or virtual machines. Omitted if unknown. */
+  readonly isVirtual?: boolean;
 }
 
 /** Where a transport should listen. */
@@ -163,6 +165,25 @@ export function addressUnavailable(target: BindTarget, cause?: unknown): Transpo
     ...target,
     cause,
   });
+}
+
+/**
+ * The system keeps the port from this process: `ERR_ADDRESS_UNAVAILABLE` with `reason` `reserved`. Windows reserves
+ * blocks of ports for Hyper-V and WSL, and Unix those below 1024 for root.
+ */
+export function portReserved(target: BindTarget, cause: unknown): TransportError {
+  const where = `${formatAddress({ host: target.address, port: target.port })}/${target.protocol}`;
+  const text = `cannot listen on ${where}: the system reserves or forbids this port, so choose another`;
+  return new TransportError('ERR_ADDRESS_UNAVAILABLE', text, {
+    ...target,
+    reason: 'reserved',
+    cause,
+  });
+}
+
+/** Whether binding failed because of the port, so that another may work. */
+export function isPortTaken({ code, fields }: GossipError): boolean {
+  return code === 'ERR_ADDRESS_IN_USE' || fields['reason'] === 'reserved';
 }
 
 /** A datagram could not be handed to the network: `ERR_TRANSPORT` with `host`, `port`. */

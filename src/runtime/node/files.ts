@@ -1,12 +1,12 @@
 import type { Stats } from 'node:fs';
 import type { FileHandle } from 'node:fs/promises';
-import { open, rename, stat, unlink } from 'node:fs/promises';
+import { open, realpath, rename, stat, unlink } from 'node:fs/promises';
 import { dirname, isAbsolute, resolve, sep } from 'node:path';
 
 import type { GossipError } from '../errors.ts';
 import { TransportError } from '../errors.ts';
 import type { FileStore, ReadingRules } from '../files.ts';
-import { encodingOf, FILE_STREAMS, fileText } from '../files.ts';
+import { encodingOf, EXPOSED_FILE, FILE_STREAMS, fileText } from '../files.ts';
 import { decodePieces } from '../lines.ts';
 import { NodeFileLock } from './file-lock.ts';
 import { finalPath } from './final-path.ts';
@@ -19,8 +19,8 @@ import { systemCode } from './transport/sockets.ts';
  *   keys that we write             rejected             rejected
  *   secrets and members we read    warned about once    rejected: anyone could add members
  *
- * A readable file only causes a warning, because Kubernetes mounts secrets as links to world-readable
- * files. Windows has no such permission bits, so nothing is rejected there.
+ * Kubernetes and Docker mount secrets world-readable, but into one container, so those cause no warning.
+ * Windows has no such permission bits, so nothing is rejected there.
  */
 
 /**
@@ -92,8 +92,9 @@ async function readShared(
   try {
     const text = fileText(await file.readFile(), isLog);
     if (!isOpenFor(stats, READ_BY_ALL) || warnedPaths.has(path)) return { text };
+    if (MOUNTED_SECRET.test(await realpath(path).catch(() => path))) return { text };
     warnedPaths.add(path);
-    return { text, doubt: `every user of this machine can read ${path}: chmod o-r` };
+    return { text, doubt: `${EXPOSED_FILE} ${path}: chmod o-r` };
   } finally {
     await file.close();
   }
@@ -227,6 +228,8 @@ function fileError(what: 'read' | 'write', path: string, cause: unknown): Transp
 
 /** World-readable files that we have already warned about. */
 const warnedPaths = new Set<string>();
+/** Docker's folder for secrets, and the dated folder that the links of a Kubernetes volume lead to. */
+const MOUNTED_SECRET = /^\/run\/secrets\/|\/\.\.\d{4}_[\d_.]+\//;
 const MAX_FILE_BYTES = 1024 * 1024;
 const PIECE_BYTES = 262_144;
 const PRIVATE = 0o600;

@@ -3,6 +3,7 @@ import { networkInterfaces } from 'node:os';
 import { canonicalHost } from '../network/address.ts';
 import type { InterfaceAddress } from '../network/transport.ts';
 import { defaultRouteInterfaces } from './default-route.ts';
+import { isVirtualNetwork } from './virtual-networks.ts';
 
 /** Returns the addresses of all active interfaces, or an empty list if the system denies access. */
 export function interfaceAddresses(): readonly InterfaceAddress[] {
@@ -10,12 +11,13 @@ export function interfaceAddresses(): readonly InterfaceAddress[] {
   const defaults = defaultRouteInterfaces();
   for (const [name, addresses] of Object.entries(interfacesOrNone())) {
     const hasDefaultRoute = defaults.has(name);
+    const isVirtual = isVirtualNetwork(name);
     for (const { address, cidr, internal } of addresses ?? []) {
       const host = canonicalHost(address);
       if (host === null) continue;
       const fullLength = host.includes(':') ? 128 : 32;
       const prefixBits = cidr === null ? fullLength : Number(cidr.slice(cidr.indexOf('/') + 1));
-      found.push({ host, prefixBits, isInternal: internal, hasDefaultRoute });
+      found.push({ host, prefixBits, isInternal: internal, hasDefaultRoute, isVirtual });
     }
   }
   return found;

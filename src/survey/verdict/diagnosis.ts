@@ -104,6 +104,7 @@ export function diagnose(
       ...sightNotes(survey),
       ...queryNotes(survey.members.filter(reach.isUnasked)),
       ...versionNotes(survey),
+      ...health.exposureNotes(members),
     ],
   };
 }

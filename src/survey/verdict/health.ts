@@ -1,4 +1,4 @@
-import { duration } from '../../runtime/index.ts';
+import { duration, EXPOSED_FILE } from '../../runtime/index.ts';
 import { groupBy, MAX_NAMED, named } from '../asking.ts';
 import type { PastWarning, Status } from '../status.ts';
 import type { Answered } from '../surveyed.ts';
@@ -103,6 +103,7 @@ export function findWarnings(members: readonly Answered[]): Finding[] {
   const recent = members
     .flatMap((member) => member.status.warnings.map((warning) => ({ member, ...warning })))
     .filter(({ warning, agoMs }) => agoMs <= RECENT_MS && !COVERED.has(warning))
+    .filter((past) => !isExposure(past))
     .filter(({ member, path }) => !member.status.files.some((file) => file.path === path))
     .sort((a, b) => a.agoMs - b.agoMs);
   const causes = groupBy(recent, (one) => `${one.warning} ${one.message.replace(/:\d+\b/g, '')}`);
@@ -114,6 +115,20 @@ export function findWarnings(members: readonly Answered[]): Finding[] {
       'the message says what to do; docs/troubleshoot.md has more on each code',
     isCured: isOver(latest, latest.member, members),
   }));
+}
+
+/** Files that other users can read. That is worth knowing, but the cluster works. */
+export function exposureNotes(members: readonly Answered[]): string[] {
+  const exposures = members.flatMap(({ name, status }) =>
+    status.warnings.filter(isExposure).map(({ message }) => ({ name, message })),
+  );
+  return [...groupBy(exposures, ({ message }) => message)]
+    .slice(0, MAX_NAMED)
+    .map(([message, some]) => `${named(some.map(({ name }) => name))}: ${message}`);
+}
+
+function isExposure({ message }: PastWarning): boolean {
+  return message.startsWith(EXPOSED_FILE);
 }
 
 function isOver(past: PastWarning, { status }: Answered, members: readonly Answered[]): boolean {
@@ -128,13 +143,15 @@ function isOver(past: PastWarning, { status }: Answered, members: readonly Answe
 /** Fixes for warnings whose message names no option to change. */
 const FIXES = new Map([
   ['NAME_CONFLICT', 'give each process a unique nodeName, and restart the newer one'],
-  [
-    'WARN_FOREIGN_TRAFFIC',
-    'apply the advice in the message to the sender. Running this command with a wrong key or label also causes this warning',
-  ],
+  ['WARN_FOREIGN_TRAFFIC', 'apply the advice in the message to the sender'],
 ]);
-/** The path probes cover the first two. An unreachable seed is not a cluster fault. */
-const COVERED = new Set(['WARN_UDP_BLOCKED', 'WARN_PATH_MTU', 'WARN_JOIN_PARTIAL']);
+/** The path probes cover the first three. An unreachable seed is not a cluster fault. */
+const COVERED = new Set([
+  'WARN_ADVERTISE_GUESSED',
+  'WARN_UDP_BLOCKED',
+  'WARN_PATH_MTU',
+  'WARN_JOIN_PARTIAL',
+]);
 /** Warnings that come back every minute while their cause lasts. The others count for ten minutes. */
 const REPEATED = new Set([
   'NAME_CONFLICT',

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { chooseAdvertiseHost } from '../../../src/memberlist/own-address.ts';
+import { chooseAdvertiseHost } from '../../../src/memberlist/config/choose-address.ts';
 import { BroadcastQueue } from '../../../src/memberlist/queues/broadcast-queue.ts';
 import { Memberlist, resolveMemberlistConfig } from '../../../src/memberlist/index.ts';
 import { createMemoryRuntime } from '../../../src/simulator/index.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 
-import { chooseBindHost } from '../../../src/memberlist/own-address.ts';
+import { chooseBindHost } from '../../../src/memberlist/config/choose-address.ts';
 import type { Memberlist, MemberlistOptions, Warning } from '../../../src/memberlist/index.ts';
 import { ConfigError, resolveMemberlistConfig } from '../../../src/memberlist/index.ts';
 import type { InterfaceAddress } from '../../../src/runtime/index.ts';

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { describe, test } from 'node:test';
 
-import { MemoryFiles } from '../../../src/simulator/index.ts';
+import { TransportError } from '../../../src/runtime/index.ts';
+import { MemoryFiles, createMemoryRuntime } from '../../../src/simulator/index.ts';
 import type { MemberNode } from '../../../testkit/memberlists.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';
 
@@ -322,6 +323,33 @@ describe('the peers file', () => {
     const back = await cluster.spawn({ rejoin: { peersFile: '/peers.json' } }, { files: disk });
     assert.ok(cluster.runUntil(() => isWhole([live, back]), 7_000));
     await cluster.close();
+  });
+
+  test('is written again after a failure, by itself or when the member closes', async () => {
+    for (const closes of [false, true]) {
+      const cluster = new MemberCluster();
+      const other = await cluster.spawn();
+      const disk = new MemoryFiles();
+      const runtime = createMemoryRuntime({ network: cluster.network, host: '10.0.0.50', seed: 5 });
+      const files = disk.store(runtime.clock);
+      let isBusy = true;
+      const write: typeof files.write = (path, text, done) => {
+        if (!isBusy) files.write(path, text, done);
+        else runtime.clock.schedule(0, () => done(new TransportError('ERR_FILE', 'busy')));
+      };
+      const options = {
+        runtime: { ...runtime, files: { ...files, write } },
+        rejoin: { peersFile: '/peers' },
+      };
+      const { member } = await cluster.spawn(options, { host: '10.0.0.50' });
+      await cluster.settle(member.join([other.host]));
+      cluster.runFor(12_000);
+      isBusy = false;
+      if (closes) await cluster.settle(member.close());
+      else cluster.runFor(5_000);
+      assert.match(disk.get('/peers') ?? '', /10\.0\.0\.1:7946/);
+      await cluster.close();
+    }
   });
 
   test('opens the kept sample of version 1', async () => {

@@ -10,6 +10,8 @@ import { describe, it, mock } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 
+import { Memberlist } from '../../../src/memberlist/index.ts';
+import { freePort } from '../../support/etcd/etcd-server.ts';
 import { NodeTransport } from '../../../src/runtime/node/index.ts';
 import { runReal, settleReal } from '../../support/drivers.ts';
 import { recordingLogger } from '../../support/ports/recording-logger.ts';
@@ -82,9 +84,30 @@ describe("Node's transport", () => {
       const { error } = await cluster.listen(cluster.create());
       assert.equal(error, null);
     });
-    await failingUdpBinds(10, async () => {
+    await failingUdpBinds(Infinity, async () => {
       const { error } = await cluster.listen(cluster.create());
       assert.equal(error?.code, 'ERR_ADDRESS_IN_USE');
+    });
+  });
+
+  it('skips ports that the system reserves, also in a range, and names the cause for a fixed port', async (t) => {
+    const cluster = clusterOn(t, harnessOn('127.0.0.1'));
+    const reserving = (count: number, body: () => Promise<void>) =>
+      failingUdpBinds(count, body, 'EACCES');
+    const from = await freePort();
+    await reserving(12, async () =>
+      assert.equal((await cluster.listen(cluster.create())).error, null),
+    );
+    await reserving(1, async () => {
+      const { error } = await cluster.listen(cluster.create(), { bindPort: from });
+      assert.match(String(error), /the system reserves or forbids this port/);
+    });
+    await reserving(2, async () => {
+      const bindPorts = { from, to: from + 7 };
+      const member = await Memberlist.create({ bindAddress: '127.0.0.1', bindPorts });
+      const { port } = member.localMember;
+      await member.close();
+      assert.ok(port >= from + 2);
     });
   });
 
@@ -184,7 +207,11 @@ describe("Node's transport", () => {
 });
 
 /** Runs `body` while the first `count` binds of UDP sockets fail as if the port were taken. */
-async function failingUdpBinds(count: number, body: () => Promise<void>): Promise<void> {
+async function failingUdpBinds(
+  count: number,
+  body: () => Promise<void>,
+  code = 'EADDRINUSE',
+): Promise<void> {
   const { createSocket } = dgram;
   let failuresLeft = count;
   const patched = mock.method(dgram, 'createSocket', (options: dgram.SocketOptions) => {
@@ -192,7 +219,7 @@ async function failingUdpBinds(count: number, body: () => Promise<void>): Promis
     if (failuresLeft === 0) return socket;
     failuresLeft -= 1;
     socket.bind = () => {
-      const error = Object.assign(new Error('bind EADDRINUSE'), { code: 'EADDRINUSE' });
+      const error = Object.assign(new Error(`bind ${code}`), { code });
       process.nextTick(() => socket.emit('error', error));
       return socket;
     };

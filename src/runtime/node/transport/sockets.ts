@@ -1,3 +1,4 @@
+import { randomInt } from 'node:crypto';
 import type { Socket as UdpSocket } from 'node:dgram';
 import { createSocket } from 'node:dgram';
 import type { Server } from 'node:net';
@@ -7,11 +8,18 @@ import { canonicalHost } from '../../network/address.ts';
 import type { GossipError } from '../../errors.ts';
 import { TransportError } from '../../errors.ts';
 import type { BindTarget } from '../../network/transport.ts';
-import { addressInUse, addressUnavailable, NO_DESCRIPTORS } from '../../network/transport.ts';
+import {
+  addressInUse,
+  addressUnavailable,
+  isPortTaken,
+  NO_DESCRIPTORS,
+  portReserved,
+} from '../../network/transport.ts';
 
 /*
  * TCP and UDP share one port number. With port 0, the system picks a free TCP port and we try the same UDP
- * port, retrying a few times if it is taken. Either both sockets are returned or neither stays open.
+ * port. If that is taken, further ports are drawn at random: Windows hands ports out in order, and reserves them in
+ * blocks of a hundred. Either both sockets are returned or neither stays open.
  */
 
 /** A TCP listener and a UDP socket on one port. */
@@ -23,7 +31,9 @@ export interface SocketPair {
 
 type BindDone = (error: GossipError | null, pair: SocketPair | null) => void;
 
-const PORT_ATTEMPTS = 10;
+const PORT_ATTEMPTS = 32;
+/** The range that IANA leaves to dynamic use. */
+const DYNAMIC_PORTS = [49_152, 65_536] as const;
 
 /**
  * Binds both sockets exclusively: no other process, nor another worker of a cluster, shares them.
@@ -33,14 +43,15 @@ const PORT_ATTEMPTS = 10;
  */
 export function bindSocketPair(host: string, port: number, done: BindDone): void {
   let attemptsLeft = port === 0 ? PORT_ATTEMPTS : 1;
-  const attempt = (): void => {
+  const attempt = (wanted: number): void => {
     attemptsLeft -= 1;
-    bindOnce(host, port, (error, pair) => {
-      if (error?.code === 'ERR_ADDRESS_IN_USE' && attemptsLeft > 0) attempt();
+    bindOnce(host, wanted, (error, pair) => {
+      const mayRetry = error !== null && isPortTaken(error) && attemptsLeft > 0;
+      if (mayRetry) attempt(randomInt(...DYNAMIC_PORTS));
       else done(error, pair);
     });
   };
-  attempt();
+  attempt(port);
 }
 
 function bindOnce(host: string, wantedPort: number, done: BindDone): void {
@@ -87,8 +98,9 @@ function bindError(cause: Error, target: BindTarget): GossipError {
   switch (systemCode(cause)) {
     case 'EADDRINUSE':
       return addressInUse(target, cause);
-    case 'EADDRNOTAVAIL':
     case 'EACCES':
+      return portReserved(target, cause);
+    case 'EADDRNOTAVAIL':
     case 'EPERM':
     case 'EAFNOSUPPORT':
     case 'EINVAL':

@@ -1,0 +1,40 @@
+import type { PushPullNode } from '../../codec/index.ts';
+import { profileOf } from '../../codec/index.ts';
+import type { Address } from '../../runtime/index.ts';
+import { formatAddress, GossipError, hostFromBytes } from '../../runtime/index.ts';
+import type { Uses } from '../member-context.ts';
+import type { Member } from '../members/member.ts';
+import type { StreamClient } from '../streams/stream-client.ts';
+
+/** A node in a member's list. */
+export type ListedNode = Omit<Member, 'incarnation' | 'isLocal'>;
+
+export type ListContext = Uses<'config'> & { readonly client: Pick<StreamClient, 'exchange'> };
+
+/** Fetches a member's records with a push/pull that pushes nothing. @throws GossipError */
+export async function fetchMemberList(
+  { client, config }: ListContext,
+  at: Address,
+): Promise<readonly ListedNode[]> {
+  const none = new Uint8Array(0);
+  const request = { type: 'pushPull', join: false, nodes: [], userState: none } as const;
+  const options = { wantsReply: true, timeoutMs: config.limits.streamTimeoutMs };
+  return new Promise((resolve, reject) => {
+    client.exchange(at, request, options, (error, reply) => {
+      if (reply?.type === 'pushPull') return resolve(reply.nodes.map(listed));
+      const text = `${formatAddress(at)} sent an unexpected reply`;
+      reject(error ?? new GossipError('ERR_REMOTE', text));
+    });
+  });
+}
+
+/** Adds what a node's metadata says about it. */
+export function listedNode(
+  node: Pick<ListedNode, 'name' | 'host' | 'port' | 'state' | 'metadata'>,
+): ListedNode {
+  return { ...node, ...profileOf(node.metadata) };
+}
+
+function listed({ name, address, port, state, metadata }: PushPullNode): ListedNode {
+  return listedNode({ name, host: hostFromBytes(address) ?? '', port, state, metadata });
+}

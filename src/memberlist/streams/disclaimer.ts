@@ -1,0 +1,34 @@
+import type { Address } from '../../runtime/index.ts';
+import { utf8 } from '../../runtime/index.ts';
+import type { Uses } from '../member-context.ts';
+
+/*
+ * A member cannot tell a node with the wrong key, which is a fault of the cluster, from an operator who forgot the key,
+ * which is none. So a command that was refused says so, in a stream of fixed bytes that needs no key or label. Anybody
+ * can send it, but it only takes the sender's own refusals out of the verdict. They stay in the log and the counters.
+ */
+
+const DISCLAIMER = utf8('networkdb: the refused requests came from the command line\n');
+
+/** Whether the first bytes of a stream are the disclaimer. */
+export function isDisclaimer(bytes: Uint8Array): boolean {
+  return bytes.length === DISCLAIMER.length && bytes.every((byte, at) => byte === DISCLAIMER[at]);
+}
+
+/** Sends the disclaimer, and resolves when the other side has closed the stream or a second has passed. */
+export async function sendDisclaimer({ ports }: Uses<'ports'>, to: Address): Promise<void> {
+  return new Promise((resolve) => {
+    const timer = ports.clock.schedule(LIMIT_MS, () => connection.destroy());
+    const connection = ports.transport.dial(to, {
+      onData: () => undefined,
+      onClose: () => {
+        timer.cancel();
+        resolve();
+      },
+    });
+    connection.write(DISCLAIMER);
+    connection.end();
+  });
+}
+
+const LIMIT_MS = 1_000;

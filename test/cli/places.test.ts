@@ -1,0 +1,146 @@
+// A healthy cluster is OK from wherever the operator asks, and a crash is no split.
+import assert from 'node:assert/strict';
+import type { TestContext } from 'node:test';
+import { test } from 'node:test';
+
+import type { Address, StreamConnection } from '../../src/runtime/index.ts';
+import { runCommand } from '../support/command.ts';
+import { KEY, Shop } from '../support/shop.ts';
+
+const LIMITS = {
+  maxInboundStreams: 64,
+  maxStreamBytes: 2 ** 24,
+  streamIdleMs: 60_000,
+  dialTimeoutMs: 5_000,
+};
+
+/** Accepts connections and passes them on, over TCP only. Without a target it closes them, as a sidecar of an ended process does. */
+async function proxy(shop: Shop, at: Address, target: Address | null): Promise<void> {
+  const transport = shop.network.transport({ host: at.host });
+  const pipeTo = (other: () => StreamConnection) => ({
+    onData: (bytes: Uint8Array) => void other().write(bytes),
+    onEnd: () => other().end(),
+    onClose: (error: unknown) => (error === null ? undefined : other().destroy()),
+  });
+  const onStream = (outer: StreamConnection) => {
+    if (target === null) return { onData: () => outer.end(), onClose: () => undefined };
+    const inner = transport.dial(
+      target,
+      pipeTo(() => outer),
+    );
+    return pipeTo(() => inner);
+  };
+  const options = { bindAddress: at.host, bindPort: at.port, limits: LIMITS };
+  await shop.settle(
+    new Promise((done) => transport.listen(options, { onPacket: () => undefined, onStream }, done)),
+  );
+}
+
+/** Leaves the operator's machines one way in: a tunnel to the first member. @returns the arguments that name it */
+async function portForward(shop: Shop): Promise<string[]> {
+  await proxy(shop, { host: '10.8.0.1', port: 17_946 }, { host: shop.node(1).host, port: 7946 });
+  // No packet passes the tunnel, so packets are dropped altogether.
+  shop.network.dropDial = (from, to) => from.startsWith('10.9.') && to.host !== '10.8.0.1';
+  shop.network.dropPacket = (from) => from.host.startsWith('10.9.');
+  return ['--seed', '10.8.0.1:17946'];
+}
+
+function setVariable(t: TestContext, name: string, value: string): void {
+  process.env[name] = value;
+  t.after(() => Reflect.deleteProperty(process.env, name));
+}
+
+test('through a port forward, every member is checked and the commands work', async () => {
+  const shop = await Shop.of(12);
+  const seed = await portForward(shop);
+  const status = await shop.run(['status', ...seed]);
+  assert.deepEqual([status.output, status.exitCode], ['shop: OK, 12 members\n', 0]);
+  assert.match(status.told.join(), /reaches only 10\.8\.0\.1:17946/);
+  assert.equal((await shop.run(['set', 'shop', 'flags', 'sale', 'true', ...seed])).exitCode, 0);
+  assert.equal(shop.flags(12).get('sale'), true);
+  const backup = await shop.run(['export', ...seed]);
+  assert.deepEqual([backup.exitCode, /"key":"sale"/.test(backup.output)], [0, true]);
+});
+
+test('through a port forward, faults of the other members are still found', async () => {
+  const shop = await Shop.of(4);
+  const seed = await portForward(shop);
+  shop.network.cut(shop.node(2).host, shop.node(3).host);
+  await shop.kill(4);
+  await shop.sleep(60_000);
+  const { output } = await shop.run(['status', ...seed]);
+  assert.match(
+    output,
+    /DEGRADED[^]*d4 at \S+ is dead.*nobody listens[^]*blocked between d2 and d3/,
+  );
+});
+
+test('a member forwards nothing to an address that is no member, and nothing twice', async () => {
+  const shop = await Shop.of(2);
+  const { db, host } = shop.node(1);
+  const ask = (call: object) =>
+    shop.settle(
+      db.queries.ask({ host, port: 7946 }, { ask: 'forward', port: 7946, ...call }).next(),
+    );
+  await assert.rejects(ask({ call: 'members', host: '10.7.7.7' }), /no member has that address/);
+  const again = { call: 'ask', host: shop.node(2).host, query: { ask: 'forward' } };
+  await assert.rejects(ask(again), /cannot be forwarded/);
+});
+
+test('processes that have ended behind their sidecars are dead, and no split', async () => {
+  const shop = await Shop.of(4);
+  for (const number of [3, 4]) {
+    await shop.kill(number);
+    await proxy(shop, { host: shop.node(number).host, port: 7946 }, null);
+  }
+  await shop.sleep(60_000);
+  assert.match((await shop.run(['status'])).output, /^shop: DEGRADED, 2 members, 2 problems/);
+});
+
+test('a command with no key, a wrong key or a wrong label leaves the verdict OK', async () => {
+  const shop = await Shop.of(2);
+  const status = ['status', '--seed', shop.node(1).host];
+  assert.equal((await runCommand(shop, status)).exitCode, 3);
+  const wrong = await runCommand(shop, [...status, '--key-file', '-'], { piped: '09'.repeat(32) });
+  assert.equal(wrong.exitCode, 3);
+  assert.equal((await shop.run([...status, '--label', 'other'])).exitCode, 3);
+  assert.equal((await shop.run(status)).output, 'shop: OK, 2 members\n');
+  assert.ok(shop.node(1).db.stats().membership.counters['warnings.WARN_FOREIGN_TRAFFIC']! >= 3);
+});
+
+for (const [name, value] of [
+  ['CLUSTER_KEY', KEY],
+  ['CLUSTER_KEYS', `${KEY},${'09'.repeat(32)}`],
+  ['NETWORKDB_KEY', KEY],
+] as const) {
+  test(`the command reads the key from ${name}`, async (t) => {
+    const shop = await Shop.of(2);
+    setVariable(t, name, value);
+    const { output } = await runCommand(shop, ['status', '--seed', shop.node(1).host]);
+    assert.equal(output, 'shop: OK, 2 members\n');
+  });
+}
+
+test('a key variable does not keep the command from a cluster without a key', async (t) => {
+  const shop = new Shop();
+  await shop.spawnDb();
+  for (const value of [KEY, 'no key']) {
+    setVariable(t, 'CLUSTER_KEY', value);
+    const { exitCode, told } = await runCommand(shop, ['members', '--seed', shop.node(1).host]);
+    assert.equal(exitCode, 0);
+    assert.equal(/CLUSTER_KEY is ignored/.test(told.join()), value !== KEY);
+    assert.doesNotMatch(told.join(), /no key'|0707/);
+  }
+});
+
+test('the command finds workers on the later ports of a host, and in a range that it is given', async () => {
+  const shop = new Shop();
+  const encryption = { keys: [KEY] };
+  await shop.spawnDb({ encryption, bindPort: 7950 }, '10.3.0.1');
+  await shop.spawnDb({ encryption, bindPort: 8003 }, '10.3.0.2');
+  const statusAt = async (seed: string) => (await shop.run(['status', '--seed', seed])).exitCode;
+  assert.equal(await statusAt('10.3.0.1'), 0);
+  assert.equal(await statusAt('10.3.0.1:7946'), 3);
+  assert.equal(await statusAt('10.3.0.2:8000-8007'), 0);
+  assert.equal(await statusAt('10.3.0.2:8007-8000'), 2);
+});
