@@ -63,8 +63,7 @@ export class TableCluster extends Hosts {
     });
     const meeting = stage(tell, 0.5, 1);
     await joinAll(this, joiners, stage(tell, 0, 0.5));
-    const isWhole = (): boolean =>
-      this.nodes.every(({ db }) => db.members().length === this.nodes.length);
+    const isWhole = untilAll(this.nodes, ({ db }) => db.members().length === this.nodes.length);
     this.mustReach(`a cluster of ${this.nodes.length} members`, isWhole, 300_000, 100, () => {
       meeting(
         () => this.#share(this.nodes, ({ db }) => db.members().length),
@@ -76,8 +75,7 @@ export class TableCluster extends Hosts {
   /** Nodes join the network at one moment; waits until all of them see exactly these. */
   async joinNetwork(nodes: readonly TableNode[] = this.nodes, tell: Tell = untold): Promise<void> {
     for (const node of nodes) await this.enter(node);
-    const isWhole = (): boolean =>
-      nodes.every(({ db }) => db.peers(NETWORK).length === nodes.length);
+    const isWhole = untilAll(nodes, ({ db }) => db.peers(NETWORK).length === nodes.length);
     this.mustReach(`a network of ${nodes.length} members`, isWhole, 120_000, 10, () => {
       tell(
         () => this.#share(nodes, ({ db }) => db.peers(NETWORK).length),
@@ -104,6 +102,18 @@ export class TableCluster extends Hosts {
   #share(nodes: readonly TableNode[], known: (node: TableNode) => number): number {
     return nodes.reduce((sum, node) => sum + known(node), 0) / nodes.length ** 2;
   }
+}
+
+/**
+ * A condition that holds once each node has passed a test. A node that has passed is not asked again: listing the
+ * peers of a thousand nodes at every poll would take far longer than the protocol.
+ */
+function untilAll(nodes: readonly TableNode[], test: (node: TableNode) => boolean): () => boolean {
+  let passed = 0;
+  return () => {
+    while (passed < nodes.length && test(nodes[passed] as TableNode)) passed += 1;
+    return passed === nodes.length;
+  };
 }
 
 /** The table of a node that is on the network. */
