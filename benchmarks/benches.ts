@@ -15,6 +15,9 @@ import { idle, killed } from './clusters/quiet.bench.ts';
 import { LOAD_BENCHES } from './brokers/workloads.ts';
 import { manyCreates, oneCreate } from './clusters/spread.bench.ts';
 import { largeValues, sync, syncCold, syncGoWire } from './clusters/sync.bench.ts';
+import { busyHost } from './situations/busy-host.bench.ts';
+import { scale } from './situations/scale.bench.ts';
+import { watches } from './situations/watches.bench.ts';
 import { besideSwim, besideSwimFast } from './swim/beside-swim.bench.ts';
 
 /** Encoding and decoding. */
@@ -58,4 +61,7 @@ export const BENCHES: readonly AnyBench[] = [
   besideSwim,
   besideSwimFast,
   ...LOAD_BENCHES,
+  busyHost,
+  watches,
+  scale,
 ];

@@ -21,6 +21,7 @@ export interface Row {
 /** The unit of a figure. */
 export type Unit =
   | 'ns'
+  | 'us'
   | 'ms'
   | 'us cpu'
   | 'ms cpu'

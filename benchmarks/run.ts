@@ -9,7 +9,15 @@ import { commitHere } from '../testkit/report/save.ts';
 import type { Extent, Figures } from './framework/bench.ts';
 import { compareText } from './framework/compare.ts';
 import type { Side } from './framework/programs.ts';
-import { buildGo, buildReleased, fetchSwim, findBroker, OURS, play } from './framework/programs.ts';
+import {
+  buildGo,
+  buildReleased,
+  fetchSwim,
+  findBroker,
+  FLOOR,
+  OURS,
+  play,
+} from './framework/programs.ts';
 import { brokerRows } from './brokers/rows.ts';
 import type { BenchReport } from './framework/report.ts';
 import { failuresText, growthTable, rowsTable } from './framework/report.ts';
@@ -17,6 +25,7 @@ import type { Failure, PairOfRuns } from './framework/results.ts';
 import { growthOf, resultOf } from './framework/results.ts';
 import type { Row } from './rows.ts';
 import { RELEASED_ROWS, ROWS } from './rows.ts';
+import { SITUATION_ROWS } from './situations/rows.ts';
 import { SWIM_ROWS } from './swim/rows.ts';
 
 /**
@@ -32,13 +41,16 @@ const BENCH: Command = {
   --against redis, --against nats
                   compare tables, presence, channels and socket.io under load; starts a server
                   with TLS on loopback, and downloads its client
+  --against floor
+                  compare the same loads with the thinnest mesh that Node allows
   --against released
                   compare the codec and tables with 0.1, which it builds from git
   --rows WORDS    comma-separated rows to run: part of a row name, a benchmark (lzw),
                   or a benchmark and its size or part (creates:10000, load-tables:flood)
-  --runs N        runs per benchmark and side (default 1 to 5, fewer for slow benchmarks)
+  --runs N        runs per benchmark and side (default 1 to 5, fewer for slow benchmarks).
+                  A run of a load is a warm-up and the median of three passes
   --budget MS     measuring time for each microbenchmark figure (default 150); loads last in proportion
-  --quick         one run with a third of that budget: a rough look
+  --quick         one run and one pass, with a third of that budget: a rough look
   --json          print one line of JSON instead of tables
   --out FILE      also write the JSON to FILE
   --list          print the names of the rows
@@ -95,19 +107,23 @@ interface Peer {
   readonly prepare: () => Promise<{ readonly side: Side; readonly version: string } | null>;
 }
 
-const NO_PEER: Peer = { rows: ROWS, prepare: async () => Promise.resolve(null) };
+const NO_PEER: Peer = {
+  rows: [...ROWS, ...SITUATION_ROWS],
+  prepare: async () => Promise.resolve(null),
+};
 const PEERS: ReadonlyMap<unknown, Peer> = new Map([
   ['go', { rows: ROWS, prepare: buildGo }],
   ['swim', { rows: SWIM_ROWS, prepare: fetchSwim }],
   ['redis', { rows: brokerRows('redis'), prepare: () => findBroker('redis') }],
   ['nats', { rows: brokerRows('nats'), prepare: () => findBroker('nats') }],
+  ['floor', { rows: brokerRows('floor'), prepare: async () => Promise.resolve(FLOOR) }],
   ['released', { rows: RELEASED_ROWS, prepare: async () => Promise.resolve(buildReleased()) }],
 ]);
 
 function peerOf({ against }: CommandValues): Peer {
   const peer = against === undefined ? NO_PEER : PEERS.get(against);
   if (peer !== undefined) return peer;
-  throw new UsageError('--against must be go, swim, redis, nats or released');
+  throw new UsageError('--against must be go, swim, redis, nats, floor or released');
 }
 
 /** Checks the output file before the long run starts. @throws UsageError if it cannot be written */
@@ -159,7 +175,8 @@ async function measure(
   for (const [key, row] of plays) {
     const pairs: PairOfRuns[] = [];
     const { bench, size } = row;
-    const parts = new Set(rows.flatMap((each) => (each.bench === bench ? (each.part ?? []) : [])));
+    const played = rows.filter((each) => each.bench === bench && each.size === size);
+    const parts = new Set(played.flatMap(({ part }) => part ?? []));
     const extent = { size, budgetMs, parts: [...parts] };
     for (let at = 0; at < countOf(row); at += 1) {
       const isPeerFirst = at % 2 === 1;

@@ -1,9 +1,9 @@
 import { readExtent } from '../framework/bench.ts';
-import type { Broker } from './server.ts';
+import type { System } from './worker.ts';
 import { playWorkload } from './workloads.ts';
 
-/* Runs a workload on Redis or NATS: `player.js BROKER PACKAGES NAME SIZE BUDGET_MS [PARTS]`. */
+/* Runs a workload on a peer: `player.js SYSTEM PACKAGES NAME SIZE BUDGET_MS [PARTS]`. */
 
-const [broker, packages, name = '', ...extent] = process.argv.slice(2);
-const figures = await playWorkload(name, readExtent(extent), broker as Broker, packages);
+const [system, packages, name = '', ...extent] = process.argv.slice(2);
+const figures = await playWorkload(name, readExtent(extent), system as System, packages);
 process.stdout.write(`${JSON.stringify({ figures })}\n`, () => process.exit());

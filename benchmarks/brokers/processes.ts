@@ -61,7 +61,7 @@ export class Processes {
     { system, size, packages }: { system: System; size: number; packages: string },
     use: (processes: Processes) => Promise<T>,
   ): Promise<T> {
-    const server = system === 'ours' ? null : await startWithTls(system);
+    const server = system === 'ours' || system === 'floor' ? null : await startWithTls(system);
     const processes = new Processes(system, size, server);
     try {
       const place = { size, packages, certificate: server?.certificate ?? '' };
@@ -71,10 +71,10 @@ export class Processes {
         index: 0,
         port: server?.port ?? 0,
       });
-      await Promise.all(
+      const ports = await Promise.all(
         others.map((w, at) => w.call('open', system, { ...place, index: at + 1, port })),
       );
-      await Promise.all(processes.workers.map((worker) => worker.call('ready')));
+      await Promise.all(processes.workers.map((worker) => worker.call('ready', [port, ...ports])));
       return await use(processes);
     } finally {
       // Workers have our Node flags. With `--cpu-prof`, each writes a profile as it ends.

@@ -1,13 +1,15 @@
 import type { Row, Unit } from '../rows.ts';
-import type { Broker } from './server.ts';
+import type { System } from './worker.ts';
 
-/* The rows for `--against redis` and `--against nats`. */
+/* The rows for `--against redis`, `nats` and `floor`. */
+
+type Peer = Exclude<System, 'ours'>;
 
 interface Aim {
   readonly target?: number;
   readonly limit?: number;
-  /** The one peer that has something to compare with. */
-  readonly only?: Broker;
+  /** The one server that has something to compare with. */
+  readonly only?: Peer;
 }
 
 type Line = readonly [name: string, figure: `${string}.${string}`, unit: Unit, aim?: Aim];
@@ -19,7 +21,9 @@ const LINES: readonly (readonly [bench: string, size: number, lines: readonly Li
     'load-tables',
     5,
     [
-      ['write of 100 B at 100/s', 'small-100.cpu', 'us cpu', CHEAPER],
+      ['write of 100 B at 10/s', 'small-10.cpu', 'us cpu', { target: 1.2 }],
+      ['write of 100 B at 10/s: copies per receiver', 'small-10.copies', 'times'],
+      ['write of 100 B at 100/s', 'small-100.cpu', 'us cpu', { target: 0.7 }],
       ['write of 100 B at 100/s: copies per receiver', 'small-100.copies', 'times', { limit: 1.2 }],
       ['write of 100 B at 2000/s', 'small-2000.cpu', 'us cpu', CHEAPER],
       [
@@ -29,7 +33,7 @@ const LINES: readonly (readonly [bench: string, size: number, lines: readonly Li
         { limit: 1.2 },
       ],
       ['write of 1.2 KB at 200/s', 'medium-200.cpu', 'us cpu', CHEAPER],
-      ['write of 20 KB at 40/s', 'large-40.cpu', 'us cpu', CHEAPER],
+      ['write of 20 KB at 40/s', 'large-40.cpu', 'us cpu', { target: 1.1 }],
       ['write of 20 KB at 300/s', 'large-300.cpu', 'us cpu'],
       ['write of 20 KB at 300/s: lag of 99 %', 'large-300.p99', 'ms', { limit: 100 }],
       ['write of 100 B at full speed', 'flood.ns', 'ns', { target: 1 }],
@@ -41,7 +45,7 @@ const LINES: readonly (readonly [bench: string, size: number, lines: readonly Li
     'load-presence',
     5,
     [
-      ['50000 users join: per user', 'users.joinCpu', 'us cpu', { target: 1.5 }],
+      ['50000 users join: per user', 'users.joinCpu', 'us cpu', { target: 1.2 }],
       ['50000 users join: until all see them', 'users.joinMs', 'ms', { target: 1.5 }],
       ['50000 users leave: per user', 'users.leaveCpu', 'us cpu', { target: 1.5 }],
       ['50000 users leave: until all see it', 'users.leaveMs', 'ms', { target: 1.5 }],
@@ -51,13 +55,14 @@ const LINES: readonly (readonly [bench: string, size: number, lines: readonly Li
     'load-channels',
     5,
     [
-      ['message of 100 B on one channel', 'one.cpu', 'us cpu', CHEAPER],
-      ['message of 100 B on 50 channels in turn', 'fifty.cpu', 'us cpu', CHEAPER],
+      ['message of 100 B on one channel', 'one.cpu', 'us cpu', { target: 0.95 }],
+      ['message of 100 B on 50 channels in turn', 'fifty.cpu', 'us cpu', { target: 1 }],
       ['message of 16 KB at 500/s', 'large.cpu', 'us cpu'],
       ['message at 1000/s: until the last has it: median', 'paced.p50', 'ms', { target: 1 }],
       ['message at 1000/s: until the last has it: 99 %', 'paced.p99', 'ms', { target: 1.5 }],
       ['message of 100 B at full speed', 'flood.ns', 'ns', { target: 0.5, only: 'redis' }],
       ['message of 100 B at full speed', 'flood.ns', 'ns', { target: 1, only: 'nats' }],
+      ['request and reply', 'requests.cpu', 'us cpu', { target: 0.85, only: 'nats' }],
       ['request and reply: median', 'requests.p50', 'ms', { target: 0.7, only: 'nats' }],
     ],
   ],
@@ -109,13 +114,22 @@ const LINES: readonly (readonly [bench: string, size: number, lines: readonly Li
   ],
 ];
 
-/** The rows for one peer, in run order. */
-export function brokerRows(broker: Broker): readonly Row[] {
+/** The floor has no socket.io, and does not know who listens. */
+const OF_FLOOR = ['load-tables', 'load-presence', 'load-channels'];
+
+/** The rows for one peer, in run order. The floor has those of NATS, without targets. */
+export function brokerRows(peer: Peer): readonly Row[] {
+  if (peer === 'floor') {
+    const rows = brokerRows('nats').filter(({ bench }) => OF_FLOOR.includes(bench));
+    return rows.map((row) => ({ ...row, target: null }));
+  }
   return LINES.flatMap(([bench, size, lines]) =>
-    lines.flatMap(([name, figure, unit, { target = null, limit, only = broker } = {}]): Row[] => {
+    lines.flatMap(([name, figure, unit, { target = null, limit, only = peer } = {}]): Row[] => {
       const part = figure.slice(0, figure.indexOf('.'));
-      const row = { name, bench, size, part, figure, unit, target, runs: 1 };
-      return only === broker ? [{ ...row, ...(limit !== undefined && { limit }) }] : [];
+      // A fault ends its processes, so it is repeated in runs instead of passes.
+      const runs = bench === 'load-faults' ? 3 : 1;
+      const row = { name, bench, size, part, figure, unit, target, runs };
+      return only === peer ? [{ ...row, ...(limit !== undefined && { limit }) }] : [];
     }),
   );
 }

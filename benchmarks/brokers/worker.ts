@@ -11,8 +11,8 @@ import type { Broker } from './server.ts';
 
 /* One process of a service. It does what its parent asks through `processes.ts`, with the same code for every system. */
 
-/** Ours, or a server. */
-export type System = 'ours' | Broker;
+/** Ours, a bare mesh, or a server. */
+export type System = 'ours' | 'floor' | Broker;
 
 /** What a sender sends. */
 export interface Load {
@@ -51,6 +51,8 @@ function payloadOf(n: number, bytes: number): Payload {
 let client: Client;
 let online: Online;
 let io: Server;
+let serving: Promise<void> | undefined;
+let userCount = 0;
 let leaves: (() => void)[] = [];
 let round = { delays: new Float64Array(0), missing: 0, lastAt: 0 };
 /** Called after each arrival. */
@@ -108,11 +110,13 @@ function offered<T>(feature: T | undefined): T {
 const COMMANDS = {
   async open(system: System, place: Place): Promise<number> {
     if (system === 'ours') client = await (await import('./clients/ours.ts')).openOurs(place);
+    else if (system === 'floor')
+      client = await (await import('./clients/floor.ts')).openFloor(place);
     else if (system === 'nats') client = await (await import('./clients/nats.ts')).openNats(place);
     else client = await (await import('./clients/redis.ts')).openRedis(place);
     return client.port;
   },
-  ready: (): Promise<void> => client.ready(),
+  ready: (ports: readonly number[]): Promise<void> => client.ready(ports),
   cpuMicros(): number {
     const { user, system } = process.cpuUsage();
     return user + system;
@@ -156,7 +160,7 @@ const COMMANDS = {
       send(channels[n % channels.length] as string, payloadOf(n, load.bytes)),
     );
   },
-  serve: (): Promise<void> => offered(client.serve?.()),
+  serve: (): Promise<void> => (serving ??= offered(client.serve?.())),
   request: ({ count, bytes }: Load): Promise<number[]> =>
     timeEach(count, (n) => offered(client.call?.(payloadOf(n, bytes)))),
 
@@ -164,7 +168,7 @@ const COMMANDS = {
     online = await client.online(() => onProgress());
   },
   bringOnline: (count: number): Promise<number> =>
-    repeat({ count }, (n) => leaves.push(online.track(`user-${process.pid}-${count}-${n}`))),
+    repeat({ count }, () => leaves.push(online.track(`user-${process.pid}-${(userCount += 1)}`))),
   async takeOffline(): Promise<void> {
     await repeat({ count: leaves.length }, (n) => leaves[n]?.());
     leaves = [];

@@ -2,6 +2,7 @@ import { median, quantile } from '../../testkit/report/statistics.ts';
 import { pause } from '../clusters/cluster.ts';
 import type { AnyBench, Extent, Figures } from '../framework/bench.ts';
 import { benchOf, check } from '../framework/bench.ts';
+import { FULL_BUDGET_MS, warmMedian } from '../framework/passes.ts';
 import type { Routing } from './clients/client.ts';
 import type { Round, Worker } from './processes.ts';
 import { Processes } from './processes.ts';
@@ -9,7 +10,7 @@ import type { Load, System } from './worker.ts';
 
 /*
  * What services do with tables, presence, channels and socket.io. A workload starts its processes once, warms
- * them up, and runs its parts one after the other. A part's figures are named `PART.FIGURE`.
+ * them up, and runs its parts one after the other, each in several passes. A part's figures are named `PART.FIGURE`.
  */
 
 /** @param scale - 1 for the full duration of a part, less for a quick run */
@@ -20,9 +21,6 @@ interface Workload {
   readonly warmUp: Part | null;
   readonly parts: Readonly<Record<string, Part>>;
 }
-
-/** The budget at which parts have their full duration. */
-const FULL_BUDGET_MS = 150;
 
 let names = 0;
 
@@ -126,10 +124,14 @@ const messages =
     return figuresOf(await processes.round(receivers, load.count, send));
   };
 
-const requests: Part = async ({ first, others }, scale) => {
-  await others[0]?.call('serve');
-  const durations = await first.call('request', scaled({ bytes: 100, count: 6_000 }, scale));
-  return { p50: median(durations.slice(durations.length / 2)) };
+const requests: Part = async (processes, scale) => {
+  await processes.others[0]?.call('serve');
+  const load = scaled({ bytes: 100, count: 6_000 }, scale);
+  let durations: number[] = [];
+  const cpuMicros = await processes.cpuMicrosOf(async () => {
+    durations = await processes.first.call('request', load);
+  });
+  return { cpu: cpuMicros / load.count, p50: median(durations) };
 };
 
 const toOne = (load: Load): Part => messages(load, { listeners: 1, routing: 'watchers' });
@@ -177,6 +179,7 @@ const WORKLOADS: Readonly<Record<string, Workload>> = {
       return writes(steady(100, 5_000, 2))(processes, 1);
     },
     parts: {
+      'small-10': writes(steady(100, 10, 6)),
       'small-100': writes(steady(100, 100, 3)),
       'small-2000': writes(steady(100, 2_000, 2)),
       'medium-200': writes(steady(1_200, 200, 2)),
@@ -239,7 +242,8 @@ export async function playWorkload(
     await Processes.use({ system, size, packages }, async (processes) => {
       await warmUp?.(processes, 1);
       for (const [part, play] of group) {
-        const found = await play(processes, budgetMs / FULL_BUDGET_MS);
+        const pass = (): Promise<Figures> => play(processes, budgetMs / FULL_BUDGET_MS);
+        const found = await (warmUp === null ? pass() : warmMedian(budgetMs, pass));
         for (const [figure, value] of Object.entries(found)) figures[`${part}.${figure}`] = value;
       }
     });

@@ -22,7 +22,8 @@ export interface Side {
   readonly argsOf?: Readonly<Record<string, readonly string[]>>;
 }
 
-const PLAY_LIMIT_MS = 600_000;
+const PLAY_LIMIT_MS = 1_200_000;
+const LOAD_PLAYER = fileURLToPath(new URL('../brokers/player.js', import.meta.url));
 const GO_FOLDER = resolve('benchmarks/go');
 
 export const OURS: Side = {
@@ -30,6 +31,12 @@ export const OURS: Side = {
   program: process.execPath,
   args: [fileURLToPath(new URL('./player.js', import.meta.url))],
 };
+
+/** The bare mesh, which needs no packages. */
+export const FLOOR = {
+  side: { name: 'floor', program: process.execPath, args: [LOAD_PLAYER, 'floor', ''] },
+  version: 'floor',
+} as const;
 
 /**
  * Builds the Go program.
@@ -75,9 +82,8 @@ export async function findBroker(
     'ioredis or nats.js',
     resolve('benchmarks/brokers/package'),
   );
-  const player = fileURLToPath(new URL('../brokers/player.js', import.meta.url));
   return {
-    side: { name: broker, program: process.execPath, args: [player, broker, packages] },
+    side: { name: broker, program: process.execPath, args: [LOAD_PLAYER, broker, packages] },
     version,
   };
 }

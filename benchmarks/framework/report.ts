@@ -41,7 +41,7 @@ export function rowsTable({ rows, peer }: BenchReport): ReportTable {
 }
 
 const peerName = (peer: string | null): string =>
-  ['swim', 'Redis', 'NATS', 'released'].find((name) => peer?.startsWith(name)) ?? 'Go';
+  ['swim', 'Redis', 'NATS', 'floor', 'released'].find((name) => peer?.startsWith(name)) ?? 'Go';
 
 /** How figures scale with input size. */
 export function growthTable({ growth, peer: version }: BenchReport): ReportTable {

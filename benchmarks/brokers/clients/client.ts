@@ -41,10 +41,10 @@ export type Routing = 'all' | 'watchers';
 
 /** One process's connection to a system. */
 export interface Client {
-  /** The port for {@link Place.port}, if this is our first member. */
+  /** The port for {@link Place.port}, if this process listens. */
   readonly port: number;
-  /** Resolves when this process knows all others. */
-  ready(): Promise<void>;
+  /** Resolves when this process knows all others. @param ports - of all processes, by index */
+  ready(ports: readonly number[]): Promise<void>;
   /** Returns a function that writes to a table. */
   writer(table: string): Promise<Send>;
   /** Resolves when the writes are safe from a crash of this process. */

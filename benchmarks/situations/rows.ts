@@ -1,0 +1,43 @@
+import type { Row, Unit } from '../rows.ts';
+
+/* The rows that have no peer: busy hosts, many watches and large clusters. */
+
+type Line = readonly [name: string, figure: string, unit: Unit, limit?: number];
+
+function rowsOf(bench: string, size: number, lines: readonly Line[]): Row[] {
+  return lines.map(([name, figure, unit, limit]) => ({
+    ...{ name, bench, size, figure, unit, target: null, runs: 1 },
+    ...(figure.includes('.') && { part: figure.slice(0, figure.indexOf('.')) }),
+    ...(limit !== undefined && { limit }),
+  }));
+}
+
+const costs = (size: string): Line[] => [
+  [`${size} members start at once: until all see all`, 'join.ms', 'ms'],
+  [`${size} members start at once: sent by each`, 'join.bytes', 'bytes'],
+  [`${size} members idle: sent by each`, 'idle.bytes', 'bytes/s'],
+  [`${size} members, a write of 200 B at 1/s: sent by each`, 'rare.bytes', 'bytes'],
+];
+
+/** In run order. */
+export const SITUATION_ROWS: readonly Row[] = [
+  ...rowsOf('busy-host', 100_000, [
+    ['turns of 20 ms: entries fetched', 'per-second', '1/s'],
+    ['turns of 20 ms: time per entry fetched', 'us-per-entry', 'us', 50],
+    ['turns of 20 ms: our share of the time', 'share', 'times', 0.5],
+  ]),
+  ...rowsOf('watches', 10_000, [
+    ['a write beside 10,000 watches, to one beside 100', 'write', 'times', 2],
+    ['a message beside 10,000 watches, to one beside 100', 'message', 'times', 2],
+  ]),
+  ...rowsOf('scale', 32, [
+    ...costs('32'),
+    ['32 members, a write at 100/s: sends of each', 'steady.sends', 'times', 1.5],
+    ['32 members: an unused rate limiter, to idle traffic', 'limiter.ratio', 'times', 1.1],
+  ]),
+  ...rowsOf('scale', 200, [
+    ...costs('200'),
+    ['200 members, a write of 200 B at 100/s: across zones', 'steady.across', 'bytes', 6_000],
+  ]),
+  ...rowsOf('scale', 1_000, costs('1,000')),
+];

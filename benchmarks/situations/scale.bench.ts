@@ -1,0 +1,100 @@
+import type { TableNode } from '../../sim/tables/cluster.ts';
+import { tableOf } from '../../sim/tables/cluster.ts';
+import type { Network } from '../../src/index.ts';
+import { rateLimiter } from '../../src/rate-limit/index.ts';
+import { randomBelow } from '../../src/runtime/index.ts';
+import type { AnyBench, Figures } from '../framework/bench.ts';
+import { benchOf, check } from '../framework/bench.ts';
+import type { Traffic } from './zoned-cluster.ts';
+import { ZonedCluster } from './zoned-cluster.ts';
+
+/*
+ * What `size` simulated members send to join, to idle and to write. The figures are counts, so one run gives the same
+ * on any machine. Those of a part include the idle traffic of its time.
+ */
+
+const VALUE_BYTES = 200;
+const IDLE_SECONDS = 10;
+const SETTLE_MS = 10_000;
+
+/** Random members write new keys. @returns the keys */
+async function write(cluster: ZonedCluster, perSecond: number, seconds: number): Promise<string[]> {
+  const { clock, nodes, random } = cluster;
+  const keys: string[] = [];
+  while (keys.length < perSecond * seconds) {
+    const key = `key-${clock.now()}`;
+    const value = Uint8Array.from({ length: VALUE_BYTES }, () => randomBelow(random, 256));
+    tableOf(nodes[randomBelow(random, nodes.length)] as TableNode).set(key, value);
+    keys.push(key);
+    await cluster.pass(1_000 / perSecond);
+  }
+  return keys;
+}
+
+/** Measures writes in their steady state, after links have had time to open. */
+async function writes(
+  cluster: ZonedCluster,
+  perSecond: number,
+  [warmSeconds, seconds]: readonly [number, number],
+): Promise<Figures> {
+  const keys = await write(cluster, perSecond, warmSeconds);
+  const { bytes, bytesAcrossZones, sends } = await cluster.trafficOf(async () => {
+    keys.push(...(await write(cluster, perSecond, seconds)));
+  });
+  await cluster.pass(3_000);
+  const hasAll = (node: TableNode): boolean => keys.every((key) => tableOf(node).has(key));
+  check(cluster.nodes.every(hasAll), 'every write at every member');
+  const [count, size] = [perSecond * seconds, cluster.nodes.length];
+  return {
+    bytes: bytes / count / size,
+    sends: sends / count / size,
+    across: bytesAcrossZones / count,
+  };
+}
+
+async function idle(cluster: ZonedCluster): Promise<Traffic> {
+  return cluster.trafficOf(() => cluster.pass(1_000 * IDLE_SECONDS));
+}
+
+const PARTS: Readonly<Record<string, (cluster: ZonedCluster) => Promise<Figures>>> = {
+  idle: async (cluster) => {
+    return { bytes: (await idle(cluster)).bytes / IDLE_SECONDS / cluster.nodes.length };
+  },
+  limiter: async (cluster) => {
+    const without = await idle(cluster);
+    const limiters = cluster.nodes.map(({ network }) =>
+      rateLimiter(network as Network, { name: 'api', windowMs: 86_400_000 }),
+    );
+    await cluster.pass(SETTLE_MS);
+    const beside = await idle(cluster);
+    await cluster.settle(Promise.all(limiters.map((limiter) => limiter.close())));
+    await cluster.pass(SETTLE_MS);
+    return { ratio: beside.bytes / without.bytes };
+  },
+  rare: (cluster) => writes(cluster, 1, [1, 5]),
+  steady: (cluster) => writes(cluster, 100, [5, 5]),
+};
+
+export const scale: AnyBench = benchOf({
+  name: 'scale',
+  subject: {},
+  play: async (_, { size, parts }) => {
+    const cluster = await ZonedCluster.start(size);
+    const figures: Record<string, number> = {};
+    const { bytes } = await cluster.trafficOf(async () => {
+      const startedAt = cluster.clock.now();
+      await cluster.joinAll();
+      await cluster.joinNetwork();
+      figures['join.ms'] = cluster.clock.now() - startedAt;
+      await cluster.pass(SETTLE_MS);
+    });
+    figures['join.bytes'] = bytes / size;
+    for (const [part, play] of Object.entries(PARTS)) {
+      if (parts?.includes(part) === false) continue;
+      const found = await play(cluster);
+      for (const [figure, value] of Object.entries(found)) figures[`${part}.${figure}`] = value;
+    }
+    cluster.crash();
+    return figures;
+  },
+});

@@ -1,0 +1,102 @@
+import { turn } from '../../sim/clusters/settle.ts';
+import { TableCluster } from '../../sim/tables/cluster.ts';
+import type { Address, StreamConnection, Transport } from '../../src/runtime/index.ts';
+
+/* Encrypted members in three zones, in virtual time, and what they send. */
+
+/** What all members have sent. Bytes include the headers of IP, UDP and TCP, but not TCP's own acknowledgements. */
+export interface Traffic {
+  bytes: number;
+  bytesAcrossZones: number;
+  /** Packets, writes to connections, and dials. */
+  sends: number;
+}
+
+const ZONES = 3;
+const [UDP_HEADER_BYTES, TCP_HEADER_BYTES] = [28, 52];
+/** Three segments open a connection, and four close it. */
+const DIAL_BYTES = 7 * TCP_HEADER_BYTES;
+const KEY = new Uint8Array(32).fill(7);
+
+/** A cluster that counts its traffic. */
+export class ZonedCluster extends TableCluster {
+  readonly #total: Traffic = { bytes: 0, bytesAcrossZones: 0, sends: 0 };
+  readonly #zones = new Map<string, number>();
+
+  /** Starts members that do not know each other yet. */
+  static async start(size: number): Promise<ZonedCluster> {
+    const cluster = new ZonedCluster({ seed: 1, links: { latencyMs: 0.5 } });
+    for (let at = 0; at < size; at += 1) {
+      await cluster.spawn({ tags: { zone: `z${at % ZONES}` }, encryption: { keys: [KEY] } });
+    }
+    return cluster;
+  }
+
+  override next(): ReturnType<TableCluster['next']> {
+    const { host, runtime, ports } = super.next();
+    this.#zones.set(host, this.#zones.size % ZONES);
+    return {
+      host,
+      runtime,
+      ports: { ...ports, transport: this.#counted(host, runtime.transport) },
+    };
+  }
+
+  /** Lets time pass, and promises settle. */
+  async pass(durationMs: number, stepMs = 10): Promise<void> {
+    for (let leftMs = durationMs; leftMs > 0; leftMs -= stepMs) {
+      await turn();
+      this.clock.runFor(Math.min(stepMs, leftMs));
+    }
+  }
+
+  async trafficOf(work: () => Promise<unknown>): Promise<Traffic> {
+    const before = { ...this.#total };
+    await work();
+    const { bytes, bytesAcrossZones, sends } = this.#total;
+    return {
+      bytes: bytes - before.bytes,
+      bytesAcrossZones: bytesAcrossZones - before.bytesAcrossZones,
+      sends: sends - before.sends,
+    };
+  }
+
+  #counted(host: string, transport: Transport): Transport {
+    const count = (to: Address, bytes: number): void => {
+      this.#total.bytes += bytes;
+      this.#total.sends += 1;
+      if (this.#zones.get(to.host) !== this.#zones.get(host)) this.#total.bytesAcrossZones += bytes;
+    };
+    const counted = (connection: StreamConnection): StreamConnection => {
+      const write = connection.write.bind(connection);
+      connection.write = (bytes) => {
+        count(connection.remote, bytes.length + TCP_HEADER_BYTES);
+        return write(bytes);
+      };
+      return connection;
+    };
+    return {
+      isSimulated: true,
+      interfaceAddresses: () => transport.interfaceAddresses(),
+      close: (done) => transport.close(done),
+      listen: (options, handlers, done) => {
+        transport.listen(
+          options,
+          {
+            onPacket: (bytes, from) => handlers.onPacket(bytes, from),
+            onStream: (connection) => handlers.onStream(counted(connection)),
+          },
+          done,
+        );
+      },
+      sendPacket: (to, bytes, done) => {
+        count(to, bytes.length + UDP_HEADER_BYTES);
+        transport.sendPacket(to, bytes, done);
+      },
+      dial: (to, handlers) => {
+        count(to, DIAL_BYTES);
+        return counted(transport.dial(to, handlers));
+      },
+    };
+  }
+}
