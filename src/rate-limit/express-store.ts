@@ -37,11 +37,14 @@ export interface ExpressStore {
 
 /** Creates a store for express-rate-limit: `rateLimit({ store: expressStore(network, { name: 'api' }) })`. */
 export function expressStore(network: Network, options: ExpressStoreOptions): ExpressStore {
-  checkFields('expressStore', options, ['name', 'maxKeys']);
+  checkFields('expressStore', options, ['name', 'maxKeys', 'sliding']);
+  const settings = { ...options };
   let started: RateLimiter | null = null;
+  /** express-rate-limit only logs what `init` throws, so every later call throws it again. */
+  let failure: Error | null = null;
   const limiter = (): RateLimiter => {
     if (started !== null) return started;
-    throw new StateError('ERR_ARGUMENT_INVALID', 'pass this store to rateLimit() before using it');
+    throw failure ?? new StateError('ERR_ARGUMENT_INVALID', 'pass this store to rateLimit() before using it');
   };
   const countOf = (totalHits: number): StoreCount => {
     const now = network.node.clock.wallTime?.() ?? 0;
@@ -54,7 +57,11 @@ export function expressStore(network: Network, options: ExpressStoreOptions): Ex
       if (started !== null) {
         throw new StateError('ERR_ARGUMENT_INVALID', 'each rateLimit() needs a store of its own');
       }
-      started = new RateLimiter(network, { ...options, windowMs });
+      try {
+        started = new RateLimiter(network, { ...settings, windowMs: Math.ceil(windowMs) });
+      } catch (error) {
+        throw (failure = error as Error);
+      }
     },
     get: (key) => countOf(limiter().get(key)),
     increment: (key) => countOf(limiter().hit(key)),

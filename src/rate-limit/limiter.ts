@@ -1,7 +1,8 @@
 import type { Network } from '../networkdb/index.ts';
 import { rule, StateError, Validator } from '../runtime/index.ts';
+import type { Counts } from './counts.ts';
 import type { Exchange } from './exchange.ts';
-import { MAX_KEY_LENGTH } from './message.ts';
+import { nameOfKey } from './keys.ts';
 import { share } from './shared.ts';
 import type { Windows } from './windows.ts';
 
@@ -9,7 +10,7 @@ import type { Windows } from './windows.ts';
 export interface RateLimitOptions {
   /** Limiters with the same name and window on one network share their counts, on one member too. At most 200 bytes. */
   readonly name: string;
-  /** The length of a window, in whole milliseconds. All counts start again at 0 when it ends. */
+  /** The length of a window, in whole milliseconds. Windows start at multiples of it since 1970. */
   readonly windowMs: number;
   /**
    * Keys that are counted one by one in a window, at about 300 bytes each. Further keys share 65,536 counters, so
@@ -19,12 +20,19 @@ export interface RateLimitOptions {
    * @defaultValue 100000
    */
   readonly maxKeys?: number;
+  /**
+   * Adds the hits of the previous window, weighted by how much of it lies within the last `windowMs`. A burst across a
+   * window's end then does not pass twice the limit. It doubles the memory.
+   *
+   * @defaultValue false
+   */
+  readonly sliding?: boolean;
 }
 
 const MAX_COST = 2 ** 24;
 
 /**
- * Counts hits per key in fixed windows, across all members. Every call is local and synchronous.
+ * Counts hits per key and window, across all members. Every call is local and synchronous.
  *
  * Hits at other members count after about 10 ms and one trip through the network, so a burst that is spread over
  * members can pass a limit by what they take in that time. Each side of a partition counts on by itself. The hits of
@@ -35,6 +43,7 @@ export class RateLimiter implements AsyncDisposable {
   readonly ready: Promise<void>;
   readonly #network: Network;
   readonly #name: string;
+  readonly #isSliding: boolean;
   readonly #windows: Windows;
   readonly #exchange: Exchange;
   readonly #release: (user: object) => void;
@@ -45,6 +54,8 @@ export class RateLimiter implements AsyncDisposable {
     const { windows, exchange, release } = share(this, network, settings);
     this.#network = network;
     this.#name = settings.name;
+    this.#isSliding = settings.sliding;
+    windows.keepsPrevious ||= settings.sliding;
     this.#windows = windows;
     this.#exchange = exchange;
     this.#release = release;
@@ -53,38 +64,48 @@ export class RateLimiter implements AsyncDisposable {
 
   /** Milliseconds until the window ends, for a `Retry-After` header. */
   get remainingMs(): number {
+    this.#windows.current();
     return this.#windows.remainingMs;
   }
 
   /**
    * Counts a hit. After the node has left or closed, it still counts, but only here.
    *
-   * @param key - at most 512 characters; hash a longer one
+   * @param key - of any length. What is not text is counted by its text, so `42` and `'42'` are one key
    * @param cost - how many hits it counts as
    * @returns the key's hits in this window, this one included
    * @throws StateError `ERR_ARGUMENT_INVALID`
    */
-  hit(key: string, cost: number = 1): number {
-    return this.#add(key, checkCost(cost), 0);
+  hit(key: string | number, cost: number = 1): number {
+    const [name, { counts }] = [nameOfKey(key), this.#windows.current()];
+    if (!counts.hasRoomFor(name) && counts.total(name) === 0) {
+      const text = `rate limit ${this.#name}: the window has more keys than maxKeys, so new keys share counters`;
+      this.#network.node.warnOfLimit(text, { limit: 'maxKeys', name: this.#name });
+    }
+    counts.hit(name, this.#exchange.sender.process, checkCost(cost));
+    this.#exchange.sender.sendSoon();
+    return this.#total(name, counts);
   }
 
   /** Takes back hits of this window. @returns the key's hits @throws as {@link RateLimiter.hit} */
-  refund(key: string, cost: number = 1): number {
-    return this.#add(key, 0, Math.min(checkCost(cost), this.get(key)));
+  refund(key: string | number, cost: number = 1): number {
+    const [name, { counts }] = [nameOfKey(key), this.#windows.current()];
+    counts.refund(name, this.#exchange.sender.process, checkCost(cost));
+    this.#exchange.sender.sendSoon();
+    return this.#total(name, counts);
   }
 
-  /** Returns the key's hits in this window. @throws StateError `ERR_ARGUMENT_INVALID` */
-  get(key: string): number {
-    const counts = this.#windows.countsAt();
-    return counts.total(counts.counterOf(checkKey(key)));
+  /** Returns the key's hits in this window. */
+  get(key: string | number): number {
+    return this.#total(nameOfKey(key), this.#windows.current().counts);
   }
 
-  /** Sets the key's hits to 0 on all members, with any that are under way. @throws StateError `ERR_ARGUMENT_INVALID` */
-  reset(key: string): void {
-    const counts = this.#windows.countsAt();
-    const counter = counts.counterOf(checkKey(key));
-    counts.reset(counter, this.#exchange.process);
-    this.#exchange.changed(counter);
+  /** Sets the key's hits to 0 on all members, with any that are under way. */
+  reset(key: string | number): void {
+    const [name, { sender }] = [nameOfKey(key), this.#exchange];
+    this.#windows.current().counts.reset(name, sender.process);
+    this.#windows.previous?.counts.reset(name, sender.process);
+    sender.sendSoon();
   }
 
   /**
@@ -101,16 +122,10 @@ export class RateLimiter implements AsyncDisposable {
     return this.close();
   }
 
-  #add(key: string, hits: number, refunds: number): number {
-    const counts = this.#windows.countsAt();
-    const counter = counts.counterOf(checkKey(key));
-    if (counter !== key && counts.total(counter) === 0) {
-      const text = `rate limit ${this.#name}: the window has more keys than maxKeys, so new keys share counters`;
-      this.#network.node.warnOfLimit(text, { limit: 'maxKeys', name: this.#name });
-    }
-    counts.add(counter, this.#exchange.process, hits, refunds);
-    this.#exchange.changed(counter);
-    return counts.total(counter);
+  #total(name: string, counts: Counts): number {
+    const { previous, previousWeight } = this.#windows;
+    const earlier = this.#isSliding ? (previous?.counts.total(name) ?? 0) : 0;
+    return counts.total(name) + Math.round(earlier * previousWeight);
   }
 }
 
@@ -136,15 +151,10 @@ function readOptions(options: RateLimitOptions): Required<RateLimitOptions> {
       return given as number;
     },
     maxKeys: rule.integer(100_000, 1, 4_000_000),
+    sliding: rule.boolean(false),
   })(options, '', validator);
   validator.throwIfAny();
   return read;
-}
-
-function checkKey(key: string): string {
-  if (typeof key === 'string' && key.length <= MAX_KEY_LENGTH && key.isWellFormed()) return key;
-  const text = `a key of a rate limit must be well-formed text of at most ${MAX_KEY_LENGTH} characters`;
-  throw new StateError('ERR_ARGUMENT_INVALID', text, { limit: MAX_KEY_LENGTH });
 }
 
 function checkCost(cost: number): number {

@@ -14,8 +14,12 @@ export interface Message {
   readonly process: string;
   /** The number of the sender's latest `news`, so that a receiver sees a gap. */
   readonly seq: number;
-  /** The sender's time, which gives the window of the rows. */
+  /** A time in the window of the rows, by the date that the members agree on. */
   readonly time: number;
+  /** The sender's own date. */
+  readonly date?: number;
+  /** Marks the last message of a limiter. */
+  readonly isClosed?: boolean;
   readonly rows: readonly Row[];
 }
 
@@ -48,12 +52,13 @@ function isRow(row: unknown): boolean {
 }
 
 function parse(value: unknown): Message {
-  const { kind, process, seq, time, rows } = value as Record<keyof Message, unknown>;
+  const { kind, process, seq, time, date = 0, rows } = value as Record<keyof Message, unknown>;
   const hasHead =
     ['news', 'ask', 'part', 'last'].includes(kind as string) &&
     isText(process, MAX_PROCESS_LENGTH) &&
     isCount(seq) &&
-    isCount(time);
+    isCount(time) &&
+    isCount(date);
   if (hasHead && Array.isArray(rows) && rows.every(isRow)) return value as Message;
   throw new TypeError('not a message of a rate limiter');
 }

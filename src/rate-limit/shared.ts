@@ -1,10 +1,11 @@
 import type { LocalNode, Network } from '../networkdb/index.ts';
+import { sharedState } from '../runtime/index.ts';
 import { Exchange } from './exchange.ts';
 import { Windows } from './windows.ts';
 
 /*
  * A member has one voice on a limit's channel, and does not hear itself. So all its limiters of one name and window
- * use the same counts.
+ * use the same counts, also those from another copy of this module.
  */
 
 /** What the limiters of one name and window on a node have in common. */
@@ -15,7 +16,7 @@ export interface Shared {
   readonly release: (user: object) => void;
 }
 
-const byNode = new WeakMap<LocalNode, Map<string, Shared & { readonly users: Set<object> }>>();
+const byNode = sharedState('rate limits 1', () => new WeakMap<LocalNode, Map<string, Shared & { readonly users: Set<object> }>>());
 
 /** Adds a user to a limit's counts. The first one opens them, and its `maxKeys` holds. */
 export function share(
@@ -34,7 +35,7 @@ export function share(
     const users = new Set<object>();
     const release = (leaver: object): void => {
       if (!users.delete(leaver)) return;
-      exchange.sendNow();
+      exchange.sender.sendNow();
       if (users.size > 0) return;
       exchange.end();
       if (open.get(key)?.exchange === exchange) open.delete(key);

@@ -1,70 +1,138 @@
 import type { Clock } from '../runtime/index.ts';
 import { Counts } from './counts.ts';
+import { Dates, SKEW_MS } from './dates.ts';
 
 /*
- * Windows follow each other without gaps, on a time that all members share. It starts as the date, runs with the
- * monotonic clock, and jumps forward to any later time that a member reports. So members with wrong or corrected
- * clocks still count in the same window.
+ * Windows follow each other without gaps, on the date that the members agree on (`dates.ts`).
+ *
+ * When this machine's date jumps forward, as after a sleep, that time has passed and its windows have ended. Every
+ * other jump is the correction of a clock: the counts move along to the window that is current then.
  */
 
-/** A jump of more than this is a wrong clock, not the delay of a message. */
-export const SKEW_MS = 1_000;
+/** A window and its counts. */
+export interface Window {
+  number: number;
+  readonly counts: Counts;
+}
 
-/** The current window and its counts. */
+/** What has made the time jump: this machine's date, or the dates of the others. */
+export type Jump = 'own' | 'agreed';
+
+/** The current window, and the one before it. */
 export class Windows {
+  /** Whether a limiter weighs the previous window. Otherwise its counts are freed. */
+  keepsPrevious = false;
+  onJump: ((jump: Jump) => void) | null = null;
   readonly #clock: Clock;
   readonly #windowMs: number;
   readonly #maxKeys: number;
-  #offsetMs: number;
-  #number: number;
-  #counts: Counts;
+  readonly #dates = new Dates();
+  #date: number;
+  /** The date minus the monotonic time. */
+  #originMs: number;
+  #current: Window;
+  #previous: Window | null = null;
 
   constructor(clock: Clock, windowMs: number, maxKeys: number) {
     this.#clock = clock;
     this.#windowMs = windowMs;
     this.#maxKeys = maxKeys;
-    this.#offsetMs = Math.max(0, clock.wallTime?.() ?? 0) - clock.now();
-    this.#number = this.#numberAt(this.time);
-    this.#counts = new Counts(maxKeys);
+    this.#date = this.#readDate();
+    this.#originMs = this.#date - clock.now();
+    this.#current = this.#newWindow(this.#numberAt(this.#date));
   }
 
-  /** The shared time, in whole milliseconds. */
-  get time(): number {
-    return Math.floor(this.#clock.now() + this.#offsetMs);
+  /** This machine's date, as of the last {@link Windows.current}. */
+  get date(): number {
+    return this.#date;
   }
 
-  /** Milliseconds until the window ends. */
+  /** Milliseconds until the window ends, likewise. */
   get remainingMs(): number {
-    return this.#windowMs - (this.time % this.#windowMs);
+    return (this.#current.number + 1) * this.#windowMs - this.#time;
   }
 
-  /** The counts of the window that `time` is in, or of a later one that has begun. */
-  countsAt(time: number = this.time): Counts {
-    if (this.#numberAt(time) > this.#number) {
-      this.#number = this.#numberAt(time);
-      this.#counts = new Counts(this.#maxKeys);
+  /** How much of the previous window lies within the last `windowMs`, likewise. */
+  get previousWeight(): number {
+    return Math.min(1, this.remainingMs / this.#windowMs);
+  }
+
+  /** The window before the current one if it is kept, likewise. */
+  get previous(): Window | null {
+    return this.#previous;
+  }
+
+  /** Reads the date, and returns the window that it is in. */
+  current(): Window {
+    this.#date = this.#readDate();
+    const originMs = this.#date - this.#clock.now();
+    const hasJumped = Math.abs(originMs - this.#originMs) > SKEW_MS;
+    this.#originMs = originMs;
+    if (hasJumped) {
+      this.#dates.clear();
+      if (this.#numberAt(this.#time) < this.#current.number) this.#moveAlong();
     }
-    return this.#counts;
+    this.#advance(this.#numberAt(this.#time));
+    if (hasJumped) this.onJump?.('own');
+    return this.#current;
   }
 
-  /** Whether a time lies in the current window. */
-  isCurrent(time: number): boolean {
-    this.countsAt();
-    return this.#numberAt(time) === this.#number;
+  /** The agreed time, or the nearest one within a window. It tells a receiver which window rows belong to. */
+  timeIn({ number }: Window): number {
+    const start = number * this.#windowMs;
+    return Math.max(0, start, Math.min(this.#time, start + this.#windowMs - 1));
   }
 
-  /**
-   * Moves on to a member's time, if that is later.
-   *
-   * @returns whether the clocks were far apart. The counts then move along, since the window has not really ended
-   */
-  adopt(time: number): boolean {
-    const aheadMs = time - this.time;
-    if (aheadMs <= 0) return false;
-    this.countsAt();
-    this.#offsetMs += aheadMs;
-    if (aheadMs > SKEW_MS) this.#number = this.#numberAt(time);
-    return aheadMs > SKEW_MS;
+  /** The window of a member's rows: `ended` if it is no longer kept, `foreign` if the two disagree on the date. */
+  at(time: number): Window | 'ended' | 'foreign' {
+    const number = this.#numberAt(time);
+    if (time <= this.#time + SKEW_MS) this.#advance(number);
+    const age = this.#current.number - number;
+    if (age === 0) return this.#current;
+    if (age === 1 && this.keepsPrevious) return (this.#previous ??= this.#newWindow(number));
+    return age === 1 || Math.abs(time - this.#time) <= SKEW_MS ? 'ended' : 'foreign';
+  }
+
+  /** Notes the date of another process. @param isBinding - whether the agreed date may not be earlier */
+  hear(process: string, date: number, isBinding: boolean): void {
+    this.#reconsider(() => this.#dates.note(process, date - this.#date, isBinding, this.#clock.now()));
+  }
+
+  forget(process: string): void {
+    this.#reconsider(() => this.#dates.forget(process));
+  }
+
+  get #time(): number {
+    return Math.max(0, this.#date + this.#dates.leadMs);
+  }
+
+  #reconsider(change: () => void): void {
+    this.current();
+    const before = this.#dates.leadMs;
+    change();
+    if (Math.abs(this.#dates.leadMs - before) <= SKEW_MS) return;
+    this.#moveAlong();
+    this.onJump?.('agreed');
+  }
+
+  #moveAlong(): void {
+    this.#current.number = this.#numberAt(this.#time);
+    if (this.#previous !== null) this.#previous.number = this.#current.number - 1;
+  }
+
+  #advance(number: number): void {
+    if (number <= this.#current.number) return;
+    const isNext = number === this.#current.number + 1;
+    this.#previous = isNext && this.keepsPrevious ? this.#current : null;
+    this.#current = this.#newWindow(number);
+  }
+
+  #newWindow(number: number): Window {
+    return { number, counts: new Counts(this.#maxKeys) };
+  }
+
+  #readDate(): number {
+    return Math.max(0, Math.floor(this.#clock.wallTime?.() ?? this.#clock.now()));
   }
 
   #numberAt(time: number): number {

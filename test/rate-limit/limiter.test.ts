@@ -1,32 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import type { NetworkDB } from '../../src/index.ts';
 import { json } from '../../src/index.ts';
-import type { RateLimiter, RateLimitOptions } from '../../src/rate-limit/index.ts';
-import { rateLimiter } from '../../src/rate-limit/index.ts';
+import type { RateLimiter } from '../../src/rate-limit/index.ts';
+import { expressStore, rateLimiter } from '../../src/rate-limit/index.ts';
 import type { SimNode, World } from '../../src/simulator/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
-
-const HOUR = { name: 'api', windowMs: 3_600_000 };
-
-async function limiterOn(db: NetworkDB, options: RateLimitOptions = HOUR): Promise<RateLimiter> {
-  const limiter = rateLimiter(db.network('web') ?? (await db.joinNetwork('web')), options);
-  await limiter.ready;
-  return limiter;
-}
-
-async function limitersOf(
-  world: World,
-  options?: RateLimitOptions,
-): Promise<[RateLimiter, RateLimiter, RateLimiter]> {
-  const limiters: RateLimiter[] = [];
-  for (const { db } of world.nodes) limiters.push(await limiterOn(db, options));
-  await world.sleep(100);
-  // Start early in a window.
-  if (limiters[0]!.remainingMs < 600_000) await world.sleep(limiters[0]!.remainingMs);
-  return limiters as [RateLimiter, RateLimiter, RateLimiter];
-}
+import { HOUR, limiterOn, limitersOf } from './limiters.ts';
 
 test('a limit passes in full behind a sticky balancer, and then holds on every member', async () => {
   await simulate({ seed: 1, nodes: 3, checks: true }, async (world) => {
@@ -163,16 +143,10 @@ test('each side of a partition counts on, and the counts add up when it heals', 
 test('members whose clocks are hours apart count in one window', async () => {
   await simulate({ seed: 5, nodes: 3 }, async (world) => {
     const limiters: RateLimiter[] = [];
-    for (const [at, { db, runtime }] of world.nodes.entries()) {
-      const wallTime = runtime.clock.wallTime!.bind(runtime.clock);
-      await db.joinNetwork('web');
-      const skew = test.mock.method(
-        db.node.clock as Required<typeof db.node.clock>,
-        'wallTime',
-        () => wallTime() + [0, 5, -3][at]! * HOUR.windowMs,
-      );
-      const limiter = rateLimiter(db.network('web')!, HOUR);
-      skew.mock.restore();
+    for (const [at, node] of world.nodes.entries()) {
+      const network = await node.db.joinNetwork('web');
+      node.setDateOffset([0, 5, -3][at]! * HOUR.windowMs);
+      const limiter = rateLimiter(network, HOUR);
       limiter.hit('ann');
       limiters.push(limiter);
       await world.sleep(500);
@@ -201,20 +175,14 @@ test('a flood of keys stays bounded, is reported, and lets no key escape', async
   });
 });
 
-test('wrong options, keys and messages are refused, and a closed node still counts', async () => {
+test('wrong options, costs and messages are refused, and a closed node still counts', async () => {
   await simulate({ seed: 7, nodes: 2 }, async (world) => {
     const [a] = await limitersOf(world);
     const network = world.nodes[1]!.db.network('web')!;
     for (const options of [{}, { name: 'a' }, { ...HOUR, windowMs: 0.5 }, { ...HOUR, limit: 5 }]) {
       assert.throws(() => rateLimiter(network, options as never), { code: 'ERR_CONFIG_INVALID' });
     }
-    for (const hit of [
-      () => a.hit('x'.repeat(513)),
-      () => a.hit(5 as never),
-      () => a.hit('a', -1),
-    ]) {
-      assert.throws(hit, { code: 'ERR_ARGUMENT_INVALID' });
-    }
+    assert.throws(() => a.hit('a', -1), { code: 'ERR_ARGUMENT_INVALID' });
     const raw = network.channel('rate-limit:3600000:api', json());
     const head = { kind: 'news', process: 'p', seq: 1, time: 0 };
     for (const junk of [
@@ -230,5 +198,60 @@ test('wrong options, keys and messages are refused, and a closed node still coun
     assert.equal(world.nodes[0]!.db.stats().tables.counters['channels.unreadable'], 5);
     await world.nodes[0]!.db.close();
     assert.deepEqual([a.hit('ann'), a.hit('ann')], [1, 2]);
+  });
+});
+
+test('keys of any type and length are counted apart, on all members', async () => {
+  await simulate({ seed: 12, nodes: 2 }, async (world) => {
+    const [a, b] = await limitersOf(world);
+    const long = 'x'.repeat(800);
+    const keys = [42, undefined, null, 7n, Symbol('s'), `${long}a`, `${long}b`, '\ud800', '\ud801'];
+    const all = [...keys, '', { id: 1 }, { id: 2n }, ['a'], Object.create(null)] as string[];
+    for (const [at, key] of all.entries()) a.hit(key, at + 1);
+    await world.sleep(100);
+    assert.deepEqual(all.map((key) => b.get(key)), all.map((_, at) => at + 1));
+    assert.equal(b.get('42'), 1);
+  });
+});
+
+test('the store rounds a window up, and repeats the cause if it could not start', async () => {
+  await simulate({ seed: 13, nodes: 1 }, async (world) => {
+    const network = await world.node('n1').db.joinNetwork('web');
+    const store = expressStore(network, { name: 'a', sliding: true });
+    store.init({ windowMs: 60_000 / 7 });
+    assert.equal(store.increment('ann').totalHits, 1);
+    const broken = expressStore(network, { name: 'b' });
+    assert.throws(() => broken.init({ windowMs: NaN }), /windowMs/);
+    assert.throws(() => broken.increment('ann'), /windowMs/);
+  });
+});
+
+test('a limiter that takes no hits sends nothing', async () => {
+  await simulate({ seed: 14, nodes: 3 }, async (world) => {
+    const [a] = await limitersOf(world);
+    await world.sleep(3_000);
+    const watch = world.node('n2').db.network('web')!.channel('rate-limit:3600000:api').watch();
+    let messages = 0;
+    void (async () => {
+      for await (const { from } of watch) messages += Number(from !== 'n2');
+    })();
+    await watch.ready;
+    a.hit('ann');
+    await world.sleep(60_000);
+    assert.equal(messages, 1);
+  });
+});
+
+test('a last hit that is lost between two healthy members arrives when their path is back', async () => {
+  await simulate({ seed: 15, nodes: 4 }, async (world) => {
+    const [a, b] = await limitersOf(world);
+    let losses = 0;
+    world.node('n1').db.node.onMessagesLost(() => (losses += 1));
+    world.cut('n1', 'n2');
+    a.hit('ann', 3);
+    await world.sleep(40_000);
+    assert.ok(losses > 0);
+    world.heal();
+    await world.until(() => b.get('ann') === 3);
   });
 });

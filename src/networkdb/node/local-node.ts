@@ -1,6 +1,7 @@
 import { NO_BYTES, profileOf } from '../../codec/index.ts';
 import type { Clock, LogFields, Logger, Random } from '../../runtime/index.ts';
 import { guarded, inContext, refusePromise } from '../../runtime/index.ts';
+import type { MessagesLost } from '../messages/channels/losses.ts';
 import type { Uses } from '../replica/context.ts';
 
 /** One row of an add-on's state, for the operators' tools. They know the kinds `task` and `gateway`. */
@@ -37,6 +38,13 @@ export interface LocalNode {
    * @returns a function that removes the listener
    */
   beforeLeave(listener: () => void): () => void;
+  /**
+   * Calls a function for each `messagesLost` event, so that an add-on can repair what it shares over channels. If it
+   * throws or rejects, the node raises `WARN_LISTENER`.
+   *
+   * @returns a function that removes the listener
+   */
+  onMessagesLost(listener: (loss: MessagesLost) => void): () => void;
   /** Raises the warning `WARN_LIMIT` on the node, for a limit of the add-on. Each text appears once a minute at most. */
   warnOfLimit(message: string, fields: LogFields): void;
   /** Raises the warning `WARN_USAGE` on the node, for a likely mistake of the caller. Each text appears once a minute. */
@@ -56,6 +64,7 @@ export function localNode(
   context: Uses<
     'clock' | 'life' | 'localName' | 'logger' | 'membership' | 'nodes' | 'random' | 'warn'
   >,
+  lossListeners: Set<(loss: MessagesLost) => void>,
 ): LocalNode {
   const { clock, life, localName, logger, membership, nodes, random, warn } = context;
   const sources = new Map<object, () => AddOnReport[]>();
@@ -84,6 +93,11 @@ export function localNode(
       const call = guarded(listener, (error) => warn.listenerThrew('beforeLeave', error));
       life.beforeLeave.add(call);
       return () => void life.beforeLeave.delete(call);
+    },
+    onMessagesLost: (listener) => {
+      const call = guarded(listener, (error) => warn.listenerThrew('onMessagesLost', error));
+      lossListeners.add(call);
+      return () => void lossListeners.delete(call);
     },
     warnOfLimit: (message, fields) => warn.featureLimit(message, fields),
     warnOfUsage: (message, fields) => warn.usage(message, fields),

@@ -1,6 +1,7 @@
 import { Listeners } from '../../../memberlist/index.ts';
 import { closedError, StateError } from '../../../runtime/index.ts';
 import { LateJoiners } from '../../older/index.ts';
+import type { MessagesLost } from '../../messages/channels/losses.ts';
 import { Channels } from '../../messages/channels/channels.ts';
 import type { TablesOptions } from '../../config.ts';
 import { attachmentRetentionMs } from '../../config.ts';
@@ -91,7 +92,8 @@ export class TableEngine {
     };
     state.replica.onParticipantLeft = (network) => this.vacancies.participantLeft(network);
     this.state = state;
-    this.node = localNode(state);
+    const lossListeners = new Set<(loss: MessagesLost) => void>();
+    this.node = localNode(state, lossListeners);
     this.listeners = new Listeners((event, error) => state.listenerThrew(`on ${event}`, error));
     this.ownership = new Ownership(state, {
       isListening: () => this.listeners.isHeard('peers'),
@@ -133,6 +135,7 @@ export class TableEngine {
     this.channels = new Channels(state, this.links, (loss) => {
       state.counters.add('channels.lost');
       this.listeners.emit('messagesLost', Object.freeze(loss));
+      for (const listener of lossListeners) listener(loss);
     });
     this.services = new Services(state, this.links);
     this.events = membershipHandler(this);

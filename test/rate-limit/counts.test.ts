@@ -1,0 +1,50 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { Counts } from '../../src/rate-limit/counts.ts';
+import { randomBelow, SeededRandom } from '../../src/runtime/index.ts';
+
+/** Gives every member the own shares of every other. */
+function exchange(members: readonly Counts[]): void {
+  for (const [at, from] of members.entries()) {
+    const rows = [...from.counters()].flatMap((one) => from.rowsOf(one, (name) => name === `p${at}`));
+    for (const to of members) for (const row of rows) assert.ok(to.merge(row));
+  }
+}
+
+test('no key is counted too low, whichever members had room for it', () => {
+  for (let seed = 1; seed <= 3; seed += 1) {
+    const random = new SeededRandom(seed);
+    const members = [1, 50, 3_000].map((maxKeys) => new Counts(maxKeys));
+    const truth = new Map<string, number>();
+    for (let step = 1; step <= 12_000; step += 1) {
+      const [at, key] = [randomBelow(random, 3), `k${randomBelow(random, 5_000)}`];
+      members[at]!.hit(key, `p${at}`, 2);
+      const isRefunded = step % 3 === 0;
+      if (isRefunded) members[at]!.refund(key, `p${at}`, 1);
+      truth.set(key, (truth.get(key) ?? 0) + (isRefunded ? 1 : 2));
+      if (step % 4_000 === 0) exchange(members);
+    }
+    for (const [key, hits] of truth) {
+      for (const member of members) assert.ok(member.total(key) >= hits, `${key}, seed ${seed}`);
+    }
+  }
+});
+
+test('early keys stay exact in a flood, and refunds and resets of other keys lower none', () => {
+  const members = [new Counts(500), new Counts(500)] as const;
+  const keysOf = (name: string, length: number) => Array.from({ length }, (_, at) => `${name}${at}`);
+  const [early, late, unused] = [keysOf('early', 500), keysOf('late', 8_000), keysOf('no', 2_000)];
+  for (const key of early) members[0].hit(key, 'p0', 1);
+  exchange(members);
+  for (const key of late) members[1].hit(key, 'p1', 3);
+  for (const key of unused) members[1].refund(key, 'p1', 3);
+  for (const key of unused) members[1].reset(key, 'p1');
+  members[1].reset('late0', 'p1');
+  exchange(members);
+  for (const member of members) {
+    assert.ok(early.every((key) => member.total(key) === 1));
+    assert.ok(late.slice(1).every((key) => member.total(key) >= 3));
+    assert.equal(member.total('late0'), 0);
+  }
+});
