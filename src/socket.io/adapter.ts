@@ -108,7 +108,7 @@ export class NamespaceAdapter extends Adapter implements NamespaceListener {
   override addSockets(options: BroadcastOptions, rooms: string[]): void {
     const data = { opts: selectionOf(options), rooms };
     if (!isLocal(options)) {
-      this.#publish({ type: MessageType.SOCKETS_JOIN, data }, options);
+      this.#publish({ type: MessageType.SOCKETS_JOIN, data });
       this.#routing?.joining(rooms);
     }
     super.addSockets(options, rooms);
@@ -116,13 +116,13 @@ export class NamespaceAdapter extends Adapter implements NamespaceListener {
 
   override delSockets(options: BroadcastOptions, rooms: string[]): void {
     const data = { opts: selectionOf(options), rooms };
-    if (!isLocal(options)) this.#publish({ type: MessageType.SOCKETS_LEAVE, data }, options);
+    if (!isLocal(options)) this.#publish({ type: MessageType.SOCKETS_LEAVE, data });
     super.delSockets(options, rooms);
   }
 
   override disconnectSockets(options: BroadcastOptions, close: boolean): void {
     const data = { opts: selectionOf(options), close };
-    if (!isLocal(options)) this.#publish({ type: MessageType.DISCONNECT_SOCKETS, data }, options);
+    if (!isLocal(options)) this.#publish({ type: MessageType.DISCONNECT_SOCKETS, data });
     super.disconnectSockets(options, close);
   }
 
@@ -160,6 +160,7 @@ export class NamespaceAdapter extends Adapter implements NamespaceListener {
     else if (type === MessageType.SERVER_SIDE_EMIT) this.#emitToServer(from, data);
   }
 
+  /** @param options - of a broadcast. Only those are routed: a command must also reach a socket that has just joined */
   #publish({ type, data }: Content, options?: BroadcastOptions): void {
     const topics = options && this.#routing?.topicsFor(options.rooms);
     this.#servers.publish({ nsp: this.#namespace.name, type, data } as Message, topics);

@@ -68,6 +68,21 @@ test('a room is reached once join() has resolved, and a socket as soon as it has
   });
 });
 
+test('commands reach a socket that has only just joined their room', async () => {
+  await routed(async (world, first, second) => {
+    const { socket } = await Client.connect(world, second, 'far');
+    void socket.join(['paid', 'staff']);
+    first.in('staff').socketsJoin('admins');
+    first.in('paid').socketsLeave('paid');
+    await world.sleep(100);
+    assert.deepEqual([...socket.rooms], [socket.id, 'staff', 'admins']);
+    void socket.join('banned');
+    first.in('banned').disconnectSockets();
+    await world.sleep(100);
+    assert.equal(socket.connected, false);
+  });
+});
+
 test('a room is reached right after socketsJoin(), however many rooms follow', async () => {
   await routed(async (world, first, second) => {
     const { got } = await Client.connect(world, second, 'far');
