@@ -204,7 +204,8 @@ export class Counts {
 /** FNV-1a. All members must compute the same. */
 function numberOf(key: string): number {
   let hash = 0x811c9dc5;
-  for (let at = 0; at < key.length; at += 1) hash = Math.imul(hash ^ key.charCodeAt(at), 0x01000193);
+  for (let at = 0; at < key.length; at += 1)
+    hash = Math.imul(hash ^ key.charCodeAt(at), 0x01000193);
   return ((hash ^ (hash >>> 16)) >>> 0) % SHARED_COUNTERS;
 }
 

@@ -44,7 +44,10 @@ export function expressStore(network: Network, options: ExpressStoreOptions): Ex
   let failure: Error | null = null;
   const limiter = (): RateLimiter => {
     if (started !== null) return started;
-    throw failure ?? new StateError('ERR_ARGUMENT_INVALID', 'pass this store to rateLimit() before using it');
+    throw (
+      failure ??
+      new StateError('ERR_ARGUMENT_INVALID', 'pass this store to rateLimit() before using it')
+    );
   };
   const countOf = (totalHits: number): StoreCount => {
     const now = network.node.clock.wallTime?.() ?? 0;

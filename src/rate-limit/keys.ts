@@ -17,7 +17,8 @@ export function nameOfKey(key: unknown): string {
 function textOf(key: unknown): string {
   if (typeof key !== 'object') return String(key);
   try {
-    const plain = (_: string, part: unknown): unknown => typeof part === 'bigint' ? String(part) : part;
+    const plain = (_: string, part: unknown): unknown =>
+      typeof part === 'bigint' ? String(part) : part;
     return (JSON.stringify(key, plain) as string | undefined) ?? 'undefined';
   } catch {
     return Object.prototype.toString.call(key);

@@ -16,7 +16,10 @@ export interface Shared {
   readonly release: (user: object) => void;
 }
 
-const byNode = sharedState('rate limits 1', () => new WeakMap<LocalNode, Map<string, Shared & { readonly users: Set<object> }>>());
+const byNode = sharedState(
+  'rate limits 1',
+  () => new WeakMap<LocalNode, Map<string, Shared & { readonly users: Set<object> }>>(),
+);
 
 /** Adds a user to a limit's counts. The first one opens them, and its `maxKeys` holds. */
 export function share(

@@ -95,7 +95,9 @@ export class Windows {
 
   /** Notes the date of another process. @param isBinding - whether the agreed date may not be earlier */
   hear(process: string, date: number, isBinding: boolean): void {
-    this.#reconsider(() => this.#dates.note(process, date - this.#date, isBinding, this.#clock.now()));
+    this.#reconsider(() =>
+      this.#dates.note(process, date - this.#date, isBinding, this.#clock.now()),
+    );
   }
 
   forget(process: string): void {

@@ -7,7 +7,9 @@ import { randomBelow, SeededRandom } from '../../src/runtime/index.ts';
 /** Gives every member the own shares of every other. */
 function exchange(members: readonly Counts[]): void {
   for (const [at, from] of members.entries()) {
-    const rows = [...from.counters()].flatMap((one) => from.rowsOf(one, (name) => name === `p${at}`));
+    const rows = [...from.counters()].flatMap((one) =>
+      from.rowsOf(one, (name) => name === `p${at}`),
+    );
     for (const to of members) for (const row of rows) assert.ok(to.merge(row));
   }
 }
@@ -33,7 +35,8 @@ test('no key is counted too low, whichever members had room for it', () => {
 
 test('early keys stay exact in a flood, and refunds and resets of other keys lower none', () => {
   const members = [new Counts(500), new Counts(500)] as const;
-  const keysOf = (name: string, length: number) => Array.from({ length }, (_, at) => `${name}${at}`);
+  const keysOf = (name: string, length: number) =>
+    Array.from({ length }, (_, at) => `${name}${at}`);
   const [early, late, unused] = [keysOf('early', 500), keysOf('late', 8_000), keysOf('no', 2_000)];
   for (const key of early) members[0].hit(key, 'p0', 1);
   exchange(members);

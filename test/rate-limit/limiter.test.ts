@@ -209,7 +209,10 @@ test('keys of any type and length are counted apart, on all members', async () =
     const all = [...keys, '', { id: 1 }, { id: 2n }, ['a'], Object.create(null)] as string[];
     for (const [at, key] of all.entries()) a.hit(key, at + 1);
     await world.sleep(100);
-    assert.deepEqual(all.map((key) => b.get(key)), all.map((_, at) => at + 1));
+    assert.deepEqual(
+      all.map((key) => b.get(key)),
+      all.map((_, at) => at + 1),
+    );
     assert.equal(b.get('42'), 1);
   });
 });

@@ -5,7 +5,10 @@ import type { World } from '../../src/simulator/index.ts';
 
 export const HOUR = { name: 'api', windowMs: 3_600_000 };
 
-export async function limiterOn(db: NetworkDB, options: RateLimitOptions = HOUR): Promise<RateLimiter> {
+export async function limiterOn(
+  db: NetworkDB,
+  options: RateLimitOptions = HOUR,
+): Promise<RateLimiter> {
   const limiter = rateLimiter(db.network('web') ?? (await db.joinNetwork('web')), options);
   await limiter.ready;
   return limiter;

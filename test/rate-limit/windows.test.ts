@@ -26,7 +26,10 @@ test('the window has ended after the machine has slept', async () => {
     for (const node of world.nodes) node.setDateOffset(WRONG_MS);
     assert.equal(limiters[0].hit('ann'), 1);
     await world.sleep(3_000);
-    assert.deepEqual(limiters.map((limiter) => limiter.get('ann')), [1, 1, 1]);
+    assert.deepEqual(
+      limiters.map((limiter) => limiter.get('ann')),
+      [1, 1, 1],
+    );
     assertFollows(world.node('n1'), limiters);
   });
 });
@@ -101,7 +104,10 @@ slow('limiters of 0.3 share counts and windows with those of today', needs('0.3'
       const old = released.rateLimiter(await node.db.joinNetwork('web'), HOUR);
       old.hit('ann');
       await world.sleep(4_000);
-      assert.deepEqual([a, b, old].map((limiter) => limiter.get('ann')), [3, 3, 3]);
+      assert.deepEqual(
+        [a, b, old].map((limiter) => limiter.get('ann')),
+        [3, 3, 3],
+      );
       assert.ok(Math.abs(old.remainingMs - a.remainingMs) < 50);
       await node.stop();
       await world.sleep(2_000);
