@@ -28,6 +28,7 @@ const LEAST: Readonly<Record<string, number>> = {
   'cuts both': 0.5,
   'packets clogged': 100,
   'pieces of streams clogged': 30,
+  'slow uplinks': 4,
   'links refused': 100,
   'lookups that failed': 20,
   'lookups that were late': 30,

@@ -74,6 +74,7 @@ export class Fleet {
   #started = 0;
   #ending = 0;
   #keysMade = 0;
+  readonly #slowHosts: string[] = [];
   #isCalm = false;
 
   constructor(world: World, settings: Settings, programs: readonly Program[]) {
@@ -238,8 +239,16 @@ export class Fleet {
   /** Ends cuts and partitions. Vanished machines stay away. */
   heal(): void {
     this.world.heal();
+    const usual = this.has('narrow') ? NARROW_BYTES_PER_SECOND : null;
+    for (const host of this.#slowHosts.splice(0)) this.world.network.setBandwidth(host, usual);
     this.cutOffFromNewHosts = [];
     for (const host of this.#vanished) this.#cutOff(host);
+  }
+
+  /** Limits what a host sends, until the next `heal`. */
+  slowUplink(host: string, bytesPerSecond: number): void {
+    this.#slowHosts.push(host);
+    this.world.network.setBandwidth(host, bytesPerSecond);
   }
 
   /** Ends every fault of paths, names and clock rates, for good. */

@@ -10,7 +10,7 @@ import { DELETE, FOR_MAJORITY, ONE_MESSAGE } from '../service/acts.ts';
 export type StepKind =
   | Act
   | ('sleep' | 'read' | 'race' | 'cron' | 'enter' | 'exit' | 'bounce' | 'idle')
-  | ('cut' | 'split' | 'isolate' | 'clog' | 'heal' | 'dns')
+  | ('cut' | 'split' | 'isolate' | 'clog' | 'slowUplink' | 'heal' | 'dns')
   | ('pause' | 'crash' | 'vanish' | 'leave' | 'start' | 'lone' | 'twin' | 'deploy' | 'blackout')
   | ('clockRate' | 'clockJump' | 'date' | 'forge')
   | ('survey' | 'verify' | 'operate')
@@ -69,6 +69,7 @@ const EVENTS: Weights = [
   ['split', 5],
   ['isolate', 6],
   ['clog', 5],
+  ['slowUplink', 5],
   ['dns', 4],
   ['pause', 5],
   ['crash', 7],
@@ -195,6 +196,12 @@ class Script {
       if (this.#oneIn(2)) this.add(this.#oneIn(2) ? 'burst' : 'setting', { node });
       this.add('leave', { node });
       if (this.#oneIn(2)) this.add('start');
+    },
+    // The member has more to send than its uplink carries in several seconds.
+    slowUplink: () => {
+      const { node } = this.add('slowUplink');
+      for (let i = this.#below(4); i > 0; i -= 1) this.#act({ node: node + (i % 2) });
+      this.#sleep(3_000, 12_000);
     },
     bounce: () => {
       const { node } = this.add('load');

@@ -16,6 +16,7 @@ import type { Step, StepKind } from './script.ts';
 
 const MODES: readonly CutMode[] = ['all', 'packets', 'streams'];
 const BOUNCE_BYTES_PER_SECOND = 4_000_000;
+const SLOW_BYTES_PER_SECOND = [32_000, 125_000, 125_000];
 const RATES = [0.5, 0.8, 0.95, 1.05, 1.25, 2];
 
 type Handler = (fleet: Fleet, step: Step) => Promise<void> | void;
@@ -41,6 +42,7 @@ const HANDLERS: Readonly<Record<Exclude<StepKind, Act>, Handler>> = {
   bounce: byOne(bounce),
   cut: byOne(hinder),
   clog: byOne(hinder),
+  slowUplink: byOne(slowUplink),
   split(fleet, { other, key }) {
     const group = fleet.vessels.filter((_, i) => ((other >> (i % 12)) & 1) === 1);
     split(fleet, group, nth(MODES, key) as CutMode);
@@ -149,6 +151,15 @@ async function bounce(fleet: Fleet, vessel: Vessel, step: Step): Promise<void> {
   fleet.enter(vessel, network, 2 * step.other);
   await world.sleep(1_000);
   for (const host of hosts) world.network.setBandwidth(host, null);
+}
+
+/** Slows a member's uplink until the next heal, and has it publish large messages. */
+function slowUplink(fleet: Fleet, vessel: Vessel, step: Step): void {
+  const { node, service } = vessel;
+  fleet.count('slow uplinks');
+  fleet.slowUplink(node.host, nth(SLOW_BYTES_PER_SECOND, step.other) as number);
+  const messages = service.site(networkOf(service, step))?.messages;
+  for (let left = step.ms % 4; left > 0; left -= 1) void messages?.send('news', null, 100_000);
 }
 
 function crash(fleet: Fleet, { kind, node, key }: Step): void {

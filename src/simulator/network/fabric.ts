@@ -142,7 +142,7 @@ export class Fabric {
       if (heldMs > 0) counters.add('packets.reordered');
       const travelMs = link.latencyMs + this.#jitter(link.jitterMs) + heldMs;
       const delayMs = queuedMs + cloggedMs + travelMs;
-      if (cloggedMs > 0) this.#holds(delayMs);
+      if (queuedMs + cloggedMs > 0) this.#holds(delayMs);
       const packet = new InFlightPacket(this, from, to, this.#copy(bytes), deliver);
       const { clock } = this;
       if (clock instanceof VirtualClock) clock.enqueue(delayMs, 0, packet);
@@ -150,7 +150,7 @@ export class Fabric {
     }
   }
 
-  /** The time by which all traffic delayed by clogs so far will have arrived. */
+  /** The time by which all traffic delayed by clogs and uplinks so far will have arrived. */
   get heldUntil(): number {
     return this.#heldUntil;
   }
@@ -161,10 +161,8 @@ export class Fabric {
     const cloggedMs = this.links.clogDelay(from, to, this.clock.now());
     const link = this.links.settings(from, to);
     const delayMs = queuedMs + cloggedMs + link.latencyMs + this.#jitter(link.jitterMs);
-    if (cloggedMs > 0) {
-      this.counters.add('streams.clogged');
-      this.#holds(delayMs);
-    }
+    if (cloggedMs > 0) this.counters.add('streams.clogged');
+    if (queuedMs + cloggedMs > 0) this.#holds(delayMs);
     return delayMs;
   }
 

@@ -154,7 +154,7 @@ export class MemoryNetwork {
     this.#fabric.links.heal();
   }
 
-  /** Milliseconds until all traffic delayed by clogs has arrived, even after healing. @internal */
+  /** Milliseconds until all traffic delayed by clogs and uplinks has arrived, even after healing. @internal */
   get heldMs(): number {
     return Math.max(0, this.#fabric.heldUntil - this.#fabric.clock.now());
   }
