@@ -87,6 +87,7 @@ export type {
   TableOptions,
   WriteOptions,
   TableSnapshot,
+  TableRoute,
   TableTimings,
   TableWatchOptions,
   Tags,

@@ -109,7 +109,7 @@ export const BREAKAGES: readonly Breakage[] = [
   },
   {
     name: 'writes of others are not passed on',
-    file: 'networkdb/replication/gossip/gossip.js',
+    file: 'networkdb/replication/router.js',
     find: 'relay(event, path, from) {',
     replace: 'relay(event, path, from) { return;',
     noticedBy: 'networkdb/replication/inbound/handlers',
@@ -144,9 +144,9 @@ export const BREAKAGES: readonly Breakage[] = [
   },
   {
     name: 'values too large for a packet wait for the next exchange',
-    file: 'networkdb/replication/gossip/gossip.js',
-    find: 'heavy.sendLarge(address, message, circle);',
-    replace: '',
+    file: 'networkdb/replication/router.js',
+    find: 'this.#lateJoiners.noteLargeWrite();',
+    replace: 'return;',
     noticedBy: 'networkdb/replication/gossip/large-events',
   },
   {

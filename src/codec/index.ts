@@ -13,6 +13,7 @@ export * from './links/lanes.ts';
 export * from './links/records.ts';
 export * from './older/index.ts';
 export * from './tables/comparison.ts';
+export * from './tables/direct-packet.ts';
 export * from './tables/link-writes.ts';
 export * from './tables/space.ts';
 export * from './bytes/bytes.ts';

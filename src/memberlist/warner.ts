@@ -40,6 +40,7 @@ export type WarningCode =
   | 'WARN_KEY_ROTATION'
   | 'WARN_USAGE'
   | 'WARN_MEMBER_BEHIND'
+  | 'WARN_NO_LINK'
   | 'WARN_LASTING_LOST'
   | 'WARN_LISTENER'
   | 'WARN_TABLE_LIFETIME'

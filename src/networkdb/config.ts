@@ -8,6 +8,9 @@ import { copyTags, TAGS } from './tags.ts';
 /** How to handle an event too large for a packet. */
 export type OversizePolicy = 'reliable' | 'bulk-only' | 'reject';
 
+/** Which road the writes take that fit in a packet. */
+export type TableRoute = 'auto' | 'gossip' | 'links';
+
 /** Caps on everything that a peer can grow. At a cap, new items are rejected and counted. */
 export interface TableLimits {
   /**
@@ -96,6 +99,21 @@ const LIMIT_RULES: rule.Rules<TableLimits> = {
 /** Replication and retention of tables. */
 export interface TableTimings {
   /**
+   * Milliseconds for which writes are collected before they are sent, on either road: 0 to 10,000. More is cheaper and
+   * slower. Each member that gossips a write on waits as long. `flush()` sends at once.
+   *
+   * @defaultValue null: 1 to 4 in packets; over links 15, and none for the first write after a pause
+   */
+  readonly batchMs?: number | null;
+  /**
+   * The road for writes that fit in a packet. `auto` gossips occasional ones, and uses links above 20 writes a second
+   * or for a burst. `gossip` sends them all in packets, and `links` uses links whenever they open. Whatever the choice,
+   * a write takes the other road to a member that it cannot reach, and `flush()` uses links.
+   *
+   * @defaultValue 'auto'
+   */
+  readonly route?: TableRoute;
+  /**
    * Milliseconds between bulk syncs with a random peer that cannot compare tables (Go, or release 0.1).
    * Other peers compare tables on every probe, or at this interval if no probe is answered by packet.
    * `false` does not affect the comparisons on probes.
@@ -143,6 +161,8 @@ export interface TableTimings {
 /** The intervals are those of Go's NetworkDB. */
 function timingsRule({ pushPull }: MemberlistConfig): rule.Rule<Required<TableTimings>> {
   const rules = {
+    batchMs: rule.nullable(rule.integer(null, 0, 10_000)),
+    route: rule.oneOf<TableRoute>('auto', ['auto', 'gossip', 'links']),
     bulkSyncIntervalMs: rule.durationOrOff(pushPull.intervalMs),
     bulkSyncTimeoutMs: rule.duration(30_000),
     reapPeriodMs: rule.duration(5_000),

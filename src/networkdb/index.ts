@@ -84,7 +84,7 @@ export { Watch } from './replica/watch/watch.ts';
 export type { WritersPolicy } from './replication/local-writes/writer.ts';
 export type { TableLifetime } from './store/spaces.ts';
 export { isExpiring, isLasting, networkOf } from './store/spaces.ts';
-export type { NetworkDBConfig, NetworkDBOptions, TableTimings } from './config.ts';
+export type { NetworkDBConfig, NetworkDBOptions, TableRoute, TableTimings } from './config.ts';
 export { resolveNetworkDBConfig } from './config.ts';
 export type { JoinNetworkWait, NetworkDBStats } from './node/networkdb.ts';
 export { NetworkDB } from './node/networkdb.ts';

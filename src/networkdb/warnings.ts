@@ -103,6 +103,13 @@ export class TableWarnings extends Warner {
     this.throttled('WARN_MEMBER_BEHIND', text, fields, node);
   }
 
+  noLink(from: string, node: string): void {
+    const text =
+      `${from} cannot open a connection to ${node}, which is alive: writes take slower ways, and messages ` +
+      'and calls between them fail. Allow TCP between them, in both directions';
+    this.throttled('WARN_NO_LINK', text, { from, node }, node);
+  }
+
   lastingEntriesLost(network: string, entries: number): void {
     const text =
       `no member that stays can take over the ${entries} lasting entries of network ${network}, ` +

@@ -28,11 +28,12 @@ import {
   Ticker,
 } from '../../src/runtime/index.ts';
 import { VirtualClock } from '../../src/simulator/index.ts';
+import { dial } from './fake-connection.ts';
 
 /*
  * A minimal membership layer: nodes in one process exchange real encoded bytes in virtual time, with
  * delay and loss. It needs no failure detector: an unreachable node is reported after `detectMs`.
- * Broadcasts, push/pull and reconnects use the same calls as the real membership.
+ * Broadcasts, push/pull, reconnects and links use the same calls as the real membership.
  */
 
 export interface FakeClusterOptions {
@@ -41,6 +42,8 @@ export interface FakeClusterOptions {
   /** Packet loss rate, 0 to 1. Streams are reliable. */
   readonly loss?: number;
   readonly detectMs?: number;
+  /** False refuses every link, so that one-way streams and polls stand in for them. */
+  readonly links?: boolean;
   readonly tables?: Partial<TablesOptions>;
   /** The features that nodes announce. Defaults to all features of this version. */
   readonly features?: number;
@@ -176,10 +179,8 @@ export class FakeNode implements Membership {
     this.#cluster.stream(this, node, message, done);
   }
 
-  openStream(_node: string, _greeting: Uint8Array, dialler: StandingDialler): () => void {
-    const error = new StateError('ERR_MEMBER_UNKNOWN', 'no stream stays open here');
-    const timer = this.#cluster.clock.schedule(0, () => dialler.onFailed(error));
-    return () => timer.cancel();
+  openStream(node: string, greeting: Uint8Array, dialler: StandingDialler): () => void {
+    return this.#cluster.dial(this, node, greeting, dialler);
   }
 
   nudge(): void {
@@ -382,6 +383,14 @@ export class FakeCluster {
       peer.engine.events.onUserMessage(copy);
       done(null);
     });
+  }
+
+  dial(from: FakeNode, to: string, greeting: Uint8Array, dialler: StandingDialler): () => void {
+    const { delayMs = 1, links = true } = this.#options;
+    const peer = this.nodes.get(to);
+    const accept = links ? (peer?.engine.links.accept ?? null) : null;
+    const isWhole = (): boolean => peer !== undefined && this.canReach(from, peer);
+    return dial({ clock: this.clock, delayMs, accept, isWhole }, greeting, dialler);
   }
 
   #lose(self: FakeNode, lost: FakeNode): void {

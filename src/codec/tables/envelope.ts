@@ -24,6 +24,7 @@ export const GOSSIP_TYPE = {
   nodeEvent: 6,
   /** Sent only to members that advertise support. */
   comparison: 18,
+  direct: 19,
 } as const;
 
 /** A known GossipMessage type. */

@@ -1,10 +1,13 @@
+import { ByteWriter } from '../bytes/byte-writer.ts';
 import { NO_BYTES } from '../bytes/bytes.ts';
-import { malformedError, truncatedError } from '../errors.ts';
+import { CopyingReader } from '../bytes/protobuf.ts';
+import { encodeText } from '../bytes/text.ts';
+import { asCodecError, malformedError, truncatedError } from '../errors.ts';
 
 /*
  * The items in which table writes and their receipts travel over links. Numbers are big-endian.
  *
- *   writes    kind (1) | number (4) | body
+ *   writes    kind (1) | number (4) | for the kind `forwarded`: zone, from and to, each with a varint length | body
  *   receipt   number (4) | flags (1) | full size (2) | one bit per event of the item, lowest bit first: 1 if not held
  *
  * An item with a number gets a receipt with that number, once it and the items before it in its lane have
@@ -15,7 +18,7 @@ import { malformedError, truncatedError } from '../errors.ts';
 export const WRITES_KIND = {
   /** A table event, a compound of them, or nothing. The sender serves all members itself. */
   direct: 1,
-  /** The same, but the receiver passes on those that are new to it. */
+  /** The same, but the receiver relays those that are new to it along the circle. */
   relayed: 2,
   /** Table events whose values are replaced by 4 bytes of the entry's hash. Nothing is applied. */
   offer: 3,
@@ -23,16 +26,30 @@ export const WRITES_KIND = {
   sumOfAll: 4,
   /** The same for the network's lasting entries. */
   sumOfLasting: 5,
+  /** Like `direct`, but the receiver also sends the events to the item's recipients. */
+  forwarded: 6,
 } as const;
 
 /** One of {@link WRITES_KIND}. */
 export type WritesKind = (typeof WRITES_KIND)[keyof typeof WRITES_KIND];
+
+/**
+ * The members of a zone whose names are at least `from` and below `to`. An empty `to` is no bound. Two equal
+ * names that are not empty mean that one member, in any zone.
+ */
+export interface Recipients {
+  readonly zone: string;
+  readonly from: string;
+  readonly to: string;
+}
 
 /** A decoded item of writes. */
 export interface WritesItem {
   readonly kind: WritesKind;
   /** A uint32 that the receipt repeats, or 0. */
   readonly number: number;
+  /** Only for the kind `forwarded`. */
+  readonly recipients?: Recipients;
   /** A view of the input. */
   readonly body: Uint8Array;
 }
@@ -56,19 +73,42 @@ const RECEIPT_HEADER_BYTES = 7;
 const IS_LEAVING = 1;
 
 /** Encodes an item of writes as its parts. The body is not copied. */
-export function encodeWritesItem({ kind, number, body }: WritesItem): readonly Uint8Array[] {
-  return [Uint8Array.of(kind, number >>> 24, number >>> 16, number >>> 8, number), body];
+export function encodeWritesItem({
+  kind,
+  number,
+  recipients,
+  body,
+}: WritesItem): readonly Uint8Array[] {
+  const header = Uint8Array.of(kind, number >>> 24, number >>> 16, number >>> 8, number);
+  if (recipients === undefined) return [header, body];
+  const out = new ByteWriter(NO_BYTES).put(header);
+  for (const text of [recipients.zone, recipients.from, recipients.to].map(encodeText)) {
+    out.varint(text.length).put(text);
+  }
+  return [out.finish(), body];
 }
 
 /** @throws CodecError for invalid input */
 export function decodeWritesItem(item: Uint8Array): WritesItem {
   if (item.length < HEADER_BYTES) throw truncatedError('an item of writes');
   const kind = item[0] as WritesKind;
-  if (kind < WRITES_KIND.direct || kind > WRITES_KIND.sumOfLasting) {
+  if (kind < WRITES_KIND.direct || kind > WRITES_KIND.forwarded) {
     throw malformedError(`an item of writes has the unknown kind ${kind}`);
   }
+  if (kind === WRITES_KIND.forwarded) return decodeForwarded(item);
   const body = item.length === HEADER_BYTES ? NO_BYTES : item.subarray(HEADER_BYTES);
   return { kind, number: uint32At(item, 1), body };
+}
+
+function decodeForwarded(item: Uint8Array): WritesItem {
+  try {
+    const reader = new CopyingReader(item).reset(item, HEADER_BYTES);
+    const [zone, from, to] = [reader.stringVerify(), reader.stringVerify(), reader.stringVerify()];
+    const [number, body] = [uint32At(item, 1), item.subarray(reader.pos)];
+    return { kind: WRITES_KIND.forwarded, number, recipients: { zone, from, to }, body };
+  } catch (error) {
+    throw asCodecError('item of writes', error);
+  }
 }
 
 /** Encodes a receipt. Its positions must be below {@link MAX_ITEM_EVENTS}. */

@@ -23,7 +23,7 @@ export interface ProbeOptions {
    * Milliseconds to wait for a direct ack. Must be below `intervalMs`; aim for the 99th percentile round-trip
    * time. Too short a timeout causes needless indirect probes.
    *
-   * @defaultValue lan 500, wan 3000, local 200
+   * @defaultValue lan 500, wan 3000, local 200; half of `intervalMs`, if that is not above these
    */
   readonly timeoutMs: number;
   /**
@@ -50,18 +50,25 @@ export interface ProbeOptions {
 }
 
 export function probeRule(profile: Profile): Rule<ProbeOptions> {
+  const usualTimeoutMs = { lan: 500, wan: 3000, local: 200 }[profile];
   const rules = {
     intervalMs: rule.durationOrOff({ lan: 1000, wan: 5000, local: 1000 }[profile]),
-    timeoutMs: rule.duration({ lan: 500, wan: 3000, local: 200 }[profile]),
+    timeoutMs: rule.duration(usualTimeoutMs),
     indirectChecks: rule.integer({ lan: 3, wan: 3, local: 1 }[profile], 0, 64),
     streamFallback: streamFallbackRule,
     nacks: rule.boolean(true),
   };
-  return rule.group<ProbeOptions>(rules, ({ intervalMs, timeoutMs }, validator) => {
+  const checkTogether = ({ intervalMs, timeoutMs }: ProbeOptions, validator: Validator): void => {
     if (intervalMs === false || !validator.passed('probe.intervalMs', 'probe.timeoutMs')) return;
     const text = `below probe.intervalMs, which is ${intervalMs}`;
     validator.check(timeoutMs < intervalMs, 'probe.timeoutMs', timeoutMs, text);
-  });
+  };
+  return (given, path, validator) => {
+    const intervalMs = rule.isGroup(given) ? given['intervalMs'] : undefined;
+    const isLowered = typeof intervalMs === 'number' && intervalMs <= usualTimeoutMs;
+    const timeoutMs = isLowered ? rule.duration(intervalMs / 2) : rules.timeoutMs;
+    return rule.group<ProbeOptions>({ ...rules, timeoutMs }, checkTogether)(given, path, validator);
+  };
 }
 
 /** Suspicion timeouts (Lifeguard section IV-B). */

@@ -50,9 +50,10 @@ export function joinSameHost(context: Context, done: (error: ConfigError | null)
       const rule = `different in each worker, but the one at ${formatAddress(namesake)} has the same: leave it out, or add the process id`;
       return done(new ConfigError([{ path: 'nodeName', value: local.name, rule }]));
     }
-    const exchange: ConstructorParameters<typeof Joiner>[2]['exchange'] = (to, answered) =>
-      pushPull.exchange(to, true, answered);
-    new Joiner(context, taken, { exchange, done: () => done(null) }).run();
+    new Joiner(context, taken, {
+      exchange: (to, answered) => pushPull.exchange(to, true, answered),
+      done: () => done(null),
+    }).run();
   };
   if (open === 0) return done(null);
   for (const address of ports) {

@@ -61,6 +61,8 @@ export class Link {
   readonly connections: Connections;
   /** When a frame was last queued or received, to the precision of a check. */
   usedAt: number;
+  /** When bytes last arrived. */
+  heardAt: number = -Infinity;
   readonly #state: LinkContext;
   readonly #owner: LinkOwner;
   readonly #since: number;
@@ -91,6 +93,7 @@ export class Link {
       opened: (latest, former) => this.#opened(latest, former),
       record: (record, isCurrent) => this.#read(record, isCurrent),
       partOfRecord: (isCurrent) => {
+        this.heardAt = state.clock.now();
         this.#isReceiving = true;
         this.#receiving(isCurrent, LATE_STATUS_MS);
       },
@@ -217,6 +220,7 @@ export class Link {
 
   #read(bytes: Uint8Array, isCurrent: boolean): void {
     const record = decodeLinkRecord(bytes);
+    this.heardAt = this.#state.clock.now();
     if (record.kind === 'status') {
       const { outgoing } = this;
       const hadBacklog = outgoing.costBytes >= BACKLOG_BYTES;
@@ -295,7 +299,7 @@ const TURN_BYTES = 262_144;
 /** The delay of an acknowledgement. If the link breaks meanwhile, messages that did arrive are reported as lost. */
 const STATUS_MS = 200;
 /** For writes, which have receipts of their own, and for signs of life. A status costs as much as a small write. */
-const LATE_STATUS_MS = 1_000;
+export const LATE_STATUS_MS = 1_000;
 /** A silence with less than this on its way is not explained by a slow path. */
 const BACKLOG_BYTES = 16_384;
 const IDLE_CHECK_MS = 60_000;

@@ -96,6 +96,11 @@ export class Links {
     return this.#links.get(member)?.connections.isWorking ?? false;
   }
 
+  /** When anything last arrived on a member's link. */
+  heardAt(member: string): number {
+    return this.#links.get(member)?.heardAt ?? -Infinity;
+  }
+
   /** Queues an item, and opens the link if necessary. */
   send(member: string, lane: LaneId, item: Item): Parcel {
     const link = this.#linkTo(member);

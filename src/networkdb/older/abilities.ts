@@ -81,6 +81,11 @@ export function knowsTouches(state: Context, peer: string): boolean {
   return has(state, peer, FEATURE.touches);
 }
 
+/** Whether it acknowledges direct packets, and passes writes on to named recipients. Since 0.4. */
+export function forwards(state: Context, peer: string): boolean {
+  return has(state, peer, FEATURE.forwarding);
+}
+
 /** What a node with this metadata does for operators: answers queries, since 0.2, and acts, since 0.3. */
 export function operatorAbilities(metadata: Uint8Array): { canAnswer: boolean; canAct: boolean } {
   return {

@@ -50,6 +50,8 @@ export const FEATURE = {
   draining: 512,
   /** Knows touches and remnants, and says when it is still joining: see `expiry.ts` and `joiners.ts`. */
   touches: 8192,
+  /** Acknowledges direct packets, and passes writes on to the recipients that their sender names. */
+  forwarding: 32768,
 } as const;
 
 /** The bits that this version announces. */

@@ -6,9 +6,11 @@
 export * from './abilities.ts';
 export { decodeCapabilities, LOCAL_FEATURES, LOCAL_GO_LEVEL } from './capabilities.ts';
 export { OlderMembers } from './channels/older-members.ts';
+export { CircleRelay } from './circle-relay.ts';
 export { GoPacing } from './go-pacing.ts';
 export { GoPeers } from './go-peers.ts';
 export { LateJoiners } from './late-joiners.ts';
+export { OneWayStreams } from './one-way-streams.ts';
 export type { Polled } from './polling.ts';
 export { Poll } from './polling.ts';
 export type { Queries } from './ports.ts';

@@ -13,6 +13,12 @@ export interface Write extends EntryPlace {
   readonly message: Uint8Array;
   /** When it was queued. */
   readonly at: number;
+  /** Whether this node is the third member that takes it around a broken path. */
+  readonly isLastLeg?: boolean;
+}
+
+export function writeOf({ space, table, key }: EntryPlace, message: Uint8Array, at: number): Write {
+  return { space, table, key, message, at };
 }
 
 /** Returns the message that carries these events. A single event needs no compound. */

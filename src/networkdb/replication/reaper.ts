@@ -1,12 +1,12 @@
 import { Ticker } from '../../runtime/index.ts';
 import { NODE_RETENTION_MS } from '../config.ts';
 import type { Uses } from '../replica/context.ts';
-import type { TableGossip } from './gossip/gossip.ts';
 import type { NodeRecord } from '../replica/peers/nodes.ts';
 import { startOfClocks } from '../store/clocks.ts';
 import type { StoredEntry } from '../store/entry.ts';
 import { spacesFor } from '../store/spaces.ts';
 import { REMOVAL_BYTES } from '../store/store.ts';
+import type { Router } from './router.ts';
 
 /*
  * Removes expired tombstones, failed nodes' entries, left attachments and departed nodes. Each tick counts
@@ -50,16 +50,16 @@ interface ReaperHooks {
 /** The periodic clean-up. */
 export class Reaper {
   readonly #state: Context;
-  readonly #gossip: TableGossip;
+  readonly #router: Router;
   readonly #hooks: ReaperHooks;
   readonly #ticker: Ticker;
   /** Reaper time of the next `ForgottenDeletes.settle`. */
   #settlesAt = 0;
   #isReaping = false;
 
-  constructor(state: Context, gossip: TableGossip, hooks: ReaperHooks) {
+  constructor(state: Context, router: Router, hooks: ReaperHooks) {
     this.#state = state;
-    this.#gossip = gossip;
+    this.#router = router;
     this.#hooks = hooks;
     this.#ticker = new Ticker(state, {
       intervalMs: () => state.options.reapPeriodMs,
@@ -133,7 +133,7 @@ export class Reaper {
     for (const own of attachments.ownList()) {
       if (!own.isLeaving || countdown.leftMs(own.expiresAt) > 0) continue;
       attachments.dropOwn(own.network);
-      this.#gossip.closeNetwork(own.network);
+      this.#router.closeNetwork(own.network);
       for (const space of spacesFor(own.network, 'owner'))
         for (const group of state.store.groupsOf(space)) state.store.setState(group, 'gone');
     }

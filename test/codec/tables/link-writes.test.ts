@@ -25,12 +25,20 @@ test('a receipt has the bytes that 0.3 sends', () => {
   assert.deepEqual(decodeReceipt(bytes), receipt);
 });
 
+test('a forwarded item names its recipients, and is refused if they are cut off', () => {
+  const recipients = { zone: 'süd', from: 'api-3', to: '' };
+  const item = { kind: WRITES_KIND.forwarded, number: 0, recipients, body: Uint8Array.of(1, 2) };
+  const bytes = new Uint8Array(Buffer.concat(encodeWritesItem(item)));
+  assert.deepEqual(decodeWritesItem(bytes), item);
+  assert.throws(() => decodeWritesItem(bytes.subarray(0, 12)), { code: 'ERR_CODEC_TRUNCATED' });
+});
+
 test('short items, unknown kinds and receipts for too many events are refused', () => {
   for (const decode of [decodeWritesItem, decodeReceipt]) {
     assert.throws(() => decode(Uint8Array.of(1, 0, 0, 0)), { code: 'ERR_CODEC_TRUNCATED' });
   }
   const malformed = { code: 'ERR_CODEC_MALFORMED' };
-  for (const kind of [0, 6]) {
+  for (const kind of [0, 7]) {
     assert.throws(() => decodeWritesItem(Uint8Array.of(kind, 0, 0, 0, 0)), malformed);
   }
   const upTo = (last: number): Uint8Array => {

@@ -5,6 +5,7 @@ import {
   compoundParts,
   decodeBulkSync,
   decodeComparison,
+  decodeDirectPacket,
   decodeGossip,
   decodeNetworkEvent,
   decodeNetworkPushPull,
@@ -15,6 +16,7 @@ import {
   encodeBulkSync,
   encodeComparison,
   encodeCompoundMessage,
+  encodeDirectPacket,
   encodeNetworkEvent,
   encodeNetworkPushPull,
   encodeNodeEvent,
@@ -149,9 +151,20 @@ export function tableTargets(): FuzzTarget[] {
     {
       name: 'item of writes',
       seeds: Object.values(WRITES_KIND).map((kind) => {
-        return Buffer.concat(encodeWritesItem({ kind, number: kind * 1_000, body: compound }));
+        const item = { kind, number: kind * 1_000, body: compound };
+        const recipients = { zone: 'z', from: 'a', to: 'b' };
+        const isForwarded = kind === WRITES_KIND.forwarded;
+        return Buffer.concat(encodeWritesItem(isForwarded ? { ...item, recipients } : item));
       }),
       run: decodeWritesItem,
+    },
+    {
+      name: 'direct packet',
+      seeds: [[], [1, 70_000]].map((acknowledged) => {
+        const packet = { from: 'a', to: 'b', via: 'c', number: 9, acknowledged, writes: compound };
+        return decodeGossip(encodeDirectPacket(packet)).data;
+      }),
+      run: decodeDirectPacket,
     },
     // A byte names up to eight positions.
     {

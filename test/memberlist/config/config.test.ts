@@ -266,3 +266,10 @@ test('the comment of each tuning option names its real default', () => {
     assert.deepEqual(written, real, profile);
   }
 });
+
+test('the default probe timeout follows an interval that is lowered to it or below', () => {
+  const timeouts = [2_000, 600, 500, 100].map(
+    (intervalMs) => resolveMemberlistConfig({ probe: { intervalMs } }).probe.timeoutMs,
+  );
+  assert.deepEqual(timeouts, [500, 500, 250, 50]);
+});

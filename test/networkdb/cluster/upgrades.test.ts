@@ -32,7 +32,8 @@ const utf8 = (value: string): Uint8Array => new TextEncoder().encode(value);
 
 /** Field 14 as bytes and field 15 as a number. Neither is in our schemas. */
 const LATER_FIELDS = Uint8Array.of(0x72, 3, 7, 7, 7, 0x78, 0xac, 0x02);
-const ALL_FEATURES = 0xffff_ffff;
+/** Except one: a peer that announces it and acknowledges no packet is sent the stored entry instead. */
+const ALL_FEATURES = 0xffff_ffff - FEATURE.forwarding;
 
 /** Two nodes of this version on network `prod`, and one that announces every feature bit there is. */
 async function mixedCluster() {

@@ -12,7 +12,6 @@ import { OwnerNotices } from '../../replication/conflicts/owner-notices.ts';
 import { Reassertions } from '../../replication/conflicts/reassertions.ts';
 import { StaleStateRefuter } from '../../replication/conflicts/refutations.ts';
 import { ClusterGossip } from '../../replication/gossip/cluster-gossip.ts';
-import { TableGossip } from '../../replication/gossip/gossip.ts';
 import { EarlyEvents } from '../../replication/inbound/early-events.ts';
 import { handleTableEvent, replay } from '../../replication/inbound/handlers.ts';
 import { Inbound } from '../../replication/inbound/inbound.ts';
@@ -24,6 +23,7 @@ import { nodeServices } from '../../replica/node-services.ts';
 import { Ownership } from '../../ownership/ownership.ts';
 import type { Membership } from '../../replica/peers/membership.ts';
 import { Reaper } from '../../replication/reaper.ts';
+import { Router } from '../../replication/router.ts';
 import { Services } from '../../messages/services/services.ts';
 import { checkName } from '../../store/names.ts';
 import { BulkSync } from '../../replication/repair/bulk-sync.ts';
@@ -63,7 +63,7 @@ export class TableEngine {
   readonly bulkSync: BulkSync;
   readonly comparison: TableComparison;
   readonly convergence: ConvergenceMonitor;
-  readonly gossip: TableGossip;
+  readonly router: Router;
   readonly confirmations: Confirmations;
   readonly joiners: Joiners;
   readonly clusterGossip: ClusterGossip;
@@ -86,7 +86,7 @@ export class TableEngine {
     const state = tableContext(nodeServices(ports, membership, options));
     state.replica.onParticipant = (network, node) => {
       this.vacancies.participantAdded(network, node);
-      this.gossip.participantAdded(network, node);
+      this.router.participantAdded(network, node);
       this.joiners.participantAdded(network, node);
       this.rounds.participantAdded(network, node);
     };
@@ -104,27 +104,28 @@ export class TableEngine {
     this.bulkSync = new BulkSync(state);
     this.comparison = new TableComparison(state, this.bulkSync);
     this.convergence = new ConvergenceMonitor(state, this.comparison.client);
-    this.gossip = new TableGossip(state, this.links, new LateJoiners(state, this.bulkSync));
-    this.confirmations = new Confirmations(state, this.gossip.outboxes, this.comparison.client);
+    this.router = new Router(state, this.links, new LateJoiners(state, this.bulkSync));
+    this.confirmations = new Confirmations(state, this.router, this.comparison.client);
     this.joiners = new Joiners(state, this.links, this.confirmations);
     this.clusterGossip = new ClusterGossip(state);
-    this.writer = new Writer(state, this.gossip);
+    this.writer = new Writer(state, this.router);
     this.early = new EarlyEvents(state);
     this.refuter = new StaleStateRefuter(state, this.writer, this.clusterGossip);
     this.rewrites = new Reassertions(state, this.writer);
-    this.notices = new OwnerNotices(state, this.gossip);
+    this.notices = new OwnerNotices(state, this.router);
     this.conflicts = new Conflicts((conflict) => {
       state.counters.add('tables.writeConflicts');
       this.listeners.emit('writeConflict', conflict);
     });
     this.inbound = new Inbound(this);
-    new WriteReceiver(state, this.gossip.outboxes, {
+    new WriteReceiver(state, this.router.outboxes, {
       apply: (event, source) => handleTableEvent(this, event, source),
+      forward: (...errand) => this.router.forward(...errand),
       fullSize: (network) => this.vacancies.sizeToReport(network),
     });
     this.rounds = new SyncRounds(this);
     this.kinds = new TableKinds(state);
-    this.reaper = new Reaper(state, this.gossip, {
+    this.reaper = new Reaper(state, this.router, {
       onTick: () => this.kinds.check(),
       onReinstated: (name) => {
         this.rounds.nodeReturned(name);
@@ -144,7 +145,7 @@ export class TableEngine {
   /** Starts the periodic tasks. */
   start(): void {
     this.state.life.assertOpen();
-    this.gossip.start();
+    this.router.start();
     this.rounds.start();
     this.reaper.start();
   }
@@ -153,7 +154,7 @@ export class TableEngine {
   stop(): void {
     if (this.state.life.isClosed) return;
     this.state.life.isClosed = true;
-    this.gossip.stop();
+    this.router.stop();
     this.early.stop();
     this.joiners.stop();
     this.rounds.stop();

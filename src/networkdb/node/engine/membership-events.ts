@@ -166,7 +166,7 @@ function nodeGone(parts: EngineParts, node: ClusterNode): void {
   parts.links.memberGone(node.name, record.state === 'left');
   bulkSync.peerGone(node.name);
   parts.comparison.peerGone(node.name);
-  parts.gossip.outboxes.memberGone(node.name);
+  parts.router.memberGone(node.name);
   parts.channels.memberGone(node.name, record.state === 'left');
   parts.services.memberGone(node.name);
 }

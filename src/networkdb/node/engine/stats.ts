@@ -2,7 +2,7 @@ import type { LimitUse } from '../../../memberlist/index.ts';
 import type { SliceCounts } from '../../../runtime/index.ts';
 import type { TableLimits } from '../../config.ts';
 import type { LinkStats } from '../../links/link-stats.ts';
-import { spacesOf } from '../../store/spaces.ts';
+import { spaceOf, spacesOf } from '../../store/spaces.ts';
 import type { MemberLag } from '../../replication/repair/compare/lag.ts';
 import type { PeerSyncStats } from '../../replication/repair/sync-stats.ts';
 import type { EngineParts } from './membership-events.ts';
@@ -68,21 +68,16 @@ export interface NetworkStats {
 
 /** Reads all figures at once. */
 export function collectStats(parts: EngineParts): TableStats {
-  const { state, bulkSync, clusterGossip, early, gossip, inbound } = parts;
+  const { state, bulkSync, clusterGossip, early, inbound, router } = parts;
   const { attachments, nodes, store } = state;
-  const outboxes = gossip.outboxes.sizes;
-  const queued = { own: 0, relay: 0, cluster: clusterGossip.length, oversize: outboxes.total };
-  let longestQueue = clusterGossip.length;
-  for (const queue of gossip.queues.values()) {
-    queued.own += queue.lists.own.length;
-    queued.relay += queue.relayLength;
-    longestQueue = Math.max(longestQueue, queue.longest);
-  }
+  const lengths = [...router.outboxes.lengths, ...router.streams.lengths];
+  const oversize = lengths.reduce((sum, length) => sum + length, 0);
+  const queued = { ...router.gossip.size, cluster: clusterGossip.length, oversize };
+  const longestQueue = lengths.reduce((a, b) => Math.max(a, b), router.gossip.longest);
   const statsOf = (network: string): NetworkStats => ({
     entries: store.sizeOf(spacesOf(network)),
     peers: attachments.participantCount(network),
-    own: gossip.queues.get(network)?.lists.own.length ?? 0,
-    relay: gossip.queues.get(network)?.relayLength ?? 0,
+    ...router.gossip.sizeOf(spaceOf(network, 'owner')),
   });
   const used: Readonly<Record<CountedLimit, number>> = {
     maxEntries: store.occupied,
@@ -90,7 +85,7 @@ export function collectStats(parts: EngineParts): TableStats {
     maxNetworks: attachments.peerNetworkCount,
     maxNetworksPerNode: Math.max(attachments.joinedCount, attachments.mostNetworks()),
     maxNodes: nodes.size,
-    maxQueuedEvents: Math.max(longestQueue, outboxes.longest),
+    maxQueuedEvents: Math.max(longestQueue, clusterGossip.length),
     maxEarlyEventsPerOwner: early.mostOfOneNode(),
     maxEarlyEvents: early.size,
     maxWaitingBytes: inbound.waitingBytes,

@@ -3,9 +3,9 @@ import { TokenBucket } from '../../../runtime/index.ts';
 import { compares, isGo } from '../../older/index.ts';
 import { eventOf } from '../../replica/write.ts';
 import type { Uses } from '../../replica/context.ts';
-import type { TableGossip } from '../gossip/gossip.ts';
 import type { StoredEntry } from '../../store/entry.ts';
 import { placeKey, tupleKey } from '../../store/map-keys.ts';
+import type { Router } from '../router.ts';
 import { Cooldown } from './cooldown.ts';
 
 /*
@@ -33,13 +33,13 @@ const NOTICE_RATE = { perSecond: 100, burst: 1_000 };
 /** Forwards writes to their affected owners, each at most once in 30 s. */
 export class OwnerNotices {
   readonly #state: Context;
-  readonly #gossip: TableGossip;
+  readonly #router: Router;
   readonly #limit: TokenBucket;
   readonly #sent = new Cooldown();
 
-  constructor(state: Context, gossip: TableGossip) {
+  constructor(state: Context, router: Router) {
     this.#state = state;
-    this.#gossip = gossip;
+    this.#router = router;
     this.#limit = new TokenBucket(state.clock, NOTICE_RATE);
   }
 
@@ -67,7 +67,7 @@ export class OwnerNotices {
     const skip = (): void => state.counters.add('tables.rewrites.skipped');
     if (!this.#sent.hasRoom(now) || !this.#limit.tryTake()) return skip();
     const message = encode();
-    if (message.length <= this.#gossip.eventRoomBytes)
+    if (message.length <= this.#router.gossip.eventRoomBytes)
       state.membership.sender.sendToMembers([owner], message);
     else if (state.pacer.hasCredit()) {
       state.pacer.spend(message.length);

@@ -1,10 +1,10 @@
-import { NO_BYTES, WRITES_KIND } from '../../../codec/index.ts';
 import type { Timer } from '../../../runtime/index.ts';
 import { compares, Poll } from '../../older/index.ts';
 import type { Polled, Queries } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { StoredEntry } from '../../store/entry.ts';
 import { isLasting, spacesOf } from '../../store/spaces.ts';
+import type { Router } from '../router.ts';
 import { summarizeOwners } from '../repair/compare/ranges.ts';
 import type { ComparisonClient } from '../repair/compare/client.ts';
 import { Audit } from '../outboxes/audit.ts';
@@ -24,9 +24,19 @@ import type { OnReceipt } from '../outboxes/table-lane.ts';
  * them, every member would seem to hold them. So leaving ends the network's confirmations.
  */
 
-type Context = ConstructorParameters<typeof Audit>[0] &
-  ConstructorParameters<typeof Poll>[0] &
-  Uses<'localName'>;
+type Context = Uses<
+  | 'clock'
+  | 'countdown'
+  | 'counters'
+  | 'life'
+  | 'localName'
+  | 'nodes'
+  | 'options'
+  | 'pacer'
+  | 'slices'
+  | 'store'
+  | 'tableClock'
+>;
 
 /** What is confirmed: this node's writes, perhaps only to some tables, or every member's lasting entries. */
 export type Scope = { readonly tables?: readonly string[] | undefined } | 'lasting';
@@ -67,6 +77,7 @@ const MAX_POLLED_OWNERS = 500;
 /** Runs the confirmations of a node. */
 export class Confirmations {
   readonly #state: Context;
+  readonly #router: Router;
   readonly #outboxes: Outboxes;
   readonly #client: ComparisonClient;
   readonly #polls = new Set<Poll>();
@@ -74,9 +85,10 @@ export class Confirmations {
   /** Other members' entries that stand where a write of ours stood. */
   readonly #heirs = new WeakSet<StoredEntry>();
 
-  constructor(state: Context, outboxes: Outboxes, client: ComparisonClient) {
+  constructor(state: Context, router: Router, client: ComparisonClient) {
     this.#state = state;
-    this.#outboxes = outboxes;
+    this.#router = router;
+    this.#outboxes = router.outboxes;
     this.#client = client;
     state.store.onReplace = (replaced, entry) => {
       if (entry.owner !== state.localName && this.#isOurs(replaced)) this.#heirs.add(entry);
@@ -112,9 +124,8 @@ export class Confirmations {
       onProgress();
       if (run.isOver) return;
       const open = members().filter((name) => !verdicts.has(name) && this.canConfirm(name));
-      const linked = open.filter((name) => links.isUsable(name));
       const isFirst = run.timer === null;
-      const latest = isFirst ? this.#outboxes.sendGossiped(network, linked) : [];
+      const latest = isFirst ? this.#router.beforeFlush(network, open) : [];
       const isLate = clock.now() - startedAt >= OPENING_MS;
       for (const member of open) {
         const isLinked = links.isUsable(member);
@@ -168,7 +179,7 @@ export class Confirmations {
   #confirm(outbox: Outbox, { scope, spares }: Task, done: (verdict: Verdict) => void): void {
     const tables = scope === 'lasting' ? undefined : scope.tables;
     const lanes = [...outbox.lanes.values()].filter(({ kind, isIdle }) => {
-      if (kind.isRelayed || isIdle) return false;
+      if (kind.errand !== 'keep' || isIdle) return false;
       return scope === 'lasting' ? isLasting(kind.space) : (tables?.includes(kind.table) ?? true);
     });
     const marked = all(Math.max(1, lanes.length), (verdict) => {
@@ -187,7 +198,7 @@ export class Confirmations {
     };
     for (const lane of lanes) outbox.mark(lane, onReceipt);
     // Even with nothing to send, the member itself must say that it still is there.
-    if (lanes.length === 0) outbox.ask('\0', WRITES_KIND.direct, NO_BYTES, onReceipt);
+    if (lanes.length === 0) outbox.ping(onReceipt);
   }
 
   /** Audits our writes to a table or to all, unless an audit since the last gap covers them. */

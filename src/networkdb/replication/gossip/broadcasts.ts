@@ -4,15 +4,14 @@ import type { Address } from '../../../runtime/index.ts';
 import { sameAddress } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { EntryPlace } from '../../store/entry.ts';
-import { networkOf } from '../../store/spaces.ts';
-import type { HeavyWrites } from './heavy-writes.ts';
-import type { Circle, Side } from './name-order.ts';
-import { buildCircle, SIDES } from './name-order.ts';
+import type { Circle, Circles, Side } from '../circles.ts';
+import { SIDES } from '../circles.ts';
 
 /*
- * The table events that wait to be gossiped to the members of one space. There are five lists:
+ * The table events that wait to be gossiped to the members of one space. There are six lists:
  *
- *   own              local writes: sent to both neighbours and random members, then always
+ *   direct           local writes for a small network: sent to each member, and retransmitted by `direct.ts`
+ *   own              other local writes: sent to both neighbours and random members, then always
  *                    retransmitted to random members up to the limit
  *   relay            peers' events that arrived by packet and have not been relayed yet
  *   streamed         peers' events that arrived by stream and will be relayed in a batch
@@ -21,13 +20,11 @@ import { buildCircle, SIDES } from './name-order.ts';
  *
  * Table comparison is too slow to replace the last two lists: under packet loss, some events would take seconds.
  *
- * Invariant: an event is in one of the first three lists until its first send, and only the newest
+ * Invariant: an event is in one of the first four lists until its first send, and only the newest
  * event of each key is queued.
  */
 
-type Context = Uses<
-  'attachments' | 'clock' | 'counters' | 'limits' | 'localName' | 'membership' | 'nodes' | 'options'
->;
+type Context = Uses<'clock' | 'counters' | 'limits' | 'membership' | 'nodes' | 'options'>;
 
 /** Maximum overhead per part of a compound. Exact for parts of 128 bytes to 16 KiB. */
 const PART_OVERHEAD_BYTES = 6;
@@ -44,7 +41,7 @@ export const EVENT_OVERHEAD_BYTES: number = PART_OVERHEAD_BYTES + COMPOUND_OVERH
 /** Minimum sends to a silent neighbour until the circle is stable. At 25% loss, they miss 1 event in 65,000. */
 const NEIGHBOUR_SENDS = 8;
 
-/** After this long without a change, all members are assumed to see the same circle. */
+/** After this long without a new member, all members are assumed to see the same circle. */
 const STABLE_AFTER_MS = 5_000;
 
 /** Share of the sends that a stable circle needs: 5 instead of 8 to a neighbour. */
@@ -54,7 +51,7 @@ const STABLE_SHARE = 0.6;
 const LOOKAHEAD = 16;
 
 /** Lists of unsent events: local writes, and peers' writes by how they arrived. */
-export type FreshList = 'own' | 'relay' | 'streamed';
+export type FreshList = 'direct' | 'own' | 'relay' | 'streamed';
 
 /** Lists of events to retransmit. */
 export type RepeatList = 'own' | Side;
@@ -75,30 +72,27 @@ export interface WaitingEvent extends Place {
 /** The gossip queue of one space. */
 export class Broadcasts {
   readonly space: Space;
-  readonly heavy: HeavyWrites;
   readonly lists: Readonly<Record<FreshList | Side, EventList>>;
   readonly #all: readonly EventList[];
   readonly #state: Context;
-  #circle: Circle | null = null;
+  readonly #circles: Circles;
   /** When a neighbour last needed a retransmission. */
   #lossSeenAt = -Infinity;
 
-  constructor(state: Context, space: Space, heavy: HeavyWrites) {
+  constructor(state: Context, space: Space, circles: Circles) {
     this.#state = state;
-    this.heavy = heavy;
+    this.#circles = circles;
     this.space = space;
     const onFull = (): void => state.limits.reached('maxQueuedEvents', { network: space });
     const list = (): EventList => new EventList(state.options.limits.maxQueuedEvents, onFull);
-    this.lists = { own: list(), relay: list(), streamed: list(), next: list(), previous: list() };
+    const fresh = { direct: list(), own: list(), relay: list(), streamed: list() };
+    this.lists = { ...fresh, next: list(), previous: list() };
     this.#all = Object.values(this.lists);
   }
 
-  /** The recipients. The circle is rebuilt only when the members change. */
+  /** The recipients. */
   get circle(): Circle {
-    const participants = this.#state.attachments.participants(networkOf(this.space));
-    if (this.#circle?.participants === participants) return this.#circle;
-    this.#circle = buildCircle(this.#state, this.space, participants);
-    return this.#circle;
+    return this.#circles.of(this.space);
   }
 
   /** Length of the longest list. */
@@ -164,6 +158,18 @@ export class Broadcasts {
     return events;
   }
 
+  /** Takes unsent events for one direct packet, which takes `overheadBytes` itself. */
+  takeDirect(overheadBytes: number): WaitingEvent[] {
+    const budget = this.#packetBudget();
+    return this.lists.direct.take({ ...budget, limitBytes: budget.limitBytes - overheadBytes });
+  }
+
+  /** Those of the events just taken from a list that will not be sent again. */
+  lastSends(list: RepeatList, events: readonly WaitingEvent[]): WaitingEvent[] {
+    const limit = this.#sendLimit(list);
+    return events.filter(({ sends }) => sends + 1 >= limit);
+  }
+
   /** Takes one packet of events that were last sent at or before `sentUntil`. */
   takeRepeats(list: RepeatList, sentUntil: number): WaitingEvent[] {
     const events = this.lists[list].take(this.#packetBudget(sentUntil));
@@ -178,7 +184,10 @@ export class Broadcasts {
   }
 
   /** Queues an event that no connection could deliver for packets, unless a newer one is queued. */
-  requeue(list: FreshList, { table, key, message }: Place & Pick<WaitingEvent, 'message'>): void {
+  requeue(
+    list: 'own' | 'relay',
+    { table, key, message }: Place & Pick<WaitingEvent, 'message'>,
+  ): void {
     const event = { table, key, message, sends: 0, sentAt: 0, ackedBy: null };
     if (this.#all.some((each) => each.get(event) !== undefined)) return;
     for (const target of list === 'own' ? [list] : SIDES) this.#retransmit(target, [event]);
@@ -202,9 +211,9 @@ export class Broadcasts {
    */
   #sendLimit(list: RepeatList): number {
     const { clock, options } = this.#state;
-    const { allCompare, builtAt, participants } = this.circle;
+    const { allCompare, grewAt, participants } = this.circle;
     const minSends = list === 'own' ? 0 : NEIGHBOUR_SENDS;
-    const stableSince = list === 'own' ? Math.max(builtAt, this.#lossSeenAt) : builtAt;
+    const stableSince = list === 'own' ? Math.max(grewAt, this.#lossSeenAt) : grewAt;
     return allCompare && clock.now() - stableSince >= STABLE_AFTER_MS
       ? Math.ceil(STABLE_SHARE * Math.max(minSends, options.retransmitMult))
       : Math.max(minSends, retransmitLimit(options.retransmitMult, participants.length));

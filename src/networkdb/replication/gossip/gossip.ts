@@ -1,79 +1,86 @@
-import type { Space, TableEventReader } from '../../../codec/index.ts';
-import { GOSSIP_TYPE, wrapGossip } from '../../../codec/index.ts';
+import type { Space } from '../../../codec/index.ts';
 import type { Address, Timer } from '../../../runtime/index.ts';
-import { randomBelow, Ticker } from '../../../runtime/index.ts';
-import type { LateJoiners } from '../../older/index.ts';
-import { GoPacing, isGo } from '../../older/index.ts';
+import { randomBelow, sample, Ticker } from '../../../runtime/index.ts';
+import { GoPacing } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import { PACKET_WINDOW_MS } from '../../replica/peers/pacing.ts';
+import type { Write } from '../../replica/write.ts';
+import { messageOf } from '../../replica/write.ts';
 import type { EntryPlace } from '../../store/entry.ts';
-import { networkOf, spacesOf } from '../../store/spaces.ts';
-import type { Links } from '../../links/links.ts';
-import { Outboxes } from '../outboxes/outboxes.ts';
-import type { OnUndeliverable } from '../without-links/one-way-streams.ts';
-import { currentWrite, messageOf } from '../../replica/write.ts';
+import { spacesOf } from '../../store/spaces.ts';
+import type { Circle, Circles } from '../circles.ts';
+import { SIDES } from '../circles.ts';
 import type { FreshList, RepeatList, WaitingEvent } from './broadcasts.ts';
 import { Broadcasts, EVENT_OVERHEAD_BYTES } from './broadcasts.ts';
-import { HeavyWrites, writeOf } from './heavy-writes.ts';
-import { SIDES } from './name-order.ts';
+import type { OnUnanswered } from './direct.ts';
+import { DirectPackets } from './direct.ts';
 
 /*
- * Sends table events to members of their network.
+ * The gossip road: small writes in packets, from queues that limit retransmissions. Direct packets are in `direct.ts`.
+ * The others travel along the circle:
  *
- *   fresh      batched and sent within 4 ms to both circle neighbours and to random members, so that a
- *              few short hops reach every member
+ *   fresh      batched and sent within 4 ms to both neighbours and to random members, so that a few short hops
+ *              reach every member
  *   ticker     retransmits local writes to random members, and relayed events to any neighbour that
  *              has not sent them back. Each tick covers the whole queue as pacing allows. The ticker
  *              sleeps while there is nothing to retransmit.
- *   heavy      large values, writes to a busy space, and more than 64 KiB of fresh events, which as packets
- *              would be slow and overrun buffers, go over connections (`heavy-writes.ts`)
  *
  * Relaying stops once both neighbours have sent us the event. They are then responsible for their other
  * neighbours. Without loss, each member sends an event once, to three peers. Local writes are always
- * retransmitted, because members may not all know each other yet.
+ * retransmitted, because members may not all know each other yet. A neighbour that never sends an event back may
+ * only have had it earlier, so in the end a direct packet asks it.
  *
- * Events that arrive by stream are relayed in a batch after the whole message is applied. Relaying them
- * slice by slice would trickle them out as packets. Nothing is drained while there are no peers,
- * because each event has a limited number of sends.
+ * Two things are handed back: a backlog, which as packets would be slow and overrun buffers, and what a member does not
+ * acknowledge. Events that arrive by stream wait until the whole message is applied, to see whether they are a backlog.
  */
 
-type Context = ConstructorParameters<typeof Outboxes>[0] &
-  ConstructorParameters<typeof Broadcasts>[0] &
-  Uses<'random' | 'slices'>;
+type Context = Uses<
+  | 'clock'
+  | 'counters'
+  | 'life'
+  | 'limits'
+  | 'localName'
+  | 'membership'
+  | 'nodes'
+  | 'options'
+  | 'pacer'
+  | 'random'
+>;
+
+/** Takes back what packets cannot deliver. */
+export interface GossipHandBack {
+  /** @returns what takes the writes of a list that has grown long, or null if there is no other way */
+  backlog(circle: Circle, list: FreshList): ((write: Write) => void) | null;
+  readonly unanswered: OnUnanswered;
+}
 
 const PROMPT_DELAY_MS = 4;
 /** The first local write after a pause waits less, since it is rarely followed by others to batch it with. */
 const FIRST_DELAY_MS = 1;
-const STREAM_ABOVE_BYTES = 65_536;
+const PAUSE_MS = 50;
+const BACKLOG_BYTES = 65_536;
 const MIN_STREAM_BYTES = 16_384;
 const BATCH_BYTES = 262_144;
 
-/** A backlog is handed to connections in steps of this size. */
-const SPREAD_BYTES = 524_288;
+/** A backlog is handed back in steps of this size. */
+const SHED_BYTES = 524_288;
 
 /** Yield to the event loop after this many packets, since there may be thousands of networks. */
 const TRIES_PER_TURN = 128;
 
-/** Above this relay queue length, bulk-synced events are not relayed. Later syncs spread them. */
-const MAX_RELAYED_ON_SYNC = 16_384;
+/** A local write is sent into at most this many other zones at once. The circle leads into the others. */
+const MAX_ZONES = 8;
 
-/**
- * How an event arrived: gossip by packet or stream, over a link from its writer or from a relay, a bulk sync,
- * a repair after a table comparison, or a push/pull. What came from its writer by link or in a repair is relayed
- * only if some member cannot compare tables. The copy in a packet is then stale here, and would go no further.
- */
-export type EventPath =
-  'gossip' | 'stream' | 'link' | 'relay-link' | 'bulk-sync' | 'repair' | 'push-pull';
-
-/** The sending side of table gossip. */
-export class TableGossip {
-  /** The queue of each space, from its first event on. */
-  readonly queues: Map<string, Broadcasts> = new Map();
-  readonly outboxes: Outboxes;
+/** Sends writes in packets. */
+export class GossipRoad {
+  readonly direct: DirectPackets;
   /** Received stream messages that are still being applied. */
   incomingStreams = 0;
+  /** The queue of each space, from its first event on. */
+  readonly #queues = new Map<Space, Broadcasts>();
   readonly #state: Context;
-  readonly #lateJoiners: LateJoiners;
+  readonly #circles: Circles;
+  readonly #handBack: GossipHandBack;
   /** The queues with events, so that idle ones are never scanned. Emptied ones are removed lazily. */
   readonly #busy = new Set<Broadcasts>();
   /** The queues that wait for their turn to send fresh events, and to retransmit. */
@@ -88,15 +95,15 @@ export class TableGossip {
   /** Packets attempted in this event loop turn. */
   #tries = 0;
   #sentPackets = 0;
+  #ownAddedAt = -Infinity;
   #isStarted = false;
 
-  constructor(state: Context, links: Links, lateJoiners: LateJoiners) {
+  constructor(state: Context, circles: Circles, handBack: GossipHandBack) {
     this.#state = state;
-    this.#lateJoiners = lateJoiners;
+    this.#circles = circles;
+    this.#handBack = handBack;
+    this.direct = new DirectPackets(state, circles, handBack.unanswered);
     this.#goPacing = new GoPacing(state);
-    this.outboxes = new Outboxes(state, links, (writes, way) => {
-      state.slices.run(this.#takeBack(writes, way));
-    });
     this.#ticker = new Ticker(state, {
       intervalMs: () => state.options.gossipIntervalMs,
       onTick: () => {
@@ -117,22 +124,18 @@ export class TableGossip {
 
   stop(): void {
     this.#ticker.stop();
-    this.outboxes.stop();
-    this.#lateJoiners.stop();
-    this.queues.clear();
+    this.direct.stop();
+    this.#queues.clear();
     for (const queues of [this.#busy, this.#due.fresh, this.#due.repeats]) queues.clear();
   }
 
-  participantAdded(network: string, node: string): void {
-    this.sendSoon();
-    this.outboxes.participantAdded(network, node);
-    this.#lateJoiners.participantAdded(network, node);
+  memberGone(member: string): void {
+    this.direct.memberGone(member);
   }
 
   /** Drops the queues of a network. */
   closeNetwork(network: string): void {
-    for (const space of spacesOf(network)) this.queues.delete(space);
-    this.outboxes.closeNetwork(network);
+    for (const space of spacesOf(network)) this.#queues.delete(space);
   }
 
   /** Size of the largest table event that fits in a packet. */
@@ -140,84 +143,95 @@ export class TableGossip {
     return this.#state.membership.sender.packetRoomBytes - EVENT_OVERHEAD_BYTES;
   }
 
-  /** Publishes a local write. */
-  publish(address: EntryPlace, message: Uint8Array): void {
-    const { counters, options } = this.#state;
-    const queue = this.#queueOf(address.space);
-    const { circle, heavy } = queue;
-    if (message.length <= this.eventRoomBytes) {
-      heavy.count();
-      if (heavy.sendIfBusy(address, message, circle)) return queue.forget(address);
-      const isFirst = queue.lists.own.length === 0;
-      queue.add('own', address, message);
-      this.outboxes.noteGossiped(address);
-      this.#busy.add(queue);
-      this.sendSoon(isFirst ? FIRST_DELAY_MS : PROMPT_DELAY_MS);
-    } else if (options.oversize === 'reliable') {
-      this.#lateJoiners.noteLargeWrite();
-      if (circle.peers.length > 0) counters.add('tables.oversize.events');
-      queue.forget(address);
-      heavy.sendLarge(address, message, circle);
-    } else {
-      counters.add('tables.oversize.bulkOnly');
-      this.outboxes.noteBypassed(networkOf(address.space));
-    }
+  /** The length of the longest list. */
+  get longest(): number {
+    return [...this.#queues.values()].reduce((most, { longest }) => Math.max(most, longest), 0);
   }
 
-  /**
-   * Relays a peer's write the way it arrived. It keeps its original bytes, so that unknown fields survive.
-   * A Go node sends large values only in bulk syncs, so the first member that gets one passes it on.
-   *
-   * @param from - the packet's source address
-   */
-  relay(event: TableEventReader, path: EventPath, from?: Address): void {
-    const { clock, counters, options } = this.#state;
-    const queue = this.#queueOf(event.space);
-    const isSynced = path === 'bulk-sync';
-    if (!isSynced && path !== 'repair') queue.heavy.count();
-    if ((path === 'repair' || path === 'link') && queue.circle.allCompare) return;
-    if (isSynced && queue.relayLength > MAX_RELAYED_ON_SYNC) {
-      counters.add('tables.relay.skipped');
-      return;
-    }
-    const message = wrapGossip(GOSSIP_TYPE.tableEvent, event.encoded());
-    if (path === 'relay-link' && queue.heavy.canRelay(queue.circle)) {
-      counters.add('tables.relayed');
-      queue.forget(event);
-      queue.heavy.send([writeOf(event, message, clock.now())], queue.circle, false);
-    } else if (message.length <= this.eventRoomBytes) {
-      queue.add(path === 'gossip' ? 'relay' : 'streamed', event, message, from);
-      counters.add('tables.relayed');
-      this.#busy.add(queue);
-      this.sendSoon();
-    } else if (isSynced && isGo(this.#state, event.owner) && options.oversize === 'reliable') {
-      counters.add('tables.oversize.events');
-      queue.heavy.sendLarge(event, message, queue.circle, event.owner);
-    }
+  relayLength(space: Space): number {
+    return this.#queues.get(space)?.relayLength ?? 0;
   }
 
-  /** Schedules a send, after a new event was queued or a new peer appeared. */
+  /** The events that wait to be sent or retransmitted. */
+  sizeOf(space: Space): { own: number; relay: number } {
+    const queue = this.#queues.get(space);
+    if (queue === undefined) return { own: 0, relay: 0 };
+    const own = queue.lists.own.length + queue.lists.direct.length + this.direct.lengthOf(space);
+    return { own, relay: queue.relayLength };
+  }
+
+  /** The same for all spaces. */
+  get size(): { own: number; relay: number } {
+    return [...this.#queues.keys()]
+      .map((space) => this.sizeOf(space))
+      .reduce((a, b) => ({ own: a.own + b.own, relay: a.relay + b.relay }), { own: 0, relay: 0 });
+  }
+
+  fitsDirect({ message }: Pick<Write, 'message'>, circle: Circle): boolean {
+    return message.length + this.direct.overheadBytes(circle) <= this.eventRoomBytes;
+  }
+
+  /** The members that have lately acknowledged no packet, by any way. */
+  unanswering(circle: Circle): readonly string[] {
+    return this.direct.unanswering(circle);
+  }
+
+  /** Whether that holds for both neighbours, so that our packets probably get nowhere. */
+  isCutOff(circle: Circle): boolean {
+    const { next = '', previous = next } = circle;
+    const unanswering = this.unanswering(circle);
+    return unanswering.includes(next) && unanswering.includes(previous);
+  }
+
+  /** Queues a write, in place of older ones to its key. @param from - the source of its packet */
+  add(list: FreshList, write: Write, from?: Address): void {
+    const queue = this.#queueOf(write.space);
+    const isOwn = list === 'own' || list === 'direct';
+    const isFirst = isOwn && write.at - this.#ownAddedAt > PAUSE_MS;
+    if (isOwn) this.#ownAddedAt = write.at;
+    queue.add(list, write, write.message, from);
+    this.#busy.add(queue);
+    this.sendSoon(this.#state.options.batchMs ?? (isFirst ? FIRST_DELAY_MS : PROMPT_DELAY_MS));
+  }
+
+  /** Queues a write for retransmission only, so that it is not handed back as part of a backlog. */
+  retry(list: 'own' | 'relay', write: Write): void {
+    const queue = this.#queueOf(write.space);
+    queue.requeue(list, write);
+    this.#busy.add(queue);
+    this.#ticker.wake();
+  }
+
+  /** Drops the events for a key whose newer write takes another road. */
+  forget(place: EntryPlace): void {
+    this.#queues.get(place.space)?.forget(place);
+  }
+
+  /** Notes that a packet has brought a write that we hold. Its sender needs no retransmission. */
+  echoed(place: EntryPlace, from: Address): void {
+    this.#queues.get(place.space)?.acknowledge(place, from);
+  }
+
+  /** Schedules a send, unless one is scheduled or nothing is queued. */
   sendSoon(delayMs: number = PROMPT_DELAY_MS): void {
     if (this.#prompt !== null || !this.#isStarted || this.#busy.size === 0) return;
     this.#prompt = this.#state.life.after(delayMs, () => this.#sendFresh());
   }
 
   #queueOf(space: Space): Broadcasts {
-    let queue = this.queues.get(space);
+    let queue = this.#queues.get(space);
     if (queue === undefined) {
-      queue = new Broadcasts(
-        this.#state,
-        space,
-        new HeavyWrites(this.#state, this.outboxes, space),
-      );
-      this.queues.set(space, queue);
+      queue = new Broadcasts(this.#state, space, this.#circles);
+      this.#queues.set(space, queue);
     }
     return queue;
   }
 
   #busyQueues(): readonly Broadcasts[] {
     for (const queue of this.#busy) {
-      const isClosed = this.queues.get(queue.space) !== queue;
+      // With nobody to send to, the events would wait for ever. A later member fetches them.
+      if (queue.circle.peers.length === 0) this.#queues.delete(queue.space);
+      const isClosed = this.#queues.get(queue.space) !== queue;
       if (isClosed || queue.longest === 0) this.#busy.delete(queue);
     }
     return [...this.#busy];
@@ -237,7 +251,7 @@ export class TableGossip {
       if (this.#tries >= TRIES_PER_TURN || !this.#state.pacer.hasCredit()) break;
       due.delete(queue);
       const sentBefore = this.#sentPackets;
-      if (this.queues.get(queue.space) !== queue || !defers(queue)) continue;
+      if (this.#queues.get(queue.space) !== queue || !defers(queue)) continue;
       if (this.#sentPackets > sentBefore) served.push(queue);
       else due.add(queue);
     }
@@ -254,15 +268,16 @@ export class TableGossip {
 
   /** @returns whether any events were deferred */
   #sendFreshOf(queue: Broadcasts): boolean {
-    if (queue.circle.peers.length === 0) return false;
-    const { own, relay, streamed } = queue.lists;
+    const { direct, own, relay, streamed } = queue.lists;
     // Local writes always go first.
-    if (this.#spread(queue, 'own', STREAM_ABOVE_BYTES)) return true;
+    if (this.#shed(queue, 'direct', BACKLOG_BYTES)) return true;
+    while (direct.freshBytes > 0) if (!this.#sendDirectPacket(queue)) return true;
+    if (this.#shed(queue, 'own', BACKLOG_BYTES)) return true;
     while (own.freshBytes > 0) if (!this.#sendFreshPacket(queue)) return true;
-    if (this.#spread(queue, 'relay', STREAM_ABOVE_BYTES)) return true;
+    if (this.#shed(queue, 'relay', BACKLOG_BYTES)) return true;
     const isComplete = this.incomingStreams === 0;
-    if (this.#spread(queue, 'streamed', isComplete ? MIN_STREAM_BYTES : BATCH_BYTES)) return true;
-    // A remainder that does not justify a connection, or that none can be had for, goes by packet.
+    if (this.#shed(queue, 'streamed', isComplete ? MIN_STREAM_BYTES : BATCH_BYTES)) return true;
+    // A remainder that is no backlog, or that has no other way, goes by packet.
     if (isComplete) {
       for (const event of streamed.take()) relay.put(event);
     }
@@ -271,38 +286,43 @@ export class TableGossip {
   }
 
   /**
-   * Hands a batch of fresh events to connections, if a list has more than `aboveBytes`.
+   * Hands back a batch of fresh events, if a list has more than `aboveBytes`.
    *
    * @returns whether enough remains for another batch, which waits for the next turn
    */
-  #spread(queue: Broadcasts, list: FreshList, aboveBytes: number): boolean {
+  #shed(queue: Broadcasts, list: FreshList, aboveBytes: number): boolean {
     if (queue.lists[list].freshBytes <= aboveBytes) return false;
-    const { circle, heavy, space } = queue;
-    const isDirect = list === 'own' && heavy.isDirect(circle);
-    if (!isDirect && !heavy.canRelay(circle)) return false;
-    const at = this.#state.clock.now();
-    const events = queue.takeBatch(list, SPREAD_BYTES);
-    const writes = events.map(({ table, key, message }) => ({ space, table, key, message, at }));
-    heavy.send(writes, circle, isDirect);
+    const send = this.#handBack.backlog(queue.circle, list);
+    if (send === null) return false;
+    const [{ space }, at] = [queue, this.#state.clock.now()];
+    for (const { table, key, message } of queue.takeBatch(list, SHED_BYTES)) {
+      send({ space, table, key, message, at });
+    }
     return queue.lists[list].freshBytes > aboveBytes;
   }
 
-  /** Takes back writes that a member did not get, one per step: there may be many. */
-  *#takeBack(...[writes, way]: Parameters<OnUndeliverable>): Generator<number, void> {
-    const state = this.#state;
-    for (const queued of writes) {
-      const queue = this.queues.get(queued.space);
-      const write = currentWrite(state, queued, state.clock.now());
-      yield queued.message.length;
-      if (queue === undefined || write === null) continue;
-      if (way === 'next-relay' && queue.heavy.reroute(write, queue.circle)) continue;
-      if (write.message.length > this.eventRoomBytes) {
-        state.counters.add('tables.oversize.failed');
-        continue;
-      }
-      queue.requeue(way === 'own' ? 'own' : 'relay', write);
-      this.#busy.add(queue);
-      this.#ticker.wake();
+  /** @returns false if the pace allows no packet */
+  #sendDirectPacket(queue: Broadcasts): boolean {
+    const { circle, lists } = queue;
+    if (!this.#state.pacer.hasCredit() || !this.#hasRoomFor(circle.peers)) return false;
+    this.#tries += 1;
+    const events = circle.allForward ? queue.takeDirect(this.direct.overheadBytes(circle)) : [];
+    // The members, or the room in a packet, have changed since these were queued.
+    if (events.length === 0) for (const event of lists.direct.take()) lists.own.put(event);
+    else this.direct.send(circle, circle.peers, events);
+    this.#sentPackets += 1;
+    return true;
+  }
+
+  /** Has a neighbour acknowledge events that it has not sent back. */
+  #ask(circle: Circle, neighbour: string, events: readonly WaitingEvent[]): void {
+    if (events.length === 0) return;
+    if (this.fitsDirect({ message: messageOf(events) }, circle)) {
+      this.direct.send(circle, [neighbour], events);
+    } else if (events.length === 1) this.direct.giveUp(neighbour, circle.space, events);
+    else {
+      this.#ask(circle, neighbour, events.slice(0, events.length / 2));
+      this.#ask(circle, neighbour, events.slice(events.length / 2));
     }
   }
 
@@ -311,10 +331,11 @@ export class TableGossip {
     const { pacer } = this.#state;
     if (!pacer.hasCredit()) return false;
     this.#tries += 1;
-    const { next, previous, peers } = queue.circle;
+    const { circle } = queue;
     // A neighbour that has the event gets it too. That acts as our acknowledgement.
-    const neighbours = [next, previous].filter((name) => name !== undefined);
-    const recipients = this.#choose(peers, neighbours);
+    const neighbours = [circle.next, circle.previous].filter((name) => name !== undefined);
+    const recipients = this.#choose(circle, neighbours);
+    if (queue.lists.own.freshBytes > 0) recipients.push(...this.#oneInEachZone(circle, recipients));
     if (!this.#hasRoomFor(recipients) || !this.#send(recipients, queue.takeFresh())) return false;
     if (queue.hasRepeats) this.#ticker.wake();
     return true;
@@ -340,20 +361,30 @@ export class TableGossip {
     const { pacer } = this.#state;
     while (queue.lists[list].repeatBytes > 0) {
       this.#tries += 1;
-      const recipients =
-        neighbour === undefined ? this.#choose(queue.circle.peers, []) : [neighbour];
+      const recipients = neighbour === undefined ? this.#choose(queue.circle, []) : [neighbour];
       if (recipients.length === 0) return false;
       if (!pacer.hasSpareCredit() || !this.#hasRoomFor(recipients)) return true;
-      if (!this.#send(recipients, queue.takeRepeats(list, this.#sentUntil))) return false;
+      const events = queue.takeRepeats(list, this.#sentUntil);
+      if (!this.#send(recipients, events)) return false;
+      if (neighbour !== undefined && queue.circle.allForward) {
+        this.#ask(queue.circle, neighbour, queue.lastSends(list, events));
+      }
     }
     return false;
   }
 
-  /** Returns the neighbours, which are the ends of `peers`, and random others up to `gossipNodes`. */
-  #choose(peers: readonly string[], neighbours: readonly string[]): string[] {
+  /** Returns the neighbours and random others up to `gossipNodes`. A relay's others are in our zone. */
+  #choose(circle: Circle, neighbours: readonly string[]): string[] {
     const { options, random } = this.#state;
+    const { peers } = circle;
     const chosen = [...neighbours];
     const wanted = options.gossipNodes - neighbours.length;
+    const near = circle.zones.get(circle.ownZone) ?? [];
+    if (neighbours.length > 0 && circle.allForward && near.length < peers.length) {
+      const others = near.filter((name) => !neighbours.includes(name));
+      if (others.length >= wanted)
+        return chosen.concat(sample(random, others, Math.max(0, wanted)));
+    }
     // The neighbours' neighbours get the event with the next hop anyway. Skip them if enough others remain.
     const skipped = neighbours.length === 2 && peers.length - 4 > wanted ? 4 : neighbours.length;
     const first = Math.ceil(skipped / 2);
@@ -364,6 +395,16 @@ export class TableGossip {
       chosen.push(chosen.includes(drawn) ? (peers[first + last] as string) : drawn);
     }
     return chosen;
+  }
+
+  /** A random member of each other zone that has no recipient yet, so that all zones start at once. */
+  #oneInEachZone({ allForward, ownZone, zones }: Circle, recipients: readonly string[]): string[] {
+    if (!allForward || zones.size === 1) return [];
+    const { random } = this.#state;
+    const unserved = [...zones].filter(
+      ([zone, names]) => zone !== ownZone && !names.some((name) => recipients.includes(name)),
+    );
+    return sample(random, unserved, MAX_ZONES).flatMap(([, names]) => sample(random, names, 1));
   }
 
   #hasRoomFor(peers: readonly string[]): boolean {

@@ -3,6 +3,7 @@ import { decodeNetworkEvent, encodeNetworkEvent, TableEventReader } from '../../
 import type { Address } from '../../../runtime/index.ts';
 import { MAX_RESIDUAL_MS } from '../../config.ts';
 import type { Uses } from '../../replica/context.ts';
+import type { EventPath, Router } from '../router.ts';
 import { reportIfBlind } from '../conflicts/blind-writes.ts';
 import type { Conflicts } from '../conflicts/conflicts.ts';
 import { resolveCollision } from '../conflicts/equal-times.ts';
@@ -11,7 +12,6 @@ import type { Reassertions } from '../conflicts/reassertions.ts';
 import type { StaleStateRefuter } from '../conflicts/refutations.ts';
 import { handleUnknownOwner } from '../conflicts/unknown-owners.ts';
 import type { ClusterGossip } from '../gossip/cluster-gossip.ts';
-import type { EventPath, TableGossip } from '../gossip/gossip.ts';
 import type { Links } from '../../links/links.ts';
 import type { DropReason } from '../../replica/node-services.ts';
 import type { LamportClock } from '../../store/clocks.ts';
@@ -52,7 +52,7 @@ type Context = Uses<
 /** The parts of the engine that the handlers use. */
 export interface HandlerParts {
   readonly state: Context;
-  readonly gossip: TableGossip;
+  readonly router: Router;
   readonly clusterGossip: ClusterGossip;
   readonly writer: Writer;
   readonly early: EarlyEvents;
@@ -180,7 +180,7 @@ export function handleTableEvent(
   const isNew = lasts ? mergeLasting(parts, write, source) : mergeOwned(parts, write, source);
   // Peers already have the initial sync's entries. Still relay gossip, which may have reached only us.
   const { path, from } = source;
-  if (isNew && (own.isSynced || path === 'gossip')) parts.gossip.relay(event, path, from);
+  if (isNew && (own.isSynced || path === 'gossip')) parts.router.relay(event, path, from);
 }
 
 /**
@@ -202,7 +202,7 @@ function mergeOwn(parts: HandlerParts, write: Write, source: Source): void {
   // A watch without `local` does not report this node's entries.
   replica.write(write, write, 0, 'local', held ?? null);
   countAccepted(parts, source);
-  parts.gossip.relay(write, source.path, source.from);
+  parts.router.relay(write, source.path, source.from);
 }
 
 /** Merges a write that belongs to a peer. @returns whether to relay it */
@@ -293,8 +293,8 @@ function countAccepted({ comparison, state }: HandlerParts, { path }: Source): v
 }
 
 /** A packet with a write that we hold shows that its sender needs no retransmission. */
-function acknowledge({ gossip }: HandlerParts, write: Write, { from }: Source): void {
-  if (from !== undefined) gossip.queues.get(write.space)?.acknowledge(write, from);
+function acknowledge({ router }: HandlerParts, write: Write, { from }: Source): void {
+  if (from !== undefined) router.gossip.echoed(write, from);
 }
 
 /** Returns more than 0 if the version wins, and 0 if we hold it already. Reports writes with equal times. */

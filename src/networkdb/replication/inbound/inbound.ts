@@ -3,6 +3,7 @@ import {
   CompoundReader,
   decodeBulkSync,
   decodeComparison,
+  decodeDirectPacket,
   decodeGossip,
   decodeNetworkEvent,
   decodeNodeEvent,
@@ -38,6 +39,7 @@ interface MessageSource extends Source {
 }
 
 const STREAM: Source = { path: 'stream' };
+const DIRECT: Source = { path: 'direct' };
 
 /** Called once: when a message has been handled, or with false if the queue is full. */
 type Done = (isHandled: boolean) => void;
@@ -87,7 +89,7 @@ export class Inbound {
 
   /** Handles a stream message. Its events are relayed by stream afterwards. */
   #readStream(bytes: Uint8Array, source: Source, done?: Done): void {
-    const { gossip } = this.#parts;
+    const { gossip } = this.#parts.router;
     gossip.incomingStreams += 1;
     this.#run(bytes, this.#read(bytes, source), (isHandled) => {
       done?.(isHandled);
@@ -174,8 +176,14 @@ export class Inbound {
       case GOSSIP_TYPE.tableEvent:
         return this.#tableEvent(data, 0, data.length, source);
       case GOSSIP_TYPE.bulkSync:
-        if (path === 'bulk-sync' || path === 'repair') return parts.state.drop('depth');
+        if (path !== 'gossip' && path !== 'stream') return parts.state.drop('depth');
         return this.#bulkSync(data);
+      case GOSSIP_TYPE.direct: {
+        if (path !== 'gossip' && path !== 'stream') return parts.state.drop('depth');
+        const writes = parts.router.gossip.direct.receive(decodeDirectPacket(data));
+        if (writes.length > 0) parts.state.slices.start(this.#read(writes, DIRECT));
+        return;
+      }
       case GOSSIP_TYPE.comparison:
         if (path === 'bulk-sync') {
           if (data.length <= MAX_SUMMARY_BYTES) source.summary = decodeComparison(data).spaces;

@@ -6,7 +6,7 @@ import { knowsTouches } from '../../older/index.ts';
 import { outlastsOf } from '../../replica/expiry.ts';
 import { payloadOf, withDeadline } from '../../store/deadlines.ts';
 import type { Uses } from '../../replica/context.ts';
-import type { TableGossip } from '../gossip/gossip.ts';
+import type { Router } from '../router.ts';
 import { blindnessOf, SIGHTED, stampOf } from './stamps.ts';
 import type { EntryPlace, EntryVersion, StoredEntry } from '../../store/entry.ts';
 import { isVisible } from '../../store/entry.ts';
@@ -44,14 +44,14 @@ const RESIDUAL_BYTES = 6;
 /** Makes local writes. `Table` documents the errors, which leave the table unchanged. */
 export class Writer {
   readonly #state: Context;
-  readonly #gossip: TableGossip;
+  readonly #router: Router;
   /** The most recently validated names. */
   #lastNetwork: string | null = null;
   #lastTable: string | null = null;
 
-  constructor(state: Context, gossip: TableGossip) {
+  constructor(state: Context, router: Router) {
     this.#state = state;
-    this.#gossip = gossip;
+    this.#router = router;
   }
 
   /** Writes a key that has no visible entry. */
@@ -93,7 +93,7 @@ export class Writer {
     const touched = { time, owner, isDeleted: false, value: keepBytes(bytes), isTouchedHere: true };
     const version = { ...touched, outlasts: outlastsOf(touched, held) };
     state.replica.write(address, version, 0, isOwn ? 'local' : 'remote', held);
-    this.#gossip.publish(address, this.encode('update', address, version));
+    this.#router.publish(address, this.encode('update', address, version));
     return true;
   }
 
@@ -135,7 +135,7 @@ export class Writer {
       ? lastingExpiry(time)
       : countdown.after(options.reapEntryMs);
     this.#state.replica.write(address, version, isDeleted ? expiry : 0, 'local', held);
-    this.#gossip.publish(address, this.encode(isDeleted ? 'delete' : 'update', address, version));
+    this.#router.publish(address, this.encode(isDeleted ? 'delete' : 'update', address, version));
   }
 
   /** @throws StateError `ERR_VALUE_TOO_LARGE` if writing the value would */
@@ -145,7 +145,7 @@ export class Writer {
     if (options.oversize !== 'reject') return;
     const version = { time: tableClock.time, owner, isDeleted: false, value: keepBytes(value) };
     const { length } = this.encode('update', address, version);
-    checkSize(address, length + RESIDUAL_BYTES, this.#gossip.eventRoomBytes);
+    checkSize(address, length + RESIDUAL_BYTES, this.#router.gossip.eventRoomBytes);
   }
 
   /** Encodes a new write. A tombstone gets the full retention time. */
@@ -210,10 +210,10 @@ export class Writer {
     const message = this.encode(exists ? 'update' : 'create', address, version);
     if (options.oversize === 'reject') {
       // A later delete must fit too, and it adds the retention time.
-      checkSize(address, message.length + RESIDUAL_BYTES, this.#gossip.eventRoomBytes);
+      checkSize(address, message.length + RESIDUAL_BYTES, this.#router.gossip.eventRoomBytes);
     }
     this.#state.replica.write(address, version, 0, 'local', held ?? null);
-    this.#gossip.publish(address, message);
+    this.#router.publish(address, message);
   }
 }
 

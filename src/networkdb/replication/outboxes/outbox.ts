@@ -1,24 +1,48 @@
-import type { Receipt, Space, WritesKind } from '../../../codec/index.ts';
-import { encodeWritesItem, LANE, laneId } from '../../../codec/index.ts';
-import type { Uses } from '../../replica/context.ts';
+import type { Receipt, WritesKind } from '../../../codec/index.ts';
+import { encodeWritesItem, LANE, laneId, NO_BYTES, WRITES_KIND } from '../../../codec/index.ts';
+import { LATE_STATUS_MS } from '../../links/link.ts';
 import type { Links } from '../../links/links.ts';
-import type { LaneKind, LaneOwner, OnReceipt } from './table-lane.ts';
-import { TableLane } from './table-lane.ts';
+import type { Uses } from '../../replica/context.ts';
 import type { Write } from '../../replica/write.ts';
+import type { EntryPlace } from '../../store/entry.ts';
+import type { LaneKeys } from './silence.ts';
+import { SilenceWatch } from './silence.ts';
+import type { Errand, LaneOwner, OnReceipt } from './table-lane.ts';
+import { TableLane } from './table-lane.ts';
 
 /*
- * What this node sends to one member on one network: a lane per table, so that no table waits for another.
+ * What this node sends to one member on one network: a lane per table and errand, so that no table waits for another.
  *
  * A receipt for every lane proves that the member holds all our writes, unless one has bypassed the lanes.
  * That is a gap: the write is older than the outbox, went another way, found no room, or was lost or refused.
  * An audit (`audit.ts`) closes the gaps before it, and stays valid until the next one.
  */
 
-type Context = ConstructorParameters<typeof TableLane>[0] & Uses<'limits' | 'warn'>;
+type Context = Uses<
+  | 'attachments'
+  | 'clock'
+  | 'countdown'
+  | 'counters'
+  | 'life'
+  | 'limits'
+  | 'options'
+  | 'pacer'
+  | 'store'
+  | 'warn'
+>;
+
+/** Takes back what a link cannot deliver. */
+export interface LinkHandBack {
+  /** The member does not answer. What it should only keep also stays queued, for when it does. */
+  silent(member: string, errand: Errand, places: readonly EntryPlace[]): void;
+  /** The link cannot be opened, or the member is gone. */
+  refused(member: string, errand: Errand, writes: readonly Write[]): void;
+}
 
 /** What an outbox needs from the node. */
 export interface OutboxOwner {
   readonly links: Links;
+  readonly handBack: LinkHandBack;
   /** A number that no recent item has had. */
   nextNumber(): number;
   /** Has a lane's writes sent soon, or after `delayMs`. */
@@ -34,6 +58,14 @@ export type AuditState = ((verdict: Verdict) => void)[] | 'passed';
 /** A member that has not applied a write after this long is reported. */
 const BEHIND_MS = 5_000;
 
+/** A member is silent if it is not heard within these times: of a dial, of a flush, and of other writes. */
+const OPENING_MS = 500;
+const RECEIPT_MS = 250;
+const ACKNOWLEDGEMENT_MS = LATE_STATUS_MS + RECEIPT_MS;
+
+/** A receipt behind more than this may take longer. */
+const PROMPT_BYTES = 32_768;
+
 /** The lanes to one member on one network. */
 export class Outbox implements LaneOwner {
   readonly member: string;
@@ -41,12 +73,11 @@ export class Outbox implements LaneOwner {
   readonly lanes: Map<string, TableLane> = new Map();
   /** The audits since the last gap, by table. The empty name stands for all tables. */
   readonly audits: Map<string, AuditState> = new Map();
-  /** When small writes last began to wait for the link to open. */
-  dialledAt: number = -Infinity;
   /** The `fullSize` of the member's latest receipt. */
   fullSize: number = 0;
   readonly #state: Context;
   readonly #owner: OutboxOwner;
+  readonly #silence: SilenceWatch;
   readonly #awaited = new Map<number, OnReceipt>();
 
   constructor(state: Context, owner: OutboxOwner, member: string, network: string) {
@@ -54,20 +85,62 @@ export class Outbox implements LaneOwner {
     this.#owner = owner;
     this.member = member;
     this.network = network;
+    this.#silence = new SilenceWatch(state, owner.links, member, (keys) => this.#handBack(keys));
   }
 
-  /** Queues a write. @param name - of its lane, from {@link laneName} */
-  add(name: string, write: Write, isRelayed: boolean): void {
+  /** Whether the member has stopped answering. If nothing is on its way to it, a ping finds out when that ends. */
+  get isSilent(): boolean {
+    if (!this.#silence.isSilent) return false;
+    if (this.#awaited.size === 0 && this.#owner.links.isUsable(this.member)) {
+      this.ping(() => undefined);
+    }
+    return true;
+  }
+
+  /** Queues a write. @param name - the same for all writes with this space, table and errand */
+  add(name: string, write: Write, errand: Errand): void {
+    const { space, table } = write;
     let lane = this.lanes.get(name);
     if (lane === undefined) {
-      const kind = { space: write.space, table: write.table, isRelayed };
-      lane = new TableLane(this.#state, this, laneId(LANE.writes, this.network, name), kind);
+      // Recipients can have long names, and the member needs only to tell the lanes apart.
+      const shortName = typeof errand === 'string' ? name : `f${this.#owner.nextNumber()}:${table}`;
+      const id = laneId(LANE.writes, this.network, shortName);
+      lane = new TableLane(this.#state, this, id, { space, table, errand });
       this.lanes.set(name, lane);
     }
-    if (lane.queue.add(write)) return this.#owner.schedule(this, lane);
+    if (lane.queue.add(write)) {
+      if (write.isLastLeg !== true) this.#silence.note(lane, write.key);
+      return this.#owner.schedule(this, lane);
+    }
     this.#state.counters.add('tables.oversize.dropped');
     this.#state.limits.reached('maxQueuedEvents', { network: this.network });
     this.noteGap();
+  }
+
+  /** Has the link take a lane's writes, or hands them back if it cannot be opened. */
+  wake(lane: TableLane): void {
+    const { handBack, links } = this.#owner;
+    if (lane.queue.length === 0) return;
+    if (links.isUsable(this.member)) {
+      this.#silence.expect(links.isOpen(this.member) ? ACKNOWLEDGEMENT_MS : OPENING_MS);
+      return links.wake(this.member, lane.id, lane);
+    }
+    this.breakOff();
+    handBack.refused(this.member, lane.kind.errand, lane.queue.clear());
+  }
+
+  /** Drops all writes, because the member is gone. Those that it should have passed on are handed back. */
+  close(): void {
+    this.breakOff();
+    const unanswered = this.#silence.stop();
+    const lanes = [...this.lanes.values()];
+    this.lanes.clear();
+    const isErrand = (lane: TableLane): boolean => lane.kind.errand !== 'keep';
+    this.#handBack(unanswered.map((keys) => new Map([...keys].filter(([lane]) => isErrand(lane)))));
+    for (const lane of lanes) {
+      const writes = lane.queue.clear();
+      if (isErrand(lane)) this.#owner.handBack.refused(this.member, lane.kind.errand, writes);
+    }
   }
 
   noteGap(): void {
@@ -85,8 +158,13 @@ export class Outbox implements LaneOwner {
 
   /** Sends a mark behind the writes in a lane, at once. */
   mark(lane: TableLane, onReceipt: OnReceipt): void {
-    lane.mark(onReceipt);
-    this.#owner.links.wake(this.member, lane.id, lane);
+    if (lane.queue.bytes <= PROMPT_BYTES) this.#silence.expect(RECEIPT_MS);
+    this.#mark(lane, onReceipt);
+  }
+
+  /** Asks for a receipt of nothing. */
+  ping(onReceipt: OnReceipt): void {
+    this.ask('\0', WRITES_KIND.direct, NO_BYTES, onReceipt);
   }
 
   /** Sends an item that wants a receipt. @param topic - items on one topic share a lane */
@@ -113,12 +191,15 @@ export class Outbox implements LaneOwner {
     onReceipt?.(receipt);
   }
 
-  /** Runs periodically: frees idle lanes, marks the others, and reports a member that falls behind. */
-  watch(): void {
+  /**
+   * Runs periodically: frees idle lanes, marks others, and reports a member that falls behind.
+   *
+   * @param isDue - whether a lane is to be marked now
+   */
+  watch(isDue: (lane: TableLane) => boolean): void {
     const { clock, warn } = this.#state;
     const now = clock.now();
     for (const [name, lane] of this.lanes) {
-      if (lane.isStreaming) continue;
       if (lane.watchedSince !== null) {
         const behindMs = now - lane.watchedSince;
         if (behindMs < BEHIND_MS) continue;
@@ -126,17 +207,29 @@ export class Outbox implements LaneOwner {
         warn.memberBehind({ node: member, network, table: lane.kind.table, behindMs });
       } else if (lane.isIdle) this.lanes.delete(name);
       else if (this.#owner.links.isUsable(this.member)) {
+        if (!isDue(lane)) continue;
         lane.watchedSince = now;
-        this.mark(lane, () => (lane.watchedSince = null));
+        this.#mark(lane, () => (lane.watchedSince = null));
       } else if (lane.queue.length === 0) {
         this.lanes.delete(name);
         this.noteGap();
       }
     }
   }
-}
 
-/** The name of the lane for some writes. Its first character is never that of a topic. */
-export function laneName({ space, table, isRelayed }: LaneKind, spaces: readonly Space[]): string {
-  return `${isRelayed ? 'r' : 'd'}${spaces.indexOf(space)}:${table}`;
+  #mark(lane: TableLane, onReceipt: OnReceipt): void {
+    lane.mark(onReceipt);
+    this.#owner.links.wake(this.member, lane.id, lane);
+  }
+
+  /** Hands back the writes that a silent member may lack. Another member takes over its errands. */
+  #handBack(unanswered: readonly LaneKeys[]): void {
+    for (const lane of new Set(unanswered.flatMap((keys) => [...keys.keys()]))) {
+      const { space, table, errand } = lane.kind;
+      const keys = new Set(unanswered.flatMap((each) => each.get(lane) ?? []));
+      if (errand !== 'keep') for (const { key } of lane.queue.clear()) keys.add(key);
+      const places = [...keys].map((key) => ({ space, table, key }));
+      this.#owner.handBack.silent(this.member, errand, places);
+    }
+  }
 }

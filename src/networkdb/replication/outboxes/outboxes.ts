@@ -1,152 +1,135 @@
+import type { Space } from '../../../codec/index.ts';
 import { decodeReceipt, LANE } from '../../../codec/index.ts';
 import type { Timer } from '../../../runtime/index.ts';
-import type { Uses } from '../../replica/context.ts';
 import type { Links } from '../../links/links.ts';
+import type { Uses } from '../../replica/context.ts';
+import type { Write } from '../../replica/write.ts';
 import type { EntryPlace } from '../../store/entry.ts';
 import { networkOf, spacesOf } from '../../store/spaces.ts';
-import type { OutboxOwner } from './outbox.ts';
-import { laneName, Outbox } from './outbox.ts';
-import type { TableLane } from './table-lane.ts';
-import type { OnUndeliverable } from '../without-links/one-way-streams.ts';
-import { OneWayStreams } from '../without-links/one-way-streams.ts';
-import type { Write } from '../../replica/write.ts';
-import { currentWrite } from '../../replica/write.ts';
+import type { LinkHandBack, OutboxOwner } from './outbox.ts';
+import { Outbox } from './outbox.ts';
+import type { Errand, TableLane } from './table-lane.ts';
 
 /*
- * Sends the writes that do not travel in packets, each member at its own pace: over a link if there is one
- * to be had, otherwise over one-way streams. `gossip/gossip.ts` chooses the members.
+ * The link road: one copy of a write for each member that it is sent to, at that member's pace.
  *
- * The latest local writes that went in packets are remembered by key. A flush puts them into the lanes,
- * so that it needs no audit.
+ * The latest local writes that went another way are remembered by key. A flush has them put into the lanes, so that
+ * it needs no audit.
  */
 
-type Context = ConstructorParameters<typeof Outbox>[0] &
-  ConstructorParameters<typeof OneWayStreams>[0] &
-  Uses<'life' | 'localName'>;
+type Context = Uses<
+  | 'attachments'
+  | 'clock'
+  | 'countdown'
+  | 'counters'
+  | 'life'
+  | 'limits'
+  | 'localName'
+  | 'membership'
+  | 'options'
+  | 'pacer'
+  | 'store'
+  | 'warn'
+>;
 
 /**
- * Writes that follow each other closely are collected for this long, because waking a member costs more than
- * applying ten writes. The first write after a pause does not wait, and neither does a flush.
+ * Unless `tables.batchMs` is set, writes that follow each other closely are collected for this long, because waking a
+ * member costs more than applying ten writes. The first write after a pause does not wait. A flush never does.
  */
 const COLLECT_MS = 15;
 
+/** Queuing one write for all its recipients takes less than this. */
+const SAME_MOMENT_MS = 0.25;
+
 const WATCH_MS = 1_000;
 
-/** How long small writes wait for a link to open, and how long until they do so again if it did not. */
-const OPENING_MS = 500;
-const REDIAL_MS = 60_000;
+/** A lane without a backlog is marked in only one of so many rounds, because each mark costs a receipt. */
+const ROUNDS_PER_MARK = 5;
 
-/** More writes wait until the dial ends. It is probably slow from overload, which packets would make worse. */
-const MAX_HANDED_BACK = 250;
+/** Maximum number of writes that are remembered per network. */
+const MAX_ELSEWHERE = 256;
 
-/** Maximum number of gossiped writes that are remembered per network. */
-const MAX_GOSSIPED = 256;
+/** Dials that keep failing for this long are reported. By then a member that has crashed counts as failed. */
+const NO_LINK_MS = 15_000;
 
 /** The outboxes of a node. */
 export class Outboxes implements OutboxOwner {
   readonly links: Links;
+  readonly handBack: LinkHandBack;
   readonly #state: Context;
-  readonly #streams: OneWayStreams;
   /** By network, then by member. */
   readonly #outboxes = new Map<string, Map<string, Outbox>>();
   /** By network. */
-  readonly #gossiped = new Map<string, EntryPlace[]>();
+  readonly #elsewhere = new Map<string, EntryPlace[]>();
   /** The lanes with new writes. */
   readonly #due = new Map<TableLane, Outbox>();
   /** The outboxes that have lanes. */
   readonly #busy = new Set<Outbox>();
+  /** When the first of a member's failed dials ended. */
+  readonly #refusedSince = new Map<string, number>();
   #sendTimer: Timer | null = null;
   #watchTimer: Timer | null = null;
+  #watchRounds = 0;
   #sentAt = -Infinity;
   #number = 0;
-  /** Most writes go to the same table as the one before. */
-  #lastLane = { space: '', table: '', isRelayed: false, network: '', name: '' };
+  /** Most writes go to the same lane as the one before. */
+  #lastLane = { space: '', table: '', errand: 'keep' as Errand, network: '', name: '' };
 
-  constructor(state: Context, links: Links, onUndeliverable: OnUndeliverable) {
+  constructor(state: Context, links: Links, handBack: LinkHandBack) {
     this.#state = state;
     this.links = links;
-    this.#streams = new OneWayStreams(state, links, onUndeliverable);
+    this.handBack = handBack;
     links.handle(LANE.confirmations, {
       receive: (from, { network }, item) => this.find(network, from)?.received(decodeReceipt(item)),
       reset: (member) => this.linkFailed(member),
     });
   }
 
-  /** The number of queued writes, counting each recipient, and the length of the longest queue. */
-  get sizes(): { readonly total: number; readonly longest: number } {
-    let [total, longest] = [0, 0];
-    for (const { lanes } of this.#busy) {
-      for (const { queue } of lanes.values()) {
-        total += queue.length;
-        longest = Math.max(longest, queue.length);
-      }
-    }
-    return { total, longest };
+  /** The length of each queue. */
+  get lengths(): number[] {
+    return [...this.#busy].flatMap(({ lanes }) => [...lanes.values()].map((l) => l.queue.length));
   }
 
-  /** Queues a write for some members. @param isRelayed - whether they pass it on */
-  send(members: readonly string[], write: Write, isRelayed: boolean): void {
+  send(member: string, write: Write, errand: Errand): void {
     const { space, table } = write;
     let lane = this.#lastLane;
-    if (lane.space !== space || lane.table !== table || lane.isRelayed !== isRelayed) {
-      const network = networkOf(space);
-      const name = laneName({ space, table, isRelayed }, spacesOf(network));
-      this.#lastLane = lane = { space, table, isRelayed, network, name };
+    if (lane.space !== space || lane.table !== table || lane.errand !== errand) {
+      const name = laneName(space, table, errand);
+      this.#lastLane = lane = { space, table, errand, network: networkOf(space), name };
     }
-    for (const member of members) this.of(lane.network, member).add(lane.name, write, isRelayed);
+    this.of(lane.network, member).add(lane.name, write, errand);
   }
 
-  /**
-   * Whether small writes should go into the lanes of these members. A link gets a moment to open. If it does
-   * not, what was queued for it goes in packets, and so do later writes. A suspect is not worth that cost.
-   */
-  canCarry(network: string, members: readonly string[]): boolean {
-    const { clock, life, membership } = this.#state;
-    for (const member of members) {
-      if (this.links.isOpen(member) || membership.isSuspect(member)) continue;
-      if (!this.links.isUsable(member)) return false;
-      const outbox = this.of(network, member);
-      const waitedMs = clock.now() - outbox.dialledAt;
-      if (waitedMs < OPENING_MS) continue;
-      if (waitedMs < REDIAL_MS) return false;
-      outbox.dialledAt = clock.now();
-      life.after(OPENING_MS, () => {
-        const queued = [...outbox.lanes.values()].reduce((sum, { queue }) => sum + queue.length, 0);
-        if (this.links.isOpen(member) || queued > MAX_HANDED_BACK) outbox.dialledAt = -Infinity;
-        else this.#streams.abandonSmall(outbox);
-      });
-    }
-    return true;
+  /** Whether a member has stopped answering the writes on a network. */
+  isSilent(network: string, member: string): boolean {
+    return this.find(network, member)?.isSilent ?? false;
   }
 
-  /** Records a small local write that the members get another way. */
-  noteGossiped({ space, table, key }: EntryPlace): void {
+  /** Records a small local write that is not in every member's lanes. */
+  noteElsewhere({ space, table, key }: EntryPlace): void {
     const network = networkOf(space);
-    const gossiped = this.#gossiped.get(network) ?? [];
-    if (gossiped.length === 0) this.#gossiped.set(network, gossiped);
-    if (gossiped.length === MAX_GOSSIPED) this.noteBypassed(network);
-    else gossiped.push({ space, table, key });
+    const places = this.#elsewhere.get(network) ?? [];
+    if (places.length === 0) this.#elsewhere.set(network, places);
+    if (places.length === MAX_ELSEWHERE) this.noteBypassed(network);
+    else places.push({ space, table, key });
   }
 
   /** Records that a local write is not in every member's lanes, and will not be put there. */
   noteBypassed(network: string): void {
-    this.#gossiped.delete(network);
+    this.#elsewhere.delete(network);
     for (const outbox of this.#outboxes.get(network)?.values() ?? []) outbox.noteGap();
   }
 
-  /** Puts the remembered writes into the lanes of some members. The others have a gap. @returns the writes */
-  sendGossiped(network: string, members: readonly string[]): readonly Write[] {
-    const gossiped = this.#gossiped.get(network);
-    if (gossiped === undefined) return [];
-    this.#gossiped.delete(network);
+  /** Returns the remembered writes, which the caller must send to `members`. The others have a gap. */
+  takeElsewhere(network: string, members: readonly string[]): readonly EntryPlace[] {
+    const places = this.#elsewhere.get(network);
+    if (places === undefined) return [];
+    this.#elsewhere.delete(network);
     const served = new Set(members);
     for (const [member, outbox] of this.#outboxes.get(network) ?? []) {
       if (!served.has(member)) outbox.noteGap();
     }
-    const now = this.#state.clock.now();
-    const writes = gossiped.flatMap((address) => currentWrite(this.#state, address, now) ?? []);
-    for (const write of writes) this.send(members, write, false);
-    return writes;
+    return places;
   }
 
   /** Returns the outbox for a member, which is created if needed. */
@@ -163,9 +146,17 @@ export class Outboxes implements OutboxOwner {
     return this.#outboxes.get(network)?.get(member);
   }
 
-  /** Whether the last attempts to reach a member by link and by stream have both failed. */
-  isAvoided(member: string): boolean {
-    return this.#streams.isAvoided(member);
+  /** Handles a dial that has failed, and warns if that goes on with a member that seems well. */
+  dialFailed(member: string, network: string): void {
+    const { attachments, clock, membership, warn } = this.#state;
+    const [now, first] = [clock.now(), this.#refusedSince.get(member)];
+    if (!attachments.isParticipant(network, member)) this.#refusedSince.delete(member);
+    else if (first === undefined || this.links.heardAt(member) > first) {
+      this.#refusedSince.set(member, now);
+    } else if (now - first >= NO_LINK_MS && !membership.isSuspect(member)) {
+      warn.noLink(this.#state.localName, member);
+    }
+    this.linkFailed(member, network);
   }
 
   /** Handles a link that has ended, has lost items or cannot be opened. What is still queued is sent anew. */
@@ -187,23 +178,22 @@ export class Outboxes implements OutboxOwner {
     else this.find(network, member)?.noteGap();
   }
 
-  /** Drops the outboxes for a member that has failed or left. Writes that it should have relayed go another way. */
+  /** Drops the outboxes for a member that has failed or left. */
   memberGone(member: string): void {
+    this.#refusedSince.delete(member);
     for (const byMember of [...this.#outboxes.values()]) {
       const outbox = byMember.get(member);
       if (outbox !== undefined) this.#drop(outbox);
     }
-    this.#streams.memberGone(member);
   }
 
   closeNetwork(network: string): void {
-    this.#gossiped.delete(network);
+    this.#elsewhere.delete(network);
     for (const outbox of [...(this.#outboxes.get(network)?.values() ?? [])]) this.#drop(outbox);
   }
 
   stop(): void {
-    for (const each of [this.#outboxes, this.#gossiped, this.#due, this.#busy]) each.clear();
-    this.#streams.stop();
+    for (const each of [this.#outboxes, this.#elsewhere, this.#due, this.#busy]) each.clear();
   }
 
   nextNumber(): number {
@@ -211,16 +201,16 @@ export class Outboxes implements OutboxOwner {
   }
 
   schedule(outbox: Outbox, lane: TableLane, delayMs = 0): void {
-    const { clock, life } = this.#state;
+    const { clock, life, options } = this.#state;
     this.#busy.add(outbox);
     this.#watchTimer ??= life.after(WATCH_MS, () => this.#watch());
     if (this.#sendTimer === null) {
       const now = clock.now();
-      const waitMs = Math.max(delayMs, this.#sentAt + COLLECT_MS - now);
+      const waitMs = Math.max(delayMs, options.batchMs ?? this.#sentAt + COLLECT_MS - now);
       // All lanes that get a write at the same moment are woken at once. The link collects their items.
       const isAtOnce = delayMs === 0 && (waitMs === 0 || now - this.#sentAt < SAME_MOMENT_MS);
       if (waitMs === 0) this.#sentAt = now;
-      if (isAtOnce) return this.#wake(outbox, lane);
+      if (isAtOnce) return outbox.wake(lane);
       this.#sendTimer = life.after(waitMs, () => this.#sendDue());
     }
     this.#due.set(lane, outbox);
@@ -231,19 +221,19 @@ export class Outboxes implements OutboxOwner {
     this.#sentAt = this.#state.clock.now();
     const due = [...this.#due];
     this.#due.clear();
-    for (const [lane, outbox] of due) this.#wake(outbox, lane);
-  }
-
-  #wake(outbox: Outbox, lane: TableLane): void {
-    if (lane.queue.length === 0) return;
-    if (this.links.isUsable(outbox.member)) this.links.wake(outbox.member, lane.id, lane);
-    else this.#streams.wake(outbox);
+    for (const [lane, outbox] of due) outbox.wake(lane);
   }
 
   #watch(): void {
     const { attachments, life } = this.#state;
+    const isRoundForAll = (this.#watchRounds += 1) % ROUNDS_PER_MARK === 0;
+    // A mark would send the writes that are still being collected.
+    const isCollecting = (lane: TableLane): boolean =>
+      this.#due.has(lane) && (lane.queue.since ?? 0) >= this.#sentAt;
+    const isDue = (lane: TableLane): boolean =>
+      isRoundForAll || (lane.queue.length > 0 && !isCollecting(lane));
     for (const outbox of this.#busy) {
-      if (attachments.isParticipant(outbox.network, outbox.member)) outbox.watch();
+      if (attachments.isParticipant(outbox.network, outbox.member)) outbox.watch(isDue);
       else this.#drop(outbox);
       if (outbox.lanes.size === 0) this.#busy.delete(outbox);
     }
@@ -255,12 +245,13 @@ export class Outboxes implements OutboxOwner {
     byMember?.delete(outbox.member);
     if (byMember?.size === 0) this.#outboxes.delete(outbox.network);
     this.#busy.delete(outbox);
-    outbox.breakOff();
-    this.#streams.abandon(outbox, ({ kind }) => kind.isRelayed);
-    for (const { queue } of outbox.lanes.values()) queue.clear();
-    outbox.lanes.clear();
+    outbox.close();
   }
 }
 
-/** Queuing one write for all its recipients takes less than this. */
-const SAME_MOMENT_MS = 0.25;
+/** The name of the lane for some writes. Its first character is never that of a topic. */
+function laneName(space: Space, table: string, errand: Errand): string {
+  const place = `${spacesOf(networkOf(space)).indexOf(space)}:${table}`;
+  if (typeof errand === 'string') return `${errand === 'relay' ? 'r' : 'd'}${place}`;
+  return `${JSON.stringify(errand)}${place}`;
+}

@@ -1,4 +1,4 @@
-import type { LaneId, WritesItem } from '../../../codec/index.ts';
+import type { LaneId, Recipients, WritesItem } from '../../../codec/index.ts';
 import {
   compareKept,
   CompoundReader,
@@ -51,6 +51,8 @@ export type ApplyWrite = (
 /** What the receiver needs from the parts above it. */
 export interface ReceiverHooks {
   readonly apply: ApplyWrite;
+  /** Passes a write on, as its sender has asked. */
+  readonly forward: (event: TableEventReader, recipients: Recipients, sender: string) => void;
   /** The `fullSize` of a receipt. */
   readonly fullSize: (network: string) => number;
 }
@@ -79,13 +81,11 @@ export class WriteReceiver {
     this.#state = state;
     this.#links = outboxes.links;
     this.#hooks = hooks;
-    const failed = (member: string, { network }: LaneId): void =>
-      outboxes.linkFailed(member, network);
     outboxes.links.handle(LANE.writes, {
       receive: (from, lane, item) => this.#receive(from, lane, item),
       refused: (from, { network }) => this.#answer(from, network, 0, [0]),
-      lost: failed,
-      unreachable: failed,
+      lost: (member, { network }) => outboxes.linkFailed(member, network),
+      unreachable: (member, { network }) => outboxes.dialFailed(member, network),
     });
   }
 
@@ -154,11 +154,11 @@ export class WriteReceiver {
           for (const part = new CompoundReader(data); part.next(); position += 1) {
             if (position === MAX_ITEM_EVENTS || !part.enters(GOSSIP_TYPE.tableEvent)) refuse();
             const event = this.#event.read(part.bytes, part.start, part.end);
-            if (!this.#isHeld(from, event, kind)) lacking.push(position);
+            if (!this.#take(from, event, item)) lacking.push(position);
             yield EVENT_BYTES + part.end - part.start;
           }
         } else if (type !== GOSSIP_TYPE.tableEvent) refuse();
-        else if (!this.#isHeld(from, this.#event.read(data, 0, data.length), kind)) lacking.push(0);
+        else if (!this.#take(from, this.#event.read(data, 0, data.length), item)) lacking.push(0);
       }
     } catch (error) {
       if (!(error instanceof CodecError)) throw error;
@@ -174,6 +174,18 @@ export class WriteReceiver {
     const [isLeaving, fullSize] = [this.#state.life.hasLeft, this.#hooks.fullSize(network)];
     const receipt = encodeReceipt({ number, isLeaving, fullSize, lacking });
     this.#links.send(from, laneId(LANE.confirmations, network), [receipt]);
+  }
+
+  /** Handles one event of an item. @returns whether we now have it, or a write that beats it */
+  #take(from: string, event: TableEventReader, { kind, recipients }: WritesItem): boolean {
+    const isHeld = this.#isHeld(from, event, kind);
+    if (recipients === undefined || !isHeld) return isHeld;
+    // A write that has lost would take the winner's place in a lane.
+    const held = this.#state.store.get(event.space, event.table, event.key);
+    if (held?.time === event.time && held.owner === event.owner) {
+      this.#hooks.forward(event, recipients, from);
+    }
+    return true;
   }
 
   /** Applies an event, unless it is only offered. @returns whether we now have it, or a write that beats it */

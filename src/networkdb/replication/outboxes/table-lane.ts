@@ -1,27 +1,31 @@
-import type { LaneId, Receipt, Space, WritesKind } from '../../../codec/index.ts';
+import type { LaneId, Receipt, Recipients, Space } from '../../../codec/index.ts';
 import { encodeWritesItem, NO_BYTES, WRITES_KIND } from '../../../codec/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { Item, LaneSource } from '../../links/lane.ts';
 import type { Write } from '../../replica/write.ts';
 import { messageOf } from '../../replica/write.ts';
-import { WriteQueue } from './write-queue.ts';
+import { WriteQueue } from '../../replica/write-queue.ts';
 
 /*
  * Feeds one table's writes into a lane of a link. To learn that they have been applied, it puts a mark
  * behind them: an empty item with a number, which the member answers with a receipt.
  */
 
-type Context = ConstructorParameters<typeof WriteQueue>[0] & Uses<'counters' | 'pacer'>;
+type Context = Uses<
+  'attachments' | 'clock' | 'countdown' | 'counters' | 'options' | 'pacer' | 'store'
+>;
 
 /** Called with a receipt, or with null if none will come. */
 export type OnReceipt = (receipt: Receipt | null) => void;
+
+/** What the member does with writes: keeps them, also relays them along the circle, or also forwards them. */
+export type Errand = 'keep' | 'relay' | Recipients;
 
 /** Which writes a lane carries. */
 export interface LaneKind {
   readonly space: Space;
   readonly table: string;
-  /** Whether the member passes the writes on. */
-  readonly isRelayed: boolean;
+  readonly errand: Errand;
 }
 
 /** What a lane needs from its outbox. */
@@ -49,8 +53,6 @@ export class TableLane implements LaneSource {
   settled = 0;
   /** When the outbox placed the mark with which it watches the lane, or null if that has been answered. */
   watchedSince: number | null = null;
-  /** Whether a one-way stream carries some of its writes, which come back if it fails. */
-  isStreaming = false;
   readonly #state: Context;
   readonly #owner: LaneOwner;
   readonly #marks: Mark[] = [];
@@ -113,7 +115,11 @@ export class TableLane implements LaneSource {
   #itemOf(writes: readonly Write[]): Item {
     const body = messageOf(writes);
     countSent(this.#state, writes.length, body.length);
-    const kind: WritesKind = this.kind.isRelayed ? WRITES_KIND.relayed : WRITES_KIND.direct;
+    const { errand } = this.kind;
+    if (typeof errand === 'object') {
+      return encodeWritesItem({ kind: WRITES_KIND.forwarded, number: 0, recipients: errand, body });
+    }
+    const kind = errand === 'relay' ? WRITES_KIND.relayed : WRITES_KIND.direct;
     return encodeWritesItem({ kind, number: 0, body });
   }
 }

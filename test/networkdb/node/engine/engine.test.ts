@@ -314,7 +314,7 @@ test('a multi-chunk sync arrives completely before the join finishes', () => {
 });
 
 test('no packet exceeds the size limit', () => {
-  const cluster = new FakeCluster();
+  const cluster = new FakeCluster({ tables: { route: 'gossip' } });
   const [a, b] = cluster.startOn('prod', ['a', 'b']);
   assert.ok(a && b);
   for (let size = 0; size < 1_400; size += 7) {
@@ -326,13 +326,13 @@ test('no packet exceeds the size limit', () => {
   assert.ok(a.sent.largestPacket > 1_300 && a.sent.largestPacket <= 1_398);
 });
 
-test('events stay queued while there is no peer', () => {
+test('a write from before there was a peer reaches the first one at once', () => {
   const cluster = new FakeCluster();
   const a = cluster.start('a');
   a.engine.joinNetwork('prod');
   a.engine.writer.create(at('k'), encode('v'));
   cluster.clock.runFor(20_000);
-  assert.equal(a.engine.stats().queued.own, 1);
+  assert.equal(a.engine.stats().queued.own, 0);
   const b = cluster.start('b');
   b.engine.joinNetwork('prod');
   cluster.join(b);

@@ -209,7 +209,9 @@ test('forwarding many large skipped writes to their owner respects the rate limi
   assert.ok(w1);
   cluster.introduce(newcomer, w1);
   cluster.pushPull(newcomer, w1, true);
+  const isForwarding = (): boolean => count(w1, 'tables.rewrites.forwarded') > 0;
   const before = w1.sent.streams;
+  assert.ok(cluster.clock.runUntil(isForwarding, 2_000));
   cluster.clock.runFor(100);
   const atOnce = w1.sent.streams - before;
   assert.ok(atOnce > 5 && atOnce < 30, `${atOnce} streams`);

@@ -12,7 +12,9 @@ import { slow } from '../../../support/slow.ts';
 /* Table gossip: neighbours, retransmits, relaying by stream, and failures. */
 
 const NAMES = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h', 'i'];
-const NO_LINKS = LOCAL_FEATURES & ~FEATURE.links;
+/** As in 0.3. Today's members use the circle only in a larger network. */
+const NO_DIRECT = LOCAL_FEATURES & ~FEATURE.forwarding;
+const NO_LINKS = NO_DIRECT & ~FEATURE.links;
 const OFF = { bulkSyncIntervalMs: false } as const;
 
 const at = (key: string): { space: Space; table: string; key: string } => ({
@@ -31,7 +33,7 @@ const killAll = (nodes: readonly FakeNode[]): void => {
 };
 
 test('without loss each member sends a write to three peers, and only its owner retransmits', () => {
-  const cluster = new FakeCluster({ tables: OFF });
+  const cluster = new FakeCluster({ features: NO_DIRECT, tables: OFF });
   const nodes = cluster.startOn('prod', NAMES);
   const [a, ...others] = nodes;
   assert.ok(a);
@@ -49,7 +51,7 @@ test('without loss each member sends a write to three peers, and only its owner 
 
 test('an owner retransmits less in a stable circle without loss, if all members compare tables', () => {
   const copiesOfLaterWrite = (options: { features?: number }, isLost = false): number => {
-    const cluster = new FakeCluster({ ...options, tables: OFF });
+    const cluster = new FakeCluster({ features: NO_DIRECT, ...options, tables: OFF });
     const nodes = cluster.startOn('prod', NAMES);
     const [a] = nodes;
     assert.ok(a);
@@ -81,12 +83,14 @@ test('the first write after a pause is sent within 1 ms, and the next ones are b
 });
 
 test('at 25 % packet loss every member gets every write, at under ten copies each', () => {
-  for (const seed of [1, 2, 3]) {
-    const cluster = new FakeCluster({ seed, loss: 0.25, tables: OFF });
+  // Without links, so that packets alone must do it: in direct packets, and along the circle.
+  for (const [seed, features] of [LOCAL_FEATURES, LOCAL_FEATURES, NO_DIRECT].entries()) {
+    const cluster = new FakeCluster({ seed, features, links: false, loss: 0.25, tables: OFF });
     const nodes = cluster.startOn('prod', NAMES);
+    cluster.clock.runFor(3_000);
     for (let i = 0; i < 50; i += 1) {
       nodes[i % nodes.length]?.engine.writer.create(at(`k${i}`), encode('v'));
-      cluster.clock.runFor(30);
+      cluster.clock.runFor(60);
     }
     cluster.clock.runFor(5_000);
     assert.deepEqual(
@@ -101,7 +105,7 @@ test('at 25 % packet loss every member gets every write, at under ten copies eac
 });
 
 test('a member that only its neighbour can reach still gets the write', () => {
-  const cluster = new FakeCluster({ tables: OFF });
+  const cluster = new FakeCluster({ links: false, features: NO_DIRECT, tables: OFF });
   const nodes = cluster.startOn('prod', NAMES);
   const [a, b] = nodes;
   assert.ok(a && b);
@@ -225,7 +229,7 @@ test('streams skip unreachable members', () => {
 });
 
 test('a queued relay is delivered and cleared when a network shrinks from three members to two', () => {
-  const cluster = new FakeCluster({ tables: OFF });
+  const cluster = new FakeCluster({ features: NO_DIRECT, tables: OFF });
   const nodes = cluster.startOn('prod', ['a', 'b', 'c']);
   const [a, b, c] = nodes;
   assert.ok(a && b && c);
@@ -250,7 +254,7 @@ test('a queued relay is delivered and cleared when a network shrinks from three 
 
 slow('comparison repairs the gap that a relay leaves when it crashes', () => {
   for (let seed = 1; seed <= 12; seed += 1) {
-    const cluster = new FakeCluster({ seed, detectMs: 1_000 });
+    const cluster = new FakeCluster({ seed, features: NO_LINKS, detectMs: 1_000 });
     const nodes = cluster.startOn('prod', NAMES);
     const [a] = nodes;
     const victim = nodes[1 + (seed % 8)];
@@ -305,7 +309,7 @@ test('a backlog stuck on a hung stream is rerouted when the receiver fails', () 
 });
 
 test('a backlog falls back to packets when all streams fail', () => {
-  const cluster = new FakeCluster({ tables: OFF });
+  const cluster = new FakeCluster({ links: false, tables: OFF });
   const nodes = cluster.startOn('prod', ['a', 'b', 'c']);
   const [a] = nodes;
   assert.ok(a);

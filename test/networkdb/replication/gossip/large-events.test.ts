@@ -12,8 +12,9 @@ import { encode, FakeCluster, FIRST_FEATURES } from '../../../../testkit/peers/f
 
 const at = (key: string) => ({ space: asSpace('prod'), table: 't', key });
 
-test('a value too large for a packet reaches every member by stream', () => {
-  const cluster = new FakeCluster({ tables: { bulkSyncIntervalMs: false } });
+/** Writes a large and a small value among six members. @returns the writer's counters */
+function writeLarge(links: boolean): Readonly<Record<string, number>> {
+  const cluster = new FakeCluster({ links, tables: { bulkSyncIntervalMs: false } });
   const nodes = cluster.startOn('prod', ['a', 'b', 'c', 'd', 'e', 'f']);
   const [a] = nodes;
   assert.ok(a);
@@ -25,6 +26,15 @@ test('a value too large for a packet reaches every member by stream', () => {
     assert.equal(node.get(at('small'))?.value.length, 1);
     assert.equal(node.engine.stats().queued.oversize, 0);
   }
+  return a.engine.stats().counters;
+}
+
+test('a value too large for a packet reaches every member over links', () => {
+  assert.equal(writeLarge(true)['tables.sent.overLinks'], 5);
+});
+
+test('it reaches them by stream if no link opens', () => {
+  assert.equal(writeLarge(false)['tables.sent.streams'], 5);
 });
 
 test('members that join a network simultaneously receive large values from each other', () => {

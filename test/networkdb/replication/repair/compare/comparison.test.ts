@@ -22,6 +22,9 @@ import { slow } from '../../../../support/slow.ts';
 
 const at = (key: string) => ({ space: asSpace('prod'), table: 't', key });
 
+/** A link would deliver what these tests make a member miss. */
+const NO_LINKS = { links: false };
+
 function counter(nodes: readonly FakeNode[], name: string): number {
   return nodes.reduce((sum, { engine }) => sum + (engine.stats().counters[name] ?? 0), 0);
 }
@@ -62,7 +65,7 @@ function killAll(nodes: readonly FakeNode[]): void {
 
 test('a member fetches only the entries it lacks', () => {
   for (const count of [1, 40, 300]) {
-    const cluster = new FakeCluster({ seed: count });
+    const cluster = new FakeCluster({ ...NO_LINKS, seed: count });
     const nodes = cluster.startOn('prod', ['a', 'b', 'c']);
     const [a, b, c] = nodes as [FakeNode, FakeNode, FakeNode];
     for (let i = 0; i < 900; i += 1) {
@@ -88,7 +91,7 @@ test('a member fetches only the entries it lacks', () => {
 });
 
 test('writes on both sides of a partition reach every member', () => {
-  const cluster = new FakeCluster();
+  const cluster = new FakeCluster(NO_LINKS);
   const nodes = cluster.startOn('prod', ['a', 'b', 'c', 'd', 'e']);
   const [a, , , d] = nodes;
   assert.ok(a && d);
@@ -107,7 +110,7 @@ test('writes on both sides of a partition reach every member', () => {
 });
 
 test('expiring tombstones cause no traffic', () => {
-  const cluster = new FakeCluster({ tables: { reapEntryMs: 120_000 } });
+  const cluster = new FakeCluster({ ...NO_LINKS, tables: { reapEntryMs: 120_000 } });
   const nodes = cluster.startOn('prod', ['a', 'b', 'c', 'd', 'e', 'f']);
   for (const { engine, localName } of nodes) {
     for (let i = 0; i < 40; i += 1) engine.writer.set(at(`${localName}${i}`), encode('x'));
@@ -126,7 +129,7 @@ test('expiring tombstones cause no traffic', () => {
 
 test('a missed delete is repaired even after its tombstone has left the checksums', () => {
   for (const onlyOwnerKnows of [false, true]) {
-    const cluster = new FakeCluster({ tables: { reapEntryMs: 120_000 } });
+    const cluster = new FakeCluster({ ...NO_LINKS, tables: { reapEntryMs: 120_000 } });
     const nodes = cluster.startOn('prod', ['a', 'b', 'c']);
     const [a, b, c] = nodes as [FakeNode, FakeNode, FakeNode];
     a.engine.writer.set(at('k'), encode('x'));
@@ -143,7 +146,10 @@ test('a missed delete is repaired even after its tombstone has left the checksum
 
 test('entries that a member rejects are offered less and less often', () => {
   const { limits } = DEFAULT_TABLES_OPTIONS;
-  const limited = new FakeCluster({ tables: { limits: { ...limits, maxEntries: 10 } } });
+  const limited = new FakeCluster({
+    ...NO_LINKS,
+    tables: { limits: { ...limits, maxEntries: 10 } },
+  });
   const [c, d] = limited.startOn('prod', ['c', 'd']) as [FakeNode, FakeNode];
   // The limit applies only to remote writes.
   for (let i = 0; i < 30; i += 1) c.engine.writer.set(at(`c${i}`), encode('x'));
@@ -160,7 +166,7 @@ test('entries that a member rejects are offered less and less often', () => {
 });
 
 test('constant writes do not trigger constant comparisons', () => {
-  const cluster = new FakeCluster({ delayMs: 20 });
+  const cluster = new FakeCluster({ ...NO_LINKS, delayMs: 20 });
   const nodes = cluster.startOn('prod', ['a', 'b', 'c']);
   const write = (seconds: number): void => {
     for (let i = 0; i < seconds * 100; i += 1) {
@@ -178,7 +184,7 @@ test('constant writes do not trigger constant comparisons', () => {
 });
 
 test('entries fetched by a comparison are gossiped to members on 0.1', () => {
-  const cluster = new FakeCluster({ tables: { bulkSyncIntervalMs: 3_600_000 } });
+  const cluster = new FakeCluster({ ...NO_LINKS, tables: { bulkSyncIntervalMs: 3_600_000 } });
   const nodes = cluster.startAll(['a', 'b', 'c', 'old']);
   const [a, b, , old] = nodes as [FakeNode, FakeNode, FakeNode, FakeNode];
   old.metadata = encodeCapabilities(FIRST_FEATURES, new Uint8Array(0));
@@ -192,7 +198,7 @@ test('entries fetched by a comparison are gossiped to members on 0.1', () => {
 });
 
 test('checksums are compared over streams when probes do not carry them', () => {
-  const cluster = new FakeCluster();
+  const cluster = new FakeCluster(NO_LINKS);
   const nodes = cluster.startOn('prod', ['a', 'b']);
   const [a, b] = nodes as [FakeNode, FakeNode];
   for (const { engine } of nodes) engine.events.probedBy = () => new Uint8Array(0);
@@ -203,7 +209,7 @@ test('checksums are compared over streams when probes do not carry them', () => 
 });
 
 test('unordered ranges, unknown senders and unsolicited answers change nothing', () => {
-  const cluster = new FakeCluster();
+  const cluster = new FakeCluster(NO_LINKS);
   const nodes = cluster.startOn('prod', ['a', 'b']);
   const [a] = nodes as [FakeNode, FakeNode];
   const end = { owner: '', time: Number.MAX_SAFE_INTEGER, hash: 0xffff_ffff };
@@ -228,7 +234,7 @@ test('unordered ranges, unknown senders and unsolicited answers change nothing',
 });
 
 test('fetched entries are not gossiped if all members compare', () => {
-  const cluster = new FakeCluster();
+  const cluster = new FakeCluster(NO_LINKS);
   const [a, , c] = cluster.startOn('prod', ['a', 'b', 'c']) as [FakeNode, FakeNode, FakeNode];
   deaf(cluster, [c], () => a.engine.writer.set(at('k'), encode('x')));
   assert.ok(cluster.clock.runUntil(() => view(c)['k'] === 'x', 60_000));
@@ -242,7 +248,7 @@ test('fetched entries are not gossiped if all members compare', () => {
 });
 
 test('false checksums cost one comparison at a time and change no entry', () => {
-  const cluster = new FakeCluster({ tables: { bulkSyncIntervalMs: false } });
+  const cluster = new FakeCluster({ ...NO_LINKS, tables: { bulkSyncIntervalMs: false } });
   const nodes = cluster.startOn('prod', ['a', 'b', 'c']);
   const [a] = nodes as [FakeNode];
   a.engine.writer.set(at('k'), encode('x'));
@@ -258,7 +264,7 @@ test('false checksums cost one comparison at a time and change no entry', () => 
 
 test('a joiner receives one copy of the tables, plus the ranges that the copy lacked', () => {
   for (const hasUnspreadWrites of [false, true]) {
-    const cluster = new FakeCluster({ tables: { bulkSyncIntervalMs: false } });
+    const cluster = new FakeCluster({ ...NO_LINKS, tables: { bulkSyncIntervalMs: false } });
     const nodes = cluster.startOn('prod', ['a', 'b', 'c', 'd']);
     for (const { engine, localName } of nodes) {
       for (let i = 0; i < 200; i += 1) engine.writer.set(at(`${localName}${i}`), encode('x'));
@@ -285,7 +291,7 @@ test('a joiner receives one copy of the tables, plus the ranges that the copy la
 });
 
 test('a joiner asks the other members when the full copy stalls', () => {
-  const cluster = new FakeCluster();
+  const cluster = new FakeCluster(NO_LINKS);
   for (const { engine, localName } of cluster.startOn('prod', ['a', 'b', 'c']))
     engine.writer.set(at(localName), encode('x'));
   cluster.clock.runFor(20_000);
@@ -307,7 +313,7 @@ slow('tables that exceed one comparison are fetched whole if more than a third i
     [512, 1],
     [300, 0],
   ] as const) {
-    const cluster = new FakeCluster();
+    const cluster = new FakeCluster(NO_LINKS);
     const nodes = cluster.startAll(['a', 'b']);
     const [a, b] = nodes as [FakeNode, FakeNode];
     for (const { engine } of nodes) for (const network of networks) engine.joinNetwork(network);

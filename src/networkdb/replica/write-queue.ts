@@ -1,8 +1,8 @@
-import { MAX_ITEM_EVENTS } from '../../../codec/index.ts';
-import type { Uses } from '../../replica/context.ts';
-import { networkOf } from '../../store/spaces.ts';
-import type { StoreContext, Write } from '../../replica/write.ts';
-import { currentWrite } from '../../replica/write.ts';
+import { MAX_ITEM_EVENTS } from '../../codec/index.ts';
+import type { Uses } from './context.ts';
+import { networkOf } from '../store/spaces.ts';
+import type { Write } from './write.ts';
+import { currentWrite } from './write.ts';
 
 /*
  * The writes to one table that one member has not been sent yet. A key appears once. A newer write takes
@@ -10,7 +10,7 @@ import { currentWrite } from '../../replica/write.ts';
  * n writes that are taken include or beat the first n that were added.
  */
 
-type Context = StoreContext & Uses<'attachments' | 'clock' | 'options'>;
+type Context = Uses<'attachments' | 'clock' | 'countdown' | 'options' | 'store'>;
 
 /**
  * A write that has waited longer is read from the store again. Another member may have deleted its key, and

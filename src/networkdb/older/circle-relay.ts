@@ -1,0 +1,34 @@
+import { randomBelow } from '../../runtime/index.ts';
+import type { Uses } from '../replica/context.ts';
+
+/*
+ * Earlier releases relay a backlog along the circle of names: each member sends what is new to it to its successor
+ * and to one distant member. The circle reaches everybody, and the distant members double the coverage with each hop.
+ * The chain runs through us too.
+ */
+
+/** Unreachable successors that are skipped before relaying falls back to packets. */
+const MAX_PASSED_OVER = 3;
+
+/** Chooses the next members of the chain. */
+export class CircleRelay {
+  readonly #state: Uses<'random'>;
+  /** Drawn once per circle, so that relaying needs only two links. */
+  readonly #distant = new WeakMap<readonly string[], string>();
+
+  constructor(state: Uses<'random'>) {
+    this.#state = state;
+  }
+
+  /** @param peers - in circle order @returns nobody, if no successor can be reached */
+  choose(peers: readonly string[], isAvoided: (member: string) => boolean): readonly string[] {
+    const successor = peers.slice(0, 1 + MAX_PASSED_OVER).find((name) => !isAvoided(name));
+    if (successor === undefined) return [];
+    if (peers.length === 1) return [successor];
+    const distant =
+      this.#distant.get(peers) ??
+      (peers[1 + randomBelow(this.#state.random, peers.length - 1)] as string);
+    this.#distant.set(peers, distant);
+    return distant === successor || isAvoided(distant) ? [successor] : [successor, distant];
+  }
+}

@@ -1,0 +1,182 @@
+import type { Timer } from '../../runtime/index.ts';
+import type { Uses } from '../replica/context.ts';
+import type { Write } from '../replica/write.ts';
+import { messageOf } from '../replica/write.ts';
+import { WriteQueue } from '../replica/write-queue.ts';
+import { tupleKey } from '../store/map-keys.ts';
+import { networkOf } from '../store/spaces.ts';
+
+/*
+ * Stands in for links: with Go members, with releases 0.1 and 0.2, and where no link can be opened. Each batch
+ * takes a connection of its own, one at a time per member and within the send budget. Nothing says whether it
+ * was applied.
+ *
+ * When a stream fails, what its member should have relayed is handed back at once. Its other writes wait for one
+ * more attempt, because by then a crashed member is known to have failed.
+ */
+
+type Context = Uses<
+  | 'attachments'
+  | 'clock'
+  | 'countdown'
+  | 'counters'
+  | 'life'
+  | 'limits'
+  | 'membership'
+  | 'options'
+  | 'pacer'
+  | 'store'
+>;
+
+/** Takes back writes that no stream could deliver. */
+type HandBack = (writes: readonly Write[], isRelayed: boolean) => void;
+
+/** The writes to one table. */
+interface Line {
+  readonly network: string;
+  readonly queue: WriteQueue;
+  /** Whether the member is to pass them on. */
+  readonly isRelayed: boolean;
+}
+
+const BATCH_BYTES = 262_144;
+const MAX_STREAMS = 32;
+
+/** After a stream to a member has failed, the next one waits this long. */
+const RETRY_MS = 3_000;
+
+/** A failure is remembered for this long, which outlasts the timeouts of the streams to the members after it. */
+const REMEMBERED_MS = 120_000;
+
+/** Sends writes over one-way streams. */
+export class OneWayStreams {
+  readonly #state: Context;
+  readonly #handBack: HandBack;
+  /** By member, and then by table. Both are in the order of their turns. */
+  readonly #waiting = new Map<string, Map<string, Line>>();
+  /** The members with a stream in progress, and its batch. */
+  readonly #running = new Map<string, { isRelayed: boolean; writes: readonly Write[] }>();
+  /** When the last stream to a member failed, if it did. */
+  readonly #failedAt = new Map<string, number>();
+  #timer: Timer | null = null;
+
+  constructor(state: Context, handBack: HandBack) {
+    this.#state = state;
+    this.#handBack = handBack;
+  }
+
+  /** The length of each queue. */
+  get lengths(): number[] {
+    const lines = [...this.#waiting.values()].flatMap((each) => [...each.values()]);
+    return lines.map(({ queue }) => queue.length);
+  }
+
+  /** Whether the last stream to a member failed, not long ago. */
+  hasFailed(member: string): boolean {
+    return this.#hasFailedWithin(member, REMEMBERED_MS);
+  }
+
+  /** Queues a write. Sending starts in a later turn, so that the writes of this one travel together. */
+  send(member: string, write: Write, isRelayed: boolean): void {
+    const { counters, life, limits, options } = this.#state;
+    const { network, queue } = this.#lineFor(member, write, isRelayed);
+    if (!queue.add(write)) {
+      counters.add('tables.oversize.dropped');
+      limits.reached('maxQueuedEvents', { network });
+    }
+    this.#timer ??= life.after(options.batchMs ?? 0, () => this.#pump());
+  }
+
+  memberGone(member: string): void {
+    const batch = this.#running.get(member);
+    this.#abandon(member, ({ isRelayed }) => isRelayed);
+    for (const each of [this.#waiting, this.#running, this.#failedAt]) each.delete(member);
+    if (batch?.isRelayed === true) this.#handBack(batch.writes, true);
+    if (batch !== undefined) this.#pump();
+  }
+
+  stop(): void {
+    for (const each of [this.#waiting, this.#running, this.#failedAt]) each.clear();
+  }
+
+  #lineFor(member: string, { space, table }: Write, isRelayed: boolean): Line {
+    const lines = this.#waiting.get(member) ?? new Map<string, Line>();
+    const name = `${isRelayed}${tupleKey(space, table)}`;
+    const known = lines.get(name);
+    if (known !== undefined) return known;
+    const line = { network: networkOf(space), queue: new WriteQueue(this.#state), isRelayed };
+    this.#waiting.set(member, lines.set(name, line));
+    return line;
+  }
+
+  #pump(): void {
+    const { life, pacer } = this.#state;
+    this.#timer?.cancel();
+    this.#timer = null;
+    // A member that has been served goes to the end, where the loop passes over it.
+    for (const [member, lines] of this.#waiting) {
+      if (this.#running.size === MAX_STREAMS) return;
+      if (this.#running.has(member) || this.#hasFailedWithin(member, RETRY_MS)) continue;
+      if (!pacer.hasCredit()) {
+        this.#timer = life.after(pacer.msUntilCredit(), () => this.#pump());
+        return;
+      }
+      this.#waiting.delete(member);
+      this.#serve(member, lines);
+      if (lines.size > 0) this.#waiting.set(member, lines);
+    }
+  }
+
+  /** Sends a batch of the table that has waited longest for its turn. */
+  #serve(member: string, lines: Map<string, Line>): void {
+    const { attachments, counters, membership, pacer } = this.#state;
+    const [name, line] = lines.entries().next().value ?? [];
+    if (name === undefined || line === undefined) return;
+    const { network, queue, isRelayed } = line;
+    lines.delete(name);
+    if (!attachments.isParticipant(network, member)) {
+      if (isRelayed) this.#handBack(queue.clear(), true);
+      return;
+    }
+    const batch = { isRelayed, writes: queue.take(BATCH_BYTES) };
+    if (queue.length > 0) lines.set(name, line);
+    if (batch.writes.length === 0) return;
+    const message = messageOf(batch.writes);
+    pacer.spend(message.length);
+    counters.add('tables.sent.streams');
+    counters.add('tables.sent.events', batch.writes.length);
+    counters.add('tables.sent.bytes', message.length);
+    this.#running.set(member, batch);
+    membership.sendStream(member, message, (error) => {
+      if (this.#running.get(member) !== batch) return;
+      this.#running.delete(member);
+      if (error === null) this.#failedAt.delete(member);
+      else this.#fail(member, batch.writes, isRelayed);
+      this.#pump();
+    });
+  }
+
+  #hasFailedWithin(member: string, spanMs: number): boolean {
+    const failedAt = this.#failedAt.get(member);
+    return failedAt !== undefined && this.#state.clock.now() - failedAt < spanMs;
+  }
+
+  #fail(member: string, writes: readonly Write[], isRelayed: boolean): void {
+    const { clock, counters, life } = this.#state;
+    counters.add('tables.sent.streamsFailed');
+    const isRepeated = this.hasFailed(member);
+    this.#failedAt.set(member, clock.now());
+    life.after(RETRY_MS + 1, () => this.#pump());
+    for (const write of writes) this.#lineFor(member, write, isRelayed).queue.putBack(write);
+    this.#abandon(member, (line) => isRepeated || line.isRelayed);
+  }
+
+  #abandon(member: string, isChosen: (line: Line) => boolean): void {
+    const lines = this.#waiting.get(member) ?? new Map<string, Line>();
+    for (const [name, line] of lines) {
+      if (!isChosen(line)) continue;
+      lines.delete(name);
+      this.#handBack(line.queue.clear(), line.isRelayed);
+    }
+  }
+}

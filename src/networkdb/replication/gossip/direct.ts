@@ -1,0 +1,252 @@
+import type { DirectPacket, Space } from '../../../codec/index.ts';
+import { DIRECT_OVERHEAD_BYTES, encodeDirectPacket, NO_BYTES } from '../../../codec/index.ts';
+import type { Timer } from '../../../runtime/index.ts';
+import { sample, utf8Length } from '../../../runtime/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import { messageOf } from '../../replica/write.ts';
+import type { EntryPlace } from '../../store/entry.ts';
+import type { Circle, Circles } from '../circles.ts';
+import type { WaitingEvent } from './broadcasts.ts';
+
+/*
+ * Gossip for a small network: the writer sends one packet to each member, which acknowledges it and passes nothing on.
+ *
+ *   writer        third        member
+ *   packet ─────────────────▶ (lost)
+ *   packet ─────────────────▶               after one gossip interval, and up to `retransmitMult` sends in all
+ *   packet ──────▶ ─────────▶               each time also by way of two other members
+ *          ◀────── ◀───────── ack           returns by every way that the packet came
+ *
+ * A member that has missed a packet gets the next ones by way of others from the start, until its own path has
+ * proved itself again. What it never acknowledges is handed back.
+ */
+
+type Context = Uses<
+  | 'clock'
+  | 'counters'
+  | 'life'
+  | 'localName'
+  | 'membership'
+  | 'nodes'
+  | 'options'
+  | 'pacer'
+  | 'random'
+>;
+
+/** Takes back writes that a member has not acknowledged. */
+export type OnUnanswered = (member: string, places: readonly EntryPlace[]) => void;
+
+interface Sent {
+  readonly space: Space;
+  readonly number: number;
+  readonly events: readonly WaitingEvent[];
+  readonly missing: Set<string>;
+  sends: number;
+  sentAt: number;
+}
+
+const THIRD_MEMBERS = 2;
+
+/** Acknowledgements are collected for this share of the gossip interval, so that one covers several packets. */
+const COLLECT_SHARE = 0.6;
+
+/** So many numbers fit in any packet. */
+const MAX_COLLECTED = 48;
+
+/** What a lost packet says about its path holds for this long. */
+const DOUBT_MS = 10_000;
+
+/** Sends, passes on and acknowledges direct packets. */
+export class DirectPackets {
+  /** The members that have not acknowledged a packet at all, and when it was given up. */
+  readonly #unanswering = new Map<string, number>();
+  /** The members that needed a retransmission, and when. */
+  readonly #doubted = new Map<string, number>();
+  readonly #state: Context;
+  readonly #circles: Circles;
+  readonly #onUnanswered: OnUnanswered;
+  /** By number, in the order of their last sends. */
+  readonly #sent = new Map<number, Sent>();
+  /** What we have to acknowledge, by sender. The empty name stands for its own path. */
+  readonly #owed = new Map<string, { numbers: Set<number>; ways: Set<string> }>();
+  readonly #namesBytes = new WeakMap<Circle, number>();
+  #resendTimer: Timer | null = null;
+  #ackTimer: Timer | null = null;
+  #number = 0;
+
+  constructor(state: Context, circles: Circles, onUnanswered: OnUnanswered) {
+    this.#state = state;
+    this.#circles = circles;
+    this.#onUnanswered = onUnanswered;
+  }
+
+  /** What a direct packet takes beyond its writes, on any way to any member. */
+  overheadBytes(circle: Circle): number {
+    const namesBytes =
+      this.#namesBytes.get(circle) ??
+      2 * circle.participants.reduce((most, name) => Math.max(most, utf8Length(name)), 0);
+    this.#namesBytes.set(circle, namesBytes);
+    return DIRECT_OVERHEAD_BYTES + namesBytes;
+  }
+
+  /** The number of a space's writes that some member has not acknowledged yet. */
+  lengthOf(space: Space): number {
+    let length = 0;
+    for (const sent of this.#sent.values()) if (sent.space === space) length += sent.events.length;
+    return length;
+  }
+
+  /** The members of a circle that have lately acknowledged nothing, by any way. */
+  unanswering(circle: Circle): readonly string[] {
+    if (this.#unanswering.size === 0) return [];
+    const since = this.#state.clock.now() - DOUBT_MS;
+    for (const [member, at] of this.#unanswering) if (at < since) this.#unanswering.delete(member);
+    return [...this.#unanswering.keys()].filter((member) => circle.peers.includes(member));
+  }
+
+  /** Sends one packet of events to some members. */
+  send(circle: Circle, members: readonly string[], events: readonly WaitingEvent[]): void {
+    const number = (this.#number = (this.#number % 0xffff_ffff) + 1);
+    const { space } = circle;
+    this.#transmit({ space, number, events, missing: new Set(members), sends: 0, sentAt: 0 });
+  }
+
+  /** Handles a packet. @returns the writes in it that are for this node */
+  receive(packet: DirectPacket): Uint8Array {
+    const { counters, localName, membership, nodes } = this.#state;
+    const { from, to, via, number, writes } = packet;
+    if (to !== '') {
+      if (!nodes.isActive(to) || to === localName) return NO_BYTES;
+      const passed = encodeDirectPacket({ ...packet, to: '', via: localName });
+      if (passed.length > membership.sender.packetRoomBytes) return NO_BYTES;
+      counters.add('tables.sent.passedOn');
+      membership.sender.sendToMembers([to], passed);
+      return NO_BYTES;
+    }
+    if (packet.acknowledged.length > 0) this.#acknowledged(packet);
+    if (number !== 0 && nodes.isActive(from)) this.#owe(from, via, number);
+    return writes;
+  }
+
+  memberGone(member: string): void {
+    for (const each of [this.#unanswering, this.#doubted, this.#owed]) each.delete(member);
+  }
+
+  stop(): void {
+    for (const each of [this.#unanswering, this.#doubted, this.#owed, this.#sent]) each.clear();
+  }
+
+  #transmit(sent: Sent): void {
+    const { clock, counters, life, options, pacer, random } = this.#state;
+    const { events, missing, number, space } = sent;
+    sent.sends += 1;
+    sent.sentAt = clock.now();
+    this.#sent.set(number, sent);
+    this.#resendTimer ??= this.#resendIn(options.gossipIntervalMs);
+    if (life.isClosed || (sent.sends > 1 && !pacer.hasSpareCredit())) return;
+    const writes = messageOf(events);
+    const send = (members: readonly string[], to: string): void => {
+      const bytes = this.#post(members, { to, number, writes }) * members.length;
+      for (const member of members) pacer.notePacket(member);
+      pacer.spend(bytes);
+      counters.add('tables.sent.packets', members.length);
+      counters.add('tables.sent.events', events.length * members.length);
+      counters.add('tables.sent.bytes', bytes);
+    };
+    send([...missing], '');
+    for (const member of this.#doubted.size === 0 ? [] : missing) {
+      if (!this.#doubted.has(member)) continue;
+      const others = this.#circles.of(space).peers.filter((name) => name !== member);
+      const sound = others.filter((name) => !this.#doubted.has(name));
+      send(sample(random, sound.length >= THIRD_MEMBERS ? sound : others, THIRD_MEMBERS), member);
+    }
+  }
+
+  /** Waits for pending input too: after a stall of the event loop, the acknowledgements may be there. */
+  #resendIn(delayMs: number): Timer {
+    const { clock, life } = this.#state;
+    return life.after(delayMs, () => {
+      this.#resendTimer = clock.afterPendingInput(() => this.#resend());
+    });
+  }
+
+  #resend(): void {
+    const { clock, options } = this.#state;
+    const now = clock.now();
+    for (const sent of [...this.#sent.values()]) {
+      const waitMs = sent.sentAt + options.gossipIntervalMs - now;
+      if (waitMs >= 1) break;
+      this.#sent.delete(sent.number);
+      const { events, missing, space } = sent;
+      const { peers } = this.#circles.of(space);
+      for (const member of missing) {
+        if (peers.includes(member)) this.#doubted.set(member, now);
+        else missing.delete(member);
+      }
+      if (missing.size > 0 && sent.sends < options.retransmitMult) this.#transmit(sent);
+      else for (const member of missing) this.giveUp(member, space, events);
+    }
+    const [first] = this.#sent.values();
+    this.#resendTimer =
+      first === undefined ? null : this.#resendIn(first.sentAt + options.gossipIntervalMs - now);
+  }
+
+  /** Hands back events that a member has not acknowledged. */
+  giveUp(member: string, space: Space, events: readonly WaitingEvent[]): void {
+    this.#unanswering.set(member, this.#state.clock.now());
+    this.#onUnanswered(
+      member,
+      events.map(({ table, key }) => ({ space, table, key })),
+    );
+  }
+
+  #acknowledged({ from, via, acknowledged }: DirectPacket): void {
+    this.#unanswering.delete(from);
+    const doubtedAt = via === '' ? this.#doubted.get(from) : undefined;
+    if (doubtedAt !== undefined && this.#state.clock.now() - doubtedAt >= DOUBT_MS) {
+      this.#doubted.delete(from);
+    }
+    for (const number of acknowledged) {
+      const missing = this.#sent.get(number)?.missing;
+      if (missing?.delete(from) === true && missing.size === 0) this.#sent.delete(number);
+    }
+    if (this.#sent.size > 0) return;
+    this.#resendTimer?.cancel();
+    this.#resendTimer = null;
+  }
+
+  #owe(sender: string, via: string, number: number): void {
+    const { life, options } = this.#state;
+    const owed = this.#owed.get(sender) ?? { numbers: new Set(), ways: new Set() };
+    this.#owed.set(sender, owed);
+    owed.numbers.add(number);
+    if (via === '' || owed.ways.size < THIRD_MEMBERS) owed.ways.add(via);
+    if (owed.numbers.size === MAX_COLLECTED) return this.#acknowledge();
+    this.#ackTimer ??= life.after(COLLECT_SHARE * options.gossipIntervalMs, () =>
+      this.#acknowledge(),
+    );
+  }
+
+  #acknowledge(): void {
+    this.#ackTimer?.cancel();
+    this.#ackTimer = null;
+    for (const [sender, { numbers, ways }] of this.#owed) {
+      const acknowledged = [...numbers];
+      this.#state.counters.add('tables.sent.acks', ways.size);
+      for (const via of ways) {
+        if (via === '') this.#post([sender], { acknowledged });
+        else this.#post([via], { to: sender, acknowledged });
+      }
+    }
+    this.#owed.clear();
+  }
+
+  /** @returns the size of the packet's message */
+  #post(members: readonly string[], fields: Partial<DirectPacket>): number {
+    const { localName: from, membership } = this.#state;
+    const { to = '', number = 0, acknowledged = [], writes = NO_BYTES } = fields;
+    const message = encodeDirectPacket({ from, to, via: '', number, acknowledged, writes });
+    if (members.length > 0) membership.sender.sendToMembers(members, message);
+    return message.length;
+  }
+}

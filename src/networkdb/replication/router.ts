@@ -1,0 +1,414 @@
+import type { Recipients, TableEventReader } from '../../codec/index.ts';
+import { GOSSIP_TYPE, wrapGossip } from '../../codec/index.ts';
+import type { Address } from '../../runtime/index.ts';
+import type { Links } from '../links/links.ts';
+import type { LateJoiners } from '../older/index.ts';
+import { CircleRelay, forwards, isGo, OneWayStreams } from '../older/index.ts';
+import type { Uses } from '../replica/context.ts';
+import type { Write } from '../replica/write.ts';
+import { currentWrite, writeOf } from '../replica/write.ts';
+import type { EntryPlace } from '../store/entry.ts';
+import { networkOf } from '../store/spaces.ts';
+import { BusySpaces } from './busy-spaces.ts';
+import type { Circle } from './circles.ts';
+import { Circles } from './circles.ts';
+import type { FreshList } from './gossip/broadcasts.ts';
+import { GossipRoad } from './gossip/gossip.ts';
+import type { Group } from './groups.ts';
+import { groupsOf, isOneMember, membersAmong, oneMember } from './groups.ts';
+import { Outboxes } from './outboxes/outboxes.ts';
+import type { Errand } from './outboxes/table-lane.ts';
+
+/*
+ * Chooses the road and the recipients of every write. There are two roads: gossip in packets (`gossip/`) and links
+ * (`outboxes/`). They do not know each other, and hand back what they cannot deliver.
+ *
+ *   the write                               road     to
+ *   ours
+ *     small and occasional                  gossip   each member of a small network, or else along the circle
+ *     small, and its space is busy          links    our group, and one member of each other group (`groups.ts`)
+ *     large, or part of a backlog           links    the same
+ *     asked for by a flush                  links    each member
+ *   received
+ *     by gossip along the circle, or in a
+ *     bulk sync                             gossip   along the circle
+ *     by link, with recipients named        links    those recipients
+ *     in any other way                      -        nobody: its sender serves everybody
+ *   handed back
+ *     by gossip: a member does not answer   links    that member; everybody, if neither neighbour answers
+ *     by a link that is silent or refused   links    a third member, which passes it on
+ *     the same, and no other link works     gossip   everybody, if it is small
+ *
+ * `tables.route` makes every small write count as occasional, or as busy. Whatever is still missed, such as the writes
+ * that a member should have passed on when it crashed, is left to comparison (`repair/`).
+ *
+ * Go and earlier releases change three things, all served by `older/`. A member without a usable link gets one-way
+ * streams in its place, and small writes stay in packets for its sake. A backlog is relayed along the circle if some
+ * member has no links, as is whatever their members ask us to relay. And every received write is gossiped on if
+ * some member cannot compare tables.
+ */
+
+type Context = Uses<
+  | 'attachments'
+  | 'clock'
+  | 'countdown'
+  | 'counters'
+  | 'life'
+  | 'limits'
+  | 'localName'
+  | 'membership'
+  | 'nodes'
+  | 'options'
+  | 'pacer'
+  | 'random'
+  | 'slices'
+  | 'store'
+  | 'warn'
+>;
+
+/**
+ * How a write arrived: by gossip along the circle, in a direct packet, by one-way stream, over a link, over a link
+ * from a member that has it relayed along the circle, in a bulk sync, in a repair, or in a push/pull.
+ */
+export type EventPath =
+  'gossip' | 'direct' | 'stream' | 'link' | 'relay-link' | 'bulk-sync' | 'repair' | 'push-pull';
+
+/** Up to this many other members get direct packets. */
+const MAX_DIRECT = 15;
+
+/** After a member has arrived, writes go along the circle for this long: it also reaches those that we do not know. */
+const SETTLING_MS = 2_000;
+
+/** Above this relay queue length, bulk-synced events are not relayed. Later syncs spread them. */
+const MAX_RELAYED_ON_SYNC = 16_384;
+
+/** Of a silent link's writes, only so many go by packets. It may be silent from overload, which packets would worsen. */
+const MAX_GOSSIPED_INSTEAD = 250;
+
+/** And only so many bytes go by a third member, because our own uplink may be what is slow. */
+const MAX_DETOUR_BYTES = 1_048_576;
+
+/** Decides how writes travel. */
+export class Router {
+  readonly gossip: GossipRoad;
+  readonly outboxes: Outboxes;
+  readonly streams: OneWayStreams;
+  readonly #state: Context;
+  readonly #links: Links;
+  readonly #lateJoiners: LateJoiners;
+  readonly #circles: Circles;
+  readonly #busy: BusySpaces;
+  readonly #circleRelay: CircleRelay;
+
+  constructor(state: Context, links: Links, lateJoiners: LateJoiners) {
+    this.#state = state;
+    this.#links = links;
+    this.#lateJoiners = lateJoiners;
+    this.#circles = new Circles(state);
+    this.#busy = new BusySpaces(state);
+    this.gossip = new GossipRoad(state, this.#circles, {
+      backlog: (circle, list) => this.#wayForBacklog(circle, list),
+      unanswered: (member, places) => this.#packetsUnanswered(member, places),
+    });
+    this.outboxes = new Outboxes(state, links, {
+      silent: (member, errand, places) => this.#linkSilent(member, errand, places),
+      refused: (member, errand, writes) => this.#linkRefused(member, errand, writes),
+    });
+    this.streams = new OneWayStreams(state, (writes, isRelayed) =>
+      this.#streamFailed(writes, isRelayed),
+    );
+    this.#circleRelay = new CircleRelay(state);
+  }
+
+  /** Sends a local write. */
+  publish(place: EntryPlace, message: Uint8Array): void {
+    const { clock, counters, options } = this.#state;
+    const write = writeOf(place, message, clock.now());
+    const circle = this.#circles.of(place.space);
+    if (this.#isSmall(write)) {
+      const isBusy = this.#busy.count(place.space);
+      const wantsLinks = options.route === 'auto' ? isBusy : options.route === 'links';
+      if (wantsLinks && this.#linksReachAll(circle)) this.#byLinks(write, circle);
+      else this.#byPackets(write, circle);
+    } else if (options.oversize === 'reliable') {
+      if (circle.peers.length > 0) counters.add('tables.oversize.events');
+      this.#lateJoiners.noteLargeWrite();
+      this.#byLinks(write, circle);
+    } else {
+      counters.add('tables.oversize.bulkOnly');
+      this.outboxes.noteBypassed(circle.network);
+    }
+  }
+
+  /**
+   * Passes on a peer's write that was new here. It keeps its bytes, so that unknown fields survive.
+   *
+   * @param from - the packet's source address
+   */
+  relay(event: TableEventReader, path: EventPath, from?: Address): void {
+    const { counters, options } = this.#state;
+    const circle = this.#circles.of(event.space);
+    const isSynced = path === 'bulk-sync';
+    if (!isSynced && path !== 'repair') this.#busy.count(event.space);
+    if (path === 'direct' || (path === 'stream' && circle.allForward)) return;
+    if ((path === 'repair' || path === 'link') && circle.allCompare) return;
+    if (isSynced && this.gossip.relayLength(event.space) > MAX_RELAYED_ON_SYNC) {
+      return counters.add('tables.relay.skipped');
+    }
+    const write = this.#writeOf(event);
+    if (path === 'relay-link' && this.#alongCircle(write, circle)) counters.add('tables.relayed');
+    else if (this.#isSmall(write)) {
+      counters.add('tables.relayed');
+      this.gossip.add(path === 'gossip' ? 'relay' : 'streamed', write, from);
+      for (const member of this.gossip.unanswering(circle)) this.#toMember(member, write, circle);
+    } else if (isSynced && isGo(this.#state, event.owner) && options.oversize === 'reliable') {
+      // Go sends large values only in bulk syncs, so the first member that gets one passes it on.
+      counters.add('tables.oversize.events');
+      this.#byLinks(write, circle, event.owner);
+    }
+  }
+
+  /** Passes on a write whose sender has named its recipients, even if it was known here already. */
+  forward(event: TableEventReader, recipients: Recipients, sender: string): void {
+    const circle = this.#circles.of(event.space);
+    const write = { ...this.#writeOf(event), isLastLeg: isOneMember(recipients) };
+    this.#state.counters.add('tables.relayed');
+    for (const member of membersAmong(circle, recipients)) {
+      if (member !== sender) this.#toMember(member, write, circle);
+    }
+  }
+
+  /**
+   * Puts the latest local writes that went another way into the links of the members that a flush asks.
+   *
+   * @returns these writes
+   */
+  beforeFlush(network: string, members: readonly string[]): readonly Write[] {
+    const { clock } = this.#state;
+    const linked = members.filter((name) => this.#links.isUsable(name));
+    const places = this.outboxes.takeElsewhere(network, linked);
+    const writes = places.flatMap((place) => currentWrite(this.#state, place, clock.now()) ?? []);
+    for (const write of writes) {
+      const circle = this.#circles.of(write.space);
+      for (const member of linked) this.outboxes.send(member, write, 'keep');
+      // These may now get the write before its packet, and would then not gossip it on.
+      for (const member of members) {
+        if (!this.#linkWorks(member, circle)) this.#detour(member, write, circle);
+      }
+    }
+    return writes;
+  }
+
+  start(): void {
+    this.gossip.start();
+  }
+
+  stop(): void {
+    for (const part of [this.gossip, this.outboxes, this.streams, this.#lateJoiners]) part.stop();
+  }
+
+  participantAdded(network: string, member: string): void {
+    this.#circles.participantAdded(network);
+    this.outboxes.participantAdded(network, member);
+    this.#lateJoiners.participantAdded(network, member);
+  }
+
+  memberGone(member: string): void {
+    for (const part of [this.gossip, this.outboxes, this.streams]) part.memberGone(member);
+  }
+
+  closeNetwork(network: string): void {
+    for (const part of [this.gossip, this.outboxes, this.#circles, this.#busy]) {
+      part.closeNetwork(network);
+    }
+  }
+
+  // The two roads
+
+  #byPackets(write: Write, circle: Circle): void {
+    if (circle.peers.length === 0) return;
+    const isDirect =
+      circle.allForward &&
+      circle.peers.length <= MAX_DIRECT &&
+      write.at - circle.grewAt >= SETTLING_MS &&
+      this.gossip.fitsDirect(write, circle);
+    if (this.gossip.isCutOff(circle)) this.#byLinks(write, circle);
+    else
+      for (const member of this.gossip.unanswering(circle)) this.#toMember(member, write, circle);
+    this.gossip.add(isDirect ? 'direct' : 'own', write);
+    this.outboxes.noteElsewhere(write);
+  }
+
+  /** @param except - a member of our group that has the write */
+  #byLinks(write: Write, circle: Circle, except?: string): void {
+    const { mates, others } = groupsOf(circle, this.#state.localName);
+    this.gossip.forget(write);
+    for (const member of mates) if (member !== except) this.#toMember(member, write, circle);
+    for (const group of others) this.#toGroup(group, write, circle);
+    if (others.length === 0) return;
+    if (this.#isSmall(write)) this.outboxes.noteElsewhere(write);
+    else this.outboxes.noteBypassed(circle.network);
+  }
+
+  /** Asks one member to serve a group. If none can, serves each of them. */
+  #toGroup({ recipients, members }: Group, write: Write, circle: Circle): void {
+    const head = members.find((name) => this.#canForward(name, circle));
+    if (head !== undefined) this.outboxes.send(head, write, recipients);
+    else for (const member of members) this.#toMember(member, write, circle);
+  }
+
+  #toMember(member: string, write: Write, circle: Circle): void {
+    this.#connect(member, write, 'keep');
+    if (!this.#linkWorks(member, circle)) this.#detour(member, write, circle);
+  }
+
+  /** Sends over the member's link, or else over one-way streams. */
+  #connect(member: string, write: Write, errand: 'keep' | 'relay'): void {
+    if (this.#links.isUsable(member)) return this.outboxes.send(member, write, errand);
+    this.outboxes.find(networkOf(write.space), member)?.noteGap();
+    this.streams.send(member, write, errand === 'relay');
+  }
+
+  /** Asks a third member to pass a write on. It does not ask a fourth. */
+  #detour(member: string, write: Write, circle: Circle): void {
+    if (write.isLastLeg === true || !this.#links.supports(member)) return;
+    const third = this.#thirdFor(member, circle);
+    // Nobody reaches a suspect.
+    if (third === undefined || this.#state.membership.isSuspect(member)) return;
+    this.#state.counters.add('tables.sent.detours');
+    this.outboxes.send(third, write, oneMember(member));
+  }
+
+  /** @returns false if no member can be asked to relay */
+  #alongCircle(write: Write, circle: Circle): boolean {
+    const relays = this.#relaysOf(circle);
+    if (relays.length > 0) this.gossip.forget(write);
+    for (const member of relays) this.#connect(member, write, 'relay');
+    return relays.length > 0;
+  }
+
+  // What the roads hand back
+
+  /** @returns what takes the writes of a list that has grown long, or null if they stay in packets */
+  #wayForBacklog(circle: Circle, list: FreshList): ((write: Write) => void) | null {
+    const isOwn = list === 'own' || list === 'direct';
+    if (this.#state.options.route === 'gossip') return null;
+    if (isOwn && circle.allHaveLinks) return (write) => this.#byLinks(write, circle);
+    // The sender of a large sync serves every member itself.
+    if (circle.allForward) return list === 'streamed' ? () => undefined : null;
+    if (this.#relaysOf(circle).length === 0) return null;
+    return (write) => void this.#alongCircle(write, circle);
+  }
+
+  #packetsUnanswered(member: string, places: readonly EntryPlace[]): void {
+    this.#resend(places, (write, circle) => {
+      if (this.gossip.isCutOff(circle)) this.#byLinks(write, circle);
+      else this.#toMember(member, write, circle);
+    });
+  }
+
+  /** A link has fallen silent. It keeps the writes that were meant for its member alone. */
+  #linkSilent(member: string, errand: Errand, places: readonly EntryPlace[]): void {
+    let detourBytes = 0;
+    this.#resend(places, (write, circle) => {
+      const hasThird = this.#thirdFor(member, circle) !== undefined;
+      if (!hasThird && this.#isSmall(write) && places.length <= MAX_GOSSIPED_INSTEAD) {
+        this.#byPackets(write, circle);
+      } else if (errand !== 'keep') this.#reassign(errand, write, circle);
+      else if (detourBytes < MAX_DETOUR_BYTES) {
+        detourBytes += write.message.length;
+        this.#detour(member, write, circle);
+      }
+    });
+  }
+
+  /** A link cannot be opened, or its member is gone. */
+  #linkRefused(member: string, errand: Errand, writes: readonly Write[]): void {
+    if (errand !== 'keep') {
+      return this.#resend(writes, (write, circle) => this.#reassign(errand, write, circle));
+    }
+    // As they were queued: after leaving a network, these are the only copies of our last lasting writes.
+    for (const write of writes) this.#toMember(member, write, this.#circles.of(write.space));
+  }
+
+  #streamFailed(writes: readonly Write[], isRelayed: boolean): void {
+    this.#resend(writes, (write, circle) => {
+      if (isRelayed) this.#reassign('relay', write, circle);
+      else this.#lastResort('own', write);
+    });
+  }
+
+  /** Finds another member for what one member should have passed on. */
+  #reassign(errand: Exclude<Errand, 'keep'>, write: Write, circle: Circle): void {
+    if (errand === 'relay') {
+      if (!this.#alongCircle(write, circle)) this.#lastResort('relay', write);
+    } else if (isOneMember(errand)) this.#detour(errand.from, write, circle);
+    else
+      this.#toGroup({ recipients: errand, members: membersAmong(circle, errand) }, write, circle);
+  }
+
+  #lastResort(list: 'own' | 'relay', write: Write): void {
+    if (this.#isSmall(write)) this.gossip.retry(list, write);
+    else this.#state.counters.add('tables.oversize.failed');
+  }
+
+  /** Calls `send` with what is stored for each key now, in slices: there may be many. */
+  #resend(places: readonly EntryPlace[], send: (write: Write, circle: Circle) => void): void {
+    const [state, circles] = [this.#state, this.#circles];
+    function* steps(): Generator<number, void> {
+      for (const place of places) {
+        const write = currentWrite(state, place, state.clock.now());
+        if (write !== null) send(write, circles.of(place.space));
+        yield write?.message.length ?? 1;
+      }
+    }
+    state.slices.run(steps());
+  }
+
+  // What is known of the paths
+
+  /** Whether links would get a write to everybody. A suspect is not worth sending all writes by packets. */
+  #linksReachAll(circle: Circle): boolean {
+    const { localName, membership } = this.#state;
+    const { mates, others } = groupsOf(circle, localName);
+    const isReached = (member: string): boolean =>
+      this.#linkWorks(member, circle) ||
+      membership.isSuspect(member) ||
+      (this.#links.isUsable(member) && this.#thirdFor(member, circle) !== undefined);
+    const isServed = ({ members }: Group): boolean =>
+      members.some((name) => this.#canForward(name, circle)) || members.every(isReached);
+    return circle.allHaveLinks && mates.every(isReached) && others.every(isServed);
+  }
+
+  /** Whether nothing speaks against the link to a member. It need not be open yet. */
+  #linkWorks(member: string, { network }: Circle): boolean {
+    return this.#links.isUsable(member) && !this.outboxes.isSilent(network, member);
+  }
+
+  #canForward(member: string, circle: Circle): boolean {
+    return forwards(this.#state, member) && this.#linkWorks(member, circle);
+  }
+
+  #thirdFor(member: string, circle: Circle): string | undefined {
+    return circle.peers.find(
+      (name) => name !== member && this.#links.isOpen(name) && this.#canForward(name, circle),
+    );
+  }
+
+  #relaysOf({ network, peers }: Circle): readonly string[] {
+    const isAvoided = (member: string): boolean =>
+      this.#links.isUsable(member)
+        ? this.outboxes.isSilent(network, member)
+        : this.streams.hasFailed(member);
+    return this.#circleRelay.choose(peers, isAvoided);
+  }
+
+  #isSmall({ message }: Write): boolean {
+    return message.length <= this.gossip.eventRoomBytes;
+  }
+
+  #writeOf(event: TableEventReader): Write {
+    const message = wrapGossip(GOSSIP_TYPE.tableEvent, event.encoded());
+    return writeOf(event, message, this.#state.clock.now());
+  }
+}
