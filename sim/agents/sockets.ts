@@ -66,6 +66,8 @@ export class Sockets {
         };
       },
       random: () => randomFraction(this.#world.random),
+      inContext: (callback) => callback,
+      print: (problem) => this.#world.fail(problem),
     };
   }
 

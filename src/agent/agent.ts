@@ -61,7 +61,7 @@ export interface Agent<State = unknown> {
    * `ERR_REQUEST_FAILED`, `ERR_AGENT_LIMIT`, `ERR_CLOSED`; the signal's reason
    */
   request<T>(body: unknown, options?: { readonly signal?: AbortSignal | undefined }): Promise<T>;
-  /** Adds a listener. @returns a function that removes it */
+  /** Adds a listener. What it throws or rejects with goes to `console.error`. @returns a function that removes it */
   listen(listener: (event: AgentEvent) => void): () => void;
   /** Disconnects, and stops reconnecting. */
   close(): void;
@@ -94,9 +94,17 @@ interface Pending {
 
 /** Starts an agent with the given sockets, timers and random numbers. */
 export function startAgent<State>(options: AgentOptions<State>, ports: AgentPorts): Agent<State> {
-  const { token } = options;
+  const { after, random, inContext, print } = ports;
+  const warnOfUnknown = (given: object, known: string): void => {
+    for (const name of Object.keys(given)) {
+      if (!known.split(' ').includes(name)) print(`networkdb/agent: there is no option ${name}`);
+    }
+  };
+  warnOfUnknown(options, 'gateways id token state allowedHosts WebSocket');
+  const { id } = options;
+  const token = typeof options.token === 'function' ? inContext(options.token) : options.token;
   const gateways: readonly string[] = Array.isArray(options.gateways) ? options.gateways : [];
-  const allowedHosts = options.allowedHosts ?? gateways.map(hostOf);
+  const allowedHosts = options.allowedHosts?.slice() ?? gateways.map(hostOf);
   const isAllowed = (url: string): boolean => {
     const host = hostOf(url);
     const isSafe = url.startsWith('wss:') || /^(localhost|127[.\d]+|\[::1\])$/.test(host);
@@ -108,14 +116,13 @@ export function startAgent<State>(options: AgentOptions<State>, ports: AgentPort
   if (seeds.length === 0) {
     throw fault('ERR_ARGUMENT_INVALID', 'gateways must be an array of allowed wss: URLs');
   }
-  const { after, random } = ports;
   const session = random().toString(36).slice(2);
   const tables = new Map<string, Map<string, unknown>>();
   const synced = new Set<string>();
   const pending = new Map<number, Pending>();
-  const listeners = new Set<(event: AgentEvent) => void>();
+  const listeners = new Map<object, (event: AgentEvent) => unknown>();
   let known: readonly GatewayRecord[] = seeds;
-  let { state } = options;
+  let state = copyOf(options.state);
   let isDirty = false;
   let status: AgentStatus = 'connecting';
   let gateway = '';
@@ -127,7 +134,9 @@ export function startAgent<State>(options: AgentOptions<State>, ports: AgentPort
   let cancelState: (() => void) | null = null;
 
   const emit = (event: AgentEvent): void => {
-    for (const listener of [...listeners]) listener(event);
+    for (const listener of [...listeners.values()]) {
+      new Promise((resolve) => resolve(listener(event))).catch(print);
+    }
   };
   const setStatus = (next: AgentStatus, error?: AgentError): void => {
     if (next === status && !error) return;
@@ -183,7 +192,7 @@ export function startAgent<State>(options: AgentOptions<State>, ports: AgentPort
     );
     cancelNext = after(random() * most, dial);
     failures += 1;
-    // Listeners run last, because they may throw or close the agent.
+    // Listeners run last, because they may close the agent.
     setStatus('connecting', error);
   };
 
@@ -287,7 +296,7 @@ export function startAgent<State>(options: AgentOptions<State>, ports: AgentPort
         (secret) => {
           if (socket !== current) return;
           isDirty = false;
-          send({ hello: { id: options.id, token: secret, state, session, dial: dials } });
+          send({ hello: { id, token: secret, state, session, dial: dials } });
         },
         (error: unknown) => {
           cause = error;
@@ -325,15 +334,17 @@ export function startAgent<State>(options: AgentOptions<State>, ports: AgentPort
     },
     table: <T>(name: string) => mapOf(name) as ReadonlyMap<string, T>,
     set: (value) => {
-      state = value;
+      state = copyOf(value);
       isDirty = true;
       cancelState ??= after(STATE_MS, () => {
         cancelState = null;
         sendState();
       });
     },
-    request: <T>(body: unknown, { signal }: { readonly signal?: AbortSignal | undefined } = {}) =>
+    request: <T>(body: unknown, wait: { readonly signal?: AbortSignal | undefined } = {}) =>
       new Promise<T>((resolve, reject) => {
+        const { signal } = wait;
+        warnOfUnknown(wait, 'signal');
         signal?.throwIfAborted();
         if (status === 'closed') throw fault('ERR_CLOSED', 'the agent is closed');
         const ask = (asked += 1);
@@ -359,13 +370,18 @@ export function startAgent<State>(options: AgentOptions<State>, ports: AgentPort
         transmit(request);
       }),
     listen: (listener) => {
-      listeners.add(listener);
+      listeners.set(listener, inContext(listener));
       return () => listeners.delete(listener);
     },
     close: () => {
       if (status !== 'closed') end();
     },
   };
+}
+
+/** The state is sent later, and again on each connection. */
+function copyOf(state: unknown): unknown {
+  return (JSON.parse(JSON.stringify({ state })) as { state?: unknown }).state;
 }
 
 function nothing(): void {

@@ -28,6 +28,16 @@ export interface AgentPorts {
   readonly after: (ms: number, run: () => void) => () => void;
   /** Returns a number in [0, 1). */
   readonly random: () => number;
+  /** Ties a callback to the present async context, where the platform has one. */
+  readonly inContext: <Callback extends (...args: never[]) => unknown>(callback: Callback) => Callback;
+  /** Prints a listener's error, or a likely mistake. */
+  readonly print: (problem: unknown) => void;
+}
+
+interface NodeGlobals {
+  readonly process?: {
+    getBuiltinModule?(name: 'async_hooks'): { AsyncResource: { bind<T>(callback: T): T } };
+  };
 }
 
 /** The ports of this browser or process. @throws TypeError where there is no `WebSocket` */
@@ -45,5 +55,9 @@ export function ambientPorts(given: AgentSocketClass | undefined): AgentPorts {
       };
     },
     random: () => Math.random(),
+    // No import, so that bundlers for browsers see none.
+    inContext: (callback) =>
+      (globalThis as NodeGlobals).process?.getBuiltinModule?.('async_hooks').AsyncResource.bind(callback) ?? callback,
+    print: (problem) => console.error(problem),
   };
 }

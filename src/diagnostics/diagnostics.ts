@@ -10,7 +10,7 @@ import {
   send,
   targetOf,
 } from '../page/index.ts';
-import { StateError } from '../runtime/index.ts';
+import { StateError, within } from '../runtime/index.ts';
 import { Surveyor } from '../survey/index.ts';
 import { metricsText } from './metrics.ts';
 import { reportOf } from './report.ts';
@@ -28,7 +28,8 @@ export interface DiagnosticsOptions {
   readonly hosts?: readonly string[];
   /**
    * Decides who may see the page and its JSON, after the check of `hosts`. Any result but `true` gives
-   * 403, and an exception gives 500. `ready` and `metrics` stay open, for probes and scrapers.
+   * 403, and an exception or no answer within 30 s gives 500. It runs in the async context of its request.
+   * `ready` and `metrics` stay open, for probes and scrapers.
    *
    * @defaultValue all who pass the check of `hosts`
    */
@@ -113,12 +114,13 @@ export function diagnostics(db: NetworkDB, options: DiagnosticsOptions = {}): Di
     return options.authorize === undefined ? show() : ifAuthorized(request, show);
   };
 
+  const patience = { clock: db.node.clock, what: 'authorize', timeoutMs: AUTHORIZE_MS };
   const ifAuthorized = async (
     request: DiagnosticsRequest,
     show: () => Reply | Promise<Reply>,
   ): Promise<Reply> => {
     try {
-      const verdict: unknown = await options.authorize?.(request);
+      const verdict: unknown = await within(patience, options.authorize?.(request));
       return verdict === true ? await show() : plain(403, 'not authorized\n');
     } catch (error) {
       db.node.logger.error({ error }, 'diagnostics: a request failed');
@@ -160,4 +162,5 @@ function checkedHosts(options: DiagnosticsOptions): ReadonlySet<string> {
   return refuse('hosts must be a list of host names without a port, such as ops.example.com');
 }
 
+const AUTHORIZE_MS = 30_000;
 const METRICS_TYPE = 'text/plain; version=0.0.4; charset=utf-8';

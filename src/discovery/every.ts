@@ -1,11 +1,12 @@
 import type { JoinTarget, Seeds } from '../memberlist/index.ts';
-import { StateError, Validator } from '../runtime/index.ts';
+import { StateError, Validator, within } from '../runtime/index.ts';
 
 /**
  * Polls your function for seed addresses.
  *
  * @param ms - polling interval in milliseconds; shortened until the node has found a peer
- * @param find - returns all known addresses. If it throws, the node warns and keeps the last list
+ * @param find - returns all known addresses. If it throws or takes over 30 s, the node warns, keeps the last list
+ * and calls it again
  * @throws ConfigError with `ERR_CONFIG_INVALID`
  */
 export function every(
@@ -22,8 +23,12 @@ export function every(
     let latest: readonly JoinTarget[] = [];
     for (;;) {
       try {
-        latest = await find(signal);
+        // A late answer is still yielded, after the next round.
+        const found = Promise.resolve(find(signal)).then((list) => (latest = list));
+        const { clock } = node;
+        await (clock ? within({ clock, what: 'it', timeoutMs: FIND_MS, signal }, found) : found);
       } catch (error) {
+        if (signal.aborted) return;
         const reason = error instanceof Error ? error.message : String(error);
         node.warn(`seed discovery failed: ${reason}`, { error });
       }
@@ -39,3 +44,5 @@ export function checkInterval(path: string, ms: unknown): void {
   validator.duration(path, ms);
   validator.throwIfAny();
 }
+
+const FIND_MS = 30_000;

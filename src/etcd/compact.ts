@@ -1,5 +1,5 @@
 import { isAborted } from '../leadership/index.ts';
-import { sleep, TransportError, utf8 } from '../runtime/index.ts';
+import { sharedState, sleep, TransportError, utf8 } from '../runtime/index.ts';
 import { COMPARE } from './grpc/api.ts';
 import type { StoreParts } from './follow.ts';
 import { isRefused, retryMs } from './follow.ts';
@@ -14,7 +14,7 @@ import { isRefused, retryMs } from './follow.ts';
  */
 
 /** This process's running compactors by cluster id. Each promise resolves when its compactor stops. */
-const running = new Map<bigint, Promise<void>>();
+const running = sharedState('etcd compactors 1', () => new Map<bigint, Promise<void>>());
 
 /** Compacts until aborted. First waits for any other compactor of this process and cluster to stop. */
 export async function compactEvery(

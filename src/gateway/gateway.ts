@@ -1,15 +1,7 @@
 import type { Network, Presence } from '../networkdb/index.ts';
 import { json } from '../networkdb/index.ts';
 import type { TextSocket, TextSocketHandlers, WaitOptions } from '../runtime/index.ts';
-import {
-  checkFields,
-  checkWait,
-  Counters,
-  sleep,
-  StateError,
-  TimeoutError,
-  Validator,
-} from '../runtime/index.ts';
+import { checkFields, checkWait, Counters, inContext, sleep, StateError, synchronous, TimeoutError, Validator } from '../runtime/index.ts';
 import type { AgentRecord } from './agents.ts';
 import { Agents } from './agents.ts';
 import type { RawSocket } from './handshakes.ts';
@@ -149,7 +141,11 @@ export class Gateway<State = unknown, Request = unknown> implements AsyncDisposa
     options: GatewayOptions<State, Request, string | AgentGrant>,
     onClose: () => void,
   ) {
-    const { authorize, tables, onRequest, leader, weight = 1, heartbeatMs = 20_000 } = options;
+    const { weight = 1, heartbeatMs = 20_000 } = options;
+    const authorize = inContext(options.authorize);
+    const tables = options.tables && inContext(options.tables);
+    const onRequest = options.onRequest && inContext(options.onRequest);
+    const leader = options.leader && synchronous('leader', options.leader);
     const { clock, random, logger, name: localName } = network.node;
     const [counters, { signal }] = [this.#counters, this.#end];
     this.#network = network;

@@ -1,5 +1,5 @@
 import type { Network } from '../networkdb/index.ts';
-import { sleep } from '../runtime/index.ts';
+import { sleep, within } from '../runtime/index.ts';
 import type { AgentInfo } from './agents.ts';
 
 /*
@@ -80,6 +80,12 @@ export class Recorder {
     void this.#supervise(this.#restoreRecords());
   }
 
+  /** A call that hangs counts as failed, so that it is logged and the recording goes on. */
+  #ask<T>(call: () => T | Promise<T>): Promise<T> {
+    const { clock } = this.#parts.network.node;
+    return within({ clock, what: 'the store', timeoutMs: STORE_MS, signal: this.#signal }, call());
+  }
+
   /** Logs the failure of a background task, unless the gateway was closed. */
   async #supervise(task: Promise<void>): Promise<void> {
     try {
@@ -125,7 +131,7 @@ export class Recorder {
     if (forMs > 0) this.#lost.set(gateway, clock.now() + forMs);
     else this.#lost.delete(gateway);
     this.#marking = this.#marking
-      .then(() => store.recordLostGateway?.(gateway, forMs, { signal: this.#signal }))
+      .then(() => this.#ask(() => store.recordLostGateway?.(gateway, forMs, { signal: this.#signal })))
       .catch((error: unknown) => {
         if (!this.#signal.aborted)
           logger.warn({ error }, 'gateway: failed to record a lost gateway');
@@ -168,7 +174,7 @@ export class Recorder {
       await sleep(network.node.clock, pauseMs, this.#signal);
       const batch = [...this.#pending.values()].slice(0, MAX_BATCH);
       try {
-        await store.recordAgents(batch, { signal: this.#signal });
+        await this.#ask(() => store.recordAgents(batch, { signal: this.#signal }));
         pauseMs = BATCH_MS;
       } catch (error) {
         this.#signal.throwIfAborted();
@@ -191,7 +197,7 @@ export class Recorder {
     for (let pauseMs = graceMs; ; pauseMs = MAX_PAUSE_MS) {
       await sleep(network.node.clock, pauseMs, this.#signal);
       try {
-        for (const { name: id, role, status, gateway = '' } of await store.nodes()) {
+        for (const { name: id, role, status, gateway = '' } of await this.#ask(() => store.nodes())) {
           const isOrphan = role === 'agent' && status !== 'down' && agents.get(id) === undefined;
           if (!isOrphan || !this.#isResponsible(id, 'down', gateway)) continue;
           this.#add({ id, status: 'down', gateway, since: 0 });
@@ -229,7 +235,7 @@ export class Recorder {
     const missing = new Set(this.#written.keys());
     // The list may be older than these writes.
     const unsettled = new Set(this.#pending.keys());
-    const records = [...(await store.nodes())];
+    const records = [...(await this.#ask(() => store.nodes()))];
     for (const { name: id, role, status, gateway } of records) {
       if (role !== 'agent' || status === 'down' || (gateway ?? own) !== own) continue;
       if (missing.delete(id) || unsettled.has(id) || this.#pending.has(id)) continue;
@@ -246,6 +252,7 @@ export class Recorder {
   }
 }
 
+const STORE_MS = 60_000;
 const BATCH_MS = 100;
 const MAX_BATCH = 100;
 const MAX_PENDING = 10_000;

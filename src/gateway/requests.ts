@@ -1,6 +1,6 @@
 import type { Network } from '../networkdb/index.ts';
 import type { Counters, ErrorCode, Timer } from '../runtime/index.ts';
-import { utf8Length } from '../runtime/index.ts';
+import { isThenable, utf8Length } from '../runtime/index.ts';
 import type { Relay } from './relay.ts';
 
 /*
@@ -149,6 +149,7 @@ export class RequestRouter {
       return network.peers().includes(name) && !network.node.isSuspect(name) ? name : undefined;
     } catch (error) {
       network.node.logger.error({ error }, 'gateway: leader threw');
+      network.node.warnOfUsage('gateway: leader threw, so requests wait', { error });
       return undefined;
     }
   }
@@ -156,7 +157,9 @@ export class RequestRouter {
   /** The handler's errors may contain secrets, so the agent receives only a code. */
   async #handle(id: string, body: unknown): Promise<Answer> {
     try {
-      const answer = JSON.stringify({ body: (await this.#parts.handle(id, body)) ?? null });
+      const result = this.#parts.handle(id, body);
+      // At once if possible, because the next request may change the same object.
+      const answer = JSON.stringify({ body: (isThenable(result) ? await result : result) ?? null });
       if (answer === '{}') throw new TypeError('the answer cannot be serialized as JSON');
       if (utf8Length(answer) > MAX_ANSWER_BYTES) throw new RangeError('the answer exceeds 256 KiB');
       return answer;

@@ -44,10 +44,12 @@ export async function serveAgents<State = unknown>(
   options: ServeAgentsOptions<State, string | AgentGrant>,
 ): Promise<Gateway<State, HttpRequest>> {
   const url = check(options);
-  const { server, path = url.pathname, origins = [originOf(url)] } = options;
+  const { server, path = url.pathname, } = options;
+  const origins = [...(options.origins ?? [originOf(url)])];
+  const copy = { ...options };
   const network = await db.joinNetwork(NETWORK);
   let stop = (): void => undefined;
-  const gateway = new Gateway<State, HttpRequest>(network, options, () => {
+  const gateway = new Gateway<State, HttpRequest>(network, copy, () => {
     stop();
   });
   try {

@@ -1,7 +1,6 @@
-import type { LocalNode } from '../networkdb/index.ts';
-import { Table } from '../networkdb/index.ts';
+import type { LocalNode, Table } from '../networkdb/index.ts';
 import type { Logger } from '../runtime/index.ts';
-import { utf8 } from '../runtime/index.ts';
+import { isThenable, utf8 } from '../runtime/index.ts';
 
 /** The part of a table that an agent may see. */
 export interface TableView {
@@ -33,11 +32,12 @@ export function checkViews(
     throw new TypeError(problem);
   };
   const rule = 'tables must return an array of { table, prefix }';
+  if (isThenable(views)) views.then(undefined, () => undefined);
   if (!(Symbol.iterator in views)) refuse(`${rule}, and cannot be async`);
   const checked = Array.from(views, (view) => {
     const { table, prefix, ...others } = view;
     const isPrefix = prefix === undefined || typeof prefix === 'string';
-    if (!(table instanceof Table) || !isPrefix) refuse(`${rule}, and cannot be async`);
+    if (!isTable(table) || !isPrefix) refuse(`${rule}, and cannot be async`);
     const [unknown] = Object.keys(others);
     if (unknown !== undefined) refuse(`${rule}, without the field ${unknown}`);
     if (prefix === undefined && 'prefix' in view) {
@@ -52,6 +52,11 @@ export function checkViews(
     node.warnOfUsage(text, { table });
   }
   return checked;
+}
+
+/** It may come from another copy of the package. */
+function isTable(value: unknown): boolean {
+  return typeof (value as Partial<TableView['table']> | null | undefined)?.readsLike === 'function';
 }
 
 /** An agent keeps one map per table name, in which a snapshot replaces all keys with its prefix. */

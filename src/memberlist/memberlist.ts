@@ -390,7 +390,8 @@ export class Memberlist implements AsyncDisposable {
     const { address } = resolveTarget(this.#parts, to);
     assertStreamSize(this.#parts, message);
     await this.#await(`a message to be sent to ${formatAddress(address)}`, wait, (done) =>
-      this.sendStream(address, message, done),
+      // A copy, because it is encoded only once the stream is open.
+      this.sendStream(address, new Uint8Array(message), done),
     );
   }
 

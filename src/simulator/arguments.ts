@@ -1,5 +1,6 @@
-import { canonicalHost, checkFields, StateError } from '../runtime/index.ts';
+import { canonicalHost, checkFields, isThenable, StateError, tolerateFields } from '../runtime/index.ts';
 import type { CutMode } from './network/paths.ts';
+import { processWarner } from '../runtime/node/index.ts';
 
 /*
  * Argument checks for the simulator. A fault that affects no host, or a wait that ends immediately,
@@ -50,6 +51,11 @@ export function checkOptions(what: string, options: unknown, known: readonly str
   checkFields(what, options as object, known);
 }
 
+/** For calls that a release let pass with unknown options. */
+export function tolerateOptions(what: string, options: object, known: readonly string[]): void {
+  tolerateFields({ what, known }, options, processWarner);
+}
+
 /** Requires an object that is not an array. */
 export function checkObject(argument: string, value: unknown): void {
   const isPlain = typeof value === 'object' && value !== null && !Array.isArray(value);
@@ -85,7 +91,7 @@ export function checkTwoHosts(a: string, b: string): void {
 /** Requires a condition to return a boolean. A promise is truthy and would pass immediately. */
 export function checkAnswer(answer: unknown): void {
   // Nothing awaits the promise, so prevent an unhandled rejection.
-  if (answer instanceof Promise) answer.catch(() => undefined);
+  if (isThenable(answer)) answer.then(undefined, () => undefined);
   const rule = 'a function that returns true or false';
   if (typeof answer !== 'boolean') {
     const text = `condition must be ${rule}, and it returned ${shown(answer)}`;

@@ -2,7 +2,7 @@ import { bytesOf } from '../codec/index.ts';
 import type { Inspector, NetworkDBOptions } from '../networkdb/index.ts';
 import { inspect, NetworkDB, networkOf } from '../networkdb/index.ts';
 import type { Logger } from '../runtime/index.ts';
-import { StateError } from '../runtime/index.ts';
+import { guarded, StateError } from '../runtime/index.ts';
 import {
   checkAboveZero,
   checkClockRate,
@@ -193,11 +193,11 @@ export class SimProcess {
     checkAboveZero('intervalMs', intervalMs);
     checkFunction('run', run);
     this.#assertRunning('every()');
+    const call = guarded(run, this.#failed);
     const arm = () =>
       this.#schedule(intervalMs, () => {
         cancel = arm();
-        const running = run();
-        if (running instanceof Promise) running.catch(this.#failed);
+        call();
       });
     let cancel = arm();
     return () => {

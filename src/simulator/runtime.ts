@@ -7,6 +7,7 @@ import { MemoryFiles } from './files.ts';
 import type { MemoryNetwork } from './network/network.ts';
 import { MemoryNames, MemoryResolver } from './network/names.ts';
 import type { MemoryTransport } from './network/transport.ts';
+import { tolerateOptions } from './arguments.ts';
 
 /** The simulated runtime ports of one process. */
 export interface MemoryRuntime {
@@ -58,8 +59,11 @@ export interface MemoryRuntimeOptions {
   readonly onListenerThrow?: (error: unknown) => void;
 }
 
+const OPTION_NAMES: readonly (keyof MemoryRuntimeOptions)[] = ['network', 'host', 'seed', 'logger', 'files', 'names', 'tellsStalls', 'onListenerThrow'];
+
 /** Creates the runtime of a simulated process. Its own fields are all ports, so it fits the `runtime` option. */
 export function createMemoryRuntime(options: MemoryRuntimeOptions): MemoryRuntime {
+tolerateOptions('createMemoryRuntime', options, OPTION_NAMES);
   return new ProcessRuntime(options);
 }
 

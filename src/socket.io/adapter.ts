@@ -2,7 +2,7 @@ import type { BroadcastOptions } from 'socket.io-adapter';
 import { Adapter, MessageType } from 'socket.io-adapter';
 
 import type { Clock } from '../runtime/index.ts';
-import { ConfigError } from '../runtime/index.ts';
+import { ConfigError, inContext } from '../runtime/index.ts';
 import type { Content, Frames, Message, Packet, Selection } from './message.ts';
 import { isSendable } from './message.ts';
 import type { Parser } from './parser.ts';
@@ -97,8 +97,8 @@ export class NamespaceAdapter extends Adapter implements NamespaceListener {
         (requestId) => this.#broadcastOf(packet, options, requestId),
         options.flags?.timeout ?? 0,
         {
-          count,
-          acknowledge: (value, frames) => acknowledge((this.#decode(frames) ?? [value])[0]),
+          count: inContext(count),
+          acknowledge: inContext((value, frames) => acknowledge((this.#decode(frames) ?? [value])[0])),
         },
       );
     }

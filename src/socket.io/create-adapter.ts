@@ -1,7 +1,7 @@
 import type { Adapter } from 'socket.io-adapter';
 
 import type { Network } from '../networkdb/index.ts';
-import { checkFields, StateError } from '../runtime/index.ts';
+import { checkFields, sharedState, StateError } from '../runtime/index.ts';
 import type { Namespace } from './adapter.ts';
 import { NamespaceAdapter } from './adapter.ts';
 import { Servers } from './servers.ts';
@@ -25,7 +25,7 @@ export interface SocketIoAdapterOptions {
 }
 
 /** Each node's servers by name, used to reject duplicates. */
-const known = new WeakMap<Network, Map<string, Servers>>();
+const known = sharedState('socket.io servers 1', () => new WeakMap<Network, Map<string, Servers>>());
 
 /**
  * Connects the socket.io servers on a network, so that each can reach all clients. Use it as

@@ -3,7 +3,7 @@ import { MessageType } from 'socket.io-adapter';
 import type { Channel, ChannelWatch, Network, Table } from '../networkdb/index.ts';
 import { bytes, utf8 } from '../networkdb/index.ts';
 import type { LogFields } from '../runtime/index.ts';
-import { closedError, GossipError, StateError } from '../runtime/index.ts';
+import { closedError, GossipError, inContext, StateError } from '../runtime/index.ts';
 import type { Failure, Message } from './message.ts';
 import { messages } from './message.ts';
 import type { Acknowledger, Answers } from './requests.ts';
@@ -50,6 +50,8 @@ export class Servers {
   readonly #namespaces = new Map<string, NamespaceListener>();
   /** The rooms here, if the route is `'watchers'`. */
   readonly #topics = new Set<string>();
+  /** The watch may be started by any request, whose context the server's listeners must not see. */
+  readonly #hearInContext = inContext((from: string, message: Message) => this.#hear(from, message));
   #watches: AbortController | null = null;
   #heard: ChannelWatch<Message> | null = null;
 
@@ -227,7 +229,7 @@ export class Servers {
 
   async #listen(heard: ChannelWatch<Message>, signal: AbortSignal): Promise<void> {
     try {
-      for await (const { from, message } of heard) this.#hear(from, message);
+      for await (const { from, message } of heard) this.#hearInContext(from, message);
     } catch (error) {
       // The process stalled long enough to miss messages. Resume with the next ones.
       if (signal.aborted || !hasCode(error, ['ERR_WATCH_OVERFLOW'])) return;
@@ -245,8 +247,8 @@ export class Servers {
       const { requestId } = data;
       this.answer(from, { nsp, type: MessageType.ADAPTER_CLOSE, data: { requestId } });
     } catch (error) {
-      // An error of a user's listener stays unhandled, as with other adapters, and does not stop the loop.
-      void Promise.reject(error instanceof Error ? error : new Error(String(error)));
+      // Otherwise one server's message could end all the others.
+      this.#network.node.warnOfUsage(`socket.io: a listener threw: ${textOf(error)}`, { nsp, from, error });
     }
   }
 

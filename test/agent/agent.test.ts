@@ -1,9 +1,8 @@
 import assert from 'node:assert/strict';
-import { readdirSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 
-import ts from 'typescript';
+import { buildSync } from 'esbuild';
 
 import type { Agent, AgentOptions } from '../../src/agent/agent.ts';
 import { startAgent } from '../../src/agent/agent.ts';
@@ -47,9 +46,11 @@ function started(options: AgentOptions): {
   agent: Agent;
   sockets: TestSocket[];
   pending: Set<Pending>;
+  printed: unknown[];
 } {
   const sockets: TestSocket[] = [];
   const pending = new Set<Pending>();
+  const printed: unknown[] = [];
   const agent = startAgent(options, {
     open: (url) => {
       const socket = new TestSocket(url);
@@ -62,8 +63,10 @@ function started(options: AgentOptions): {
       return () => pending.delete(timer);
     },
     random: () => 0.99,
+    inContext: (callback) => callback,
+    print: (problem) => printed.push(problem),
   });
-  return { agent, sockets, pending };
+  return { agent, sockets, pending, printed };
 }
 
 test('an agent sends its token only to allowed hosts, and only over TLS', async () => {
@@ -170,26 +173,28 @@ test('an expired token closes the agent, unless a function supplies a new one', 
   assert.equal(renewed.agent.status, 'connecting');
 });
 
-test('the agent imports nothing, and is smaller than 3 KB compressed', (t) => {
-  const sources = readdirSync('src/agent').map((name) => readFileSync(`src/agent/${name}`, 'utf8'));
-  const compilerOptions = { target: ts.ScriptTarget.ES2023, removeComments: true };
-  const outputs = sources.map((text) => ts.transpileModule(text, { compilerOptions }).outputText);
-  for (const text of outputs) assert.doesNotMatch(text, /(from|import\() *'(?!\.\/)/);
-  const sizeBytes = gzipSync(outputs.join('\n').replace(/^ +/gm, '')).length;
+test('the agent imports nothing, and is smaller than 3 KB minified and compressed', (t) => {
+  const { outputFiles, metafile } = buildSync({
+    entryPoints: ['src/agent/index.ts'],
+    ...{ bundle: true, minify: true, format: 'esm', platform: 'browser', write: false, metafile: true },
+  });
+  for (const path of Object.keys(metafile!.inputs)) assert.match(path, /^src\/agent\//);
+  const sizeBytes = gzipSync(outputFiles![0]!.contents).length;
   t.diagnostic(`${sizeBytes} bytes`);
   assert.ok(sizeBytes < 3_000, `${sizeBytes} bytes`);
 });
 
 test('a listener that throws stops neither waiting requests nor the reconnect', async () => {
-  const { agent, sockets, pending } = started({ gateways: ['wss://gw.example.com/'] });
+  const { agent, sockets, pending, printed } = started({ gateways: ['wss://gw.example.com/'] });
   const answer = agent.request('x');
   agent.listen(() => assert.fail('listener'));
-  assert.throws(() => sockets[0]!.receive({ next: 5_000 }), /listener/);
+  sockets[0]!.receive({ next: 5_000 });
   assert.deepEqual(sockets[0]!.sent, ['{"ask":1,"body":"x"}']);
-  assert.throws(() => sockets[0]!.onclose?.({ code: 1006, reason: '' }), /listener/);
+  sockets[0]!.onclose?.({ code: 1006, reason: '' });
   await assert.rejects(answer, { code: 'ERR_REQUEST_LOST' });
   [...pending][0]!.run();
   assert.equal(sockets.length, 2);
+  assert.match(printed.join(), /listener.*listener/);
 });
 
 test('a table that the new gateway does not send is emptied at the first heartbeat', () => {

@@ -15,7 +15,7 @@ export type ReadKey =
 /**
  * Parses a key in any form, ignoring surrounding whitespace and the case of hex digits.
  *
- * @param given - the user's input; bytes are returned without copying
+ * @param given - the user's input; bytes are copied, because the user may wipe or reuse them
  * @param lengths - key sizes in bytes that the cipher accepts
  */
 export function readKey(given: unknown, lengths: readonly number[]): ReadKey {
@@ -24,7 +24,7 @@ export function readKey(given: unknown, lengths: readonly number[]): ReadKey {
     (each) => each instanceof Uint8Array && lengths.includes(each.length),
   ) as Uint8Array[];
   if (bytes === undefined) return { bytes: null, rule: keyRule(lengths) };
-  if (other === undefined) return { bytes, rule: null };
+  if (other === undefined) return { bytes: new Uint8Array(bytes), rule: null };
   return {
     bytes: null,
     rule: 'text with hex: or base64: in front, since it can be read as either',

@@ -42,7 +42,10 @@ export function hostDelegates(
   return { ...given, ...Object.fromEntries(groups) } as MemberlistDelegates;
 }
 
-/** @throws StateError with `ERR_ARGUMENT_INVALID` for a misspelt `admission`, which would admit everybody */
+/** @throws StateError with `ERR_ARGUMENT_INVALID` for a misspelling of `admission` or its hooks, which would admit everybody */
 export function checkDelegates(given: MemberlistDelegates, warn: UsageWarner): void {
   tolerateFields({ what: 'delegates', known: GROUPS, decisive: ['admission'] }, given, warn);
+  const known = ['admitMember', 'admitMerge'];
+  // A delegate may have other fields for its own use.
+  tolerateFields({ what: 'admission', known, decisive: known }, given.admission, { usage: () => undefined });
 }

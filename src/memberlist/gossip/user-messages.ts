@@ -1,14 +1,6 @@
-import {
-  canonicalHost,
-  guarded,
-  isLinkLocalV6,
-  isReachableHost,
-  LINK_LOCAL_PROBLEM,
-  StateError,
-  tolerateFields,
-} from '../../runtime/index.ts';
+import { canonicalHost, isLinkLocalV6, isReachableHost, LINK_LOCAL_PROBLEM, StateError, tolerateFields } from '../../runtime/index.ts';
 import type { Uses } from '../member-context.ts';
-import { hookFailed, requireBytes } from '../member-context.ts';
+import { requireBytes } from '../member-context.ts';
 import type { PacketSender } from '../packets/packet-sender.ts';
 import { USER_TYPE_BYTES } from '../packets/packet-sender.ts';
 import type { Peer } from '../packets/pinger.ts';
@@ -67,7 +59,7 @@ export function resolveTarget(context: Uses<'config' | 'table'>, to: MessageTarg
 
 /** Queues a copy of the message for gossip, so the caller may reuse its buffer. */
 export function queueBroadcast(
-  context: Uses<'counters' | 'ports' | 'userQueue' | 'warn'> & { readonly sender: PacketSender },
+  context: Uses<'userQueue' | 'warn'> & { readonly sender: PacketSender },
   message: Uint8Array,
   options: BroadcastOptions,
 ): void {
@@ -85,8 +77,7 @@ export function queueBroadcast(
     const text = `a broadcast of ${sizeBytes} bytes exceeds the ${limitBytes} bytes that a packet holds`;
     throw new StateError('ERR_PACKET_TOO_LARGE', text, { sizeBytes, limitBytes });
   }
-  const call = finished && guarded(finished, (error) => hookFailed(context, 'finished', error));
-  context.userQueue.queue({ message: new Uint8Array(message), key: key ?? null, finished: call });
+  context.userQueue.queue({ message: new Uint8Array(message), key: key ?? null, finished });
 }
 
 /** @throws StateError with `ERR_MESSAGE_TOO_LARGE` */

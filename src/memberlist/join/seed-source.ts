@@ -1,4 +1,5 @@
 import type { JoinTarget } from './join-targets.ts';
+import type { Clock } from '../../runtime/index.ts';
 
 /** The local node, as seen by a seed source. */
 export interface Seeker {
@@ -15,6 +16,8 @@ export interface Seeker {
   pause(ms: number): Promise<void>;
   /** Reports a non-fatal problem as `WARN_SEEDS`. Each message is reported at most once a minute. */
   warn(message: string, fields?: Readonly<Record<string, unknown>>): void;
+  /** The node's clock. @internal */
+  readonly clock?: Clock;
 }
 
 /**

@@ -1,4 +1,5 @@
 import { OrderedList } from '../members/ordered-list.ts';
+import { guarded } from '../../runtime/index.ts';
 
 /*
  * Queued messages are piggybacked on outgoing packets a limited number of times: enough to reach every
@@ -35,7 +36,7 @@ export interface BroadcastQueueOptions {
    * @defaultValue 131072
    */
   readonly maxQueued?: number;
-  /** Receives errors thrown by `finished` callbacks. Must not throw. */
+  /** Receives what `finished` callbacks throw or reject with. Must not throw. */
   readonly onError?: (error: unknown) => void;
 }
 
@@ -69,6 +70,7 @@ export class BroadcastQueue {
   readonly #maxQueued: number;
   readonly #ordered = new OrderedList<Entry>(compareEntries);
   readonly #byKey = new Map<string, Entry>();
+  readonly #onError = (error: unknown): void => this.#options.onError?.(error);
   #nextId = 0;
   #freshCount = 0;
   #freshBytes = 0;
@@ -113,9 +115,10 @@ export class BroadcastQueue {
   /** Adds a message, replacing the queued one of the same key. */
   queue(broadcast: Broadcast): void {
     const { key, message } = broadcast;
+    const finished = broadcast.finished && guarded(broadcast.finished, this.#onError);
     const replaced = key === null ? undefined : this.#byKey.get(key);
     if (replaced !== undefined) this.#remove(replaced);
-    this.#add({ transmits: 0, length: message.length, id: this.#nextId, broadcast });
+    this.#add({ transmits: 0, length: message.length, id: this.#nextId, broadcast: { message, key, finished } });
     this.#nextId += 1;
     if (replaced !== undefined) return this.#finish([replaced]);
     if (this.length <= this.#maxQueued) return;
@@ -212,13 +215,7 @@ export class BroadcastQueue {
   }
 
   #finish(gone: readonly Entry[]): void {
-    for (const entry of gone) {
-      try {
-        entry.broadcast.finished?.();
-      } catch (error) {
-        this.#options.onError?.(error);
-      }
-    }
+    for (const { broadcast } of gone) broadcast.finished?.();
   }
 }
 

@@ -360,6 +360,7 @@ export class Table<T> {
   /** Whether both handles read the same entries in the same way, so that one watch can serve both. */
   readsLike(other: Table<unknown>): boolean {
     return (
+      #codec in other &&
       this.#codec === other.#codec &&
       this.name === other.name &&
       this.#parts === other.#parts &&

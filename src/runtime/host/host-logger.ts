@@ -37,12 +37,22 @@ function writerFor(logger: Logger): Write {
   if ('table' in logger && 'dir' in logger) {
     return (level, fields, message) => loose[level]('%s', `networkdb: ${message}`, fields);
   }
-  return (level, fields, message) => {
+  const isPino = 'bindings' in logger;
+  return (level, given, message) => {
+    const fields = isPino ? besidePinosOwn(given) : given;
     // pino prints an Error only under the name `err`.
     const { error } = fields;
     return loose[level](error instanceof Error ? { ...fields, err: error } : fields, message);
   };
 }
+
+/** A line with two fields `hostname` would be filed under the host of another member. */
+function besidePinosOwn(fields: LogFields): LogFields {
+  const rename = (name: string): string => (PINO_FIELDS.includes(name) ? `networkdb.${name}` : name);
+  return Object.fromEntries(Object.entries(fields).map(([name, value]) => [rename(name), value]));
+}
+
+const PINO_FIELDS = ['hostname', 'level', 'msg', 'pid', 'time'];
 
 function mapValues(fields: LogFields, change: (value: unknown) => unknown): LogFields {
   return Object.fromEntries(Object.entries(fields).map(([name, value]) => [name, change(value)]));

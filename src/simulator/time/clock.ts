@@ -3,6 +3,7 @@ import { GossipError } from '../../runtime/index.ts';
 import { ClockView } from './clock-view.ts';
 import { EventQueue, QueuedEvent, VIRTUAL_EPOCH_MS } from './event-queue.ts';
 import type { EventClock, EventPhase } from './event-queue.ts';
+import { tolerateOptions } from '../arguments.ts';
 
 /*
  * Virtual time: it stands still while code runs and jumps from one pending call to the next.
@@ -92,6 +93,7 @@ export class VirtualClock implements Clock, EventClock {
    * them from late timers
    */
   view(options: { readonly tellsStalls?: boolean } = {}): ClockView {
+tolerateOptions('view', options, ['tellsStalls']);
     return new ClockView(this, options.tellsStalls ?? false);
   }
 

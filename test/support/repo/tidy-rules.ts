@@ -48,8 +48,8 @@ const MAY_IMPORT_NODE_RUNTIME = [
   'kubernetes',
 ];
 
-/** Files that may too: the simulation driver needs the real event loop, and the trace needs a hash. */
-const NODE_RUNTIME_FILES = ['src/simulator/simulate.ts', 'src/simulator/trace.ts'];
+/** Files that may too: the simulator needs the real event loop, a hash for its trace, and to print warnings. */
+const NODE_RUNTIME_FILES = ['simulate', 'trace', 'arguments'].map((name) => `src/simulator/${name}.ts`);
 
 const NODE_RUNTIME = 'src/runtime/node/';
 /** HTTP/2 and WebSockets have separate entry points, so that they load only when needed. */

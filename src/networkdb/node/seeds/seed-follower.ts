@@ -153,6 +153,7 @@ export class SeedFollower {
     let tries = 0;
     return Object.freeze({
       name: memberlist.name,
+      clock: this.#clock,
       get host() {
         return memberlist.localMember.host;
       },
