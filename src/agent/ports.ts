@@ -29,7 +29,9 @@ export interface AgentPorts {
   /** Returns a number in [0, 1). */
   readonly random: () => number;
   /** Ties a callback to the present async context, where the platform has one. */
-  readonly inContext: <Callback extends (...args: never[]) => unknown>(callback: Callback) => Callback;
+  readonly inContext: <Callback extends (...args: never[]) => unknown>(
+    callback: Callback,
+  ) => Callback;
   /** Prints a listener's error, or a likely mistake. */
   readonly print: (problem: unknown) => void;
 }
@@ -57,7 +59,9 @@ export function ambientPorts(given: AgentSocketClass | undefined): AgentPorts {
     random: () => Math.random(),
     // No import, so that bundlers for browsers see none.
     inContext: (callback) =>
-      (globalThis as NodeGlobals).process?.getBuiltinModule?.('async_hooks').AsyncResource.bind(callback) ?? callback,
+      (globalThis as NodeGlobals).process
+        ?.getBuiltinModule?.('async_hooks')
+        .AsyncResource.bind(callback) ?? callback,
     print: (problem) => console.error(problem),
   };
 }

@@ -170,7 +170,10 @@ export class Etcd implements AsyncDisposable {
     checkFields('recordAgents', options, ['signal']);
     const { signal, end } = this.#tasks.begin(options.signal);
     try {
-      await this.#agents.record(agents.map((agent) => ({ ...agent })), signal);
+      await this.#agents.record(
+        agents.map((agent) => ({ ...agent })),
+        signal,
+      );
     } finally {
       end();
     }

@@ -1,7 +1,17 @@
 import type { Network, Presence } from '../networkdb/index.ts';
 import { json } from '../networkdb/index.ts';
 import type { TextSocket, TextSocketHandlers, WaitOptions } from '../runtime/index.ts';
-import { checkFields, checkWait, Counters, inContext, sleep, StateError, synchronous, TimeoutError, Validator } from '../runtime/index.ts';
+import {
+  checkFields,
+  checkWait,
+  Counters,
+  inContext,
+  sleep,
+  StateError,
+  synchronous,
+  TimeoutError,
+  Validator,
+} from '../runtime/index.ts';
 import type { AgentRecord } from './agents.ts';
 import { Agents } from './agents.ts';
 import type { RawSocket } from './handshakes.ts';

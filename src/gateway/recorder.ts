@@ -131,7 +131,9 @@ export class Recorder {
     if (forMs > 0) this.#lost.set(gateway, clock.now() + forMs);
     else this.#lost.delete(gateway);
     this.#marking = this.#marking
-      .then(() => this.#ask(() => store.recordLostGateway?.(gateway, forMs, { signal: this.#signal })))
+      .then(() =>
+        this.#ask(() => store.recordLostGateway?.(gateway, forMs, { signal: this.#signal })),
+      )
       .catch((error: unknown) => {
         if (!this.#signal.aborted)
           logger.warn({ error }, 'gateway: failed to record a lost gateway');
@@ -197,7 +199,9 @@ export class Recorder {
     for (let pauseMs = graceMs; ; pauseMs = MAX_PAUSE_MS) {
       await sleep(network.node.clock, pauseMs, this.#signal);
       try {
-        for (const { name: id, role, status, gateway = '' } of await this.#ask(() => store.nodes())) {
+        for (const { name: id, role, status, gateway = '' } of await this.#ask(() =>
+          store.nodes(),
+        )) {
           const isOrphan = role === 'agent' && status !== 'down' && agents.get(id) === undefined;
           if (!isOrphan || !this.#isResponsible(id, 'down', gateway)) continue;
           this.#add({ id, status: 'down', gateway, since: 0 });

@@ -44,7 +44,7 @@ export async function serveAgents<State = unknown>(
   options: ServeAgentsOptions<State, string | AgentGrant>,
 ): Promise<Gateway<State, HttpRequest>> {
   const url = check(options);
-  const { server, path = url.pathname, } = options;
+  const { server, path = url.pathname } = options;
   const origins = [...(options.origins ?? [originOf(url)])];
   const copy = { ...options };
   const network = await db.joinNetwork(NETWORK);

@@ -1,4 +1,10 @@
-import { canonicalHost, checkFields, isThenable, StateError, tolerateFields } from '../runtime/index.ts';
+import {
+  canonicalHost,
+  checkFields,
+  isThenable,
+  StateError,
+  tolerateFields,
+} from '../runtime/index.ts';
 import type { CutMode } from './network/paths.ts';
 import { processWarner } from '../runtime/node/index.ts';
 

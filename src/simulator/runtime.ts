@@ -59,11 +59,20 @@ export interface MemoryRuntimeOptions {
   readonly onListenerThrow?: (error: unknown) => void;
 }
 
-const OPTION_NAMES: readonly (keyof MemoryRuntimeOptions)[] = ['network', 'host', 'seed', 'logger', 'files', 'names', 'tellsStalls', 'onListenerThrow'];
+const OPTION_NAMES: readonly (keyof MemoryRuntimeOptions)[] = [
+  'network',
+  'host',
+  'seed',
+  'logger',
+  'files',
+  'names',
+  'tellsStalls',
+  'onListenerThrow',
+];
 
 /** Creates the runtime of a simulated process. Its own fields are all ports, so it fits the `runtime` option. */
 export function createMemoryRuntime(options: MemoryRuntimeOptions): MemoryRuntime {
-tolerateOptions('createMemoryRuntime', options, OPTION_NAMES);
+  tolerateOptions('createMemoryRuntime', options, OPTION_NAMES);
   return new ProcessRuntime(options);
 }
 

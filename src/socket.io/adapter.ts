@@ -98,7 +98,9 @@ export class NamespaceAdapter extends Adapter implements NamespaceListener {
         options.flags?.timeout ?? 0,
         {
           count: inContext(count),
-          acknowledge: inContext((value, frames) => acknowledge((this.#decode(frames) ?? [value])[0])),
+          acknowledge: inContext((value, frames) =>
+            acknowledge((this.#decode(frames) ?? [value])[0]),
+          ),
         },
       );
     }

@@ -25,7 +25,10 @@ export interface SocketIoAdapterOptions {
 }
 
 /** Each node's servers by name, used to reject duplicates. */
-const known = sharedState('socket.io servers 1', () => new WeakMap<Network, Map<string, Servers>>());
+const known = sharedState(
+  'socket.io servers 1',
+  () => new WeakMap<Network, Map<string, Servers>>(),
+);
 
 /**
  * Connects the socket.io servers on a network, so that each can reach all clients. Use it as

@@ -51,7 +51,9 @@ export class Servers {
   /** The rooms here, if the route is `'watchers'`. */
   readonly #topics = new Set<string>();
   /** The watch may be started by any request, whose context the server's listeners must not see. */
-  readonly #hearInContext = inContext((from: string, message: Message) => this.#hear(from, message));
+  readonly #hearInContext = inContext((from: string, message: Message) =>
+    this.#hear(from, message),
+  );
   #watches: AbortController | null = null;
   #heard: ChannelWatch<Message> | null = null;
 
@@ -248,7 +250,11 @@ export class Servers {
       this.answer(from, { nsp, type: MessageType.ADAPTER_CLOSE, data: { requestId } });
     } catch (error) {
       // Otherwise one server's message could end all the others.
-      this.#network.node.warnOfUsage(`socket.io: a listener threw: ${textOf(error)}`, { nsp, from, error });
+      this.#network.node.warnOfUsage(`socket.io: a listener threw: ${textOf(error)}`, {
+        nsp,
+        from,
+        error,
+      });
     }
   }
 

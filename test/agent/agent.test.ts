@@ -176,7 +176,14 @@ test('an expired token closes the agent, unless a function supplies a new one', 
 test('the agent imports nothing, and is smaller than 3 KB minified and compressed', (t) => {
   const { outputFiles, metafile } = buildSync({
     entryPoints: ['src/agent/index.ts'],
-    ...{ bundle: true, minify: true, format: 'esm', platform: 'browser', write: false, metafile: true },
+    ...{
+      bundle: true,
+      minify: true,
+      format: 'esm',
+      platform: 'browser',
+      write: false,
+      metafile: true,
+    },
   });
   for (const path of Object.keys(metafile!.inputs)) assert.match(path, /^src\/agent\//);
   const sizeBytes = gzipSync(outputFiles![0]!.contents).length;

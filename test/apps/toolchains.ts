@@ -20,7 +20,22 @@ export async function toolchains(t: TestContext, tarball: string): Promise<void>
       assert.equal(await app.run([process.execPath, file]), 'shared StateError\n');
     });
   }
-  await t.test('Jest runs a CommonJS test', async () => {
-    assert.match(await app.run([process.execPath, 'node_modules/jest/bin/jest.js']), /1 passed/);
+  await t.test('Jest runs CommonJS tests, also under fake timers', async () => {
+    const jest = [process.execPath, 'node_modules/jest/bin/jest.js', '--runInBand'];
+    assert.match(await app.run(jest), /2 passed/);
   });
+  await t.test('Vitest may fake timers before or after the package is loaded', async () => {
+    const vitest = [process.execPath, 'node_modules/vitest/vitest.mjs', 'run'];
+    for (const FAKE_FIRST of ['', '1']) {
+      assert.match(await app.run(vitest, { FAKE_FIRST }), /1 passed/);
+    }
+  });
+  for (const logger of ['pino', 'winston', 'winston-child']) {
+    await t.test(`${logger} logs a warning with its code and its error`, async () => {
+      const output = await app.run([process.execPath, 'logs.mjs', logger]);
+      const text = output.split('\n').find((line) => line.includes('WARN_LISTENER')) ?? output;
+      assert.match(text, /"(msg|message)":"a listener \(onUnreadable\) threw: Invalid URL"/);
+      assert.match(text, /"stack":"TypeError: Invalid URL/);
+    });
+  }
 }

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { Memberlist } from '../../src/memberlist/public.ts';
 import { json, NetworkDB } from '../../src/networkdb/index.ts';
 import type { StateError } from '../../src/runtime/index.ts';
 import type { SimulationResult, World } from '../../src/simulator/index.ts';
@@ -346,5 +347,33 @@ test('a watch with many unread changes ends after its node has closed', async ()
     const keys: string[] = [];
     for await (const change of watch) if (change.kind === 'create') keys.push(change.key);
     assert.equal(keys.length, 500);
+  });
+});
+
+test('a crash fails the pending and later calls of a node that a started process created', async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const started = world.start('api', () => undefined);
+    const options = { bindAddress: started.host, runtime: started.runtime };
+    const db = await NetworkDB.create(options);
+    const [bare, binding] = [
+      world.start('bare', () => undefined),
+      world.start('new', () => undefined),
+    ];
+    const member = await Memberlist.create({ bindAddress: bare.host, runtime: bare.runtime });
+    await db.join([world.node('n1').host]);
+    const network = await db.joinNetwork('app');
+    network.service('hung').serve(() => new Promise(() => undefined));
+    const pending = [
+      db.waitForMembers(5),
+      member.waitForMembers(5),
+      network.service('hung').call(db.name, Uint8Array.of(1)),
+      NetworkDB.create({ bindAddress: binding.host, runtime: binding.runtime }),
+    ];
+    for (const each of [started, bare, binding]) each.crash();
+    const crashed = { code: 'ERR_CLOSED', message: /crashed at/ };
+    const later = [network.flush(), db.leave(), NetworkDB.create(options)];
+    await Promise.all([...pending, ...later].map((call) => assert.rejects(call, crashed)));
+    assert.throws(() => network.table('t').set('key', Uint8Array.of(1)), crashed);
+    await db.close();
   });
 });

@@ -47,5 +47,7 @@ export function checkDelegates(given: MemberlistDelegates, warn: UsageWarner): v
   tolerateFields({ what: 'delegates', known: GROUPS, decisive: ['admission'] }, given, warn);
   const known = ['admitMember', 'admitMerge'];
   // A delegate may have other fields for its own use.
-  tolerateFields({ what: 'admission', known, decisive: known }, given.admission, { usage: () => undefined });
+  tolerateFields({ what: 'admission', known, decisive: known }, given.admission, {
+    usage: () => undefined,
+  });
 }

@@ -1,4 +1,11 @@
-import { canonicalHost, isLinkLocalV6, isReachableHost, LINK_LOCAL_PROBLEM, StateError, tolerateFields } from '../../runtime/index.ts';
+import {
+  canonicalHost,
+  isLinkLocalV6,
+  isReachableHost,
+  LINK_LOCAL_PROBLEM,
+  StateError,
+  tolerateFields,
+} from '../../runtime/index.ts';
 import type { Uses } from '../member-context.ts';
 import { requireBytes } from '../member-context.ts';
 import type { PacketSender } from '../packets/packet-sender.ts';

@@ -118,7 +118,12 @@ export class BroadcastQueue {
     const finished = broadcast.finished && guarded(broadcast.finished, this.#onError);
     const replaced = key === null ? undefined : this.#byKey.get(key);
     if (replaced !== undefined) this.#remove(replaced);
-    this.#add({ transmits: 0, length: message.length, id: this.#nextId, broadcast: { message, key, finished } });
+    this.#add({
+      transmits: 0,
+      length: message.length,
+      id: this.#nextId,
+      broadcast: { message, key, finished },
+    });
     this.#nextId += 1;
     if (replaced !== undefined) return this.#finish([replaced]);
     if (this.length <= this.#maxQueued) return;

@@ -48,7 +48,8 @@ function writerFor(logger: Logger): Write {
 
 /** A line with two fields `hostname` would be filed under the host of another member. */
 function besidePinosOwn(fields: LogFields): LogFields {
-  const rename = (name: string): string => (PINO_FIELDS.includes(name) ? `networkdb.${name}` : name);
+  const rename = (name: string): string =>
+    PINO_FIELDS.includes(name) ? `networkdb.${name}` : name;
   return Object.fromEntries(Object.entries(fields).map(([name, value]) => [rename(name), value]));
 }
 

@@ -1,6 +1,19 @@
 import type { Address, Clock, Random } from '../../runtime/index.ts';
 import type { CutDirection } from '../arguments.ts';
-import { checkAboveZero, checkCut, checkDirection, checkDuration, checkGroups, checkList, checkMode, checkObject, checkSomeGroup, checkTwoHosts, hostGiven, tolerateOptions } from '../arguments.ts';
+import {
+  checkAboveZero,
+  checkCut,
+  checkDirection,
+  checkDuration,
+  checkGroups,
+  checkList,
+  checkMode,
+  checkObject,
+  checkSomeGroup,
+  checkTwoHosts,
+  hostGiven,
+  tolerateOptions,
+} from '../arguments.ts';
 import type { DialFilter, PacketFilter, PacketObserver } from './fabric.ts';
 import { Fabric } from './fabric.ts';
 import type { CutMode, LinkSettings } from './paths.ts';
@@ -39,7 +52,7 @@ export class MemoryNetwork {
 
   /** A transport for one process on the host; it holds no port until it listens. */
   transport(options: MemoryTransportOptions): MemoryTransport {
-tolerateOptions('transport', options, ['host', 'interfaces']);
+    tolerateOptions('transport', options, ['host', 'interfaces']);
     return new MemoryTransport(this.#fabric, this.#ports, options);
   }
 

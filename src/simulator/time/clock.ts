@@ -93,7 +93,7 @@ export class VirtualClock implements Clock, EventClock {
    * them from late timers
    */
   view(options: { readonly tellsStalls?: boolean } = {}): ClockView {
-tolerateOptions('view', options, ['tellsStalls']);
+    tolerateOptions('view', options, ['tellsStalls']);
     return new ClockView(this, options.tellsStalls ?? false);
   }
 

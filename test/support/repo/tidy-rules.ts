@@ -49,7 +49,9 @@ const MAY_IMPORT_NODE_RUNTIME = [
 ];
 
 /** Files that may too: the simulator needs the real event loop, a hash for its trace, and to print warnings. */
-const NODE_RUNTIME_FILES = ['simulate', 'trace', 'arguments'].map((name) => `src/simulator/${name}.ts`);
+const NODE_RUNTIME_FILES = ['simulate', 'trace', 'arguments'].map(
+  (name) => `src/simulator/${name}.ts`,
+);
 
 const NODE_RUNTIME = 'src/runtime/node/';
 /** HTTP/2 and WebSockets have separate entry points, so that they load only when needed. */

@@ -1,0 +1,67 @@
+import assert from 'node:assert/strict';
+import { Console } from 'node:console';
+import { Writable } from 'node:stream';
+import { test } from 'node:test';
+
+import type { Logger } from '../../src/index.ts';
+import { Stage } from './stage.ts';
+
+/* `npm run test:apps` tries the real pino and winston. */
+
+/** Makes a listener fail, on a node with this logger. */
+function logFailure(logger: Logger): Promise<void> {
+  return Stage.run(async (stage) => {
+    const { runtime, ...options } = stage.options();
+    const db = await stage.node({ ...options, runtime: { ...runtime, logger } });
+    db.on('update', () => assert.fail(new Error('100%d broken')));
+    db.setTags({ role: 'new' });
+    await stage.world.sleep(10);
+  });
+}
+
+function recorder(): { logger: Logger; warnings: unknown[][] } {
+  const warnings: unknown[][] = [];
+  const warn = (...args: unknown[]): void => void warnings.push(args);
+  return { logger: { debug() {}, info() {}, warn, error() {} }, warnings };
+}
+
+const TEXT = 'a listener (on update) threw: 100%d broken';
+
+test('a logger gets the fields first, with an error also as err', async () => {
+  const { logger, warnings } = recorder();
+  await logFailure(logger);
+  const error = new Error('100%d broken');
+  assert.deepEqual(warnings, [
+    [{ code: 'WARN_LISTENER', hook: 'on update', error, err: error }, TEXT],
+  ]);
+});
+
+test('a logger with transports, as winston has, gets one object that JSON can show', async () => {
+  const { logger, warnings } = recorder();
+  await logFailure(Object.assign(logger, { transports: [], log() {} }));
+  const [[{ error, ...line }]] = JSON.parse(JSON.stringify(warnings)) as [[{ error: Error }]];
+  assert.deepEqual(line, { code: 'WARN_LISTENER', hook: 'on update', message: TEXT });
+  assert.match(error.stack!, /^Error: 100%d broken\n/);
+});
+
+test("the fields of pino's own lines are left to it", () =>
+  Stage.run(async (stage) => {
+    const { logger, warnings } = recorder();
+    const { runtime, ...options } = stage.options();
+    const pino = Object.assign(logger, { bindings: () => ({}) });
+    const db = await stage.node({ ...options, runtime: { ...runtime, logger: pino } });
+    db.node.logger.warn({ node: 'b', hostname: 'web-2' }, 'text');
+    assert.deepEqual(warnings, [[{ node: 'b', 'networkdb.hostname': 'web-2' }, 'text']]);
+  }));
+
+test('a console prints the message first', async () => {
+  let output = '';
+  const stream = new Writable({
+    write(chunk, _, done) {
+      output += String(chunk);
+      done();
+    },
+  });
+  await logFailure(new Console(stream));
+  assert.ok(output.includes(`networkdb: ${TEXT} {\n  code: 'WARN_LISTENER'`), output);
+});

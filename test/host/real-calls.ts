@@ -1,0 +1,106 @@
+import assert from 'node:assert/strict';
+import { createServer } from 'node:http';
+
+import { cronCoordinator } from '../../src/cron/index.ts';
+import { serveAgents } from '../../src/gateway/index.ts';
+import type { Network } from '../../src/index.ts';
+import { NetworkDB, utf8 } from '../../src/index.ts';
+import { Memberlist } from '../../src/memberlist/public.ts';
+import { expressStore, rateLimiter } from '../../src/rate-limit/index.ts';
+import { simulate } from '../../src/simulator/index.ts';
+import { addressOf, KEY } from './stage.ts';
+
+/*
+ * The calls that return a promise, on real sockets. They are made while fake timers stand still.
+ */
+
+const LOCAL = {
+  bindAddress: '127.0.0.1',
+  bindPort: 0,
+  profile: 'local',
+  encryption: { keys: [KEY] },
+} as const;
+
+function alone(run: (network: Network, db: NetworkDB) => Promise<unknown>): () => Promise<void> {
+  return async () => {
+    await using db = await NetworkDB.create(LOCAL);
+    await run(await db.joinNetwork('app'), db);
+  };
+}
+
+export const REAL_CALLS: Record<string, () => Promise<unknown>> = {
+  'NetworkDB.create NetworkDB.joinNetwork NetworkDB.rotateKey NetworkDB.leave NetworkDB.close NetworkDB.[Symbol.asyncDispose]':
+    alone(async (_, db) => {
+      await db.rotateKey();
+      await db.leave();
+      await db.close();
+    }),
+  'NetworkDB.join NetworkDB.waitForMembers Network.flush': alone(async (here, db) => {
+    await using peer = await NetworkDB.create(LOCAL);
+    await peer.join([addressOf(db)]);
+    await db.waitForMembers(2);
+    const there = await peer.joinNetwork('app');
+    there.table('t', utf8(), { ttlMs: 60_000 }).set('key', 'shared');
+    await there.flush();
+    assert.equal(here.table('t', utf8(), { ttlMs: 60_000 }).get('key'), 'shared');
+    await Promise.all([peer.close(), db.close()]);
+  }),
+  'Service.call': alone(async (network, db) => {
+    network.service('s', utf8()).serve((text) => text);
+    for (const text of ['a', 'b', 'c']) {
+      assert.equal(await network.service('s', utf8()).call(db.name, text), text);
+    }
+  }),
+  'Channel.publish Channel.send ChannelWatch.addTopic FeedIterator.*': alone(
+    async (network, db) => {
+      const channel = network.channel('c', utf8(), { route: 'watchers' });
+      await using watch = channel.watch({ local: true, topics: [] });
+      await watch.addTopic('news');
+      // More than a watch yields in one turn of the event loop.
+      for (let count = 0; count < 1_000; count += 1)
+        await channel.publish('x', { topics: ['news'] });
+      await channel.send(db.name, 'last');
+      for await (const { message } of watch) if (message === 'last') break;
+    },
+  ),
+  'Memberlist.*': async () => {
+    await using first = await Memberlist.create(LOCAL);
+    await using member = await Memberlist.create(LOCAL);
+    await member.updateNode();
+    await member.rotateKey({ key: KEY });
+    await member.leave();
+    await member.rejoin([]);
+    await member.join([addressOf(first)]);
+    await member.waitForMembers(2);
+    await member.ping(first.name, { timeoutMs: 10_000 });
+    await member.sendReliable(first.name, Uint8Array.of(1));
+    await Promise.all([first.close(), member.close()]);
+  },
+  'CronCoordinator.shouldRun CronCoordinator.run': alone(async (network) => {
+    const cron = cronCoordinator(network, { stepMs: 10 });
+    assert.equal(await cron.run('one', () => 'ran'), 'ran');
+    assert.equal(await cron.shouldRun(`other:${new Date().toISOString()}`), true);
+  }),
+  'serveAgents Gateway.*': alone(async (_, db) => {
+    const options = { server: createServer(), url: 'ws://127.0.0.1/', authorize: () => 'ann' };
+    await using gateway = await serveAgents(db, options);
+    await gateway.disconnect('ann');
+    await gateway.drain();
+  }),
+  'RateLimiter.* ExpressStore.shutdown': alone(async (network) => {
+    await using limiter = rateLimiter(network, { name: 'one', windowMs: 60_000 });
+    await limiter.ready;
+    assert.deepEqual([limiter.hit('key'), limiter.hit('key')], [1, 2]);
+    const store = expressStore(network, { name: 'other' });
+    store.init({ windowMs: 60_000 });
+    await store.shutdown();
+  }),
+  'simulate World.* SimProcess.sleep SimNode.*': () =>
+    simulate({ nodes: 2, checks: true }, async (world) => {
+      await world.restart(world.node('n1'), { join: [world.node('n2')] });
+      await world.converge();
+      await world.node('n2').sleep(1_000);
+      await world.node('n2').stop();
+      await world.until(() => world.hasOneView());
+    }),
+};
