@@ -48,6 +48,7 @@ export * from './limits.ts';
 export * from './messages.ts';
 export type {
   AttachmentEntry,
+  AttachmentStanding,
   BulkSync,
   NetworkEvent,
   NetworkPushPull,

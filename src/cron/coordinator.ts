@@ -33,7 +33,7 @@ export interface CronOptions {
    */
   readonly stepMs?: number | undefined;
   /**
-   * The full size of the network. Tasks run only while more than half this many members are present.
+   * The full size of the network. Tasks run only while this member is in contact with more than half this many.
    *
    * @defaultValue each side of a partition runs all tasks
    */
@@ -57,6 +57,8 @@ export class CronCoordinator {
   readonly #clock: Clock;
   readonly #claims: Claims;
   readonly #tasks: Tasks;
+  /** Ends the wait of each task's latest call, while this member is joining. */
+  readonly #waits = new Map<string, AbortController>();
   readonly #stepMs: number;
   readonly #majorityOf: number | undefined;
 
@@ -68,6 +70,8 @@ export class CronCoordinator {
     this.#stepMs = stepMs;
     this.#majorityOf = majorityOf;
     this.#tasks = new Tasks(network);
+    // From the first question on, the node keeps track of its majority.
+    if (majorityOf !== undefined) network.membersFor('', { majorityOf });
     network.node.report(() =>
       Array.from(this.#tasks.rows(), (row) => {
         const latest = this.#claims.latest(row.task);
@@ -143,6 +147,7 @@ export class CronCoordinator {
     }
     try {
       const state = this.#tasks.called(asked);
+      if (this.#network.standing === 'joining' && !(await this.#untilReady(task))) return null;
       const call = await this.#untilDue(asked);
       const turn = call === null ? 'taken' : await this.#untilTurn(call);
       if (call !== null && turn === 'barred') void this.#observe(call, state);
@@ -154,6 +159,21 @@ export class CronCoordinator {
       if (error instanceof GossipError && GONE.includes(error.code)) return null;
       throw error;
     }
+  }
+
+  /** Waits while this member is joining. @returns false if a later call of the task has taken this one's place */
+  async #untilReady(task: string): Promise<boolean> {
+    const wait = new AbortController();
+    this.#waits.get(task)?.abort();
+    this.#waits.set(task, wait);
+    try {
+      await this.#network.ready({ signal: wait.signal });
+    } catch (error) {
+      if (!wait.signal.aborted) throw error;
+    } finally {
+      if (this.#waits.get(task) === wait) this.#waits.delete(task);
+    }
+    return !wait.signal.aborted;
   }
 
   /** Waits until a period has passed since the latest run. @returns the call as of then; null if it is needless */
@@ -214,7 +234,7 @@ export class CronCoordinator {
   /** Claims the run and tells the others, because the job may block this process. @returns whether the claim stands */
   async #claim(call: Call): Promise<boolean> {
     // Another call on this member may have waited for the same run.
-    if (this.#claims.isTaken(call)) return false;
+    if (this.#claims.isTaken(call) || this.#network.standing === 'joining') return false;
     const run = this.#claims.take(call, this.#now());
     // A member that does not confirm must not stop the task, and nobody else takes a claimed run.
     await this.#network
@@ -258,7 +278,7 @@ export class CronCoordinator {
 /**
  * Runs each task once per network instead of once per member. All members need the same options.
  *
- * @param network - join the cluster first: until then the node is alone and runs every task
+ * @param network - while this member is joining it, the latest call of each task waits
  * @throws ConfigError `ERR_CONFIG_INVALID`; StateError `ERR_ARGUMENT_INVALID`
  */
 export function cronCoordinator(network: Network, options: CronOptions = {}): CronCoordinator {

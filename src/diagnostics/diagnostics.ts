@@ -73,7 +73,7 @@ export type DiagnosticsHandler = (
  * | -------------- | ---------------------------------------------------------------------------- |
  * | `/`            | a live page of the whole cluster, with its verdict                           |
  * | `cluster.json` | this node's view as JSON: {@link ClusterReport}                              |
- * | `ready`        | 200 when the node is in its networks and holds their tables, else 503        |
+ * | `ready`        | 200 when the node is ready or draining on all its networks, else 503 and why |
  * | `metrics`      | metrics for Prometheus                                                       |
  *
  * The page and the JSON are for loopback connections and `hosts`. Authenticate with `authorize`.
@@ -135,10 +135,15 @@ export function diagnostics(db: NetworkDB, options: DiagnosticsOptions = {}): Di
 function missingOf(db: NetworkDB): string | null {
   if (!db.node.isOpen) return 'the node is closed';
   if (db.localMember.state === 'left') return 'the node has left its cluster';
-  if (db.stats().membership.refusedBy.length > 0) return 'the seeds refuse this node';
-  const networks = db.networks().flatMap((name) => db.network(name) ?? []);
-  if (networks.some(({ isSynced }) => !isSynced)) return 'the node is still joining a network';
-  return networks.some(({ lacksTables }) => lacksTables) ? 'no member has sent the tables' : null;
+  const { membership, tables } = db.stats();
+  const networks = Object.entries(tables.networks);
+  if (networks.length === 0 && membership.refusedBy.length > 0) return 'the seeds refuse this node';
+  for (const [name, { joiningReason, standing }] of networks) {
+    if (standing === 'left') return 'the node has left its cluster';
+    if (standing === 'joining')
+      return `the node is still joining ${name}, because ${joiningReason}`;
+  }
+  return null;
 }
 
 /** Checks all options. @returns the hosts, in lower case */

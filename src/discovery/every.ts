@@ -1,4 +1,5 @@
 import type { JoinTarget, Seeds } from '../memberlist/index.ts';
+import { withOrigin } from '../memberlist/index.ts';
 import { StateError, Validator, within } from '../runtime/index.ts';
 
 /**
@@ -20,7 +21,7 @@ export function every(
     });
   }
   return async function* (node, signal) {
-    let latest: readonly JoinTarget[] = [];
+    let latest: readonly JoinTarget[] | null = null;
     for (;;) {
       try {
         // A late answer is still yielded, after the next round.
@@ -31,8 +32,9 @@ export function every(
         if (signal.aborted) return;
         const reason = error instanceof Error ? error.message : String(error);
         node.warn(`seed discovery failed: ${reason}`, { error });
+        latest ??= withOrigin([], { missing: 'seed discovery has failed so far' });
       }
-      yield latest;
+      yield latest ?? [];
       await node.pause(ms);
     }
   };

@@ -1,5 +1,5 @@
 import type { Seeds } from '../memberlist/index.ts';
-import { parseJoinTarget } from '../memberlist/index.ts';
+import { parseJoinTarget, withOrigin } from '../memberlist/index.ts';
 import { canonicalHost, checkFields, formatAddress, StateError } from '../runtime/index.ts';
 import { nodeServices } from '../runtime/node/index.ts';
 import { checkInterval, every } from './every.ts';
@@ -34,7 +34,10 @@ export function srv(name: string, options: SrvOptions = {}): Seeds {
     throw new StateError('ERR_ARGUMENT_INVALID', text, { name });
   }
   const asked = servers?.map(serverAddress);
-  return every(everyMs, (signal) => nodeServices(name, asked, signal));
+  return every(everyMs, async (signal) => {
+    const targets = await nodeServices(name, asked, signal);
+    return withOrigin(targets, { services: [{ name, targets }] });
+  });
 }
 
 function serverAddress(server: string): string {

@@ -1,4 +1,5 @@
 import type { JoinTarget, Seeds } from '../memberlist/index.ts';
+import { originOf, withOrigin } from '../memberlist/index.ts';
 
 /**
  * Merges sources. Whenever one yields a list, yields the latest lists of all of them combined.
@@ -9,7 +10,7 @@ export function together(sources: readonly Seeds[]): Seeds {
   const [only] = sources;
   if (only !== undefined && sources.length === 1) return only;
   return async function* (node, signal) {
-    const lists = sources.map((): readonly JoinTarget[] => []);
+    const lists = sources.map(() => withOrigin([], { missing: 'a seed source has not answered' }));
     const state = { hasChanged: false, isOver: false };
     let wake = (): void => undefined;
     const follow = async (source: Seeds, at: number): Promise<void> => {
@@ -39,7 +40,7 @@ export function together(sources: readonly Seeds[]): Seeds {
       while (state.hasChanged || !state.isOver) {
         if (state.hasChanged) {
           state.hasChanged = false;
-          yield lists.flat();
+          yield merged(lists);
         } else {
           await new Promise<void>((resolve) => (wake = resolve));
         }
@@ -48,6 +49,14 @@ export function together(sources: readonly Seeds[]): Seeds {
       await ended; // wait for the sources to clean up
     }
   };
+}
+
+function merged(lists: readonly (readonly JoinTarget[])[]): readonly JoinTarget[] {
+  const origins = lists.map(originOf);
+  return withOrigin(lists.flat(), {
+    missing: origins.find(({ missing }) => missing !== undefined)?.missing,
+    services: origins.flatMap(({ services = [] }) => services),
+  });
 }
 
 const RESTART_MS = 10_000;

@@ -9,6 +9,7 @@ import type { MemberlistDelegates } from './delegates/delegates.ts';
 import { Gossip } from './gossip/gossip.ts';
 import { Inbound } from './inbound/inbound.ts';
 import { Rejoin } from './join/rejoin.ts';
+import { SeedSurvey } from './join/seed-survey.ts';
 import { ClusterKeys } from './keys/cluster-keys.ts';
 import type { SavedKeys } from './keys/key-file.ts';
 import { callHook, MemberContext, requireBytes } from './member-context.ts';
@@ -22,6 +23,8 @@ import { PathSize } from './probe/path-size.ts';
 import { Pinger } from './packets/pinger.ts';
 import { ProbeAnswers } from './probe/probe-answers.ts';
 import { Prober } from './probe/probe.ts';
+import { RollCall } from './probe/roll-call.ts';
+import { Namesake } from './push-pull/namesake.ts';
 import { PushPull } from './push-pull/push-pull.ts';
 import { createAnswerer } from './queries/answerer.ts';
 import { QueryServer } from './queries/query-server.ts';
@@ -47,6 +50,9 @@ export class MemberComponents extends MemberContext {
   readonly gossip: Gossip = new Gossip(this);
   readonly claims: ClaimHandler = new ClaimHandler(this);
   readonly prober: Prober = new Prober(this);
+  readonly rollCall: RollCall = new RollCall(this);
+  readonly namesake: Namesake = new Namesake(this);
+  readonly seeds: SeedSurvey = new SeedSurvey(this);
   readonly answers: ProbeAnswers = new ProbeAnswers(this);
   readonly pathSize: PathSize = new PathSize(this);
   readonly pushPull: PushPull = new PushPull(this);
@@ -118,7 +124,7 @@ export class MemberComponents extends MemberContext {
   /** Stops all tickers, streams and timers. Resolves once the sockets are closed. */
   async stop(): Promise<void> {
     const { gossip, inbound, prober, pushPull, rejoin, sender } = this;
-    this.ownAddress.stop();
+    for (const part of [this.ownAddress, this.rollCall, this.namesake]) part.stop();
     const keysSaved = new Promise<void>((resolve) => this.clusterKeys.stop(resolve));
     for (const part of [inbound, sender, gossip, prober, pushPull, rejoin]) part.stop();
     for (const part of [this.client, this.queries, this.standing, this.server]) part.stop();

@@ -10,7 +10,9 @@ export { readMemberlistOptions, resolveMemberlistConfig } from './config/config.
 export { Listeners } from './events/events.ts';
 export type { Raise } from './warner.ts';
 export { listed, messageOf, Warner } from './warner.ts';
-export type { Seeds, Seeker } from './join/seed-source.ts';
+export type { ListOrigin, Seeds, Seeker } from './join/seed-source.ts';
+export { originOf, withOrigin } from './join/seed-source.ts';
+export type * from './delegates/bearings.ts';
 export { parseJoinTarget, resolveJoinTarget } from './join/join-targets.ts';
 export type { MemberSender } from './packets/packet-sender.ts';
 export { parseKeyFile } from './keys/key-file-text.ts';

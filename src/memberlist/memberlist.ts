@@ -15,6 +15,7 @@ import type { MemberlistConfig, MemberlistOptions } from './config/config.ts';
 import { resolveMemberlistConfig } from './config/config.ts';
 import type { Ports } from './config/ports.ts';
 import { resolvePorts, runtimeOf } from './config/ports.ts';
+import type { Bearings } from './delegates/bearings.ts';
 import type { MemberlistDelegates } from './delegates/delegates.ts';
 import type { EventStreamOptions } from './events/event-stream.ts';
 import { EVENT_STREAM_FIELDS, EventStream } from './events/event-stream.ts';
@@ -26,6 +27,7 @@ import { assertStreamSize, queueBroadcast, resolveTarget } from './gossip/user-m
 import type { JoinTarget } from './join/join-targets.ts';
 import { createJoin } from './join/join.ts';
 import { joinSameHost } from './join/same-host.ts';
+import type { ListOrigin } from './join/seed-source.ts';
 import { openKeyFile } from './keys/key-file.ts';
 import { RingKeys } from './keys/ring-keys.ts';
 import type { RotateKeyOptions } from './keys/rotate-key.ts';
@@ -58,6 +60,8 @@ export class Memberlist implements AsyncDisposable {
   readonly sender: MemberSender;
   /** Asks members about themselves. @internal */
   readonly queries: MemberQueries;
+  /** The evidence of this node's place in the cluster. @internal */
+  readonly bearings: Bearings;
   readonly #parts: MemberComponents;
   readonly #waiters: Waiters;
   #phase: 'open' | 'left' | 'closed' = 'open';
@@ -74,6 +78,20 @@ export class Memberlist implements AsyncDisposable {
     this.keyring = new RingKeys(parts, () => this.#assertOpen());
     this.standing = parts.standing;
     this.queries = QueryClient.of(parts);
+    this.bearings = {
+      seedDoubt: () => parts.seeds.doubt(),
+      searchedMs: () => parts.seeds.searchedMs,
+      askSeedsAgain: () => parts.rejoin.askAgain(),
+      ownAddress: () => parts.local.address,
+      nameHolder: () => parts.namesake.holder,
+      afterNameCheck: (done) => parts.namesake.afterCheck(done),
+      roundTrip: (member, timeoutMs, done) => {
+        const record = parts.table.get(member);
+        if (record === undefined) done();
+        else parts.pinger.ping(record, timeoutMs, done);
+      },
+      silentMembers: () => parts.rollCall.silentMembers(),
+    };
   }
 
   /**
@@ -150,6 +168,16 @@ export class Memberlist implements AsyncDisposable {
     this.#parts.rejoin.afterFirstSearch(done);
   }
 
+  /** Says where the seeds come from. @internal */
+  setSeedOrigin(origin: ListOrigin): void {
+    this.#parts.seeds.setOrigin(origin);
+  }
+
+  /** Stops waiting for a name that another process holds. @internal */
+  giveUpName(): void {
+    this.#parts.namesake.stop();
+  }
+
   /** This node's name. */
   get name(): string {
     return this.#parts.local.name;
@@ -213,7 +241,7 @@ export class Memberlist implements AsyncDisposable {
     this.#assertActive();
     tolerateFields(waitFields('join'), wait, this.#parts.warn);
     return this.#join(targets, wait, () => {
-      this.#parts.rejoin.remember(targets);
+      this.#parts.seeds.setTargets(targets);
     });
   }
 
@@ -251,7 +279,7 @@ export class Memberlist implements AsyncDisposable {
     return this.#join(targets === undefined ? rejoin.lastKnown() : targets, wait, () => {
       this.#phase = 'open';
       this.#leaving = null;
-      if (targets !== undefined) rejoin.remember(targets);
+      if (targets !== undefined) this.#parts.seeds.setTargets(targets);
       claims.rejoin(metadata);
     });
   }

@@ -45,7 +45,8 @@ export type WarningCode =
   | 'WARN_LISTENER'
   | 'WARN_TABLE_LIFETIME'
   | 'WARN_SYNC_INCOMPLETE'
-  | 'WARN_ADVERTISE_GUESSED';
+  | 'WARN_ADVERTISE_GUESSED'
+  | 'WARN_JOINING';
 
 export type Raise = (code: WarningCode, message: string, fields: LogFields) => void;
 

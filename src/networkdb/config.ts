@@ -244,6 +244,8 @@ export interface TablesOptions extends Required<TableTimings> {
   readonly pacesLinks: boolean;
   /** Whether local names may contain a slash. Go nodes split paths at slashes and would truncate the name. */
   readonly allowSlash: boolean;
+  /** How long a member looks for its cluster before it is ready alone. */
+  readonly dnsCacheMs: number;
   readonly limits: TableLimits;
 }
 
@@ -283,6 +285,7 @@ export function resolveNetworkDBConfig(options: NetworkDBOptions): NetworkDBConf
     maxBytesPerSecond,
     pacesLinks: others.gossip?.maxBytesPerSecond !== undefined,
     allowSlash: memberlist.wire !== 'memberlist',
+    dnsCacheMs: memberlist.dns.cacheMs as number,
     limits: rule.group(LIMIT_RULES)(tableLimits, 'limits', validator),
   });
   const own = {

@@ -88,6 +88,10 @@ export type { NetworkDBConfig, NetworkDBOptions, TableRoute, TableTimings } from
 export { resolveNetworkDBConfig } from './config.ts';
 export type { JoinNetworkWait, NetworkDBStats } from './node/networkdb.ts';
 export { NetworkDB } from './node/networkdb.ts';
+export type { JoinClusterOptions, JoinedCluster } from './node/one-call/join-cluster.ts';
+export { joinCluster } from './node/one-call/join-cluster.ts';
+export * from './node/one-call/environment.ts';
+export type { Standing } from './node/standing/network-standing.ts';
 export type { AddOnReport, LocalNode } from './node/local-node.ts';
 export type { FailedMember } from './node/queries/failed-members.ts';
 export type { FileTrouble } from './node/queries/file-health.ts';

@@ -20,6 +20,13 @@ export class TableWarnings extends Warner {
     this.raise('WARN_ALONE', text, { seeds, error });
   }
 
+  readyAlone(network: string, afterMs: number, doubt: string): void {
+    const text =
+      `no ready member of ${network} answered within ${afterMs / 1_000} s, so this one is ready without ` +
+      `anybody's tables; it waited because ${doubt}`;
+    this.raise('WARN_JOINING', text, { network, afterMs });
+  }
+
   /** Passes on a problem in the words of a seed source. */
   seeds(message: string, fields: LogFields): void {
     this.throttled('WARN_SEEDS', message, fields, message);

@@ -174,7 +174,10 @@ test('a node is ready once it holds the tables of its networks, until it leaves'
     assert.equal(get(handler, '/ready').status, 200);
     await world.nodes[1]!.db.joinNetwork('shop');
     const joining = db.joinNetwork('shop');
-    assert.deepEqual(get(handler, '/ready').body, 'the node is still joining a network\n');
+    assert.deepEqual(
+      get(handler, '/ready').body,
+      'the node is still joining shop, because its first sync is running\n',
+    );
     await joining;
     assert.equal(get(handler, '/ready').status, 200);
     await db.leave();

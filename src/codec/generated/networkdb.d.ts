@@ -193,6 +193,12 @@ export namespace networkdb {
         /** NetworkEvent networkId. */
         networkId: string;
 
+        /** NetworkEvent joining. */
+        joining: boolean;
+
+        /** NetworkEvent readyMs. */
+        readyMs: (number|Long);
+
         /**
          * Encodes the specified NetworkEvent message. Does not implicitly {@link networkdb.NetworkEvent.verify|verify} messages.
          * @param message NetworkEvent message or plain object to encode
@@ -228,6 +234,12 @@ export namespace networkdb {
 
             /** NetworkEvent networkId */
             networkId?: (string|null);
+
+            /** NetworkEvent joining */
+            joining?: (boolean|null);
+
+            /** NetworkEvent readyMs */
+            readyMs?: (number|Long|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -268,6 +280,12 @@ export namespace networkdb {
         /** NetworkEntry leaving. */
         leaving: boolean;
 
+        /** NetworkEntry joining. */
+        joining: boolean;
+
+        /** NetworkEntry readyMs. */
+        readyMs: (number|Long);
+
         /**
          * Encodes the specified NetworkEntry message. Does not implicitly {@link networkdb.NetworkEntry.verify|verify} messages.
          * @param message NetworkEntry message or plain object to encode
@@ -303,6 +321,12 @@ export namespace networkdb {
 
             /** NetworkEntry leaving */
             leaving?: (boolean|null);
+
+            /** NetworkEntry joining */
+            joining?: (boolean|null);
+
+            /** NetworkEntry readyMs */
+            readyMs?: (number|Long|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

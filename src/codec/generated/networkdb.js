@@ -245,6 +245,10 @@ export const networkdb = $root.networkdb = (() => {
 
         NetworkEvent.prototype.networkId = "";
 
+        NetworkEvent.prototype.joining = false;
+
+        NetworkEvent.prototype.readyMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+
         NetworkEvent.encode = function (message, writer, _depth) {
             if (!writer)
                 writer = $Writer.create();
@@ -260,6 +264,10 @@ export const networkdb = $root.networkdb = (() => {
                 writer.uint32(/* id 3, wireType 2 =*/26).string(message.nodeName);
             if (message.networkId != null && $Object.hasOwnProperty.call(message, "networkId") && message.networkId !== "")
                 writer.uint32(/* id 4, wireType 2 =*/34).string(message.networkId);
+            if (message.joining != null && $Object.hasOwnProperty.call(message, "joining") && message.joining !== false)
+                writer.uint32(/* id 16, wireType 0 =*/128).bool(message.joining);
+            if (message.readyMs != null && $Object.hasOwnProperty.call(message, "readyMs") && (typeof message.readyMs === "object" ? message.readyMs.low || message.readyMs.high : message.readyMs !== 0))
+                writer.uint32(/* id 17, wireType 0 =*/136).uint64(message.readyMs);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -329,6 +337,24 @@ export const networkdb = $root.networkdb = (() => {
                             delete message.networkId;
                         continue;
                     }
+                case 16: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.bool())
+                            message.joining = value;
+                        else
+                            delete message.joining;
+                        continue;
+                    }
+                case 17: {
+                        if (wireType !== 0)
+                            break;
+                        if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+                            message.readyMs = value;
+                        else
+                            delete message.readyMs;
+                        continue;
+                    }
                 }
                 reader.skipType(wireType, _depth, tag);
                 if (!reader.discardUnknown) {
@@ -366,6 +392,10 @@ export const networkdb = $root.networkdb = (() => {
 
         NetworkEntry.prototype.leaving = false;
 
+        NetworkEntry.prototype.joining = false;
+
+        NetworkEntry.prototype.readyMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+
         NetworkEntry.encode = function (message, writer, _depth) {
             if (!writer)
                 writer = $Writer.create();
@@ -381,6 +411,10 @@ export const networkdb = $root.networkdb = (() => {
                 writer.uint32(/* id 3, wireType 2 =*/26).string(message.nodeName);
             if (message.leaving != null && $Object.hasOwnProperty.call(message, "leaving") && message.leaving !== false)
                 writer.uint32(/* id 4, wireType 0 =*/32).bool(message.leaving);
+            if (message.joining != null && $Object.hasOwnProperty.call(message, "joining") && message.joining !== false)
+                writer.uint32(/* id 16, wireType 0 =*/128).bool(message.joining);
+            if (message.readyMs != null && $Object.hasOwnProperty.call(message, "readyMs") && (typeof message.readyMs === "object" ? message.readyMs.low || message.readyMs.high : message.readyMs !== 0))
+                writer.uint32(/* id 17, wireType 0 =*/136).uint64(message.readyMs);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -448,6 +482,24 @@ export const networkdb = $root.networkdb = (() => {
                             message.leaving = value;
                         else
                             delete message.leaving;
+                        continue;
+                    }
+                case 16: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.bool())
+                            message.joining = value;
+                        else
+                            delete message.joining;
+                        continue;
+                    }
+                case 17: {
+                        if (wireType !== 0)
+                            break;
+                        if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+                            message.readyMs = value;
+                        else
+                            delete message.readyMs;
                         continue;
                     }
                 }

@@ -9,7 +9,7 @@ import { readCount } from './records.ts';
 /*
  * Both ends of a link introduce themselves in the handshake of each of its connections:
  *
- *   "L" | from | to | process | serial | since        names with their lengths; numbers and lengths as varints
+ *   "L" | from | to | process | serial | since | address        texts with their lengths; numbers and lengths as varints
  *
  * Bytes after these are ignored, so that later releases can add fields.
  */
@@ -30,6 +30,8 @@ export interface LinkGreeting {
    * continues none, and does not expect the other end to.
    */
   readonly since?: number;
+  /** The address that this end advertises, which tells two processes of one name apart. Only with `since`. */
+  readonly address?: string | undefined;
 }
 
 /** Whether a standing stream is opened for a link, and not for a query or the channels of release 0.2. */
@@ -37,11 +39,14 @@ export function isLinkGreeting(bytes: Uint8Array): boolean {
   return bytes[0] === MARK;
 }
 
-export function encodeLinkGreeting({ from, to, process, serial, since }: LinkGreeting): Uint8Array {
+export function encodeLinkGreeting(greeting: LinkGreeting): Uint8Array {
+  const { from, to, process, serial, since, address } = greeting;
   const out = new ByteWriter(NO_BYTES).byte(MARK);
   for (const name of [from, to].map(encodeText)) out.varint(name.length).put(name);
   out.varint(process).varint(serial);
-  if (since !== undefined) out.varint(since);
+  if (since === undefined) return out.finish();
+  out.varint(since);
+  if (address !== undefined) out.varint(address.length).put(encodeText(address));
   return out.finish();
 }
 
@@ -53,7 +58,10 @@ export function decodeLinkGreeting(bytes: Uint8Array): LinkGreeting {
     const from = requireName(reader.stringVerify());
     const to = requireName(reader.stringVerify());
     const greeting = { from, to, process: readCount(reader), serial: readCount(reader) };
-    return reader.pos < reader.len ? { ...greeting, since: readCount(reader) } : greeting;
+    if (reader.pos >= reader.len) return greeting;
+    const since = readCount(reader);
+    if (reader.pos >= reader.len) return { ...greeting, since };
+    return { ...greeting, since, address: reader.stringVerify() };
   } catch (error) {
     throw asCodecError('link greeting', error);
   }

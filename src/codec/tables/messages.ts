@@ -23,13 +23,20 @@ export interface NodeEvent {
   readonly node: string;
 }
 
+/** What an attachment says of its node's standing. Go and releases before 0.4 neither send nor read it. */
+export interface AttachmentStanding {
+  readonly isJoining?: boolean | undefined;
+  /** The node has been ready for at least this many milliseconds. */
+  readonly readyMs?: number | undefined;
+}
+
 /** A node attached itself to a network, or left it. */
-export interface NetworkEvent extends NodeEvent {
+export interface NetworkEvent extends NodeEvent, AttachmentStanding {
   readonly network: string;
 }
 
 /** One attachment in a push/pull. */
-export interface AttachmentEntry {
+export interface AttachmentEntry extends AttachmentStanding {
   readonly network: string;
   readonly time: WireTime;
   readonly node: string;
@@ -67,10 +74,11 @@ export function encodeNodeEvent({ kind, time, node }: NodeEvent): Uint8Array {
 }
 
 /** Encodes the body of a network event. */
-export function encodeNetworkEvent({ kind, time, node, network }: NetworkEvent): Uint8Array {
+export function encodeNetworkEvent(event: NetworkEvent): Uint8Array {
+  const { kind, time, node, network } = event;
   const type = NODE_KINDS.indexOf(kind);
   const fields = { type, lTime: toWireTime(time), nodeName: node, networkId: network };
-  return copyBytes(encodeView(schema.NetworkEvent, fields));
+  return copyBytes(encodeView(schema.NetworkEvent, { ...fields, ...standingFields(event) }));
 }
 
 /**
@@ -85,8 +93,10 @@ export function encodeNetworkPushPull(message: NetworkPushPull): Uint8Array {
 
 /** Encodes a run of push/pull attachments, which can be cached and joined with other runs. */
 export function encodeAttachments(attachments: readonly AttachmentEntry[]): Uint8Array {
-  const networks = attachments.map(({ network, time, node, isLeaving }) => {
-    return { networkId: network, lTime: toWireTime(time), nodeName: node, leaving: isLeaving };
+  const networks = attachments.map((attachment) => {
+    const { network, time, node, isLeaving } = attachment;
+    const fields = { networkId: network, lTime: toWireTime(time), nodeName: node };
+    return { ...fields, leaving: isLeaving, ...standingFields(attachment) };
   });
   return encodeBody(schema.NetworkPushPull, { networks });
 }
@@ -131,7 +141,25 @@ export function decodeNodeEvent(data: Uint8Array): NodeEvent {
 export function decodeNetworkEvent(data: Uint8Array): NetworkEvent {
   const m = decodeBody('network event', schema.NetworkEvent, data);
   const { type, lTime, nodeName: node, networkId: network } = m;
-  return { kind: NODE_KINDS[type] ?? 'invalid', time: fromWireTime(lTime), node, network };
+  return {
+    kind: NODE_KINDS[type] ?? 'invalid',
+    time: fromWireTime(lTime),
+    node,
+    network,
+    ...standingIn(m),
+  };
+}
+
+type StandingFields = Pick<schema.NetworkEntry, 'joining' | 'readyMs'>;
+
+function standingFields({ isJoining = false, readyMs = 0 }: AttachmentStanding): StandingFields {
+  return { joining: isJoining, readyMs: toWireTime(readyMs) };
+}
+
+function standingIn(fields: StandingFields): AttachmentStanding {
+  if (fields.joining) return { isJoining: true };
+  const readyMs = fromWireTime(fields.readyMs);
+  return typeof readyMs === 'number' && readyMs > 0 ? { readyMs } : {};
 }
 
 /* The generated code would build a whole list before we could check its length, so we read by tag. */
@@ -181,7 +209,7 @@ export function* networkPushPullEntries(
         const { networkId: network, nodeName: node, leaving: isLeaving } = m;
         count += 1;
         requireWithin('attachments', count, MAX_ATTACHMENTS);
-        yield { network, time: fromWireTime(m.lTime), node, isLeaving };
+        yield { network, time: fromWireTime(m.lTime), node, isLeaving, ...standingIn(m) };
       } else reader.skipField(tag);
     }
   } catch (error) {

@@ -22,6 +22,7 @@ import {
   hasSameContent,
   matchesRecord,
 } from '../members/precedence.ts';
+import { Absences } from './absences.ts';
 import { FalsePositiveGuard } from './false-positives.ts';
 import { asExchange, ClaimBroadcaster } from './broadcast-claim.ts';
 import { Suspicion } from './suspicion.ts';
@@ -48,6 +49,7 @@ interface Context
     PingContext,
     GossipContext {
   readonly prober: { isRefusing(record: MemberRecord): boolean };
+  readonly rollCall: { suspected(record: MemberRecord): void; gone(record: MemberRecord): void };
 }
 
 /**
@@ -65,12 +67,14 @@ export class ClaimHandler {
   /** Names whose old endpoint is being pinged. Bounded by the table's size. */
   readonly #verifying = new Set<string>();
   readonly #falsePositives: FalsePositiveGuard;
+  readonly #absences: Absences;
   #isLeaving = false;
 
   constructor(context: Context) {
     this.#context = context;
     this.#broadcasts = new ClaimBroadcaster(context);
     this.#falsePositives = new FalsePositiveGuard(context);
+    this.#absences = new Absences(context);
   }
 
   /**
@@ -156,6 +160,7 @@ export class ClaimHandler {
     counters.add('claims.suspect');
     ports.logger.info({ node: claim.node, from: claim.from }, 'member is suspect');
     this.#broadcasts.spread(claim);
+    this.#context.rollCall.suspected(record);
     events.suspected(record);
     this.#addRefusal(record, claim);
   }
@@ -230,12 +235,11 @@ export class ClaimHandler {
   dead(claim: DeadMessage, finished?: () => void): void {
     const { table, local, counters, events } = this.#context;
     const record = table.get(claim.node);
-    if (record === undefined) return;
-    if (claim.incarnation < record.incarnation) return this.#oldAccusation(record, claim.from);
-    if (!isMember(record)) return;
-    if (record === local && !this.#isLeaving) return this.#refute(claim.incarnation);
+    if (record === local && !this.#isLeaving) return this.#deadOurselves(claim);
+    if (record === undefined || claim.incarnation < record.incarnation || !isMember(record)) return;
     this.#enter(record, claim.from === claim.node ? 'left' : 'dead', claim.incarnation);
     counters.add('claims.dead');
+    if (record.state === 'dead' && record !== local) this.#absences.failed(record);
     this.#broadcasts.spread(claim, finished);
     events.gone(record);
   }
@@ -268,11 +272,13 @@ export class ClaimHandler {
    */
   merge(nodes: readonly PushPullNode[], pathOf: PathOf = asExchange): void {
     const from = this.#context.local.name;
+    const readOwn = this.#absences.beforeMerge();
     for (const node of nodes) {
       const { incarnation, name, state } = node;
       if (state === 'alive') this.alive(aliveClaim(node), pathOf(name));
       else if (state === 'left') this.dead({ type: 'dead', incarnation, node: name, from: name });
       else this.suspect({ type: 'suspect', incarnation, node: name, from });
+      if (name === from && !this.#isLeaving) readOwn(node);
     }
   }
 
@@ -346,6 +352,13 @@ export class ClaimHandler {
     });
   }
 
+  #deadOurselves({ from, incarnation }: DeadMessage): void {
+    const { local } = this.#context;
+    if (incarnation < local.incarnation) this.#oldAccusation(local, from);
+    else this.#refute(incarnation);
+    if (from !== local.name) this.#absences.declaredDead(incarnation);
+  }
+
   #accept(record: MemberRecord, claim: AliveMessage, facts: MemberFacts, path: ClaimPath): void {
     const { counters, events, ports } = this.#context;
     const wasGone = !isMember(record);
@@ -361,6 +374,7 @@ export class ClaimHandler {
     counters.add('claims.alive');
     if (isNewcomer) this.#broadcasts.spreadNewcomer(claim, path);
     else this.#broadcasts.spread(claim);
+    if (wasGone) this.#absences.joined(record);
     if (wasGone) events.joined(record);
     else if (hasChanged) events.updated(record);
   }
@@ -441,6 +455,7 @@ export class ClaimHandler {
     this.#suspicions.delete(record.name);
     record.incarnation = incarnation;
     if (record.state !== state) record.enter(state, this.#context.ports.clock.now());
+    if (!isMember(record)) this.#context.rollCall.gone(record);
     this.#context.table.changed(record);
   }
 }

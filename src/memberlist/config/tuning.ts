@@ -288,6 +288,13 @@ export interface DnsOptions {
    * @defaultValue 5000
    */
   readonly timeoutMs: number;
+  /**
+   * Milliseconds that DNS caches may keep an answer. A member whose seeds may be out of date looks for its cluster
+   * this long before it becomes ready alone.
+   *
+   * @defaultValue 40000
+   */
+  readonly cacheMs?: number;
 }
 
 export type DnsConfig = Omit<DnsOptions, 'tcpFirst'>;
@@ -298,6 +305,7 @@ export const dnsRule: Rule<DnsConfig> = (given, path, validator) => {
     configPath: rule.where('/etc/resolv.conf', 'a path', rule.isPath),
     tcpTimeoutMs: rule.duration(2000),
     timeoutMs: rule.duration(5000),
+    cacheMs: rule.duration(40_000),
   };
   const read = rule.group<DnsConfig>(rules, ({ tcp, tcpTimeoutMs, timeoutMs }) => {
     if (tcp === false || !validator.passed('dns.tcp', 'dns.tcpTimeoutMs', 'dns.timeoutMs')) return;

@@ -1,4 +1,5 @@
 import type { Address } from '../../runtime/index.ts';
+import type { BearingsDelegate } from './bearings.ts';
 import type { AnswersAbove } from './query.ts';
 import type { StandingAcceptor } from './standing.ts';
 import type { Member } from '../members/member.ts';
@@ -107,6 +108,8 @@ export interface MemberlistDelegates {
   readonly hearsWarnings?: () => boolean;
   /** Accepts long-lived streams. @internal */
   readonly standing?: StandingAcceptor;
+  /** Hears the evidence of this node's place in the cluster. @internal */
+  readonly bearings?: BearingsDelegate;
   /** Answers operator queries. @internal */
   readonly above?: AnswersAbove;
 }

@@ -2,7 +2,6 @@ import type { Address, Timer } from '../../runtime/index.ts';
 import {
   formatAddress,
   GossipError,
-  isLocalScope,
   randomFraction,
   sameAddress,
   StateError,
@@ -20,8 +19,13 @@ import {
   parseJoinTarget,
   resolveJoinTarget,
 } from './join-targets.ts';
+import type { SeedSurvey } from './seed-survey.ts';
+import { isOwnAddress } from './seed-survey.ts';
 
-type Context = Uses<'config' | 'counters' | 'local' | 'ports' | 'refusals' | 'table'>;
+/** What a {@link Joiner} uses. */
+export type JoinContext = Uses<'config' | 'counters' | 'local' | 'ports' | 'refusals' | 'table'> & {
+  readonly seeds: SeedSurvey;
+};
 
 /** Why one target could not be joined. */
 export interface JoinAttempt {
@@ -35,6 +39,8 @@ interface JoinerHooks {
   readonly exchange: (to: Address, done: PushPullCallback) => () => void;
   /** Selects which of a target's addresses to contact. The default is all of them. */
   readonly choose?: (endpoints: readonly Address[]) => readonly Address[];
+  /** Asked just before each contact, which is skipped if this returns false. */
+  readonly isWanted?: (to: Address) => boolean;
   /** Called once: how many answered, and why the others did not. */
   readonly done?: (contacted: number, failures: readonly JoinFailure[]) => void;
 }
@@ -77,7 +83,7 @@ interface Search {
  * reject all but the first hundred or so nodes.
  */
 export class Joiner {
-  readonly #context: Context;
+  readonly #context: JoinContext;
   readonly #hooks: JoinerHooks;
   readonly #waiting: Step[];
   readonly #running = new Set<Step>();
@@ -89,7 +95,7 @@ export class Joiner {
   #isOver = false;
 
   /** @param targets - must already be validated */
-  constructor(context: Context, targets: readonly JoinTarget[], hooks: JoinerHooks) {
+  constructor(context: JoinContext, targets: readonly JoinTarget[], hooks: JoinerHooks) {
     this.#context = context;
     this.#hooks = hooks;
     this.#waiting = targets.map((target) => ({ target, to: null }));
@@ -102,6 +108,10 @@ export class Joiner {
     this.#isStarting = true;
     while (this.#slots.size < SLOT_COUNT && this.#waiting.length > 0) {
       const step = this.#waiting.shift() as Step;
+      if (step.to !== null && this.#hooks.isWanted?.(step.to) === false) {
+        if (step.search !== undefined) step.search.open -= 1;
+        continue;
+      }
       const slot = this.#context.ports.clock.schedule(SLOT_TIMEOUT_MS, () => this.#freeSlot(step));
       this.#slots.set(step, slot);
       this.#running.add(step);
@@ -117,7 +127,10 @@ export class Joiner {
     this.#isOver = true;
     this.#grace?.cancel();
     for (const slot of this.#slots.values()) slot.cancel();
-    for (const step of this.#running) step.cancel?.();
+    for (const { cancel, to } of this.#running) {
+      cancel?.();
+      if (to !== null) this.#context.seeds.abandoned(to);
+    }
     this.#running.clear();
   }
 
@@ -125,6 +138,7 @@ export class Joiner {
     const endpoint = parseJoinTarget(step.target, commonPort(this.#context));
     resolveJoinTarget(this.#context.ports.resolver, endpoint, (error, endpoints) => {
       if (this.#isOver) return;
+      this.#context.seeds.resolved(endpoint.host, endpoints);
       const chosen = this.#hooks.choose?.(endpoints) ?? endpoints;
       const { bindPorts } = this.#context.config;
       const ports = bindPorts === null || hasPort(step.target) ? [] : portsOf(bindPorts).slice(1);
@@ -142,7 +156,8 @@ export class Joiner {
   }
 
   #contact(step: Step, to: Address, retries: number): void {
-    const { counters, local, ports, table } = this.#context;
+    const { counters, local, ports, seeds, table } = this.#context;
+    seeds.contacting(to);
     step.cancel = this.#hooks.exchange(to, (error) => {
       if (error === null) {
         this.#contacted += 1;
@@ -150,7 +165,10 @@ export class Joiner {
         if (!sameAddress(to, local.address) && table.memberCount() > 1)
           this.#grace ??= ports.clock.schedule(GRACE_MS, () => this.#finish());
       }
-      if (error === null || retries >= retriesAfter(error)) return this.#end(step, error);
+      if (error === null || retries >= retriesAfter(error)) {
+        seeds.contacted(to, error);
+        return this.#end(step, error);
+      }
       counters.add('joins.retried');
       const pauseMs = (BUSY_PAUSES_MS[retries] as number) * (0.5 + randomFraction(ports.random));
       const timer = ports.clock.schedule(pauseMs, () => this.#contact(step, to, retries + 1));
@@ -179,14 +197,20 @@ export class Joiner {
     // A target may name this node as `web-1`, `web-1.example` or `web-1/10.0.0.1`.
     const isNamed =
       `${endpoint.host}.`.startsWith(`${local.name}.`) || joinTargetName(given) === local.name;
-    this.#failures.push({ target, error, isOurs: isNamed || isOwnAddress(this.#context, to) });
+    this.#failures.push({
+      target,
+      error,
+      isOurs: isNamed || (to !== null && isOwnAddress(this.#context, to)),
+    });
   }
 
   #finish(): void {
     for (const step of this.#running) {
-      if (step.to === null || step.search !== undefined) continue;
+      if (step.to === null) continue;
       const text = `${formatAddress(step.to)} had not answered ${GRACE_MS} ms after another member did`;
-      this.#failed(step, new TimeoutError('ERR_TIMEOUT', text, { timeoutMs: GRACE_MS }));
+      const error = new TimeoutError('ERR_TIMEOUT', text, { timeoutMs: GRACE_MS });
+      this.#context.seeds.contacted(step.to, error);
+      if (step.search === undefined) this.#failed(step, error);
     }
     this.abandon();
     this.#context.refusals.roundEnded(this.#failures);
@@ -203,9 +227,7 @@ export class Joiner {
  * lacks a required name
  */
 export function createJoin(
-  context: Uses<'config' | 'counters' | 'local' | 'ports' | 'refusals' | 'table' | 'warn'> & {
-    readonly pushPull: PushPull;
-  },
+  context: JoinContext & Uses<'warn'> & { readonly pushPull: PushPull },
   targets: readonly JoinTarget[],
   done: (error: GossipError | null, contacted: number) => void,
 ): Joiner {
@@ -250,17 +272,6 @@ function joinError(failures: readonly JoinFailure[]): GossipError {
 
 function asAttempt({ target, error: { code, message } }: JoinFailure): JoinAttempt {
   return { target, code, message };
-}
-
-/** Whether an address is this node's. Includes loopback, to which `/etc/hosts` often maps the host name. */
-function isOwnAddress({ local, ports }: Uses<'local' | 'ports'>, address: Address | null): boolean {
-  const { host, port } = local.address;
-  if (address === null || address.port !== port) return false;
-  if (address.host === host) return true;
-  // On loopback each member has an address of its own.
-  if (isLocalScope(host)) return false;
-  const interfaces = ports.transport.interfaceAddresses();
-  return interfaces.some((each) => each.host === address.host) || isLocalScope(address.host);
 }
 
 /**

@@ -9,15 +9,15 @@ import type { PingContext } from '../packets/pinger.ts';
 import type { PushPull, PushPullCallback } from '../push-pull/push-pull.ts';
 import type { JoinTarget } from './join-targets.ts';
 import { checkJoinTargets } from './join-targets.ts';
+import type { JoinContext } from './join.ts';
 import { Joiner } from './join.ts';
 import { LostMembers } from './lost-members.ts';
 import type { PeersFile } from './peers-file.ts';
 import { keepPeersFile } from './peers-file.ts';
 import { emptyLocalPorts } from './same-host.ts';
 
-type Context = Uses<
-  'config' | 'counters' | 'events' | 'local' | 'ports' | 'refusals' | 'table' | 'warn'
-> &
+type Context = Uses<'events' | 'warn'> &
+  JoinContext &
   PingContext & { readonly ownAddress: OwnAddress; readonly pushPull: PushPull };
 
 /**
@@ -42,9 +42,10 @@ export class Rejoin {
   #file: PeersFile | null = null;
   /** Until the saved peers have been tried once: the limit for that, and who waits for it. */
   #firstSearch: { readonly timer: Timer; readonly waiting: (() => void)[] } | null = null;
-  #targets: readonly JoinTarget[] = [];
   #saved: readonly Address[] = [];
   #search: Joiner | null = null;
+  /** They overlap, because a silent address takes longer than the pause between them. */
+  readonly #retries = new Set<Joiner>();
   /** The pending ping to a lost member. */
   #ping: { readonly startedAt: number; readonly cancel: () => void } | null = null;
   #first: Timer | null = null;
@@ -68,7 +69,7 @@ export class Rejoin {
       });
     const members = pick(isMember);
     if (members.length > 0) return members;
-    return [...pick(({ state }) => state === 'dead'), ...this.#targets];
+    return [...pick(({ state }) => state === 'dead'), ...this.#context.seeds.targets];
   }
 
   start(): void {
@@ -101,7 +102,7 @@ export class Rejoin {
   stop(): void {
     for (const ticker of this.#tickers) ticker.stop();
     this.#first?.cancel();
-    this.#search?.abandon();
+    for (const search of [this.#search, ...this.#retries]) search?.abandon();
     this.#firstSearch?.timer.cancel();
     void this.#file?.close();
   }
@@ -125,9 +126,17 @@ export class Rejoin {
     for (const done of search?.waiting ?? []) done();
   }
 
-  /** Replaces the seeds. */
-  remember(targets: readonly JoinTarget[]): void {
-    this.#targets = [...targets];
+  /** See `Bearings.askSeedsAgain`. */
+  askAgain(): void {
+    const { seeds } = this.#context;
+    if (this.#retries.size >= MAX_RETRIES_AT_ONCE) return;
+    const retry: Joiner = new Joiner(this.#context, this.#searchTargets(), {
+      isWanted: (to) => seeds.isWorthAsking(to),
+      exchange: (to, done) => this.#attempt(to, done),
+      done: () => this.#retries.delete(retry),
+    });
+    this.#retries.add(retry);
+    retry.run();
   }
 
   /**
@@ -137,7 +146,7 @@ export class Rejoin {
    */
   setTargets(targets: readonly JoinTarget[]): void {
     checkJoinTargets(targets, 'seeds must be an array');
-    this.remember(targets);
+    this.#context.seeds.setTargets(targets);
     if (this.#context.config.rejoin.bootstrapIntervalMs !== false) this.#findMissingSoon();
   }
 
@@ -175,27 +184,31 @@ export class Rejoin {
     this.#ping = { startedAt: now, cancel };
   }
 
-  /** Contacts seeds that are not members, empty ports of `bindPorts` on this host and, if this node is alone, the saved peers. */
+  /** The seeds, the empty ports of `bindPorts` on this host and, if this node is alone, the saved peers. */
+  #searchTargets(): JoinTarget[] {
+    const { seeds, table } = this.#context;
+    const saved = table.memberCount() <= 1 ? this.#saved : [];
+    return [...saved, ...seeds.targets, ...emptyLocalPorts(this.#context)];
+  }
+
+  /** Contacts those of them that are not members. */
   #findMissing(): void {
-    const { counters, table } = this.#context;
+    const { table } = this.#context;
     const isAlone = this.#saved.length > 0 && table.memberCount() <= 1;
     this.#search?.abandon();
-    const targets = [
-      ...(isAlone ? this.#saved : []),
-      ...this.#targets,
-      ...emptyLocalPorts(this.#context),
-    ];
-    this.#search = new Joiner(this.#context, targets, {
+    this.#search = new Joiner(this.#context, this.#searchTargets(), {
       choose: (endpoints) => withoutMembers(table, endpoints),
-      exchange: (to, done) => {
-        counters.add('rejoin.attempts');
-        return this.#exchange(to, done);
-      },
+      exchange: (to, done) => this.#attempt(to, done),
       done: () => {
         if (isAlone) this.endFirstSearch();
       },
     });
     this.#search.run();
+  }
+
+  #attempt(to: Address, done: PushPullCallback): () => void {
+    this.#context.counters.add('rejoin.attempts');
+    return this.#exchange(to, done);
   }
 
   #exchange(to: Address, done?: PushPullCallback): () => void {
@@ -209,6 +222,9 @@ export class Rejoin {
 
 /** Saved peers that neither answer nor refuse hold up the first sync of a network for this long. */
 const FIRST_SEARCH_MS = 3_000;
+
+/** More than a dial timeout of retries, at one a second. */
+const MAX_RETRIES_AT_ONCE = 32;
 
 /** Maximum members to contact when rejoining. One answer is enough. */
 const MAX_LAST_KNOWN = 8;

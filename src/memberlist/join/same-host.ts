@@ -6,6 +6,7 @@ import type { Uses } from '../member-context.ts';
 import { withoutMembers } from '../members/endpoint-index.ts';
 import type { PingContext } from '../packets/pinger.ts';
 import type { PushPull } from '../push-pull/push-pull.ts';
+import type { JoinContext } from './join.ts';
 import { Joiner } from './join.ts';
 
 /*
@@ -13,8 +14,7 @@ import { Joiner } from './join.ts';
  * any two that start together, at least one finds the other.
  */
 
-type Context = Uses<'config' | 'counters' | 'local' | 'ports' | 'refusals' | 'table'> &
-  PingContext & { readonly pushPull: PushPull };
+type Context = JoinContext & PingContext & { readonly pushPull: PushPull };
 
 /** The ports of the range on this host at which no member is known. Empty without a range. */
 export function emptyLocalPorts({

@@ -27,3 +27,25 @@ export interface Seeker {
  * If the signal aborts because the node leaves or closes, its reason has `fields.isNodeStopped`.
  */
 export type Seeds = (node: Seeker, signal: AbortSignal) => AsyncIterable<readonly JoinTarget[]>;
+
+/** What a source knows about one of its lists. A list without it is current. */
+export interface ListOrigin {
+  /** Why the list may lack seeds, such as a source that has not answered. */
+  readonly missing?: string | undefined;
+  /** The parts of the list that are answers of DNS. */
+  readonly services?: readonly { readonly name: string; readonly targets: readonly JoinTarget[] }[];
+}
+
+/** Kept beside the lists, so that it passes through a user's generator. */
+const origins = new WeakMap<readonly JoinTarget[], ListOrigin>();
+
+/** Returns a copy of a list that carries its origin. */
+export function withOrigin(list: readonly JoinTarget[], origin: ListOrigin): readonly JoinTarget[] {
+  const copy = [...list];
+  origins.set(copy, origin);
+  return copy;
+}
+
+export function originOf(list: readonly JoinTarget[]): ListOrigin {
+  return origins.get(list) ?? {};
+}

@@ -11,6 +11,7 @@ import { SAFE_PACKET_BYTES } from '../packets/packet-sender.ts';
 import type { PathSize } from './path-size.ts';
 import type { PingContext, StreamOutcome } from '../packets/pinger.ts';
 import { STREAM_PING_SHARE } from '../packets/pinger.ts';
+import type { RollCall } from './roll-call.ts';
 import { checkUdpBlocked } from './udp-blocked.ts';
 
 type Context = Uses<
@@ -29,6 +30,7 @@ type Context = Uses<
     readonly claims: ClaimHandler;
     readonly ownAddress: OwnAddress;
     readonly pathSize: PathSize;
+    readonly rollCall: RollCall;
   };
 
 /** A probe in progress. */
@@ -156,6 +158,7 @@ export class Prober {
       late: [
         { afterMs: STREAM_PING_SHARE * config.probe.timeoutMs, run: () => this.#tryStream(probe) },
         { afterMs: config.probe.timeoutMs, run: () => this.#askHelpers(probe) },
+        { afterMs: (config.probe.timeoutMs + intervalMs) / 2, run: () => this.#overdue(probe) },
       ],
     });
     const probe: Probe = {
@@ -213,6 +216,13 @@ export class Prober {
     if (probe.stream === 'refused' && helpers.length === 0) this.#accuse(probe);
   }
 
+  #overdue({ record, stream, lostAtStart }: Probe): void {
+    const { loopHealth, rollCall } = this.#context;
+    if (stream === 'answered' || !isMember(record)) return;
+    if (loopHealth.lostMs - lostAtStart < this.#context.config.probe.timeoutMs)
+      rollCall.overdue(record);
+  }
+
   #accuse({ record, incarnation }: Probe): void {
     const { claims, local } = this.#context;
     if (isMember(record)) claims.suspect(suspectClaim({ name: record.name, incarnation }, local));
@@ -260,6 +270,7 @@ export class Prober {
     } else if (probe.stream === 'answered') {
       awareness.apply(probe.successDelta);
       counters.add('probes.answeredByStream');
+      this.#context.rollCall.answeredByStream();
       this.#checkUdp(record);
     } else {
       const missingNacks = Math.max(0, probe.expectedNacks - probe.nacks);

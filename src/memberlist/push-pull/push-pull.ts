@@ -21,6 +21,7 @@ import { pushPullScaleMs } from '../members/formulas.ts';
 import type { MemberFacts } from '../members/member.ts';
 import { isLivePeer, toMember } from '../members/member.ts';
 import { LocalRecords } from './local-records.ts';
+import type { Namesake } from './namesake.ts';
 import { bucketCountFor } from './record-sums.ts';
 import type { PathOf } from '../claims/broadcast-claim.ts';
 import { asExchange } from '../claims/broadcast-claim.ts';
@@ -34,7 +35,7 @@ export type PushPullCallback = (error: GossipError | null) => void;
 
 type Context = Uses<
   'config' | 'counters' | 'delegates' | 'local' | 'ports' | 'table' | 'warn' | 'wire'
-> & { readonly client: StreamClient; readonly claims: ClaimHandler };
+> & { readonly client: StreamClient; readonly claims: ClaimHandler; readonly namesake: Namesake };
 
 /**
  * Exchanges member records and the delegate's state with a peer. Nodes use it to join and to recover
@@ -102,7 +103,8 @@ export class PushPull {
   exchange(to: Address, isJoin: boolean, done: PushPullCallback): () => void {
     this.#countStart(to, isJoin);
     let isWanted = true;
-    const { claims, config, table } = this.#context;
+    const { claims, config, namesake, table } = this.#context;
+    const decidesName = namesake.isUndecided;
     const isFirstContact = isJoin && usesCircleRelay(config) && table.size <= 1;
     const first = isFirstContact ? (this.#firstContacts ??= new InitialExchanges()) : null;
     const finish: PushPullCallback = (error) => {
@@ -110,6 +112,7 @@ export class PushPull {
       if (isWanted) done(error);
     };
     const cancel = this.#send(to, this.#fullState(isJoin), finish, (reply) => {
+      if (decidesName) namesake.heard(reply.nodes, true);
       this.#merge(reply, isJoin, first?.pathsOf(reply.nodes, claims) ?? asExchange, finish);
     });
     return () => {
@@ -125,7 +128,7 @@ export class PushPull {
    * @returns the reply: our state as it was before theirs is merged
    */
   serve(request: PushPullMessage, stream: ServedStream): StreamMessage {
-    const { config, counters, ports } = this.#context;
+    const { config, counters, namesake, ports } = this.#context;
     const { maxConcurrentPushPulls: limit } = config.limits;
     if (this.servedCount >= limit) {
       counters.add('pushPulls.refused');
@@ -133,6 +136,7 @@ export class PushPull {
       return { type: 'error', reason: 'busy', text: 'too many push/pulls at once' };
     }
     counters.add('pushPulls.served');
+    if (request.join && namesake.isUndecided) namesake.heard(request.nodes, false);
     const reply = this.#replyTo(request);
     watchStateSize(this.#context, 'sent', reply);
     this.servedCount += 1;
@@ -144,15 +148,21 @@ export class PushPull {
     stream.whenClosed(finishOne);
     // A joiner without peers sends only its own record.
     const pathOf = request.join && request.nodes.length === 1 ? asNewcomer : asExchange;
-    this.#merge(request, request.join, pathOf, (error) => {
-      finishOne();
-      if (error === null) return;
-      counters.add('pushPulls.incompatible');
-      ports.logger.warn(
-        { code: error.code, ...error.fields },
-        'an incoming push/pull was not merged',
-      );
-    });
+    const isHeard = pathOf !== asNewcomer || !namesake.isTaken(request.nodes);
+    this.#merge(
+      isHeard ? request : { ...request, userState: NO_BYTES },
+      request.join,
+      pathOf,
+      (error) => {
+        finishOne();
+        if (error === null) return;
+        counters.add('pushPulls.incompatible');
+        ports.logger.warn(
+          { code: error.code, ...error.fields },
+          'an incoming push/pull was not merged',
+        );
+      },
+    );
     return reply;
   }
 

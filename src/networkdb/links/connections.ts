@@ -2,7 +2,7 @@ import type { LinkGreeting } from '../../codec/index.ts';
 import { decodeLinkGreeting, encodeLinkGreeting } from '../../codec/index.ts';
 import type { AcceptedStream, StandingHandlers, StandingStream } from '../../memberlist/index.ts';
 import type { GossipError, Timer } from '../../runtime/index.ts';
-import { CodecError } from '../../runtime/index.ts';
+import { CodecError, formatAddress } from '../../runtime/index.ts';
 import type { Uses } from '../replica/context.ts';
 import type { Backoff } from './backoff.ts';
 
@@ -133,7 +133,7 @@ export class Connections {
       if (this.#unproven.delete(stream) && !this.#adopt('accepted', stream, peer, known)) return;
       handlers.onRecord(record);
     };
-    return { answer: encodeLinkGreeting(this.#own), handlers: { ...handlers, onRecord } };
+    return { answer: this.#greeting(), handlers: { ...handlers, onRecord } };
   }
 
   /** Closes the connections in use. */
@@ -160,6 +160,11 @@ export class Connections {
     this.#cancelDial = this.#retry = null;
   }
 
+  #greeting(): Uint8Array {
+    const address = this.#state.membership.bearings?.ownAddress();
+    return encodeLinkGreeting({ ...this.#own, address: address && formatAddress(address) });
+  }
+
   #dial(): void {
     const { clock, counters, life, membership } = this.#state;
     const { from, to } = this.#own;
@@ -179,7 +184,7 @@ export class Connections {
       this.#cancelDial = () => timer.cancel();
       return;
     }
-    this.#cancelDial = membership.openStream(to, encodeLinkGreeting(this.#own), {
+    this.#cancelDial = membership.openStream(to, this.#greeting(), {
       onAnswer: (answer, stream) => {
         const peer = decodeLinkGreeting(answer);
         if (peer.from !== to || peer.to !== from) {

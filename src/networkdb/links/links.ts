@@ -1,8 +1,8 @@
-import type { LaneId, LaneKind } from '../../codec/index.ts';
+import type { LaneId, LaneKind, LinkGreeting } from '../../codec/index.ts';
 import { decodeLinkGreeting, LinkRecordWriter, parseLaneKey } from '../../codec/index.ts';
 import type { StandingAcceptor } from '../../memberlist/index.ts';
 import type { Timer, Waiter, WaitOptions } from '../../runtime/index.ts';
-import { randomBelow } from '../../runtime/index.ts';
+import { formatAddress, randomBelow } from '../../runtime/index.ts';
 import { hasLinks } from '../older/index.ts';
 import type { Uses } from '../replica/context.ts';
 import { FlushTimer } from './flush-timer.ts';
@@ -179,6 +179,7 @@ export class Links {
     const peer = decodeLinkGreeting(bytes);
     if (life.isClosed || this.#isRefusing) return null;
     if (peer.to !== localName || peer.from === localName) return null;
+    if (this.#isNamesake(peer)) return null;
     if (!this.#links.has(peer.from) && !this.#makeRoom()) return null;
     const link = this.#linkTo(peer.from);
     // The member may dial because it doubts the present connection. This answers it first, if that one works.
@@ -241,6 +242,13 @@ export class Links {
     this.#bookmarks.delete(to);
     this.#links.set(to, link);
     return link;
+  }
+
+  /** A name belongs to the process that the membership lists. A link that changed between two would repeat items. */
+  #isNamesake({ address, from }: LinkGreeting): boolean {
+    const listed = this.#state.nodes.get(from);
+    if (address === undefined || listed?.state !== 'active') return false;
+    return formatAddress(listed.address) !== address;
   }
 
   #mayReturn(member: string): boolean {

@@ -1,7 +1,7 @@
-import { NO_BYTES, profileOf } from '../../codec/index.ts';
 import type { Clock, LogFields, Logger, Random } from '../../runtime/index.ts';
 import { guarded, inContext, refusePromise } from '../../runtime/index.ts';
 import type { MessagesLost } from '../messages/channels/losses.ts';
+import { isDraining } from '../ownership/candidates.ts';
 import type { Uses } from '../replica/context.ts';
 
 /** One row of an add-on's state, for the operators' tools. They know the kinds `task` and `gateway`. */
@@ -45,6 +45,8 @@ export interface LocalNode {
    * @returns a function that removes the listener
    */
   onMessagesLost(listener: (loss: MessagesLost) => void): () => void;
+  /** Calls a function at the node's event `rejoin`. @returns a function that removes the listener */
+  onRejoin(listener: () => void): () => void;
   /** Raises the warning `WARN_LIMIT` on the node, for a limit of the add-on. Each text appears once a minute at most. */
   warnOfLimit(message: string, fields: LogFields): void;
   /** Raises the warning `WARN_USAGE` on the node, for a likely mistake of the caller. Each text appears once a minute. */
@@ -86,7 +88,7 @@ export function localNode(
       return !life.isClosing && life.death === null;
     },
     get isDraining() {
-      return profileOf(nodes.get(localName)?.metadata ?? NO_BYTES).isDraining;
+      return isDraining({ nodes }, localName);
     },
     isSuspect: (member) => membership.isSuspect(member),
     beforeLeave: (listener) => {
@@ -98,6 +100,11 @@ export function localNode(
       const call = guarded(listener, (error) => warn.listenerThrew('onMessagesLost', error));
       lossListeners.add(call);
       return () => void lossListeners.delete(call);
+    },
+    onRejoin: (listener) => {
+      const call = guarded(listener, (error) => warn.listenerThrew('onRejoin', error));
+      life.onRejoin.add(call);
+      return () => void life.onRejoin.delete(call);
     },
     warnOfLimit: (message, fields) => warn.featureLimit(message, fields),
     warnOfUsage: (message, fields) => warn.usage(message, fields),

@@ -1,8 +1,10 @@
-import { checkFields, Validator } from '../../runtime/index.ts';
+import type { WaitOptions } from '../../runtime/index.ts';
+import { checkFields, checkWait, Validator } from '../../runtime/index.ts';
 import type { ChannelOptions } from '../messages/channels/channel.ts';
 import { Channel } from '../messages/channels/channel.ts';
 import type { TableEngine } from './engine/engine.ts';
 import type { LocalNode } from './local-node.ts';
+import type { NetworkStanding, Standing } from './standing/network-standing.ts';
 import type { OwnedChange } from '../ownership/owned-feed.ts';
 import type { MembersForOptions, WatchOwnedOptions } from '../ownership/ownership.ts';
 import type { PresenceOptions } from '../tables/presence/presence.ts';
@@ -41,7 +43,7 @@ export class Network {
   readonly synced: Promise<void>;
   readonly #engine: TableEngine;
   readonly #onLeave: (() => void) | undefined;
-  #isSynced = false;
+  readonly #standing: NetworkStanding;
   readonly #topics: Topics;
 
   /**
@@ -57,24 +59,44 @@ export class Network {
     let settle: (reason: Error | null) => void = () => undefined;
     this.synced = new Promise<void>((resolve, reject) => {
       settle = (reason) => {
-        this.#isSynced = true;
         if (reason === null) resolve();
         else reject(reason);
       };
     });
     // Avoid an unhandled rejection if the caller never awaits it.
     this.synced.catch(() => undefined);
-    engine.joinNetwork(name, { done: settle });
+    this.#standing = engine.joinNetwork(name, { done: settle });
+  }
+
+  /**
+   * Whether this member acts for the network. It is `joining` until it has the tables of a ready member, or knows that
+   * it is among the first. Until then it reads, writes and sends, but owns no keys and runs no tasks.
+   */
+  get standing(): Standing {
+    return this.#standing.value;
+  }
+
+  /**
+   * Waits until this member is no longer joining.
+   *
+   * @param wait - by default there is no timeout
+   * @throws TimeoutError `ERR_TIMEOUT`, which says why it is still joining; the signal's reason
+   * @throws StateError `ERR_NETWORK_NOT_JOINED`, `ERR_LEFT`, `ERR_CLOSED`, `ERR_ARGUMENT_INVALID`
+   */
+  async ready(wait: WaitOptions = {}): Promise<void> {
+    checkWait(wait);
+    checkFields('ready', wait, ['signal', 'timeoutMs']);
+    return this.#standing.ready(wait);
   }
 
   /** Whether the initial sync with the network's members has ended. */
   get isSynced(): boolean {
-    return this.#isSynced;
+    return this.#standing.isSynced;
   }
 
   /** Whether the network has other members, but none could send its tables yet. The node keeps asking them. */
   get lacksTables(): boolean {
-    return this.#engine.rounds.lacksTables(this.name);
+    return this.#standing.lacksTables;
   }
 
   /** This node, as packages that build on a network see it. */
@@ -191,8 +213,8 @@ export class Network {
 
   /**
    * Ranks the active members for a key, best first. Members that see the same peers get the same
-   * ranking. When one of n members leaves, one key in n gets a new first member. Draining members are left out,
-   * and so is this node after `db.leave()`, unless nobody else remains.
+   * ranking. When one of n members leaves, one key in n gets a new first member. Joining and draining members are
+   * left out, and so is this node after `db.leave()`, unless nobody else remains.
    *
    * @throws StateError `ERR_ARGUMENT_INVALID`, `ERR_CLOSED`
    * @remarks Rendezvous hashing. Scores every member, which takes under a millisecond for a thousand.
@@ -206,6 +228,9 @@ export class Network {
    *
    * The first item has the present share, which may be empty. Each later one has the net change since the last, so a
    * slow reader misses nothing. When the node leaves or closes, it loses all its keys; `close()` then ends the watch.
+   *
+   * A joining member owns nothing, and a draining one gains nothing. At the event `rejoin` a member loses all its keys,
+   * and then gains them again.
    *
    * Members learn of a change at slightly different times, so a key can have two owners or none for a moment, and one
    * on each side of a partition unless `majorityOf` is set.

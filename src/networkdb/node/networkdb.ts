@@ -9,6 +9,7 @@ import type {
   RingKeys,
   RotateKeyOptions,
   Seeds,
+  WarningCode,
 } from '../../memberlist/index.ts';
 import {
   EVENT_STREAM_FIELDS,
@@ -28,7 +29,7 @@ import {
   waitFields,
 } from '../../runtime/index.ts';
 import { LOCAL_FEATURES, LOCAL_GO_LEVEL } from '../older/index.ts';
-import { checkArgument } from '../arguments.ts';
+import { checkArgument, FUNCTION } from '../arguments.ts';
 import type { NetworkDBConfig, NetworkDBOptions } from '../config.ts';
 import { resolveNetworkDBConfig } from '../config.ts';
 import { eventSource, NodeEmitter } from './engine/emitter.ts';
@@ -42,7 +43,7 @@ import { TablesFile } from '../tables/file/tables-file.ts';
 import { inspectorOf, setInspector } from './inspector.ts';
 import type { LocalNode } from './local-node.ts';
 import { Network } from './network.ts';
-import { MembershipBridge } from '../replica/peers/membership.ts';
+import { isNameHeld, MembershipBridge } from '../replica/peers/membership.ts';
 import { machineName, OwnProfile } from './own-profile.ts';
 import { tableAnswers } from './queries/answers.ts';
 import type { FailedMember } from './queries/failed-members.ts';
@@ -51,6 +52,7 @@ import type { FileTrouble } from './queries/file-health.ts';
 import { FileHealth } from './queries/file-health.ts';
 import { SeedFollower } from './seeds/seed-follower.ts';
 import { seedsFromEnvironment } from './seeds/seeds-variable.ts';
+import { Stop } from './stop.ts';
 import type { Tags } from '../tags.ts';
 import { copyTags, TAGS } from '../tags.ts';
 import type { ClusterChange } from '../replica/watch/change.ts';
@@ -110,6 +112,7 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
   readonly #nameCheckMs: number;
   readonly #followSeeds: () => SeedFollower;
   #seeds: SeedFollower | null = null;
+  #stop: Stop | null = null;
   #leaving: Promise<void> | null = null;
   #closing: Promise<void> | null = null;
 
@@ -130,7 +133,13 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
     this.#file = file;
     this.keyring = memberlist.keyring;
     this.#nameCheckMs = 2 * config.memberlist.probe.timeoutMs;
-    this.#followSeeds = () => new SeedFollower(ports, memberlist, (targets) => this.#join(targets));
+    this.#followSeeds = () =>
+      new SeedFollower(
+        ports,
+        memberlist,
+        (targets) => this.#join(targets),
+        () => engine.standings.isAnyJoining,
+      );
     this.#waiters = new Waiters(ports.clock);
     const inspector = inspectorOf(memberlist, engine, this.#waiters);
     setInspector(this, inspector);
@@ -156,6 +165,17 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
    * @throws TransportError with `ERR_ADDRESS_IN_USE` or `ERR_ADDRESS_UNAVAILABLE`; `ERR_FILE` for `tables.file`
    */
   static async create(options: NetworkDBOptions = {}): Promise<NetworkDB> {
+    return NetworkDB.start(options, async (db) => {
+      const seeds = await seedsFromEnvironment(options.runtime);
+      if (seeds !== null) await db.join(seeds);
+    });
+  }
+
+  /** Like `create`. @param joinSeeds - the last step; if it fails, the node is closed @internal */
+  static async start(
+    options: NetworkDBOptions,
+    joinSeeds: (db: NetworkDB) => Promise<void>,
+  ): Promise<NetworkDB> {
     const config = resolveNetworkDBConfig(options);
     const given = resolvePorts(runtimeOf(options), config.memberlist.dns);
     const fileHealth = new FileHealth(given.files, given.clock);
@@ -189,7 +209,8 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
       above: tableAnswers(engine, health.failed, () => db),
     }).catch(abort);
     membership.attach(memberlist);
-    engine.rounds.beforeJoinSync = (start) => memberlist.afterSavedPeers(start);
+    engine.rounds.beforeJoinSync = (start) =>
+      memberlist.afterSavedPeers(() => memberlist.bearings.afterNameCheck(start));
     engine.start();
     const db: NetworkDB = new NetworkDB(memberlist, engine, file, ports, config, health, profile);
     const logged = {
@@ -198,10 +219,9 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
       stats: () => engine.stats(),
     };
     if (ports.hasLogger) startPeriodicLog(engine.state, logged, config.logging);
-    const seeds = await seedsFromEnvironment(options.runtime);
     try {
       await memberlist.joinSameHost();
-      if (seeds !== null) await db.join(seeds);
+      await joinSeeds(db);
     } catch (error) {
       await db.close();
       throw error;
@@ -253,7 +273,7 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
    */
   async join(targets: readonly JoinTarget[] | Seeds, wait: WaitOptions = {}): Promise<number> {
     if (typeof targets !== 'function') {
-      void this.#seeds?.end();
+      this.#endSeeds();
       return this.#join(targets, wait);
     }
     this.#assertActive();
@@ -264,6 +284,11 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
     this.#seeds = this.#followSeeds();
     this.#seeds.start(targets, first, former);
     return first.promise;
+  }
+
+  #endSeeds(): void {
+    void this.#seeds?.end();
+    this.#memberlist.setSeedOrigin({});
   }
 
   async #join(targets: readonly JoinTarget[], wait: WaitOptions = {}): Promise<number> {
@@ -284,7 +309,7 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
   setBootstrap(targets: readonly JoinTarget[]): void {
     this.#assertActive();
     this.#memberlist.setBootstrap(targets);
-    void this.#seeds?.end();
+    this.#endSeeds();
   }
 
   /**
@@ -441,6 +466,7 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
   }
 
   /**
+   * Refuses new calls, and gives the running ones up to half the timeout; their handlers can still write.
    * Makes sure that a member that stays holds all lasting entries. Then announces that this node is leaving,
    * and waits for the message to spread. Peers drop its other entries. The last member of a network raises
    * `WARN_LASTING_LOST` unless it has a tables file. That file is brought up to date, or `WARN_TABLES_FILE` says why not.
@@ -471,6 +497,36 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
     this.#engine.state.life.isClosing = true;
     this.#closing ??= this.#close();
     return this.#closing;
+  }
+
+  /**
+   * Stops the node in order: drains, awaits the callback, leaves and closes. Each step runs even if an earlier one
+   * fails. Call it from your signal handler; the library installs none.
+   *
+   * A second call joins the same stop. Its callback runs too, and the leave waits for it unless it has begun.
+   *
+   * @param callback - finishes your own work, such as closing a server. The node still reads, writes and answers calls
+   * @throws what the callback throws, or else what {@link NetworkDB.leave} throws; the node is closed by then
+   * @throws StateError with `ERR_ARGUMENT_INVALID`; nothing has happened
+   */
+  async stop(callback?: () => unknown): Promise<void> {
+    if (callback !== undefined) checkArgument('stop', 'callback', callback, FUNCTION);
+    this.#stop ??= new Stop({
+      drain: () => this.drain(),
+      leave: async () => (this.node.isOpen ? this.leave() : undefined),
+      close: () => this.close(),
+    });
+    return this.#stop.after(callback);
+  }
+
+  /** Whether `stop()`, `leave()` or `close()` has been called. @internal */
+  get isStopping(): boolean {
+    return this.#stop !== null || this.#leaving !== null || !this.node.isOpen;
+  }
+
+  /** Raises a warning for `joinCluster()`. @internal */
+  warn(code: WarningCode, message: string): void {
+    this.#memberlist.warn(code, message, {});
   }
 
   /** Leaves (at most 1 s), then closes. */
@@ -506,23 +562,39 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
   }
 
   async #leave(wait: WaitOptions): Promise<void> {
-    const { state, confirmations } = this.#engine;
+    const { confirmations, services, state } = this.#engine;
     const { timeoutMs = LEAVE_TIMEOUT_MS } = wait;
+    const endsAt = state.clock.now() + timeoutMs;
+    const within = (share: number): WaitOptions & { readonly timeoutMs: number } => {
+      const leftMs = Math.max(0, Math.ceil(endsAt - state.clock.now()));
+      return { ...wait, timeoutMs: share * Math.min(leftMs, timeoutMs) };
+    };
+    const calls = services.servers.finish(within(CALLS_SHARE));
+    if (calls !== null) {
+      // The others should send no more calls for its keys.
+      this.drain();
+      await calls;
+    }
     state.life.beginLeave();
     const networks = lastingNetworks(state);
-    if (networks.length === 0) return this.#announceLeave({ ...wait, timeoutMs });
-    const endsAt = state.clock.now() + timeoutMs;
-    const share = { ...wait, timeoutMs: HAND_OVER_SHARE * timeoutMs };
+    if (networks.length === 0) return this.#announceLeave(within(1));
+    const share = within(HAND_OVER_SHARE);
     const handedOver = networks.map((name) => handOver(state, confirmations, name, share));
     await Promise.allSettled(handedOver);
-    const leftMs = Math.max(0, Math.ceil(endsAt - state.clock.now()));
     // Even after a failed hand-over, the others should not take this node for failed.
-    const announced = this.#announceLeave({ ...wait, timeoutMs: leftMs });
+    const announced = this.#announceLeave(within(1));
     await announced.catch(ignore);
     await Promise.all([...handedOver, announced]);
   }
 
   async #announceLeave(limited: WaitOptions & { readonly timeoutMs: number }): Promise<void> {
+    if (isNameHeld(this.#engine.state.membership)) {
+      // The cluster would take the announcement for the other process's.
+      this.#memberlist.giveUpName();
+      this.#engine.announceLeave(ignore);
+      await Promise.all([this.#seeds?.end(true), this.#file?.flush(this.#waiters, limited)]);
+      return;
+    }
     const told = this.#memberlist.untilGossiped(limited, {
       what: 'the leave announcement to be gossiped',
       enqueue: (done) => {
@@ -568,6 +640,8 @@ function ignore(): void {
 
 const JOIN_NETWORK_FIELDS = { what: 'joinNetwork', known: ['signal', 'timeoutMs', 'waitForSync'] };
 const LEAVE_TIMEOUT_MS = 5000;
+/** Of a leave's time, for the calls that are running. */
+const CALLS_SHARE = 0.5;
 /** The rest of a leave's time is kept for announcing it. */
 const HAND_OVER_SHARE = 0.8;
 const DISPOSE_LEAVE_MS = 1000;

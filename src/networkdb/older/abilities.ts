@@ -1,4 +1,4 @@
-import type { Space } from '../../codec/index.ts';
+import type { NetworkEvent, Space } from '../../codec/index.ts';
 import type { Uses } from '../replica/context.ts';
 import { isExpiring, isLasting, spacesOf } from '../store/spaces.ts';
 import { announces, FEATURE, LOCAL_GO_LEVEL } from './capabilities.ts';
@@ -84,6 +84,31 @@ export function knowsTouches(state: Context, peer: string): boolean {
 /** Whether it acknowledges direct packets, and passes writes on to named recipients. Since 0.4. */
 export function forwards(state: Context, peer: string): boolean {
   return has(state, peer, FEATURE.forwarding);
+}
+
+/** Whether it says if it is joining, and leaves joining members out of `membersFor`. Since 0.4. */
+export function knowsStanding(state: Context, peer: string): boolean {
+  return has(state, peer, FEATURE.standing);
+}
+
+/**
+ * How long a member has been ready at least. Before 0.4 a member is ready from its join, and does not say since when.
+ *
+ * @param isJustJoined - whether the news is its own announcement, and not a list of those who were there before
+ */
+export function readyMsOf(
+  state: Context,
+  { node, readyMs = 0 }: NetworkEvent,
+  isJustJoined: boolean,
+): number {
+  return isJustJoined || !state.nodes.isActive(node) || knowsStanding(state, node)
+    ? readyMs
+    : Infinity;
+}
+
+/** Whether a node with this metadata wants to hear that it counted as failed. Since 0.4. */
+export function hearsOfFailure(metadata: Uint8Array): boolean {
+  return announces(metadata, FEATURE.standing);
 }
 
 /** What a node with this metadata does for operators: answers queries, since 0.2, and acts, since 0.3. */

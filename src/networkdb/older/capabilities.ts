@@ -52,6 +52,8 @@ export const FEATURE = {
   touches: 8192,
   /** Acknowledges direct packets, and passes writes on to the recipients that their sender names. */
   forwarding: 32768,
+  /** Says in its attachments whether it is joining, and is told when it counted as failed. */
+  standing: 4096,
 } as const;
 
 /** The bits that this version announces. */

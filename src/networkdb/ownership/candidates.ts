@@ -1,18 +1,18 @@
 import type { MemberProfile } from '../../codec/index.ts';
 import { NO_PROFILE, profileOf } from '../../codec/index.ts';
-import { knowsDraining } from '../older/index.ts';
+import { knowsDraining, knowsStanding } from '../older/index.ts';
 import type { Uses } from '../replica/context.ts';
 import type { Tags } from '../tags.ts';
 import { hasTags } from '../tags.ts';
 
-type Context = Uses<'attachments' | 'nodes'>;
+type Context = Uses<'attachments' | 'localName' | 'membership' | 'nodes'>;
 
 /** Which members may own keys. */
 export interface OwnerOptions {
   /**
-   * The network's size when all members are up. No member is chosen unless more than half are present, so
-   * at most one side of a partition gets an answer, once the failures are detected. Every member counts, also
-   * one that drains or lacks the tags.
+   * The network's size when all members are up. No member is chosen unless this one is in contact with more than half
+   * of them. A member that is cut off notices that within five probe intervals. Every member counts, also one that
+   * joins, drains or lacks the tags.
    *
    * @defaultValue no majority is required
    */
@@ -25,35 +25,77 @@ export interface OwnerOptions {
   readonly tags?: Tags | undefined;
 }
 
-/** By list of participants, which is replaced whenever one of them or its metadata changes. */
-const withoutDraining = new WeakMap<readonly string[], readonly string[]>();
+/** The members that may own keys, in byte order. */
+export interface Candidates {
+  readonly members: readonly string[];
+  /** Whether they all drain, so that keys can only stay where they are. */
+  readonly areKeepers: boolean;
+}
+
+export const NO_CANDIDATES: Candidates = { members: [], areKeepers: false };
+
+/** A network's members, narrowed step by step. */
+interface Tiers {
+  /** Neither joining nor draining. */
+  readonly working: readonly string[];
+  /** Not joining. */
+  readonly settled: readonly string[];
+  readonly allKnowStanding: boolean;
+}
+
+/** By list of participants, which is replaced whenever one of them, its metadata or its standing changes. */
+const tiersByPeers = new WeakMap<readonly string[], Tiers>();
 
 /**
- * Returns the members of a network that may own keys, in byte order.
+ * Returns the members of a network that may own keys: the ready ones, or else the draining ones, or else all.
  *
- * Draining members are left out only if all members know of draining, because members that disagreed would
- * leave keys with two owners or none. They stay in if nobody else remains.
+ * Members are left out only by a rule that all members know, because members that disagreed would leave keys with two
+ * owners or none.
  */
-export function candidates(
-  context: Context,
-  network: string,
-  options: OwnerOptions,
-): readonly string[] {
-  const { majorityOf = 0, tags } = options;
+export function candidates(context: Context, network: string, options: OwnerOptions): Candidates {
+  const { majorityOf, tags } = options;
   const peers = context.attachments.participants(network);
-  if (peers.length * 2 <= majorityOf) return [];
-  const profile = (name: string): MemberProfile => {
-    const record = context.nodes.get(name);
-    return record === undefined ? NO_PROFILE : profileOf(record.metadata);
-  };
-  let working = withoutDraining.get(peers);
-  if (working === undefined) {
-    const allKnow = peers.every((name) => knowsDraining(context, name));
-    working = allKnow ? peers.filter((name) => !profile(name).isDraining) : peers;
-    withoutDraining.set(peers, working);
-  }
+  if (majorityOf !== undefined && 2 * inContact(context, network) <= majorityOf)
+    return NO_CANDIDATES;
+  const tiers = tiersByPeers.get(peers) ?? tiersOf(context, network, peers);
+  tiersByPeers.set(peers, tiers);
   const fitting = (names: readonly string[]): readonly string[] =>
-    tags === undefined ? names : names.filter((name) => hasTags(profile(name).tags, tags));
-  const chosen = fitting(working);
-  return chosen.length > 0 ? chosen : fitting(peers);
+    tags === undefined ? names : names.filter((name) => hasTags(profile(context, name).tags, tags));
+  const working = fitting(tiers.working);
+  if (working.length > 0) return { members: working, areKeepers: false };
+  const settled = fitting(tiers.settled);
+  if (settled.length > 0) return { members: settled, areKeepers: tiers.allKnowStanding };
+  return { members: fitting(peers), areKeepers: false };
+}
+
+/** Whether a node has called `drain()`. */
+export function isDraining(context: Uses<'nodes'>, node: string): boolean {
+  return profile(context, node).isDraining;
+}
+
+/** How many members of a network have not missed a roll call, this one included. */
+function inContact({ attachments, membership }: Context, network: string): number {
+  let count = attachments.participantCount(network);
+  for (const name of membership.bearings?.silentMembers() ?? []) {
+    if (attachments.isParticipant(network, name)) count -= 1;
+  }
+  return count;
+}
+
+function tiersOf(context: Context, network: string, peers: readonly string[]): Tiers {
+  const { attachments, localName } = context;
+  const allKnowStanding = peers.every((name) => knowsStanding(context, name));
+  const allKnowDraining = peers.every((name) => knowsDraining(context, name));
+  const isReady = (name: string): boolean =>
+    name === localName
+      ? attachments.joined(network)?.readyAt !== null
+      : attachments.isReady(network, name);
+  const settled = allKnowStanding ? peers.filter(isReady) : peers;
+  const working = allKnowDraining ? settled.filter((name) => !isDraining(context, name)) : settled;
+  return { working, settled, allKnowStanding };
+}
+
+function profile({ nodes }: Uses<'nodes'>, name: string): MemberProfile {
+  const record = nodes.get(name);
+  return record === undefined ? NO_PROFILE : profileOf(record.metadata);
 }

@@ -1,4 +1,6 @@
 import { Feed, SKIPPED } from '../../runtime/index.ts';
+import type { Candidates } from './candidates.ts';
+import { NO_CANDIDATES } from './candidates.ts';
 import { firstFor } from './members-for.ts';
 
 /** How this member's share of the keys has changed since the last item. */
@@ -12,8 +14,15 @@ export interface OwnedChange {
 /** Scores computed in one step of a scan. The reader yields to the event loop after 128 steps. */
 const SCORES_PER_STEP = 512;
 
+/** Who may own keys now, and whether this member may gain any. */
+export interface Claim extends Candidates {
+  readonly mayGain: boolean;
+}
+
+export const NO_CLAIM: Claim = { ...NO_CANDIDATES, mayGain: false };
+
 interface Scan {
-  readonly members: readonly string[];
+  readonly claim: Claim;
   readonly gained: string[];
   readonly lost: string[];
   at: number;
@@ -26,18 +35,18 @@ interface Scan {
 export class OwnedFeed extends Feed<OwnedChange> {
   readonly #name: string;
   readonly #keys: readonly string[];
-  readonly #members: () => readonly string[];
+  readonly #claim: () => Claim;
   readonly #owned = new Set<string>();
   #isFirst = true;
   #isStale = true;
+  #mustLoseAll = false;
   #scan: Scan | null = null;
 
-  /** @param members - returns those that may own keys now */
-  constructor(name: string, keys: readonly string[], members: () => readonly string[]) {
+  constructor(name: string, keys: readonly string[], claim: () => Claim) {
     super();
     this.#name = name;
     this.#keys = keys;
-    this.#members = members;
+    this.#claim = claim;
   }
 
   get bufferedCount(): number {
@@ -50,17 +59,31 @@ export class OwnedFeed extends Feed<OwnedChange> {
     this.onReadable();
   }
 
+  /** Reports all keys as lost, even if the member owns them again before the reader asks. */
+  loseAll(): void {
+    this.#mustLoseAll = !this.#isFirst || this.#scan !== null;
+    this.review();
+  }
+
   take(): OwnedChange | typeof SKIPPED | null {
     if (this.#scan === null) {
       if (!this.#isStale) return null;
-      this.#isStale = false;
-      this.#scan = { members: this.#members(), gained: [], lost: [], at: 0 };
+      this.#scan = {
+        claim: this.#mustLoseAll ? NO_CLAIM : this.#claim(),
+        gained: [],
+        lost: [],
+        at: 0,
+      };
+      this.#isStale = this.#mustLoseAll;
+      this.#mustLoseAll = false;
     }
     const scan = this.#scan;
-    const { members, gained, lost } = scan;
+    const { claim, gained, lost } = scan;
+    const { areKeepers, mayGain, members } = claim;
     const end = scan.at + Math.ceil(SCORES_PER_STEP / (1 + members.length));
     for (const key of this.#keys.slice(scan.at, end)) {
-      const isOurs = firstFor(key, members) === this.#name;
+      const mayOwn = mayGain || this.#owned.has(key);
+      const isOurs = mayOwn && (areKeepers || firstFor(key, members) === this.#name);
       if (!isOurs && this.#owned.delete(key)) lost.push(key);
       if (isOurs && !this.#owned.has(key)) gained.push(key);
       if (isOurs) this.#owned.add(key);

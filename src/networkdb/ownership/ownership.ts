@@ -4,13 +4,13 @@ import { ANY, checkArgument, checkOptions, integer, TEXT } from '../arguments.ts
 import type { Uses } from '../replica/context.ts';
 import { copyTags, TAGS } from '../tags.ts';
 import { Watch } from '../replica/watch/watch.ts';
-import type { OwnerOptions } from './candidates.ts';
-import { candidates } from './candidates.ts';
+import type { Candidates, OwnerOptions } from './candidates.ts';
+import { candidates, isDraining } from './candidates.ts';
 import { membersFor } from './members-for.ts';
-import type { OwnedChange } from './owned-feed.ts';
-import { OwnedFeed } from './owned-feed.ts';
+import type { Claim, OwnedChange } from './owned-feed.ts';
+import { NO_CLAIM, OwnedFeed } from './owned-feed.ts';
 
-type Context = Uses<'attachments' | 'clock' | 'life' | 'localName' | 'nodes'>;
+type Context = Uses<'attachments' | 'clock' | 'life' | 'localName' | 'membership' | 'nodes'>;
 
 /** Options of `membersFor`. */
 export interface MembersForOptions extends OwnerOptions {
@@ -28,7 +28,7 @@ export interface WatchOwnedOptions extends OwnerOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** The members of a network have changed, or their tags, or one of them drains or resumes, or this node has left. */
+/** The members of a network have changed, or their tags, or the standing of one, or this node has left. */
 export interface PeersChanged {
   /** The network's name. */
   readonly network: string;
@@ -51,15 +51,41 @@ export class Ownership {
   readonly #audience: PeersAudience;
   readonly #feeds = new Map<string, Set<OwnedFeed>>();
   readonly #changed = new Set<string>();
+  /** The latest one of each network. */
+  readonly #suspensions = new Map<string, object>();
   #report: Timer | null = null;
   /** Whether the others have been told that this node is gone. */
   #isReleased = false;
+  #countsMajority = false;
 
   constructor(context: Context, audience: PeersAudience) {
     this.#context = context;
     this.#audience = audience;
-    context.attachments.onChange = (network, node) => {
-      if (node === context.localName || this.#isOn(network)) this.#note(network);
+  }
+
+  /** Call when a network's members, or their metadata or standing, have changed. @param node - null for this one */
+  changed(network: string, node: string | null): void {
+    if (node === this.#context.localName || this.#isOn(network)) this.#note(network);
+  }
+
+  /** Call when the members in contact have changed. */
+  reviewAll(): void {
+    if (this.#countsMajority) this.#noteAll();
+  }
+
+  isWatched(network: string): boolean {
+    return this.#feeds.has(network);
+  }
+
+  /** Lets a network's watches lose all their keys. @returns the function that lets them gain keys again; it may be called twice */
+  suspend(network: string): () => void {
+    const suspension = {};
+    this.#suspensions.set(network, suspension);
+    for (const feed of this.#feeds.get(network) ?? []) feed.loseAll();
+    return () => {
+      if (this.#suspensions.get(network) !== suspension) return;
+      this.#suspensions.delete(network);
+      for (const feed of this.#feeds.get(network) ?? []) feed.review();
     };
   }
 
@@ -68,7 +94,7 @@ export class Ownership {
     this.#context.life.assertOpen();
     checkArgument('membersFor', 'key', key, TEXT);
     checkOptions('membersFor', options, { count: integer(1), ...OWNER_RULES });
-    const all = candidates(this.#context, network, options);
+    const all = this.#candidates(network, options).members;
     const others = this.#isReleased ? all.filter((name) => name !== this.#context.localName) : all;
     return membersFor(key, others.length > 0 ? others : all, options.count);
   }
@@ -80,9 +106,7 @@ export class Ownership {
     checkOptions('watchOwned', options, { signal: ANY, ...OWNER_RULES });
     checkWait(options);
     const chosen = { majorityOf: options.majorityOf, tags: options.tags && copyTags(options.tags) };
-    const feed = new OwnedFeed(localName, distinctKeys(keys), () => {
-      return life.hasLeft || life.isClosed ? [] : candidates(this.#context, network, chosen);
-    });
+    const feed = new OwnedFeed(localName, distinctKeys(keys), () => this.#claim(network, chosen));
     const feeds = this.#feeds.get(network) ?? new Set();
     this.#feeds.set(network, feeds.add(feed));
     feed.onEnd = () => {
@@ -94,11 +118,31 @@ export class Ownership {
   /** Gives up every key, once this node has left or stopped. A stop ends the watches too. */
   release(): void {
     this.#isReleased = true;
-    for (const network of this.#context.attachments.joinedNetworks()) this.#note(network);
+    this.#noteAll();
     for (const feed of [...this.#feeds.values()].flatMap((feeds) => [...feeds])) {
       feed.review();
       if (this.#context.life.isClosed) feed.end();
     }
+  }
+
+  #candidates(network: string, options: OwnerOptions): Candidates {
+    this.#countsMajority ||= options.majorityOf !== undefined;
+    return candidates(this.#context, network, options);
+  }
+
+  /** A joining member owns nothing, and a draining one gains nothing. */
+  #claim(network: string, options: OwnerOptions): Claim {
+    const { attachments, life, localName } = this.#context;
+    const isJoining = (attachments.joined(network)?.readyAt ?? null) === null;
+    if (life.hasLeft || life.isClosed || isJoining || this.#suspensions.has(network))
+      return NO_CLAIM;
+    const { areKeepers, members } = this.#candidates(network, options);
+    const mayGain = !isDraining(this.#context, localName);
+    return { members, mayGain, areKeepers: areKeepers && members.includes(localName) };
+  }
+
+  #noteAll(): void {
+    for (const network of this.#context.attachments.joinedNetworks()) this.#note(network);
   }
 
   #isOn(network: string): boolean {

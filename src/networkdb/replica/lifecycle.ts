@@ -15,6 +15,8 @@ export class Lifecycle {
   onClosed: (() => void) | null = null;
   /** Called when a leave begins, while the node can still write and send. None may throw. */
   readonly beforeLeave: Set<() => void> = new Set();
+  /** Called when the node learns that it counted as failed. None may throw. */
+  readonly onRejoin: Set<() => void> = new Set();
   readonly #clock: Clock;
   readonly #timers = new Set<Timer>();
 

@@ -1,3 +1,4 @@
+import type { AttachmentStanding } from '../../codec/index.ts';
 import { equalBytes, NO_BYTES, readFeatures } from '../../codec/index.ts';
 import type { Timer } from '../../runtime/index.ts';
 import { sameAddress } from '../../runtime/index.ts';
@@ -253,8 +254,10 @@ export class Replica {
   }
 
   /** A peer has joined a network, or its attachment there is newer than we knew. */
-  attach(node: string, network: string, time: number): void {
-    this.attachments.setPeer(node, network, { time, isLeaving: false, expiresAt: 0 });
+  attach(node: string, network: string, time: number, standing: AttachmentStanding = {}): void {
+    const { isJoining, readyMs } = standing;
+    const attachment = { time, isLeaving: false, expiresAt: 0, isJoining, readyMs };
+    this.attachments.setPeer(node, network, attachment);
     if (this.nodes.isActive(node)) this.addParticipant(network, node);
   }
 

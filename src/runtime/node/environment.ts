@@ -3,3 +3,8 @@ export function nodeEnvironment(name: string): string | null {
   const text = process.env[name]?.trim() ?? '';
   return text === '' ? null : text;
 }
+
+/** Whether an environment variable is set, but to nothing. */
+export function isBlankVariable(name: string): boolean {
+  return process.env[name]?.trim() === '';
+}

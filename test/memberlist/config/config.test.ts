@@ -183,6 +183,7 @@ test('the DNS-over-TCP timeout must leave time for the system resolver', () => {
     configPath: '/etc/resolv.conf',
     tcpTimeoutMs: 2000,
     timeoutMs: 5000,
+    cacheMs: 40_000,
   });
   assert.deepEqual(problems({ dns: { timeoutMs: 1000 } }), ['dns.tcpTimeoutMs']);
   assert.deepEqual(problems({ dns: { timeoutMs: 1000, tcp: false } }), []);

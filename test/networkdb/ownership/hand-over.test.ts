@@ -140,7 +140,11 @@ test('the peers event follows each change on a joined network, and no other', as
   await pass(cluster, 1_000);
   b.crash();
   await pass(cluster, 30_000);
-  assert.deepEqual(seen, ['work: d1 d2', 'work: d1 d2', 'work: d1']);
+  const [joining, ready, draining, failed] = ['d1 d2', 'd1 d2', 'd1 d2', 'd1'];
+  assert.deepEqual(
+    seen,
+    [joining, ready, draining, failed].map((peers) => `work: ${peers}`),
+  );
   await cluster.settle(a.db.close());
 });
 

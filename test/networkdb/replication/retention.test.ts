@@ -70,7 +70,14 @@ test('a left attachment is kept longer than any entry that it guards against', (
 
 test('a network that the local node left is reaped completely', () => {
   const { state, tickFor } = setUp();
-  const attachment = { network: 'n', time: 1, isLeaving: true, isSynced: true, hasMetPeers: false };
+  const attachment = {
+    network: 'n',
+    time: 1,
+    isLeaving: true,
+    isSynced: true,
+    hasMetPeers: false,
+    readyAt: null,
+  };
   state.attachments.setOwn({ ...attachment, expiresAt: state.countdown.after(1_825_000) });
   const address = { space: asSpace('n'), table: 't', key: 'k' };
   const version = { time: 1, owner: 'self', isDeleted: true, value: new Uint8Array(1) };

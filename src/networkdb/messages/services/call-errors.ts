@@ -14,7 +14,7 @@ const REFUSALS = {
   unknown: 'it is not a peer in the network',
   unsupported: 'its release has no services',
   unreachable: 'the request could not be sent',
-  unserved: 'it does not serve that',
+  unserved: 'it does not serve that, or is leaving',
   busy: 'it runs too many calls',
   unreadable: 'it could not read the request',
 } as const;

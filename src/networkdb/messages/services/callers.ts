@@ -97,6 +97,16 @@ export class Callers {
     if (this.#calls.get(id)?.member !== from) this.#post(from, lane, callNotice('cancel', id));
   }
 
+  /** Fails the calls that now wait for a member, unless they are answered in time. @returns whether there are any */
+  failAll(member: string, afterMs: number): boolean {
+    if (afterMs === 0) return this.fail(member, () => true);
+    const calls = [...this.#calls.values()].filter((call) => call.member === member);
+    const requests = new Set(calls.map(({ parcel }) => parcel));
+    if (requests.size === 0) return false;
+    this.#state.life.after(afterMs, () => this.fail(member, (request) => requests.has(request)));
+    return true;
+  }
+
   /** Fails the calls to a member whose requests pass a test. @returns whether there were any */
   fail(member: string, isAffected: (request: Parcel) => boolean): boolean {
     // Closing rejects them with its own error.

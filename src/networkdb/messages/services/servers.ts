@@ -1,6 +1,6 @@
 import type { CallMessage, LaneId } from '../../../codec/index.ts';
 import { callNotice, LANE, laneId, NO_BYTES } from '../../../codec/index.ts';
-import type { Timer } from '../../../runtime/index.ts';
+import type { Timer, WaitOptions } from '../../../runtime/index.ts';
 import { closedError, inContext, StateError, TimeoutError } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import { EarlyItems } from '../../links/early-items.ts';
@@ -8,7 +8,7 @@ import { encodeError } from './call-errors.ts';
 import type { Post, ServiceLanes } from './callers.ts';
 import { HandlerLoad } from './handler-load.ts';
 
-type Context = Uses<'attachments' | 'clock' | 'counters' | 'life' | 'warn'>;
+type Context = Uses<'attachments' | 'clock' | 'counters' | 'life' | 'waiters' | 'warn'>;
 
 /** What a handler knows about a call besides the request. */
 export interface CallContext {
@@ -122,6 +122,9 @@ export class Servers {
   readonly #servers = new Map<string, Served>();
   /** Unanswered calls: by caller, then by the number of the call. */
   readonly #running = new Map<string, Map<number, RunningCall>>();
+  #isRefusing = false;
+  /** Set while a leave waits for the running calls. Called when one has ended. */
+  #onEnded: (() => void) | null = null;
 
   constructor(state: Context, post: Post) {
     this.#state = state;
@@ -151,7 +154,7 @@ export class Servers {
     const costBytes = body.length + CALL_COST_BYTES;
     const kept = this.early.of(lane.network);
     if (this.#servers.has(lane.key)) this.#beginKept(lane);
-    else if (kept?.isFull === false) {
+    else if (kept?.isFull === false && !this.#isRefusing) {
       // A view would keep its whole record alive.
       const request = { lane, id, body: new Uint8Array(body), call, costBytes };
       return kept.add(lane, request, costBytes);
@@ -185,6 +188,30 @@ export class Servers {
     return this.#running.has(from);
   }
 
+  /**
+   * Refuses new calls from now on, as safe to retry.
+   *
+   * @returns a promise that resolves when the running calls have ended, or the wait is over; null if none runs
+   */
+  finish(wait: WaitOptions): Promise<void> | null {
+    this.#isRefusing = true;
+    this.early.end();
+    if (!this.#isAwaited) return null;
+    const waiter = this.#state.waiters.create<undefined>('running calls', wait);
+    this.#onEnded = () => {
+      if (!this.#isAwaited) waiter.resolve(undefined);
+    };
+    return waiter.promise.catch(() => undefined);
+  }
+
+  /** Whether a caller still waits for a handler. */
+  get #isAwaited(): boolean {
+    for (const calls of this.#running.values()) {
+      for (const call of calls.values()) if (!RunningCall.isAbandoned(call)) return true;
+    }
+    return false;
+  }
+
   stop(): void {
     this.#servers.clear();
     for (const calls of this.#running.values()) {
@@ -204,7 +231,7 @@ export class Servers {
   #begin(request: Request): void {
     const { lane } = request;
     const served = this.#state.attachments.joined(lane.network) && this.#servers.get(lane.key);
-    if (served === undefined) this.#refuse(request, 'unserved');
+    if (served === undefined || this.#isRefusing) this.#refuse(request, 'unserved');
     else if (served.load.admit(request)) void served.run(request);
     else this.#refuse(request, 'busy');
   }
@@ -254,6 +281,7 @@ export class Servers {
     const calls = this.#running.get(call.from);
     calls?.delete(id);
     if (calls?.size === 0) this.#running.delete(call.from);
+    this.#onEnded?.();
   }
 }
 

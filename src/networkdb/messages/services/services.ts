@@ -62,8 +62,9 @@ export class Services {
     links.handle(LANE.replies, handler);
   }
 
-  memberGone(member: string): void {
-    const hasCalled = this.callers.fail(member, () => true);
+  /** A member that has left may still be sending its last answers, which say for certain if a call has run. */
+  memberGone(member: string, hasLeft: boolean): void {
+    const hasCalled = this.callers.failAll(member, hasLeft ? LAST_ANSWERS_MS : 0);
     if (this.servers.callerGone(member) || hasCalled) this.#reviews.owe(member);
     else this.#reviews.wake();
   }
@@ -100,6 +101,8 @@ export class Services {
     else this.callers.answered(from, kind, message);
   }
 }
+
+const LAST_ANSWERS_MS = 1_000;
 
 /** For the messages of a review that need no order. No network has this name. */
 const REVIEWS = laneId(LANE.replies, '', 'reviews');

@@ -20,8 +20,11 @@ import type { LocalNode } from '../local-node.ts';
 import { localNode } from '../local-node.ts';
 import type { EnginePorts } from '../../replica/node-services.ts';
 import { nodeServices } from '../../replica/node-services.ts';
+import type { NetworkStanding } from '../standing/network-standing.ts';
+import { Standings } from '../standing/standings.ts';
 import { Ownership } from '../../ownership/ownership.ts';
 import type { Membership } from '../../replica/peers/membership.ts';
+import { isNameHeld } from '../../replica/peers/membership.ts';
 import { Reaper } from '../../replication/reaper.ts';
 import { Router } from '../../replication/router.ts';
 import { Services } from '../../messages/services/services.ts';
@@ -75,6 +78,7 @@ export class TableEngine {
   readonly conflicts: Conflicts;
   readonly inbound: Inbound;
   readonly rounds: SyncRounds;
+  readonly standings: Standings;
   readonly reaper: Reaper;
   readonly channels: Channels;
   readonly services: Services;
@@ -124,6 +128,15 @@ export class TableEngine {
       fullSize: (network) => this.vacancies.sizeToReport(network),
     });
     this.rounds = new SyncRounds(this);
+    this.standings = new Standings(this);
+    this.rounds.onSynced = (network, result) => {
+      if (result !== null) this.standings.of(network)?.synced(result);
+      this.standings.of(network)?.reviewSoon();
+    };
+    state.attachments.onChange = (network, node) => {
+      this.ownership.changed(network, node);
+      this.standings.of(network)?.reviewSoon();
+    };
     this.kinds = new TableKinds(state);
     this.reaper = new Reaper(state, this.router, {
       onTick: () => this.kinds.check(),
@@ -179,7 +192,10 @@ export class TableEngine {
    * @param options - `done` is called once when the initial sync ends, with null or the reason for an early end
    * @throws StateError `ERR_NETWORK_JOINED`, `ERR_NAME_INVALID`, `ERR_CLOSED`
    */
-  joinNetwork(network: string, options: { done?: (reason: Error | null) => void } = {}): void {
+  joinNetwork(
+    network: string,
+    options: { done?: (reason: Error | null) => void } = {},
+  ): NetworkStanding {
     this.state.life.assertOpen();
     checkName('network', network, this.state.options.allowSlash);
     const { attachments, networkClock } = this.state;
@@ -196,8 +212,10 @@ export class TableEngine {
       expiresAt: 0,
       isSynced: false,
       hasMetPeers: false,
+      readyAt: null,
     };
     attachments.setOwn(own);
+    const standing = this.standings.begin(own);
     this.state.replica.joinNetwork(network);
     this.clusterGossip.announceNetwork('join', network, time);
     const early = [this.channels.readers.early, this.services.servers.early];
@@ -207,9 +225,13 @@ export class TableEngine {
       afterFlushers(() => {
         for (const joined of onJoined) joined();
         own.isSynced = true;
-        options.done?.(reason ?? (this.state.life.isClosed ? closedError() : null));
+        const failure = reason ?? (this.state.life.isClosed ? closedError() : null);
+        if (failure !== null) return options.done?.(failure);
+        standing.review();
+        this.standings.whenHeard(network, (error) => options.done?.(error));
       });
     });
+    return standing;
   }
 
   /**
@@ -225,11 +247,32 @@ export class TableEngine {
     this.confirmations.leaveNetwork(network);
     const time = this.state.networkClock.increment();
     this.state.attachments.stampOwn(own, time, true);
+    this.standings.end(network);
     this.kinds.forget(network);
     own.expiresAt = this.state.countdown.after(attachmentRetentionMs(this.state.options));
     this.state.slices.start(this.state.replica.leaveNetwork(network));
     this.clusterGossip.announceNetwork('leave', network, time);
     this.joiners.leaveNetwork(network);
+  }
+
+  /** See `HandlerParts`. */
+  heardOfReady(network: string, node: string, readyMs: number, isNew: boolean): void {
+    this.standings.of(network)?.heardOfReady(node, readyMs, isNew);
+  }
+
+  /** Others had counted this node as failed, and may have worked on its keys. */
+  rejoined(): void {
+    const { attachments, counters, life, logger } = this.state;
+    counters.add('tables.rejoins');
+    logger.warn({}, 'others had counted this node as failed');
+    life.after(0, () => {
+      for (const network of attachments.joinedNetworks()) {
+        if (!this.ownership.isWatched(network)) continue;
+        this.standings.whenCaughtUp(network, this.ownership.suspend(network));
+      }
+      for (const listener of [...life.onRejoin]) listener();
+      this.listeners.emit('rejoin');
+    });
   }
 
   /** Names of the active nodes on a network, ourselves included, in byte order. */
@@ -259,6 +302,8 @@ export class TableEngine {
     this.state.life.assertOpen();
     this.state.life.hasLeft = true;
     this.ownership.release();
+    this.standings.review();
+    if (isNameHeld(this.state.membership)) return done();
     const time = this.state.networkClock.increment();
     this.state.nodes.watcher?.leaving(time);
     if (this.state.nodes.activeCount <= 1) return done();

@@ -18,6 +18,11 @@ export interface NetworkDBEventMap extends MemberEventMap {
   converged: [event: Converged];
   /** `peers()` or `membersFor()` of a network that this node is on, or has just left, may have changed. */
   peers: [event: PeersChanged];
+  /**
+   * Others had counted this member as failed, as after a freeze or a partition. It has missed their messages, and
+   * they may have worked on its keys, so drop what you have cached.
+   */
+  rejoin: [];
 }
 
 /** The events that come from the membership layer. */
@@ -30,7 +35,7 @@ export const FORWARDED_EVENTS: readonly (keyof MemberEventMap)[] = [
   'nameConflict',
   'warning',
 ];
-const OWN_EVENTS = ['writeConflict', 'messagesLost', 'converged', 'peers'] as const;
+const OWN_EVENTS = ['writeConflict', 'messagesLost', 'converged', 'peers', 'rejoin'] as const;
 /** Never emitted, but the helpers of `node:events` listen to it. */
 const ERROR_EVENT = 'error';
 

@@ -8,13 +8,16 @@ import {
 import type { Member, MemberlistDelegates, UserDelegate } from '../../../memberlist/index.ts';
 import type { Address } from '../../../runtime/index.ts';
 import { sameAddress, sharedAddress } from '../../../runtime/index.ts';
-import { followsKeyRotation } from '../../older/index.ts';
+import { followsKeyRotation, hearsOfFailure } from '../../older/index.ts';
 import type { Channels } from '../../messages/channels/channels.ts';
 import type { TableContext } from '../../replica/context.ts';
 import { attachmentSum, localPushPull } from '../../replication/inbound/attachment-exchange.ts';
 import type { HandlerParts } from '../../replication/inbound/handlers.ts';
 import { replay } from '../../replication/inbound/handlers.ts';
 import type { Inbound } from '../../replication/inbound/inbound.ts';
+import { isNameHeld } from '../../replica/peers/membership.ts';
+import type { Ownership } from '../../ownership/ownership.ts';
+import type { Standings } from '../standing/standings.ts';
 import type { NodeRecord } from '../../replica/peers/nodes.ts';
 import type { Services } from '../../messages/services/services.ts';
 import type { SyncRounds } from '../../replication/repair/sync-rounds.ts';
@@ -32,6 +35,9 @@ export interface EngineParts extends HandlerParts {
   readonly services: Services;
   readonly rounds: SyncRounds;
   readonly vacancies: Vacancies;
+  readonly ownership: Ownership;
+  readonly standings: Standings;
+  rejoined(): void;
 }
 
 /** A cluster node as the membership reports it. */
@@ -59,6 +65,7 @@ export interface MembershipHandler extends Required<Omit<UserDelegate, 'localMet
 /** Routes each hook to its part. The membership layer may still call them after the engine has stopped. */
 export function membershipHandler(parts: EngineParts): MembershipHandler {
   const { state, clusterGossip, comparison, inbound } = parts;
+  const isMute = (): boolean => state.life.isClosed || isNameHeld(state.membership);
   return {
     nodeJoined: (node) => nodeJoined(parts, node),
     nodeGone: (node) => nodeGone(parts, node),
@@ -73,11 +80,11 @@ export function membershipHandler(parts: EngineParts): MembershipHandler {
     },
     followsKeyRotation,
     onUserMessage: inbound.message.bind(inbound),
-    getBroadcasts: (...room) => (state.life.isClosed ? [] : clusterGossip.take(...room)),
-    hasBroadcasts: () => !state.life.isClosed && clusterGossip.length > 0,
+    getBroadcasts: (...room) => (isMute() ? [] : clusterGossip.take(...room)),
+    hasBroadcasts: () => !isMute() && clusterGossip.length > 0,
     stateSum: () => attachmentSum(state),
-    localState: (join) => (state.life.isClosed ? NO_BYTES : localPushPull(state, join)),
-    differingState: (sum) => (state.life.isClosed ? NO_BYTES : localPushPull(state, false, sum)),
+    localState: (join) => (isMute() ? NO_BYTES : localPushPull(state, join)),
+    differingState: (sum) => (isMute() ? NO_BYTES : localPushPull(state, false, sum)),
     mergeRemoteState: (bytes) => {
       if (!state.life.isClosed) inbound.pushPull(bytes);
     },
@@ -87,10 +94,18 @@ export function membershipHandler(parts: EngineParts): MembershipHandler {
 /** @param localMetadata - returns what this node announces about itself */
 export function delegatesOf(
   events: MembershipHandler,
-  { links, channels }: Pick<EngineParts, 'links' | 'channels'>,
+  parts: EngineParts,
   localMetadata: () => Uint8Array,
 ): MemberlistDelegates {
+  const { channels, links, ownership, standings } = parts;
   return {
+    bearings: {
+      onSeeds: () => standings.reviewSoon(),
+      onNameHolder: () => standings.nameHolderChanged(),
+      onSilence: () => ownership.reviewAll(),
+      onRejoin: () => parts.rejoined(),
+      hearsOfFailure,
+    },
     user: { ...events, localMetadata },
     ping: {
       ackPayload: (asker) => events.probedBy(asker),
@@ -168,7 +183,8 @@ function nodeGone(parts: EngineParts, node: ClusterNode): void {
   parts.comparison.peerGone(node.name);
   parts.router.memberGone(node.name);
   parts.channels.memberGone(node.name, record.state === 'left');
-  parts.services.memberGone(node.name);
+  parts.services.memberGone(node.name, record.state === 'left');
+  parts.standings.review();
 }
 
 /**

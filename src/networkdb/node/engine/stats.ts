@@ -5,6 +5,7 @@ import type { LinkStats } from '../../links/link-stats.ts';
 import { spaceOf, spacesOf } from '../../store/spaces.ts';
 import type { MemberLag } from '../../replication/repair/compare/lag.ts';
 import type { PeerSyncStats } from '../../replication/repair/sync-stats.ts';
+import type { Standing } from '../standing/network-standing.ts';
 import type { EngineParts } from './membership-events.ts';
 
 /** Sizes and counters of the tables of one node. */
@@ -64,6 +65,9 @@ export interface NetworkStats {
   readonly peers: number;
   readonly own: number;
   readonly relay: number;
+  readonly standing: Standing;
+  /** Why this node is still joining, or null. */
+  readonly joiningReason: string | null;
 }
 
 /** Reads all figures at once. */
@@ -78,6 +82,8 @@ export function collectStats(parts: EngineParts): TableStats {
     entries: store.sizeOf(spacesOf(network)),
     peers: attachments.participantCount(network),
     ...router.gossip.sizeOf(spaceOf(network, 'owner')),
+    standing: parts.standings.of(network)?.value ?? 'left',
+    joiningReason: parts.standings.of(network)?.reason ?? null,
   });
   const used: Readonly<Record<CountedLimit, number>> = {
     maxEntries: store.occupied,

@@ -1,5 +1,5 @@
 import type { JoinTarget, Memberlist, Seeds, Seeker } from '../../../memberlist/index.ts';
-import { parseJoinTarget } from '../../../memberlist/index.ts';
+import { originOf, parseJoinTarget } from '../../../memberlist/index.ts';
 import { GossipError, randomFraction, sample, sleep, StateError } from '../../../runtime/index.ts';
 import type { Clock, Random, Waiter } from '../../../runtime/index.ts';
 import { TableWarnings } from '../../warnings.ts';
@@ -19,6 +19,7 @@ export class SeedFollower {
   readonly #random: Random;
   readonly #memberlist: Memberlist;
   readonly #join: (targets: readonly JoinTarget[]) => Promise<number>;
+  readonly #isJoining: () => boolean;
   readonly #warn: TableWarnings;
   readonly #stop = new AbortController();
   #first: Waiter<number> | null = null;
@@ -28,16 +29,21 @@ export class SeedFollower {
   #isContacting = false;
   #looksByItself = false;
 
-  /** @param join - contacts all targets and returns how many answered */
+  /**
+   * @param join - contacts all targets and returns how many answered
+   * @param isJoining - whether a network waits for the seeds, so that a source is polled every second
+   */
   constructor(
     { clock, random }: { readonly clock: Clock; readonly random: Random },
     memberlist: Memberlist,
     join: (targets: readonly JoinTarget[]) => Promise<number>,
+    isJoining: () => boolean,
   ) {
     this.#clock = clock;
     this.#random = random;
     this.#memberlist = memberlist;
     this.#join = join;
+    this.#isJoining = isJoining;
     this.#warn = new TableWarnings(clock, (...warning) => {
       if (!this.#stop.signal.aborted) memberlist.warn(...warning);
     });
@@ -55,6 +61,7 @@ export class SeedFollower {
    */
   start(seeds: Seeds, first: Waiter<number>, former?: Promise<void>): void {
     this.#first = first;
+    this.#memberlist.setSeedOrigin({ missing: 'its seed source has not answered' });
     const follow = async (): Promise<void> => {
       await former;
       while (await this.#follow(seeds, first)) await this.#sleep(RESTART_MS);
@@ -90,14 +97,17 @@ export class SeedFollower {
       for await (const list of listsOf(seeds, this.#seeker(), signal)) {
         if (signal.aborted) return false;
         this.#latest = this.#usable(list);
+        this.#memberlist.setSeedOrigin(originOf(list));
         if (first.isOpen || this.#isAlone) first.resolve(await this.#contact(this.#latest));
         else this.#memberlist.setBootstrap(this.#latest);
       }
+      if (this.#latest === null && !signal.aborted) this.#memberlist.setSeedOrigin({});
       first.resolve(0);
       return false;
     } catch (error) {
       if (signal.aborted) return false;
       if (first.isOpen) {
+        this.#memberlist.setSeedOrigin({});
         first.reject(error);
         void this.end();
         return false;
@@ -162,6 +172,7 @@ export class SeedFollower {
       },
       pause: async (ms: number) => {
         this.#looksByItself = true;
+        if (this.#isJoining()) return this.#sleep(Math.min(ms, FIRST_PAUSE_MS));
         if (!this.#isAlone) return this.#sleep(ms);
         tries += 1;
         return this.#sleep(Math.min(ms, this.#alonePauseMs(tries - 1)));

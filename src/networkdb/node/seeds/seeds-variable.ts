@@ -1,5 +1,6 @@
 import type { RuntimeOptions, Seeds } from '../../../memberlist/index.ts';
 import { nodeEnvironment } from '../../../runtime/node/index.ts';
+import { SEEDS_VARIABLE } from '../one-call/environment.ts';
 
 /**
  * Returns the seeds in the environment variable `NETWORKDB_SEEDS`, or null if it is not set.
@@ -12,5 +13,3 @@ export async function seedsFromEnvironment(runtime: RuntimeOptions = {}): Promis
   const { env } = await import('../../../discovery/index.ts');
   return env(SEEDS_VARIABLE);
 }
-
-const SEEDS_VARIABLE = 'NETWORKDB_SEEDS';

@@ -1,3 +1,4 @@
+import type { AttachmentStanding } from '../../../codec/index.ts';
 import { asSpace } from '../../../codec/index.ts';
 import { StateError } from '../../../runtime/index.ts';
 import { tally } from '../../store/map-keys.ts';
@@ -20,7 +21,7 @@ export const SUM_BUCKETS = 16;
 type ByNetwork = Map<string, Attachment>;
 
 /** A peer's attachment to a network. */
-export interface Attachment {
+export interface Attachment extends AttachmentStanding {
   /** Lamport time of the newest join or leave. */
   time: number;
   isLeaving: boolean;
@@ -35,14 +36,24 @@ export interface OwnAttachment extends Attachment {
   isSynced: boolean;
   /** We have synced with a peer, in either direction, since joining. */
   hasMetPeers: boolean;
+  /** Clock time since which we are ready; null while we are joining. Decided in `node/standing/`. */
+  readyAt: number | null;
+}
+
+/** An attachment as it is sent. Our own says how long we have been ready by now. */
+export function asSent(attachment: Attachment | OwnAttachment, now: number): Attachment {
+  if (!('readyAt' in attachment) || attachment.isLeaving) return attachment;
+  const { readyAt } = attachment;
+  if (readyAt === null) return { ...attachment, isJoining: true };
+  return { ...attachment, readyMs: Math.floor(now - readyAt) };
 }
 
 /** Local and peer attachments, and the participants derived from them. */
 export class Attachments {
   /** Set only in simulations. */
   watcher: AttachmentObserver | null = null;
-  /** Called when a node joins or leaves a network's participants, or its metadata changes. */
-  onChange: ((network: string, node: string) => void) | null = null;
+  /** Called when a node joins or leaves a network's participants, or its metadata or standing changes. */
+  onChange: ((network: string, node: string | null) => void) | null = null;
   readonly #own = new Map<string, OwnAttachment>();
   /** By peer name: its current networks, and the networks it has left, oldest first. */
   readonly #peers = new Map<string, ByNetwork>();
@@ -108,6 +119,17 @@ export class Attachments {
     this.watcher?.announced(own.network, own);
   }
 
+  setReadyAt(own: OwnAttachment, readyAt: number | null): void {
+    own.readyAt = readyAt;
+    this.#changed(own.network, null);
+  }
+
+  /** Whether another member of a network is ready or draining, as far as we have heard. */
+  isReady(network: string, node: string): boolean {
+    const attachment = this.#peers.get(node)?.get(network);
+    return attachment?.isJoining !== true && this.isParticipant(network, node);
+  }
+
   dropOwn(network: string): void {
     this.#own.delete(network);
   }
@@ -145,6 +167,7 @@ export class Attachments {
   }
 
   setPeer(node: string, network: string, attachment: Attachment): void {
+    const wasJoining = this.peer(node, network)?.isJoining === true;
     this.#take(node, network);
     const into = attachment.isLeaving ? this.#left : this.#peers;
     const networks = into.get(node) ?? new Map<string, Attachment>();
@@ -152,6 +175,18 @@ export class Attachments {
     this.#count(node, network, 1);
     if (!attachment.isLeaving) tally(this.#networkUses, network, 1);
     this.watcher?.attachment(node, network, attachment);
+    const hasChanged = wasJoining !== (attachment.isJoining === true);
+    if (hasChanged && this.isParticipant(network, node)) this.#changed(network, node);
+  }
+
+  /** Corrects a peer's attachment that arrived without its standing. */
+  markJoining(node: string, network: string): void {
+    const networks = this.#peers.get(node);
+    const attachment = networks?.get(network);
+    if (attachment === undefined || attachment.isJoining === true) return;
+    networks?.set(network, { ...attachment, isJoining: true });
+    this.#encoded.delete(node);
+    if (this.isParticipant(network, node)) this.#changed(network, node);
   }
 
   dropPeer(node: string, network: string): void {
@@ -240,7 +275,8 @@ export class Attachments {
     return { count: this.#summedCount + this.joinedCount, buckets };
   }
 
-  #changed(network: string, node: string): void {
+  /** @param node - null for this one */
+  #changed(network: string, node: string | null): void {
     this.#sorted.delete(network);
     this.onChange?.(network, node);
   }

@@ -1,4 +1,5 @@
 import type {
+  Bearings,
   Memberlist,
   MemberSender,
   StandingDialler,
@@ -13,11 +14,15 @@ export type Membership = Omit<MembershipBridge, 'attach'>;
 /**
  * Connects the tables to a `Memberlist`. They must exist first, because it announces the local node during
  * startup. Until it is attached, the bridge behaves as a single-node cluster that cannot send.
+ *
+ * Nothing is sent while another process holds this node's name, because peers would take it for that one's.
  */
 export class MembershipBridge {
   readonly localName: string;
   /** The memberlist's own packet sender. */
   sender: MemberSender = { packetRoomBytes: 0, sendToMembers: () => undefined };
+  /** The evidence of this node's place in the cluster. Without it, nothing is in doubt. */
+  bearings?: Bearings;
   readonly #clock: Clock;
   #memberlist: Memberlist | null = null;
 
@@ -29,7 +34,16 @@ export class MembershipBridge {
   /** Forwards all later calls to the running memberlist. */
   attach(memberlist: Memberlist): void {
     this.#memberlist = memberlist;
-    this.sender = memberlist.sender;
+    this.bearings = memberlist.bearings;
+    const { sender } = memberlist;
+    this.sender = {
+      get packetRoomBytes() {
+        return sender.packetRoomBytes;
+      },
+      sendToMembers: (...packet) => {
+        if (!isNameHeld(this)) sender.sendToMembers(...packet);
+      },
+    };
   }
 
   isSuspect(node: string): boolean {
@@ -45,7 +59,7 @@ export class MembershipBridge {
     const memberlist = this.#memberlist;
     const to = typeof node === 'string' ? this.#endpointOf(node) : node;
     try {
-      if (memberlist === null || to === null) {
+      if (memberlist === null || to === null || isNameHeld(this)) {
         throw new StateError('ERR_MEMBER_UNKNOWN', 'the recipient is unknown', { node });
       }
       memberlist.sendStream(to, message, done);
@@ -63,7 +77,7 @@ export class MembershipBridge {
   /** Opens a persistent stream to a node. @returns a function that cancels a pending attempt */
   openStream(node: string, greeting: Uint8Array, dialler: StandingDialler): () => void {
     const endpoint = this.#endpointOf(node);
-    if (this.#memberlist !== null && endpoint !== null) {
+    if (this.#memberlist !== null && endpoint !== null && !isNameHeld(this)) {
       return this.#memberlist.standing.dial({ node, endpoint }, greeting, dialler);
     }
     const timer = this.#clock.schedule(0, () => {
@@ -87,4 +101,9 @@ export class MembershipBridge {
     const member = this.#memberlist?.member(node);
     return member === undefined ? null : { host: member.host, port: member.port };
   }
+}
+
+/** Whether the cluster lists another process under this node's name. */
+export function isNameHeld({ bearings }: Pick<Membership, 'bearings'>): boolean {
+  return (bearings?.nameHolder() ?? null) !== null;
 }

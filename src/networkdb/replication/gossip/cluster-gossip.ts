@@ -8,6 +8,7 @@ import type { Broadcast } from '../../../memberlist/index.ts';
 import { BroadcastQueue } from '../../../memberlist/index.ts';
 import { sample } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
+import { asSent } from '../../replica/peers/attachments.ts';
 import { tupleKey } from '../../store/map-keys.ts';
 
 /*
@@ -16,7 +17,15 @@ import { tupleKey } from '../../store/map-keys.ts';
  */
 
 type Context = Uses<
-  'attachments' | 'limits' | 'localName' | 'membership' | 'nodes' | 'options' | 'pacer' | 'random'
+  | 'attachments'
+  | 'clock'
+  | 'limits'
+  | 'localName'
+  | 'membership'
+  | 'nodes'
+  | 'options'
+  | 'pacer'
+  | 'random'
 >;
 
 /** Maximum number of members notified directly when we join or leave a network. */
@@ -42,7 +51,9 @@ export class ClusterGossip {
   /** Tells the cluster that we joined or left a network. */
   announceNetwork(kind: 'join' | 'leave', network: string, time: number): void {
     const { attachments, localName, membership, pacer, random } = this.#state;
-    const inner = encodeNetworkEvent({ kind, time, node: localName, network });
+    const own = attachments.joined(network);
+    const standing = own && asSent(own, this.#state.clock.now());
+    const inner = encodeNetworkEvent({ ...standing, kind, time, node: localName, network });
     this.relayNetworkEvent(network, localName, inner);
     // Also notify the members directly, because gossip takes a tick or two to reach a few dozen. Until then,
     // they keep showing our entries after a leave, and buffer or reject our writes after a join.

@@ -12,7 +12,7 @@ import {
 } from '../../../codec/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { Attachment } from '../../replica/peers/attachments.ts';
-import { bucketOf, SUM_BUCKETS } from '../../replica/peers/attachments.ts';
+import { asSent, bucketOf, SUM_BUCKETS } from '../../replica/peers/attachments.ts';
 import { addSum, encodeSum, noSum } from '../../store/sums.ts';
 import type { HandlerParts } from './handlers.ts';
 import { handleNetworkEvent, handleNodeEvent } from './handlers.ts';
@@ -26,7 +26,7 @@ import { handleNetworkEvent, handleNodeEvent } from './handlers.ts';
  * changed peers, so that the cache is ready for the next exchange.
  */
 
-type Context = Uses<'attachments' | 'counters' | 'drop' | 'localName' | 'networkClock'>;
+type Context = Uses<'attachments' | 'clock' | 'counters' | 'drop' | 'localName' | 'networkClock'>;
 
 /** Space reserved for the local name, the clock and the envelope. */
 const FRAME_BYTES = 1_024;
@@ -85,7 +85,11 @@ export function localPushPull(
     for (const attachment of own) attachments.stampOwn(attachment, time);
   }
   const runs = [
-    encodeAttachments(own.map((attachment) => entryOf(localName, attachment.network, attachment))),
+    encodeAttachments(
+      own.map((attachment) =>
+        entryOf(localName, attachment.network, asSent(attachment, state.clock.now())),
+      ),
+    ),
   ];
   let count = own.length;
   let sizeBytes = FRAME_BYTES + (runs[0] ?? NO_BYTES).length;
@@ -120,9 +124,14 @@ export function* mergePushPull(parts: HandlerParts, bytes: Uint8Array): Generato
   const walk = networkPushPullEntries(data);
   let step = walk.next();
   for (; step.done !== true; step = walk.next()) {
-    const { isLeaving, time, node, network } = step.value;
+    const { isJoining, isLeaving, network, node, readyMs, time } = step.value;
     const kind = isLeaving ? 'leave' : 'join';
-    handleNetworkEvent(parts, { kind, time, node, network }, NO_BYTES, 'push-pull');
+    handleNetworkEvent(
+      parts,
+      { kind, time, node, network, isJoining, readyMs },
+      NO_BYTES,
+      'push-pull',
+    );
     changed.add(node);
     yield ENTRY_BYTES;
   }
@@ -142,6 +151,7 @@ function encodedPeer({ attachments }: Context, node: string): Uint8Array {
   );
 }
 
-function entryOf(node: string, network: string, { time, isLeaving }: Attachment): AttachmentEntry {
-  return { network, time, node, isLeaving };
+function entryOf(node: string, network: string, attachment: Attachment): AttachmentEntry {
+  const { time, isLeaving, isJoining, readyMs } = attachment;
+  return { network, time, node, isLeaving, isJoining, readyMs };
 }

@@ -2,6 +2,7 @@ import type { NetworkEvent, NodeEvent } from '../../../codec/index.ts';
 import { decodeNetworkEvent, encodeNetworkEvent, TableEventReader } from '../../../codec/index.ts';
 import type { Address } from '../../../runtime/index.ts';
 import { MAX_RESIDUAL_MS } from '../../config.ts';
+import { readyMsOf } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { EventPath, Router } from '../router.ts';
 import { reportIfBlind } from '../conflicts/blind-writes.ts';
@@ -32,6 +33,7 @@ import type { EarlyEvents } from './early-events.ts';
 
 type Context = Uses<
   | 'attachments'
+  | 'clock'
   | 'countdown'
   | 'counters'
   | 'drop'
@@ -63,6 +65,8 @@ export interface HandlerParts {
   readonly bulkSync: BulkSync;
   readonly comparison: TableComparison;
   readonly links: Links;
+  /** Hears that a peer has been ready on a network for at least so long. `isNew` says that it was not known there. */
+  heardOfReady(network: string, node: string, readyMs: number, isNew: boolean): void;
 }
 
 /** How an event arrived. */
@@ -125,7 +129,18 @@ export function handleNetworkEvent(
   state.networkClock.witness(time);
   if (node === state.localName) return parts.refuter.refuteAttachment(event, time);
   const known = state.attachments.peer(node, network);
-  if (known !== undefined && known.time >= time) return state.drop('stale');
+  const isJoining = event.isJoining === true;
+  const hear = (isNew: boolean): void => {
+    if (kind === 'leave' || isJoining) return;
+    parts.heardOfReady(network, node, readyMsOf(state, event, path !== 'push-pull'), isNew);
+  };
+  if (known !== undefined && known.time >= time) {
+    if (known.time > time || known.isLeaving) return state.drop('stale');
+    // The copy that we hold may have come through a member that drops the standing.
+    if (isJoining) state.attachments.markJoining(node, network);
+    else if (known.isJoining !== true) hear(false);
+    return state.drop('stale');
+  }
   if (known === undefined) {
     if (kind === 'leave') return state.drop('notAttached');
     if (!state.nodes.isActive(node)) {
@@ -138,9 +153,11 @@ export function handleNetworkEvent(
   const isNew = kind === 'join' && known?.isLeaving !== false;
   if (isNew && !hasRoomForAttachment(state, node, network)) return state.drop('limit');
   // A second join without a leave may come from a new process, whose predecessor was never declared failed.
-  if (kind === 'join' && !isNew) parts.links.redial(node);
-  if (kind === 'join') state.replica.attach(node, network, time);
+  const hasBecomeReady = known?.isJoining === true && !isJoining;
+  if (kind === 'join' && !isNew && !hasBecomeReady) parts.links.redial(node);
+  if (kind === 'join') state.replica.attach(node, network, time, event);
   else state.replica.detach(node, network, time);
+  hear(isNew);
   if (path === 'gossip' || path === 'stream') clusterGossip.relayNetworkEvent(network, node, inner);
   if (kind === 'join') replay(parts, node, network);
 }

@@ -81,6 +81,11 @@ export class Inbound {
     });
   }
 
+  /** Whether received attachments wait to be merged. */
+  get isMerging(): boolean {
+    return this.#merges > 0;
+  }
+
   /** Calls `run` once all received attachments are merged, or immediately if they already are. */
   whenMerged(run: () => void): void {
     if (this.#merges === 0) run();

@@ -1,5 +1,5 @@
 import type { Space } from '../../../codec/index.ts';
-import type { Timer } from '../../../runtime/index.ts';
+import type { GossipError, Timer } from '../../../runtime/index.ts';
 import { shuffle } from '../../../runtime/index.ts';
 import { compares, isGo, spacesWith } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
@@ -38,7 +38,7 @@ const SYNCS_AT_ONCE = 8;
 export const MAX_OTHERS = 32;
 
 /** Timeout for nodes that may not be members. */
-const OTHERS_MS = 2_000;
+const OTHERS_MS = 1_900;
 
 /** Milliseconds in which news of a join reaches nearly all nodes of a large cluster. */
 const ANNOUNCEMENT_MS = 300;
@@ -57,6 +57,26 @@ export interface SyncParts {
   readonly inbound: { whenMerged(run: () => void): void };
 }
 
+/**
+ * Why a node syncs with all members:
+ * - `first`: it has joined the network. Nodes that are not known to be members are asked too.
+ * - `catch-up`: it has no member's tables yet.
+ * - `return`: it was away, and needs only what each member has written since.
+ */
+export type JoinKind = 'first' | 'catch-up' | 'return';
+
+/** Whom a sync with all members has reached. */
+export interface JoinResult {
+  /** The nodes that have answered, or failed to. */
+  readonly asked: readonly string[];
+  /** The members that were asked in vain, unless another has sent a full copy. */
+  readonly missed: readonly string[];
+  /** The nodes whose port is closed, so that their process has ended. */
+  readonly ended: readonly string[];
+  /** The members that were ready when they sent a full copy. */
+  readonly readySources: readonly string[];
+}
+
 /** The initial sync of one network. */
 export class JoinSync {
   readonly #parts: SyncParts;
@@ -71,7 +91,10 @@ export class JoinSync {
   readonly #answered: string[] = [];
   /** Members whose request failed. */
   readonly #silent = new Set<string>();
+  readonly #readySources: string[] = [];
+  readonly #ended: string[] = [];
   #hasCopy = false;
+  #hasAskedLate = false;
   /** Active until the full copy has arrived, failed or stalled. Confirmations wait for it. */
   #copyTimer: Timer | null = null;
   /** Active while we wait for nodes that may not be members. */
@@ -89,13 +112,17 @@ export class JoinSync {
   }
 
   /** Starts sending requests. Finishes immediately if there are no nodes to ask. */
-  start(asksOthers: boolean): void {
+  start(kind: JoinKind): void {
     const { state } = this.#parts;
+    const asksOthers = kind === 'first';
+    if (kind === 'return') [this.#hasCopy, this.#confirmMs] = [true, CONFIRM_MAX_MS];
     const others = (asksOthers ? state.nodes.names('active') : []).filter(
       (name) => name !== state.localName && !this.#isMember(name) && !isGo(state, name),
     );
     this.#awaitsAnnouncements = others.length > MAX_OTHERS;
     const members = shuffle(state.random, othersOn(state, this.#network));
+    // The first one sends the full copy, which only counts as evidence if that member is ready.
+    members.sort((a, b) => Number(this.#isReady(b)) - Number(this.#isReady(a)));
     this.#unasked = [...members, ...(this.#awaitsAnnouncements ? [] : others)];
     if (others.length > 0) {
       this.#othersTimer = state.life.after(
@@ -118,9 +145,13 @@ export class JoinSync {
     this.#run();
   }
 
-  /** The members that were asked in vain, unless another has sent a full copy. */
-  get missed(): readonly string[] {
-    return this.#hasCopy ? [] : [...this.#silent].sort();
+  get result(): JoinResult {
+    return {
+      asked: [...this.#asked, ...this.#silent],
+      missed: this.#hasCopy ? [] : [...this.#silent].sort(),
+      ended: this.#ended,
+      readySources: this.#readySources,
+    };
   }
 
   /** Stops sending requests, without calling `done`. */
@@ -147,7 +178,24 @@ export class JoinSync {
     while (awaited() < SYNCS_AT_ONCE && this.#needsCopy && this.#answered.length > 0)
       this.#request(this.#answered.shift() as string);
     this.#unasked.unshift(...deferred);
-    if (!this.#awaitsAnnouncements && deferred.length === 0 && awaited() === 0) this.#done();
+    if (this.#awaitsAnnouncements || deferred.length > 0 || awaited() > 0) return;
+    const source = this.#lateSource();
+    if (source === undefined) this.#done();
+    else this.#request(source, true);
+  }
+
+  /** Only a ready member's copy makes us ready. One that was joining when it answered may be ready by now. */
+  #lateSource(): string | undefined {
+    const { state } = this.#parts;
+    if (this.#readySources.length > 0 || this.#hasAskedLate) return undefined;
+    if (state.attachments.joined(this.#network)?.readyAt !== null) return undefined;
+    const ready = othersOn(state, this.#network).filter((peer) => this.#isReady(peer));
+    const [source] = shuffle(
+      state.random,
+      ready.filter((peer) => !this.#silent.has(peer)),
+    );
+    this.#hasAskedLate = source !== undefined;
+    return source;
   }
 
   get #needsCopy(): boolean {
@@ -160,6 +208,10 @@ export class JoinSync {
 
   #isMember(peer: string): boolean {
     return this.#parts.state.attachments.isParticipant(this.#network, peer);
+  }
+
+  #isReady(peer: string): boolean {
+    return this.#parts.state.attachments.isReady(this.#network, peer);
   }
 
   /** Checks the sums of everything that a request for the peer's own entries would move, in both directions. */
@@ -186,12 +238,13 @@ export class JoinSync {
     request.send(peer, spacesWith(state, peer, this.#network).map(sumsOf));
   }
 
-  #request(peer: string): void {
+  #request(peer: string, needsCopy: boolean = this.#needsCopy): void {
     const { bulkSync, state } = this.#parts;
     const startedAt = state.clock.now();
     // Only a known member can supply the full copy.
     const wasMember = this.#isMember(peer);
-    const isCopy = this.#needsCopy && wasMember;
+    const wasReady = this.#isReady(peer);
+    const isCopy = needsCopy && wasMember;
     const scope = isCopy ? 'all' : bulkSync.ownScope(peer);
     this.#asked.add(peer);
     this.#running.set(peer, scope === 'all');
@@ -201,9 +254,11 @@ export class JoinSync {
       if (error !== null) {
         this.#asked.delete(peer);
         if (wasMember) this.#silent.add(peer);
+        if (isPortClosed(error)) this.#ended.push(peer);
       } else if (this.#isMember(peer)) {
         const own = state.attachments.joined(this.#network);
         if (own !== undefined) own.hasMetPeers = true;
+        if (scope === 'all' && wasReady && this.#isReady(peer)) this.#readySources.push(peer);
         if (scope === 'all') this.#hasCopy = true;
         else this.#answered.push(peer);
       }
@@ -226,4 +281,9 @@ export class JoinSync {
       this.#run();
     });
   }
+}
+
+/** Whether a sync failed because nothing listens at the peer's address. */
+export function isPortClosed(error: GossipError | null): boolean {
+  return error?.code === 'ERR_DIAL_FAILED' && error.fields['reason'] === 'refused';
 }

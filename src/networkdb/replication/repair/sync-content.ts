@@ -3,6 +3,7 @@ import { encodeNetworkEvent, GOSSIP_TYPE, wrapGossip } from '../../../codec/inde
 import { spacesWith, takesAttachments } from '../../older/index.ts';
 import { eventOf } from '../../replica/write.ts';
 import type { Uses } from '../../replica/context.ts';
+import { asSent } from '../../replica/peers/attachments.ts';
 import type { OwnerGroup, StoredEntry } from '../../store/entry.ts';
 import { isLasting, networkOf, spaceOf } from '../../store/spaces.ts';
 import {
@@ -33,7 +34,7 @@ import {
  */
 
 type Context = Uses<
-  'attachments' | 'countdown' | 'localName' | 'nodes' | 'options' | 'store' | 'tableClock'
+  'attachments' | 'clock' | 'countdown' | 'localName' | 'nodes' | 'options' | 'store' | 'tableClock'
 >;
 
 /** Whether a sync carries all entries or only the sender's. */
@@ -128,12 +129,12 @@ export class SyncWalk {
   }
 
   #addAttachment(chunk: BulkSyncWriter, network: string, node: string): number {
-    const { attachments, localName } = this.#state;
+    const { attachments, clock, localName } = this.#state;
     const attachment =
       node === localName ? attachments.own(network) : attachments.peer(node, network);
     if (attachment === undefined || !this.#hasAttachments) return 0;
     const kind = attachment.isLeaving ? 'leave' : 'join';
-    const inner = encodeNetworkEvent({ kind, time: attachment.time, node, network });
+    const inner = encodeNetworkEvent({ ...asSent(attachment, clock.now()), kind, node, network });
     return chunk.add(wrapGossip(GOSSIP_TYPE.networkEvent, inner));
   }
 }

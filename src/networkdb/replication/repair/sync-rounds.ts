@@ -2,9 +2,9 @@ import type { Timer } from '../../../runtime/index.ts';
 import { randomFraction, sample, shuffle, StateError, Ticker } from '../../../runtime/index.ts';
 import { compares, GoPeers, isGo } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
-import type { OwnAttachment } from '../../replica/peers/attachments.ts';
+import { isNameHeld } from '../../replica/peers/membership.ts';
 import { spacesOf } from '../../store/spaces.ts';
-import type { SyncParts } from './join-sync.ts';
+import type { JoinKind, JoinResult, SyncParts } from './join-sync.ts';
 import { JoinSync } from './join-sync.ts';
 import { othersOn, sharedNetworks } from './peers.ts';
 
@@ -37,21 +37,21 @@ const RETURN_DELAY_MAX_MS = 5_000;
  */
 const REST_FACTOR = 9;
 
-type Context = Uses<'counters' | 'options' | 'warn'>;
+type Context = Uses<'counters' | 'membership' | 'options' | 'warn'>;
 type Parts = SyncParts & { readonly state: Context };
 
 /** Schedules bulk syncs. */
 export class SyncRounds {
   /** Delays initial syncs while the node is still looking for its cluster. */
   beforeJoinSync: (start: () => void) => void = (start) => start();
+  /** Set by the engine. Called when an initial or catch-up sync has ended, or was not needed after all. */
+  onSynced: (network: string, result: JoinResult | null) => void = () => undefined;
   readonly #parts: Parts;
   readonly #goPeers: GoPeers;
   #ticker: Ticker | null = null;
   readonly #returned = new Set<string>();
   /** Networks on which we will sync with our first peer, unless it asks first. */
   readonly #catchUps = new Set<string>();
-  /** Our attachments whose sync has ended without the tables. */
-  readonly #unanswered = new WeakSet<OwnAttachment>();
   /** Running initial and catch-up syncs, by network. */
   readonly #exchanges = new Map<string, JoinSync>();
   readonly #joins = new Set<(reason: Error | null) => void>();
@@ -87,13 +87,10 @@ export class SyncRounds {
    *
    * @param done - called once, with null or an error if the node was closed. Unreachable members are
    * left to later rounds, with a warning if no other member has sent the tables
-   * @param asksOthers - whether to also ask nodes that are not known to be members
    */
-  joinSync(
-    network: string,
-    done: (reason: Error | null) => void,
-    asksOthers: boolean = true,
-  ): void {
+  joinSync(network: string, done: (reason: Error | null) => void, kind: JoinKind = 'first'): void {
+    const { attachments } = this.#parts.state;
+    const own = attachments.joined(network);
     const finish = (reason: Error | null): void => {
       if (!this.#joins.delete(finish)) return;
       join.abandon();
@@ -101,7 +98,10 @@ export class SyncRounds {
       done(reason);
     };
     const join = new JoinSync(this.#parts, network, () => {
-      this.#noteMissed(network, join.missed);
+      const { result } = join;
+      const missed = this.#noteMissed(network, result.missed);
+      // The network may have been left, and joined again.
+      if (attachments.joined(network) === own) this.onSynced(network, { ...result, missed });
       finish(null);
     });
     this.#joins.add(finish);
@@ -109,7 +109,7 @@ export class SyncRounds {
     // Received attachments may name further members.
     this.beforeJoinSync(() => {
       this.#parts.inbound.whenMerged(() => {
-        if (this.#joins.has(finish)) join.start(asksOthers);
+        if (this.#joins.has(finish)) join.start(kind);
       });
     });
   }
@@ -130,26 +130,25 @@ export class SyncRounds {
     );
   }
 
-  /** Whether the network has other members, but every sync with them has failed so far. */
-  lacksTables(network: string): boolean {
-    const { state } = this.#parts;
-    const own = state.attachments.joined(network);
-    if (own === undefined || own.hasMetPeers || !this.#unanswered.has(own)) return false;
-    return state.attachments.participantCount(network) > 1;
+  /** Whether an initial or catch-up sync runs, or is due. */
+  isSyncing(network: string): boolean {
+    const hasOthers = this.#parts.state.attachments.participantCount(network) > 1;
+    return this.#exchanges.has(network) || (hasOthers && this.#catchUps.has(network));
   }
 
-  /** Warns if a sync has ended without the tables, and tries again while there are members to ask. */
-  #noteMissed(network: string, asked: readonly string[]): void {
+  /** Warns if a sync has ended without the tables, and tries again while there are members to ask. @returns those that count */
+  #noteMissed(network: string, asked: readonly string[]): readonly string[] {
     const { attachments, nodes, warn } = this.#parts.state;
     const own = attachments.joined(network);
     // A member that has left has handed its entries over, or warned of their loss.
     const missed = asked.filter(
       (name) => nodes.isFailed(name) || attachments.isParticipant(network, name),
     );
-    if (own === undefined || missed.length === 0) return;
-    warn.joinedWithoutTables(network, missed);
-    this.#unanswered.add(own);
-    if (this.lacksTables(network)) this.#catchUp(network, ASK_AGAIN_MS);
+    if (own === undefined || missed.length === 0) return [];
+    if (!isNameHeld(this.#parts.state.membership)) warn.joinedWithoutTables(network, missed);
+    const hasOthers = attachments.participantCount(network) > 1;
+    if (hasOthers && !own.hasMetPeers) this.#catchUp(network, ASK_AGAIN_MS);
+    return missed;
   }
 
   #catchUp(network: string, delayMs: number): void {
@@ -158,8 +157,8 @@ export class SyncRounds {
     this.#catchUps.add(network);
     life.after(delayMs, () => {
       this.#catchUps.delete(network);
-      if (attachments.joined(network)?.hasMetPeers !== false) return;
-      this.joinSync(network, () => undefined, false);
+      if (attachments.joined(network)?.hasMetPeers !== false) return this.onSynced(network, null);
+      this.joinSync(network, () => undefined, 'catch-up');
     });
   }
 

@@ -31,7 +31,11 @@ for (const [who, metadata] of [
     assert.ok(cluster.runUntil(() => networks[0]!.peers().includes('old'), 10_000));
     const heard = gather(networks[1]!.channel('c').watch());
     const [channel] = networks.map((network) => network.channel('c'));
-    const accepted = old.member.stats().counters['streams.accepted'] ?? 0;
+    const dials = (): number => {
+      const { counters } = old.member.stats();
+      return (counters['streams.accepted'] ?? 0) - (counters['pushPulls.served'] ?? 0);
+    };
+    const accepted = dials();
     await assert.rejects(cluster.settle(channel!.publish(Uint8Array.of(1))), (error) => {
       const { code, fields } = error as { code: string; fields: { members: string[] } };
       assert.deepEqual([code, fields.members], ['ERR_CHANNEL_UNSUPPORTED', ['old']]);
@@ -43,7 +47,7 @@ for (const [who, metadata] of [
     cluster.runFor(1_000);
     await new Promise(setImmediate);
     assert.deepEqual(heard, [`${a.db.name}: 1`]);
-    assert.equal(old.member.stats().counters['streams.accepted'] ?? 0, accepted);
+    assert.equal(dials(), accepted);
     await cluster.close();
   });
 }

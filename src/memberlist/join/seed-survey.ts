@@ -1,0 +1,194 @@
+import type { Address, GossipError } from '../../runtime/index.ts';
+import { canonicalHost, formatAddress, isLocalScope } from '../../runtime/index.ts';
+import { portsOf } from '../config/port-range.ts';
+import type { SeedDoubt } from '../delegates/bearings.ts';
+import { isRefusal } from '../health/refusals.ts';
+import type { Uses } from '../member-context.ts';
+import { commonPort } from '../member-context.ts';
+import type { JoinTarget } from './join-targets.ts';
+import { hasPort, parseJoinTarget } from './join-targets.ts';
+import type { ListOrigin } from './seed-source.ts';
+
+/*
+ * What the seeds have shown so far, and whether that is enough to say that no cluster hides behind them.
+ *
+ * An address is current, so it is enough to have tried it. A DNS answer may come from a cache. It is current once
+ * it lists this node, because it is then newer than the node, and every host in it must have replied in some way.
+ */
+
+type Context = Uses<'config' | 'delegates' | 'local' | 'ports' | 'refusals'>;
+
+/** How the latest contact with an address ended. `unclear` is something that listens, but gave no member list. */
+type Outcome = 'answered' | 'closed' | 'silent' | 'unclear' | { readonly refusal: string };
+
+/** The oldest outcomes are forgotten beyond this. They would be asked again. */
+const MAX_OUTCOMES = 8_192;
+
+/** The results of all lookups and contacts of seeds. */
+export class SeedSurvey {
+  readonly #context: Context;
+  #targets: readonly JoinTarget[] = [];
+  #origin: ListOrigin = {};
+  #beganAt: number | null = null;
+  /** The hosts in the latest answer for each DNS name among the targets; null before the first. */
+  #answers = new Map<string, readonly string[] | null>();
+  readonly #outcomes = new Map<string, Outcome>();
+  readonly #contacting = new Set<string>();
+
+  constructor(context: Context) {
+    this.#context = context;
+  }
+
+  get targets(): readonly JoinTarget[] {
+    return this.#targets;
+  }
+
+  get searchedMs(): number {
+    return this.#beganAt === null ? 0 : this.#context.ports.clock.now() - this.#beganAt;
+  }
+
+  /** Replaces the seeds, which must be valid. */
+  setTargets(targets: readonly JoinTarget[]): void {
+    this.#targets = [...targets];
+    const names = targets.map((target) => this.#endpointOf(target).host).filter(isDnsName);
+    this.#answers = new Map(names.map((name) => [name, this.#answers.get(name) ?? null]));
+    if (targets.length > 0) this.#beganAt ??= this.#context.ports.clock.now();
+    this.#changed();
+  }
+
+  /** Says where the seeds come from. */
+  setOrigin(origin: ListOrigin): void {
+    this.#origin = origin;
+    if (origin.missing !== undefined) this.#beganAt ??= this.#context.ports.clock.now();
+    this.#changed();
+  }
+
+  /** @param endpoints - none if the lookup failed */
+  resolved(name: string, endpoints: readonly Address[]): void {
+    if (!this.#answers.has(name)) return;
+    this.#answers.set(
+      name,
+      endpoints.map(({ host }) => host),
+    );
+    this.#changed();
+  }
+
+  contacting(address: Address): void {
+    this.#contacting.add(formatAddress(address));
+  }
+
+  /** A contact was given up without a result. */
+  abandoned(address: Address): void {
+    this.#contacting.delete(formatAddress(address));
+  }
+
+  contacted(address: Address, error: GossipError | null): void {
+    const key = formatAddress(address);
+    this.#contacting.delete(key);
+    this.#outcomes.delete(key);
+    this.#outcomes.set(key, outcomeOf(error));
+    const [oldest = key] = this.#outcomes.keys();
+    if (this.#outcomes.size > MAX_OUTCOMES) this.#outcomes.delete(oldest);
+    this.#changed();
+  }
+
+  /** Whether another contact with an address could show anything new. */
+  isWorthAsking(address: Address): boolean {
+    const key = formatAddress(address);
+    if (this.#contacting.has(key) || this.#outcomes.get(key) === 'answered') return false;
+    return !isOwnAddress(this.#context, address);
+  }
+
+  /** See `Bearings.seedDoubt`. */
+  doubt(): SeedDoubt | null {
+    const [refused] = this.#context.refusals.latest;
+    if (refused !== undefined) return refusedBy(refused.seed, refused.message);
+    const doubts = this.#targets.flatMap((target) =>
+      this.#hostsOf(target).flatMap((host) => this.#doubtAboutHost(target, host) ?? []),
+    );
+    const refusal = doubts.find(({ isRefusal }) => isRefusal);
+    if (refusal !== undefined) return refusal;
+    const text = this.#origin.missing ?? this.#doubtAboutNames();
+    return text === undefined ? (doubts[0] ?? null) : { text, isRefusal: false };
+  }
+
+  /** The host names of an SRV answer count as one name. */
+  #doubtAboutNames(): string | undefined {
+    const services = this.#origin.services ?? [];
+    const hostOf = (target: JoinTarget): string => this.#endpointOf(target).host;
+    const ofServices = new Set(services.flatMap(({ targets }) => targets.map(hostOf)));
+    const plain = [...this.#answers.keys()].filter((name) => !ofServices.has(name));
+    const names = [...services, ...plain.map((name) => ({ name, targets: [{ host: name }] }))];
+    const listsUs = (target: JoinTarget): boolean =>
+      this.#hostsOf(target).some((host) => isOwnHost(this.#context, host));
+    const stale = names.find(({ targets }) => !targets.some(listsUs));
+    if (stale !== undefined) {
+      return `DNS does not list this member under ${stale.name}, so its answer may be out of date`;
+    }
+    const unresolved = [...this.#answers].find(([, hosts]) => hosts === null);
+    return unresolved && `${unresolved[0]} has not been looked up yet`;
+  }
+
+  #doubtAboutHost(target: JoinTarget, host: string): SeedDoubt | null {
+    const { bindPorts } = this.#context.config;
+    const { host: written, port } = this.#endpointOf(target);
+    const ports = bindPorts === null || hasPort(target) ? [port] : portsOf(bindPorts);
+    const outcomes = ports.map((each) => {
+      const address = { host, port: each };
+      const isOurs = isOwnAddress(this.#context, address);
+      return isOurs ? 'closed' : this.#outcomes.get(formatAddress(address));
+    });
+    // One worker of a host knows the others.
+    if (outcomes.includes('answered')) return null;
+    const refused = outcomes.find((outcome) => typeof outcome === 'object');
+    if (refused !== undefined) return refusedBy(host, refused.refusal);
+    const isOpen = outcomes.includes(undefined) || outcomes.includes('unclear');
+    const isSilent = isDnsName(written) && !outcomes.includes('closed');
+    if (!isOpen && !isSilent) return null;
+    return { text: `the seed ${host} has not answered`, isRefusal: false };
+  }
+
+  #hostsOf(target: JoinTarget): readonly string[] {
+    const { host } = this.#endpointOf(target);
+    const literal = canonicalHost(host);
+    return literal === null ? (this.#answers.get(host) ?? []) : [literal];
+  }
+
+  #endpointOf(target: JoinTarget): Address {
+    return parseJoinTarget(target, commonPort(this.#context));
+  }
+
+  #changed(): void {
+    this.#context.delegates.bearings?.onSeeds();
+  }
+}
+
+/** Whether an address is this node's. */
+export function isOwnAddress(context: Uses<'local' | 'ports'>, { host, port }: Address): boolean {
+  return port === context.local.address.port && isOwnHost(context, host);
+}
+
+/** Includes loopback, to which `/etc/hosts` often maps the host name. */
+function isOwnHost({ local, ports }: Uses<'local' | 'ports'>, host: string): boolean {
+  if (host === local.address.host) return true;
+  // On loopback each member has an address of its own.
+  if (isLocalScope(local.address.host)) return false;
+  return isLocalScope(host) || ports.transport.interfaceAddresses().some((it) => it.host === host);
+}
+
+function isDnsName(host: string): boolean {
+  return canonicalHost(host) === null;
+}
+
+function outcomeOf(error: GossipError | null): Outcome {
+  if (error === null) return 'answered';
+  if (isRefusal(error)) return { refusal: error.message };
+  if (error.code === 'ERR_TIMEOUT') return 'silent';
+  if (error.code !== 'ERR_DIAL_FAILED' || error.fields['reason'] === 'descriptors')
+    return 'unclear';
+  return error.fields['reason'] === 'refused' ? 'closed' : 'silent';
+}
+
+function refusedBy(seed: string, message: string): SeedDoubt {
+  return { text: `the seed ${seed} refuses this member: ${message}`, isRefusal: true };
+}

@@ -1,0 +1,67 @@
+import { readKey, wireKeyLengths } from '../../../codec/index.ts';
+import { ConfigError, rule, Validator } from '../../../runtime/index.ts';
+import type { NetworkDBOptions } from '../../config.ts';
+import type { ClusterEnvironment } from './environment.ts';
+import { DEFAULT_PORTS } from './environment.ts';
+
+const MAKE_KEY = `node -p "crypto.randomBytes(32).toString('hex')"`;
+
+/** How `joinCluster()` creates its node. */
+export interface ClusterPlan {
+  readonly options: NetworkDBOptions;
+  /** What to say about a missing key; null if there is nothing to say. */
+  readonly notice: string | null;
+}
+
+/**
+ * Fills in the options that the caller has left out from the environment.
+ *
+ * @throws ConfigError with `ERR_CONFIG_INVALID` for a key that is wrong, or missing where one is needed
+ */
+export function planCluster(given: NetworkDBOptions, environment: ClusterEnvironment): ClusterPlan {
+  const { hasSeeds, isProduction, label, tablesFile } = environment;
+  const encryption = encryptionOf(given, environment);
+  const lacksKey = encryption === undefined && given.allowUnencrypted !== true;
+  if (lacksKey && (hasSeeds || isProduction)) {
+    const where = hasSeeds ? 'with NETWORKDB_SEEDS' : 'with NODE_ENV=production';
+    const text = `set ${where}, to the same key on all members; this command makes one: ${MAKE_KEY}`;
+    throw new ConfigError([{ path: 'CLUSTER_KEY', value: undefined, rule: text }]);
+  }
+  const hasAddress = given.bindAddress !== undefined || given.advertiseAddress !== undefined;
+  const isLoopback = encryption === undefined && !hasSeeds && !hasAddress;
+  const hasPort = (given.bindPort ?? given.advertisePort ?? null) !== null;
+  const takesFile = tablesFile !== null && isUnset(given.tables, 'file');
+  const options: NetworkDBOptions = {
+    ...given,
+    ...(encryption !== undefined && { encryption }),
+    ...(isLoopback && { bindAddress: '127.0.0.1' }),
+    ...(!hasPort && given.bindPorts === undefined && { bindPorts: DEFAULT_PORTS }),
+    ...(label !== null && given.label === undefined && { label }),
+    ...(takesFile && { tables: { ...given.tables, file: tablesFile } }),
+  };
+  const notice = `there is no CLUSTER_KEY, so only processes on this machine can join; this command makes one: ${MAKE_KEY}`;
+  return { options, notice: lacksKey && isLoopback ? notice : null };
+}
+
+/** Keys in the options replace all of the environment's. */
+function encryptionOf(
+  { encryption, wire = 'protobuf' }: NetworkDBOptions,
+  { keyFile, keys }: ClusterEnvironment,
+): NetworkDBOptions['encryption'] {
+  const isOpen = isUnset(encryption, 'keys') && isUnset(encryption, 'keyFile');
+  if (!isOpen || (keys === null && keyFile === null)) return encryption;
+  if (keys === null) return { ...encryption, keyFile };
+  const validator = new Validator();
+  for (const text of keys.texts) {
+    const problem = readKey(text, wireKeyLengths(wire === 'memberlist' ? wire : 'protobuf')).rule;
+    if (problem === null) continue;
+    validator.checkSecret(false, keys.variable, text, problem.replace('a Uint8Array, or ', ''));
+  }
+  validator.throwIfAny();
+  return { ...encryption, keyFile, keys: keys.texts };
+}
+
+/** Whether a group of options leaves a field out. Something that is no group is left for `create()` to refuse. */
+function isUnset(group: unknown, field: string): boolean {
+  return group === undefined || (rule.isGroup(group) && group[field] === undefined);
+}

@@ -1,0 +1,56 @@
+import type { PortRange } from '../../../memberlist/index.ts';
+import type { ConfigProblem } from '../../../runtime/index.ts';
+import { ConfigError } from '../../../runtime/index.ts';
+import { isBlankVariable, nodeEnvironment } from '../../../runtime/node/index.ts';
+
+/*
+ * The settings that `joinCluster()` and the command line take from the environment.
+ */
+
+/** The variables that may hold the cluster's keys. The first that is set counts. */
+export const KEY_VARIABLES: readonly string[] = ['CLUSTER_KEY', 'CLUSTER_KEYS', 'NETWORKDB_KEY'];
+export const SEEDS_VARIABLE = 'NETWORKDB_SEEDS';
+const KEY_FILE_VARIABLE = 'NETWORKDB_KEY_FILE';
+
+/** The ports of the workers on one host: enough for sixteen, and their successors in a reload. */
+export const DEFAULT_PORTS: PortRange = { from: 7946, to: 7977 };
+
+/** What the environment says of the cluster. Null stands for a variable that is not set. */
+export interface ClusterEnvironment {
+  /** The variable that holds keys, and each key as it is written there. */
+  readonly keys: { readonly variable: string; readonly texts: readonly string[] } | null;
+  readonly keyFile: string | null;
+  readonly hasSeeds: boolean;
+  readonly label: string | null;
+  readonly tablesFile: string | null;
+  readonly isProduction: boolean;
+}
+
+/** @throws ConfigError with `ERR_CONFIG_INVALID` for a key variable that is set but empty */
+export function readClusterEnvironment(): ClusterEnvironment {
+  const problems = [...KEY_VARIABLES, KEY_FILE_VARIABLE]
+    .filter(isBlankVariable)
+    .map((path): ConfigProblem => ({
+      path,
+      value: '',
+      rule: 'filled in, or not set at all: an empty one usually means that a secret is missing',
+    }));
+  if (problems.length > 0) throw new ConfigError(problems);
+  const variable = KEY_VARIABLES.find((name) => nodeEnvironment(name) !== null);
+  return {
+    keys:
+      variable === undefined
+        ? null
+        : { variable, texts: splitKeys(nodeEnvironment(variable) ?? '') },
+    keyFile: nodeEnvironment(KEY_FILE_VARIABLE),
+    hasSeeds: nodeEnvironment(SEEDS_VARIABLE) !== null,
+    label: nodeEnvironment('NETWORKDB_LABEL'),
+    tablesFile: nodeEnvironment('NETWORKDB_TABLES_FILE'),
+    isProduction: nodeEnvironment('NODE_ENV') === 'production',
+  };
+}
+
+/** Splits a variable's value into keys. Commas or spaces part them, and quotes and brackets are dropped. */
+export function splitKeys(value: string): string[] {
+  return value.replace(/(hex|base64):\s+/gi, '$1:').match(/[^\s,"'[\]]+/g) ?? [''];
+}

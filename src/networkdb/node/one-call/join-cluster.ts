@@ -1,0 +1,146 @@
+import type { Clock, WaitOptions } from '../../../runtime/index.ts';
+import {
+  checkWait,
+  GossipError,
+  rule,
+  sharedState,
+  StateError,
+  Validator,
+  Waiters,
+} from '../../../runtime/index.ts';
+import { nodeClock } from '../../../runtime/node/index.ts';
+import type { NetworkDBOptions } from '../../config.ts';
+import { checkName } from '../../store/names.ts';
+import type { Network } from '../network.ts';
+import { NetworkDB } from '../networkdb.ts';
+import { planCluster } from './cluster-options.ts';
+import { readClusterEnvironment, SEEDS_VARIABLE } from './environment.ts';
+import { describeOptions, differingOptions } from './same-options.ts';
+
+/** Options of {@link joinCluster}: those of `NetworkDB.create()`, and limits on the wait. */
+export interface JoinClusterOptions extends NetworkDBOptions, WaitOptions {}
+
+/** The result of {@link joinCluster}. */
+export interface JoinedCluster {
+  readonly db: NetworkDB;
+  readonly network: Network;
+}
+
+/** The node that all calls in a process use. */
+interface SharedNode {
+  readonly options: ReadonlyMap<string, string>;
+  readonly started: Promise<NetworkDB>;
+  db: NetworkDB | null;
+  /** The calls that wait for it or have returned it. When the last one gives up, the node stops. */
+  users: number;
+}
+
+/** The seeds get this long before the network is joined. They are followed for the node's lifetime. */
+const FIRST_CONTACT_MS = 2_000;
+/** A member that is still joining after this long says why. */
+const EXPLAIN_AFTER_MS = 10_000;
+
+/**
+ * Creates a node, joins its cluster and a network, and resolves when the member is ready. End it with `db.stop()`.
+ *
+ * It reads `CLUSTER_KEY` (or `CLUSTER_KEYS`, `NETWORKDB_KEY`), `NETWORKDB_KEY_FILE`, `NETWORKDB_SEEDS`,
+ * `NETWORKDB_LABEL` and `NETWORKDB_TABLES_FILE`; an option wins over its variable. It takes the first free port from
+ * 7946 to 7977, unless `bindPort` or `advertisePort` is given. Without a key and seeds it listens on loopback only.
+ *
+ * Later calls in the process share the node, until it is stopped.
+ *
+ * @param name - the network
+ * @param options - by default there is no timeout
+ * @throws ConfigError with `ERR_CONFIG_INVALID`, also if a key is missing with seeds or with `NODE_ENV=production`
+ * @throws StateError with `ERR_ARGUMENT_INVALID` if the options differ from those of the running node
+ * @throws TimeoutError with `ERR_TIMEOUT`, which says why the member is not ready; the signal's reason; any error of
+ * `NetworkDB.create()`. The node is then stopped, unless another call uses it
+ */
+export async function joinCluster(
+  name: string,
+  options: JoinClusterOptions = {},
+): Promise<JoinedCluster> {
+  rule.requireGroup(options, new Validator());
+  const { signal, timeoutMs, ...given } = options;
+  checkWait({ signal, timeoutMs });
+  checkName('network', name, given.wire !== 'memberlist');
+  signal?.throwIfAborted();
+  const shared = nodeFor(given);
+  const clock = given.runtime?.clock ?? nodeClock();
+  const progress = (): string => `still joining ${name}, because ${reasonOf(shared.db, name)},`;
+  const outcome = new Waiters(clock).create<JoinedCluster>(progress, { signal, timeoutMs });
+  shared.users += 1;
+  shared.started
+    .then(async (db) => {
+      if (outcome.isOpen) outcome.resolve({ db, network: await enter(db, name, clock) });
+    })
+    .catch((error: unknown) => outcome.reject(error));
+  try {
+    return await outcome.promise;
+  } catch (error) {
+    shared.users -= 1;
+    if (shared.users === 0) await stopped(shared);
+    throw error;
+  }
+}
+
+/** Returns the process's node, and starts one if there is none that runs. */
+function nodeFor(given: NetworkDBOptions): SharedNode {
+  const nodes = sharedState('joinCluster 1', () => new WeakMap<object, SharedNode>());
+  // Each simulated process has a transport of its own.
+  const host = given.runtime?.transport ?? nodes;
+  const former = nodes.get(host);
+  const options = describeOptions(given);
+  if (former !== undefined && former.users > 0 && former.db?.isStopping !== true) {
+    const differing = options.size === 0 ? [] : differingOptions(former.options, options);
+    if (differing.length === 0) return former;
+    const text = `joinCluster: this process has a node with other options (${differing.join(', ')}); pass the same ones, or stop() it first`;
+    throw new StateError('ERR_ARGUMENT_INVALID', text, { options: differing });
+  }
+  const start = starter(given);
+  const started = former === undefined ? start() : stopped(former).then(start);
+  const shared: SharedNode = { options, started, db: null, users: 0 };
+  started.then((db) => (shared.db = db)).catch(() => undefined);
+  nodes.set(host, shared);
+  return shared;
+}
+
+/** Reads the environment now. @returns the function that creates the node */
+function starter(given: NetworkDBOptions): () => Promise<NetworkDB> {
+  const environment = readClusterEnvironment();
+  const { notice, options } = planCluster(given, environment);
+  return async () => {
+    const db = await NetworkDB.start(options, async (created) => {
+      if (!environment.hasSeeds) return;
+      const { env } = await import('../../../discovery/index.ts');
+      await created.join(env(SEEDS_VARIABLE), { timeoutMs: FIRST_CONTACT_MS }).catch(unlessTimeout);
+    });
+    if (notice !== null) db.warn('WARN_UNENCRYPTED', notice);
+    return db;
+  };
+}
+
+/** Joins a network, unless another call has, and waits until the member is ready there. */
+async function enter(db: NetworkDB, name: string, clock: Clock): Promise<Network> {
+  const network = db.network(name) ?? (await db.joinNetwork(name, { waitForSync: false }));
+  const timer = clock.schedule(EXPLAIN_AFTER_MS, () => {
+    db.warn('WARN_JOINING', `this member is still joining ${name}, because ${reasonOf(db, name)}`);
+  });
+  await network.ready().finally(() => timer.cancel());
+  await network.synced;
+  return network;
+}
+
+function reasonOf(db: NetworkDB | null, name: string): string {
+  const reason = db?.node.isOpen === true ? db.stats().tables.networks[name]?.joiningReason : null;
+  return reason ?? 'its seeds have not answered';
+}
+
+/** Resolves when a node is closed, or has failed to start. */
+async function stopped({ started }: SharedNode): Promise<void> {
+  await started.then((db) => db.stop()).catch(() => undefined);
+}
+
+function unlessTimeout(error: unknown): void {
+  if (!(error instanceof GossipError) || error.code !== 'ERR_TIMEOUT') throw error;
+}

@@ -1,0 +1,313 @@
+import { listed } from '../../../memberlist/index.ts';
+import type { Timer, Waiter, WaitOptions } from '../../../runtime/index.ts';
+import { formatAddress, sample, StateError } from '../../../runtime/index.ts';
+import { isDraining } from '../../ownership/candidates.ts';
+import type { Uses } from '../../replica/context.ts';
+import type { OwnAttachment } from '../../replica/peers/attachments.ts';
+import type { BulkSync } from '../../replication/repair/bulk-sync.ts';
+import type { JoinResult } from '../../replication/repair/join-sync.ts';
+import { isPortClosed } from '../../replication/repair/join-sync.ts';
+import { othersOn } from '../../replication/repair/peers.ts';
+
+/*
+ * Decides whether this node may act for a network:
+ *
+ *   joining ──▶ ready ◀──▶ draining ──▶ left
+ *      ▲──────────┘ it started alone, and now meets an older cluster
+ *
+ * Ready needs evidence: the tables of a ready member, or current seeds with nobody ready behind them, or a long
+ * silence. `#obstacle` is that rule. The others read the result from the node's attachment.
+ */
+
+/**
+ * Whether a member acts for a network. A `joining` one reads, writes and sends, but owns no keys and runs no tasks.
+ * A `draining` one takes no new keys or tasks.
+ */
+export type Standing = 'joining' | 'ready' | 'draining' | 'left';
+
+export type StandingContext = Uses<
+  | 'attachments'
+  | 'clock'
+  | 'life'
+  | 'localName'
+  | 'logger'
+  | 'membership'
+  | 'nodes'
+  | 'options'
+  | 'random'
+  | 'waiters'
+  | 'warn'
+>;
+
+/** The parts of the engine that a standing uses. */
+export interface StandingParts {
+  readonly state: StandingContext;
+  readonly bulkSync: Pick<BulkSync, 'request'>;
+  /** Whether the network's first sync, or one that catches up, runs or is due. */
+  isSyncing(network: string): boolean;
+  /** Tells the cluster of a changed attachment. */
+  announce(own: OwnAttachment): void;
+  askSeedsAgain(): void;
+}
+
+/** What keeps a member from being ready. */
+interface Obstacle {
+  readonly text: string;
+  /** The tables of any of these members would help. */
+  readonly sources?: readonly string[];
+  /** Whether the seeds should be asked again. */
+  readonly isAboutSeeds?: boolean;
+  /** Whether it is only silence, which a long wait overrides. */
+  readonly isSilence?: boolean;
+}
+
+export const RETRY_MS = 1_000;
+/** However long the seeds were searched before, they are asked this often before silence counts. */
+const MIN_RETRIES = 3;
+const MAX_SEEN = 64;
+
+/** This node's standing on one network, from its join to its leave. */
+export class NetworkStanding {
+  readonly #parts: StandingParts;
+  readonly #own: OwnAttachment;
+  readonly #waiting = new Set<Waiter<undefined>>();
+  /** The members that have sent their tables since this node began to join, or were asked in vain. */
+  #asked = new Set<string>();
+  #hasReadyTables = false;
+  #wasAskedInVain = false;
+  /** Whether it is ready without a ready member's tables, and has never been joining again. */
+  #isFounder = false;
+  #hasBeenReady = false;
+  /** The member of an older cluster whose tables it must have. */
+  #elder: string | null = null;
+  /** The ready members that this node has seen while it joined, and whether each is known to have ended. */
+  readonly #seen = new Map<string, boolean>();
+  #fetchingFrom: string | null = null;
+  #mayFetch = true;
+  /** How long no ready member has been in reach. Counted in retries, so that a frozen process waits too. */
+  #silentMs: number;
+  #retry: Timer | null = null;
+  #review: Timer | null = null;
+
+  constructor(parts: StandingParts, own: OwnAttachment) {
+    const { membership, options } = parts.state;
+    this.#parts = parts;
+    this.#own = own;
+    const searchedMs = membership.bearings?.searchedMs() ?? 0;
+    this.#silentMs = Math.min(searchedMs, options.dnsCacheMs - MIN_RETRIES * RETRY_MS);
+  }
+
+  get value(): Standing {
+    const { state } = this.#parts;
+    const { death, hasLeft, isClosed } = state.life;
+    if (this.#own.isLeaving || hasLeft || isClosed || death !== null) return 'left';
+    if (this.#own.readyAt === null) return 'joining';
+    return isDraining(state, state.localName) ? 'draining' : 'ready';
+  }
+
+  /** Why it is still joining, or null. */
+  get reason(): string | null {
+    if (this.value !== 'joining') return null;
+    return this.#obstacle()?.text ?? 'it is about to be ready';
+  }
+
+  /** See `Network.isSynced`. */
+  get isSynced(): boolean {
+    return this.#own.isSynced;
+  }
+
+  /** See `Network.lacksTables`. */
+  get lacksTables(): boolean {
+    const { hasMetPeers, isLeaving, network } = this.#own;
+    if (hasMetPeers || isLeaving || !this.#wasAskedInVain) return false;
+    return this.#parts.state.attachments.participantCount(network) > 1;
+  }
+
+  /** See `Network.ready`. */
+  async ready(wait: WaitOptions): Promise<void> {
+    const { life, waiters } = this.#parts.state;
+    life.assertOpen();
+    const progress = (): string => `still joining ${this.#own.network}, because ${this.reason},`;
+    const waiter: Waiter<undefined> = waiters.create(progress, wait, () => {
+      this.#waiting.delete(waiter);
+    });
+    if (waiter.isOpen) this.#waiting.add(waiter);
+    this.#settle();
+    return waiter.promise;
+  }
+
+  /** A sync with all members has ended. */
+  synced({ asked, ended, missed, readySources }: JoinResult): void {
+    this.#wasAskedInVain ||= missed.length > 0;
+    if (this.value !== 'joining') return;
+    for (const member of asked) this.#asked.add(member);
+    for (const member of ended) this.#seen.set(member, true);
+    for (const member of readySources) this.#gotReadyTables(member);
+  }
+
+  /** A member says that it has been ready for at least so long. @param isNew - whether it was unknown until now */
+  heardOfReady(member: string, readyMs: number, isNew: boolean): void {
+    const { hasMetPeers, readyAt } = this.#own;
+    if (!this.#isFounder || readyAt === null || (hasMetPeers && !isNew)) return;
+    if (readyMs <= this.#parts.state.clock.now() - readyAt) return;
+    this.joinAgain();
+    this.#elder = member;
+  }
+
+  /** Forgets the evidence so far. */
+  joinAgain(): void {
+    this.#isFounder = this.#hasReadyTables = false;
+    this.#silentMs = 0;
+    if (this.value === 'ready' || this.value === 'draining') this.#change(null);
+    this.reviewSoon();
+  }
+
+  reviewSoon(): void {
+    if (this.#own.readyAt !== null) return;
+    this.#review ??= this.#parts.state.life.after(0, () => this.review());
+  }
+
+  /** Decides again. Call when the evidence may have changed, or the node has left. */
+  review(): void {
+    this.#review?.cancel();
+    this.#review = null;
+    if (this.value === 'joining') this.#noteReadyMembers();
+    const obstacle = this.value === 'joining' ? this.#obstacle() : null;
+    const hasWaited = this.#silentMs >= this.#parts.state.options.dnsCacheMs;
+    if (obstacle !== null && !(obstacle.isSilence === true && hasWaited)) {
+      if (obstacle.sources !== undefined) this.#fetch(obstacle.sources);
+      this.#retry ??= this.#parts.state.life.after(RETRY_MS, () => this.#tryAgain());
+      return;
+    }
+    this.#retry?.cancel();
+    this.#retry = null;
+    if (this.value === 'joining') this.#becomeReady(obstacle);
+    this.#settle();
+  }
+
+  /** The first reason not to be ready. Bad news comes before silence. */
+  #obstacle(): Obstacle | null {
+    const { state } = this.#parts;
+    const { bearings } = state.membership;
+    const { isSynced, network } = this.#own;
+    const holder = bearings?.nameHolder() ?? null;
+    if (holder !== null) return { text: `the process at ${formatAddress(holder)} has its name` };
+    if (!isSynced) return { text: 'its first sync is running' };
+    if (this.#hasReadyTables) return null;
+    const ready = this.#readyMembers();
+    const sources = this.#fetchingFrom === null ? ready : [this.#fetchingFrom];
+    if (sources.length > 0) return waitingFor(sources);
+    if (this.lacksTables) return { text: 'no member has sent the tables' };
+    if (this.#parts.isSyncing(network)) return { text: 'a sync is running' };
+    const unasked = othersOn(state, network).filter((member) => !this.#asked.has(member));
+    if (unasked.length > 0) return waitingFor(unasked);
+    const doubt = this.#knowsReadyCluster() ? null : (bearings?.seedDoubt() ?? null);
+    if (doubt?.isRefusal === true) return { text: doubt.text, isAboutSeeds: true };
+    const [lost] =
+      [...this.#seen].find(([it, hasEnded]) => !hasEnded && state.nodes.isFailed(it)) ?? [];
+    const text =
+      lost === undefined ? doubt?.text : `${lost} fell silent before it had sent the tables`;
+    return text === undefined ? null : { text, isAboutSeeds: true, isSilence: true };
+  }
+
+  #noteReadyMembers(): void {
+    for (const member of this.#readyMembers()) {
+      if (!this.#seen.has(member) && this.#seen.size < MAX_SEEN) this.#seen.set(member, false);
+    }
+  }
+
+  /** The members whose tables would make this one ready. */
+  #readyMembers(): readonly string[] {
+    const { state } = this.#parts;
+    const { network } = this.#own;
+    const ready = othersOn(state, network).filter((it) => state.attachments.isReady(network, it));
+    return this.#elder !== null && ready.includes(this.#elder) ? [this.#elder] : ready;
+  }
+
+  /** A member that is ready on another network has found the cluster, so the seeds can show nothing more. */
+  #knowsReadyCluster(): boolean {
+    const { attachments, localName } = this.#parts.state;
+    const isOther = (network: string): boolean => network !== this.#own.network;
+    const hasReady = (network: string): boolean =>
+      attachments
+        .participants(network)
+        .some((it) => it !== localName && attachments.isReady(network, it));
+    return attachments.populatedNetworks().filter(isOther).some(hasReady);
+  }
+
+  #gotReadyTables(member: string): void {
+    const { attachments } = this.#parts.state;
+    const lacksElder = this.#elder !== null && attachments.isReady(this.#own.network, this.#elder);
+    if (member === this.#elder || !lacksElder) this.#hasReadyTables = true;
+  }
+
+  #fetch(sources: readonly string[]): void {
+    const { bulkSync, state } = this.#parts;
+    const { network } = this.#own;
+    if (this.#fetchingFrom !== null || !this.#mayFetch || this.#parts.isSyncing(network)) return;
+    const [member] = sample(state.random, sources, 1) as [string];
+    const wasReady = state.attachments.isReady(network, member);
+    this.#fetchingFrom = member;
+    bulkSync.request(member, [network], 'all', (error) => {
+      const hasSent = error === null && state.attachments.isParticipant(network, member);
+      this.#fetchingFrom = null;
+      this.#mayFetch = hasSent;
+      this.#asked.add(member);
+      if (isPortClosed(error)) this.#seen.set(member, true);
+      if (hasSent) this.#own.hasMetPeers = true;
+      // Its answer carries its attachment, which says if it is joining after all.
+      if (hasSent && wasReady && state.attachments.isReady(network, member))
+        this.#gotReadyTables(member);
+      this.review();
+    });
+  }
+
+  #tryAgain(): void {
+    this.#retry = null;
+    this.#mayFetch = true;
+    if (this.value !== 'joining') return this.review();
+    const obstacle = this.#obstacle();
+    this.#silentMs = this.#readyMembers().length > 0 ? 0 : this.#silentMs + RETRY_MS;
+    this.review();
+    if (obstacle?.isAboutSeeds === true && this.#own.readyAt === null) this.#parts.askSeedsAgain();
+  }
+
+  /** @param silence - what the wait has overridden, if anything */
+  #becomeReady(silence: Obstacle | null): void {
+    const { clock, options, warn } = this.#parts.state;
+    this.#isFounder = !this.#hasReadyTables && !this.#hasBeenReady;
+    this.#hasBeenReady = true;
+    this.#asked = new Set();
+    this.#seen.clear();
+    this.#elder = null;
+    this.#change(clock.now());
+    if (silence !== null) warn.readyAlone(this.#own.network, options.dnsCacheMs, silence.text);
+  }
+
+  #change(readyAt: number | null): void {
+    const { attachments, logger } = this.#parts.state;
+    attachments.setReadyAt(this.#own, readyAt);
+    this.#parts.announce(this.#own);
+    logger.info(
+      { network: this.#own.network, standing: this.value },
+      'tables: standing has changed',
+    );
+  }
+
+  #settle(): void {
+    const { value } = this;
+    const { network } = this.#own;
+    if (value === 'joining' || this.#parts.state.life.isClosed) return;
+    for (const waiter of [...this.#waiting]) {
+      if (value !== 'left') waiter.resolve(undefined);
+      else {
+        const code = this.#own.isLeaving ? 'ERR_NETWORK_NOT_JOINED' : 'ERR_LEFT';
+        waiter.reject(new StateError(code, `this node has left network ${network}`, { network }));
+      }
+    }
+  }
+}
+
+function waitingFor(sources: readonly string[]): Obstacle {
+  return { text: `it waits for tables from ${listed(sources)}`, sources };
+}

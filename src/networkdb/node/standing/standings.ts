@@ -1,0 +1,134 @@
+import { sample } from '../../../runtime/index.ts';
+import { knowsStanding } from '../../older/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import type { OwnAttachment } from '../../replica/peers/attachments.ts';
+import { isNameHeld } from '../../replica/peers/membership.ts';
+import type { ClusterGossip } from '../../replication/gossip/cluster-gossip.ts';
+import { othersOn } from '../../replication/repair/peers.ts';
+import type { SyncRounds } from '../../replication/repair/sync-rounds.ts';
+import type { StandingContext, StandingParts } from './network-standing.ts';
+import { NetworkStanding, RETRY_MS } from './network-standing.ts';
+
+interface Parts extends Pick<StandingParts, 'bulkSync'> {
+  readonly state: StandingContext & Uses<'networkClock'>;
+  readonly clusterGossip: Pick<ClusterGossip, 'announceNetwork'>;
+  readonly inbound: { readonly isMerging: boolean };
+  readonly rounds: Pick<SyncRounds, 'isSyncing' | 'joinSync'>;
+}
+
+const MAX_ROUND_TRIPS = 8;
+/** Packets may be lost or blocked, and the news spreads anyway. */
+const ROUND_TRIP_MS = 100;
+/** A member that hangs must not leave keys without an owner for long. */
+const CATCH_UP_MS = 2_000;
+
+/** This node's standings, one for each network that it is on, and what they share. */
+export class Standings {
+  readonly #parts: Parts;
+  readonly #shared: StandingParts;
+  readonly #byNetwork = new Map<string, NetworkStanding>();
+  #askedSeedsAt = -Infinity;
+
+  constructor(parts: Parts) {
+    const { bulkSync, inbound, rounds, state } = parts;
+    this.#parts = parts;
+    this.#shared = {
+      state,
+      bulkSync,
+      // Attachments that wait to be merged may name ready members.
+      isSyncing: (network) => rounds.isSyncing(network) || inbound.isMerging,
+      announce: (own) => this.#announce(own),
+      askSeedsAgain: () => this.#askSeedsAgain(),
+    };
+  }
+
+  /** Whether any network waits for evidence. */
+  get isAnyJoining(): boolean {
+    return [...this.#byNetwork.values()].some(({ value }) => value === 'joining');
+  }
+
+  of(network: string): NetworkStanding | undefined {
+    return this.#byNetwork.get(network);
+  }
+
+  begin(own: OwnAttachment): NetworkStanding {
+    const standing = new NetworkStanding(this.#shared, own);
+    this.#byNetwork.set(own.network, standing);
+    return standing;
+  }
+
+  /** Call after the node has left a network. */
+  end(network: string): void {
+    this.#byNetwork.get(network)?.review();
+    this.#byNetwork.delete(network);
+  }
+
+  /** Call when a member has gone, or this node has left its cluster. */
+  review(): void {
+    for (const standing of this.#byNetwork.values()) standing.review();
+  }
+
+  /** Call when the seeds have shown something. */
+  reviewSoon(): void {
+    for (const standing of this.#byNetwork.values()) standing.reviewSoon();
+  }
+
+  /** Another process has turned out to hold this node's name, or has given it up. */
+  nameHolderChanged(): void {
+    const { rounds, state } = this.#parts;
+    const isHeld = isNameHeld(state.membership);
+    for (const [network, standing] of this.#byNetwork) {
+      standing.joinAgain();
+      const own = state.attachments.joined(network);
+      if (isHeld || own === undefined) continue;
+      // The cluster has heard nothing from this node so far.
+      this.#announce(own);
+      if (own.isSynced) rounds.joinSync(network, () => undefined, 'catch-up');
+    }
+  }
+
+  /**
+   * Calls back when the others have had time to hear that this node is ready, so that all agree on `membersFor()` when
+   * `joinNetwork()` resolves.
+   */
+  whenHeard(network: string, done: (reason: Error | null) => void): void {
+    const { state } = this.#parts;
+    const { bearings } = state.membership;
+    const listening = othersOn(state, network).filter((member) => knowsStanding(state, member));
+    const isReady = (state.attachments.joined(network)?.readyAt ?? null) !== null;
+    if (bearings === undefined || !isReady || listening.length === 0) return done(null);
+    const open = new Set(sample(state.random, listening, MAX_ROUND_TRIPS));
+    const heard = state.waiters.create<null>('the members to hear that this one is ready');
+    heard.promise.then(done, done);
+    for (const member of [...open]) {
+      bearings.roundTrip(member, ROUND_TRIP_MS, () => {
+        if (open.delete(member) && open.size === 0) heard.resolve(null);
+      });
+    }
+  }
+
+  /** Calls back when this node, which counted as failed, has what the members of a network wrote meanwhile. */
+  whenCaughtUp(network: string, done: () => void): void {
+    const { rounds, state } = this.#parts;
+    const timer = state.life.after(CATCH_UP_MS, done);
+    const end = (): void => {
+      timer.cancel();
+      done();
+    };
+    rounds.joinSync(network, end, 'return');
+  }
+
+  #announce(own: OwnAttachment): void {
+    const { clusterGossip, state } = this.#parts;
+    state.attachments.stampOwn(own, state.networkClock.increment());
+    clusterGossip.announceNetwork('join', own.network, own.time);
+  }
+
+  /** One search serves all networks. */
+  #askSeedsAgain(): void {
+    const { clock, membership } = this.#parts.state;
+    if (clock.now() - this.#askedSeedsAt < RETRY_MS / 2) return;
+    this.#askedSeedsAt = clock.now();
+    membership.bearings?.askSeedsAgain();
+  }
+}

@@ -1,0 +1,40 @@
+/** What a stop does to its node. */
+export interface Stoppable {
+  drain(): void;
+  /** Does nothing if the node is closed. */
+  leave(): Promise<void>;
+  close(): Promise<void>;
+}
+
+/** An orderly stop: drain, the host's callbacks, leave, close. Each step runs even if an earlier one has failed. */
+export class Stop {
+  /** Resolves when the node is closed, with the error of its leave if that failed. */
+  readonly ended: Promise<{ readonly error: unknown } | null>;
+  readonly #callbacks: Promise<unknown>[] = [];
+
+  constructor(node: Stoppable) {
+    node.drain();
+    this.ended = this.#run(node);
+  }
+
+  /** Runs a callback, for which the leave waits unless it has begun. @throws the callback's error, or else the leave's */
+  async after(callback: (() => unknown) | undefined): Promise<void> {
+    const result = new Promise((resolve) => resolve(callback?.()));
+    this.#callbacks.push(result.catch(() => undefined));
+    const failure = await this.ended;
+    await result;
+    if (failure !== null) throw failure.error;
+  }
+
+  async #run(node: Stoppable): Promise<{ readonly error: unknown } | null> {
+    // The first callback is added in this turn.
+    await Promise.resolve();
+    for (const callback of this.#callbacks) await callback;
+    const failure = await node.leave().then(
+      () => null,
+      (error: unknown) => ({ error }),
+    );
+    await node.close();
+    return failure;
+  }
+}
