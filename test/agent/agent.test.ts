@@ -185,8 +185,8 @@ test('the agent imports nothing, and is smaller than 3 KB minified and compresse
       metafile: true,
     },
   });
-  for (const path of Object.keys(metafile!.inputs)) assert.match(path, /^src\/agent\//);
-  const sizeBytes = gzipSync(outputFiles![0]!.contents).length;
+  for (const path of Object.keys(metafile.inputs)) assert.match(path, /^src\/agent\//);
+  const sizeBytes = gzipSync(outputFiles[0]!.contents).length;
   t.diagnostic(`${sizeBytes} bytes`);
   assert.ok(sizeBytes < 3_000, `${sizeBytes} bytes`);
 });

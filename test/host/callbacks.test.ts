@@ -292,7 +292,9 @@ const ROWS: Record<string, Row> = {
     answer: 'secret',
     register(stage, token) {
       const { agent, line } = stage.agent({ token });
-      agent.listen(({ kind }) => void (agent.status === 'connecting' && stage.told.push(kind)));
+      agent.listen(({ kind }) => {
+        if (agent.status === 'connecting') stage.told.push(kind);
+      });
       return async () => {
         line.open();
         await stage.world.sleep(1);

@@ -25,7 +25,9 @@ export function within<T>(patience: Patience, result: T | PromiseLike<T>): Promi
     };
     const fail = (reason: unknown): void => {
       end();
-      reject(reason as Error);
+      // Pass on the reason unchanged, even if it is not an Error.
+      // eslint-disable-next-line @typescript-eslint/prefer-promise-reject-errors
+      reject(reason);
     };
     const onAbort = (): void => fail(signal?.reason);
     const timer = clock.schedule(timeoutMs, () => {
