@@ -7,7 +7,7 @@ import { MemberCluster } from '../../testkit/memberlists.ts';
 import { Wiretap } from './wiretap.ts';
 
 /*
- * Plays random events in the life of a cluster's keys, and checks the six rules of `docs/keys.md` after each.
+ * Plays random events in the life of a cluster's keys, and checks the promises of `docs/keys.md` after each.
  * A model knows which key must be current, which keys must admit a new member and which must not.
  */
 
@@ -107,7 +107,7 @@ class Run {
     this.#current = await this.#rotateAt(this.#pick(this.#pods).node);
   }
 
-  /** Rule 4: a member is down during a revocation, and returns with its old file and the new key configured. */
+  /** A member is down during a revocation, and returns with its old file and the new key configured. */
   async revoke(): Promise<void> {
     const pod = this.#pods[1] as Pod;
     await this.#stop(pod.node);
@@ -118,7 +118,7 @@ class Run {
     pod.node = await this.#start(key, pod.files);
   }
 
-  /** Rules 1 and 5: the files are replaced one by one, and some are read-only. */
+  /** The files are replaced one by one, and some are read-only. */
   async byFile(): Promise<void> {
     const key = this.#operatorsKey();
     for (const { files } of this.#pods) {
@@ -129,7 +129,6 @@ class Run {
     this.#hasRotated = true;
   }
 
-  /** Rule 1. */
   async byHand(): Promise<void> {
     const key = this.#operatorsKey();
     for (const step of ['add', 'use', 'replaceKeys'] as const) {
@@ -142,7 +141,7 @@ class Run {
     this.#expectOnly(key);
   }
 
-  /** Rules 2 and 3: both sides of a partition rotate, the smaller one more often. */
+  /** Both sides of a partition rotate, the smaller one more often. */
   async split(): Promise<void> {
     const nodes = this.#pods.map(({ node }) => node);
     const [large, small] = [nodes.slice(0, 3), nodes.slice(3)];
@@ -155,19 +154,19 @@ class Run {
     this.#cluster.network.heal();
   }
 
-  /** Rules 2 and 3: a process rotates alone, with a revoked key among its own, and then finds the cluster. */
+  /** A process rotates alone, with a revoked key among its own, and then finds the cluster. */
   async loner(): Promise<void> {
     if (!this.#hasRotated) await this.rotate();
     const keys = [this.#pick(this.#admitting), ...this.#revoked.slice(-1)];
     const node = await this.#cluster.spawn({ encryption: { keys } });
     for (let i = this.#below(20); i >= 0; i -= 1)
       await this.#cluster.settle(node.member.rotateKey());
-    this.#require(await this.#joins(node), 'rule 2: a process that rotated alone cannot join');
+    this.#require(await this.#joins(node), 'a process that rotated alone cannot join');
     await this.#wait(5000);
     await this.#stop(node);
   }
 
-  /** Rule 2: a member that slept still counts everybody, but is behind. */
+  /** A member that slept still counts everybody, but is behind. */
   async pause(): Promise<void> {
     this.#pick(this.#pods.slice(1)).node.runtime.pause(90_000);
     for (let i = this.#below(20); i >= 0; i -= 1)
@@ -175,7 +174,7 @@ class Run {
     await this.#wait(90_000);
   }
 
-  /** Rules 1 and 3 hold across a restart, also with a revoked key in the configuration. */
+  /** A restart changes nothing, also with a revoked key in the configuration. */
   async restart(): Promise<void> {
     const pod = this.#pick(this.#pods.slice(0, WRITABLE));
     await this.#stop(pod.node);
@@ -193,14 +192,14 @@ class Run {
       'the members do not all use the expected key',
     );
     const admits = await this.#admits(this.#pick(this.#admitting));
-    this.#require(admits, 'rules 3 and 6: a key that nobody revoked admits no member');
+    this.#require(admits, 'a key that nobody revoked admits no member');
     if (this.#revoked.length > 0) {
       this.#require(
         !(await this.#admits(this.#pick(this.#revoked))),
-        'rule 3: a revoked key admits a member',
+        'a revoked key admits a member',
       );
     }
-    this.#require(this.#tap.leaked.size === 0, "rule 1: an operator's key was sent");
+    this.#require(this.#tap.leaked.size === 0, "an operator's key was sent");
     this.#cluster.runUntil(isCalm, CALM_MS);
   }
 
@@ -248,8 +247,7 @@ class Run {
       { encryption: { keys: [key], keyFile: PATH } },
       { files },
     );
-    if (this.#pods.length > 0)
-      this.#require(await this.#joins(node), 'rule 4: a member cannot return');
+    if (this.#pods.length > 0) this.#require(await this.#joins(node), 'a member cannot return');
     const isKnown = (): boolean =>
       this.#running.every(({ member }) => member.memberCount === node.member.memberCount);
     this.#cluster.runUntil(isKnown, CALM_MS);

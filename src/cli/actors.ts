@@ -1,4 +1,5 @@
 import type { AnswerLine } from '../memberlist/index.ts';
+import { GossipError } from '../runtime/index.ts';
 import type { Answered, Survey } from '../survey/index.ts';
 import {
   answeredOf,
@@ -134,13 +135,13 @@ export class Actor {
     this.#hasWrittenExpiring ||= changes.some(
       ({ expiresAt, ttlMs }) => (expiresAt ?? ttlMs) !== undefined,
     );
-    return collect(this.#client.ask(this.member.via, query, LONGEST_MS, { body }));
+    return this.#repeating(() => this.#client.ask(this.member.via, query, LONGEST_MS, { body }));
   }
 
   /** Waits until the other members hold the changes, for at most 20 s. */
   async flush(): Promise<Spread> {
     const query = { ask: 'flush', network: this.network };
-    const [line] = await collect(this.#client.ask(this.member.via, query));
+    const [line] = await this.#repeating(() => this.#client.ask(this.member.via, query));
     const { holders, missing } = readFlush(line);
     const members = Math.max(this.#members.length, holders + missing.length);
     // Members of 0.2 take no part in tables whose entries expire, and confirm without holding them.
@@ -155,6 +156,26 @@ export class Actor {
       tooOld: old,
     };
   }
+
+  /** Collects the answer to a query that can be repeated. A member closes its streams when a key is revoked. */
+  async #repeating(ask: () => AsyncIterable<AnswerLine>): Promise<AnswerLine[]> {
+    for (let repeats = 0; ; repeats += 1) {
+      try {
+        return await collect(ask());
+      } catch (error) {
+        if (repeats === MAX_REPEATS || !isBrokenOff(error)) throw error;
+        await this.#client.pause(REPEAT_MS);
+      }
+    }
+  }
+}
+
+function isBrokenOff(error: unknown): boolean {
+  if (!(error instanceof GossipError)) return false;
+  return (
+    ['ERR_KEY_MISMATCH', 'ERR_STREAM_CLOSED'].includes(error.code) ||
+    error.message.includes('closed the stream')
+  );
 }
 
 /** Makes a change beat every version of its key that the members hold. */
@@ -212,3 +233,6 @@ const LONGEST_MS = 600_000;
 const CHECK_MS = 5_000;
 const CHECKED_TABLES = 1_000;
 const WIDTH = 64;
+const MAX_REPEATS = 3;
+/** Time for the command to read its key file again. */
+const REPEAT_MS = 1_000;

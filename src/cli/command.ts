@@ -1,5 +1,6 @@
 import type { Terminal } from '../runtime/index.ts';
 import type { Cluster } from './connect.ts';
+import type { Secrets } from './keys.ts';
 import type { FlagName, Options } from './options.ts';
 import type { Sight } from './sight.ts';
 
@@ -9,6 +10,8 @@ export interface CommandContext {
   readonly terminal: Terminal;
   /** Connects to a member on first use. @throws Failure */
   readonly session: () => Promise<Cluster>;
+  /** Reads the keys without connecting. @throws Failure */
+  readonly secrets: () => Promise<readonly Secrets[]>;
   readonly sight: Sight;
 }
 

@@ -33,6 +33,8 @@ export interface Session {
 /** A session, and the means to survey the cluster through all seeds. */
 export interface Cluster extends Session {
   readonly surveyor: Surveyor;
+  /** Goes on with other keys. */
+  useKeys(keys: readonly Uint8Array[]): void;
   close(): Promise<void>;
 }
 
@@ -108,7 +110,13 @@ async function clusterOf(
   }
   const client = forwarded ?? direct;
   const surveyor = new Surveyor(client, () => inOrder, nodes);
-  return { ...contact, client, surveyor, close: () => direct.close() };
+  return {
+    ...contact,
+    client,
+    surveyor,
+    useKeys: (keys) => direct.useKeys(keys),
+    close: () => direct.close(),
+  };
 }
 
 /** Tries all addresses together. Adds why each one failed to `reasons`. */

@@ -1,4 +1,5 @@
-import type { Terminal } from '../runtime/index.ts';
+import { resolvePorts } from '../memberlist/index.ts';
+import type { FileStore, Terminal } from '../runtime/index.ts';
 import { GossipError, printable, VERSION } from '../runtime/index.ts';
 import type { Command } from './command.ts';
 import { channels } from './commands/channels.ts';
@@ -7,6 +8,7 @@ import { deleteEntry } from './commands/delete.ts';
 import { doctor } from './commands/doctor.ts';
 import { events } from './commands/events.ts';
 import { exportTables } from './commands/export.ts';
+import { fingerprint } from './commands/fingerprint.ts';
 import { forget } from './commands/forget.ts';
 import { get } from './commands/get.ts';
 import { importTables } from './commands/import.ts';
@@ -26,6 +28,8 @@ import type { Cluster, MakeRuntime } from './connect.ts';
 import { connect } from './connect.ts';
 import { EXIT, Failure } from './failure.ts';
 import { commandHelp, generalHelp, usageOf } from './help.ts';
+import { followKeys } from './key-follower.ts';
+import { readSecrets } from './keys.ts';
 import type { Options } from './options.ts';
 import { readOptions, refusePort } from './options.ts';
 import { Sight } from './sight.ts';
@@ -45,6 +49,7 @@ const COMMANDS: ReadonlyMap<string, Command> = new Map([
   ['presence', presence],
   ['cron', cron],
   ['keys', keys],
+  ['fingerprint', fingerprint],
   ['nodes', nodes],
   ['set', set],
   ['delete', deleteEntry],
@@ -75,12 +80,17 @@ export async function run(terminal: Terminal, makeRuntime?: MakeRuntime): Promis
       return EXIT.fine;
     }
     const command = commandOf(options);
-    const open = (): Promise<Cluster> => (session ??= connect(options, terminal, makeRuntime));
-    return await command.run({
-      options,
-      terminal,
-      session: open,
-      sight: new Sight(open, terminal),
+    const files = (): FileStore => resolvePorts(makeRuntime?.() ?? {}).files;
+    // A refusal of its keys ends any command, wherever it is.
+    return await new Promise<number>((resolve, reject) => {
+      const open = (): Promise<Cluster> =>
+        (session ??= connect(options, terminal, makeRuntime).then((cluster) => {
+          followKeys(cluster, options, terminal, files).catch(reject);
+          return cluster;
+        }));
+      const secrets = () => readSecrets(options, terminal, files());
+      const sight = new Sight(open, terminal);
+      command.run({ options, terminal, session: open, secrets, sight }).then(resolve, reject);
     });
   } catch (error) {
     if (!(error instanceof Failure) && !(error instanceof GossipError)) throw error;

@@ -134,6 +134,8 @@ export interface PushPullMessage {
   readonly userState: Uint8Array;
   /** Present if the message carries only differences. The memberlist wire has no sums. */
   readonly sums?: PushPullSums;
+  /** In a member's request: the four-byte fingerprints of the keys that it decrypts with. Not on the memberlist wire. */
+  readonly keys?: Uint8Array;
 }
 
 /** A summary of the sender's state. Both fields are empty in the push that ends a comparison. */

@@ -1,3 +1,4 @@
+import { ringKeyOf } from '../codec/index.ts';
 import type { Address, Clock } from '../runtime/index.ts';
 import { sameAddress, sleep } from '../runtime/index.ts';
 import { MemberComponents } from './components.ts';
@@ -123,6 +124,11 @@ export class QueryClient {
   /** Sleeps on the client's clock. */
   async pause(ms: number): Promise<void> {
     return sleep(this.#parts.ports.clock, ms, this.#parts.queries.stopped);
+  }
+
+  /** Goes on with other keys. Answers that are under way break off. @throws CryptoError for a key of the wrong size */
+  useKeys(keys: readonly Uint8Array[]): void {
+    this.#parts.clusterKeys.shared.startOver(keys.map(ringKeyOf));
   }
 
   /** Closes its port and every stream. */

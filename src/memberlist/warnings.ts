@@ -202,7 +202,7 @@ export class Warnings extends Warner {
     if (!this.throttle.isDue('WARN_KEY_ROTATION')) return;
     const members = late();
     const advice = isByFile
-      ? ': put the key into their key files, or add the line "now" to this one to go on without them'
+      ? ': if they are yours, update their key files; to go on without them, add the line "now" to this one'
       : '';
     const text = `the rotation to key ${fingerprint} is waiting for ${listed(members)}${advice}`;
     this.raise('WARN_KEY_ROTATION', text, { fingerprint, members });
@@ -239,8 +239,10 @@ export class Warnings extends Warner {
 
 const MISMATCH_ADVICE: { readonly [Code in ErrorCode]?: string } = {
   ERR_LABEL_MISMATCH: 'give both sides the same label, or keep the clusters apart',
-  ERR_KEY_MISMATCH: 'add the key of one side to encryption.keys of the other',
-  ERR_NOT_SEALED: 'give that node the encryption.keys of this one',
+  ERR_KEY_MISMATCH:
+    'that node has another key, or a change of key has shut it out: if it is yours, restart it with your current configuration',
+  ERR_NOT_SEALED:
+    'that node has no key: if it is yours, restart it with your current configuration',
   ERR_SEALED: 'give this node the encryption.keys of that one',
   ERR_CODEC_OTHER_WIRE: 'give both sides the same wire option',
 };

@@ -34,3 +34,4 @@ export type { ClusterEvent } from './timeline.ts';
 export { Timeline } from './timeline.ts';
 export type { SenderBacklog, Task } from './work.ts';
 export { backlogsOf, isStuck, tasksOf } from './work.ts';
+export { describeKeys } from './verdict/keys.ts';

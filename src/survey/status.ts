@@ -21,6 +21,10 @@ interface Head {
   readonly traffic: Readonly<Record<'packetsIn' | 'packetsOut' | 'bytesIn' | 'bytesOut', number>>;
   readonly timings: Readonly<Record<string, number>>;
   readonly keys: readonly { readonly fingerprint: string; readonly isPrimary: boolean }[];
+  /** The keys with which a process can fetch the current one from this member. Null from earlier releases. */
+  readonly admits: readonly string[] | null;
+  /** The keys that could have fetched the member's rotated keys. */
+  readonly exposedTo: readonly string[];
 }
 
 /** A warning that a member remembers. */
@@ -132,6 +136,8 @@ const readHead = shape<Head>({
   traffic: shape({ packetsIn: number, packetsOut: number, bytesIn: number, bytesOut: number }),
   timings: recordOf(number),
   keys: listOf(shape({ fingerprint: text, isPrimary: flag })),
+  admits: optional(listOf(text)),
+  exposedTo: listOf(text),
 });
 
 const readFailed = shape<FailedMember>({

@@ -1,18 +1,28 @@
 import type { ListedNode, MemberQueries } from '../memberlist/index.ts';
 import type { Address } from '../runtime/index.ts';
-import { GossipError } from '../runtime/index.ts';
+import { formatAddress, GossipError } from '../runtime/index.ts';
 import { HearsayBook } from './hearsay.ts';
 import type { MemberList } from './search.ts';
 import { fetchList, search } from './search.ts';
 import type { SilentSeed, Survey } from './surveyed.ts';
 import { isPresent } from './surveyed.ts';
 
+/** Where the client's keys come from. */
+export interface KeySource {
+  /** Looks for new keys, and calls {@link Surveyor.keysChanged} if there are some. */
+  readonly reread: () => Promise<void>;
+  readonly onRefused: (error: GossipError) => void;
+}
+
 /** Surveys a cluster, once or again and again. If its seeds are gone, it turns to the members that it has seen. */
 export class Surveyor {
   readonly client: MemberQueries;
+  keySource: KeySource | null = null;
   readonly #seeds: () => readonly Address[];
   readonly #hearsay: HearsayBook;
   #former: readonly Address[] = [];
+  /** The seeds that took the client's present keys, and whether `#former` is from a member that did. */
+  #accepting = { seeds: new Set<string>(), hasListed: true };
 
   /** @param known - a list that the caller has fetched already */
   constructor(
@@ -52,17 +62,45 @@ export class Surveyor {
    * Asks all seeds together.
    *
    * @returns the lists that have come a second after the first, in the order of the seeds, and all outcomes
-   * @throws GossipError if nobody answers
+   * @throws GossipError if nobody answers, or with `ERR_KEY_MISMATCH` if members have stopped taking our key.
+   * A process that still takes it has been shut out too, so it must not pass for the cluster.
    */
   async lists(): Promise<Fetched> {
+    const accepting = this.#accepting;
     const { lists: given, all } = await this.#fetch(this.#seeds());
-    const { lists } = given.length > 0 ? { lists: given } : await this.#fetch(this.#former);
+    const answered = given.map(({ from }) => formatAddress(from));
+    const isMissed =
+      given.length === 0 || [...accepting.seeds].some((seed) => !answered.includes(seed));
+    let refusal = refusalsOf(isMissed ? await all : []).find(
+      ({ address }) => given.length === 0 || accepting.seeds.has(formatAddress(address)),
+    );
+    let lists = given;
+    if (given.length === 0 && refusal === undefined) {
+      const former = await this.#fetch(this.#former);
+      lists = former.lists;
+      if (accepting.hasListed) [refusal] = refusalsOf(await former.all);
+    }
+    if (refusal !== undefined) {
+      await this.keySource?.reread();
+      if (accepting !== this.#accepting) return this.lists();
+      const text = `the key of this command is refused by ${formatAddress(refusal.address)}: start it again with the cluster's new key`;
+      const error = new GossipError('ERR_KEY_MISMATCH', text);
+      this.keySource?.onRefused(error);
+      throw error;
+    }
+    for (const seed of answered) accepting.seeds.add(seed);
+    accepting.hasListed ||= lists.length > 0;
     if (lists[0] === undefined) {
       const why = (await all).flatMap((result) => ('message' in result ? result.message : []));
       throw new GossipError('ERR_REMOTE', ['no member answers', ...why.slice(0, 5)].join('\n'));
     }
     this.#remember(lists[0].nodes);
     return { lists, all };
+  }
+
+  /** Call it when the client has other keys. Whoever took the earlier ones may rightly refuse these. */
+  keysChanged(): void {
+    this.#accepting = { seeds: new Set(), hasListed: false };
   }
 
   #remember(nodes: readonly ListedNode[]): void {
@@ -91,6 +129,10 @@ export class Surveyor {
 interface Fetched {
   readonly lists: readonly MemberList[];
   readonly all: Promise<readonly (MemberList | SilentSeed)[]>;
+}
+
+function refusalsOf(results: readonly (MemberList | SilentSeed)[]): SilentSeed[] {
+  return results.filter((result) => 'message' in result).filter(({ isRefusal }) => isRefusal);
 }
 
 const MAX_FORMER = 16;

@@ -15,7 +15,7 @@ slow('continuous key rotation loses no member and no write', async () => {
   );
 });
 
-slow('random key events keep the six rules', async () => {
+slow('random key events keep the rules', async () => {
   const played = new Set<string>();
   for (const seed of [1, 2, 5]) {
     const { datagrams, events, problems } = await playRules({ seed, events: 8, lossRate: 0.1 });

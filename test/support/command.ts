@@ -5,6 +5,7 @@ import type { NumberedEntry } from '../../src/cli/export-format.ts';
 import { run } from '../../src/cli/run.ts';
 import type { Terminal } from '../../src/runtime/index.ts';
 import { utf8 } from '../../src/runtime/index.ts';
+import type { MemoryFiles } from '../../src/simulator/index.ts';
 import { createMemoryRuntime } from '../../src/simulator/index.ts';
 import type { MemberCluster } from '../../testkit/memberlists.ts';
 
@@ -25,6 +26,8 @@ export interface CommandOptions {
   readonly columns?: number;
   /** How far the clock of the operator's machine is ahead. */
   readonly aheadMs?: number;
+  /** The disk of the operator's machine, for `--key-file`. */
+  readonly files?: MemoryFiles;
 }
 
 /** A terminal or pipe that records its output. */
@@ -68,6 +71,16 @@ export async function runCommand(
   args: readonly string[],
   options: CommandOptions = {},
 ): Promise<CommandResult> {
+  const { ended, output, told } = startCommand(cluster, args, options);
+  return { exitCode: await settleFully(cluster, ended), output: output(), told };
+}
+
+/** Like `runCommand`, but the caller lets time pass. */
+export function startCommand(
+  cluster: MemberCluster,
+  args: readonly string[],
+  options: CommandOptions = {},
+): Omit<RecordingTerminal, 'terminal'> & { readonly ended: Promise<number> } {
   const { terminal, output, told } = recordingTerminal(args, options);
   const host = `10.9.${(visits + 1) >> 8}.${(visits + 1) & 255}`;
   const makeRuntime = (): ReturnType<typeof createMemoryRuntime> => {
@@ -76,12 +89,12 @@ export async function runCommand(
       network: cluster.network,
       host,
       seed: visits,
+      ...(options.files && { files: options.files }),
     });
     runtime.setDateOffset(options.aheadMs ?? 0);
     return runtime;
   };
-  const exitCode = await settleFully(cluster, run(terminal, makeRuntime));
-  return { exitCode, output: output(), told };
+  return { ended: run(terminal, makeRuntime), output, told };
 }
 
 /** Like `cluster.settle`, but time stands still until every chain of promises has run, however long. */

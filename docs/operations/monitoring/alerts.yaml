@@ -46,7 +46,7 @@ groups:
           severity: page
         annotations:
           summary: The seeds of {{ $labels.instance }} refuse it.
-          description: Give it the key and label of the cluster.
+          description: If it is yours, restart it with your current key and label.
       - alert: ClusterTablesDiffer
         expr: max by (job) (networkdb_member_lag_seconds) > 60
         for: 2m

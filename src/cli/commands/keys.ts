@@ -1,5 +1,6 @@
+import { printable } from '../../runtime/index.ts';
 import type { Answered } from '../../survey/index.ts';
-import { answeredOf, queryNotes } from '../../survey/index.ts';
+import { answeredOf, describeKeys, queryNotes } from '../../survey/index.ts';
 import type { Command } from '../command.ts';
 import { EXIT, Failure } from '../failure.ts';
 import { printJson, tellNotes } from '../output.ts';
@@ -9,6 +10,8 @@ import { tableText } from '../columns.ts';
 /** `networkdb keys`: which keys each member has, by fingerprint. */
 export const keys: Command = {
   summary: 'lists the key fingerprints of each member',
+  details:
+    'It also says which other keys admit a process.\nnetworkdb fingerprint tells which of your keys has which fingerprint.',
   run: async (context) => {
     const { options, terminal } = context;
     const survey = await context.sight.survey();
@@ -19,8 +22,12 @@ export const keys: Command = {
         EXIT.noAnswer,
         'no member reports its keys: only members that run networkdb can',
       );
-    if (options.isJson) await printJson(context, { members: rows });
-    else await terminal.write(tableText(COLUMNS, rows, terminal));
+    const notes = describeKeys(answeredOf(survey));
+    if (options.isJson) await printJson(context, { members: rows, notes });
+    else {
+      const below = notes.map((note) => `${printable(note)}\n`).join('');
+      await terminal.write(tableText(COLUMNS, rows, terminal) + below);
+    }
     const isSame =
       new Set(rows.map(({ encrypts, decrypts }) => `${encrypts ?? ''} ${decrypts.join()}`)).size ===
       1;
@@ -38,9 +45,13 @@ interface Row {
   readonly encrypts: string | null;
   /** Other keys that decrypt incoming messages. */
   readonly decrypts: readonly string[];
+  /** The keys with which a process can fetch the current one; null if the member's release does not tell. */
+  readonly admits: readonly string[] | null;
+  /** The keys that could have fetched the member's rotated keys. */
+  readonly exposedTo: readonly string[];
 }
 
-function describe({ name, status: { keys: held } }: Answered): Row {
+function describe({ name, status: { admits, exposedTo, keys: held } }: Answered): Row {
   return {
     name,
     encrypts: held.find(({ isPrimary }) => isPrimary)?.fingerprint ?? null,
@@ -48,6 +59,8 @@ function describe({ name, status: { keys: held } }: Answered): Row {
       .filter(({ isPrimary }) => !isPrimary)
       .map(({ fingerprint }) => fingerprint)
       .sort(),
+    admits,
+    exposedTo,
   };
 }
 

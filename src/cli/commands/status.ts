@@ -10,10 +10,11 @@ export const status: Command = {
     'The verdict is OK, UNKNOWN, DEGRADED, CUT OFF or SPLIT.\nnetworkdb doctor adds a fix to each problem.',
   run: async (context) => {
     const { survey, ...diagnosis } = await examine(context);
-    const { name, summary, findings } = diagnosis;
+    const { name, summary, findings, keys } = diagnosis;
     await printResult(context, { ...diagnosis, groups: survey.groups }, [
       `${name}: ${summary}`,
       ...findings.map(({ problem }) => `  ${problem}`),
+      ...keys.map((line) => `keys: ${line}`),
     ]);
     return findings.length === 0 ? EXIT.fine : EXIT.problem;
   },

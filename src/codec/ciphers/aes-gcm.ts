@@ -130,7 +130,7 @@ export function* readEnvelope(
     pieces.push(copyBytes(yield* queue.read(Math.min(left, PIECE_BYTES))));
   }
   const tag = yield* queue.read(TAG_BYTES);
-  for (const key of keyring.entries()) {
+  for (const key of keyring.openers()) {
     const decipher = decipherOf({ key: key.bytes, nonce, bound });
     const plaintext: Uint8Array[] = [];
     for (const piece of pieces) {

@@ -179,8 +179,15 @@ export class StreamMessageReader implements StreamReader {
       else nodes.push(node);
     }
     const userState = yield* this.#readRaw(queue, head.rawBytes);
-    const { join, sums } = head;
-    return { type: 'pushPull', join, nodes, userState, ...(sums && { sums }) };
+    const { join, keys, sums } = head;
+    return {
+      type: 'pushPull',
+      join,
+      nodes,
+      userState,
+      ...(sums && { sums }),
+      ...(keys && { keys }),
+    };
   }
 
   /** Raw bytes can be megabytes, so new input bypasses the queue. */

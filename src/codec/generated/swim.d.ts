@@ -498,6 +498,9 @@ export namespace networkdb_swim {
         /** PushPullHeader sums. */
         sums?: (networkdb_swim.PushPullSums.$Properties|null);
 
+        /** PushPullHeader keys. */
+        keys: Uint8Array;
+
         /**
          * Encodes the specified PushPullHeader message. Does not implicitly {@link networkdb_swim.PushPullHeader.verify|verify} messages.
          * @param message PushPullHeader message or plain object to encode
@@ -533,6 +536,9 @@ export namespace networkdb_swim {
 
             /** PushPullHeader sums */
             sums?: (networkdb_swim.PushPullSums.$Properties|null);
+
+            /** PushPullHeader keys */
+            keys?: (Uint8Array|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

@@ -782,6 +782,8 @@ export const networkdb_swim = $root.networkdb_swim = (() => {
 
         PushPullHeader.prototype.sums = null;
 
+        PushPullHeader.prototype.keys = new Uint8Array(0);
+
         PushPullHeader.encode = function (message, writer, _depth) {
             if (!writer)
                 writer = $Writer.create();
@@ -797,6 +799,8 @@ export const networkdb_swim = $root.networkdb_swim = (() => {
                 writer.uint32(/* id 3, wireType 0 =*/24).bool(message.join);
             if (message.sums != null && $Object.hasOwnProperty.call(message, "sums"))
                 $root.networkdb_swim.PushPullSums.encode(message.sums, writer.uint32(/* id 4, wireType 2 =*/34).fork(), _depth + 1).ldelim();
+            if (message.keys != null && $Object.hasOwnProperty.call(message, "keys") && message.keys.length)
+                writer.uint32(/* id 5, wireType 2 =*/42).bytes(message.keys);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -861,6 +865,15 @@ export const networkdb_swim = $root.networkdb_swim = (() => {
                         if (wireType !== 2)
                             break;
                         message.sums = $root.networkdb_swim.PushPullSums.decode(reader, reader.size(), $undefined, _depth + 1, message.sums);
+                        continue;
+                    }
+                case 5: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.bytes()).length)
+                            message.keys = value;
+                        else
+                            delete message.keys;
                         continue;
                     }
                 }

@@ -62,6 +62,8 @@ export class Keyring {
   /** Messages sealed with each key since it was added. */
   readonly #sealed = new WeakMap<RingKey, number>();
   #entries: readonly RingKey[] = Object.freeze([]);
+  #extra: readonly RingKey[] = [];
+  #openers: { readonly of: readonly RingKey[]; readonly keys: readonly RingKey[] } | null = null;
 
   /**
    * @param keys - the primary key first; duplicates are ignored
@@ -103,6 +105,24 @@ export class Keyring {
   /** Returns all keys, the primary first. For the codec: the bytes are not copied. */
   entries(): readonly RingKey[] {
     return this.#entries;
+  }
+
+  /** Returns all keys that decrypt. The list stays the same object until they change. @internal */
+  openers(): readonly RingKey[] {
+    if (this.#openers?.of !== this.#entries) {
+      const extra = this.#extra.filter(({ bytes }) => this.#find(bytes) === undefined);
+      this.#openers = { of: this.#entries, keys: [...this.#entries, ...extra] };
+    }
+    return this.#openers.keys;
+  }
+
+  /** Sets the keys that decrypt although they are not in the ring. @internal */
+  alsoOpen(keys: readonly RingKey[]): void {
+    const isSame =
+      keys.length === this.#extra.length && keys.every((key) => this.#extra.includes(key));
+    if (isSame) return;
+    this.#extra = keys;
+    this.#openers = null;
   }
 
   /** For the codec: records that a key has encrypted messages. */

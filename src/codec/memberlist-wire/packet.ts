@@ -99,7 +99,7 @@ export class GoPacketCodec extends DatagramCodec implements PacketEnvelope {
     const fault = findEnvelopeFault(bytes[0], bytes.length);
     if (fault !== null) return fault;
     const { keyring } = this.#options;
-    for (const { bytes: key, fingerprint } of keyring.entries()) {
+    for (const { bytes: key, fingerprint } of keyring.openers()) {
       const message = openEnvelope(bytes, key, this.#label);
       if (message instanceof Refusal) return message;
       const nonce = bytes.subarray(1, 1 + AES_NONCE_BYTES);

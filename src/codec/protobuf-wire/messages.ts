@@ -194,6 +194,7 @@ function encodeHead(m: StreamMessage): Uint8Array {
         userStateBytes: m.userState.length,
         join: m.join,
         sums: m.sums === undefined ? null : requireSums(m.sums),
+        keys: m.keys ?? null,
       });
     case 'user':
     case 'standing':
@@ -213,8 +214,18 @@ function decodeHead(type: StreamMessage['type'], record: Uint8Array): StreamHead
   reader.reset(record);
   switch (type) {
     case 'pushPull': {
-      const { nodes, userStateBytes: rawBytes, join, sums } = schema.PushPullHeader.decode(reader);
-      return { type, nodes, rawBytes, join, ...(sums && { sums: requireSums(sums) }) };
+      const {
+        nodes,
+        userStateBytes: rawBytes,
+        join,
+        sums,
+        keys,
+      } = schema.PushPullHeader.decode(reader);
+      const optional = {
+        ...(sums && { sums: requireSums(sums) }),
+        ...(keys.length > 0 && { keys: new Uint8Array(keys) }),
+      };
+      return { type, nodes, rawBytes, join, ...optional };
     }
     case 'user':
     case 'standing':

@@ -91,7 +91,7 @@ export class PacketCodec extends DatagramCodec implements PacketEnvelope {
     }
     if (bytes.length < SEALED_PACKET_BYTES) return TRUNCATED_BOX;
     copyInto(nonce, 0, bytes, 1, 1 + NONCE_BYTES);
-    for (const key of keyring.entries()) {
+    for (const key of keyring.openers()) {
       const message = openBoxAt(bytes, 1 + NONCE_BYTES, nonce, this.#keyOf(key));
       if (message !== null) return { message, keyFingerprint: key.fingerprint, nonce };
     }

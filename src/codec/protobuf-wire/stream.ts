@@ -72,7 +72,7 @@ export class StreamCodec implements StreamEnvelope {
       plain: () => this.#plainRule(),
       keys: () => {
         if (!keyring.isEnabled) throw sealedError('stream');
-        return keyring.entries();
+        return keyring.openers();
       },
       derive: this.#requestKeyOf,
       opened: (key) => {

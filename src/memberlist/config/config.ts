@@ -349,9 +349,8 @@ export interface EncryptionInput {
   readonly keys?: readonly (Uint8Array | string)[];
   /**
    * File that stores the cluster's keys, one per line, primary key first. It is created at startup if missing
-   * and rewritten after each change. Once it exists, the member starts with its keys, and tries `keys` if
-   * the cluster refuses those.
-   * It is polled every 2 s for external changes: see `docs/keys.md`. `null` for none.
+   * and rewritten after each change. Once it exists, the member starts with its keys, and with the changes made to
+   * `keys` since. It is polled every 2 s for external changes: see `docs/keys.md`. `null` for none.
    *
    * @defaultValue null
    */

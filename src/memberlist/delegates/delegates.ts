@@ -100,6 +100,8 @@ export interface PingDelegate {
 
 /** All hooks available to a higher layer. */
 export interface MemberlistDelegates {
+  /** Hears why the key file lacks what a restart needs, or null if it lacks nothing. @internal */
+  readonly onKeyFileWritten?: (path: string, error: string | null) => void;
   readonly user?: UserDelegate;
   readonly observer?: MemberObserver;
   readonly admission?: AdmissionDelegate;

@@ -56,6 +56,7 @@ export class Inbound {
   #partsLeft = 0;
   #inflatedBytesLeft = 0;
   #isSenderNoted = false;
+  #isAcknowledgement = false;
 
   /** @param role - a query client is not a member, so it handles only acks and keys */
   constructor(context: Context, role: 'member' | 'queryClient' = 'member') {
@@ -85,10 +86,14 @@ export class Inbound {
       return this.#refuse(REPLAYED, from);
     }
     this.#isSenderNoted = false;
+    this.#isAcknowledgement = false;
     this.#partsLeft = MAX_PARTS_PER_PACKET;
     this.#inflatedBytesLeft = MAX_INFLATED_PACKET_BYTES;
     this.#dispatch(opened.message, from, 0);
-    if (opened.keyFingerprint !== null) endpoints.noteKey(from, opened.keyFingerprint);
+    if (opened.keyFingerprint === null) return;
+    endpoints.noteKey(from, opened.keyFingerprint);
+    if (this.#isAcknowledgement as boolean)
+      this.#context.clusterKeys.check.acknowledged(from, opened.keyFingerprint);
   }
 
   /** Skips a corrupt part and continues. Errors are expensive, so many corrupt parts end the packet. */
@@ -125,8 +130,9 @@ export class Inbound {
         return answers.onIndirectPing(message, from);
       case 'ack':
         if (message.seq === PADDING_SEQ) return pathSize.onPadding(message.payload.length, from);
-        if (pinger.acks.ack(message.seq, message.payload)) this.#context.reachability.answered();
-        return;
+        if (!pinger.acks.ack(message.seq, message.payload)) return;
+        this.#isAcknowledgement = true;
+        return this.#context.reachability.answered();
       case 'nack':
         pinger.acks.nack(message.seq);
         return;

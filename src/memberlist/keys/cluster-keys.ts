@@ -4,12 +4,14 @@ import { CryptoError, randomFraction, sample, StateError, Ticker } from '../../r
 import type { Uses } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { isMember } from '../members/member.ts';
+import { KeyCheck } from './key-check.ts';
 import type { SavedKeys } from './key-file.ts';
 import { KeyFile } from './key-file.ts';
 import { KeyListener } from './key-listener.ts';
 import { keyLog } from './key-log.ts';
 import { KeyPost } from './key-post.ts';
 import { KeyRequests } from './key-requests.ts';
+import { Retirement } from './retirement.ts';
 import { RotationDriver } from './rotation-driver.ts';
 import { SharedKeys } from './shared-keys.ts';
 
@@ -37,6 +39,7 @@ export interface KeysContext {
  *   datagram ─▶ post ─▶ listener ─▶ shared-keys ─▶ held-keys
  *                ▲                    ▲    ▲
  *                ├──── driver ────────┘    └── key-file
+ *                ├──── retirement
  *                └──── requests
  * ```
  */
@@ -44,7 +47,9 @@ export class ClusterKeys {
   readonly shared: SharedKeys;
   readonly driver: RotationDriver;
   readonly requests: KeyRequests;
+  readonly retirement: Retirement;
   readonly post: KeyPost;
+  readonly check: KeyCheck;
   readonly #context: Context;
   readonly #listener: KeyListener;
   readonly #file: KeyFile | null;
@@ -65,11 +70,16 @@ export class ClusterKeys {
         this.#logKeys?.();
         this.#file?.save();
         this.#keepTelling();
+        if (this.#isRunning) this.retirement.review();
       },
+      // At once, because this member may be the only one that knows, and about to stop.
+      onExposed: () => this.#tellSome(TELLERS),
     });
     this.post = new KeyPost(context, this.shared);
     this.driver = new RotationDriver(context, this.shared, this.post);
     this.requests = new KeyRequests(context, this.shared, this.post);
+    this.retirement = new Retirement(context, this);
+    this.check = new KeyCheck(context, this.shared.held);
     this.#listener = new KeyListener(context, this);
     this.#file = keyFile === null ? null : new KeyFile(context, this.shared, keyFile, saved);
     if (rotateEveryMs === false) return;
@@ -87,6 +97,7 @@ export class ClusterKeys {
     if (this.shared.isRotating) this.driver.changed();
     this.#logKeys?.();
     this.#keepTelling();
+    this.retirement.review();
   }
 
   /** Cancels all timers. @param done - called once the last change is saved to the key file */
@@ -94,6 +105,7 @@ export class ClusterKeys {
     this.#isRunning = false;
     this.driver.stop();
     this.requests.stop();
+    this.retirement.stop();
     this.#schedule?.stop();
     this.#telling?.cancel();
     for (const timer of this.#pendingWarnings.values()) timer.cancel();
@@ -114,7 +126,7 @@ export class ClusterKeys {
   /** Adds to a peer's refusal of our keys where they came from, if that is more than one place. */
   explain(error: GossipError): GossipError {
     const { keyFile, keys } = this.#context.config.encryption;
-    if (keyFile === null) return error;
+    if (keyFile === null || 'lackingKey' in error.fields) return error;
     const others =
       keys.length === 0 ? 'and encryption.keys is empty' : 'nor one in encryption.keys';
     const text = `${error.message}: no key in the key file ${keyFile} works, ${others}`;
@@ -155,17 +167,25 @@ export class ClusterKeys {
     const hasNews = state.rotation > 0 || held.revocations.size > 0;
     if (!this.#isRunning || this.#telling !== null || !hasNews) return;
     const { events, ports, table } = this.#context;
-    const peers = (): MemberRecord[] =>
-      table.all().filter((each) => isMember(each) && !each.isLocal);
     const tellOne = (): void => {
       this.#telling = ports.clock.schedule(TELL_MS, tellOne);
-      for (const record of sample(ports.random, peers(), 1)) this.#tell(record);
+      this.#tellSome(1);
     };
     this.#telling = ports.clock.schedule(TELL_MS * randomFraction(ports.random), tellOne);
     events.listeners.on('join', ({ name }) => {
       const isOurTurn = randomFraction(ports.random) * table.memberCount() < TELLERS;
-      if (isOurTurn) for (const record of peers()) if (record.name === name) this.#tell(record);
+      if (isOurTurn)
+        for (const record of this.#peers()) if (record.name === name) this.#tell(record);
     });
+  }
+
+  #tellSome(count: number): void {
+    for (const record of sample(this.#context.ports.random, this.#peers(), count))
+      this.#tell(record);
+  }
+
+  #peers(): MemberRecord[] {
+    return this.#context.table.all().filter((each) => isMember(each) && !each.isLocal);
   }
 
   #tell({ address, metadata }: MemberRecord): void {

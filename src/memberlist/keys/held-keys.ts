@@ -7,19 +7,26 @@ import { newest } from './key-state.ts';
  * Every key that this member has, and what it knows about each:
  *
  *   current    in the keyring: it opens all traffic
- *   admitting  opens only requests for the current key
+ *   admitting  opens requests for the current key
+ *   own        an admitting key that the operator gave this member. While there are several, the operator is
+ *              changing keys, so they open all traffic too: members may differ in which one is first.
  *   spare      in the configuration but not in the key file: it only seals our own requests
  *
  * A key is *sendable* only if a rotation made it or was given it. That is remembered by the key's bytes, so
- * nobody who lacks a key can make it sendable.
+ * nobody who lacks a key can make it sendable. Each sendable key travels under an earlier one, so together they
+ * are *exposed* to every other key that could have fetched one of them.
  */
 export class HeldKeys {
   readonly #keyring: Keyring;
   #admitting: readonly RingKey[] = [];
+  #own: readonly RingKey[] = [];
   #spare: readonly RingKey[] = [];
   readonly #sendable = new Set<string>();
+  #hasNewSendable = false;
+  #exposedTo: readonly string[] = [];
   #revocations = new Map<string, number>();
   #changes = 0;
+  #withdrawals = 0;
 
   constructor(keyring: Keyring) {
     this.#keyring = keyring;
@@ -32,6 +39,21 @@ export class HeldKeys {
 
   get admitting(): readonly RingKey[] {
     return this.#admitting;
+  }
+
+  /** The operator's keys, in the operator's order. */
+  get own(): readonly RingKey[] {
+    return this.#own;
+  }
+
+  /** Fingerprints of the keys that could have fetched our sendable keys. */
+  get exposedTo(): readonly string[] {
+    return this.#exposedTo;
+  }
+
+  /** Grows whenever the holders of some key lose their access. A rotation alone does not do that. */
+  get withdrawals(): number {
+    return this.#withdrawals;
   }
 
   get spare(): readonly RingKey[] {
@@ -73,7 +95,24 @@ export class HeldKeys {
 
   /** Call it only for the key of a rotation. */
   allowSending({ bytes }: RingKey): void {
-    this.#sendable.add(toHex(bytes));
+    const { size } = this.#sendable;
+    if (this.#sendable.add(toHex(bytes)).size > size) this.#hasNewSendable = true;
+  }
+
+  /** Notes that keys could have fetched our sendable keys, if we have any. */
+  expose(fingerprints: readonly string[]): void {
+    const all = [...new Set([...this.#exposedTo, ...fingerprints])].slice(0, MAX_EXPOSED);
+    if (this.#sendable.size === 0 || all.length === this.#exposedTo.length) return;
+    this.#exposedTo = all;
+    this.#changes += 1;
+  }
+
+  /** Call it when none of the sendable keys that we had is left. */
+  forgetExposure(): void {
+    if (this.#exposedTo.length === 0) return;
+    this.#exposedTo = [];
+    this.#changes += 1;
+    this.#withdrawals += 1;
   }
 
   /** Whether a key is revoked, counting what another member says. */
@@ -86,13 +125,38 @@ export class HeldKeys {
   admit(key: RingKey): void {
     if (this.isRevoked(key.fingerprint) || includesKey(this.#admitting, key)) return;
     const all = [...this.#admitting, key];
-    const kept = newest(
-      all.filter((each) => this.isSendable(each)),
-      MAX_LEARNT_KEYS,
-    );
-    this.#admitting = all.filter((each) => !this.isSendable(each) || kept.includes(each));
+    const isLearnt = (each: RingKey): boolean =>
+      this.isSendable(each) && !includesKey(this.#own, each);
+    const kept = newest(all.filter(isLearnt), MAX_LEARNT_KEYS);
+    this.#admitting = all.filter((each) => !isLearnt(each) || kept.includes(each));
     this.#spare = this.#spare.filter((each) => !isSameKey(each, key));
+    if (!this.isSendable(key)) this.#own = [...this.#own, key];
     this.#changes += 1;
+  }
+
+  /** Admits a key that the operator gave this member, unless it is revoked. */
+  give(key: RingKey): void {
+    this.admit(key);
+    if (!includesKey(this.#admitting, key) || includesKey(this.#own, key)) return;
+    this.#own = [...this.#own, key];
+    this.#changes += 1;
+  }
+
+  /** Like {@link give}, and makes it the first of the operator's keys. */
+  prefer(key: RingKey): void {
+    this.give(key);
+    if (!includesKey(this.#own.slice(1), key)) return;
+    this.#own = [key, ...this.#own.filter((each) => !isSameKey(each, key))];
+    this.#changes += 1;
+  }
+
+  /** Stops admitting by these keys here. Other members may go on. */
+  drop(keys: readonly RingKey[]): void {
+    if (!keys.some((key) => includesKey(this.#admitting, key))) return;
+    this.#admitting = this.#admitting.filter((key) => !includesKey(keys, key));
+    this.#own = this.#own.filter((key) => !includesKey(keys, key));
+    this.#changes += 1;
+    this.#withdrawals += 1;
   }
 
   /** Keeps those of the configured keys that we do not have otherwise. */
@@ -111,7 +175,7 @@ export class HeldKeys {
     for (const { fingerprint } of keys) {
       this.#count(fingerprint, (this.#revocations.get(fingerprint) ?? 0) | 1);
     }
-    this.#admitting = this.#admitting.filter((key) => !includesKey(keys, key));
+    this.drop(keys);
   }
 
   /** Revokes every key that is not in the keyring. */
@@ -137,10 +201,16 @@ export class HeldKeys {
     for (const key of this.ring.slice(1)) {
       if (!stays(key) && !(kept !== null && isSameKey(key, kept))) this.#keyring.remove(key.bytes);
     }
-    this.#admitting = this.#admitting.filter(stays);
+    this.drop(this.#admitting.filter((key) => !stays(key)));
     this.#spare = this.#spare.filter(stays);
     const held = new Set(this.all.map(({ bytes }) => toHex(bytes)));
     for (const hex of this.#sendable) if (!held.has(hex)) this.#sendable.delete(hex);
+    if (this.#sendable.size === 0) this.forgetExposure();
+    // Any of our keys can fetch a new one.
+    if (this.#hasNewSendable)
+      this.expose(namesOf(this.#own.filter((key) => !this.isSendable(key))));
+    this.#hasNewSendable = false;
+    this.#keyring.alsoOpen(this.#own.length > 1 ? this.#own : []);
   }
 
   #count(fingerprint: string, count: number): void {
@@ -151,6 +221,7 @@ export class HeldKeys {
     this.#revocations.set(fingerprint, count);
     this.#revocations = new Map(newest([...this.#revocations], MAX_REVOCATIONS));
     this.#changes += 1;
+    if (count % 2 === 1) this.#withdrawals += 1;
   }
 }
 
@@ -164,6 +235,11 @@ export function includesKey(keys: readonly RingKey[], key: RingKey): boolean {
   return keys.some((each) => isSameKey(each, key));
 }
 
+/** The fingerprints of keys. */
+export function namesOf(keys: readonly RingKey[]): string[] {
+  return keys.map(({ fingerprint }) => fingerprint);
+}
+
 /** The last count could not be lifted again, so it is not taken from others. */
 function credible(count = 0): number {
   return count < MAX_COUNT ? count : 0;
@@ -172,5 +248,6 @@ function credible(count = 0): number {
 /** A count has one byte in a datagram. */
 const MAX_COUNT = 255;
 const MAX_REVOCATIONS = 64;
+const MAX_EXPOSED = 32;
 /** Maximum admitting keys that came from rotations. */
 const MAX_LEARNT_KEYS = 16;

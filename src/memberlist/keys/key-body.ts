@@ -1,6 +1,6 @@
 import type { RingKey } from '../../codec/index.ts';
 import { KEY_BODY_BYTES, ringKeyOf, toHex } from '../../codec/index.ts';
-import type { KeyMessage, NamedKey } from './key-state.ts';
+import type { Inventory, KeyMessage, NamedKey } from './key-state.ts';
 import {
   KEY_MESSAGE_KINDS,
   KEY_STEPS,
@@ -18,8 +18,10 @@ import {
  *    26  counts of former keys, revocations and lineage entries
  *    29  primary and other key:  2 × fingerprint(4) length key(32); length 0 for a key that is not sent
  *   103  former keys:            6 × length key(32)
+ *   268  inventory, in place of the sixth former key: 8 × fingerprint(4), own keys first
  *   301  revocations:           16 × fingerprint(4) count
  *   381  lineage:               16 × name(2)
+ *   413  of the inventory: number of own keys, and a bit for each key that could have fetched the sendable ones
  */
 
 /** Whether a body has this version. */
@@ -29,7 +31,7 @@ export function isKeyBody(body: Uint8Array): boolean {
 
 /** Encodes a message whose lists are within their limits. */
 export function encodeKeyBody(message: KeyMessage): Uint8Array {
-  const { admitting, other, primary, revocations, state } = message;
+  const { admitting, inventory, other, primary, revocations, state } = message;
   const lineage = message.lineage ?? [];
   const body = new Uint8Array(KEY_BODY_BYTES);
   const view = new DataView(body.buffer);
@@ -42,7 +44,8 @@ export function encodeKeyBody(message: KeyMessage): Uint8Array {
     (state.isByFile ? FLAG.isByFile : 0) |
     (state.isRevoking ? FLAG.isRevoking : 0) |
     (state.isGiven ? FLAG.isGiven : 0) |
-    (other === null ? 0 : FLAG.hasOther);
+    (other === null ? 0 : FLAG.hasOther) |
+    (inventory === undefined ? 0 : FLAG.hasInventory);
   body.set([
     VERSION,
     KEY_MESSAGE_KINDS.indexOf(message.kind),
@@ -66,6 +69,14 @@ export function encodeKeyBody(message: KeyMessage): Uint8Array {
   }
   for (const [i, name] of lineage.entries()) {
     view.setUint16(LINEAGE_AT + i * 2, Number.parseInt(name, 16));
+  }
+  if (inventory !== undefined) {
+    const own = inventory.own.slice(0, MAX_SENT_OWN);
+    const gone = inventory.exposedTo.filter((name) => !inventory.own.includes(name));
+    const names = [...own, ...gone].slice(0, INVENTORY_NAMES);
+    for (const [i, name] of names.entries()) setName(INVENTORY_AT + i * 4, name);
+    const bits = names.map((name, i) => (inventory.exposedTo.includes(name) ? 1 << i : 0));
+    body.set([own.length, bits.reduce((all, bit) => all | bit, 0)], INVENTORY_SHAPE_AT);
   }
   return body;
 }
@@ -95,7 +106,14 @@ export function decodeKeyBody(body: Uint8Array, lengths: readonly number[]): Key
   const revocations = places(REVOKED_AT, 5, revoked).map((at): [string, number] => {
     return [nameAt(at), view.getUint8(at + 4)];
   });
+  const [ownCount = 0, exposedBits = 0] = body.subarray(INVENTORY_SHAPE_AT);
+  const names = places(INVENTORY_AT, 4, INVENTORY_NAMES).map((at) => nameAt(at));
+  const inventory: Inventory = {
+    own: names.slice(0, Math.min(ownCount, MAX_SENT_OWN)),
+    exposedTo: names.filter((_, i) => (exposedBits & (1 << i)) !== 0),
+  };
   return {
+    ...(has(FLAG.hasInventory) && former < MAX_SENT_KEYS && { inventory }),
     kind,
     token: view.getUint32(16),
     state: {
@@ -133,7 +151,7 @@ function places(first: number, bytes: number, count: number): number[] {
 }
 
 const VERSION = 0x82;
-const FLAG = { isByFile: 1, isRevoking: 2, isGiven: 4, hasOther: 8 } as const;
+const FLAG = { isByFile: 1, isRevoking: 2, isGiven: 4, hasOther: 8, hasInventory: 16 } as const;
 const KEY_BYTES = 33;
 const NAMED_BYTES = 4 + KEY_BYTES;
 const COUNTS_AT = 26;
@@ -141,3 +159,8 @@ const PAIR_AT = 29;
 const FORMER_AT = PAIR_AT + 2 * NAMED_BYTES;
 const REVOKED_AT = FORMER_AT + MAX_SENT_KEYS * KEY_BYTES;
 const LINEAGE_AT = REVOKED_AT + MAX_SENT_REVOCATIONS * 5;
+const INVENTORY_AT = REVOKED_AT - KEY_BYTES;
+const INVENTORY_SHAPE_AT = LINEAGE_AT + MAX_LINEAGE * 2;
+const INVENTORY_NAMES = 8;
+/** Leaves room for two keys that the member lacks. One is enough to retire the sendable keys. */
+const MAX_SENT_OWN = 6;

@@ -16,8 +16,12 @@ import { KEY_STEPS, lineageName, MAX_LINEAGE, MAX_RING_KEYS, NO_ROTATION } from 
  *   revoked 9be01d77:1                            fingerprints with counts; an even count means installed again
  *   lineage 51c0 3f1c                             the keys that rotations put into use
  *   by-hand                                       an operator chose the first key and has yet to remove the others
+ *   #: own 9be01d77 0badcafe                      the operator's keys, in the operator's order
+ *   #: exposed 9be01d77                           the keys that could have fetched the sendable ones
+ *   #: configured 9be01d77                        `encryption.keys` of the member that wrote the file
  *
- * A rotation line may end with `by-file`, `revoking` and `given`. Version 1 lacks `given` and the last four lines.
+ * The last three lines are comments to release 0.3, so that a deploy can be rolled back.
+ * A rotation line may end with `by-file`, `revoking` and `given`. Version 1 lacks `given` and the lines from `sendable` on.
  * Sendable keys are listed apart, so that a key which an operator pastes over another is not among them.
  * Errors give the line number, never its content.
  */
@@ -39,6 +43,10 @@ export interface StoredKeys {
   readonly usedAt: number | null;
   readonly isByHand: boolean;
   readonly isUrgent: boolean;
+  /** Three lists of fingerprints, as described above. */
+  readonly own: readonly string[];
+  readonly exposedTo: readonly string[];
+  readonly configured: readonly string[];
 }
 
 /** The settings that a key file must match. */
@@ -70,6 +78,9 @@ export function keyFileText(keys: StoredKeys, label: string): string {
     ...list('lineage', keys.lineage),
     ...(keys.isByHand ? ['by-hand'] : []),
     ...(keys.isUrgent ? ['now'] : []),
+    ...list('#: own', keys.own),
+    ...list('#: exposed', keys.exposedTo),
+    ...list('#: configured', keys.configured),
   ];
   return `${lines.join('\n')}\n`;
 }
@@ -93,9 +104,13 @@ export function parseKeyFile(text: string, rules: KeyFileRules): StoredKeys {
     usedAt: null,
     isByHand: false,
     isUrgent: false,
+    own: [],
+    exposedTo: [],
+    configured: [],
   };
   for (const [index, written] of text.split(/\r\n?|\n/).entries()) {
     const line = (BEFORE_COMMENT.exec(written)?.[0] ?? '').trim();
+    Object.assign(found, readNote(written.trim()));
     try {
       if (line !== '') Object.assign(found, readLine(line, found, rules));
       const limit = found.version === 1 ? MAX_RING_KEYS : MAX_STORED_KEYS;
@@ -108,6 +123,14 @@ export function parseKeyFile(text: string, rules: KeyFileRules): StoredKeys {
   }
   if (found.ring.length === 0) throw new SyntaxError('it holds no key');
   return found.version === 1 ? completeVersion1(found) : found;
+}
+
+function readNote(line: string): Partial<StoredKeys> {
+  const [, word, rest = ''] =
+    /^#: (own|exposed|configured)((?: [0-9a-f]{8}){1,1024})$/.exec(line) ?? [];
+  return word === undefined
+    ? {}
+    : { [word === 'exposed' ? 'exposedTo' : word]: rest.trim().split(' ') };
 }
 
 function readLine(line: string, found: StoredKeys, rules: KeyFileRules): Partial<StoredKeys> {

@@ -9,7 +9,7 @@ import { keyFileText, parseKeyFile } from './key-file-text.ts';
 import { compareKeyStates } from './key-state.ts';
 import type { SharedKeys } from './shared-keys.ts';
 
-type Context = Uses<'config' | 'ports' | 'warn'>;
+type Context = Uses<'config' | 'delegates' | 'ports' | 'warn'>;
 
 type Owner = Uses<'config' | 'ports'>;
 
@@ -54,7 +54,9 @@ export class KeyFile {
   readonly #path: string;
   readonly #ticker: Ticker;
   /** What the file held when it was last read or written. */
-  #known: { readonly text: string; readonly ring: readonly RingKey[] } | null;
+  #known: { readonly text: string; readonly keys: StoredKeys } | null;
+  /** The keys that the operator wrote last. We may have overwritten them since. */
+  #written: readonly RingKey[];
   #startupWarning: string | null;
   #isUnsaved: boolean;
   #isBusy = false;
@@ -65,8 +67,10 @@ export class KeyFile {
     this.#context = context;
     this.#keys = keys;
     this.#path = path;
-    this.#known = saved && { text: saved.text, ring: saved.keys.ring };
-    this.#isUnsaved = saved === null;
+    this.#known = saved && { text: saved.text, keys: saved.keys };
+    this.#written = saved?.keys.version === 1 ? saved.keys.ring : keys.held.own;
+    const isReconfigured = saved?.keys.configured.join() !== keys.stored.configured.join();
+    this.#isUnsaved = saved === null || (saved.keys.version === 2 && isReconfigured);
     this.#startupWarning = saved?.warning ?? null;
     this.#ticker = new Ticker(context.ports, {
       intervalMs: () => POLL_MS,
@@ -116,25 +120,31 @@ export class KeyFile {
   }
 
   #write(): void {
-    const { config, ports, warn } = this.#context;
+    const { config, delegates, ports, warn } = this.#context;
     const { stored } = this.#keys;
     const text = keyFileText(stored, new TextDecoder().decode(config.label));
     this.#isUnsaved = false;
     ports.files.write(this.#path, text, (error) => {
-      if (error !== null) {
-        // Nothing is lost if a read-only secret has the key that a restart needs.
-        const needed = this.#keys.awaited ?? (stored.ring[0] as RingKey);
-        if (!isSameKey(needed, this.#known?.ring[0])) {
-          this.#isUnsaved = true;
-          warn.keyFileNotWritten(this.#path, error);
-        }
-        return this.#rest();
+      const fault = error !== null && !this.#isEnoughToRestart(error) ? error : null;
+      delegates.onKeyFileWritten?.(this.#path, fault?.message ?? null);
+      if (fault !== null) {
+        this.#isUnsaved = true;
+        warn.keyFileNotWritten(this.#path, fault);
       }
-      this.#known = { text, ring: stored.ring };
+      if (error !== null) return this.#rest();
+      this.#known = { text, keys: stored };
       this.#isBusy = false;
       if (this.#isUnsaved) this.#sync();
       else this.#rest();
     });
+  }
+
+  /** Whether nothing is lost by a failed write. A read-only secret need only hold a key that fetches the current one. */
+  #isEnoughToRestart({ message }: GossipError): boolean {
+    const { awaited, held, ring } = this.#keys;
+    const inFile = this.#known?.keys.ring ?? [];
+    if (isSameKey(awaited ?? (ring[0] as RingKey), inFile[0])) return true;
+    return /EROFS|read-only/.test(message) && inFile.some((key) => includesKey(held.all, key));
   }
 
   #rest(): void {
@@ -152,36 +162,58 @@ export class KeyFile {
       this.#context.warn.keyFileInvalid(this.#path, fault(this.#path, cause));
       return false;
     }
-    const before = this.#known?.ring ?? [];
-    this.#known = { text, ring: read.ring };
+    const known = this.#known?.keys;
+    const before = known?.ring ?? [];
+    this.#known = { text, keys: read };
     const first = read.ring[0] as RingKey;
     const lead = compareKeyStates(read.state, this.#keys.state);
     const isOurs = read.sendable.includes(first.fingerprint);
     if (lead > 0) this.#keys.restore(read);
     else if (lead < 0 && isOurs && !isSameKey(first, before[0])) this.#isUnsaved = true;
-    else this.#followEdit(read, before);
+    else this.#followEdit(read, before, known?.admitting ?? []);
     return true;
   }
 
-  #followEdit({ isUrgent, ring }: StoredKeys, before: readonly RingKey[]): void {
+  /** @param before - the file's keyring before the edit @param admitted - its other keys */
+  #followEdit(read: StoredKeys, before: readonly RingKey[], admitted: readonly RingKey[]): void {
     const keys = this.#keys;
-    const [first, ...others] = ring as [RingKey, ...RingKey[]];
+    const [first, ...others] = read.ring as [RingKey, ...RingKey[]];
+    const listed = [...read.ring, ...read.admitting];
+    const earlier = read.version === 1 ? this.#written : [...before, ...admitted];
+    if (read.version === 1) this.#written = read.ring;
+    // The last step of a change: the new key was there already, and an old one is gone.
+    const retired = includesKey(earlier, first)
+      ? keys.held.own.filter((key) => includesKey(earlier, key) && !includesKey(listed, key))
+      : [];
+
     const awaited = keys.isRotating && keys.state.isByFile ? keys.awaited : null;
-    const isNew = ![before[0], keys.ring[0], awaited ?? undefined].some((key) =>
-      isSameKey(first, key),
-    );
-    if (isNew) keys.begin({ key: first.bytes, source: 'file', isRevoking: true });
-    else if (awaited !== null && keys.state.step === 'added' && !includesKey(ring, awaited))
-      keys.stop();
-    if (isUrgent) keys.hurry();
+    const wasFirst =
+      read.version === 1 &&
+      isSameKey(first, keys.held.own[0]) &&
+      others.length + retired.length > 0;
+    const isNew =
+      !wasFirst &&
+      ![before[0], keys.ring[0], awaited ?? undefined].some((key) => isSameKey(first, key));
+    const isCalledOff =
+      awaited !== null &&
+      (!includesKey(read.ring, awaited) ||
+        (read.version === 1 && isSameKey(awaited, earlier[0]) && !isSameKey(awaited, first)));
+    if (isNew || (includesKey(retired, keys.ring[0] as RingKey) && awaited === null))
+      keys.begin({ key: first.bytes, source: 'file', isRevoking: true });
+    else if (isCalledOff && keys.state.step === 'added' && keys.state.isRevoking) keys.stop();
+    if (read.isUrgent || retired.length > 0) keys.hurry();
     for (const key of others.filter((each) => !includesKey(before, each))) {
       keys.changeManually('add', (keyring) => keyring.add(key.bytes));
     }
-    // The old key must stay until a rotation ends.
-    if (keys.isRotating) return;
-    for (const key of keys.ring.slice(1)) {
-      if (!includesKey(before, key) || includesKey(ring, key)) continue;
-      keys.changeManually('remove', (keyring) => keyring.remove(key.bytes));
+    // A rotation by file revokes the old keys when it ends, and needs them until then.
+    if (keys.isRotating && keys.state.isByFile) return;
+    const unlisted = keys.isRotating
+      ? []
+      : keys.ring
+          .slice(1)
+          .filter((key) => includesKey(before, key) && !includesKey(read.ring, key));
+    for (const key of [...retired, ...unlisted].filter((each) => !isSameKey(each, keys.ring[0]))) {
+      keys.changeManually('remove', (keyring) => keyring.remove(key.bytes), key);
     }
   }
 }

@@ -5,16 +5,24 @@ import { includesKey, isSameKey } from './held-keys.ts';
 import type { Envelope, KeyPost } from './key-post.ts';
 import type { KeyRequests } from './key-requests.ts';
 import type { KeyMessage } from './key-state.ts';
-import { compareKeyStates, FIRST_REQUEST_TOKEN, isUnderWay, lineageName } from './key-state.ts';
+import {
+  compareKeyStates,
+  FIRST_REQUEST_TOKEN,
+  isRetiring,
+  isUnderWay,
+  lineageName,
+} from './key-state.ts';
+import type { Retirement } from './retirement.ts';
 import type { RotationDriver } from './rotation-driver.ts';
 import type { SharedKeys } from './shared-keys.ts';
 
-type Context = Uses<'table'>;
+type Context = Uses<'keyring' | 'table'>;
 
 interface Parts {
   readonly shared: SharedKeys;
   readonly driver: RotationDriver;
   readonly requests: KeyRequests;
+  readonly retirement: Retirement;
   readonly post: KeyPost;
 }
 
@@ -38,14 +46,15 @@ export class KeyListener {
   }
 
   hear(message: KeyMessage, envelope: Envelope, from: Address): void {
-    const { driver, post, requests, shared } = this.#parts;
+    const { driver, post, requests, retirement, shared } = this.#parts;
     const { kind, token } = message;
     const { key } = envelope;
     if (kind === 'answer' && token >= FIRST_REQUEST_TOKEN) {
+      retirement.heard(message, key);
       if (requests.answered(token, envelope.version)) this.#onAnswer(message, key);
       return;
     }
-    const isCurrent = includesKey(shared.ring, key);
+    const isCurrent = this.#isCurrent(message, key);
     if (!isCurrent && (shared.awaited !== null || !includesKey(shared.held.admitting, key))) return;
     if (kind === 'ask') {
       const isApart = !this.#uses(message) && this.#heeds(message, key);
@@ -59,13 +68,23 @@ export class KeyListener {
     if (kind === 'ask' || kind === 'step') post.send(from, envelope, 'answer', token);
   }
 
+  /** Whether a key decrypts our traffic, or is the operator's key to which the members are going back. */
+  #isCurrent({ state }: KeyMessage, key: RingKey): boolean {
+    const { awaited, held, ring } = this.#parts.shared;
+    if (awaited !== null) return includesKey(ring, key);
+    const isReturn = isRetiring(state) && isSameKey(key, held.own[0]);
+    return isReturn || includesKey(this.#context.keyring.openers(), key);
+  }
+
   /** Handles a message of a member with which we share a current key. */
   #follow(message: KeyMessage, key: RingKey): void {
     const { driver, shared } = this.#parts;
-    const isSamePrimary = message.primary.fingerprint === shared.ring[0]?.fingerprint;
+    const ours = this.#context.keyring.primary.fingerprint;
+    const readsUs =
+      message.primary.fingerprint === ours || message.inventory?.own.includes(ours) === true;
     const isNewer = compareKeyStates(message.state, shared.state) > 0;
     // A `tell` must not undo an operator's choice among the configured keys.
-    const mayAdopt = isNewer && (message.kind !== 'tell' || isSamePrimary);
+    const mayAdopt = isNewer && (message.kind !== 'tell' || readsUs);
     if (mayAdopt && shared.adopt(message, key)) driver.overtaken();
     else shared.merge(message);
   }
@@ -74,6 +93,9 @@ export class KeyListener {
     const { driver, requests, shared } = this.#parts;
     if (!this.#heeds(message, key)) return;
     if (this.#yields(message, key) && shared.adopt(message, key)) driver.overtaken();
+    const isChosen =
+      message.primary.fingerprint === key.fingerprint && includesKey(shared.held.own, key);
+    if (isChosen && compareKeyStates(message.state, shared.state) === 0) shared.decryptWith(key);
     const ours = shared.ring[0]?.fingerprint;
     if (message.primary.fingerprint !== ours && message.other?.fingerprint !== ours) return;
     shared.merge(message);
@@ -83,9 +105,11 @@ export class KeyListener {
   #yields(message: KeyMessage, key: RingKey): boolean {
     const { shared } = this.#parts;
     if (shared.yieldsTo(message) || includesKey(shared.held.spare, key)) return true;
-    // Neither side has rotated, and the cluster uses another of the keys that we were given.
-    const isTie = compareKeyStates(message.state, shared.state) === 0;
-    return isTie && this.#context.table.memberCount() <= 1;
+    if (compareKeyStates(message.state, shared.state) !== 0) return false;
+    // The sides have seen the same rotations, and the other uses the rotated key or another that we were given.
+    const lacksRotated =
+      message.primary.bytes !== null && !shared.held.isSendable(this.#context.keyring.primary);
+    return lacksRotated || this.#context.table.memberCount() <= 1;
   }
 
   /** Whether the sender encrypts with a key of our keyring. */

@@ -1,6 +1,7 @@
 import type { RingKey } from '../../codec/index.ts';
 import { toHex } from '../../codec/index.ts';
 import type { Uses } from '../member-context.ts';
+import { includesKey } from './held-keys.ts';
 
 /**
  * Logs keys to a file, one line of lower-case hex each, so that captured traffic can be decrypted for
@@ -30,8 +31,8 @@ export function keyLog(
     });
   };
   return () => {
-    const added = keyring.entries().filter((key) => !known.includes(key));
-    known = keyring.entries();
+    const added = keyring.openers().filter((key) => !includesKey(known, key));
+    known = keyring.openers();
     for (const { bytes } of added) unwritten += `${toHex(bytes)}\n`;
     if (added.length > 0) write();
   };

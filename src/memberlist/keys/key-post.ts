@@ -46,6 +46,7 @@ export class KeyPost {
   }
 
   send(to: Address, { key, version }: Envelope, kind: KeyMessage['kind'], token: number): void {
+    if (kind !== 'ask') this.#keys.sendingUnder(key);
     const { held, view } = this.#keys;
     // A request goes out under keys that may have been revoked meanwhile, so it holds no key.
     const primary = { fingerprint: view.primary.fingerprint, bytes: null };

@@ -1,5 +1,5 @@
 import type { RingKey } from '../../codec/index.ts';
-import type { Address, Timer } from '../../runtime/index.ts';
+import type { Address, Entropy, Timer } from '../../runtime/index.ts';
 import { sameAddress } from '../../runtime/index.ts';
 import type { Uses } from '../member-context.ts';
 import type { KeyPost } from './key-post.ts';
@@ -73,7 +73,7 @@ export class KeyRequests {
   }
 
   #begin(request: KeyRequest): void {
-    const token = this.#newToken();
+    const token = newToken(this.#context.ports.entropy, this.#open);
     this.#open.set(token, request);
     this.#context.counters.add('keys.asked');
     const send = (attempts: number): void => {
@@ -99,16 +99,15 @@ export class KeyRequests {
       ? [...held.all, ...held.spare]
       : held.all;
   }
+}
 
-  /** Tokens are random, so that the recorded answer to an earlier request is not taken for this one's. */
-  #newToken(): number {
-    const bytes = new Uint8Array(4);
-    this.#context.ports.entropy.fill(bytes);
-    let offset = new DataView(bytes.buffer).getUint32(0) % FIRST_REQUEST_TOKEN;
-    while (this.#open.has(FIRST_REQUEST_TOKEN + offset))
-      offset = (offset + 1) % FIRST_REQUEST_TOKEN;
-    return FIRST_REQUEST_TOKEN + offset;
-  }
+/** Tokens are random, so that the recorded answer to an earlier request is not taken for this one's. */
+export function newToken(entropy: Entropy, taken: ReadonlyMap<number, unknown>): number {
+  const bytes = new Uint8Array(4);
+  entropy.fill(bytes);
+  let offset = new DataView(bytes.buffer).getUint32(0) % FIRST_REQUEST_TOKEN;
+  while (taken.has(FIRST_REQUEST_TOKEN + offset)) offset = (offset + 1) % FIRST_REQUEST_TOKEN;
+  return FIRST_REQUEST_TOKEN + offset;
 }
 
 /** Maximum concurrent requests. */

@@ -19,7 +19,7 @@ export interface KeyState {
   readonly step: (typeof KEY_STEPS)[number];
   /** Fingerprint of this rotation's new key; empty before the first rotation. */
   readonly newKey: string;
-  /** Whether the new key is distributed by file and never sent. */
+  /** Whether the new key is an operator's, which is never sent. It comes from key files, or this is a retirement. */
   readonly isByFile: boolean;
   /** Whether the other keys are revoked when this rotation ends. */
   readonly isRevoking: boolean;
@@ -47,7 +47,7 @@ export interface NamedKey {
 export type Revocations = ReadonlyMap<string, number>;
 
 /** What decides whose keys prevail when two sides meet. */
-export interface Standing {
+export interface Side {
   readonly state: KeyState;
   /** The keys that rotations put into use, oldest first, by {@link lineageName}. Null from a member of 0.2. */
   readonly lineage: readonly string[] | null;
@@ -55,8 +55,16 @@ export interface Standing {
   readonly members: number;
 }
 
+/** Operators' keys, by fingerprint. */
+export interface Inventory {
+  /** The keys that the operator gave this member, the first one first. */
+  readonly own: readonly string[];
+  /** The keys that could have fetched the member's sendable keys. */
+  readonly exposedTo: readonly string[];
+}
+
 /** A member's keys, as it shows them to another. */
-export interface KeyView extends Standing {
+export interface KeyView extends Side {
   readonly primary: NamedKey;
   /** During a rotation, the new key before it is used and the old key afterwards. */
   readonly other: NamedKey | null;
@@ -65,6 +73,8 @@ export interface KeyView extends Standing {
   readonly revocations: Revocations;
   /** How long the primary key has been in use. */
   readonly ageMs: number;
+  /** Earlier releases send none. */
+  readonly inventory?: Inventory;
 }
 
 /**
@@ -96,6 +106,11 @@ export function isUnderWay({ step }: Pick<KeyState, 'step'>): boolean {
   return step === 'added' || step === 'used';
 }
 
+/** Whether members are going back to their operator's key, to be rid of keys that a removed one could have fetched. */
+export function isRetiring(state: KeyState): boolean {
+  return isUnderWay(state) && state.isByFile && !state.isRevoking;
+}
+
 /**
  * Orders the states of members that share a current key: by number, then by step. Rotations started at the same
  * time get the same number, and the new key's fingerprint breaks the tie.
@@ -113,7 +128,7 @@ export function compareKeyStates(a: KeyState, b: KeyState): number {
  *
  * @returns a positive number if the keys of `a` prevail
  */
-export function compareSides(a: Standing, b: Standing): number {
+export function compareSides(a: Side, b: Side): number {
   const byNumber = compareKeyStates(a.state, b.state);
   if (a.lineage === null || b.lineage === null) return byNumber;
   const [aFollows, bFollows] = [follows(a.lineage, b.lineage), follows(b.lineage, a.lineage)];

@@ -1,10 +1,11 @@
 import type { Keyring } from '../../codec/index.ts';
+import { readKey, ringKeyOf, wireKeyLengths } from '../../codec/index.ts';
 import type { Uses } from '../member-context.ts';
 import { isMember } from '../members/member.ts';
 import type { KeysContext } from './cluster-keys.ts';
 import type { ManualChange } from './shared-keys.ts';
 
-type Context = Uses<'endpoints' | 'keyring' | 'table'> & KeysContext;
+type Context = Uses<'config' | 'endpoints' | 'keyring' | 'table'> & KeysContext;
 
 /** Describes a key without exposing the key itself. */
 export interface RingKeyInfo {
@@ -24,9 +25,8 @@ export interface RingKeyInfo {
 /**
  * The keys of a running member. Every method throws `ERR_CLOSED` once the member is closed.
  *
- * The member's `rotateKey` changes the key for the whole cluster. A manual rotation has three steps, each
- * completed on every member before the next: `add` the new key, `use` it, and `remove` the old key once
- * `list()` shows that every other member was heard using the new one.
+ * To change the key, complete each step on every member before the next: `add` the new key, `use` it, and
+ * `remove` the old one. That also works after `rotateKey`, although `list()` then no longer shows the old key.
  *
  * A key has 32 bytes (16, 24 or 32 on the memberlist wire). A string is `hex:…` or `base64:…`; the prefix is
  * optional if only one encoding gives a key. An invalid key throws `ERR_KEY_INVALID`, which never includes it.
@@ -59,17 +59,17 @@ export class RingKeys {
    * @throws CryptoError with `ERR_KEY_UNKNOWN` when it was not added
    */
   use(key: Uint8Array | string): void {
-    this.#change('use', (keyring) => keyring.use(key));
+    this.#change('use', (keyring) => keyring.use(key), key);
   }
 
   /**
-   * Stops accepting this key and revokes it, which the other members learn. If the primary key came
-   * from an operator, all former keys are revoked too. Removing an unknown key has no effect.
+   * Stops accepting this key and revokes it, which the other members learn. The members also give up
+   * every key that it could have fetched. Removing an unknown key has no effect.
    *
    * @throws CryptoError with `ERR_KEY_PRIMARY` for the key in use
    */
   remove(key: Uint8Array | string): void {
-    this.#change('remove', (keyring) => keyring.remove(key));
+    this.#change('remove', (keyring) => keyring.remove(key), key);
   }
 
   /**
@@ -97,8 +97,10 @@ export class RingKeys {
     });
   }
 
-  #change(what: ManualChange, change: (keyring: Keyring) => void): void {
+  #change(what: ManualChange, change: (keyring: Keyring) => void, key?: Uint8Array | string): void {
     this.#assertOpen();
-    this.#context.clusterKeys.shared.changeManually(what, change);
+    const { clusterKeys, config } = this.#context;
+    const bytes = key === undefined ? null : readKey(key, wireKeyLengths(config.wire)).bytes;
+    clusterKeys.shared.changeManually(what, change, bytes === null ? undefined : ringKeyOf(bytes));
   }
 }

@@ -7,7 +7,7 @@ import type { Uses } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { isMember } from '../members/member.ts';
 import type { KeyPost } from './key-post.ts';
-import { MAX_ROTATION } from './key-state.ts';
+import { isRetiring, MAX_ROTATION } from './key-state.ts';
 import type { NewRotation, SharedKeys } from './shared-keys.ts';
 
 type Context = Uses<'delegates' | 'keyring' | 'ports' | 'table' | 'warn'>;
@@ -113,6 +113,11 @@ export class RotationDriver {
     this.#scheduleTurn(0);
   }
 
+  /** Drives the rotation that is under way, without waiting for another driver. */
+  takeOver(): void {
+    this.#hasTakenOver = true;
+  }
+
   /** Yields to a driver that is further ahead. */
   overtaken(): void {
     this.#hasTakenOver = false;
@@ -179,12 +184,18 @@ export class RotationDriver {
     if (isBlocked && !isByFile) return this.#refuse(unable);
     const able = members.filter((record) => !unable.includes(record));
     const late = able.filter((record) => this.#isLate(record));
-    const isOverdue = this.#keys.isUrgent && this.#stepAgeMs() >= URGENT_MS;
+    const isOverdue = this.#stepAgeMs() >= this.#patienceMs();
     if ((late.length > 0 || isBlocked) && !isOverdue) return this.#sendState(able, late);
     if (this.#keys.isRotating) return this.#keys.advance();
     this.#hasTakenOver = false;
     for (const order of this.#orders) if (this.#isOurs(order)) this.#finish(order);
     this.#tokens.clear();
+  }
+
+  /** How long a step waits for a member that is alive. */
+  #patienceMs(): number {
+    if (isRetiring(this.#keys.state)) return RETIRING_MS;
+    return this.#keys.isUrgent ? URGENT_MS : Infinity;
   }
 
   /** Sends our state to lagging members, and periodically to all so that none of them takes over. */
@@ -303,6 +314,8 @@ const FULL_ROUND_MS = [1000, 30_000] as const;
 const LATE_MS = 30_000;
 /** How long an urgent rotation waits for the members at each step. */
 const URGENT_MS = 10_000;
+/** A retirement waits less, because it has just asked all members. */
+const RETIRING_MS = 1500;
 /** How long members of 0.2 are addressed only under a former key. */
 const FORMER_KEY_MS = 1500;
 /** Members contacted per turn of the event loop, and the delay between those batches. */

@@ -1,12 +1,13 @@
 import type { Keyring, RingKey } from '../../codec/index.ts';
-import { ringKeyOf } from '../../codec/index.ts';
+import { equalBytes, ringKeyOf } from '../../codec/index.ts';
 import type { Uses } from '../member-context.ts';
-import { HeldKeys, includesKey, isSameKey } from './held-keys.ts';
+import { HeldKeys, includesKey, isSameKey, namesOf } from './held-keys.ts';
 import type { StoredKeys } from './key-file-text.ts';
 import type { KeyState, KeyView, NamedKey } from './key-state.ts';
 import {
   compareKeyStates,
   compareSides,
+  isRetiring,
   isUnderWay,
   lineageName,
   MAX_LINEAGE,
@@ -24,9 +25,9 @@ export interface NewRotation {
   readonly key: Uint8Array;
   /**
    * New members may join with a key from the `user` or the `file`, and a key from the file is never sent. The other
-   * keys are random. Any other rotation also satisfies a `schedule`.
+   * keys are random. Any other rotation also satisfies a `schedule`. A `retirement` goes to the operator's first key.
    */
-  readonly source: 'user' | 'file' | 'random' | 'schedule';
+  readonly source: 'user' | 'file' | 'random' | 'schedule' | 'retirement';
   readonly isRevoking: boolean;
 }
 
@@ -39,6 +40,8 @@ export interface KeysObserver {
   readonly onChange: () => void;
   /** The rotation state changed. */
   readonly onStep: () => void;
+  /** One more key could have fetched our sendable keys. */
+  readonly onExposed: () => void;
 }
 
 /** This member's keys and their rotation state, with every way in which they change. It sends nothing. */
@@ -46,6 +49,7 @@ export class SharedKeys {
   readonly held: HeldKeys;
   readonly #context: Context;
   readonly #observer: KeysObserver;
+  readonly #configured: readonly string[];
   #state = NO_ROTATION;
   #lineage: readonly string[] = [];
   #members = 0;
@@ -64,7 +68,17 @@ export class SharedKeys {
       this.#state.rotation === 0 || (saved?.version === 2 && fingerprint !== this.#state.newKey);
     for (const key of this.ring)
       if (isOperators(key) && !this.held.isSendable(key)) this.held.admit(key);
-    this.held.keepSpare(context.config.encryption.keys.map(ringKeyOf));
+    const [primary] = this.ring;
+    if (
+      primary !== undefined &&
+      includesKey(this.held.own, primary) &&
+      !this.held.isSendable(primary)
+    )
+      this.held.prefer(primary);
+    const configured = context.config.encryption.keys.map(ringKeyOf);
+    this.#configured = namesOf(configured);
+    this.#followConfiguration(saved?.configured ?? [], configured);
+    this.held.keepSpare(configured);
     this.held.tidy(this.awaited);
   }
 
@@ -116,7 +130,9 @@ export class SharedKeys {
       primary: named(this.#context.keyring.primary),
       other: other === undefined ? null : named(other),
       // While a key is awaited, a thief may have put its own among ours.
-      admitting: this.awaited === null ? newest(held.admitting.filter(isShown), MAX_SENT_KEYS) : [],
+      admitting:
+        this.awaited === null ? newest(held.admitting.filter(isShown), MAX_SENT_KEYS - 1) : [],
+      inventory: { own: namesOf(held.own), exposedTo: held.exposedTo },
       revocations: new Map(newest([...held.revocations], MAX_SENT_REVOCATIONS)),
       lineage: this.#lineage,
       members: this.#members,
@@ -127,19 +143,22 @@ export class SharedKeys {
   /** What the key file keeps. */
   get stored(): StoredKeys {
     const { admitting, all, revocations, ring } = this.held;
-    const own = all.filter((key) => !this.held.isSendable(key)).map((key) => key.fingerprint);
+    const unsent = namesOf(all.filter((key) => !this.held.isSendable(key)));
     const date = this.#context.ports.clock.wallTime?.();
     return {
       version: 2,
       state: this.#state,
       ring,
       admitting,
-      sendable: all.map((key) => key.fingerprint).filter((name) => !own.includes(name)),
+      sendable: namesOf(all).filter((name) => !unsent.includes(name)),
       revocations,
       lineage: this.#lineage,
       usedAt: date === undefined ? null : Math.max(0, Math.round(date - this.ageMs)),
       isByHand: this.#isByHand,
       isUrgent: this.#isUrgent,
+      own: namesOf(this.held.own),
+      exposedTo: this.held.exposedTo,
+      configured: this.#configured,
     };
   }
 
@@ -150,10 +169,20 @@ export class SharedKeys {
     return compareSides(theirs, ours) > 0;
   }
 
+  /** Call it before our sendable keys go out under a key. */
+  sendingUnder(seal: RingKey): void {
+    if (!this.held.isSendable(seal)) this.#change(() => this.held.expose([seal.fingerprint]));
+  }
+
+  /** Decrypts with an operator's key, because a member has been told to encrypt with it. */
+  decryptWith(key: RingKey): void {
+    this.#change(() => this.#context.keyring.add(key.bytes));
+  }
+
   /** Takes the revocations and former keys of a member that has our current key. */
   merge(theirs: KeyView): void {
     this.#change(() => {
-      this.held.merge(theirs.revocations, theirs.admitting);
+      this.#learn(theirs);
       if (compareKeyStates(theirs.state, this.#state) !== 0) return;
       this.#members = Math.max(this.#members, theirs.members);
       this.#usedSince = Math.min(this.#usedSince, this.#context.ports.clock.now() - theirs.ageMs);
@@ -168,8 +197,9 @@ export class SharedKeys {
     const isReinstated = isInstalling && theirs.primary.fingerprint === state.newKey;
     if (!isReinstated && held.isRevoked(theirs.primary.fingerprint, theirs.revocations))
       return false;
+    const sendable = held.all.filter((key) => held.isSendable(key));
     const ring = this.#ringAfter(theirs, seal);
-    if (ring === null) return false;
+    if (ring === null || this.#goesAgainstOperator(theirs, ring[0] as RingKey)) return false;
     this.#change(() => {
       const [before, primary] = [this.#state, ring[0] as RingKey];
       const hasEnded = state.step === 'removed' && state.newKey === before.newKey;
@@ -181,7 +211,10 @@ export class SharedKeys {
       if (isRevoking) held.revoke(ended);
       for (const key of ring) if (includesKey(held.spare, key)) held.admit(key);
       this.#setRing(ring);
-      held.merge(theirs.revocations, theirs.admitting);
+      const isKept = (key: RingKey): boolean =>
+        includesKey(held.all, key) && !held.isRevoked(key.fingerprint, theirs.revocations);
+      if (!held.isSendable(seal) && !sendable.some(isKept)) held.forgetExposure();
+      this.#learn(theirs);
       if (isInstalling) held.reinstate(state.newKey);
       if (state.isGiven && primary.fingerprint === state.newKey) held.admit(primary);
       if (theirs.lineage !== null) this.#lineage = theirs.lineage;
@@ -201,6 +234,17 @@ export class SharedKeys {
     });
   }
 
+  /** Forgets all keys and rotations, as if the process had started with these keys. For a client, which revokes nothing. */
+  startOver(keys: readonly RingKey[]): void {
+    this.#change(() => {
+      this.held.drop(this.held.admitting);
+      this.#setRing(keys);
+      for (const key of keys) this.held.give(key);
+      this.#lineage = [];
+      this.#enter(NO_ROTATION);
+    });
+  }
+
   /** Returns a random key as long as the primary one. */
   randomKey(): Uint8Array {
     const key = new Uint8Array(this.ring[0]?.bytes.length ?? 0);
@@ -211,8 +255,8 @@ export class SharedKeys {
   /** Begins a rotation with its first step. One by file replaces a rotation that is under way. */
   begin({ key, source, isRevoking }: NewRotation): void {
     const next = ringKeyOf(key);
-    const isByFile = source === 'file';
-    const isGiven = isRevoking || source === 'user';
+    const isByFile = source === 'file' || source === 'retirement';
+    const isGiven = isRevoking || isByFile || source === 'user';
     const rotation = Math.min(MAX_ROTATION, this.#state.rotation + 1);
     this.#change(() => {
       this.#context.keyring.add(key);
@@ -226,7 +270,7 @@ export class SharedKeys {
 
   /** Takes the next step. Call it once every member has taken the current one. */
   advance(): void {
-    const { isGiven, isRevoking, newKey, step } = this.#state;
+    const { isByFile, isGiven, isRevoking, newKey, step } = this.#state;
     const next = this.held.find(newKey);
     this.#change(() => {
       if (next === undefined || !includesKey(this.ring, next)) return this.#abandon();
@@ -241,7 +285,8 @@ export class SharedKeys {
       if (isRevoking) {
         this.held.revoke(others);
         this.held.revokeFormer();
-      }
+      } else if (isByFile)
+        this.held.revoke(this.held.admitting.filter((key) => this.held.isSendable(key)));
       this.#enter({ step: 'removed' });
     });
   }
@@ -264,13 +309,18 @@ export class SharedKeys {
 
   /**
    * Applies an operator's change to the keyring. A removed key is revoked. If the primary key is the operator's,
-   * so are all former keys; otherwise new members still need those.
+   * so are all former keys and all keys that it could have fetched; otherwise new members still need those.
+   *
+   * @param named - the key to use or remove, which a rotation may have taken out of the keyring
    */
-  changeManually(what: ManualChange, change: (keyring: Keyring) => void): void {
+  changeManually(what: ManualChange, change: (keyring: Keyring) => void, named?: RingKey): void {
     const { held } = this;
-    const before = this.ring;
+    const { keyring } = this.#context;
+    const listed = this.ring;
     this.#change(() => {
-      change(this.#context.keyring);
+      if (named !== undefined && includesKey(held.admitting, named)) keyring.add(named.bytes);
+      const before = this.ring;
+      change(keyring);
       const [primary] = this.ring;
       if (primary === undefined) return;
       const removed = before.filter((key) => !this.ring.includes(key));
@@ -278,17 +328,22 @@ export class SharedKeys {
       const isChosen = what === 'use' || what === 'replace';
       for (const key of isChosen ? [primary, ...added] : added) {
         held.reinstate(key.fingerprint);
-        held.admit(key);
+        held.give(key);
       }
+      if (isChosen) held.prefer(primary);
       const isOwn = !held.isSendable(primary);
       held.revoke(removed);
       if (isOwn && (removed.length > 0 || what === 'replace')) held.revokeFormer();
+      if (isOwn && what === 'remove' && removed.length > 0 && !this.isRotating) {
+        held.revoke(this.ring.filter((key) => held.isSendable(key)));
+        held.tidy(null);
+      }
       if (primary !== before[0]) this.#usedSince = this.#context.ports.clock.now();
       if (isChosen) this.#isByHand = isOwn;
       if (held.all.length === 1) this.#isByHand = false;
       if (isChosen && primary.fingerprint !== this.#state.newKey) this.#abandon();
       if (isChosen && this.ring.length === 1 && this.isRotating) this.#enter({ step: 'removed' });
-      if (this.ring === before) return;
+      if (this.ring === listed) return;
       const keys = this.ring.map(({ fingerprint }) => fingerprint);
       const fields = { change: what, primary: primary.fingerprint, keys };
       this.#context.ports.logger.info(fields, 'the keyring was changed by hand');
@@ -299,14 +354,22 @@ export class SharedKeys {
    * Returns our keyring in another member's state, or null if we cannot enter that state. A message may make us
    * rely on a key that it does not contain only if that key sealed it, which shows that the sender has it.
    */
-  #ringAfter({ other, primary: named, state }: KeyView, seal: RingKey): readonly RingKey[] | null {
+  #ringAfter(theirs: KeyView, seal: RingKey): readonly RingKey[] | null {
+    const { other, primary: named, state } = theirs;
     const { held, ring } = this;
     if (state.isByFile && isUnderWay(state)) {
       if (seal.fingerprint !== state.newKey) return null;
-      return state.step === 'used' ? [seal, ...ring] : [...ring, seal];
+      // A member that starts now needs the key that the others are leaving, too.
+      const leaving = state.step === 'used' ? other : named;
+      const sent = leaving === null || leaving.bytes === null ? undefined : held.receive(leaving);
+      const hasRotated = held.isSendable(ring[0] as RingKey);
+      const old = sent === undefined ? ring : hasRotated ? [...ring, sent] : [sent, ...ring];
+      return state.step === 'used' ? [seal, ...old] : [...old, seal];
     }
-    const primary = held.receive(named);
-    if (primary === undefined || (named.bytes === null && !isSameKey(primary, seal))) return null;
+    const keepsOurs = this.#keepsPrimary(theirs);
+    const primary = keepsOurs ? ring[0] : held.receive(named);
+    if (primary === undefined) return null;
+    if (!keepsOurs && named.bytes === null && !isSameKey(primary, seal)) return null;
     const second = other === null || other.bytes === null ? undefined : held.receive(other);
     const [next, sent] = state.step === 'added' ? [second, other] : [primary, named];
     const isSent = next?.fingerprint === state.newKey && sent?.bytes !== null && !state.isByFile;
@@ -320,11 +383,80 @@ export class SharedKeys {
     return [primary, ...(old === undefined ? [] : [old]), ...own];
   }
 
+  /** Members that encrypt with different keys of their operator's need not agree, as long as each reads the other. */
+  #keepsPrimary({ inventory, primary, state }: KeyView): boolean {
+    const { held } = this;
+    const { keyring } = this.#context;
+    const theirs = keyring.openers().find(({ fingerprint }) => fingerprint === primary.fingerprint);
+    const ours = keyring.primary;
+    if (theirs === undefined || [ours, theirs].some((key) => held.isSendable(key))) return false;
+    if (held.isRevoked(ours.fingerprint)) return false;
+    return (
+      state.step === 'added' ||
+      state.step === 'stopped' ||
+      inventory?.own.includes(ours.fingerprint) === true
+    );
+  }
+
+  /**
+   * Whether following another member would take us to one of our operator's keys that is not the first. That may be
+   * the old key, and the other a process that is being shut out. A member that has no peers has no choice.
+   */
+  #goesAgainstOperator({ revocations, state }: KeyView, primary: RingKey): boolean {
+    const { held } = this;
+    const { keyring, table } = this.#context;
+    const next = isRetiring(state) ? held.find(state.newKey) : primary;
+    if (next === undefined || isSameKey(next, keyring.primary) || held.isSendable(next))
+      return false;
+    if (state.isRevoking || held.isRevoked(keyring.primary.fingerprint, revocations)) return false;
+    return includesKey(held.own.slice(1), next) && table.memberCount() > 1;
+  }
+
+  /** Takes what another member knows about keys: which are revoked, which admit, and which have been sent under which. */
+  #learn({ admitting, inventory, lineage, other, primary, revocations }: KeyView): void {
+    const { held } = this;
+    held.merge(revocations, admitting);
+    const shared = held.all.filter((key) =>
+      [primary, other, ...admitting].some(
+        (sent) => sent?.bytes && equalBytes(sent.bytes, key.bytes),
+      ),
+    );
+    // Without a lineage, the message may hold the operator's key that sealed it.
+    if (lineage !== null) for (const key of shared) held.allowSending(key);
+    if (shared.length > 0) held.expose(inventory?.exposedTo ?? []);
+  }
+
+  /** Repeats on the key file's keys what the operator has changed in `encryption.keys` since the file was written. */
+  #followConfiguration(before: readonly string[], now: readonly RingKey[]): void {
+    const { held } = this;
+    const [first] = now;
+    const wasThere = ({ fingerprint }: RingKey): boolean => before.includes(fingerprint);
+    // Each step of a change keeps a key. A list of unknown keys may be an old one, with a leaked key.
+    const isStep = now.some((key) => wasThere(key) || includesKey(held.own, key));
+    if (
+      first === undefined ||
+      before.length === 0 ||
+      !isStep ||
+      namesOf(now).join() === before.join()
+    )
+      return;
+    for (const key of now) if (!wasThere(key)) held.give(key);
+    if (first.fingerprint !== before[0]) held.prefer(first);
+    const gone = held.own.filter(
+      (key) => wasThere(key) && !includesKey(now, key) && now.some(wasThere),
+    );
+    if (gone.length === held.own.length) return;
+    held.drop(gone);
+    const isRotated = held.isSendable(this.#context.keyring.primary);
+    const rest = this.ring.filter((key, at) => !includesKey(gone, key) || (at === 0 && isRotated));
+    this.#setRing(isRotated ? rest : [...held.own, ...rest]);
+  }
+
   /** Runs a change and tells the observer what it amounts to. */
   #change(change: () => void): void {
     const { held } = this;
     const [ring, state, isByHand] = [this.ring, this.#state, this.#isByHand];
-    const { changes } = held;
+    const { changes, exposedTo } = held;
     change();
     if (!this.isRotating) this.#isUrgent = false;
     held.tidy(this.awaited);
@@ -336,6 +468,7 @@ export class SharedKeys {
     }
     const isSame = ring === this.ring && changes === held.changes && isByHand === this.#isByHand;
     if (isStep || !isSame) this.#observer.onChange();
+    if (held.exposedTo.some((name) => !exposedTo.includes(name))) this.#observer.onExposed();
   }
 
   #load(saved: StoredKeys): void {
@@ -344,7 +477,12 @@ export class SharedKeys {
       if (saved.sendable.includes(key.fingerprint)) this.held.allowSending(key);
     }
     this.held.merge(saved.revocations, []);
+    for (const name of saved.own) {
+      const key = saved.admitting.find(({ fingerprint }) => fingerprint === name);
+      if (key !== undefined) this.held.give(key);
+    }
     for (const key of saved.admitting) this.held.admit(key);
+    this.held.expose(saved.exposedTo);
     this.#state = saved.state;
     this.#lineage = saved.lineage;
     this.#isByHand = saved.isByHand;

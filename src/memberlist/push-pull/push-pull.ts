@@ -15,6 +15,7 @@ import {
   Ticker,
 } from '../../runtime/index.ts';
 import { findIncompatible } from '../config/compatibility.ts';
+import type { KeyCheck } from '../keys/key-check.ts';
 import type { Uses } from '../member-context.ts';
 import { callHook, requireBytes, usesCircleRelay } from '../member-context.ts';
 import { pushPullScaleMs } from '../members/formulas.ts';
@@ -35,7 +36,12 @@ export type PushPullCallback = (error: GossipError | null) => void;
 
 type Context = Uses<
   'config' | 'counters' | 'delegates' | 'local' | 'ports' | 'table' | 'warn' | 'wire'
-> & { readonly client: StreamClient; readonly claims: ClaimHandler; readonly namesake: Namesake };
+> & {
+  readonly clusterKeys: { readonly check: KeyCheck };
+  readonly client: StreamClient;
+  readonly claims: ClaimHandler;
+  readonly namesake: Namesake;
+};
 
 /**
  * Exchanges member records and the delegate's state with a peer. Nodes use it to join and to recover
@@ -134,6 +140,11 @@ export class PushPull {
       counters.add('pushPulls.refused');
       this.#context.warn.pushPullsFull(limit);
       return { type: 'error', reason: 'busy', text: 'too many push/pulls at once' };
+    }
+    const refusal = this.#context.clusterKeys.check.refusalOf(request, stream.keyFingerprint);
+    if (refusal !== null) {
+      counters.add('streams.rejected.ERR_KEY_MISMATCH');
+      return refusal;
     }
     counters.add('pushPulls.served');
     if (request.join && namesake.isUndecided) namesake.heard(request.nodes, false);
@@ -262,12 +273,17 @@ export class PushPull {
   ): () => void {
     watchStateSize(this.#context, 'sent', request);
     const options = { wantsReply: true, timeoutMs: this.#context.config.limits.streamTimeoutMs };
-    return this.#context.client.exchange(to, request, options, (error, reply) => {
-      if (error !== null) return onError(error);
-      if (reply?.type === 'pushPull') return onReply(reply);
-      const text = `${formatAddress(to)} answered a push/pull with an unexpected message`;
-      onError(new GossipError('ERR_REMOTE', text, { reply: reply?.type }));
-    });
+    return this.#context.client.exchange(
+      to,
+      request,
+      { ...options, listsKeys: true },
+      (error, reply) => {
+        if (error !== null) return onError(error);
+        if (reply?.type === 'pushPull') return onReply(reply);
+        const text = `${formatAddress(to)} answered a push/pull with an unexpected message`;
+        onError(new GossipError('ERR_REMOTE', text, { reply: reply?.type }));
+      },
+    );
   }
 
   #fullState(join: boolean): PushPullMessage {

@@ -59,8 +59,8 @@ async function* forget(
 }
 
 /**
- * Rotates the cluster to a random key. A key change closes the stream, so the new fingerprint is sent
- * before the rotation starts. Any error follows it.
+ * Rotates the cluster to a random key. The stream may break off during the rotation, so the new fingerprint
+ * is sent before it starts. Any error follows it.
  */
 async function* rotate(
   context: Uses<'config' | 'ports'> & KeysContext,

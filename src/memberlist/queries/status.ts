@@ -1,5 +1,7 @@
 import type { Clock } from '../../runtime/index.ts';
 import { namesChecksum, sleep, VERSION } from '../../runtime/index.ts';
+import type { KeysContext } from '../keys/cluster-keys.ts';
+import { namesOf } from '../keys/held-keys.ts';
 import type { Uses } from '../member-context.ts';
 import type { StatsContext } from '../stats.ts';
 import { collectStats } from '../stats.ts';
@@ -11,6 +13,7 @@ import type { AnswerLine } from '../delegates/query.ts';
 export type StatusContext = Uses<
   'config' | 'counters' | 'delegates' | 'keyring' | 'local' | 'loopHealth' | 'ports' | 'table'
 > &
+  KeysContext &
   StatsContext &
   PingContext;
 
@@ -27,6 +30,7 @@ export function statusReporter(
   function* lines(loopDelayMs: number): Generator<AnswerLine, void> {
     const { healthScore, limits, members, refusedBy, suspects } = collectStats(context);
     const { lastLong } = loopHealth;
+    const { held } = context.clusterKeys.shared;
     const now = clock.now();
     const { probe, gossip, suspicion } = config;
     yield {
@@ -56,6 +60,8 @@ export function statusReporter(
         'suspicion.mult': suspicion.mult,
       },
       keys: keyring.list().map(({ fingerprint, isPrimary }) => ({ fingerprint, isPrimary })),
+      admits: namesOf(held.admitting),
+      exposedTo: held.exposedTo,
     };
     for (const [limit, use] of Object.entries(limits)) yield { limit, ...use };
     yield* journal.warnings();

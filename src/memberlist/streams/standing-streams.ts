@@ -6,7 +6,7 @@ import {
   standingKeys,
   standingSecret,
 } from '../../codec/index.ts';
-import type { RecordKey, StandingMessage } from '../../codec/index.ts';
+import type { ErrorMessage, RecordKey, StandingMessage } from '../../codec/index.ts';
 import type { Address, StreamConnection, StreamHandlers } from '../../runtime/index.ts';
 import { CodecError, CryptoError } from '../../runtime/index.ts';
 import type { Uses } from '../member-context.ts';
@@ -32,13 +32,15 @@ import type { StreamClient } from './stream-client.ts';
  *     records <---------------------------------------> records
  *
  * After a keyring change, or when its own key is spent, a stream closes instead of carrying its next record.
- * The layer above then reopens it under the current key. So no stream outlives the key that opened it.
+ * The layer above then reopens it under the current key. So no stream outlives the key that opened it. A query cannot
+ * be reopened, so it outlives a rotation, which shuts nobody out, and closes when any key stops admitting.
  *
  * An accepted stream gives up its place among the inbound streams, which joins and syncs need. Queries and the
  * streams of the layer above each have a limit of their own, so that neither can shut out the other.
  */
 
 interface Context extends Uses<'config' | 'counters' | 'delegates' | 'keyring' | 'ports' | 'warn'> {
+  readonly clusterKeys: { readonly shared: { readonly held: { readonly withdrawals: number } } };
   readonly client: StreamClient;
   readonly queries: {
     accept(greeting: Uint8Array, stream: StandingStream, asker: Asker): AcceptedStream;
@@ -87,7 +89,13 @@ export class StandingStreams {
         throw new CryptoError('ERR_KEY_MISMATCH', 'the key was removed during the handshake');
       const [theirs, answer] = splitSecret(reply.payload);
       const keys = standingKeys(secret, theirs);
-      const { end, attach } = this.#seal(connection, keys.ofDialler, keys.ofAcceptor, node);
+      const { end, attach } = this.#seal(
+        connection,
+        keys.ofDialler,
+        keys.ofAcceptor,
+        isQuery(greeting),
+        node,
+      );
       return attach(dialler.onAnswer(answer, end));
     };
     const options = { wantsReply: true, timeoutMs: DIAL_TIMEOUT_MS, keepOpen };
@@ -97,16 +105,22 @@ export class StandingStreams {
   }
 
   /** Answers a request for a stream. Returns null to reject it. */
-  serve({ payload }: StandingMessage, stream: ServedStream): StandingMessage | null {
-    if (payload.length < STANDING_SECRET_BYTES || !this.#stillHas(stream.keyFingerprint))
-      return null;
+  serve({ payload }: StandingMessage, stream: ServedStream): StandingMessage | ErrorMessage | null {
+    if (payload.length < STANDING_SECRET_BYTES) return null;
+    if (!this.#stillHas(stream.keyFingerprint))
+      return { type: 'error', reason: 'key', text: 'ERR_KEY_MISMATCH' };
     const [theirs, greeting] = splitSecret(payload);
     const kind = isQuery(greeting) ? 'queries' : 'links';
     if (!this.#admit(kind, stream)) return null;
     const { delegates, queries } = this.#context;
     const secret = this.#newSecret();
     const keys = standingKeys(theirs, secret);
-    const { end, attach } = this.#seal(stream.connection, keys.ofAcceptor, keys.ofDialler);
+    const { end, attach } = this.#seal(
+      stream.connection,
+      keys.ofAcceptor,
+      keys.ofDialler,
+      kind === 'queries',
+    );
     const asker = { host: stream.connection.remote.host, isSealed: stream.keyFingerprint !== null };
     const accept = () =>
       kind === 'queries'
@@ -141,15 +155,23 @@ export class StandingStreams {
   }
 
   /** Returns our end of the stream, and a function that makes the connection's handlers from those for records. */
-  #seal(connection: StreamConnection, sealKey: RecordKey, openKey: RecordKey, node?: string) {
-    const { counters, keyring, ports, prober } = this.#context;
+  #seal(
+    connection: StreamConnection,
+    sealKey: RecordKey,
+    openKey: RecordKey,
+    isForQuery: boolean,
+    node?: string,
+  ) {
+    const { clusterKeys, counters, keyring, ports, prober } = this.#context;
     const sealer = new RecordSealer(sealKey);
     const opener = new RecordOpener(openKey);
     // Each change to the keyring makes a new list.
-    const ringKeys = keyring.entries();
+    const keysNow = (): unknown =>
+      isForQuery ? clusterKeys.shared.held.withdrawals : keyring.openers();
+    const keysAtStart = keysNow();
     const mayCarry = (): boolean => {
       if (!this.#open.has(end)) return false;
-      if (keyring.entries() === ringKeys && !sealer.isSpent) return true;
+      if (keysNow() === keysAtStart && !sealer.isSpent) return true;
       // Unlike `close`, this notifies the layer above.
       connection.destroy();
       return false;
@@ -204,7 +226,7 @@ export class StandingStreams {
 
   /** A peer can drag a handshake out until the key that it began with has been removed. */
   #stillHas(key: string | null): boolean {
-    return key === null || this.#context.keyring.entries().some((each) => each.fingerprint === key);
+    return key === null || this.#context.keyring.openers().some((each) => each.fingerprint === key);
   }
 
   #newSecret(): Uint8Array {

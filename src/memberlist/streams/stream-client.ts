@@ -11,6 +11,7 @@ import {
 } from '../../runtime/index.ts';
 import type { Uses } from '../member-context.ts';
 import type { KeysContext } from '../keys/cluster-keys.ts';
+import { lackingKey } from '../keys/key-check.ts';
 import { MessageStream } from './message-stream.ts';
 
 type Context = Uses<
@@ -26,6 +27,8 @@ export interface ExchangeOptions {
   readonly wantsReply: boolean;
   /** Overall timeout, extended by one second per MiB transferred. */
   readonly timeoutMs: number;
+  /** Whether a push/pull lists our keys, so that a peer whose packets we could not read refuses it. */
+  readonly listsKeys?: boolean;
   /** Takes over the connection if the peer agrees to keep it open. */
   readonly keepOpen?: (
     reply: StandingMessage,
@@ -57,17 +60,21 @@ export class StreamClient {
   ): () => void {
     const { clusterKeys } = this.#context;
     let isCancelled = false;
-    // Our key and our clock may both be wrong, and each is put right once.
-    let [hasAsked, hasRetimed] = [false, false];
+    // Our key and our clock may both be wrong. The key may change again while we fetch it.
+    let [asksLeft, hasRetimed] = [MAX_KEY_REQUESTS, false];
+    const current = (): StreamMessage =>
+      request.type === 'pushPull' && options.listsKeys === true
+        ? clusterKeys.check.offer(request)
+        : request;
     const attempt = (): (() => void) =>
-      this.#attempt(to, request, options, (error, reply) => {
+      this.#attempt(to, current(), options, (error, reply) => {
         if (error?.code === 'ERR_REPLAYED' && !hasRetimed) {
           // The rejection carried the peer's time, so a retry will have a valid timestamp.
           hasRetimed = true;
           abandon = attempt();
-        } else if (error !== null && isOtherKey(error) && !hasAsked) {
+        } else if (error !== null && isOtherKey(error) && asksLeft > 0) {
           // We may have missed a key rotation, so ask the peer for the current key.
-          hasAsked = true;
+          asksLeft -= 1;
           const retry = (isShared: boolean): void => {
             if (isCancelled) return;
             if (isShared) abandon = attempt();
@@ -182,8 +189,17 @@ function refusal(reason: RefusalReason, text: string, address: string): GossipEr
   switch (reason) {
     case 'label':
       return new CryptoError('ERR_LABEL_MISMATCH', `${address} uses another label`, fields);
-    case 'key':
-      return new CryptoError('ERR_KEY_MISMATCH', `${address} shares no key with this node`, fields);
+    case 'key': {
+      const key = lackingKey(text);
+      if (key === null)
+        return new CryptoError(
+          'ERR_KEY_MISMATCH',
+          `${address} shares no key with this node`,
+          fields,
+        );
+      const summary = `the members at ${address} encrypt with key ${key}, which this node lacks: their key is being changed, and this node is at another step`;
+      return new CryptoError('ERR_KEY_MISMATCH', summary, { ...fields, lackingKey: key });
+    }
     case 'unknown':
       // Go nodes send only text, without a reason code.
       return new GossipError('ERR_REMOTE', `${address} refused: ${JSON.stringify(text)}`, fields);
@@ -208,3 +224,5 @@ function explain(error: GossipError, address: string): GossipError {
   const summary = `${address} answered without encryption: ${JSON.stringify(text)}`;
   return new CryptoError('ERR_NOT_SEALED', summary, { address, remoteText: text });
 }
+
+const MAX_KEY_REQUESTS = 5;

@@ -178,7 +178,11 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
   ): Promise<NetworkDB> {
     const config = resolveNetworkDBConfig(options);
     const given = resolvePorts(runtimeOf(options), config.memberlist.dns);
-    const fileHealth = new FileHealth(given.files, given.clock);
+    const fileHealth = new FileHealth(
+      given.files,
+      given.clock,
+      config.memberlist.encryption.keyFile,
+    );
     const ports = { ...given, files: fileHealth.files };
     const nodeName = config.memberlist.nodeName ?? randomNodeName(ports.entropy);
     const membership = new MembershipBridge(nodeName, ports.clock);
@@ -206,6 +210,7 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
     const memberlist = await Memberlist.start({ ...config.memberlist, nodeName }, ports, {
       ...delegatesOf(engine.events, engine, () => profile.metadata()),
       hearsWarnings,
+      onKeyFileWritten: (...outcome) => fileHealth.note(...outcome),
       above: tableAnswers(engine, health.failed, () => db),
     }).catch(abort);
     membership.attach(memberlist);
@@ -326,7 +331,7 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
    * Replaces the cluster's key without losing a member or a write. Every member adds the new key, then uses
    * it, then removes the old one. Each step waits for all members. If this node dies, another one finishes.
    *
-   * The new key is sent encrypted with the old one. After a leak, distribute it by file instead: see
+   * The new key is sent encrypted with the old one. After a leak, change the key instead: see
    * `docs/keys.md`.
    *
    * @param options - the default timeout is 60 s

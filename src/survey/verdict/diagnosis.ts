@@ -6,6 +6,7 @@ import { findDifferences } from '../differences.ts';
 import * as data from './data.ts';
 import type { Finding } from './finding.ts';
 import * as health from './health.ts';
+import { describeKeys } from './keys.ts';
 import * as reach from './reach.ts';
 import type { Pair } from '../paths.ts';
 import { chooseForPaths, tryPaths } from '../paths.ts';
@@ -32,6 +33,8 @@ export interface Diagnosis {
   readonly cured: readonly Finding[];
   /** The problems that members had when they last answered, if they do not now. */
   readonly lastKnown: readonly (Finding & { readonly ageMs: number })[];
+  /** Which keys admit members, unless that is only the key in use. It is no problem by itself. */
+  readonly keys: readonly string[];
   /** What could not be checked. */
   readonly notes: readonly string[];
 }
@@ -100,6 +103,7 @@ export function diagnose(
     findings,
     cured: select(true),
     lastKnown: lastKnownOf(survey),
+    keys: describeKeys(members),
     notes: [
       ...sightNotes(survey),
       ...queryNotes(survey.members.filter(reach.isUnasked)),

@@ -46,7 +46,7 @@ export function findOddSettings(members: readonly Answered[]): Finding[] {
     ...outliers(members, keysOf).map((odd) => ({
       code: 'keys',
       problem: `different keys on ${odd}`,
-      fix: 'finish the key rotation: call db.rotateKey(), or give all members the same key file',
+      fix: 'finish this step of the key change on your members (docs/keys.md); networkdb keys shows where each one is',
     })),
     ...outliers(members, timingsOf).map((odd) => ({
       code: 'profile',

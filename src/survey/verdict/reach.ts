@@ -168,6 +168,10 @@ export function isUnasked({ queryError }: Surveyed): boolean {
   return queryError === NOT_ASKED || queryError?.includes('refuses to answer') === true;
 }
 
+/** The process may be one that a change of key has shut out, so no advice gives it a key. */
+const NOT_ADMITTED =
+  'if it is yours, restart it with your current configuration; if a change of key has shut it out, stop it';
+
 /** Seeds with another key or label, and nodes that their own seeds refuse. */
 export function findRefusals(survey: Survey): Finding[] {
   const seeds = survey.silentSeeds
@@ -176,7 +180,7 @@ export function findRefusals(survey: Survey): Finding[] {
   const refused = answeredOf(survey).flatMap(({ name, status: { refusedBy } }) =>
     refusedBy.slice(0, 1).map(({ message }) => `${name} is refused by its seeds: ${message}`),
   );
-  const fix = 'give all nodes the key and label of the cluster';
+  const fix = NOT_ADMITTED;
   return [...seeds, ...refused]
     .slice(0, MAX_NAMED)
     .map((problem) => ({ code: 'refused', problem, fix }));
@@ -221,10 +225,7 @@ const ABSENCES = {
     'nobody listens there',
     'start it again, or remove a firewall rule that rejects connections to it',
   ],
-  foreign: [
-    'the process there has another key or label',
-    'give it the key and label of the cluster',
-  ],
+  foreign: ['the process there has another key or label', NOT_ADMITTED],
   silent: [
     'neither the members nor this machine get an answer, so its machine is down or cut off, or its event loop is blocked',
     'start its machine, look for an endless loop, or resume a stopped process (kill -CONT)',

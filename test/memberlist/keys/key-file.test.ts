@@ -144,7 +144,7 @@ slow(
     assert.equal(memberlistsOf(nodes[2] as MemberNode), before, 'nobody has sent it');
     assert.match(
       warnings[0] ?? '',
-      /^WARN_KEY_ROTATION .* is waiting for n3: put the key into their/,
+      /^WARN_KEY_ROTATION .* is waiting for n3: if they are yours, update their/,
     );
     disks[2]?.set(PATH, `${B}\n`);
     const isNew = (): boolean =>

@@ -25,7 +25,7 @@ import {
 import { Memberlist } from '../../../src/memberlist/index.ts';
 import { encodeKeyBody } from '../../../src/memberlist/keys/key-body.ts';
 import { keyFileText, parseKeyFile } from '../../../src/memberlist/keys/key-file-text.ts';
-import type { KeyMessage, Standing } from '../../../src/memberlist/keys/key-state.ts';
+import type { KeyMessage, Side } from '../../../src/memberlist/keys/key-state.ts';
 import { compareSides, NO_ROTATION } from '../../../src/memberlist/keys/key-state.ts';
 import type { FileStore } from '../../../src/runtime/index.ts';
 import { GossipError } from '../../../src/runtime/index.ts';
@@ -138,7 +138,7 @@ test('a message under a former key changes nothing, and the same under the curre
 });
 
 test('a side that is behind yields, then the smaller one, then the lower fingerprint', () => {
-  const side = (members: number, ...lineage: string[]): Standing => {
+  const side = (members: number, ...lineage: string[]): Side => {
     return { members, lineage, state: { ...NO_ROTATION, rotation: lineage.length } };
   };
   const winners = [
@@ -298,6 +298,14 @@ test('the golden version 2 key file is read and written back unchanged', () => {
       ['0badcafe', 2],
     ],
   );
+  assert.equal(keyFileText(keys, 'prod'), text);
+});
+
+test('the golden key file with an inventory is read and written back unchanged', () => {
+  const text = readFileSync('test/golden/key-file-2-inventory.txt', 'utf8');
+  const keys = parseKeyFile(text, { label: 'prod', lengths: [32] });
+  const own = [keys.admitting[0]?.fingerprint];
+  assert.deepEqual([keys.own, keys.exposedTo, keys.configured], [own, [...own, '9be01d77'], own]);
   assert.equal(keyFileText(keys, 'prod'), text);
 });
 

@@ -10,7 +10,7 @@ import { needs } from '../../support/releases.ts';
 import { slow } from '../../support/slow.ts';
 
 /*
- * "After a leak" in docs/keys.md. A process with the leaked key is a member before, during and after the procedure.
+ * A change of key after a leak, also by the procedures of 0.3. A process with the leaked key is a member before, during and after the procedure.
  * It keeps joining, and in some runs keeps rotating the cluster to keys of its own.
  */
 

@@ -16,12 +16,13 @@ export class FileHealth {
   readonly #clock: Clock;
   readonly #troubles = new Map<string, { error: string | null; since: number }>();
 
-  constructor(files: FileStore, clock: Clock) {
+  /** @param keyFile - reports for itself, because a read-only secret is no fault */
+  constructor(files: FileStore, clock: Clock, keyFile: string | null = null) {
     this.#clock = clock;
     const observed = (method: 'append' | 'write'): FileStore['write'] => {
       return (path, text, done) => {
         files[method](path, text, (error) => {
-          this.note(path, error?.message ?? null);
+          if (path !== keyFile) this.note(path, error?.message ?? null);
           done(error);
         });
       };

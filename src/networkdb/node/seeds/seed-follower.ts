@@ -136,7 +136,7 @@ export class SeedFollower {
     const { refusedBy } = this.#memberlist.stats();
     const [first] = refusedBy;
     if (first === undefined) return;
-    const text = `this node is alone because its seeds refuse it: ${first.message}; give it the key and label of the cluster`;
+    const text = `this node is alone because its seeds refuse it: ${first.message}; compare its key and label with those of your other members`;
     this.#warn.seeds(text, { refusedBy });
   }
 

@@ -1,0 +1,139 @@
+import type { RingKey } from '../../codec/index.ts';
+import type { Timer } from '../../runtime/index.ts';
+import { randomFraction } from '../../runtime/index.ts';
+import type { Uses } from '../member-context.ts';
+import type { MemberRecord } from '../members/member.ts';
+import { isMember } from '../members/member.ts';
+import { isSameKey, namesOf } from './held-keys.ts';
+import type { KeyPost } from './key-post.ts';
+import { newToken } from './key-requests.ts';
+import type { KeyMessage } from './key-state.ts';
+import { isRetiring } from './key-state.ts';
+import type { RotationDriver } from './rotation-driver.ts';
+import type { SharedKeys } from './shared-keys.ts';
+
+type Context = Uses<'ports' | 'table'>;
+
+interface Parts {
+  readonly shared: SharedKeys;
+  readonly driver: RotationDriver;
+  readonly post: KeyPost;
+}
+
+/** One search for a member that has yet to take the operator's step. */
+interface Search {
+  readonly key: RingKey;
+  readonly asked: Map<number, MemberRecord>;
+  /** How many more times each member is asked. */
+  readonly triesLeft: Map<MemberRecord, number>;
+  rounds: number;
+}
+
+/**
+ * Gives up the rotated keys that a removed key could have fetched.
+ *
+ * A member sees that this is due when its rotated keys are exposed to a key that it lacks. It waits while another
+ * member still has that key, because that one would hand out the next rotated key as well. Then it takes the cluster
+ * back to the operator's first key, which is never sent.
+ *
+ * It asks the members under that key. So a process with only the old key can neither answer nor hold it up.
+ */
+export class Retirement {
+  readonly #context: Context;
+  readonly #parts: Parts;
+  #timer: Timer | null = null;
+  #search: Search | null = null;
+  /** The member that ended the last search. It is asked first, so waiting costs one datagram per search. */
+  #behind: MemberRecord | null = null;
+
+  constructor(context: Context, parts: Parts) {
+    this.#context = context;
+    this.#parts = parts;
+  }
+
+  /** Call it at the start, and after each change of the keys. */
+  review(): void {
+    if (this.#timer === null && this.#target() !== null) this.#pause();
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+    this.#timer = null;
+    this.#search = null;
+  }
+
+  /** Handles the answer to a request. */
+  heard({ inventory, token }: KeyMessage, seal: RingKey): void {
+    const search = this.#search;
+    const member = search?.asked.get(token);
+    if (search === null || member === undefined || !isSameKey(seal, search.key)) return;
+    search.triesLeft.set(member, 0);
+    const ours = namesOf(this.#parts.shared.held.own);
+    const [first = ours[0], ...others] = inventory?.own ?? [];
+    if (first === ours[0] && others.every((name) => ours.includes(name))) return;
+    this.#behind = member;
+    this.#pause();
+  }
+
+  /** The key to go back to, or null if nothing is due. */
+  #target(): RingKey | null {
+    const { awaited, held, isRotating, isUrgent, state } = this.#parts.shared;
+    const [first] = held.own;
+    const own = namesOf(held.own);
+    if (first === undefined || held.exposedTo.every((name) => own.includes(name))) return null;
+    // A retirement revokes the keys that rotations were given, and the operator still relies on one.
+    if (held.own.some((key) => held.isSendable(key))) return null;
+    const isMoving = awaited !== null && isRotating;
+    if (isMoving && (!isSameKey(first, awaited) || isUrgent || isRetiring(state))) return null;
+    return first;
+  }
+
+  #pause(): void {
+    const { clock, random } = this.#context.ports;
+    this.stop();
+    this.#timer = clock.schedule(PAUSE_MS * (1 + randomFraction(random)), () => this.#round());
+  }
+
+  #round(): void {
+    const { ports, table } = this.#context;
+    const key = this.#target();
+    if (key === null) return this.stop();
+    if (this.#search !== null && !isSameKey(key, this.#search.key)) return this.#pause();
+    const search = (this.#search ??= { key, asked: new Map(), triesLeft: new Map(), rounds: 0 });
+    const left = (record: MemberRecord): number => search.triesLeft.get(record) ?? TRIES;
+    const open = table.all().filter((each) => isMember(each) && !each.isLocal && left(each) > 0);
+    // The minimum also lets a member that has just started find its peers.
+    if (open.length === 0 && search.rounds >= TRIES) return this.#retire(key);
+    open.sort(
+      (a, b) => left(b) - left(a) || Number(b === this.#behind) - Number(a === this.#behind),
+    );
+    for (const record of open.slice(0, Math.min(MAX_BATCH, 4 ** search.rounds))) {
+      const token = newToken(ports.entropy, search.asked);
+      search.asked.set(token, record);
+      search.triesLeft.set(record, left(record) - 1);
+      this.#parts.post.send(record.address, { key, version: 2 }, 'ask', token);
+    }
+    search.rounds += 1;
+    this.#timer = ports.clock.schedule(ROUND_MS, () => this.#round());
+  }
+
+  #retire({ bytes, fingerprint }: RingKey): void {
+    const { driver, shared } = this.#parts;
+    const fields = { key: fingerprint, exposedTo: shared.held.exposedTo };
+    this.#context.ports.logger.info(
+      fields,
+      'retiring the keys that a removed key could have fetched',
+    );
+    this.stop();
+    if (shared.isRotating && shared.state.isByFile) shared.hurry();
+    else shared.begin({ key: bytes, source: 'retirement', isRevoking: false });
+    driver.takeOver();
+  }
+}
+
+/** Minimum time between searches. The maximum is twice that. */
+const PAUSE_MS = 750;
+const ROUND_MS = 200;
+/** A member that stays silent this often lacks the key, or runs a release that cannot tell. */
+const TRIES = 8;
+const MAX_BATCH = 64;

@@ -1,0 +1,117 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { FIRST_LINE, LAST_LINE } from '../../src/cli/export-format.ts';
+import { keyFingerprint } from '../../src/codec/index.ts';
+import { MemoryFiles } from '../../src/simulator/index.ts';
+import { runCommand, settleFully, startCommand } from '../support/command.ts';
+import { KEY, Shop } from '../support/shop.ts';
+import { slow } from '../support/slow.ts';
+
+/*
+ * Commands before, during and after a change of the cluster's key.
+ */
+
+const NEW = '08'.repeat(32);
+const [OLD_NAME, NEW_NAME] = [KEY, NEW].map(keyFingerprint) as [string, string];
+
+function startWithFile(shop: Shop, args: readonly string[], input = '') {
+  const files = new MemoryFiles();
+  files.set('/key', KEY);
+  const all = [...args, '--seed', shop.node(1).host, '--key-file', '/key'];
+  return { files, ...startCommand(shop, all, { files, input }) };
+}
+
+/** Changes the key of d1 and d2. d3 keeps the old one. */
+function shutOutD3(shop: Shop): void {
+  const keyrings = [1, 2].map((at) => shop.node(at).db.keyring);
+  for (const keyring of keyrings) keyring.add(NEW);
+  for (const keyring of keyrings) keyring.use(NEW);
+  for (const keyring of keyrings) keyring.remove(KEY);
+}
+
+test('fingerprint names each key without a cluster, and says how to give one', async () => {
+  const shop = new Shop();
+  const args = ['fingerprint', '--key-file', '-'];
+  const { exitCode, output } = await runCommand(shop, args, {
+    piped: `CLUSTER_KEYS=${NEW},${KEY}`,
+  });
+  assert.deepEqual([exitCode, output], [0, `${NEW_NAME}\n${OLD_NAME}\n`]);
+  assert.equal((await runCommand(shop, args, { piped: 'no key' })).exitCode, 2);
+});
+
+test('keys and status say what admits until the old key is worthless', async () => {
+  const shop = await Shop.of(2, { encryption: { keys: [NEW, KEY] } });
+  await shop.settle(shop.node(1).db.rotateKey());
+  await shop.add({ encryption: { keys: [NEW] } });
+  await shop.sleep(5_000);
+  const ask = async (command: string): Promise<string> => {
+    const args = [command, '--seed', shop.node(3).host, '--key-file', '-'];
+    return (await runCommand(shop, args, { piped: NEW })).output;
+  };
+  for (const command of ['keys', 'status']) {
+    assert.match(await ask(command), new RegExp(`can join with .*${OLD_NAME} \\(at d1, d2\\)`));
+  }
+  for (const { db } of shop.dbs.slice(0, 2)) await shop.settle(db.leave().then(() => db.close()));
+  assert.match(
+    await ask('keys'),
+    new RegExp(`${OLD_NAME} no longer admits, but could have fetched`),
+  );
+  await shop.sleep(10_000);
+  assert.match(await ask('keys'), new RegExp(`^d3 +${NEW_NAME} +-\\n$`, 'm'));
+  assert.doesNotMatch(await ask('status'), /keys:/);
+});
+
+slow('watch follows its key file, and shows nothing of a process that was shut out', async () => {
+  const shop = await Shop.of(3);
+  const { files, output } = startWithFile(shop, ['watch', 'shop']);
+  await shop.sleep(2_000);
+  shutOutD3(shop);
+  files.set('/key', NEW);
+  shop.flags(1).set('real', true);
+  shop.flags(3).set('forged', true);
+  await shop.sleep(30_000);
+  assert.match(output(), /real/);
+  assert.doesNotMatch(output(), /forged/);
+});
+
+for (const args of [
+  ['watch', 'shop'],
+  ['events', '--follow'],
+]) {
+  slow(`${args[0]} ends when its key is refused, although a process still takes it`, async () => {
+    for (const isSeedGone of [false, true]) {
+      const shop = await Shop.of(3);
+      const { ended, output, told } = startWithFile(shop, args);
+      await shop.sleep(2_000);
+      shutOutD3(shop);
+      if (isSeedGone) await shop.kill(1);
+      shop.flags(3).set('forged', true);
+      assert.equal(await settleFully(shop, ended), 3);
+      assert.match(told.at(-1) ?? '', /the key of this command is refused/);
+      assert.doesNotMatch(output(), /forged/);
+    }
+  });
+}
+
+slow('an import survives rotations, and a change of key in its key file', async () => {
+  const shop = await Shop.of(2);
+  shop.flags(1);
+  const lines = Array.from({ length: 4_500 }, (_, at) => {
+    return `${JSON.stringify({ network: 'shop', table: 'flags', key: `k${at}`, value: '1' })}\n`;
+  });
+  const { ended, files, told } = startWithFile(
+    shop,
+    ['import', '/backup'],
+    FIRST_LINE + lines.join('') + LAST_LINE,
+  );
+  let rotations = 0;
+  const disturb = async (): Promise<void> => {
+    for (; shop.flags(1).size === 0; rotations += 1) await shop.node(2).db.rotateKey();
+    await shop.node(2).db.rotateKey({ key: NEW, revoke: true });
+    files.set('/key', NEW);
+  };
+  const [exitCode] = await settleFully(shop, Promise.all([ended, disturb()]));
+  assert.deepEqual([exitCode, shop.flags(2).size], [0, 4_500], told.join('\n'));
+  assert.ok(rotations > 1);
+});

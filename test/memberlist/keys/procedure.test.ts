@@ -1,0 +1,264 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { ReadOnlyFiles } from '../../../sim/rotations/rules.ts';
+import { Wiretap } from '../../../sim/rotations/wiretap.ts';
+import { keyFingerprint, toHex } from '../../../src/codec/index.ts';
+import { MemoryFiles } from '../../../src/simulator/index.ts';
+import type { MemberNode } from '../../../testkit/memberlists.ts';
+import { MemberCluster } from '../../../testkit/memberlists.ts';
+import { slow } from '../../support/slow.ts';
+
+/*
+ * "Change the key" in docs/keys.md, by each way in which members get their keys. A member that keeps the old key
+ * runs throughout.
+ */
+
+type Keys = readonly [Uint8Array, ...Uint8Array[]];
+
+const [OLD, NEW, GIVEN] = [1, 2, 3].map((byte) => new Uint8Array(32).fill(byte)) as [
+  Uint8Array,
+  Uint8Array,
+  Uint8Array,
+];
+const STEPS: readonly [Keys, Keys, Keys] = [[OLD, NEW], [NEW, OLD], [NEW]];
+const PATH = '/secrets/keys';
+const WAYS = [
+  'environment',
+  'environment beside a key file',
+  'secret',
+  'key file',
+  'keyring',
+] as const;
+type Way = (typeof WAYS)[number];
+
+interface Pod {
+  node: MemberNode;
+  keys: Keys;
+  readonly files: MemoryFiles;
+}
+
+const textOf = (keys: Keys): string => keys.map((key) => `${toHex(key)}\n`).join('');
+const primaryOf = ({ member }: MemberNode): string => member.keyring.list()[0]?.fingerprint ?? '';
+
+class Service {
+  readonly cluster: MemberCluster;
+  readonly pods: Pod[] = [];
+  readonly tap = new Wiretap();
+  /** Names of the service's own members that another has declared failed. */
+  readonly failed: string[] = [];
+  readonly #way: Way;
+  readonly #rotateEveryMs: number | false;
+
+  private constructor(way: Way, seed: number, rotateEveryMs: number | false) {
+    this.#way = way;
+    this.#rotateEveryMs = rotateEveryMs;
+    this.cluster = new MemberCluster({ seed, lossRate: 0.02 });
+    this.cluster.network.onPacket = (_from, _to, bytes) => this.tap.hear(bytes);
+    for (const key of [OLD, NEW]) this.tap.watch(key);
+  }
+
+  static async start(
+    way: Way,
+    keys: Keys,
+    seed = 1,
+    rotateEveryMs: number | false = false,
+  ): Promise<Service> {
+    const service = new Service(way, seed, rotateEveryMs);
+    for (let i = 0; i < 3; i += 1) {
+      const files = way === 'secret' ? new ReadOnlyFiles() : new MemoryFiles();
+      if (way === 'secret' || way === 'key file') files.set(PATH, textOf(keys));
+      service.pods.push({ keys, files, node: await service.#spawn(keys, files, service.pods) });
+    }
+    service.cluster.runFor(3000);
+    return service;
+  }
+
+  get first(): MemberNode {
+    return (this.pods[0] as Pod).node;
+  }
+
+  /** Takes one step on each member in turn. @param between - runs after each member */
+  async give(keys: Keys, between: (pod: Pod) => unknown = () => undefined): Promise<void> {
+    for (const pod of this.pods) {
+      const { keyring } = pod.node.member;
+      const before = pod.keys;
+      pod.keys = keys;
+      if (this.#way === 'secret' || this.#way === 'key file') pod.files.set(PATH, textOf(keys));
+      else if (this.#way !== 'keyring') await this.restart(pod);
+      else if (keys.length > before.length) keyring.add(keys[1] as Uint8Array);
+      else if (keys.length < before.length) keyring.remove(before[1] as Uint8Array);
+      else keyring.use(keys[0]);
+      this.cluster.runFor(3000);
+      await between(pod);
+    }
+  }
+
+  async restart(pod: Pod): Promise<void> {
+    await this.#stop(pod.node);
+    pod.node = await this.#spawn(
+      pod.keys,
+      pod.files,
+      this.pods.filter((other) => other !== pod).slice(0, 1),
+    );
+  }
+
+  /** Starts a member that is not the service's. Returns it with the error of its join. */
+  async visit(keys: Keys, seed: MemberNode = this.first): Promise<[MemberNode, Error | null]> {
+    const node = await this.cluster.spawn({ encryption: { keys } });
+    const outcome = node.member.join([seed.host]).then(
+      () => null,
+      (error: unknown) => error as Error,
+    );
+    return [node, await this.cluster.settle(outcome)];
+  }
+
+  async admits(key: Uint8Array): Promise<boolean> {
+    const [node, error] = await this.visit([key]);
+    await this.#stop(node);
+    return error === null;
+  }
+
+  /** Checks that the members are together, and that `outsider` has none of their keys and is not among them. */
+  assertShutOut(outsider: MemberNode, what: string): void {
+    const stolen = outsider.member.keyring.list().map(({ fingerprint }) => fingerprint);
+    for (const { node } of this.pods) {
+      const names = node.member.members().map(({ name }) => name);
+      assert.deepEqual(names.sort(), this.pods.map((pod) => pod.node.member.name).sort(), what);
+      assert.ok(
+        !node.member.keyring.list().some(({ fingerprint }) => stolen.includes(fingerprint)),
+        what,
+      );
+    }
+    assert.deepEqual([this.failed, [...this.tap.leaked]], [[], []], what);
+  }
+
+  async #spawn(keys: Keys, files: MemoryFiles, seeds: readonly Pod[]): Promise<MemberNode> {
+    const encryption = {
+      ...(this.#way !== 'secret' && this.#way !== 'key file' && { keys }),
+      ...(this.#way !== 'environment' && this.#way !== 'keyring' && { keyFile: PATH }),
+      rotateEveryMs: this.#rotateEveryMs,
+    };
+    const node = await this.cluster.spawn({ encryption }, { files });
+    node.member.on('fail', ({ name }) => {
+      if (this.pods.some((pod) => pod.node.member.name === name)) this.failed.push(name);
+    });
+    if (seeds.length > 0)
+      await this.cluster.settle(node.member.join(seeds.map((pod) => pod.node.host)));
+    return node;
+  }
+
+  async #stop({ member }: MemberNode): Promise<void> {
+    await this.cluster.settle(member.leave());
+    await this.cluster.settle(member.close());
+  }
+}
+
+/** What else happens: once before the first step, and after each member's step. */
+const CIRCUMSTANCES: Record<
+  string,
+  { before?: object; between?: (service: Service, pod: Pod) => unknown; everyMs?: number }
+> = {
+  'in a calm cluster': {},
+  'after rotateKey': { before: {} },
+  'after rotateKey with a given key': { before: { key: GIVEN } },
+  'with restarts': { before: {}, between: (service, pod) => service.restart(pod) },
+  'during rotateKey': {
+    between: ({ cluster }, { node }) => {
+      node.member.rotateKey({ timeoutMs: 5000 }).catch(() => undefined);
+      cluster.runFor(30);
+    },
+  },
+  'during scheduled rotation': {
+    everyMs: 60_000,
+    between: ({ cluster }) => cluster.runFor(22_000),
+  },
+};
+
+for (const way of WAYS) {
+  slow(`three steps through the ${way} make the old key worthless`, async () => {
+    for (const [seed, [what, { before, between, everyMs }]] of Object.entries(
+      CIRCUMSTANCES,
+    ).entries()) {
+      const service = await Service.start(way, [OLD], seed, everyMs);
+      const { cluster } = service;
+      const [outsider] = await service.visit([OLD]);
+      cluster.runFor(2000);
+      if (before !== undefined) await cluster.settle(service.first.member.rotateKey(before));
+      for (const keys of STEPS) await service.give(keys, (pod) => between?.(service, pod));
+      cluster.runFor(40_000);
+      service.assertShutOut(outsider, what);
+      await cluster.settle(service.first.member.rotateKey());
+      const admitted = [
+        await service.admits(OLD),
+        await service.admits(GIVEN),
+        await service.admits(NEW),
+      ];
+      assert.deepEqual(admitted, [false, false, true], what);
+      await cluster.close();
+    }
+  });
+}
+
+for (const way of ['environment', 'environment beside a key file', 'keyring'] as const) {
+  slow(`the first two steps through the ${way} can be rolled back, and taken again`, async () => {
+    for (const isRotated of [false, true]) {
+      const service = await Service.start(way, [OLD]);
+      if (isRotated) await service.cluster.settle(service.first.member.rotateKey());
+      for (const keys of [STEPS[0], STEPS[1], STEPS[0], [OLD] as const]) await service.give(keys);
+      service.cluster.runFor(10_000);
+      assert.equal(await service.admits(NEW), false);
+      const [outsider, error] = await service.visit([OLD]);
+      assert.equal(error, null);
+      for (const keys of STEPS) await service.give(keys);
+      service.cluster.runFor(30_000);
+      service.assertShutOut(outsider, `rotated: ${isRotated}`);
+      await service.cluster.close();
+    }
+  });
+}
+
+test('a rotated key is given up even if the removed key was never the first', async () => {
+  const service = await Service.start('environment', [NEW, OLD]);
+  await service.cluster.settle(service.first.member.rotateKey());
+  const [outsider, error] = await service.visit([OLD]);
+  assert.equal(error, null);
+  const rotated = primaryOf(outsider);
+  await service.give([NEW], (pod) => {
+    if (pod !== service.pods.at(-1))
+      assert.equal(primaryOf(pod.node), rotated, 'another member still has the old key');
+  });
+  service.cluster.runFor(20_000);
+  service.assertShutOut(outsider, '');
+  await service.cluster.close();
+});
+
+slow(
+  'a key that rotateKey was given, and that is now configured, is changed like any other',
+  async () => {
+    const service = await Service.start('environment', [OLD]);
+    await service.cluster.settle(service.first.member.rotateKey({ key: GIVEN }));
+    for (const keys of [[GIVEN], [GIVEN, NEW]] as const) await service.give(keys);
+    service.cluster.runFor(10_000);
+    const [outsider, error] = await service.visit([GIVEN]);
+    assert.equal(error, null);
+    for (const keys of [[NEW, GIVEN], [NEW]] as const) await service.give(keys);
+    service.cluster.runFor(30_000);
+    service.assertShutOut(outsider, '');
+    assert.deepEqual([await service.admits(OLD), await service.admits(GIVEN)], [false, false]);
+    await service.cluster.close();
+  },
+);
+
+test('a member that could not read the others is refused, told which key it lacks, and not listed', async () => {
+  const service = await Service.start('environment', [OLD, NEW]);
+  const lacks = (key: Uint8Array): RegExp =>
+    new RegExp(`encrypt with key ${keyFingerprint(key)}, which this node lacks`);
+  assert.match(String((await service.visit([NEW]))[1]), lacks(OLD));
+  // The seed still encrypts with the old key, but another member does not.
+  service.pods[1]?.node.member.keyring.use(NEW);
+  service.cluster.runFor(5000);
+  assert.match(String((await service.visit([OLD]))[1]), lacks(NEW));
+  assert.ok(service.pods.every(({ node }) => node.member.memberCount === 3));
+  await service.cluster.close();
+});
