@@ -136,7 +136,6 @@ export class Exchange {
       this.#forget(member);
       peer = { process, seq: 0, askedUsAt: -Infinity, heardAt: -Infinity };
       this.#peers.set(member, peer);
-      this.sender.audienceSize = this.#peers.size;
     }
     this.#windows.hear(process, date, isBinding);
     return peer;
@@ -201,7 +200,6 @@ export class Exchange {
     const gone = this.#peers.get(member);
     if (gone === undefined) return;
     this.#peers.delete(member);
-    this.sender.audienceSize = this.#peers.size;
     this.#windows.forget(gone.process);
     for (const [name, { askedUsAt }] of this.#peers) {
       if (askedUsAt >= gone.heardAt - ANSWER_MS) void this.#answer(name);

@@ -8,8 +8,6 @@ import type { Window, Windows } from './windows.ts';
 
 /** Changes wait this long for others to share their message, unless they are the first in a while. */
 const BATCH_MS = 10;
-/** In a large cluster they wait longer, so that a member receives at most 2,000 messages a second. */
-const BATCH_MS_PER_MEMBER = 0.5;
 /** A slow member may hold up the news to the others for this long. */
 const WAIT = { timeoutMs: 100 };
 
@@ -20,8 +18,6 @@ export type Audience = 'all' | { readonly member: string } | { readonly topic: s
 export class Sender {
   /** This process's name in shares. A restarted member gets a new one, so its earlier hits stay. */
   process: string;
-  /** How many other limiters there are. */
-  audienceSize = 0;
   readonly #node: LocalNode;
   readonly #channel: Channel<Message>;
   readonly #windows: Windows;
@@ -55,8 +51,7 @@ export class Sender {
   sendSoon(): void {
     if (!this.#isOpen || this.#batch !== null || this.#isSending) return;
     const { clock } = this.#node;
-    const batchMs = Math.max(BATCH_MS, this.audienceSize * BATCH_MS_PER_MEMBER);
-    const waitMs = this.#sentAt + batchMs - clock.now();
+    const waitMs = this.#sentAt + BATCH_MS - clock.now();
     const send = (): void => void this.#sendNews();
     this.#batch = waitMs > 0 ? clock.schedule(waitMs, send) : clock.afterPendingInput(send);
   }

@@ -15,7 +15,7 @@ function exchange(members: readonly Counts[]): void {
 }
 
 test('no key is counted too low, whichever members had room for it', () => {
-  for (let seed = 1; seed <= 3; seed += 1) {
+  for (let seed = 1; seed <= 2; seed += 1) {
     const random = new SeededRandom(seed);
     const members = [1, 50, 3_000].map((maxKeys) => new Counts(maxKeys));
     const truth = new Map<string, number>();

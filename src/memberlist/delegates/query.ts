@@ -79,7 +79,9 @@ export class LineReader {
 
   /** @throws CodecError if a line is malformed or too long */
   push(record: Uint8Array): readonly AnswerLine[] {
-    const lines = (this.#rest + this.#decoder.decode(record, { stream: true })).split('\n');
+    // Only the new text is searched: a line of megabytes arrives in a hundred records.
+    const lines = this.#decoder.decode(record, { stream: true }).split('\n');
+    lines[0] = this.#rest + (lines[0] ?? '');
     this.#rest = lines.pop() ?? '';
     if (this.#rest.length > MAX_LINE_LENGTH) {
       throw new CodecError('ERR_CODEC_LIMIT', 'a line of an answer is too long');
