@@ -15,11 +15,13 @@ export function nameOfKey(key: unknown): string {
 
 /** As text, all plain objects would be one key. */
 function textOf(key: unknown): string {
-  if (typeof key !== 'object') return String(key);
+  if (typeof key === 'number' || typeof key === 'bigint' || typeof key === 'symbol')
+    return key.toString();
   try {
     const plain = (_: string, part: unknown): unknown =>
       typeof part === 'bigint' ? String(part) : part;
-    return (JSON.stringify(key, plain) as string | undefined) ?? 'undefined';
+    const text: unknown = JSON.stringify(key, plain);
+    return typeof text === 'string' ? text : 'undefined';
   } catch {
     return Object.prototype.toString.call(key);
   }

@@ -15,7 +15,7 @@ const ITEMS = shuffle(
 test('a long list goes to a temporary file, and comes back sorted and stable, twice', () => {
   let opened = 0;
   const scratch: Scratch = {
-    tell: assert.fail,
+    tell: (note) => assert.fail(note),
     openScratch() {
       opened += 1;
       return openScratchFile();

@@ -95,7 +95,7 @@ function withSpaces(inspector: Inspector): Inspector {
   const watcherOf = (watcher: StoreWatcher): StoreWatcher => ({
     ...watcher,
     attached(store) {
-      const snapshot = store.snapshot.bind(store) as (filter: object) => FrozenTable[];
+      const snapshot: (filter: object) => FrozenTable[] = store.snapshot.bind(store);
       store.snapshot = (filter) => snapshot({ network: filter.space, ...filter });
       watcher.attached?.(store);
     },

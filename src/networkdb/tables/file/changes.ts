@@ -21,7 +21,8 @@ export class Changes {
 
   note(entry: StoredEntry): void {
     let map = this.#maps.at(-1);
-    if (map === undefined || map.size >= MAP_SIZE) this.#maps.push((map = new Map()));
+    if (map === undefined || map.size >= MAP_SIZE)
+      this.#maps.push((map = new Map<string, StoredEntry>()));
     map.set(placeKey(entry), entry);
   }
 
@@ -39,7 +40,10 @@ function* changesIn(
     let left = count;
     for (const [place, entry] of map) {
       if ((left -= 1) < 0) break;
-      yield { entry, settle: () => void (map.get(place) === entry && map.delete(place)) };
+      const settle = (): void => {
+        if (map.get(place) === entry) map.delete(place);
+      };
+      yield { entry, settle };
     }
   }
 }

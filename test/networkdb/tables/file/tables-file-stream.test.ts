@@ -88,7 +88,7 @@ test('close() does not wait for a compaction', async () => {
 });
 
 test('the file shrinks soon after its values are deleted or expire', async () => {
-  for (const ttlMs of [undefined, 5_000] as (number | undefined)[]) {
+  for (const ttlMs of [undefined, 5_000]) {
     await simulate({ nodes: 0 }, async (world) => {
       const files = new MemoryFiles();
       const { node } = await start(world, files);
