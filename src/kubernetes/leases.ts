@@ -1,5 +1,10 @@
 import type { Clock } from '../runtime/index.ts';
-import { addAbortListener, removeAbortListener, TransportError } from '../runtime/index.ts';
+import {
+  addAbortListener,
+  inContext,
+  removeAbortListener,
+  TransportError,
+} from '../runtime/index.ts';
 import { nodeDate } from '../runtime/node/index.ts';
 
 /** The methods of `CoordinationV1Api` that the store calls. `@kubernetes/client-node` has them from version 1.0 on. */
@@ -47,6 +52,8 @@ export class Leases {
   readonly #api: LeaseApi;
   readonly #namespace: string;
   readonly #clock: Clock;
+  /** Any request may start a campaign or a poll, and the client must not see its context. */
+  readonly #call = inContext((call: Request['call']) => call());
   /** The kinds of request that the API server has accepted before. */
   readonly #accepted = new Set<string>();
 
@@ -110,7 +117,7 @@ export class Leases {
     const timer = this.#clock.schedule(timeoutMs, giveUp);
     addAbortListener(signal, giveUp);
     try {
-      return await Promise.race([call(), givenUp]);
+      return await Promise.race([this.#call(call), givenUp]);
     } finally {
       timer.cancel();
       removeAbortListener(signal, giveUp);

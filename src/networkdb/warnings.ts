@@ -55,6 +55,13 @@ export class TableWarnings extends Warner {
       this.raise('WARN_LIMIT', message, fields);
   }
 
+  // Stopping
+
+  stopHangs(afterMs: number): void {
+    const text = `the callback of stop() has not finished after ${afterMs / 1_000} s: this node does not leave before it has`;
+    this.raise('WARN_LISTENER', text, { hook: 'stop' });
+  }
+
   // Services
 
   serviceBusy(service: string, calls: number): void {

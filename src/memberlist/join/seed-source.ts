@@ -1,5 +1,6 @@
 import type { JoinTarget } from './join-targets.ts';
 import type { Clock } from '../../runtime/index.ts';
+import { sharedState } from '../../runtime/index.ts';
 
 /** The local node, as seen by a seed source. */
 export interface Seeker {
@@ -37,7 +38,10 @@ export interface ListOrigin {
 }
 
 /** Kept beside the lists, so that it passes through a user's generator. */
-const origins = new WeakMap<readonly JoinTarget[], ListOrigin>();
+const origins = sharedState(
+  'seed origins 1',
+  () => new WeakMap<readonly JoinTarget[], ListOrigin>(),
+);
 
 /** Returns a copy of a list that carries its origin. */
 export function withOrigin(list: readonly JoinTarget[], origin: ListOrigin): readonly JoinTarget[] {

@@ -516,8 +516,10 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
    */
   async stop(callback?: () => unknown): Promise<void> {
     if (callback !== undefined) checkArgument('stop', 'callback', callback, FUNCTION);
+    const { life, warn } = this.#engine.state;
     this.#stop ??= new Stop({
       drain: () => this.drain(),
+      warnLater: () => life.after(SLOW_STOP_MS, () => warn.stopHangs(SLOW_STOP_MS)),
       leave: async () => (this.node.isOpen ? this.leave() : undefined),
       close: () => this.close(),
     });
@@ -644,6 +646,8 @@ function ignore(): void {
 }
 
 const JOIN_NETWORK_FIELDS = { what: 'joinNetwork', known: ['signal', 'timeoutMs', 'waitForSync'] };
+/** Kubernetes kills a pod 30 s after it asked it to stop. */
+const SLOW_STOP_MS = 20_000;
 const LEAVE_TIMEOUT_MS = 5000;
 /** Of a leave's time, for the calls that are running. */
 const CALLS_SHARE = 0.5;

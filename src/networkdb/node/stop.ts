@@ -1,6 +1,10 @@
+import type { Timer } from '../../runtime/index.ts';
+
 /** What a stop does to its node. */
 export interface Stoppable {
   drain(): void;
+  /** Starts the timer that warns of a callback that does not finish. */
+  warnLater(): Timer;
   /** Does nothing if the node is closed. */
   leave(): Promise<void>;
   close(): Promise<void>;
@@ -29,7 +33,9 @@ export class Stop {
   async #run(node: Stoppable): Promise<{ readonly error: unknown } | null> {
     // The first callback is added in this turn.
     await Promise.resolve();
+    const warning = node.warnLater();
     for (const callback of this.#callbacks) await callback;
+    warning.cancel();
     const failure = await node.leave().then(
       () => null,
       (error: unknown) => ({ error }),
