@@ -1,0 +1,13 @@
+FROM node:24-slim
+WORKDIR /app
+COPY package.json networkdb-*.tgz ./
+RUN npm install --omit=dev --ignore-scripts ./networkdb-*.tgz
+COPY main.mjs ./
+
+# A new Docker volume takes its owner from this folder.
+RUN mkdir /data && chown 1000:1000 /data
+# Lets `docker exec` and `kubectl exec` find the networkdb command.
+ENV NODE_ENV=production PATH=/app/node_modules/.bin:$PATH
+USER 1000:1000
+# Start Node itself: npm or a shell would not pass SIGTERM on reliably.
+CMD ["node", "main.mjs"]

@@ -1,0 +1,25 @@
+name: shop
+services:
+  shop:
+    build: .
+    image: shop:1
+    deploy: { replicas: 3 }
+    restart: unless-stopped
+    environment:
+      CLUSTER_KEYS: ${CLUSTER_KEYS:?put the key into .env}
+      NETWORKDB_SEEDS: shop # the name of the service resolves to all its containers
+      NETWORKDB_LABEL: shop.${COMPOSE_PROJECT_NAME}
+      NETWORKDB_TABLES_FILE: /data/tables # a deploy replaces all containers at once
+    volumes: ['tables:/data']
+    ports: ['127.0.0.1::3000']
+    healthcheck:
+      test:
+        [CMD, node, -e, "fetch('http://127.0.0.1:9100/ready').then((r) => process.exit(+!r.ok))"]
+      interval: 5s
+      start_period: 1m
+    stop_grace_period: 30s
+    read_only: true
+    cap_drop: [ALL]
+    security_opt: ['no-new-privileges:true']
+volumes:
+  tables:

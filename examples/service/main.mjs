@@ -1,0 +1,49 @@
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import { text } from 'node:stream/consumers';
+
+import { joinCluster, utf8 } from 'networkdb';
+import { cronCoordinator } from 'networkdb/cron';
+import { diagnostics } from 'networkdb/diagnostics';
+
+// The first process of a container ignores SIGTERM unless it listens, so listen before joining.
+const stopping = new AbortController();
+for (const name of ['SIGTERM', 'SIGINT']) process.once(name, () => stopping.abort());
+const { signal } = stopping;
+
+// The key, the seeds, the label and the tables file come from the environment.
+const { POD_NAME, PORT = 3000, OPS_PORT = 9100 } = process.env;
+const { db, network } = await joinCluster('shop', { nodeName: POD_NAME, signal });
+const settings = network.table('settings', utf8(), { lifetime: 'network' });
+
+// PUT /NAME stores a setting, and GET /NAME reads it. A real service checks who asks.
+async function answer(request) {
+  if (request.method === 'PUT') {
+    settings.set(request.url, await text(request));
+    await network.flush(); // the other replicas have it before the client is told so
+  }
+  return settings.get(request.url);
+}
+const app = createServer((request, response) => {
+  answer(request).then(
+    (value) => response.writeHead(value === undefined ? 404 : 200).end(value),
+    (error) => response.writeHead(503).end(error.message),
+  );
+}).listen(PORT);
+
+// Every replica has this timer, and one of them runs the task.
+const cron = cronCoordinator(network);
+const report = () => console.log(`report at ${new Date().toISOString()}`);
+const everyMs = 5000;
+const timer = setInterval(
+  () => cron.run('report', report, { everyMs }).catch(console.error),
+  everyMs,
+);
+
+// /ready for probes, /metrics for Prometheus, and the operators' page.
+const ops = createServer(diagnostics(db)).listen(OPS_PORT);
+
+if (!signal.aborted) await once(signal, 'abort');
+clearInterval(timer);
+await db.stop(() => once(app.close(), 'close')); // running requests end before the node leaves
+ops.close();

@@ -1,0 +1,16 @@
+import type { Term } from '../../../src/kubernetes/index.ts';
+
+/* The function that docs/leaders.md shows. A test keeps the two the same. */
+
+interface Store {
+  lead(office: string): AsyncIterable<Term>;
+}
+
+export async function withLock<T>(
+  store: Store,
+  name: string,
+  work: (term: Term) => Promise<T>,
+): Promise<T> {
+  for await (const term of store.lead(name)) return await work(term);
+  throw new Error('the store was closed');
+}

@@ -1,0 +1,65 @@
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { startDocker } from '../sandbox/docker.ts';
+import { run } from '../sandbox/programs.ts';
+import type { Stage } from '../stage.ts';
+import { changesOn, newKey } from './changes.ts';
+import { imagesIn, projectIn } from './image.ts';
+import { Logs } from './logs.ts';
+
+/** Runs the example's Compose file as it is. The test stands in for the proxy in front of it. */
+export async function compose(stage: Stage): Promise<void> {
+  const cwd = projectIn(stage.shared);
+  const dockerCompose = (...args: string[]) => run(['docker-compose', ...args], { cwd });
+  const setKeys = (...keys: string[]) =>
+    writeFileSync(join(cwd, '.env'), `CLUSTER_KEYS=${keys.join()}\n`);
+  let upstreams: readonly string[] = [];
+  const up = async (...args: string[]): Promise<void> => {
+    await dockerCompose('up', '--wait', '--no-build', ...args);
+    upstreams = (await replicas()).map(({ address }) => address);
+  };
+  /** Starts three new containers beside the old ones, and then stops those. */
+  const replaceInOrder = async (): Promise<void> => {
+    const old = (await replicas()).map(({ id }) => id);
+    await up('--no-recreate', '--scale', 'shop=6');
+    await run(['docker', 'stop', ...old]);
+    await run(['docker', 'rm', ...old]);
+    await up();
+  };
+  const logs = new Logs('/var/lib/docker/containers');
+  const change = changesOn({ logs, upstreams: () => upstreams, replicas }, stage);
+  const [first, second] = [newKey(), newKey()];
+
+  await stage.step('Docker starts, and Compose asks for the key', async () => {
+    await startDocker();
+    await run(['docker', 'load', '-i', imagesIn(stage.shared)]);
+    await assert.rejects(up(), /put the key into \.env/);
+    setKeys(first);
+  });
+  await change('the first start', 'outage', up);
+  await change('a deploy of all containers at once', 'outage', () => up('--force-recreate'));
+  await change('a deploy beside the old containers', 'orderly', replaceInOrder);
+  if (stage.isShort) return;
+  for (const count of [8, 1, 3])
+    await change(`scaling to ${count}`, 'orderly', () => up('--scale', `shop=${count}`));
+  await change('down and up', 'outage', () => dockerCompose('down').then(() => up()));
+  await change('a container removed by force', 'crash', async () => {
+    await run(['docker', 'rm', '--force', (await replicas())[0]!.id]);
+    await up();
+  });
+  await change('a change of key', 'orderly', async () => {
+    for (const keys of [[first, second], [second, first], [second]]) {
+      setKeys(...keys);
+      await replaceInOrder();
+    }
+  });
+}
+
+async function replicas(): Promise<{ id: string; address: string; exec: string[] }[]> {
+  const lines = await run(['docker', 'ps', '--format={{.ID}} {{.Ports}}']);
+  return [...lines.matchAll(/^(\w+) (\S+)->3000/gm)].map(([, id = '', address = '']) => {
+    return { id, address, exec: ['docker', 'exec', id] };
+  });
+}

@@ -1,0 +1,89 @@
+import assert from 'node:assert/strict';
+import { request } from 'node:http';
+import { setTimeout as delay } from 'node:timers/promises';
+
+/** Where a request can go, as `HOST:PORT`. Like a proxy, it moves on to the next only if it cannot connect. */
+export type Upstreams = () => readonly string[];
+
+const PAUSE_MS = 50;
+const REQUEST_MS = 10_000;
+/** One request in this many stores a new setting. The others read the latest. */
+const WRITE_EVERY = 10;
+const MAX_REQUESTS = 20_000;
+
+/** Steady requests to the service. They remember every setting that it has confirmed. */
+export class Customers {
+  readonly #upstreams: Upstreams;
+  readonly #confirmed: string[] = [];
+  #sent = 0;
+
+  constructor(upstreams: Upstreams) {
+    this.#upstreams = upstreams;
+  }
+
+  /** Sends requests while `act` runs. @returns their number, and why any failed */
+  async during(act: () => Promise<unknown>): Promise<{ count: number; failures: string[] }> {
+    const requests: Promise<string | null>[] = [];
+    const timer = setInterval(() => {
+      if (requests.length < MAX_REQUESTS) requests.push(this.#visit().then(() => null, describe));
+    }, PAUSE_MS);
+    try {
+      await act();
+      await delay(WRITE_EVERY * PAUSE_MS);
+    } finally {
+      clearInterval(timer);
+    }
+    const failures = (await Promise.all(requests)).filter((failure) => failure !== null);
+    return { count: requests.length, failures };
+  }
+
+  /** Asserts that each of these replicas has every confirmed setting. */
+  async assertNothingLost(replicas: readonly string[]): Promise<void> {
+    assert.ok(this.#confirmed.length > 0 && replicas.length > 0);
+    for (const replica of replicas) {
+      const lost: string[] = [];
+      for (const path of this.#confirmed)
+        if ((await send(replica, 'GET', path)) !== `200 ${path}`) lost.push(path);
+      assert.deepEqual(lost, [], `${replica} has lost settings`);
+    }
+  }
+
+  async #visit(): Promise<void> {
+    const number = (this.#sent += 1);
+    const latest = this.#confirmed.at(-1);
+    const isWrite = latest === undefined || number % WRITE_EVERY === 0;
+    const [method, path] = isWrite ? ['PUT', `/setting-${number}`] : ['GET', latest];
+    const all = this.#upstreams();
+    for (const offset of all.keys()) {
+      const answer = await send(all[(number + offset) % all.length]!, method, path).catch(
+        (error: unknown) => {
+          if ((error as NodeJS.ErrnoException).syscall === 'connect' && offset < all.length - 1)
+            return null;
+          throw error;
+        },
+      );
+      if (answer === null) continue;
+      if (answer !== `200 ${path}`) throw new Error(`${method} ${path}: ${answer}`);
+      if (isWrite) this.#confirmed.push(path);
+      return;
+    }
+    throw new Error('no replica runs');
+  }
+}
+
+function describe(error: unknown): string {
+  return `${new Date().toISOString()} ${String(error)}`;
+}
+
+/** A setting's value is its own path. @returns the status and the body */
+async function send(to: string, method: string, path: string): Promise<string> {
+  return new Promise((resolve, reject) => {
+    const options = { method, agent: false, signal: AbortSignal.timeout(REQUEST_MS) };
+    const sent = request(`http://${to}${path}`, options, (response) => {
+      let body = '';
+      response.setEncoding('utf8').on('data', (text: string) => (body += text));
+      response.on('error', reject).on('end', () => resolve(`${response.statusCode} ${body}`));
+    });
+    sent.on('error', reject).end(method === 'PUT' ? path : undefined);
+  });
+}

@@ -1,0 +1,72 @@
+import assert from 'node:assert/strict';
+import { cpSync, mkdirSync, readFileSync, realpathSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+
+import { startDocker } from '../sandbox/docker.ts';
+import { run, shell } from '../sandbox/programs.ts';
+import { TOOLS } from '../sandbox/tools.ts';
+import type { Stage } from '../stage.ts';
+
+/*
+ * Builds the example's Dockerfile as it is. No registry is in reach, so its base image is made of this machine's Node
+ * and npm, busybox, and a cache with the packages that it installs.
+ */
+
+export const EXAMPLE = resolve('examples', 'service');
+
+/** Where a run keeps its copy of the example, with the packed library in it. */
+export const projectIn = (shared: string): string => join(shared, 'project');
+/** Where a run keeps the images `shop:1`, `shop:2` and `pause:1`. */
+export const imagesIn = (shared: string): string => join(shared, 'images.tar');
+
+/** The part that needs the network, so it runs outside the sandbox. */
+export async function prepareBuild(shared: string): Promise<void> {
+  const [project, root, scratch] = [
+    projectIn(shared),
+    join(shared, 'base'),
+    join(shared, 'scratch'),
+  ];
+  cpSync(EXAMPLE, project, { recursive: true });
+  const packed = await run(['npm', 'pack', '--silent', '--pack-destination', project]);
+  const tarball = join(project, packed.trim().split('\n').at(-1)!);
+  mkdirSync(scratch);
+  const quiet = ['--ignore-scripts', '--no-audit', '--no-fund'];
+  await run([
+    'npm',
+    'install',
+    ...quiet,
+    '--prefix',
+    scratch,
+    '--cache',
+    join(root, 'cache'),
+    tarball,
+  ]);
+  const registry = (await run(['npm', 'config', 'get', 'registry'])).trim();
+  const npm = dirname(dirname(realpathSync((await shell('command -v npm')).trim())));
+  await shell(
+    `mkdir -p usr/bin usr/lib root
+    cp '${process.execPath}' usr/bin/node; cp -rL '${npm}' usr/lib/npm; ln -s ../lib/npm/bin/npm-cli.js usr/bin/npm
+    ldd usr/bin/node | grep -o '/[^ ]*' | xargs cp -L --parents -t .
+    printf '%s\\n' cache=/cache offline=true audit=false update-notifier=false 'registry=${registry}' > root/.npmrc`,
+    root,
+  );
+}
+
+export async function image({ shared, step }: Stage): Promise<void> {
+  await step('the Dockerfile builds', async () => {
+    const [, base] = /^FROM (\S+)/m.exec(readFileSync(join(EXAMPLE, 'Dockerfile'), 'utf8')) ?? [];
+    assert.ok(base !== undefined);
+    await startDocker();
+    await shell(
+      `mkdir -p small/bin small/etc small/usr/bin; cp $(find '${TOOLS}/debian' -type f -name busybox -path '*/bin/*') small/bin
+      for name in $(small/bin/busybox --list); do [ $name = busybox ] || ln -s busybox small/bin/$name; done
+      ln -s /bin/env small/usr/bin/env; echo root:x:0:0::/root:/bin/sh > small/etc/passwd
+      tar -C small -c . | docker import -c 'CMD ["/bin/sh", "-c", "trap exit TERM; sleep 1d & wait"]' - pause:1
+      cp -a small/. base; tar -C base -c . | docker import -c 'ENV PATH=/usr/bin:/bin' - ${base}
+      docker build --network=none -t shop:1 '${projectIn(shared)}'
+      printf 'FROM shop:1\\nLABEL version=2\\n' | docker build -t shop:2 -
+      docker save -o '${imagesIn(shared)}' pause:1 shop:1 shop:2`,
+      shared,
+    );
+  });
+}
