@@ -11,6 +11,7 @@ import { test } from 'node:test';
 import { NetworkDB } from '../../src/index.ts';
 import { VERSION } from '../../src/runtime/index.ts';
 import { slow } from '../support/slow.ts';
+import { NEEDS_LINUX, NEEDS_UNIX } from '../support/systems.ts';
 
 /*
  * Runs `networkdb` as a process against real members and other servers on loopback.
@@ -61,7 +62,7 @@ slow('a port that speaks another protocol gives a one-line error', async (t) => 
   assert.match(told, /^networkdb: 127\.0\.0\.1:\d+: the process there is not a member.*\n$/);
 });
 
-slow('output that fits into its file only in part is an error', async (t) => {
+slow('output that fits into its file only in part is an error', NEEDS_UNIX, async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'networkdb-'));
   t.after(() => rmSync(folder, { recursive: true }));
   const file = openSync(join(folder, 'output'), 'w');
@@ -76,7 +77,7 @@ slow('output that fits into its file only in part is an error', async (t) => {
   assert.match(told, /^networkdb: cannot write the output: EFBIG/);
 });
 
-slow('output that cannot be written is an error', async () => {
+slow('output that cannot be written is an error', NEEDS_LINUX, async () => {
   const full = openSync('/dev/full', 'w');
   const child = spawn(process.execPath, [COMMAND, '--help'], { stdio: ['ignore', full, 'pipe'] });
   closeSync(full);

@@ -7,6 +7,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 
 import type { Figures } from '../../examples/demo/figures.ts';
 import { slow } from '../support/slow.ts';
+import { NEEDS_UNIX } from '../support/systems.ts';
 
 /*
  * Runs the demo with real processes and loopback sockets. However the demo exits, its five members
@@ -110,7 +111,7 @@ slow('the demo fails and names a member that dies unexpectedly', async () => {
   await assertEnd(pids);
 });
 
-slow('a demo that is interrupted leaves no process', async () => {
+slow('a demo that is interrupted leaves no process', NEEDS_UNIX, async () => {
   const { child, pids, ended } = await startFormed();
   child.kill('SIGINT');
   assert.equal((await ended).code, 130);

@@ -3,8 +3,9 @@ import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { slow } from '../support/slow.ts';
+import { NEEDS_UNIX } from '../support/systems.ts';
 
-slow('a process out of file descriptors warns and blames no other member', async () => {
+slow('a process out of file descriptors warns and blames no other member', NEEDS_UNIX, async () => {
   const script = fileURLToPath(
     new URL('../support/programs/without-descriptors.js', import.meta.url),
   );

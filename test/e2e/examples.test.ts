@@ -5,6 +5,7 @@ import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import type { TestContext } from 'node:test';
 import { slow } from '../support/slow.ts';
+import { NEEDS_UNIX } from '../support/systems.ts';
 
 /*
  * Runs the programs in examples/ as separate processes with loopback sockets.
@@ -53,7 +54,7 @@ class Program {
   }
 }
 
-slow('on SIGTERM a service leaves its cluster and exits', async (t) => {
+slow('on SIGTERM a service leaves its cluster and exits', NEEDS_UNIX, async (t) => {
   const stays = new Program(t, 'graceful-shutdown', '--name', 'stays');
   const [, port] = await stays.hears(/ready (\d+)/);
   const goes = new Program(t, 'graceful-shutdown', '--name', 'goes', '--join', `127.0.0.1:${port}`);

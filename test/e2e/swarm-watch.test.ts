@@ -8,6 +8,7 @@ import { endpointRecords, peerRecords } from '../../examples/docker-swarm-watch/
 import { NetworkDB } from '../../src/index.ts';
 import { startProgram } from '../interop/system/programs.ts';
 import { slow } from '../support/slow.ts';
+import { NEEDS_UNIX } from '../support/systems.ts';
 
 /*
  * Runs the swarm watcher with a member of this library standing in for the Docker daemon.
@@ -22,7 +23,7 @@ const ENTRY = 'b'.repeat(64);
 const LIMIT_MS = 30_000;
 
 slow(
-  'the swarm watcher finds networks, prints changes, follows keys and leaves gracefully',
+  'the swarm watcher finds networks, prints changes, follows keys and leaves gracefully', NEEDS_UNIX,
   async (t) => {
     const daemon = await NetworkDB.create({
       bindAddress: '127.0.0.1',

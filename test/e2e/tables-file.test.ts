@@ -15,6 +15,7 @@ import { fileURLToPath } from 'node:url';
 import { NetworkDB, utf8 } from '../../src/index.ts';
 import { Child } from '../../testkit/child.ts';
 import { slow } from '../support/slow.ts';
+import { NEEDS_UNIX } from '../support/systems.ts';
 
 const HOLDER = fileURLToPath(new URL('../support/programs/file-holder.js', import.meta.url));
 
@@ -25,7 +26,7 @@ async function until(isDone: () => boolean): Promise<void> {
   }
 }
 
-slow('a second process takes the tables file over when the first is killed', async () => {
+slow('a second process takes the tables file over when the first is killed', NEEDS_UNIX, async () => {
   const folder = mkdtempSync(join(tmpdir(), 'networkdb-takeover-'));
   const [file, link] = [join(folder, 'tables'), join(folder, 'link')];
   const isSaved = (key: string): boolean => readFileSync(file, 'utf8').includes(`"${key}"`);

@@ -7,6 +7,7 @@ import { test } from 'node:test';
 import type { SourceFile } from '../support/repo/source-files.ts';
 import { readFiles } from '../support/repo/source-files.ts';
 import { slow } from '../support/slow.ts';
+import { NEEDS_UNIX } from '../support/systems.ts';
 
 /*
  * Every relative link in a Markdown file must lead to an existing file, and its anchor to a heading.
@@ -59,7 +60,7 @@ test('relative links and anchors in Markdown files resolve', () => {
   );
 });
 
-slow('the pages in the package link only to files in the package', () => {
+slow('the pages in the package link only to files in the package', NEEDS_UNIX, () => {
   const output = execFileSync('npm', ['pack', '--dry-run', '--json', '--ignore-scripts'], {
     encoding: 'utf8',
   });

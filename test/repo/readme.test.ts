@@ -13,6 +13,7 @@ import type { DocBlock } from '../support/repo/doc-blocks.ts';
 import { compileBlocks, runnableModule, tsBlocks } from '../support/repo/doc-blocks.ts';
 import { readFiles } from '../support/repo/source-files.ts';
 import { slow } from '../support/slow.ts';
+import { NEEDS_UNIX } from '../support/systems.ts';
 
 /*
  * Every TypeScript block in the README and docs/ must compile against the sources. Blocks marked to
@@ -62,7 +63,7 @@ async function listening(port: number): Promise<void> {
   }
 }
 
-test('the example of the README runs as pasted: two processes see what the other published', async () => {
+test('the example of the README runs as pasted: two processes see what the other published', NEEDS_UNIX, async () => {
   const readme = documents.find((document) => document.path === 'README.md');
   const code = /^```js\n([\s\S]*?)^```$/m.exec(readme?.text ?? '')?.[1] ?? '';
   const [portA, portB] = [await freePort(), await freePort()];

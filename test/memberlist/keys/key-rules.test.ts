@@ -34,6 +34,7 @@ import { createMemoryRuntime, MemoryFiles } from '../../../src/simulator/index.t
 import type { MemberNode } from '../../../testkit/memberlists.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';
 import { slow } from '../../support/slow.ts';
+import { NEEDS_UNIX } from '../../support/systems.ts';
 
 /*
  * The edges of the rules in docs/keys.md. `sim/rotations/rules.ts` checks them together in random runs.
@@ -243,8 +244,7 @@ test('putting the old key back into the file calls off a rotation that waits', a
 });
 
 slow(
-  'a key file is followed through links that are swapped as Kubernetes swaps them',
-  { skip: process.platform === 'win32' },
+  'a key file is followed through links that are swapped as Kubernetes swaps them', NEEDS_UNIX,
   async (t) => {
     const folder = mkdtempSync(join(tmpdir(), 'secret-'));
     const mount = (key: Uint8Array): void => {

@@ -16,6 +16,7 @@ import { test } from 'node:test';
 
 import type { FileLock } from '../../../src/runtime/index.ts';
 import { NodeFileLock } from '../../../src/runtime/node/file-lock.ts';
+import { NEEDS_UNIX } from '../../support/systems.ts';
 
 const acquire = (lock: FileLock) => new Promise<string>((done) => lock.acquire(done));
 const release = (lock: FileLock) => new Promise<void>((done) => lock.release(done));
@@ -26,7 +27,7 @@ function folderFor(t: TestContext): string {
   return folder;
 }
 
-test('a file has one holder under all its names, and a released lock leaves nothing behind', async (t) => {
+test('a file has one holder under all its names, and a released lock leaves nothing behind', NEEDS_UNIX, async (t) => {
   const folder = folderFor(t);
   symlinkSync('tables', join(folder, 'link'));
   const first = new NodeFileLock(join(folder, 'tables'));

@@ -17,8 +17,9 @@ import { test } from 'node:test';
 import type { GossipError } from '../../../src/runtime/index.ts';
 import { nodeFiles } from '../../../src/runtime/node/index.ts';
 import { runReal } from '../../support/drivers.ts';
+import { NEEDS_UNIX } from '../../support/systems.ts';
 
-test('appends go in order to a file that only its owner can read', async () => {
+test('appends go in order to a file that only its owner can read', NEEDS_UNIX, async () => {
   const folder = mkdtempSync(join(tmpdir(), 'networkdb-files-'));
   try {
     const files = nodeFiles();
@@ -70,7 +71,7 @@ async function inFolder(run: (folder: string) => Promise<void>): Promise<void> {
   }
 }
 
-test('keys are not appended to an existing log that other users can access', async () => {
+test('keys are not appended to an existing log that other users can access', NEEDS_UNIX, async () => {
   await inFolder(async (folder) => {
     for (const mode of [0o644, 0o640, 0o620, 0o604]) {
       const path = join(folder, mode.toString(8));
@@ -86,7 +87,7 @@ test('keys are not appended to an existing log that other users can access', asy
   });
 });
 
-test('a world-writable file is rejected, and a world-readable one warns once, even via a link', async () => {
+test('a world-writable file is rejected, and a world-readable one warns once, even via a link', NEEDS_UNIX, async () => {
   await inFolder(async (folder) => {
     const read = async (path: string): Promise<readonly unknown[]> =>
       new Promise((resolve) => {
@@ -113,7 +114,7 @@ test('a world-writable file is rejected, and a world-readable one warns once, ev
   });
 });
 
-test('a rewritten file is private to its owner even if a temporary file was left over', async () => {
+test('a rewritten file is private to its owner even if a temporary file was left over', NEEDS_UNIX, async () => {
   await inFolder(async (folder) => {
     const path = join(folder, 'tables');
     writeFileSync(`${path}.new`, 'half of', { mode: 0o644 });
@@ -143,7 +144,7 @@ test('a log loses only its corrupt line and has its own size limit', async () =>
   });
 });
 
-test('a write goes through symbolic links, also to a file that does not exist yet', async (t) => {
+test('a write goes through symbolic links, also to a file that does not exist yet', NEEDS_UNIX, async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'networkdb-files-'));
   t.after(() => rmSync(folder, { recursive: true }));
   const at = (path: string): string => join(folder, path);

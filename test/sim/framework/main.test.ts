@@ -16,6 +16,7 @@ import type { Board } from '../../../sim/framework/board.ts';
 import { rapid } from '../../../sim/boards/rapid/index.ts';
 import { numberOf, readValues, UsageError } from '../../../testkit/report/command.ts';
 import { slow } from '../../support/slow.ts';
+import { NEEDS_UNIX } from '../../support/systems.ts';
 
 interface Ended {
   readonly code: number;
@@ -214,7 +215,7 @@ function repository(t: TestContext): string {
   return folder;
 }
 
-slow('a signal stops a parallel run without worker output and says how to resume', async (t) => {
+slow('a signal stops a parallel run without worker output and says how to resume', NEEDS_UNIX, async (t) => {
   const folder = repository(t);
   const long = ['keys', '--nodes', '30', '--minutes', '500', '--jobs', '2', '--keep', 'kept'];
   for (const signal of ['SIGINT', 'SIGTERM'] as const) {
