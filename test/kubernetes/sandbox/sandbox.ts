@@ -66,6 +66,7 @@ export async function runInSandbox(
         PATH: TOOLS_PATH,
         LD_LIBRARY_PATH: libraries.join(':'),
         XTABLES_LIBDIR: join(libraries[0]!, 'xtables'),
+        NETWORKDB_TOOLS: TOOLS,
         HOME: home,
       },
     });

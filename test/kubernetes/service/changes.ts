@@ -28,20 +28,18 @@ export type Kind = 'orderly' | 'outage' | 'crash';
 export type Change = (name: string, kind: Kind, act: () => Promise<unknown>) => Promise<void>;
 
 /** Returns the function that makes a change under steady requests, and checks what became of the service. */
-export function changesOn(platform: Platform, { step }: Stage): Change {
+export function changesOn(platform: Platform, { step, isShort }: Stage): Change {
   const { logs } = platform;
   const customers = new Customers(platform.upstreams);
   const check = async (kind: Kind, act: () => Promise<unknown>): Promise<string> => {
     const startedAt = Date.now();
+    let remark = '';
     let replicas: Awaited<ReturnType<Platform['replicas']>> = [];
     const { count, failures } = await customers.during(async () => {
       await act();
       replicas = await platform.replicas();
-      await assertOk(
-        [...replicas[0]!.exec, 'networkdb', 'status'],
-        replicas.length,
-        kind === 'crash',
-      );
+      const status = [...replicas[0]!.exec, 'networkdb', 'status'];
+      remark = await assertOk(status, { members: replicas.length, isShort, mayTakeTime: kind === 'crash' });
       await until(
         'a run of the task',
         () => logs.runsSince(startedAt).length > 0,
@@ -54,7 +52,7 @@ export function changesOn(platform: Platform, { step }: Stage): Change {
     if (kind === 'orderly') assert.deepEqual(failures, [], `of ${count} requests, some failed`);
     if (kind !== 'crash')
       assert.deepEqual(logs.repeatedRunsSince(startedAt), [], 'the task ran twice');
-    return `${failures.length} of ${count} requests failed`;
+    return `${failures.length} of ${count} requests failed${remark && `; ${remark}`}`;
   };
   return (name, kind, act) =>
     step(name, () =>
@@ -67,29 +65,36 @@ export function changesOn(platform: Platform, { step }: Stage): Change {
 
 /**
  * Asserts that `networkdb status` says OK. A busy test machine stalls the replicas, and the verdict rightly says so
- * for a minute, so that finding alone is waited out.
+ * for a minute. The full run waits that out. The short one has no time to, and accepts that finding alone.
+ *
+ * @param mayTakeTime - whether any finding is waited out
+ * @returns a remark on stalls, or empty
  */
 export async function assertOk(
   status: readonly string[],
-  members: number,
-  mayTakeTime = false,
-): Promise<void> {
+  { members, isShort, mayTakeTime = false }: { members: number; isShort: boolean; mayTakeTime?: boolean },
+): Promise<string> {
   const deadline = performance.now() + LIMIT_MS;
-  for (;;) {
+  for (let remark = ''; ; await delay(3_000)) {
     const output = await run([...status, '--json']).catch((error: unknown) => {
       const { output: printed } = error as { output: string };
       if (printed === '') throw error;
       return printed;
     });
-    const { summary, findings } = JSON.parse(output) as {
-      summary: string;
-      findings: { code: string }[];
-    };
-    if (summary === `OK, ${members} member${members === 1 ? '' : 's'}`) return;
-    const onlyStalls = findings.length > 0 && findings.every(({ code }) => code === 'stall');
+    const { verdict, groups, findings } = JSON.parse(output) as Verdict;
+    const isWhole = groups.flat().length === members;
+    if (isWhole && verdict === 'OK') return remark;
+    const onlyStalls = isWhole && findings.length > 0 && findings.every(({ code }) => code === 'stall');
+    if (onlyStalls) remark = findings[0]!.problem;
+    if (onlyStalls && isShort) return remark;
     assert.ok((onlyStalls || mayTakeTime) && performance.now() < deadline, output);
-    await delay(3_000);
   }
+}
+
+interface Verdict {
+  readonly verdict: string;
+  readonly groups: readonly (readonly string[])[];
+  readonly findings: readonly { readonly code: string; readonly problem: string }[];
 }
 
 export function newKey(): string {

@@ -28,7 +28,7 @@ export async function deployment(stage: Stage): Promise<void> {
   const shop = await Shop.start(stage, 'deployment');
   const { change } = shop;
   await change('a rollout', 'orderly', () => shop.rollOut());
-  await stage.step('status through a port forward', () => shop.askFromOutside(stage.home));
+  await stage.step('status through a port forward', () => shop.askFromOutside(stage));
   if (stage.isShort) return;
   await change('a rollout of three, undone at once', 'orderly', () => shop.rollOutAndUndo());
   for (const count of [MOST_REPLICAS, 1])
@@ -172,7 +172,7 @@ class Shop {
   }
 
   /** Asks from a machine that reaches the API server, and whose packets to pods get no answer. */
-  async askFromOutside(home: string): Promise<void> {
+  async askFromOutside({ home, isShort }: Stage): Promise<void> {
     await shell(`ip netns add laptop; ip link add laptop type veth peer name wifi netns laptop
       ip address add 10.79.0.1/24 dev laptop; ip link set laptop up
       ip -n laptop address add 10.79.0.2/24 dev wifi; ip -n laptop link set wifi up; ip -n laptop link set lo up
@@ -187,7 +187,7 @@ class Shop {
         '--label',
         'shop.default',
       ];
-      await assertOk([...onLaptop, process.execPath, COMMAND, 'status', ...access], this.#count);
+      await assertOk([...onLaptop, process.execPath, COMMAND, 'status', ...access], { members: this.#count, isShort });
       assert.ok(!forward.isOver);
     } catch (error) {
       console.error(forward.tail());
