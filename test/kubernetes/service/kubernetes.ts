@@ -12,7 +12,7 @@ import {
   writeConfig,
 } from '../sandbox/control-plane.ts';
 import { startNode } from '../sandbox/node.ts';
-import { LIMIT_MS, shell } from '../sandbox/programs.ts';
+import { LIMIT_MS, run, shell } from '../sandbox/programs.ts';
 import type { Stage } from '../stage.ts';
 import type { Change } from './changes.ts';
 import { assertOk, changesOn, newKey } from './changes.ts';
@@ -37,6 +37,7 @@ export async function deployment(stage: Stage): Promise<void> {
   await change('a rollout of one', 'orderly', () => shop.rollOut());
   await change('scaling to 3', 'orderly', () => shop.scale(3));
   await change('a forced delete', 'crash', () => shop.deleteByForce());
+  await change('a killed process', 'crash', () => shop.kill());
   await shop.changeKey();
 }
 
@@ -53,6 +54,7 @@ export async function statefulset(stage: Stage): Promise<void> {
   await change('scaling to 3', 'orderly', () => shop.scale(3));
   await change('scaling to 0 and back', 'outage', () => shop.scale(0).then(() => shop.scale(3)));
   await change('a forced delete', 'crash', () => shop.deleteByForce());
+  await change('a killed process', 'crash', () => shop.kill());
   await shop.changeKey();
 }
 
@@ -66,7 +68,7 @@ interface Pod {
   readonly status: {
     readonly podIP?: string;
     readonly containerStatuses?: readonly {
-      readonly ready: boolean;
+      readonly containerID: string; readonly ready: boolean;
       readonly restartCount: number;
     }[];
   };
@@ -79,6 +81,7 @@ class Shop {
   #service = '';
   #key = newKey();
   #count = 3;
+  #killed = '';
   #image = 'shop:1';
 
   private constructor(stage: Stage, kind: string) {
@@ -145,6 +148,18 @@ class Shop {
   async deleteByForce(): Promise<void> {
     const [victim] = await pods();
     await kubectl('delete', 'pod', victim!.metadata.name, '--force', '--grace-period=0');
+    await this.#settled();
+  }
+
+  /** The container starts again in its pod, with the same name and address. */
+  async kill(): Promise<void> {
+    const [victim] = await pods();
+    const { uid } = victim!.metadata;
+    const id = victim!.status.containerStatuses![0]!.containerID.replace('containerd://', '');
+    this.#killed = uid;
+    await run(['ctr', '--namespace=k8s.io', 'tasks', 'kill', '--signal=SIGKILL', id]);
+    const isBack = async () => (await pods()).some((pod) => pod.metadata.uid === uid && hasRestarted(pod));
+    await until('the restart', isBack, LIMIT_MS, () => '', 500);
     await this.#settled();
   }
 
@@ -223,13 +238,17 @@ class Shop {
       () => all.map(({ status }) => status),
       500,
     );
-    const restarted = all.filter(({ status }) => status.containerStatuses?.[0]?.restartCount !== 0);
+    const restarted = all.filter((pod) => hasRestarted(pod) && pod.metadata.uid !== this.#killed);
     assert.deepEqual(
       restarted.map(({ metadata }) => metadata.name),
       [],
       'pods were restarted',
     );
   }
+}
+
+function hasRestarted({ status }: Pod): boolean {
+  return (status.containerStatuses?.[0]?.restartCount ?? 0) > 0;
 }
 
 async function pods(): Promise<readonly Pod[]> {
