@@ -5,6 +5,7 @@ import type { FileStore, Terminal } from '../runtime/index.ts';
 import { fileText, printable } from '../runtime/index.ts';
 import { nodeEnvironment } from '../runtime/node/index.ts';
 import { parseKeyFile } from '../memberlist/index.ts';
+import { KEY_VARIABLES, splitKeys } from '../networkdb/index.ts';
 import { EXIT, Failure } from './failure.ts';
 import type { Options } from './options.ts';
 
@@ -62,7 +63,7 @@ async function read(path: string, terminal: Terminal, files: FileStore): Promise
 
 /** Returns the keys of each variable that `joinCluster()` reads. */
 function keysInEnvironment(terminal: Terminal): Uint8Array[][] {
-  return PREFERRED.flatMap((name) => {
+  return KEY_VARIABLES.flatMap((name) => {
     const value = nodeEnvironment(name);
     if (value === null) return [];
     const keys = keysOf(value);
@@ -75,7 +76,7 @@ function keysInEnvironment(terminal: Terminal): Uint8Array[][] {
 /** Returns the keys of each variable that may hold the cluster's. */
 function keysOfVariables(lines: readonly string[], chosen: string | null): Uint8Array[][] {
   const variables = variablesOf(lines);
-  const named = (chosen === null ? PREFERRED : [chosen]).flatMap((wanted) =>
+  const named = (chosen === null ? KEY_VARIABLES : [chosen]).flatMap((wanted) =>
     variables.filter(({ name }) => (chosen === null ? name.toUpperCase() : name) === wanted),
   );
   if (named.length > 0) {
@@ -105,9 +106,8 @@ function variablesOf(lines: readonly string[]): { name: string; value: string }[
 
 /** Reads one key, or several with commas or spaces between them. @returns the keys, or the rule that one breaks */
 function keysOf(value: string): Uint8Array[] | string {
-  const texts = value.replace(/(hex|base64):\s+/gi, '$1:').match(/[^\s,"'[\]]+/g) ?? [''];
   const keys: Uint8Array[] = [];
-  for (const text of texts) {
+  for (const text of splitKeys(value)) {
     const { bytes, rule } = readKey(text, KEY_LENGTHS);
     if (bytes === null) return rule.replace('a Uint8Array, or ', '');
     keys.push(bytes);
@@ -120,7 +120,6 @@ function isArmour(line: string): boolean {
   return line.includes('-----BEGIN');
 }
 
-const PREFERRED = ['CLUSTER_KEY', 'CLUSTER_KEYS', 'NETWORKDB_KEY'];
 const LABEL_LINE = /^\s*cluster\s+(".*")\s*$/;
 /** The padding of a key in base64 is not an assignment. */
 const ASSIGNMENT = /^\s*(?:export\s+)?(?![\w-]{22,43}=(?:[=\s,#;]|$))[A-Za-z_][\w.-]*\s*=/;

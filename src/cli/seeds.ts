@@ -1,15 +1,11 @@
 import { every, openEtcd, sourcesIn } from '../discovery/index.ts';
 import type { JoinTarget, Seeds, Seeker } from '../memberlist/index.ts';
 import { parseJoinTarget } from '../memberlist/index.ts';
+import { DEFAULT_PORTS, SEEDS_VARIABLE } from '../networkdb/index.ts';
 import type { Terminal } from '../runtime/index.ts';
 import { nodeEnvironment } from '../runtime/node/index.ts';
 import { EXIT, Failure } from './failure.ts';
 
-/** The environment variable that lists seeds, for members and for the CLI. */
-export const SEEDS_VARIABLE = 'NETWORKDB_SEEDS';
-export const DEFAULT_PORT = 7946;
-/** The last port that the workers of `joinCluster()` take. */
-const LAST_DEFAULT_PORT = 7961;
 const MAX_RANGE = 256;
 
 /** A seed's host, the ports that are surely meant, and those to try if nobody answers there. */
@@ -24,10 +20,10 @@ export function seedPortsOf(target: JoinTarget): SeedPorts {
   const [, first = target, last] =
     (typeof target === 'string' && /^(.+:\d+)-(\d+)$/.exec(target)) || [];
   try {
-    const { host, port } = parseJoinTarget(first, DEFAULT_PORT);
+    const { host, port } = parseJoinTarget(first, DEFAULT_PORTS.from);
     const ports = last === undefined ? [port] : range(port, Number(last));
-    const hasPort = parseJoinTarget(first, LAST_DEFAULT_PORT).port === port;
-    return { host, ports, laterPorts: hasPort ? [] : range(port + 1, LAST_DEFAULT_PORT) };
+    const hasPort = parseJoinTarget(first, DEFAULT_PORTS.to).port === port;
+    return { host, ports, laterPorts: hasPort ? [] : range(port + 1, DEFAULT_PORTS.to) };
   } catch {
     const forms = `HOST, HOST:PORT, [IPv6]:PORT, or HOST:FROM-TO for up to ${MAX_RANGE} ports`;
     throw new Failure(EXIT.usage, `${JSON.stringify(target)} is not an address: ${forms}`);
@@ -47,7 +43,7 @@ function range(from: number, to: number): number[] {
 export async function seedsOf(terminal: Terminal): Promise<readonly JoinTarget[]> {
   if (nodeEnvironment(SEEDS_VARIABLE) === null) return ['127.0.0.1'];
   const seeker: Seeker = {
-    ...{ name: 'networkdb', host: '127.0.0.1', port: DEFAULT_PORT },
+    ...{ name: 'networkdb', host: '127.0.0.1', port: DEFAULT_PORTS.from },
     pause: () => Promise.resolve(),
     warn: (message) => terminal.tell(`warning: ${message}`),
   };

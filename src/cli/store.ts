@@ -1,7 +1,7 @@
 import { openEtcd, splitSeeds } from '../discovery/index.ts';
 import type { Terminal } from '../runtime/index.ts';
 import { nodeEnvironment } from '../runtime/node/index.ts';
-import { SEEDS_VARIABLE } from './seeds.ts';
+import { SEEDS_VARIABLE } from '../networkdb/index.ts';
 
 type Store = Awaited<ReturnType<typeof openEtcd>>['store'];
 

@@ -80,6 +80,7 @@ export class Memberlist implements AsyncDisposable {
     this.queries = QueryClient.of(parts);
     this.bearings = {
       seedDoubt: () => parts.seeds.doubt(),
+      isOnlySeed: () => parts.seeds.listsOnlyUs(),
       searchedMs: () => parts.seeds.searchedMs,
       askSeedsAgain: () => parts.rejoin.askAgain(),
       ownAddress: () => parts.local.address,

@@ -3,9 +3,12 @@ import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import { test } from 'node:test';
 
+import { joinCluster } from '../../src/index.ts';
 import type { Address, StreamConnection } from '../../src/runtime/index.ts';
-import { runCommand } from '../support/command.ts';
+import { createMemoryRuntime, MemoryNames } from '../../src/simulator/index.ts';
+import { runCommand, settleFully } from '../support/command.ts';
 import { KEY, Shop } from '../support/shop.ts';
+import { slow } from '../support/slow.ts';
 
 const LIMITS = {
   maxInboundStreams: 64,
@@ -50,7 +53,7 @@ function setVariable(t: TestContext, name: string, value: string): void {
   t.after(() => Reflect.deleteProperty(process.env, name));
 }
 
-test('through a port forward, every member is checked and the commands work', async () => {
+slow('through a port forward, every member is checked and the commands work', async () => {
   const shop = await Shop.of(12);
   const seed = await portForward(shop);
   const status = await shop.run(['status', ...seed]);
@@ -143,4 +146,35 @@ test('the command finds workers on the later ports of a host, and in a range tha
   assert.equal(await statusAt('10.3.0.1:7946'), 3);
   assert.equal(await statusAt('10.3.0.2:8000-8007'), 0);
   assert.equal(await statusAt('10.3.0.2:8007-8000'), 2);
+});
+
+/** Starts the only replica of a service whose name DNS lists after `listedAfterMs`. @returns how long it took to be ready */
+async function startOnlyReplica(
+  t: TestContext,
+  shop: Shop,
+  listedAfterMs: number,
+): Promise<number> {
+  const [host, names] = ['10.3.0.1', new MemoryNames()];
+  setVariable(t, 'NETWORKDB_SEEDS', 'shop-members');
+  shop.clock.schedule(listedAfterMs, () => names.set('shop-members', [host]));
+  const runtime = createMemoryRuntime({ network: shop.network, host, names, seed: 3 });
+  const startedAt = shop.clock.now();
+  await settleFully(shop, joinCluster('shop', { runtime, encryption: { keys: [KEY] } }));
+  return shop.clock.now() - startedAt;
+}
+
+test('a single replica that had to wait for DNS is OK', async (t) => {
+  const shop = new Shop();
+  assert.ok((await startOnlyReplica(t, shop, 25_000)) >= 25_000);
+  await shop.sleep(30_000);
+  const { output } = await runCommand(shop, ['status', '--seed', '10.3.0.1', '--key-file', '-'], {
+    piped: KEY,
+  });
+  assert.equal(output, 'shop: OK, 1 member\n');
+});
+
+test('a first replica does not wait for the empty ports that its sidecar holds open', async (t) => {
+  const shop = new Shop();
+  await proxy(shop, { host: '10.3.0.1', port: 7950 }, null);
+  assert.ok((await startOnlyReplica(t, shop, 0)) < 5_000);
 });

@@ -23,7 +23,8 @@ const ENTRY = 'b'.repeat(64);
 const LIMIT_MS = 30_000;
 
 slow(
-  'the swarm watcher finds networks, prints changes, follows keys and leaves gracefully', NEEDS_UNIX,
+  'the swarm watcher finds networks, prints changes, follows keys and leaves gracefully',
+  NEEDS_UNIX,
   async (t) => {
     const daemon = await NetworkDB.create({
       bindAddress: '127.0.0.1',

@@ -8,6 +8,7 @@ import { file, srv } from '../../src/discovery/public.ts';
 import { etcd } from '../../src/etcd/index.ts';
 import { Gateway, serveAgents } from '../../src/gateway/index.ts';
 import { bytes, json, protobuf } from '../../src/index.ts';
+import { kubernetes } from '../../src/kubernetes/index.ts';
 import type { Memberlist } from '../../src/memberlist/public.ts';
 import { expressStore, rateLimiter } from '../../src/rate-limit/index.ts';
 import { createMemoryRuntime, simulate, VirtualClock } from '../../src/simulator/index.ts';
@@ -24,6 +25,12 @@ type Call = (stage: Stage, options: never) => unknown;
 const ONE = Uint8Array.of(1);
 /** Every call is refused before it connects. */
 const store = () => etcd('http://127.0.0.1:1');
+const never = () => new Promise<object>(() => undefined);
+const NO_API = {
+  readNamespacedLease: never,
+  createNamespacedLease: never,
+  replaceNamespacedLease: never,
+};
 const table = ({ here }: Stage) => here.table('t');
 const presence = ({ here }: Stage) => here.presence('p', json());
 const and = (options: object, required: object): never => ({ ...options, ...required }) as never;
@@ -74,6 +81,8 @@ const REFUSING: Record<string, Call> = {
   'Etcd.recordAgents': (_, o) => store().recordAgents([], o),
   'Etcd.recordLostGateway': (_, o) => store().recordLostGateway('gw', 0, o),
   'Etcd.compact': (_, o) => store().compact(o),
+  kubernetes: (_, o) => kubernetes(NO_API, and(o, { namespace: 'shop' })),
+  'Kubernetes.lead': (_, o) => kubernetes(NO_API, { namespace: 'shop' }).lead('office', o),
   cronCoordinator: ({ here }, o) => cronCoordinator(here, o),
   'CronCoordinator.run': ({ here }, o) => cronCoordinator(here).run('task', () => 1, o),
   createAdapter: ({ here }, o) => createAdapter(here, o),

@@ -63,45 +63,49 @@ async function listening(port: number): Promise<void> {
   }
 }
 
-test('the example of the README runs as pasted: two processes see what the other published', NEEDS_UNIX, async () => {
-  const readme = documents.find((document) => document.path === 'README.md');
-  const code = /^```js\n([\s\S]*?)^```$/m.exec(readme?.text ?? '')?.[1] ?? '';
-  const [portA, portB] = [await freePort(), await freePort()];
-  const module = runnableModule({ where: 'README.md', code, isRunnable: true }, '..');
-  mkdirSync(FOLDER, { recursive: true });
-  const path = join(FOLDER, 'service.mjs');
-  writeFileSync(path, module.replace('7946', `${portA}`).replace('7947', `${portB}`));
-  const start = (name: string, port: number): ChildProcess => {
-    const env = { ...process.env, CLUSTER_KEY: '0a'.repeat(32) };
-    return spawn(process.execPath, [path, name, String(port)], {
-      env,
-      stdio: ['ignore', 'pipe', 'inherit'],
-      timeout: TIME_LIMIT_MS,
-    });
-  };
-  const a = start('a', portA);
-  await listening(portA);
-  const b = start('b', portB);
-  const sees = async (child: ChildProcess, wanted: string): Promise<void> => {
-    let output = '';
-    for await (const text of child.stdout ?? []) {
-      output += String(text);
-      if (output.includes(wanted)) return;
-    }
-    assert.fail(`the process ended after it printed ${JSON.stringify(output)}`);
-  };
-  await Promise.all([
-    sees(a, `create b http://127.0.0.1:${portB}\n`),
-    sees(b, `create a http://127.0.0.1:${portA}\n`),
-  ]);
-  const ends = [a, b].map((child) => once(child, 'exit'));
-  a.kill('SIGINT');
-  b.kill('SIGINT');
-  assert.deepEqual(await Promise.all(ends), [
-    [0, null],
-    [0, null],
-  ]);
-});
+test(
+  'the example of the README runs as pasted: two processes see what the other published',
+  NEEDS_UNIX,
+  async () => {
+    const readme = documents.find((document) => document.path === 'README.md');
+    const code = /^```js\n([\s\S]*?)^```$/m.exec(readme?.text ?? '')?.[1] ?? '';
+    const [portA, portB] = [await freePort(), await freePort()];
+    const module = runnableModule({ where: 'README.md', code, isRunnable: true }, '..');
+    mkdirSync(FOLDER, { recursive: true });
+    const path = join(FOLDER, 'service.mjs');
+    writeFileSync(path, module.replace('7946', `${portA}`).replace('7947', `${portB}`));
+    const start = (name: string, port: number): ChildProcess => {
+      const env = { ...process.env, CLUSTER_KEY: '0a'.repeat(32) };
+      return spawn(process.execPath, [path, name, String(port)], {
+        env,
+        stdio: ['ignore', 'pipe', 'inherit'],
+        timeout: TIME_LIMIT_MS,
+      });
+    };
+    const a = start('a', portA);
+    await listening(portA);
+    const b = start('b', portB);
+    const sees = async (child: ChildProcess, wanted: string): Promise<void> => {
+      let output = '';
+      for await (const text of child.stdout ?? []) {
+        output += String(text);
+        if (output.includes(wanted)) return;
+      }
+      assert.fail(`the process ended after it printed ${JSON.stringify(output)}`);
+    };
+    await Promise.all([
+      sees(a, `create b http://127.0.0.1:${portB}\n`),
+      sees(b, `create a http://127.0.0.1:${portA}\n`),
+    ]);
+    const ends = [a, b].map((child) => once(child, 'exit'));
+    a.kill('SIGINT');
+    b.kill('SIGINT');
+    assert.deepEqual(await Promise.all(ends), [
+      [0, null],
+      [0, null],
+    ]);
+  },
+);
 
 for (const [at, block] of blocks.entries()) {
   if (!block.isRunnable) continue;

@@ -16,7 +16,9 @@ test('tests that need Unix or Linux skip themselves elsewhere', () => {
     text
       .split(/^ *(?:void )?(?:test|it|slow)\(/m)
       .slice(1)
-      .filter((body) => Object.entries(NEEDS).some(([mark, use]) => use.test(body) && !new RegExp(mark).test(body)))
+      .filter((body) =>
+        Object.entries(NEEDS).some(([mark, use]) => use.test(body) && !new RegExp(mark).test(body)),
+      )
       .map((body) => `${path}: ${body.trim().split('\n')[0] ?? ''}`),
   );
   assert.deepEqual(unmarked, []);

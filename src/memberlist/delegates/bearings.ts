@@ -16,6 +16,8 @@ export interface SeedDoubt {
 export interface Bearings {
   /** Null if the seeds are current and all have been asked. */
   seedDoubt(): SeedDoubt | null;
+  /** Whether the seeds are DNS names that list this node's address and no other. */
+  isOnlySeed(): boolean;
   /** Milliseconds since the node was first given seeds. */
   searchedMs(): number;
   /** Looks the seeds up again, and contacts those that have not answered. */

@@ -112,6 +112,16 @@ export class SeedSurvey {
     return text === undefined ? (doubts[0] ?? null) : { text, isRefusal: false };
   }
 
+  /** See `Bearings.isOnlySeed`. */
+  listsOnlyUs(): boolean {
+    const { host: own } = this.#context.local.address;
+    const isOurs = (target: JoinTarget): boolean => {
+      const hosts = this.#answers.get(this.#endpointOf(target).host) ?? [];
+      return hosts.length > 0 && hosts.every((host) => host === own);
+    };
+    return this.#targets.length > 0 && this.#targets.every(isOurs);
+  }
+
   /** The host names of an SRV answer count as one name. */
   #doubtAboutNames(): string | undefined {
     const services = this.#origin.services ?? [];
@@ -142,7 +152,9 @@ export class SeedSurvey {
     if (outcomes.includes('answered')) return null;
     const refused = outcomes.find((outcome) => typeof outcome === 'object');
     if (refused !== undefined) return refusedBy(host, refused.refusal);
-    const isOpen = outcomes.includes(undefined) || outcomes.includes('unclear');
+    // A sidecar accepts connections to empty ports. The workers on this host were looked for on loopback, which it leaves alone.
+    const isSearched = ports.length > 1 && host === this.#context.local.address.host;
+    const isOpen = outcomes.includes(undefined) || (outcomes.includes('unclear') && !isSearched);
     const isSilent = isDnsName(written) && !outcomes.includes('closed');
     if (!isOpen && !isSilent) return null;
     return { text: `the seed ${host} has not answered`, isRefusal: false };

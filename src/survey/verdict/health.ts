@@ -133,6 +133,8 @@ function isExposure({ message }: PastWarning): boolean {
 
 function isOver(past: PastWarning, { status }: Answered, members: readonly Answered[]): boolean {
   const { warning, agoMs, host } = past;
+  // A member that is still joining says so in its status.
+  if (warning === 'WARN_JOINING') return true;
   if (warning === 'WARN_ALONE') return status.members > 1;
   const isRestarted = (sender: Answered): boolean =>
     sender.address.host === host && sender.status.uptimeMs < agoMs;

@@ -23,7 +23,8 @@ const DEBIAN = [
   ...['iproute2', 'nftables', 'iptables', 'openssl'],
 ];
 
-export const TOOLS = process.env['NETWORKDB_TOOLS'] ?? join(homedir(), '.cache', 'networkdb', 'kubernetes-1.34');
+export const TOOLS =
+  process.env['NETWORKDB_TOOLS'] ?? join(homedir(), '.cache', 'networkdb', 'kubernetes-1.34');
 const SYSTEM = ['/usr/sbin', '/usr/bin', '/sbin', '/bin'];
 const OWN_FOLDERS = ['own', 'conda/bin', ...SYSTEM.map((path) => `debian${path}`)];
 export const TOOLS_PATH = [
@@ -52,7 +53,8 @@ export async function installTools(): Promise<void> {
   const [list, wanted] = [join(TOOLS, 'packages'), [...CONDA, ...DEBIAN].join('\n')];
   if (existsSync(list) && readFileSync(list, 'utf8') === wanted) return;
   console.log(`installing Kubernetes and Docker into ${TOOLS}`);
-  for (const name of ['packages', 'own', 'debian', 'conda']) rmSync(join(TOOLS, name), { recursive: true, force: true });
+  for (const name of ['packages', 'own', 'debian', 'conda'])
+    rmSync(join(TOOLS, name), { recursive: true, force: true });
   for (const name of ['own', 'debian']) mkdirSync(join(TOOLS, name), { recursive: true });
   const prefix = join(TOOLS, 'conda');
   await Promise.all([

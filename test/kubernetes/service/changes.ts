@@ -39,7 +39,11 @@ export function changesOn(platform: Platform, { step, isShort }: Stage): Change 
       await act();
       replicas = await platform.replicas();
       const status = [...replicas[0]!.exec, 'networkdb', 'status'];
-      remark = await assertOk(status, { members: replicas.length, isShort, mayTakeTime: kind === 'crash' });
+      remark = await assertOk(status, {
+        members: replicas.length,
+        isShort,
+        mayTakeTime: kind === 'crash',
+      });
       await until(
         'a run of the task',
         () => logs.runsSince(startedAt).length > 0,
@@ -72,7 +76,11 @@ export function changesOn(platform: Platform, { step, isShort }: Stage): Change 
  */
 export async function assertOk(
   status: readonly string[],
-  { members, isShort, mayTakeTime = false }: { members: number; isShort: boolean; mayTakeTime?: boolean },
+  {
+    members,
+    isShort,
+    mayTakeTime = false,
+  }: { members: number; isShort: boolean; mayTakeTime?: boolean },
 ): Promise<string> {
   const deadline = performance.now() + LIMIT_MS;
   for (let remark = ''; ; await delay(3_000)) {
@@ -84,7 +92,8 @@ export async function assertOk(
     const { verdict, groups, findings } = JSON.parse(output) as Verdict;
     const isWhole = groups.flat().length === members;
     if (isWhole && verdict === 'OK') return remark;
-    const onlyStalls = isWhole && findings.length > 0 && findings.every(({ code }) => code === 'stall');
+    const onlyStalls =
+      isWhole && findings.length > 0 && findings.every(({ code }) => code === 'stall');
     if (onlyStalls) remark = findings[0]!.problem;
     if (onlyStalls && isShort) return remark;
     assert.ok((onlyStalls || mayTakeTime) && performance.now() < deadline, output);

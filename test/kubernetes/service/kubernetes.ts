@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { Resolver } from 'node:dns/promises';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 
@@ -68,7 +69,8 @@ interface Pod {
   readonly status: {
     readonly podIP?: string;
     readonly containerStatuses?: readonly {
-      readonly containerID: string; readonly ready: boolean;
+      readonly containerID: string;
+      readonly ready: boolean;
       readonly restartCount: number;
     }[];
   };
@@ -111,6 +113,8 @@ class Shop {
       await setKeys(shop.#key);
       for (const name of ['services', 'network-policy']) await applyFile(name);
       shop.#service = `${await kubectl('get', 'service/shop', '-o=jsonpath={.spec.clusterIP}')}:80`;
+      // The worst start: for the next 30 s, DNS says that the name of the members does not exist.
+      if (!stage.isShort) await until('DNS to deny the name', isNameDenied, LIMIT_MS);
     });
     await shop.change('the first start', 'outage', () =>
       applyFile(kind).then(() => shop.#settled()),
@@ -158,7 +162,8 @@ class Shop {
     const id = victim!.status.containerStatuses![0]!.containerID.replace('containerd://', '');
     this.#killed = uid;
     await run(['ctr', '--namespace=k8s.io', 'tasks', 'kill', '--signal=SIGKILL', id]);
-    const isBack = async () => (await pods()).some((pod) => pod.metadata.uid === uid && hasRestarted(pod));
+    const isBack = async () =>
+      (await pods()).some((pod) => pod.metadata.uid === uid && hasRestarted(pod));
     await until('the restart', isBack, LIMIT_MS, () => '', 500);
     await this.#settled();
   }
@@ -202,7 +207,10 @@ class Shop {
         '--label',
         'shop.default',
       ];
-      await assertOk([...onLaptop, process.execPath, COMMAND, 'status', ...access], { members: this.#count, isShort });
+      await assertOk([...onLaptop, process.execPath, COMMAND, 'status', ...access], {
+        members: this.#count,
+        isShort,
+      });
       assert.ok(!forward.isOver);
     } catch (error) {
       console.error(forward.tail());
@@ -245,6 +253,15 @@ class Shop {
       'pods were restarted',
     );
   }
+}
+
+async function isNameDenied(): Promise<boolean> {
+  const resolver = new Resolver();
+  resolver.setServers([NODE_HOST]);
+  return resolver.resolve4('shop-members.default.svc.cluster.local').then(
+    () => false,
+    (error: unknown) => (error as NodeJS.ErrnoException).code === 'ENOTFOUND',
+  );
 }
 
 function hasRestarted({ status }: Pod): boolean {

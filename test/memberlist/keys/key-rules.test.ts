@@ -244,7 +244,8 @@ test('putting the old key back into the file calls off a rotation that waits', a
 });
 
 slow(
-  'a key file is followed through links that are swapped as Kubernetes swaps them', NEEDS_UNIX,
+  'a key file is followed through links that are swapped as Kubernetes swaps them',
+  NEEDS_UNIX,
   async (t) => {
     const folder = mkdtempSync(join(tmpdir(), 'secret-'));
     const mount = (key: Uint8Array): void => {

@@ -27,20 +27,24 @@ function folderFor(t: TestContext): string {
   return folder;
 }
 
-test('a file has one holder under all its names, and a released lock leaves nothing behind', NEEDS_UNIX, async (t) => {
-  const folder = folderFor(t);
-  symlinkSync('tables', join(folder, 'link'));
-  const first = new NodeFileLock(join(folder, 'tables'));
-  const second = new NodeFileLock(join(folder, 'link'));
-  assert.equal(await acquire(first), 'taken');
-  assert.equal(await acquire(second), 'busy');
-  await release(second);
-  assert.equal(await acquire(first), 'kept');
-  await release(first);
-  assert.equal(await acquire(second), 'taken');
-  await release(second);
-  assert.deepEqual(readdirSync(folder), ['link']);
-});
+test(
+  'a file has one holder under all its names, and a released lock leaves nothing behind',
+  NEEDS_UNIX,
+  async (t) => {
+    const folder = folderFor(t);
+    symlinkSync('tables', join(folder, 'link'));
+    const first = new NodeFileLock(join(folder, 'tables'));
+    const second = new NodeFileLock(join(folder, 'link'));
+    assert.equal(await acquire(first), 'taken');
+    assert.equal(await acquire(second), 'busy');
+    await release(second);
+    assert.equal(await acquire(first), 'kept');
+    await release(first);
+    assert.equal(await acquire(second), 'taken');
+    await release(second);
+    assert.deepEqual(readdirSync(folder), ['link']);
+  },
+);
 
 test('the lock of an ended process is free at once, and one from elsewhere after ten silent seconds', async (t) => {
   const path = join(folderFor(t), 'tables');

@@ -71,61 +71,73 @@ async function inFolder(run: (folder: string) => Promise<void>): Promise<void> {
   }
 }
 
-test('keys are not appended to an existing log that other users can access', NEEDS_UNIX, async () => {
-  await inFolder(async (folder) => {
-    for (const mode of [0o644, 0o640, 0o620, 0o604]) {
-      const path = join(folder, mode.toString(8));
-      writeFileSync(path, 'before\n');
-      chmodSync(path, mode);
-      const error = await new Promise<GossipError | null>((resolve) => {
-        nodeFiles().append(path, 'a key\n', resolve);
-      });
-      assert.equal(error?.code, 'ERR_FILE');
-      assert.match(error.message, /other users can read it: chmod 600/);
-      assert.equal(readFileSync(path, 'utf8'), 'before\n');
-    }
-  });
-});
-
-test('a world-writable file is rejected, and a world-readable one warns once, even via a link', NEEDS_UNIX, async () => {
-  await inFolder(async (folder) => {
-    const read = async (path: string): Promise<readonly unknown[]> =>
-      new Promise((resolve) => {
-        nodeFiles().read(path, (error, text, doubt) => {
-          resolve([error?.message ?? null, text, doubt]);
+test(
+  'keys are not appended to an existing log that other users can access',
+  NEEDS_UNIX,
+  async () => {
+    await inFolder(async (folder) => {
+      for (const mode of [0o644, 0o640, 0o620, 0o604]) {
+        const path = join(folder, mode.toString(8));
+        writeFileSync(path, 'before\n');
+        chmodSync(path, mode);
+        const error = await new Promise<GossipError | null>((resolve) => {
+          nodeFiles().append(path, 'a key\n', resolve);
         });
-      });
-    const path = join(folder, 'secret');
-    writeFileSync(path, 'text');
-    chmodSync(path, 0o640);
-    assert.deepEqual(await read(path), [null, 'text', undefined]);
-    chmodSync(path, 0o666);
-    const [refused, none] = await read(path);
-    assert.match(String(refused), /secret: every user can write to it/);
-    assert.equal(none, null);
-    // As Kubernetes mounts secrets.
-    chmodSync(path, 0o644);
-    const link = join(folder, 'mounted');
-    symlinkSync(path, link);
-    const [error, text, doubt] = await read(link);
-    assert.deepEqual([error, text], [null, 'text']);
-    assert.match(String(doubt), /every user of this machine can read .*mounted/);
-    assert.deepEqual(await read(link), [null, 'text', undefined]);
-  });
-});
-
-test('a rewritten file is private to its owner even if a temporary file was left over', NEEDS_UNIX, async () => {
-  await inFolder(async (folder) => {
-    const path = join(folder, 'tables');
-    writeFileSync(`${path}.new`, 'half of', { mode: 0o644 });
-    const error = await new Promise((resolve) => {
-      nodeFiles().write(path, 'all of it', resolve);
+        assert.equal(error?.code, 'ERR_FILE');
+        assert.match(error.message, /other users can read it: chmod 600/);
+        assert.equal(readFileSync(path, 'utf8'), 'before\n');
+      }
     });
-    assert.equal(error, null);
-    assert.equal(readFileSync(path, 'utf8'), 'all of it');
-    assert.equal(statSync(path).mode & 0o777, 0o600);
-  });
-});
+  },
+);
+
+test(
+  'a world-writable file is rejected, and a world-readable one warns once, even via a link',
+  NEEDS_UNIX,
+  async () => {
+    await inFolder(async (folder) => {
+      const read = async (path: string): Promise<readonly unknown[]> =>
+        new Promise((resolve) => {
+          nodeFiles().read(path, (error, text, doubt) => {
+            resolve([error?.message ?? null, text, doubt]);
+          });
+        });
+      const path = join(folder, 'secret');
+      writeFileSync(path, 'text');
+      chmodSync(path, 0o640);
+      assert.deepEqual(await read(path), [null, 'text', undefined]);
+      chmodSync(path, 0o666);
+      const [refused, none] = await read(path);
+      assert.match(String(refused), /secret: every user can write to it/);
+      assert.equal(none, null);
+      // As Kubernetes mounts secrets.
+      chmodSync(path, 0o644);
+      const link = join(folder, 'mounted');
+      symlinkSync(path, link);
+      const [error, text, doubt] = await read(link);
+      assert.deepEqual([error, text], [null, 'text']);
+      assert.match(String(doubt), /every user of this machine can read .*mounted/);
+      assert.deepEqual(await read(link), [null, 'text', undefined]);
+    });
+  },
+);
+
+test(
+  'a rewritten file is private to its owner even if a temporary file was left over',
+  NEEDS_UNIX,
+  async () => {
+    await inFolder(async (folder) => {
+      const path = join(folder, 'tables');
+      writeFileSync(`${path}.new`, 'half of', { mode: 0o644 });
+      const error = await new Promise((resolve) => {
+        nodeFiles().write(path, 'all of it', resolve);
+      });
+      assert.equal(error, null);
+      assert.equal(readFileSync(path, 'utf8'), 'all of it');
+      assert.equal(statSync(path).mode & 0o777, 0o600);
+    });
+  },
+);
 
 test('a log loses only its corrupt line and has its own size limit', async () => {
   await inFolder(async (folder) => {
@@ -144,21 +156,25 @@ test('a log loses only its corrupt line and has its own size limit', async () =>
   });
 });
 
-test('a write goes through symbolic links, also to a file that does not exist yet', NEEDS_UNIX, async (t) => {
-  const folder = mkdtempSync(join(tmpdir(), 'networkdb-files-'));
-  t.after(() => rmSync(folder, { recursive: true }));
-  const at = (path: string): string => join(folder, path);
-  const write = (path: string, text: string) =>
-    new Promise<GossipError | null>((done) => nodeFiles().write(at(path), text, done));
-  mkdirSync(at('releases/1'), { recursive: true });
-  symlinkSync('releases/1', at('current'));
-  symlinkSync('../common', at('releases/1/tables'));
-  symlinkSync(at('target'), at('releases/common'));
-  for (const text of ['created', 'replaced']) {
-    assert.equal(await write('current/tables', text), null);
-    assert.equal(readFileSync(at('target'), 'utf8'), text);
-    assert.ok(lstatSync(at('current/tables')).isSymbolicLink());
-  }
-  symlinkSync('loop', at('loop'));
-  assert.match((await write('loop', 'x'))?.message ?? '', /too many symbolic links/);
-});
+test(
+  'a write goes through symbolic links, also to a file that does not exist yet',
+  NEEDS_UNIX,
+  async (t) => {
+    const folder = mkdtempSync(join(tmpdir(), 'networkdb-files-'));
+    t.after(() => rmSync(folder, { recursive: true }));
+    const at = (path: string): string => join(folder, path);
+    const write = (path: string, text: string) =>
+      new Promise<GossipError | null>((done) => nodeFiles().write(at(path), text, done));
+    mkdirSync(at('releases/1'), { recursive: true });
+    symlinkSync('releases/1', at('current'));
+    symlinkSync('../common', at('releases/1/tables'));
+    symlinkSync(at('target'), at('releases/common'));
+    for (const text of ['created', 'replaced']) {
+      assert.equal(await write('current/tables', text), null);
+      assert.equal(readFileSync(at('target'), 'utf8'), text);
+      assert.ok(lstatSync(at('current/tables')).isSymbolicLink());
+    }
+    symlinkSync('loop', at('loop'));
+    assert.match((await write('loop', 'x'))?.message ?? '', /too many symbolic links/);
+  },
+);

@@ -215,27 +215,31 @@ function repository(t: TestContext): string {
   return folder;
 }
 
-slow('a signal stops a parallel run without worker output and says how to resume', NEEDS_UNIX, async (t) => {
-  const folder = repository(t);
-  const long = ['keys', '--nodes', '30', '--minutes', '500', '--jobs', '2', '--keep', 'kept'];
-  for (const signal of ['SIGINT', 'SIGTERM'] as const) {
-    const child = spawn(process.execPath, [resolvePath('.test-dist/sim/main.js'), ...long], {
-      cwd: folder,
-      stdio: ['ignore', 'ignore', 'pipe'],
-    });
-    let err = '';
-    child.stderr.setEncoding('utf8').on('data', (text: string) => {
-      err += text;
-      if (/ 0 %/.test(text)) child.kill(signal);
-    });
-    // The workers share its stderr, so 'close' also waits for them.
-    const [code, by] = (await once(child, 'close')) as [number | null, string | null];
-    assert.deepEqual([code, by], [null, signal]);
-    const words = err.split('\n').filter((line) => !/^ *0 %/.test(line) && line !== '');
-    const kept = '0 of 2 outcomes are in kept; the same command resumes from them';
-    assert.deepEqual(words, [kept, kept]);
-  }
-});
+slow(
+  'a signal stops a parallel run without worker output and says how to resume',
+  NEEDS_UNIX,
+  async (t) => {
+    const folder = repository(t);
+    const long = ['keys', '--nodes', '30', '--minutes', '500', '--jobs', '2', '--keep', 'kept'];
+    for (const signal of ['SIGINT', 'SIGTERM'] as const) {
+      const child = spawn(process.execPath, [resolvePath('.test-dist/sim/main.js'), ...long], {
+        cwd: folder,
+        stdio: ['ignore', 'ignore', 'pipe'],
+      });
+      let err = '';
+      child.stderr.setEncoding('utf8').on('data', (text: string) => {
+        err += text;
+        if (/ 0 %/.test(text)) child.kill(signal);
+      });
+      // The workers share its stderr, so 'close' also waits for them.
+      const [code, by] = (await once(child, 'close')) as [number | null, string | null];
+      assert.deepEqual([code, by], [null, signal]);
+      const words = err.split('\n').filter((line) => !/^ *0 %/.test(line) && line !== '');
+      const kept = '0 of 2 outcomes are in kept; the same command resumes from them';
+      assert.deepEqual(words, [kept, kept]);
+    }
+  },
+);
 
 test('a worker exits silently when its parent disconnects', async () => {
   const player = fork('.test-dist/sim/framework/player.js', {

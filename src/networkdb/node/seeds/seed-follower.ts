@@ -154,7 +154,8 @@ export class SeedFollower {
     await this.#sleep(FIRST_LIST_MS);
     if (this.#latest === null) first.resolve(0);
     await this.#sleep(ALONE_WARNING_MS - FIRST_LIST_MS);
-    if (!this.#isAlone) return;
+    // A service with one replica is meant to be alone.
+    if (!this.#isAlone || this.#memberlist.bearings.isOnlySeed()) return;
     this.#warn.alone(ALONE_WARNING_MS, this.#latest?.slice(0, MAX_SHOWN) ?? [], this.#failure);
   }
 
