@@ -87,11 +87,16 @@ export class MemberCluster {
     const mark = (): void => {
       wait.isOver = true;
     };
+    const isOver = (): boolean => wait.isOver;
     promise.then(mark, mark);
     const limit = this.clock.now() + 3_600_000;
     for (;;) {
       await turn();
-      if (wait.isOver) return promise;
+      if (isOver()) return promise;
+      if (this.clock.now() <= limit && this.clock.runNext()) continue;
+      // A long chain of promises, as in a stream, may not have reached its next timer yet.
+      await new Promise(setImmediate);
+      if (isOver()) return promise;
       if (this.clock.now() > limit || !this.clock.runNext())
         throw new Error('the promise did not settle in virtual time');
     }

@@ -119,3 +119,19 @@ slow(
     await assert.rejects(cluster.add(old, options, files), /has version 2/);
   },
 );
+
+slow('a tables file of several pieces passes between 0.3 and today', needs('0.3'), async () => {
+  const [cluster, files] = [new Mixed(), new MemoryFiles()];
+  const old = (await loadRelease('0.3')).NetworkDB;
+  for (const [round, Class] of [old, NetworkDB, old, NetworkDB].entries()) {
+    const db = await cluster.add(Class, { tables: { file: '/tables' } }, files);
+    const network = await cluster.join(db);
+    const plain = network.table('a', utf8(), LASTING);
+    for (const table of [plain, network.table('b', utf8(), { ...LASTING, ttlMs: 3_600_000 })]) {
+      assert.equal(table.size, round);
+      table.set(`k${round}`, 'x'.repeat(600_000));
+    }
+    await cluster.settle(new Promise<void>((done) => cluster.clock.schedule(2_000, done)));
+    await cluster.settle(db.close());
+  }
+});
