@@ -9,7 +9,7 @@ const manifest = JSON.parse(readFileSync('package.json', 'utf8'));
 const { name, exports, version, peerDependencies } = manifest;
 const subpaths = Object.keys(exports).filter((path) => !path.endsWith('.json'));
 /** Subpaths that need a peer dependency. */
-const guests = ['./socket.io'];
+const guests = ['./socket.io', './express-session'];
 const folder = mkdtempSync(join(tmpdir(), 'package-smoke-'));
 
 const inFolder = { cwd: folder, stdio: ['ignore', 'pipe', 'inherit'], encoding: 'utf8' };

@@ -97,6 +97,12 @@ const CHECKS = {
     assert.deepEqual(await servers[0].serverSideEmitWithAck('who'), ['b']);
     for (const io of servers) await io.close();
   },
+  async './express-session'({ sessionStore }) {
+    const stores = networks.map((network) => sessionStore(network));
+    await new Promise((resolve) => stores[0].set('id', { user: 'ada' }, resolve));
+    const found = await new Promise((resolve) => stores[1].get('id', (_, data) => resolve(data)));
+    assert.deepEqual(found, { user: 'ada' });
+  },
   async './diagnostics'({ diagnostics }) {
     const { server, address } = await listening(diagnostics(a));
     assert.match(await (await fetch(`http://${address}/metrics`)).text(), /^networkdb_/m);

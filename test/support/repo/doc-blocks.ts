@@ -35,6 +35,7 @@ const SUBPATHS: Readonly<Record<string, string>> = {
   'networkdb/agent': 'src/agent/index',
   'networkdb/kubernetes': 'src/kubernetes/index',
   'networkdb/rate-limit': 'src/rate-limit/index',
+  'networkdb/express-session': 'src/express-session/index',
   'networkdb/simulator': 'src/simulator/index',
 };
 

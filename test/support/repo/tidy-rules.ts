@@ -18,6 +18,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   'socket.io': ['runtime', 'networkdb'],
   gateway: ['runtime', 'networkdb'],
   'rate-limit': ['runtime', 'networkdb'],
+  'express-session': ['runtime', 'networkdb'],
   agent: [],
   leadership: ['runtime'],
   etcd: ['runtime', 'memberlist', 'leadership'],

@@ -1,0 +1,6 @@
+/*
+ * `networkdb/express-session`: keeps the sessions of express-session on every replica.
+ */
+
+export type { SessionStoreOptions } from './store.ts';
+export { SessionStore, sessionStore } from './store.ts';

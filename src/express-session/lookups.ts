@@ -1,0 +1,110 @@
+import type { Network, Service } from '../networkdb/index.ts';
+import { json } from '../networkdb/index.ts';
+import type { Timer } from '../runtime/index.ts';
+import { sample } from '../runtime/index.ts';
+
+/*
+ * Asks other members for a session. Writers wait for every member, so the local copy is normally the newest. But
+ * they give up on a member that is frozen or cut off, and that member then gets requests before it has caught up.
+ */
+
+/** What a member holds of a session. */
+export interface Copy {
+  readonly text?: string;
+  /** The entry's Lamport time. */
+  readonly time?: number;
+  readonly isEnded?: boolean;
+}
+
+interface Answer extends Copy {
+  readonly mayLag: boolean;
+}
+
+const BEAT_MS = 100;
+/** A process that did not run for this long may have been given up by a writer. */
+export const STALL_MS = 250;
+/** Time that repairs get after a stall or a return. */
+const CATCH_UP_MS = 10_000;
+const MEMBERS_ASKED = 3;
+const RETRY_MS = 50;
+
+/** Both sides of the questions about one store's sessions. */
+export class Lookups {
+  readonly #network: Network;
+  readonly #service: Service<string, Answer>;
+  #timer: Timer | null = null;
+  #ranAt: number;
+  #lagsUntil = -Infinity;
+
+  constructor(network: Network, name: string, copyOf: (key: string) => Copy) {
+    this.#network = network;
+    this.#service = network.service(name, { request: json<string>(), reply: json<Answer>() });
+    this.#service.serve((key) => ({ ...copyOf(key), mayLag: this.mayLag }));
+    this.#ranAt = network.node.clock.now();
+    this.#beat();
+  }
+
+  /** Whether this member may have missed a change. */
+  get mayLag(): boolean {
+    // After a freeze, a request can come before the timer.
+    this.#noteRunning();
+    return this.#ranAt < this.#lagsUntil || !this.#network.isSynced;
+  }
+
+  /** Collects copies until an up-to-date member has one, all have answered, or time is up. Never rejects. */
+  ask(key: string, waitMs: number): Promise<Copy[]> {
+    const { node } = this.#network;
+    const others = this.#network.peers().filter((name) => name !== node.name);
+    const healthy = others.filter((name) => !node.isSuspect(name));
+    const asked = sample(node.random, healthy.length > 0 ? healthy : others, MEMBERS_ASKED);
+    const endsAt = node.clock.now() + waitMs;
+    const copies: Copy[] = [];
+    return new Promise((resolve) => {
+      const answers = asked.map(async (member) => {
+        const answer = await this.#askOne(member, key, endsAt);
+        if (answer === null) return;
+        copies.push(answer);
+        if (answer.isEnded === true || (answer.text !== undefined && !answer.mayLag))
+          resolve(copies);
+      });
+      void Promise.all(answers).then(() => resolve(copies));
+    });
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+  }
+
+  /** A member that has counted this one as failed refuses it for a moment, so a lagging member tries again. */
+  async #askOne(member: string, key: string, endsAt: number): Promise<Answer | null> {
+    const { node } = this.#network;
+    for (;;) {
+      try {
+        const timeoutMs = Math.max(1, Math.ceil(endsAt - node.clock.now()));
+        return readAnswer(await this.#service.call(member, key, { timeoutMs }));
+      } catch (error) {
+        const { code, fields } = error as { code?: string; fields?: { reason?: unknown } };
+        const mayPass = code === 'ERR_CALL_LOST' || fields?.reason === 'unreachable';
+        if (!mayPass || !node.isOpen || node.clock.now() + RETRY_MS >= endsAt) return null;
+      }
+      await new Promise<void>((resolve) => node.clock.schedule(RETRY_MS, resolve));
+    }
+  }
+
+  #beat(): void {
+    this.#noteRunning();
+    this.#timer = this.#network.node.clock.schedule(BEAT_MS, () => this.#beat());
+  }
+
+  #noteRunning(): void {
+    const now = this.#network.node.clock.now();
+    if (now - this.#ranAt > BEAT_MS + STALL_MS) this.#lagsUntil = now + CATCH_UP_MS;
+    this.#ranAt = now;
+  }
+}
+
+/** @throws TypeError if a member's answer is no object */
+function readAnswer({ text, time, isEnded, mayLag }: Record<keyof Answer, unknown> | Answer): Answer {
+  const session = typeof text === 'string' && typeof time === 'number' ? { text, time } : {};
+  return { ...session, isEnded: isEnded === true, mayLag: mayLag !== false };
+}

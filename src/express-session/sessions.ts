@@ -1,0 +1,111 @@
+import type { Change, Network, Table, Watch } from '../networkdb/index.ts';
+import { bytes, utf8 } from '../networkdb/index.ts';
+import type { Copy } from './lookups.ts';
+import { Lookups } from './lookups.ts';
+
+/*
+ * The sessions of one store, as text by key, in two lasting tables.
+ *
+ * A logout is an entry of its own, in the second table. A delete would not do: it needs the session to have
+ * arrived, and it loses to a slower request that saves the session afterwards. Whoever holds a session that would
+ * outlive its logout deletes it.
+ */
+
+/** A logout is kept at least this long, for its session to meet it. */
+const ENDED_MS = 86_400_000;
+
+/** The tables of one store on one member. */
+export class Sessions {
+  readonly #network: Network;
+  readonly #live: Table<string>;
+  readonly #ended: Table<string>;
+  readonly #lookups: Lookups;
+
+  constructor(network: Network, name: string) {
+    const options = { lifetime: 'network', ttlMs: ENDED_MS } as const;
+    this.#network = network;
+    this.#live = network.table(name, utf8(), options);
+    this.#ended = network.table(`${name}:ended`, utf8(), options);
+    this.#lookups = new Lookups(network, `sessions:${name}`, (key) => this.copyOf(key));
+    const watches = [this.#live, this.#ended].map((table) =>
+      this.#follow(network.table(table.name, bytes, options).watch({ overflow: 'resync' })),
+    );
+    void Promise.all(watches).finally(() => this.#lookups.stop());
+  }
+
+  /** What this member holds. */
+  copyOf(key: string): Copy {
+    if (this.#ended.has(key)) return { isEnded: true };
+    const entry = this.#live.get(key, { detail: true });
+    return entry === undefined ? {} : { text: entry.value, time: entry.time };
+  }
+
+  /** Reads a session, with the help of other members if it is missing here or may be stale. */
+  async read(key: string, waitMs: number): Promise<string | undefined> {
+    const own = this.copyOf(key);
+    if (own.isEnded === true) return undefined;
+    if (own.text !== undefined && !this.#lookups.mayLag) return own.text;
+    const copies = [...(await this.#lookups.ask(key, waitMs)), this.copyOf(key)];
+    if (copies.some(({ isEnded }) => isEnded === true)) return undefined;
+    return copies.reduce((a, b) => ((a.time ?? 0) > (b.time ?? 0) ? a : b)).text;
+  }
+
+  /** The keys of the sessions that this member holds. */
+  keys(): string[] {
+    return [...this.#live.keys()].filter((key) => !this.#ended.has(key));
+  }
+
+  write(key: string, text: string, ttlMs: number): void {
+    if (!this.#ended.has(key)) this.#live.set(key, text, { ttlMs });
+  }
+
+  /** Extends a session, unless that would gain less than `leastMs`. */
+  touch(key: string, ttlMs: number, leastMs: number): void {
+    const expiresAt = this.#deadlineIn(this.#live, key);
+    if (this.#now() + ttlMs - expiresAt >= leastMs) this.#live.touch(key, { ttlMs });
+  }
+
+  end(key: string): void {
+    const held = [this.#live, this.#ended].map((table) => this.#deadlineIn(table, key));
+    this.#ended.set(key, '', { expiresAt: Math.max(this.#now() + ENDED_MS, ...held) });
+    this.#live.delete(key, { ifPresent: true });
+  }
+
+  /** Waits for the other members. One that hangs must not fail every login, so a timeout is only logged. */
+  async spread(timeoutMs: number): Promise<void> {
+    const tables = [this.#live.name, this.#ended.name];
+    try {
+      await this.#network.flush({ tables, timeoutMs });
+    } catch (error) {
+      const { code, fields } = error as { code?: string; fields?: { missing?: unknown } };
+      if (code !== 'ERR_TIMEOUT') throw error;
+      const text = 'sessions: a change was not confirmed in time';
+      this.#network.node.logger.warn({ missing: fields?.missing, timeoutMs }, text);
+    }
+  }
+
+  async #follow(watch: Watch<Change>): Promise<void> {
+    for await (const change of watch) {
+      if (change.kind !== 'create' && change.kind !== 'update') continue;
+      try {
+        this.#deleteIfEnded(change.key);
+      } catch {
+        // This node is leaving. Every other member does the same.
+      }
+    }
+  }
+
+  #deleteIfEnded(key: string): void {
+    const endedUntil = this.#deadlineIn(this.#ended, key);
+    if (endedUntil > 0 && this.#deadlineIn(this.#live, key) > endedUntil) this.#live.delete(key);
+  }
+
+  #deadlineIn(table: Table<string>, key: string): number {
+    return table.get(key, { detail: true })?.expiresAt ?? 0;
+  }
+
+  #now(): number {
+    const { clock } = this.#network.node;
+    return Math.floor(clock.wallTime?.() ?? clock.now());
+  }
+}

@@ -1,0 +1,183 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { test } from 'node:test';
+import { promisify } from 'node:util';
+
+import type { SessionData } from 'express-session';
+import session from 'express-session';
+
+import type { SessionStoreOptions } from '../../src/express-session/index.ts';
+import { sessionStore } from '../../src/express-session/index.ts';
+import type { Network } from '../../src/index.ts';
+import { NetworkDB } from '../../src/index.ts';
+import type { World } from '../../src/simulator/index.ts';
+import { simulate } from '../../src/simulator/index.ts';
+
+const DAY_MS = 86_400_000;
+
+function data(user: string, maxAge: number = 600_000): SessionData {
+  return { cookie: { maxAge, originalMaxAge: maxAge }, user } as SessionData;
+}
+
+function promised(network: Network, options?: SessionStoreOptions) {
+  const store = sessionStore(network, options);
+  const get = promisify(store.get.bind(store));
+  return {
+    user: async (id: string) => ((await get(id)) as { user: string } | null)?.user,
+    set: promisify(store.set.bind(store)),
+    touch: promisify(store.touch.bind(store)),
+    destroy: promisify(store.destroy.bind(store)),
+    all: promisify(store.all.bind(store)),
+    length: promisify(store.length.bind(store)),
+    clear: promisify(store.clear.bind(store)),
+  };
+}
+
+type Store = ReturnType<typeof promised>;
+
+async function storesOf(world: World): Promise<[Store, Store, Store]> {
+  const networks = await Promise.all(world.nodes.map(({ db }) => db.joinNetwork('web')));
+  await world.sleep(1_000);
+  return networks.map((network) => promised(network)) as [Store, Store, Store];
+}
+
+const usersAt = (stores: readonly Store[], id: string) =>
+  Promise.all(stores.map((store) => store.user(id)));
+
+test('every member has a save or a logout when it calls back', async () => {
+  await simulate({ nodes: 3, checks: true }, async (world) => {
+    const [a, b, c] = await storesOf(world);
+    await a.set('x/1', data('ada'));
+    await b.set('x/2', data('bob'));
+    assert.deepEqual(await c.all(), [
+      { ...data('ada'), id: 'x/1' },
+      { ...data('bob'), id: 'x/2' },
+    ]);
+    await c.destroy('x/1');
+    assert.deepEqual([await a.length(), await a.user('x/1')], [1, undefined]);
+    await a.clear();
+    assert.deepEqual([await b.length(), await b.user('x/2')], [0, undefined]);
+  });
+});
+
+test('a second request undoes neither a change nor a logout', async () => {
+  await simulate({ nodes: 3 }, async (world) => {
+    const stores = await storesOf(world);
+    const [a, b, c] = stores;
+    await a.set('s', data('ada'));
+    await world.sleep(60_000);
+    await Promise.all([a.set('s', data('admin')), b.touch('s', data('ada'))]);
+    await world.sleep(60_000);
+    assert.deepEqual(await usersAt(stores, 's'), ['admin', 'admin', 'admin']);
+    await Promise.all([a.destroy('s'), b.touch('s', data('admin')), c.set('s', data('late'))]);
+    await b.set('s', data('later'));
+    assert.deepEqual(await usersAt(stores, 's'), [undefined, undefined, undefined]);
+  });
+});
+
+test('a logout holds even if the session has not arrived at that member', async () => {
+  await simulate({ nodes: 3 }, async (world) => {
+    const stores = await storesOf(world);
+    world.partition([['n3']]);
+    await Promise.all([stores[2].destroy('s'), stores[0].set('s', data('ada', 30 * DAY_MS))]);
+    world.heal();
+    await world.sleep(20_000);
+    assert.deepEqual(await usersAt(stores, 's'), [undefined, undefined, undefined]);
+    for (const node of world.nodes) node.setDateOffset(2 * DAY_MS);
+    assert.deepEqual(await usersAt(stores, 's'), [undefined, undefined, undefined]);
+  });
+});
+
+test('a member that was frozen serves no stale session, and misses no login', async () => {
+  for (const frozenMs of [3_000, 30_000]) {
+    await simulate({ nodes: 3 }, async (world) => {
+      const [a, , c] = await storesOf(world);
+      for (const id of ['changed', 'ended']) await a.set(id, data('ada'));
+      const thawsAt = world.now + frozenMs;
+      world.node('n3').pause(frozenMs);
+      await world.sleep(frozenMs - 2_000);
+      await Promise.all([
+        a.set('changed', data('admin')),
+        a.destroy('ended'),
+        a.set('new', data('bob')),
+      ]);
+      await world.sleep(thawsAt - world.now);
+      const users = await Promise.all(['changed', 'ended', 'new'].map(c.user));
+      assert.deepEqual(users, ['admin', undefined, 'bob']);
+    });
+  }
+});
+
+test('a session ends with its cookie, which a touch can extend or shorten', async () => {
+  await simulate({ nodes: 3 }, async (world) => {
+    const [a, b, c] = await storesOf(world);
+    const dated = { cookie: { expires: new Date(world.date + 10_000).toJSON() }, user: 'ada' };
+    await a.set('dated', dated as never);
+    await a.set('plain', { user: 'ada' } as never);
+    await a.set('idle', data('ada', 10_000));
+    await a.set('active', data('ada', 10_000));
+    await a.set('shortened', data('ada', DAY_MS));
+    await world.sleep(8_000);
+    assert.equal(await c.length(), 5);
+    await b.touch('active', data('ignored', 10_000));
+    await b.touch('shortened', data('ignored', 10_000));
+    await world.sleep(8_000);
+    const users = () => Promise.all(['dated', 'idle', 'active', 'shortened', 'plain'].map(c.user));
+    assert.deepEqual(await users(), [undefined, undefined, 'ada', 'ada', 'ada']);
+    await world.sleep(3_000);
+    assert.deepEqual(await users(), [undefined, undefined, undefined, undefined, 'ada']);
+  });
+});
+
+test('wrong options throw, and failures reach the callback', async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const { db } = world.node('n1');
+    const network = await db.joinNetwork('web');
+    for (const options of [{ ttl: 60 }, { ttlMs: 0 }, { waitMs: 10 }])
+      assert.throws(() => sessionStore(network, options as never), {
+        code: 'ERR_ARGUMENT_INVALID',
+      });
+    const [first, second] = [promised(network), promised(network)];
+    await first.set('s', data('ada'));
+    assert.equal(await second.user('s'), 'ada');
+    await assert.rejects(first.set('s', data('x'.repeat(2 ** 20))), {
+      code: 'ERR_VALUE_TOO_LARGE',
+    });
+    network.leave();
+    await assert.rejects(first.destroy('s'), { code: 'ERR_NETWORK_NOT_JOINED' });
+    const again = promised(await db.joinNetwork('web'));
+    await again.set('s', data('bob'));
+    assert.equal(await again.user('s'), 'bob');
+  });
+});
+
+test('express-session logs in and out through the store', async (t) => {
+  const db = await NetworkDB.create({ bindAddress: '127.0.0.1', bindPort: 0 });
+  db.on('warning', () => undefined);
+  t.after(() => db.close());
+  const store = sessionStore(await db.joinNetwork('web'), { name: 'logins' });
+  const middleware = session({ store, secret: 's', resave: false, saveUninitialized: false });
+  const server = createServer((request, response) => {
+    middleware(request as never, response as never, () => {
+      const state = request as unknown as { session: session.Session & { user?: string } };
+      const answer = (): void => void response.end(state.session.user ?? 'nobody');
+      if (request.url === '/logout') state.session.destroy(() => response.end());
+      else if (request.url !== '/login') answer();
+      else
+        state.session.regenerate(() => {
+          state.session.user = 'ada';
+          answer();
+        });
+    });
+  }).listen(0, '127.0.0.1');
+  t.after(() => server.close().closeAllConnections());
+  await once(server, 'listening');
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const login = await fetch(`${url}/login`);
+  await login.text();
+  const headers = { cookie: login.headers.get('set-cookie')?.split(';')[0] ?? '' };
+  const ask = async (path: string) => (await fetch(url + path, { headers })).text();
+  assert.deepEqual([await ask('/'), await ask('/logout'), await ask('/')], ['ada', '', 'nobody']);
+});
