@@ -21,23 +21,25 @@ interface Answer extends Copy {
 }
 
 const BEAT_MS = 100;
-/** A process that did not run for this long may have been given up by a writer. */
-export const STALL_MS = 250;
+/** A process that did not run for this share of a writer's wait may have been given up. */
+const STALL_SHARE = 0.75;
 /** Time that repairs get after a stall or a return. */
 const CATCH_UP_MS = 10_000;
-const MEMBERS_ASKED = 3;
+const MEMBERS_ASKED = 2;
 const RETRY_MS = 50;
 
 /** Both sides of the questions about one store's sessions. */
 export class Lookups {
   readonly #network: Network;
   readonly #service: Service<string, Answer>;
+  readonly #waitMs: number;
   #timer: Timer | null = null;
   #ranAt: number;
   #lagsUntil = -Infinity;
 
-  constructor(network: Network, name: string, copyOf: (key: string) => Copy) {
+  constructor(network: Network, name: string, waitMs: number, copyOf: (key: string) => Copy) {
     this.#network = network;
+    this.#waitMs = waitMs;
     this.#service = network.service(name, { request: json<string>(), reply: json<Answer>() });
     this.#service.serve((key) => ({ ...copyOf(key), mayLag: this.mayLag }));
     this.#ranAt = network.node.clock.now();
@@ -52,12 +54,12 @@ export class Lookups {
   }
 
   /** Collects copies until an up-to-date member has one, all have answered, or time is up. Never rejects. */
-  ask(key: string, waitMs: number): Promise<Copy[]> {
+  ask(key: string): Promise<Copy[]> {
     const { node } = this.#network;
     const others = this.#network.peers().filter((name) => name !== node.name);
     const healthy = others.filter((name) => !node.isSuspect(name));
     const asked = sample(node.random, healthy.length > 0 ? healthy : others, MEMBERS_ASKED);
-    const endsAt = node.clock.now() + waitMs;
+    const endsAt = node.clock.now() + this.#waitMs;
     const copies: Copy[] = [];
     return new Promise((resolve) => {
       const answers = asked.map(async (member) => {
@@ -98,7 +100,7 @@ export class Lookups {
 
   #noteRunning(): void {
     const now = this.#network.node.clock.now();
-    if (now - this.#ranAt > BEAT_MS + STALL_MS) this.#lagsUntil = now + CATCH_UP_MS;
+    if (now - this.#ranAt > STALL_SHARE * this.#waitMs) this.#lagsUntil = now + CATCH_UP_MS;
     this.#ranAt = now;
   }
 }

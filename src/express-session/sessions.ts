@@ -20,13 +20,15 @@ export class Sessions {
   readonly #live: Table<string>;
   readonly #ended: Table<string>;
   readonly #lookups: Lookups;
+  readonly #waitMs: number;
 
-  constructor(network: Network, name: string) {
+  constructor(network: Network, name: string, waitMs: number) {
     const options = { lifetime: 'network', ttlMs: ENDED_MS } as const;
     this.#network = network;
+    this.#waitMs = waitMs;
     this.#live = network.table(name, utf8(), options);
     this.#ended = network.table(`${name}:ended`, utf8(), options);
-    this.#lookups = new Lookups(network, `sessions:${name}`, (key) => this.copyOf(key));
+    this.#lookups = new Lookups(network, `sessions:${name}`, waitMs, (key) => this.copyOf(key));
     const watches = [this.#live, this.#ended].map((table) =>
       this.#follow(network.table(table.name, bytes, options).watch({ overflow: 'resync' })),
     );
@@ -41,11 +43,11 @@ export class Sessions {
   }
 
   /** Reads a session, with the help of other members if it is missing here or may be stale. */
-  async read(key: string, waitMs: number): Promise<string | undefined> {
+  async read(key: string): Promise<string | undefined> {
     const own = this.copyOf(key);
     if (own.isEnded === true) return undefined;
     if (own.text !== undefined && !this.#lookups.mayLag) return own.text;
-    const copies = [...(await this.#lookups.ask(key, waitMs)), this.copyOf(key)];
+    const copies = [...(await this.#lookups.ask(key)), this.copyOf(key)];
     if (copies.some(({ isEnded }) => isEnded === true)) return undefined;
     return copies.reduce((a, b) => ((a.time ?? 0) > (b.time ?? 0) ? a : b)).text;
   }
@@ -72,15 +74,24 @@ export class Sessions {
   }
 
   /** Waits for the other members. One that hangs must not fail every login, so a timeout is only logged. */
-  async spread(timeoutMs: number): Promise<void> {
+  async spread(): Promise<void> {
+    const timeoutMs = this.#waitMs;
     const tables = [this.#live.name, this.#ended.name];
+    const { node } = this.#network;
+    const others = this.#network.peers().filter((name) => name !== node.name);
+    const healthy = others.filter((name) => !node.isSuspect(name));
     try {
+      // A suspect has probably crashed. It is waited for only if it answers in a healthy member's place.
+      if (healthy.length > 0 && healthy.length < others.length) {
+        const { holders } = await this.#network.flush({ tables, timeoutMs, members: healthy.length });
+        if (healthy.every((name) => holders.includes(name))) return;
+      }
       await this.#network.flush({ tables, timeoutMs });
     } catch (error) {
       const { code, fields } = error as { code?: string; fields?: { missing?: unknown } };
       if (code !== 'ERR_TIMEOUT') throw error;
       const text = 'sessions: a change was not confirmed in time';
-      this.#network.node.logger.warn({ missing: fields?.missing, timeoutMs }, text);
+      node.logger.warn({ missing: fields?.missing, timeoutMs }, text);
     }
   }
 

@@ -1,9 +1,8 @@
 import type { SessionData } from 'express-session';
 import session from 'express-session';
 
-import type { Network } from '../networkdb/index.ts';
+import type { LocalNode, Network } from '../networkdb/index.ts';
 import { checkFields, guarded, sharedState, StateError } from '../runtime/index.ts';
-import { STALL_MS } from './lookups.ts';
 import { Sessions } from './sessions.ts';
 
 /** Options of {@link sessionStore}. */
@@ -21,7 +20,8 @@ export interface SessionStoreOptions {
    */
   readonly ttlMs?: number | undefined;
   /**
-   * How long a request waits for other members, at least 500. It goes on without those that have not answered.
+   * How long a request waits for other members, at least 250. It goes on without those that have not answered. Give
+   * every member the same value. Among a member's stores of one name, the first one's holds.
    *
    * @defaultValue 1000
    */
@@ -39,6 +39,7 @@ interface CookieTimes {
 
 /** The limit of tables: a hundred years. */
 const MAX_TTL_MS = 3_155_760_000_000;
+const MIN_WAIT_MS = 250;
 const MAX_WAIT_MS = 600_000;
 
 /** A touch sends the whole session. It is left out while it would gain less than this share, or a minute. */
@@ -56,7 +57,6 @@ export class SessionStore extends session.Store {
   readonly #network: Network;
   readonly #sessions: Sessions;
   readonly #ttlMs: number;
-  readonly #waitMs: number;
 
   /** Use {@link sessionStore}. */
   constructor(network: Network, options: SessionStoreOptions = {}) {
@@ -64,15 +64,15 @@ export class SessionStore extends session.Store {
     checkFields('sessionStore', options, ['name', 'ttlMs', 'waitMs']);
     const { name = 'sessions', ttlMs = 86_400_000, waitMs = 1_000 } = options;
     this.#ttlMs = checkMs('ttlMs', ttlMs, 1, MAX_TTL_MS);
-    this.#waitMs = checkMs('waitMs', waitMs, 2 * STALL_MS, MAX_WAIT_MS);
+    checkMs('waitMs', waitMs, MIN_WAIT_MS, MAX_WAIT_MS);
     this.#network = network;
-    this.#sessions = sessionsOf(network, name);
+    this.#sessions = sessionsOf(network, name, waitMs);
   }
 
   /** Reads a session, or null. Other members are asked if it is missing here, or if this member may lag. */
   get(id: string, done: Done<SessionData | null>): void {
     this.#run(done, async () => {
-      const text = await this.#sessions.read(keyOf(id), this.#waitMs);
+      const text = await this.#sessions.read(keyOf(id));
       return text === undefined ? null : (JSON.parse(text) as SessionData);
     });
   }
@@ -127,7 +127,7 @@ export class SessionStore extends session.Store {
         if (at % ENDS_PER_TURN === ENDS_PER_TURN - 1)
           await new Promise<void>((resolve) => clock.schedule(0, resolve));
       }
-      await this.#sessions.spread(this.#waitMs);
+      await this.#sessions.spread();
     });
   }
 
@@ -135,12 +135,12 @@ export class SessionStore extends session.Store {
     const ttlMs = this.#ttlOf(data);
     if (ttlMs <= 0) return this.#end(key);
     this.#sessions.write(key, JSON.stringify(data), ttlMs);
-    await this.#sessions.spread(this.#waitMs);
+    await this.#sessions.spread();
   }
 
   async #end(key: string): Promise<void> {
     this.#sessions.end(key);
-    await this.#sessions.spread(this.#waitMs);
+    await this.#sessions.spread();
   }
 
   /** The time that a session's cookie has left. */
@@ -179,11 +179,12 @@ export function sessionStore(network: Network, options: SessionStoreOptions = {}
 }
 
 /** A member can serve a name only once, so its stores of one name share their tables. */
-function sessionsOf(network: Network, name: string): Sessions {
-  const open = sharedState('sessions 1', () => new WeakMap<Network, Map<string, Sessions>>());
-  const byName = open.get(network) ?? new Map<string, Sessions>();
-  const sessions = byName.get(name) ?? new Sessions(network, name);
-  open.set(network, byName.set(name, sessions));
+function sessionsOf(network: Network, name: string, waitMs: number): Sessions {
+  const open = sharedState('sessions 1', () => new WeakMap<LocalNode, Map<string, Sessions>>());
+  const byName = open.get(network.node) ?? new Map<string, Sessions>();
+  const id = JSON.stringify([network.name, name]);
+  const sessions = byName.get(id) ?? new Sessions(network, name, waitMs);
+  open.set(network.node, byName.set(id, sessions));
   return sessions;
 }
 

@@ -67,9 +67,9 @@ test('a second request undoes neither a change nor a logout', async () => {
     const stores = await storesOf(world);
     const [a, b, c] = stores;
     await a.set('s', data('ada'));
-    await world.sleep(60_000);
+    await world.sleep(7_000);
     await Promise.all([a.set('s', data('admin')), b.touch('s', data('ada'))]);
-    await world.sleep(60_000);
+    await world.sleep(2_000);
     assert.deepEqual(await usersAt(stores, 's'), ['admin', 'admin', 'admin']);
     await Promise.all([a.destroy('s'), b.touch('s', data('admin')), c.set('s', data('late'))]);
     await b.set('s', data('later'));
@@ -108,6 +108,21 @@ test('a member that was frozen serves no stale session, and misses no login', as
       assert.deepEqual(users, ['admin', undefined, 'bob']);
     });
   }
+});
+
+test('a frozen member delays saves only until it is suspected', async () => {
+  await simulate({ nodes: 3 }, async (world) => {
+    const [a, b] = await storesOf(world);
+    const { node } = world.node('n1').db;
+    world.node('n3').pause(60_000);
+    const first = a.set('first', data('ada'));
+    await world.until(() => node.isSuspect('n3'));
+    const startedAt = world.now;
+    await a.set('second', data('bob'));
+    assert.ok(world.now - startedAt < 100);
+    await first;
+    assert.equal(await b.length(), 2);
+  });
 });
 
 test('a session ends with its cookie, which a touch can extend or shorten', async () => {
