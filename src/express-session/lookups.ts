@@ -44,6 +44,7 @@ export class Lookups {
     this.#service.serve((key) => ({ ...copyOf(key), mayLag: this.mayLag }));
     this.#ranAt = network.node.clock.now();
     this.#beat();
+    network.node.onRejoin(() => (this.#lagsUntil = network.node.clock.now() + CATCH_UP_MS));
   }
 
   /** Whether this member may have missed a change. */
