@@ -14,7 +14,11 @@ const keys = [randomBytes(32)];
 const database = new Map([['price', 10]]);
 
 async function startReplica(seeds: string[]) {
-  const db = await NetworkDB.create({ bindAddress: '127.0.0.1', bindPort: 0, encryption: { keys } });
+  const db = await NetworkDB.create({
+    bindAddress: '127.0.0.1',
+    bindPort: 0,
+    encryption: { keys },
+  });
   await db.join(seeds);
   const network = await db.joinNetwork('shop');
   const shared = new Keyv<string>(new NetworkStore(network));

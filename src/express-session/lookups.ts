@@ -107,7 +107,12 @@ export class Lookups {
 }
 
 /** @throws TypeError if a member's answer is no object */
-function readAnswer({ text, time, isEnded, mayLag }: Record<keyof Answer, unknown> | Answer): Answer {
+function readAnswer({
+  text,
+  time,
+  isEnded,
+  mayLag,
+}: Record<keyof Answer, unknown> | Answer): Answer {
   const session = typeof text === 'string' && typeof time === 'number' ? { text, time } : {};
   return { ...session, isEnded: isEnded === true, mayLag: mayLag !== false };
 }

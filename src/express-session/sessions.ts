@@ -83,7 +83,11 @@ export class Sessions {
     try {
       // A suspect has probably crashed. It is waited for only if it answers in a healthy member's place.
       if (healthy.length > 0 && healthy.length < others.length) {
-        const { holders } = await this.#network.flush({ tables, timeoutMs, members: healthy.length });
+        const { holders } = await this.#network.flush({
+          tables,
+          timeoutMs,
+          members: healthy.length,
+        });
         if (healthy.every((name) => holders.includes(name))) return;
       }
       await this.#network.flush({ tables, timeoutMs });

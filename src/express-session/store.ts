@@ -156,7 +156,8 @@ export class SessionStore extends session.Store {
   #run<T>(done: Done<T> | undefined, work: () => T | Promise<T>): void {
     const { node } = this.#network;
     const unheard: Done<T> = (error) => {
-      if (error !== null) node.logger.error({ error }, 'sessions: a call without a callback failed');
+      if (error !== null)
+        node.logger.error({ error }, 'sessions: a call without a callback failed');
     };
     const call = guarded(done ?? unheard, (error) =>
       node.warnOfUsage('a callback of the session store threw', { error }),

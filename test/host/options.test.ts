@@ -6,6 +6,7 @@ import { cronCoordinator } from '../../src/cron/index.ts';
 import { diagnostics } from '../../src/diagnostics/index.ts';
 import { file, srv } from '../../src/discovery/public.ts';
 import { etcd } from '../../src/etcd/index.ts';
+import { sessionStore } from '../../src/express-session/index.ts';
 import { Gateway, serveAgents } from '../../src/gateway/index.ts';
 import { bytes, json, protobuf } from '../../src/index.ts';
 import { kubernetes } from '../../src/kubernetes/index.ts';
@@ -92,6 +93,7 @@ const REFUSING: Record<string, Call> = {
   'Gateway.drain': async (stage, o) => (await gateway(stage)).drain(o),
   'Agents.watch': async (stage, o) => (await gateway(stage)).agents.watch(o).next(),
   rateLimiter: ({ here }, o) => rateLimiter(here, and(o, { name: 'r', windowMs: 1_000 })),
+  sessionStore: ({ here }, o) => sessionStore(here, o),
   expressStore: ({ here }, o) => expressStore(here, and(o, { name: 'r' })),
   simulate: (_, o) => simulate(o, () => undefined),
   'World.spawn': ({ world }, o) => world.spawn(o),
