@@ -122,7 +122,10 @@ function starter(given: NetworkDBOptions): () => Promise<NetworkDB> {
 
 /** Joins a network, unless another call has, and waits until the member is ready there. */
 async function enter(db: NetworkDB, name: string, clock: Clock): Promise<Network> {
-  const network = db.network(name) ?? (await db.joinNetwork(name, { waitForSync: false }));
+  // While that call waits, other members' flushes do not wait for this one. Its handle exists at once.
+  const joining = Promise.resolve(db.network(name) ?? db.joinNetwork(name));
+  joining.catch(() => undefined);
+  const network = db.network(name) ?? (await joining);
   const timer = clock.schedule(EXPLAIN_AFTER_MS, () => {
     db.warn('WARN_JOINING', `this member is still joining ${name}, because ${reasonOf(db, name)}`);
   });
