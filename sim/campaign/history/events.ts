@@ -151,6 +151,8 @@ export interface EventFields {
   knocked: { isAdmitted: boolean; how: string };
   /** Every member should use this key by now. */
   keyExpected: { key: string; why: 'file' | 'larger side' };
+  /** A change of key has ended. Counts the writes that a process with the old key has read, and those that a member lacks. */
+  keyChanged: { way: string; readBefore: number; readAfter: number; lost: number };
 
   /** From now on nothing is lost or delayed, and no process fails. */
   calm: object;

@@ -61,6 +61,18 @@ export const KEY_RULES: readonly Rule[] = [
     },
   },
   {
+    name: 'changed',
+    promise: 'a change of key loses no write, and afterwards the old key reads nothing new',
+    *check(history) {
+      for (const change of history.of('keyChanged')) {
+        const what = `a change of key through ${change.way} ${when(change)}`;
+        if (change.lost > 0) yield `members lack ${change.lost} writes after ${what}`;
+        if (change.readAfter > 0) yield `the old key read ${change.readAfter} writes after ${what}`;
+        if (change.readBefore === 0) yield `the old key read nothing even before ${what}`;
+      }
+    },
+  },
+  {
     name: 'rotated',
     promise: 'after any rotations and partitions, each member accepts the key that any other uses',
     isEventual: true,

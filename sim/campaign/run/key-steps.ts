@@ -136,7 +136,7 @@ export async function leak(fleet: Fleet, step: Step): Promise<void> {
   fleet.read();
 }
 
-/** Steps 2 and 3 of the manual. The key is added again, because a rotation that has ended meanwhile removes it. */
+/** Steps 2 and 3, as the manual of 0.3 has them. The key is added again, because a rotation that has ended meanwhile removes it. */
 function replaceByHand(members: readonly Vessel[], key: Uint8Array): void {
   for (const { node } of members) node.db.keyring.add(key);
   for (const { node } of members) node.db.keyring.use(key);
@@ -150,14 +150,14 @@ export function recordKeys(fleet: Fleet): void {
 }
 
 /** Makes a key that the operator gives to every running member, and never to `rotateKey()`. */
-function distribute(fleet: Fleet): Uint8Array {
+export function distribute(fleet: Fleet): Uint8Array {
   const key = fleet.nextKey();
   fleet.record({ kind: 'operatorKey', key: keyFingerprint(key) });
   for (const vessel of fleet.vessels) fleet.give(vessel, [key]);
   return key;
 }
 
-function replaceKeys(fleet: Fleet, key: Uint8Array): void {
+export function replaceKeys(fleet: Fleet, key: Uint8Array): void {
   fleet.revoked = [...fleet.revoked, ...fleet.keys];
   fleet.keys = [key];
   recordKeys(fleet);
@@ -183,10 +183,10 @@ function canRotate({ programs }: Fleet): boolean {
 }
 
 /** Whether all processes of the run are held to today's rules for keys. */
-function isCurrent({ settings }: Fleet): boolean {
+export function isCurrent({ settings }: Fleet): boolean {
   return settings.variant.releases !== 'mixed';
 }
 
-function textOf(key: Uint8Array): string {
+export function textOf(key: Uint8Array): string {
   return `hex:${Buffer.from(key).toString('hex')}\n`;
 }

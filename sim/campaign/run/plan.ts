@@ -86,6 +86,7 @@ const FAULT_OF: Partial<Record<StepKind, Fault>> = {
   knock: 'rekey',
   stray: 'rekey',
   leak: 'rekey',
+  changeKey: 'rekey',
 };
 
 /** Faults allowed in a prompt run: they lose nothing and make no node look dead. */

@@ -14,7 +14,7 @@ export type StepKind =
   | ('pause' | 'crash' | 'vanish' | 'leave' | 'start' | 'lone' | 'twin' | 'deploy' | 'blackout')
   | ('clockRate' | 'clockJump' | 'date' | 'forge')
   | ('survey' | 'verify' | 'operate')
-  | ('rotate' | 'rekey' | 'revoke' | 'knock' | 'stray' | 'leak');
+  | ('rotate' | 'rekey' | 'revoke' | 'knock' | 'stray' | 'leak' | 'changeKey');
 
 /** One step. What a number means depends on the kind, but the same `node` is the same member. */
 export interface Step extends Draws {
@@ -91,7 +91,7 @@ const EVENTS: Weights = [
 ];
 
 /** Steps that need a calm cluster, and so come after all others. */
-export const CALM_KINDS: readonly StepKind[] = ['knock', 'stray', 'leak', 'verify', 'operate'];
+export const CALM_KINDS: readonly StepKind[] = ['knock', 'stray', 'leak', 'verify', 'operate', 'changeKey'];
 
 /** Steps that take long, of which a run has only this many. */
 const AT_MOST: Partial<Record<StepKind, number>> = {
@@ -112,6 +112,7 @@ export function scriptOf(stage: Stage, below: Below): readonly Step[] {
   if (below(3) === 0) script.add('operate');
   for (let i = below(4); i >= 0; i -= 1) script.add(CALM_KINDS[below(3)] as StepKind);
   script.add('knock');
+  if (nodes <= 4 && below(2) === 0) script.add('changeKey');
   return script.steps;
 }
 

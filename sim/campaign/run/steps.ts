@@ -4,6 +4,7 @@ import { isAct, networkOf, perform, race } from '../service/acts.ts';
 import { nth } from '../service/caller.ts';
 import type { Fleet, Vessel } from './fleet.ts';
 import { forge } from './forger.ts';
+import { changeKey } from './key-change.ts';
 import { knock, leak, rekey, revoke, rotateByHand, stray } from './key-steps.ts';
 import { operate, survey } from './operator-steps.ts';
 import { blackout, deploy, startAlone, startOne, startTwin, wrongDate } from './process-steps.ts';
@@ -90,6 +91,7 @@ const HANDLERS: Readonly<Record<Exclude<StepKind, Act>, Handler>> = {
   knock,
   stray,
   leak,
+  changeKey,
   survey,
   verify: survey,
   operate,
