@@ -37,8 +37,8 @@ import {
 } from '../../src/codec/index.ts';
 import { decodeKeyBody, encodeKeyBody } from '../../src/memberlist/keys/key-body.ts';
 import type { KeyMessage } from '../../src/memberlist/keys/key-state.ts';
-import type { Body1 } from '../../src/memberlist/keys/older-key-body.ts';
-import { decodeKeys, encodeKeys } from '../../src/memberlist/keys/older-key-body.ts';
+import type { Body1 } from '../../src/memberlist/keys/older/key-body-1.ts';
+import { decodeKeys, encodeKeys } from '../../src/memberlist/keys/older/key-body-1.ts';
 import { decodeCapabilities, encodeCapabilities } from '../../src/networkdb/index.ts';
 
 /*

@@ -33,7 +33,7 @@ export interface KeysContext {
 }
 
 /**
- * Keeps keys in sync across the cluster, by the rules in `docs/keys.md`. This is the entry point to the rotation code.
+ * Keeps keys in sync across the cluster, as `docs/keys.md` describes. This is the entry point to the rotation code.
  *
  * ```
  *   datagram ─▶ post ─▶ listener ─▶ shared-keys ─▶ held-keys

@@ -4,6 +4,7 @@ import { GossipError, Ticker } from '../../runtime/index.ts';
 import { messageOf } from '../warner.ts';
 import type { Uses } from '../member-context.ts';
 import { includesKey, isSameKey } from './held-keys.ts';
+import { KeyFileEdits } from './key-file-edits.ts';
 import type { StoredKeys } from './key-file-text.ts';
 import { keyFileText, parseKeyFile } from './key-file-text.ts';
 import { compareKeyStates } from './key-state.ts';
@@ -44,19 +45,16 @@ export async function openKeyFile(path: string, member: Owner): Promise<SavedKey
 /**
  * Stores the member's keys in a file, and follows what others write into it.
  *
- * The file need not show our keys: it may be a read-only secret while the cluster rotates. So an edit means the
- * difference from what the file held before. A new first key starts a rotation to it, other new keys are added, and
- * keys that are gone are removed. The file is read before each write, so that an earlier edit is not lost.
+ * The file is read before each write, so that an earlier edit is not lost.
  */
 export class KeyFile {
   readonly #context: Context;
   readonly #keys: SharedKeys;
+  readonly #edits: KeyFileEdits;
   readonly #path: string;
   readonly #ticker: Ticker;
   /** What the file held when it was last read or written. */
   #known: { readonly text: string; readonly keys: StoredKeys } | null;
-  /** The keys that the operator wrote last. We may have overwritten them since. */
-  #written: readonly RingKey[];
   #startupWarning: string | null;
   #isUnsaved: boolean;
   #isBusy = false;
@@ -68,7 +66,7 @@ export class KeyFile {
     this.#keys = keys;
     this.#path = path;
     this.#known = saved && { text: saved.text, keys: saved.keys };
-    this.#written = saved?.keys.version === 1 ? saved.keys.ring : keys.held.own;
+    this.#edits = new KeyFileEdits(keys, saved?.keys);
     const isReconfigured = saved?.keys.configured.join() !== keys.stored.configured.join();
     this.#isUnsaved = saved === null || (saved.keys.version === 2 && isReconfigured);
     this.#startupWarning = saved?.warning ?? null;
@@ -170,51 +168,8 @@ export class KeyFile {
     const isOurs = read.sendable.includes(first.fingerprint);
     if (lead > 0) this.#keys.restore(read);
     else if (lead < 0 && isOurs && !isSameKey(first, before[0])) this.#isUnsaved = true;
-    else this.#followEdit(read, before, known?.admitting ?? []);
+    else this.#edits.follow(read, known);
     return true;
-  }
-
-  /** @param before - the file's keyring before the edit @param admitted - its other keys */
-  #followEdit(read: StoredKeys, before: readonly RingKey[], admitted: readonly RingKey[]): void {
-    const keys = this.#keys;
-    const [first, ...others] = read.ring as [RingKey, ...RingKey[]];
-    const listed = [...read.ring, ...read.admitting];
-    const earlier = read.version === 1 ? this.#written : [...before, ...admitted];
-    if (read.version === 1) this.#written = read.ring;
-    // The last step of a change: the new key was there already, and an old one is gone.
-    const retired = includesKey(earlier, first)
-      ? keys.held.own.filter((key) => includesKey(earlier, key) && !includesKey(listed, key))
-      : [];
-
-    const awaited = keys.isRotating && keys.state.isByFile ? keys.awaited : null;
-    const wasFirst =
-      read.version === 1 &&
-      isSameKey(first, keys.held.own[0]) &&
-      others.length + retired.length > 0;
-    const isNew =
-      !wasFirst &&
-      ![before[0], keys.ring[0], awaited ?? undefined].some((key) => isSameKey(first, key));
-    const isCalledOff =
-      awaited !== null &&
-      (!includesKey(read.ring, awaited) ||
-        (read.version === 1 && isSameKey(awaited, earlier[0]) && !isSameKey(awaited, first)));
-    if (isNew || (includesKey(retired, keys.ring[0] as RingKey) && awaited === null))
-      keys.begin({ key: first.bytes, source: 'file', isRevoking: true });
-    else if (isCalledOff && keys.state.step === 'added' && keys.state.isRevoking) keys.stop();
-    if (read.isUrgent || retired.length > 0) keys.hurry();
-    for (const key of others.filter((each) => !includesKey(before, each))) {
-      keys.changeManually('add', (keyring) => keyring.add(key.bytes));
-    }
-    // A rotation by file revokes the old keys when it ends, and needs them until then.
-    if (keys.isRotating && keys.state.isByFile) return;
-    const unlisted = keys.isRotating
-      ? []
-      : keys.ring
-          .slice(1)
-          .filter((key) => includesKey(before, key) && !includesKey(read.ring, key));
-    for (const key of [...retired, ...unlisted].filter((each) => !isSameKey(each, keys.ring[0]))) {
-      keys.changeManually('remove', (keyring) => keyring.remove(key.bytes), key);
-    }
   }
 }
 

@@ -59,6 +59,7 @@ export class KeyListener {
     if (kind === 'ask') {
       const isApart = !this.#uses(message) && this.#heeds(message, key);
       if (isApart && shared.yieldsTo(message)) requests.ask(from);
+      if (this.#isAtLastStep(message, key)) shared.hurry();
     } else {
       if (isCurrent && this.#heeds(message, key)) this.#follow(message, key);
       const isSameState = compareKeyStates(message.state, shared.state) === 0;
@@ -74,6 +75,17 @@ export class KeyListener {
     if (awaited !== null) return includesKey(ring, key);
     const isReturn = isRetiring(state) && isSameKey(key, held.own[0]);
     return isReturn || includesKey(this.#context.keyring.openers(), key);
+  }
+
+  /**
+   * Whether a member has started without the old key while our key file's second step waits for somebody. It could
+   * not read us, and shows that the operator has gone on to the last step.
+   */
+  #isAtLastStep({ inventory }: KeyMessage, key: RingKey): boolean {
+    const { awaited, held } = this.#parts.shared;
+    const { primary } = this.#context.keyring;
+    if (awaited === null || !isSameKey(key, awaited) || !includesKey(held.own, key)) return false;
+    return !held.isSendable(primary) && inventory?.own.includes(primary.fingerprint) === false;
   }
 
   /** Handles a message of a member with which we share a current key. */

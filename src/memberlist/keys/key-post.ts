@@ -2,15 +2,14 @@ import type { RingKey } from '../../codec/index.ts';
 import { KeyMessageCodec, wireKeyLengths } from '../../codec/index.ts';
 import type { Address } from '../../runtime/index.ts';
 import type { Uses } from '../member-context.ts';
-import { includesKey } from './held-keys.ts';
-import { decodeKeys, encodeKeys, fromBody1, toBody1 } from './older-key-body.ts';
 import { decodeKeyBody, encodeKeyBody, isKeyBody } from './key-body.ts';
 import type { KeyMessage } from './key-state.ts';
+import { readVersion1, writeVersion1 } from './older/index.ts';
 import type { SharedKeys } from './shared-keys.ts';
 
 type Context = Uses<'config' | 'ports'>;
 
-/** How a datagram is sealed and written. Version 1 is for members of 0.2. */
+/** How a datagram is sealed and written. Version 1 is in `older/`. */
 export interface Envelope {
   readonly key: RingKey;
   readonly version: 1 | 2;
@@ -41,8 +40,8 @@ export class KeyPost {
       const message = decodeKeyBody(body, lengths);
       return message && { key, version: 2, message };
     }
-    const fields = decodeKeys(body, lengths);
-    return fields && { key, version: 1, message: fromBody1(fields) };
+    const read = readVersion1(body, lengths);
+    return read && { key, version: 1, ...read };
   }
 
   send(to: Address, { key, version }: Envelope, kind: KeyMessage['kind'], token: number): void {
@@ -52,8 +51,7 @@ export class KeyPost {
     const primary = { fingerprint: view.primary.fingerprint, bytes: null };
     const shown = kind === 'ask' ? { ...view, primary, other: null, admitting: [] } : view;
     const message = { ...shown, kind, token };
-    const fields = version === 1 ? toBody1(message, key, includesKey(held.admitting, key)) : null;
-    const body = version === 2 ? encodeKeyBody(message) : fields && encodeKeys(fields);
+    const body = version === 2 ? encodeKeyBody(message) : writeVersion1(message, key, held);
     if (body !== null) this.#context.ports.transport.sendPacket(to, this.#codec.seal(body, key));
   }
 }

@@ -8,9 +8,10 @@ import type { MemberRecord } from '../members/member.ts';
 import { isMember } from '../members/member.ts';
 import type { KeyPost } from './key-post.ts';
 import { isRetiring, MAX_ROTATION } from './key-state.ts';
+import { sealForVersion1 } from './older/index.ts';
 import type { NewRotation, SharedKeys } from './shared-keys.ts';
 
-type Context = Uses<'delegates' | 'keyring' | 'ports' | 'table' | 'warn'>;
+type Context = Uses<'delegates' | 'ports' | 'table' | 'warn'>;
 
 /** The result of a key rotation. */
 export interface KeyRotationResult {
@@ -215,11 +216,12 @@ export class RotationDriver {
         namesOf(this.#late().filter(isMember)),
       );
     }
-    const [key, keyFor1] = [this.#commonKey(), this.#keyForVersion1()];
+    const key = this.#commonKey();
+    const keyFor1 = sealForVersion1(this.#keys.held, this.#keys.state, this.#stepAgeMs()) ?? key;
     for (const record of this.#round.splice(0, BATCH_MEMBERS)) {
       const token = this.#tokens.get(record) ?? 0;
       this.#post.send(record.address, { key, version: 2 }, 'step', token);
-      // A member that stays silent may run 0.2.
+      // A member that stays silent may read only version 1.
       if (this.#rounds === 1 || !this.#isLate(record)) continue;
       this.#post.send(record.address, { key: keyFor1, version: 1 }, 'step', token);
     }
@@ -232,18 +234,6 @@ export class RotationDriver {
     const isNew = this.#rounds % 3 === 0;
     const next = ring.find(({ fingerprint }) => fingerprint === state.newKey);
     return awaited ?? (isNew ? next : old) ?? (ring[0] as RingKey);
-  }
-
-  /**
-   * A member of 0.2 keeps only the keys that a message lists, and we list an operator's key only if it seals the
-   * message. So this picks the one that such a member needs most: the old key, or else the original one.
-   */
-  #keyForVersion1(): RingKey {
-    const { held, ring, state } = this.#keys;
-    const old = (state.step === 'used' ? ring[1] : undefined) ?? this.#context.keyring.primary;
-    if (state.isByFile || !held.isSendable(old)) return old;
-    const original = held.admitting.find((key) => !held.isSendable(key));
-    return (this.#stepAgeMs() < FORMER_KEY_MS ? original : undefined) ?? this.#commonKey();
   }
 
   /** Aborts the rotation and keeps the current key. */
@@ -316,8 +306,6 @@ const LATE_MS = 30_000;
 const URGENT_MS = 10_000;
 /** A retirement waits less, because it has just asked all members. */
 const RETIRING_MS = 1500;
-/** How long members of 0.2 are addressed only under a former key. */
-const FORMER_KEY_MS = 1500;
 /** Members contacted per turn of the event loop, and the delay between those batches. */
 const BATCH_MEMBERS = 64;
 const NEXT_BATCH_MS = 5;

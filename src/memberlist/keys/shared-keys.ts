@@ -1,13 +1,14 @@
 import type { Keyring, RingKey } from '../../codec/index.ts';
-import { equalBytes, ringKeyOf } from '../../codec/index.ts';
+import { ringKeyOf } from '../../codec/index.ts';
 import type { Uses } from '../member-context.ts';
+import { Adoption } from './adoption.ts';
+import { followConfiguration } from './configured-keys.ts';
 import { HeldKeys, includesKey, isSameKey, namesOf } from './held-keys.ts';
 import type { StoredKeys } from './key-file-text.ts';
 import type { KeyState, KeyView, NamedKey } from './key-state.ts';
 import {
   compareKeyStates,
   compareSides,
-  isRetiring,
   isUnderWay,
   lineageName,
   MAX_LINEAGE,
@@ -49,6 +50,7 @@ export class SharedKeys {
   readonly held: HeldKeys;
   readonly #context: Context;
   readonly #observer: KeysObserver;
+  readonly #adoption: Adoption;
   readonly #configured: readonly string[];
   #state = NO_ROTATION;
   #lineage: readonly string[] = [];
@@ -62,6 +64,7 @@ export class SharedKeys {
     this.#context = context;
     this.#observer = observer;
     this.held = new HeldKeys(context.keyring);
+    this.#adoption = new Adoption(context, this.held);
     this.#usedSince = context.ports.clock.now();
     if (saved !== null) this.#load(saved);
     const isOperators = ({ fingerprint }: RingKey): boolean =>
@@ -69,15 +72,10 @@ export class SharedKeys {
     for (const key of this.ring)
       if (isOperators(key) && !this.held.isSendable(key)) this.held.admit(key);
     const [primary] = this.ring;
-    if (
-      primary !== undefined &&
-      includesKey(this.held.own, primary) &&
-      !this.held.isSendable(primary)
-    )
-      this.held.prefer(primary);
+    if (primary !== undefined && includesKey(this.held.own, primary) && !this.held.isSendable(primary)) this.held.prefer(primary);
     const configured = context.config.encryption.keys.map(ringKeyOf);
     this.#configured = namesOf(configured);
-    this.#followConfiguration(saved?.configured ?? [], configured);
+    if (saved !== null) this.#setRing(followConfiguration(this.held, saved.configured, configured));
     this.held.keepSpare(configured);
     this.held.tidy(this.awaited);
   }
@@ -182,7 +180,7 @@ export class SharedKeys {
   /** Takes the revocations and former keys of a member that has our current key. */
   merge(theirs: KeyView): void {
     this.#change(() => {
-      this.#learn(theirs);
+      this.#adoption.learn(theirs);
       if (compareKeyStates(theirs.state, this.#state) !== 0) return;
       this.#members = Math.max(this.#members, theirs.members);
       this.#usedSince = Math.min(this.#usedSince, this.#context.ports.clock.now() - theirs.ageMs);
@@ -198,8 +196,8 @@ export class SharedKeys {
     if (!isReinstated && held.isRevoked(theirs.primary.fingerprint, theirs.revocations))
       return false;
     const sendable = held.all.filter((key) => held.isSendable(key));
-    const ring = this.#ringAfter(theirs, seal);
-    if (ring === null || this.#goesAgainstOperator(theirs, ring[0] as RingKey)) return false;
+    const ring = this.#adoption.ringAfter(theirs, seal, this.#state);
+    if (ring === null || this.#adoption.goesAgainstOperator(theirs, ring[0] as RingKey)) return false;
     this.#change(() => {
       const [before, primary] = [this.#state, ring[0] as RingKey];
       const hasEnded = state.step === 'removed' && state.newKey === before.newKey;
@@ -214,7 +212,7 @@ export class SharedKeys {
       const isKept = (key: RingKey): boolean =>
         includesKey(held.all, key) && !held.isRevoked(key.fingerprint, theirs.revocations);
       if (!held.isSendable(seal) && !sendable.some(isKept)) held.forgetExposure();
-      this.#learn(theirs);
+      this.#adoption.learn(theirs);
       if (isInstalling) held.reinstate(state.newKey);
       if (state.isGiven && primary.fingerprint === state.newKey) held.admit(primary);
       if (theirs.lineage !== null) this.#lineage = theirs.lineage;
@@ -305,6 +303,9 @@ export class SharedKeys {
     if (!this.isRotating || !this.#state.isByFile || this.#isUrgent) return;
     this.#isUrgent = true;
     this.#observer.onChange();
+    // The operator added the key in a step of its own, so the members decrypt with it already.
+    const isAdded = this.held.own.length > 1 && namesOf(this.held.own).includes(this.#state.newKey);
+    if (isAdded && this.#state.step === 'added') this.advance();
   }
 
   /**
@@ -340,7 +341,6 @@ export class SharedKeys {
       }
       if (primary !== before[0]) this.#usedSince = this.#context.ports.clock.now();
       if (isChosen) this.#isByHand = isOwn;
-      if (held.all.length === 1) this.#isByHand = false;
       if (isChosen && primary.fingerprint !== this.#state.newKey) this.#abandon();
       if (isChosen && this.ring.length === 1 && this.isRotating) this.#enter({ step: 'removed' });
       if (this.ring === listed) return;
@@ -348,108 +348,6 @@ export class SharedKeys {
       const fields = { change: what, primary: primary.fingerprint, keys };
       this.#context.ports.logger.info(fields, 'the keyring was changed by hand');
     });
-  }
-
-  /**
-   * Returns our keyring in another member's state, or null if we cannot enter that state. A message may make us
-   * rely on a key that it does not contain only if that key sealed it, which shows that the sender has it.
-   */
-  #ringAfter(theirs: KeyView, seal: RingKey): readonly RingKey[] | null {
-    const { other, primary: named, state } = theirs;
-    const { held, ring } = this;
-    if (state.isByFile && isUnderWay(state)) {
-      if (seal.fingerprint !== state.newKey) return null;
-      // A member that starts now needs the key that the others are leaving, too.
-      const leaving = state.step === 'used' ? other : named;
-      const sent = leaving === null || leaving.bytes === null ? undefined : held.receive(leaving);
-      const hasRotated = held.isSendable(ring[0] as RingKey);
-      const old = sent === undefined ? ring : hasRotated ? [...ring, sent] : [sent, ...ring];
-      return state.step === 'used' ? [seal, ...old] : [...old, seal];
-    }
-    const keepsOurs = this.#keepsPrimary(theirs);
-    const primary = keepsOurs ? ring[0] : held.receive(named);
-    if (primary === undefined) return null;
-    if (!keepsOurs && named.bytes === null && !isSameKey(primary, seal)) return null;
-    const second = other === null || other.bytes === null ? undefined : held.receive(other);
-    const [next, sent] = state.step === 'added' ? [second, other] : [primary, named];
-    const isSent = next?.fingerprint === state.newKey && sent?.bytes !== null && !state.isByFile;
-    if (isSent) held.allowSending(next);
-    else if (isUnderWay(state)) return null;
-    if (!this.isRotating && !isUnderWay(state) && isSameKey(primary, ring[0])) return ring;
-    if (state.step === 'removed') return [primary];
-    // An operator's keys stay until a rotation ends, unless we have missed the one that removed them.
-    const own = includesKey(ring, primary) ? ring.filter((key) => !held.isSendable(key)) : [];
-    const old = second ?? (other?.fingerprint === ring[0]?.fingerprint ? ring[0] : undefined);
-    return [primary, ...(old === undefined ? [] : [old]), ...own];
-  }
-
-  /** Members that encrypt with different keys of their operator's need not agree, as long as each reads the other. */
-  #keepsPrimary({ inventory, primary, state }: KeyView): boolean {
-    const { held } = this;
-    const { keyring } = this.#context;
-    const theirs = keyring.openers().find(({ fingerprint }) => fingerprint === primary.fingerprint);
-    const ours = keyring.primary;
-    if (theirs === undefined || [ours, theirs].some((key) => held.isSendable(key))) return false;
-    if (held.isRevoked(ours.fingerprint)) return false;
-    return (
-      state.step === 'added' ||
-      state.step === 'stopped' ||
-      inventory?.own.includes(ours.fingerprint) === true
-    );
-  }
-
-  /**
-   * Whether following another member would take us to one of our operator's keys that is not the first. That may be
-   * the old key, and the other a process that is being shut out. A member that has no peers has no choice.
-   */
-  #goesAgainstOperator({ revocations, state }: KeyView, primary: RingKey): boolean {
-    const { held } = this;
-    const { keyring, table } = this.#context;
-    const next = isRetiring(state) ? held.find(state.newKey) : primary;
-    if (next === undefined || isSameKey(next, keyring.primary) || held.isSendable(next))
-      return false;
-    if (state.isRevoking || held.isRevoked(keyring.primary.fingerprint, revocations)) return false;
-    return includesKey(held.own.slice(1), next) && table.memberCount() > 1;
-  }
-
-  /** Takes what another member knows about keys: which are revoked, which admit, and which have been sent under which. */
-  #learn({ admitting, inventory, lineage, other, primary, revocations }: KeyView): void {
-    const { held } = this;
-    held.merge(revocations, admitting);
-    const shared = held.all.filter((key) =>
-      [primary, other, ...admitting].some(
-        (sent) => sent?.bytes && equalBytes(sent.bytes, key.bytes),
-      ),
-    );
-    // Without a lineage, the message may hold the operator's key that sealed it.
-    if (lineage !== null) for (const key of shared) held.allowSending(key);
-    if (shared.length > 0) held.expose(inventory?.exposedTo ?? []);
-  }
-
-  /** Repeats on the key file's keys what the operator has changed in `encryption.keys` since the file was written. */
-  #followConfiguration(before: readonly string[], now: readonly RingKey[]): void {
-    const { held } = this;
-    const [first] = now;
-    const wasThere = ({ fingerprint }: RingKey): boolean => before.includes(fingerprint);
-    // Each step of a change keeps a key. A list of unknown keys may be an old one, with a leaked key.
-    const isStep = now.some((key) => wasThere(key) || includesKey(held.own, key));
-    if (
-      first === undefined ||
-      before.length === 0 ||
-      !isStep ||
-      namesOf(now).join() === before.join()
-    )
-      return;
-    for (const key of now) if (!wasThere(key)) held.give(key);
-    if (first.fingerprint !== before[0]) held.prefer(first);
-    const gone = held.own.filter(
-      (key) => wasThere(key) && !includesKey(now, key) && now.some(wasThere),
-    );
-    if (gone.length === held.own.length) return;
-    held.drop(gone);
-    const isRotated = held.isSendable(this.#context.keyring.primary);
-    const rest = this.ring.filter((key, at) => !includesKey(gone, key) || (at === 0 && isRotated));
-    this.#setRing(isRotated ? rest : [...held.own, ...rest]);
   }
 
   /** Runs a change and tells the observer what it amounts to. */
@@ -460,6 +358,7 @@ export class SharedKeys {
     change();
     if (!this.isRotating) this.#isUrgent = false;
     held.tidy(this.awaited);
+    if (held.all.length === 1) this.#isByHand = false;
     const isStep = state !== this.#state;
     if (isStep) {
       const { newKey: key, rotation, step } = this.#state;

@@ -1,0 +1,41 @@
+import type { RingKey } from '../../../codec/index.ts';
+import type { HeldKeys } from '../held-keys.ts';
+import { includesKey } from '../held-keys.ts';
+import type { KeyMessage, KeyState, KeyView } from '../key-state.ts';
+import { decodeKeys, encodeKeys, fromBody1, toBody1 } from './key-body-1.ts';
+
+/*
+ * What only members of 0.2 need: version 1 of the key datagram. Members of 0.3 read today's, and skip its inventory.
+ */
+
+/** Reads a body. Returns null if it is malformed; the copy of a request in today's format has no message. */
+export function readVersion1(body: Uint8Array, lengths: readonly number[]): { readonly message: KeyMessage | null } | null {
+  const fields = decodeKeys(body, lengths);
+  return fields && { message: fromBody1(fields) };
+}
+
+/** Writes a body that `seal` will encrypt. Returns null if that would need a key that we may not send. */
+export function writeVersion1(message: KeyMessage, seal: RingKey, held: HeldKeys): Uint8Array | null {
+  const fields = toBody1(message, seal, includesKey(held.admitting, seal));
+  return fields && encodeKeys(fields);
+}
+
+/** Whether every key in a message came from a rotation. Version 1 also holds the keys of operators. */
+export function sendsOnlyRotatedKeys({ lineage }: KeyView): boolean {
+  return lineage !== null;
+}
+
+/**
+ * A member of 0.2 keeps only the keys that a step lists, and we list an operator's key only if it seals the
+ * step. So this picks the one that such a member needs most: the old key, or else the original one.
+ *
+ * @returns undefined if any key will do
+ */
+export function sealForVersion1(held: HeldKeys, state: KeyState, stepAgeMs: number): RingKey | undefined {
+  const old = (state.step === 'used' ? held.ring[1] : undefined) ?? (held.ring[0] as RingKey);
+  if (state.isByFile || !held.isSendable(old)) return old;
+  return stepAgeMs < FORMER_KEY_MS ? held.admitting.find((key) => !held.isSendable(key)) : undefined;
+}
+
+/** How long members of 0.2 are addressed only under a former key. */
+const FORMER_KEY_MS = 1500;
