@@ -27,7 +27,14 @@ export async function changeKey(fleet: Fleet, step: Step): Promise<void> {
   const { settings, vessels, world } = fleet;
   const [old, second] = fleet.keys;
   // In a prompt run no member may be declared dead.
-  if (!isCurrent(fleet) || settings.isPrompt || old === undefined || second !== undefined || vessels.length < 2) return;
+  if (
+    !isCurrent(fleet) ||
+    settings.isPrompt ||
+    old === undefined ||
+    second !== undefined ||
+    vessels.length < 2
+  )
+    return;
   const others = step.key % 2 === 0 ? 'the environment' : 'the keyring';
   const way = settings.hasKeyFile && step.key % 3 !== 0 ? 'files' : others;
   fleet.count(`keys changed through ${way}`);
@@ -83,7 +90,13 @@ function callKeyring({ node: { db } }: Vessel, [first, second]: Keys, old: Uint8
 }
 
 /** Replaces a member by a process with the keys of this step, which starts before or after the member stops. */
-async function replace(fleet: Fleet, member: Vessel, keys: Keys, way: Way, { node }: Step): Promise<Vessel> {
+async function replace(
+  fleet: Fleet,
+  member: Vessel,
+  keys: Keys,
+  way: Way,
+  { node }: Step,
+): Promise<Vessel> {
   const overlaps = node % 2 === 0;
   if (!overlaps) await fleet.stop(member, true);
   // A key file that an operator wrote wins over the configuration.
@@ -108,7 +121,10 @@ async function startHolder(
   key: Uint8Array,
 ): Promise<{ readonly vault: Table<string>; readonly crash: () => void }> {
   const machine = world.start(`holder ${id}`, () => undefined);
-  const options = optionsOf({ ...settings, hasKeyFile: false }, { release: '0.3', keys: [key], hasFile: false });
+  const options = optionsOf(
+    { ...settings, hasKeyFile: false },
+    { release: '0.3', keys: [key], hasFile: false },
+  );
   const { host: bindAddress, runtime } = machine;
   const db = await NetworkDB.create({ ...options, nodeName: `holder${id}`, bindAddress, runtime });
   db.on('warning', () => undefined);

@@ -91,7 +91,14 @@ const EVENTS: Weights = [
 ];
 
 /** Steps that need a calm cluster, and so come after all others. */
-export const CALM_KINDS: readonly StepKind[] = ['knock', 'stray', 'leak', 'verify', 'operate', 'changeKey'];
+export const CALM_KINDS: readonly StepKind[] = [
+  'knock',
+  'stray',
+  'leak',
+  'verify',
+  'operate',
+  'changeKey',
+];
 
 /** Steps that take long, of which a run has only this many. */
 const AT_MOST: Partial<Record<StepKind, number>> = {

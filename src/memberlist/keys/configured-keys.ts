@@ -24,7 +24,9 @@ export function followConfiguration(
 
   for (const key of now) if (!wasThere(key)) held.give(key);
   if (first.fingerprint !== before[0]) held.prefer(first);
-  const gone = now.some(wasThere) ? held.own.filter((key) => wasThere(key) && !includesKey(now, key)) : [];
+  const gone = now.some(wasThere)
+    ? held.own.filter((key) => wasThere(key) && !includesKey(now, key))
+    : [];
   if (gone.length === held.own.length) return held.ring;
   held.drop(gone);
   const rest = held.ring.filter((key) => !includesKey(gone, key));

@@ -39,7 +39,8 @@ export class KeyFileEdits {
     const keys = this.#keys;
     const edit = this.#editOf(read, known);
     if (edit.isPlain) this.#written = edit.ring;
-    if (this.#hasNewFirst(edit)) keys.begin({ key: edit.first.bytes, source: 'file', isRevoking: true });
+    if (this.#hasNewFirst(edit))
+      keys.begin({ key: edit.first.bytes, source: 'file', isRevoking: true });
     else if (this.#callsOff(edit)) keys.stop();
     if (read.isUrgent || edit.retired.length > 0) keys.hurry();
     for (const key of edit.ring.slice(1).filter((each) => !includesKey(edit.before, each))) {
@@ -59,7 +60,8 @@ export class KeyFileEdits {
   #editOf({ admitting, ring, version }: StoredKeys, known: StoredKeys | undefined): Edit {
     const [first, before, isPlain] = [ring[0] as RingKey, known?.ring ?? [], version === 1];
     const earlier = isPlain ? this.#written : [...before, ...(known?.admitting ?? [])];
-    const isGone = (key: RingKey): boolean => includesKey(earlier, key) && !includesKey([...ring, ...admitting], key);
+    const isGone = (key: RingKey): boolean =>
+      includesKey(earlier, key) && !includesKey([...ring, ...admitting], key);
     const retired = includesKey(earlier, first) ? this.#keys.held.own.filter(isGone) : [];
     return { first, ring, isPlain, before, earlier, retired };
   }
@@ -69,7 +71,8 @@ export class KeyFileEdits {
     const primary = held.ring[0] as RingKey;
     if (this.#awaited === undefined && includesKey(retired, primary)) return true;
     // A step that keeps the operator's first key may overwrite a rotated key that we had saved in its place.
-    const keepsFirst = isPlain && isSameKey(first, held.own[0]) && (ring.length > 1 || retired.length > 0);
+    const keepsFirst =
+      isPlain && isSameKey(first, held.own[0]) && (ring.length > 1 || retired.length > 0);
     return !keepsFirst && ![before[0], primary, this.#awaited].some((key) => isSameKey(first, key));
   }
 
@@ -86,7 +89,9 @@ export class KeyFileEdits {
     const { isRotating, ring: ours } = this.#keys;
     // A rotation needs the keyring until it ends. One by file then revokes all old keys.
     if (this.#awaited !== undefined) return [];
-    const unlisted = isRotating ? [] : ours.filter((key) => includesKey(before, key) && !includesKey(ring, key));
+    const unlisted = isRotating
+      ? []
+      : ours.filter((key) => includesKey(before, key) && !includesKey(ring, key));
     return [...retired, ...unlisted].filter((key) => !isSameKey(key, ours[0]));
   }
 }

@@ -99,7 +99,12 @@ export class Retirement {
     const key = this.#target();
     if (key === null) return this.stop();
     if (this.#search !== null && !isSameKey(key, this.#search.key)) return this.#pause();
-    const search = (this.#search ??= { key, asked: new Map(), triesLeft: new Map(), rounds: 0 });
+    const search: Search = (this.#search ??= {
+      key,
+      asked: new Map(),
+      triesLeft: new Map(),
+      rounds: 0,
+    });
     const left = (record: MemberRecord): number => search.triesLeft.get(record) ?? TRIES;
     const open = table.all().filter((each) => isMember(each) && !each.isLocal && left(each) > 0);
     // The minimum also lets a member that has just started find its peers.

@@ -72,7 +72,12 @@ export class SharedKeys {
     for (const key of this.ring)
       if (isOperators(key) && !this.held.isSendable(key)) this.held.admit(key);
     const [primary] = this.ring;
-    if (primary !== undefined && includesKey(this.held.own, primary) && !this.held.isSendable(primary)) this.held.prefer(primary);
+    if (
+      primary !== undefined &&
+      includesKey(this.held.own, primary) &&
+      !this.held.isSendable(primary)
+    )
+      this.held.prefer(primary);
     const configured = context.config.encryption.keys.map(ringKeyOf);
     this.#configured = namesOf(configured);
     if (saved !== null) this.#setRing(followConfiguration(this.held, saved.configured, configured));
@@ -197,7 +202,8 @@ export class SharedKeys {
       return false;
     const sendable = held.all.filter((key) => held.isSendable(key));
     const ring = this.#adoption.ringAfter(theirs, seal, this.#state);
-    if (ring === null || this.#adoption.goesAgainstOperator(theirs, ring[0] as RingKey)) return false;
+    if (ring === null || this.#adoption.goesAgainstOperator(theirs, ring[0] as RingKey))
+      return false;
     this.#change(() => {
       const [before, primary] = [this.#state, ring[0] as RingKey];
       const hasEnded = state.step === 'removed' && state.newKey === before.newKey;

@@ -15,7 +15,11 @@ import {
   splitCompound,
   splitLabel,
 } from '../../../src/codec/index.ts';
-import { decodeKeys, encodeKeys, fromBody1 } from '../../../src/memberlist/keys/older/key-body-1.ts';
+import {
+  decodeKeys,
+  encodeKeys,
+  fromBody1,
+} from '../../../src/memberlist/keys/older/key-body-1.ts';
 import { decodeKeyBody, encodeKeyBody } from '../../../src/memberlist/keys/key-body.ts';
 import { NO_ROTATION } from '../../../src/memberlist/keys/key-state.ts';
 import { CodecError, GossipError } from '../../../src/runtime/index.ts';

@@ -237,32 +237,51 @@ test('a member that starts with the last step of a secret joins, although the ot
   await service.cluster.close();
 });
 
-slow('the steps also work beside a member of 0.3, which can read today\'s key file', needs('0.3'), async () => {
-  const released = await loadRelease<{ Memberlist: typeof Memberlist }>('0.3', 'memberlist/index.js');
-  const service = await Service.start('environment beside a key file', [OLD]);
-  const { cluster } = service;
-  const startReleased = async (host: string, keys: Keys, files = new MemoryFiles()): Promise<Memberlist> => {
-    const runtime = createMemoryRuntime({ network: cluster.network, host, seed: host.length, files });
-    const options = { bindAddress: host, runtime, encryption: { keys, keyFile: PATH } };
-    const member = await cluster.settle(released.Memberlist.create(options));
-    await cluster.settle(member.join([service.first.host]));
-    return member;
-  };
-  const outsider = await startReleased('10.3.0.1', [OLD]);
-  await cluster.settle(outsider.rotateKey());
-  for (const keys of STEPS.slice(0, 2)) await service.give(keys);
-  const ours = await startReleased('10.3.0.10', [NEW]);
-  await service.give([NEW]);
-  cluster.runFor(30_000);
-  const files = new MemoryFiles();
-  files.set(PATH, service.pods[0]?.files.get(PATH) ?? '');
-  const rolledBack = await startReleased('10.3.0.100', [NEW], files);
-  cluster.runFor(5000);
-  for (const member of [service.first.member, ours, rolledBack]) {
-    assert.deepEqual([member.memberCount, member.keyring.list().map((key) => key.fingerprint)], [5, [keyFingerprint(NEW)]]);
-  }
-  assert.ok(cluster.runUntil(() => outsider.memberCount === 1, 120_000));
-});
+slow(
+  "the steps also work beside a member of 0.3, which can read today's key file",
+  needs('0.3'),
+  async () => {
+    const released = await loadRelease<{ Memberlist: typeof Memberlist }>(
+      '0.3',
+      'memberlist/index.js',
+    );
+    const service = await Service.start('environment beside a key file', [OLD]);
+    const { cluster } = service;
+    const startReleased = async (
+      host: string,
+      keys: Keys,
+      files = new MemoryFiles(),
+    ): Promise<Memberlist> => {
+      const runtime = createMemoryRuntime({
+        network: cluster.network,
+        host,
+        seed: host.length,
+        files,
+      });
+      const options = { bindAddress: host, runtime, encryption: { keys, keyFile: PATH } };
+      const member = await cluster.settle(released.Memberlist.create(options));
+      await cluster.settle(member.join([service.first.host]));
+      return member;
+    };
+    const outsider = await startReleased('10.3.0.1', [OLD]);
+    await cluster.settle(outsider.rotateKey());
+    for (const keys of STEPS.slice(0, 2)) await service.give(keys);
+    const ours = await startReleased('10.3.0.10', [NEW]);
+    await service.give([NEW]);
+    cluster.runFor(30_000);
+    const files = new MemoryFiles();
+    files.set(PATH, service.pods[0]?.files.get(PATH) ?? '');
+    const rolledBack = await startReleased('10.3.0.100', [NEW], files);
+    cluster.runFor(5000);
+    for (const member of [service.first.member, ours, rolledBack]) {
+      assert.deepEqual(
+        [member.memberCount, member.keyring.list().map((key) => key.fingerprint)],
+        [5, [keyFingerprint(NEW)]],
+      );
+    }
+    assert.ok(cluster.runUntil(() => outsider.memberCount === 1, 120_000));
+  },
+);
 
 test('a rotated key is given up even if the removed key was never the first', async () => {
   const service = await Service.start('environment', [NEW, OLD]);

@@ -416,7 +416,13 @@ const STORIES: Readonly<Record<string, (s: Story, isKept: boolean) => void>> = {
     s.tell('a', { kind: 'keyring', keys: [isKept ? 'new' : 'old'] });
   },
   'changed: the old key reads on': (s, isKept) => {
-    s.tell('', { kind: 'keyChanged', way: 'files', readBefore: 1, readAfter: isKept ? 0 : 1, lost: 0 });
+    s.tell('', {
+      kind: 'keyChanged',
+      way: 'files',
+      readBefore: 1,
+      readAfter: isKept ? 0 : 1,
+      lost: 0,
+    });
   },
   'rotated: two sides keep their keys': (s, isKept) => {
     s.rest(() => ({}));

@@ -9,13 +9,20 @@ import { decodeKeys, encodeKeys, fromBody1, toBody1 } from './key-body-1.ts';
  */
 
 /** Reads a body. Returns null if it is malformed; the copy of a request in today's format has no message. */
-export function readVersion1(body: Uint8Array, lengths: readonly number[]): { readonly message: KeyMessage | null } | null {
+export function readVersion1(
+  body: Uint8Array,
+  lengths: readonly number[],
+): { readonly message: KeyMessage | null } | null {
   const fields = decodeKeys(body, lengths);
   return fields && { message: fromBody1(fields) };
 }
 
 /** Writes a body that `seal` will encrypt. Returns null if that would need a key that we may not send. */
-export function writeVersion1(message: KeyMessage, seal: RingKey, held: HeldKeys): Uint8Array | null {
+export function writeVersion1(
+  message: KeyMessage,
+  seal: RingKey,
+  held: HeldKeys,
+): Uint8Array | null {
   const fields = toBody1(message, seal, includesKey(held.admitting, seal));
   return fields && encodeKeys(fields);
 }
@@ -31,10 +38,16 @@ export function sendsOnlyRotatedKeys({ lineage }: KeyView): boolean {
  *
  * @returns undefined if any key will do
  */
-export function sealForVersion1(held: HeldKeys, state: KeyState, stepAgeMs: number): RingKey | undefined {
-  const old = (state.step === 'used' ? held.ring[1] : undefined) ?? (held.ring[0] as RingKey);
-  if (state.isByFile || !held.isSendable(old)) return old;
-  return stepAgeMs < FORMER_KEY_MS ? held.admitting.find((key) => !held.isSendable(key)) : undefined;
+export function sealForVersion1(
+  held: HeldKeys,
+  state: KeyState,
+  stepAgeMs: number,
+): RingKey | undefined {
+  const old = (state.step === 'used' ? held.ring[1] : undefined) ?? held.ring[0];
+  if (old === undefined || state.isByFile || !held.isSendable(old)) return old;
+  return stepAgeMs < FORMER_KEY_MS
+    ? held.admitting.find((key) => !held.isSendable(key))
+    : undefined;
 }
 
 /** How long members of 0.2 are addressed only under a former key. */
