@@ -22,8 +22,8 @@ export const delivery: Board = {
   --loss LIST     packet loss in percent, 0 to 90 (default 0,10,25)
   --events N      events for each size and loss (default 1000; fewer above 25 nodes; a quarter for the memberlist row)
   --seeds N       clusters to divide the events among (default 4)
-  --rows A,B      any of go (Go's rules), default and memberlist (tables on that wire); a cluster of 1000 with tables takes
-                  about twenty minutes to form
+  --rows A,B      any of go (Go's rules), default and memberlist (tables on that wire); the time and memory
+                  to form a cluster grow with the square of its size, to about 3 GB for 1000
 `,
   options: {
     nodes: { type: 'string' },

@@ -38,6 +38,11 @@ export class FlushTimer {
     void Promise.resolve().then(runOnce);
   }
 
+  /** A call or a reply has arrived. Somebody waits for what follows from it, so that is a quiet moment too. */
+  expectAnswer(): void {
+    this.#wroteAt = -Infinity;
+  }
+
   #awaitTurn(turn: number): void {
     const [before, since] = [this.#queuedBytes, this.#clock.now()];
     this.#clock.afterPendingInput(() => {

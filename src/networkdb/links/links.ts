@@ -1,5 +1,5 @@
 import type { LaneId, LaneKind, LinkGreeting } from '../../codec/index.ts';
-import { decodeLinkGreeting, LinkRecordWriter, parseLaneKey } from '../../codec/index.ts';
+import { decodeLinkGreeting, LANE, LinkRecordWriter, parseLaneKey } from '../../codec/index.ts';
 import type { StandingAcceptor } from '../../memberlist/index.ts';
 import type { Timer, Waiter, WaitOptions } from '../../runtime/index.ts';
 import { formatAddress, randomBelow } from '../../runtime/index.ts';
@@ -299,6 +299,7 @@ export class Links {
     try {
       const lane = this.#laneIds.get(key) ?? this.#parse(key);
       const handler = this.#handlers.get(lane.kind);
+      if (lane.kind === LANE.calls || lane.kind === LANE.replies) this.#timer.expectAnswer();
       if (item === null) handler?.refused?.(from, lane);
       else handler?.receive(from, lane, item);
     } catch (error) {

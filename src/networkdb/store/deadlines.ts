@@ -36,11 +36,17 @@ export function deadlineOf(value: KeptBytes): number {
 
 /** Copies the bytes that the writer's codec produced. */
 export function payloadOf(entry: { readonly space: Space; readonly value: KeptBytes }): Uint8Array {
+  return bytesOf(keptPayloadOf(entry));
+}
+
+/** Like {@link payloadOf}, without a copy. */
+export function keptPayloadOf(entry: {
+  readonly space: Space;
+  readonly value: KeptBytes;
+}): KeptBytes {
   const { space, value } = entry;
-  if (!isExpiring(space)) return bytesOf(value);
-  return bytesOf(
-    typeof value === 'string' ? value.slice(DEADLINE_BYTES) : value.subarray(DEADLINE_BYTES),
-  );
+  if (!isExpiring(space)) return value;
+  return typeof value === 'string' ? value.slice(DEADLINE_BYTES) : value.subarray(DEADLINE_BYTES);
 }
 
 /** A binary heap by deadline. Items know their place, so a renewed entry leaves nothing behind. */

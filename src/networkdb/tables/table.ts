@@ -20,7 +20,7 @@ import type { TableLifetime } from '../store/spaces.ts';
 import { spaceOf } from '../store/spaces.ts';
 import type { EntryStore } from '../store/store.ts';
 import type { TableCodec } from '../replica/values/codecs.ts';
-import { encodeValue } from '../replica/values/codecs.ts';
+import { encodeMessage } from '../replica/values/codecs.ts';
 import type { Change, Unreadable, ValueReader } from '../replica/watch/change.ts';
 import { ABSENT, readWith } from '../replica/watch/change.ts';
 import type {
@@ -372,7 +372,7 @@ export class Table<T> {
 
   /** Encodes a value as it is stored. */
   #encode(value: T, options: WriteOptions | undefined): Uint8Array {
-    const bytes = encodeValue(this.#codec, value);
+    const bytes = encodeMessage(this.#codec, value);
     if (this.#ttlMs === undefined) {
       checkPlainWrite(options, this.#parts.state.warn);
       if (options?.ttlMs === undefined && options?.expiresAt === undefined) return bytes;

@@ -116,8 +116,7 @@ export class Readers {
     arrival.readerCount = readers.length;
     for (const feed of readers) {
       feed.push(arrival);
-      watched.pushed(feed);
-      if (watched.full.has(feed)) this.passes.noteFull(feed);
+      if (watched.pushed(feed)) this.passes.noteFull(feed);
     }
   }
 }

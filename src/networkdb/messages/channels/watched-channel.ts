@@ -17,6 +17,8 @@ export class WatchedChannel {
   readonly #byTopic = new Map<string, Set<AnyFeed>>();
   /** Has all feeds with unread messages, and some that have caught up since. */
   readonly #behind = new Set<AnyFeed>();
+  /** `feeds` as a list, until they change. */
+  #all: readonly AnyFeed[] | null = null;
   #localCount = 0;
 
   /** Whether a watch wants what this node publishes. */
@@ -26,6 +28,7 @@ export class WatchedChannel {
 
   add(feed: AnyFeed): void {
     this.feeds.add(feed);
+    this.#all = null;
     if (feed.isLocal) this.#localCount += 1;
     if (feed.topics === null) this.#ofAllTopics.add(feed);
     for (const topic of feed.topics ?? []) this.addTopic(feed, topic);
@@ -33,6 +36,7 @@ export class WatchedChannel {
 
   delete(feed: AnyFeed): void {
     for (const feeds of [this.feeds, this.#ofAllTopics, this.#behind]) feeds.delete(feed);
+    this.#all = null;
     if (feed.isLocal) this.#localCount -= 1;
     for (const topic of feed.topics ?? []) this.deleteTopic(feed, topic);
     this.hasRoomAgain(feed);
@@ -49,19 +53,22 @@ export class WatchedChannel {
 
   /** The feeds that get a batch. @param isOwn - whether this node sent it */
   readersOf({ isDirect, topics }: MessageBatch, isOwn: boolean): readonly AnyFeed[] {
-    const readers = [...(isDirect || topics.length === 0 ? this.feeds : this.#watching(topics))];
+    const isForAll = isDirect || topics.length === 0;
+    const readers = isForAll ? (this.#all ??= [...this.feeds]) : [...this.#watching(topics)];
     return isOwn && !isDirect ? readers.filter(({ isLocal }) => isLocal) : readers;
   }
 
-  /** Notes what a batch has left in a feed. */
-  pushed(feed: AnyFeed): void {
-    if (feed.bufferedCount === 0 || feed.isEnded) return;
+  /** Notes what a batch has left in a feed. @returns whether it is full */
+  pushed(feed: AnyFeed): boolean {
+    if (feed.bufferedCount === 0 || feed.isEnded) return false;
     this.#behind.add(feed);
     if (feed.isFull) this.full.add(feed);
+    return feed.isFull;
   }
 
   /** Whether the watches have read everything. */
   keepUp(): boolean {
+    if (this.#behind.size === 0) return true;
     for (const feed of this.#behind) {
       if (feed.bufferedCount > 0) return false;
       this.#behind.delete(feed);

@@ -1,4 +1,5 @@
-import { slabText } from '../../../codec/index.ts';
+import type { KeptBytes } from '../../../codec/index.ts';
+import { arrayOf, bytesOf, slabText } from '../../../codec/index.ts';
 import { refusePromise, StateError, utf8 as encodeUtf8 } from '../../../runtime/index.ts';
 import type { Schema } from './schema.ts';
 import { checkOf } from './schema.ts';
@@ -30,15 +31,26 @@ export const bytes: TableCodec<Uint8Array> = Object.freeze({
 
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
-/** For each built-in codec of text, the step of `encode` that precedes UTF-8. */
-const TEXT_FORMS = new WeakMap<object, (value: never) => string>();
+const NOT_ASCII = /[^\0-\x7f]/;
+
+/** What a built-in codec of text does before and after UTF-8. */
+interface TextForm<T> {
+  readonly toText: (value: T) => string;
+  readonly fromText: (text: string) => T;
+}
+
+const TEXT_FORMS = new WeakMap<object, unknown>();
+
+function textFormOf<T>(codec: TableCodec<T>): TextForm<T> | undefined {
+  return TEXT_FORMS.get(codec) as TextForm<T> | undefined;
+}
 
 function textCodec<T>(toText: (value: T) => string, fromText: (text: string) => T): TableCodec<T> {
   const codec = Object.freeze({
     encode: (value: T): Uint8Array => encodeUtf8(toText(value)),
     decode: (value: Uint8Array): T => fromText(decoder.decode(value)),
   });
-  TEXT_FORMS.set(codec, toText);
+  TEXT_FORMS.set(codec, { toText, fromText });
   return codec;
 }
 
@@ -85,12 +97,12 @@ function createJson<T>(check?: (value: unknown) => T): TableCodec<T> {
   );
 }
 
-/** Like {@link encodeValue}, for bytes that are sent and not kept. They may be a view of a larger buffer. */
+/** Like {@link encodeValue}, for bytes that are copied or sent, and not kept. They may be a view of a larger buffer. */
 export function encodeMessage<T>(codec: TableCodec<T>, value: T): Uint8Array {
-  const toText = TEXT_FORMS.get(codec) as ((value: T) => string) | undefined;
-  if (toText === undefined) return encodeValue(codec, value);
+  const form = textFormOf(codec);
+  if (form === undefined) return encodeValue(codec, value);
   try {
-    return slabText(toText(value));
+    return slabText(form.toText(value));
   } catch (error) {
     throw codecError('encode', error);
   }
@@ -111,6 +123,21 @@ export function encodeValue<T>(codec: TableCodec<T>, value: T): Uint8Array {
 export function decodeValue<T>(codec: TableCodec<T>, value: Uint8Array): T {
   try {
     return refusePromise('decode', codec.decode(value));
+  } catch (error) {
+    throw codecError('decode', error);
+  }
+}
+
+/**
+ * Like {@link decodeValue}, for stored bytes. A codec of text needs no copy of them, and a short value in ASCII is
+ * stored as the very text that it wants.
+ */
+export function decodeKept<T>(codec: TableCodec<T>, kept: KeptBytes): T {
+  const form = textFormOf(codec);
+  if (form === undefined) return decodeValue(codec, bytesOf(kept));
+  try {
+    const isText = typeof kept === 'string' && !NOT_ASCII.test(kept);
+    return refusePromise('decode', form.fromText(isText ? kept : decoder.decode(arrayOf(kept))));
   } catch (error) {
     throw codecError('decode', error);
   }

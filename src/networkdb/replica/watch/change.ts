@@ -1,10 +1,10 @@
 import type { Address, GossipError } from '../../../runtime/index.ts';
 import { utf8 } from '../../../runtime/index.ts';
-import { payloadOf } from '../../store/deadlines.ts';
+import { keptPayloadOf, payloadOf } from '../../store/deadlines.ts';
 import type { StoredEntry } from '../../store/entry.ts';
 import { networkOf } from '../../store/spaces.ts';
 import type { TableCodec } from '../values/codecs.ts';
-import { decodeValue } from '../values/codecs.ts';
+import { decodeKept } from '../values/codecs.ts';
 
 /*
  * The changes that a watch yields. Their kinds reflect what local readers see, not what was sent: an
@@ -150,11 +150,11 @@ export function readWith<T>(
   report: (unreadable: Unreadable) => void,
 ): ValueReader<T> {
   return (entry, isKnown = false) => {
-    const bytes = payloadOf(entry);
     try {
-      return decodeValue(codec, bytes);
+      return decodeKept(codec, keptPayloadOf(entry));
     } catch (error) {
       const { table, key, owner } = entry;
+      const bytes = payloadOf(entry);
       const about = { network: networkOf(entry.space), table, key, owner, bytes };
       if (!isKnown) report(Object.freeze({ ...about, error: error as GossipError }));
       return ABSENT;

@@ -2,7 +2,7 @@ import { checkFields, checkWait, Feed, SKIPPED, StateError } from '../../../runt
 import { checkArgument, CODEC } from '../../arguments.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { TableCodec } from '../../replica/values/codecs.ts';
-import { decodeValue, encodeValue } from '../../replica/values/codecs.ts';
+import { decodeKept, encodeMessage } from '../../replica/values/codecs.ts';
 import { Watch } from '../../replica/watch/watch.ts';
 import type { PresenceEntry, Slot } from './roster.ts';
 import type { Topic, Tracked } from './topic.ts';
@@ -108,7 +108,7 @@ export class Presence<T> {
     if (slot.decodedBy === this.#codec) return slot.decoded as PresenceEntry<T> | null;
     let decoded: PresenceEntry<T> | null = null;
     try {
-      const state = decodeValue(this.#codec, stateOf(entry));
+      const state = decodeKept(this.#codec, stateOf(entry));
       decoded = Object.freeze({ id, state, status, member: entry.owner, time: entry.time });
     } catch {
       this.#state.counters.add('tables.unreadable');
@@ -205,7 +205,7 @@ const SLOT_BYTES = 112;
 /** A custom codec may accept `undefined`, so the codec decides whether a state is required. */
 function encodeState<T>(codec: TableCodec<T>, state: T): Uint8Array {
   try {
-    return encodeValue(codec, state);
+    return encodeMessage(codec, state);
   } catch (error) {
     if (state !== undefined) throw error;
     throw new StateError('ERR_TABLE_CODEC', 'presence: a state is required, as in track(id, {})');

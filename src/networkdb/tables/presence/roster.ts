@@ -45,66 +45,66 @@ export interface RosterReader {
 /** This member's view of the entries of one topic. */
 export class Roster {
   readonly readers: Set<RosterReader> = new Set();
-  readonly #byKey = new Map<string, Slot>();
-  /** Most ids have one slot, and a set would be larger than it. */
-  readonly #byId = new Map<string, Slot | Set<Slot>>();
+  /** Most ids have one slot, and a map by key would be larger than it. */
+  readonly #byId = new Map<string, Slot | Map<string, Slot>>();
   readonly #unknown: ExpiringSet<Slot>;
+  #count = 0;
 
   /** @param onExpired - called when a grace period has ended */
   constructor(clock: Clock, graceMs: number, onExpired: () => void) {
-    this.#unknown = new ExpiringSet(clock, graceMs, ({ entry }) => {
-      this.ended(entry.key);
+    this.#unknown = new ExpiringSet(clock, graceMs, ({ id, entry }) => {
+      this.ended(id, entry.key);
       onExpired();
     });
   }
 
   /** The number of all entries, or of those of one id. */
   count(id?: string): number {
-    if (id === undefined) return this.#byKey.size;
+    if (id === undefined) return this.#count;
     const group = this.#byId.get(id);
-    return group instanceof Set ? group.size : group === undefined ? 0 : 1;
+    return group instanceof Map ? group.size : group === undefined ? 0 : 1;
   }
 
-  isUp(key: string): boolean {
-    return this.#byKey.get(key)?.status === 'up';
+  isUp(id: string, key: string): boolean {
+    return this.#find(id, key)?.status === 'up';
   }
 
   /** Yields the slots of all entries, or those of one id. */
   *slots(id?: string): Generator<Slot, void> {
     for (const group of id === undefined ? this.#byId.values() : [this.#byId.get(id)]) {
-      if (group instanceof Set) yield* group;
+      if (group instanceof Map) yield* group.values();
       else if (group !== undefined) yield group;
     }
   }
 
   /** Adds or updates the entry of a key. */
   up(id: string, entry: StoredEntry): void {
-    const slot = this.#byKey.get(entry.key) ?? this.#unknownSlot(id) ?? this.#add(id, entry);
+    const slot = this.#find(id, entry.key) ?? this.#unknownSlot(id) ?? this.#add(id, entry);
     if (slot.entry === entry && slot.status === 'up') return;
     if (slot.status === 'unknown') {
       this.#unknown.items.delete(slot);
-      this.#byKey.delete(slot.entry.key);
+      const group = this.#byId.get(id);
+      if (group instanceof Map && group.delete(slot.entry.key)) group.set(entry.key, slot);
     }
-    if (slot.status !== 'up') this.#byKey.set(entry.key, slot);
     slot.entry = entry;
     this.#set(slot, 'up');
   }
 
   /** Removes the entry of a key. */
-  ended(key: string): void {
-    const slot = this.#byKey.get(key);
+  ended(id: string, key: string): void {
+    const slot = this.#find(id, key);
     if (slot === undefined) return;
-    const group = this.#byId.get(slot.id);
-    if (group instanceof Set && group.size > 1) group.delete(slot);
-    else this.#byId.delete(slot.id);
-    this.#byKey.delete(key);
+    const group = this.#byId.get(id);
+    if (group instanceof Map && group.size > 1) group.delete(key);
+    else this.#byId.delete(id);
+    this.#count -= 1;
     this.#unknown.items.delete(slot);
     this.#set(slot, 'gone');
   }
 
   /** Marks an entry as unknown because its process is gone. */
-  lost(key: string): void {
-    const slot = this.#byKey.get(key);
+  lost(id: string, key: string): void {
+    const slot = this.#find(id, key);
     if (slot?.status !== 'up') return;
     this.#unknown.add(slot);
     this.#set(slot, 'unknown');
@@ -116,11 +116,19 @@ export class Roster {
     for (const reader of this.readers) reader.end();
   }
 
+  #find(id: string, key: string): Slot | undefined {
+    const group = this.#byId.get(id);
+    if (group instanceof Map) return group.get(key);
+    return group?.entry.key === key ? group : undefined;
+  }
+
   #add(id: string, entry: StoredEntry): Slot {
     const slot: Slot = { id, entry, status: 'gone', decodedBy: null, decoded: null };
     const group = this.#byId.get(id);
-    if (group instanceof Set) group.add(slot);
-    else this.#byId.set(id, group === undefined ? slot : new Set([group, slot]));
+    if (group === undefined) this.#byId.set(id, slot);
+    else if (group instanceof Map) group.set(entry.key, slot);
+    else this.#byId.set(id, new Map([[group.entry.key, group]]).set(entry.key, slot));
+    this.#count += 1;
     return slot;
   }
 

@@ -1,5 +1,5 @@
-import type { Space } from '../../../codec/index.ts';
-import { bytesOf, NO_BYTES } from '../../../codec/index.ts';
+import type { KeptBytes, Space } from '../../../codec/index.ts';
+import { NO_BYTES } from '../../../codec/index.ts';
 import { ExpiringSet, StateError } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { StoredEntry } from '../../store/entry.ts';
@@ -108,17 +108,19 @@ export class Topic {
   /** Reads a key's current entry, so reordered or merged changes do not matter. */
   refresh(key: string): void {
     const entry = this.#parts.state.store.visible(this.#space, this.#options.table, key);
-    if (entry === undefined) this.roster.lost(key);
-    else this.apply(entry);
+    if (entry !== undefined) return this.apply(entry);
+    const id = idOf(key);
+    if (id !== null) this.roster.lost(id, key);
   }
 
   /** Puts a visible entry on the roster, or takes it off if it has ended. Ignores a malformed one. */
   apply(entry: StoredEntry): void {
     const { key, value } = entry;
-    if (value.length === 0) return this.roster.ended(key);
+    const id = idOf(key);
+    if (id === null) return;
+    if (value.length === 0) return this.roster.ended(id, key);
     const format = typeof value === 'string' ? value.charCodeAt(0) : value[0];
-    const id = format === FORMAT ? idOf(key) : null;
-    if (id !== null) this.roster.up(id, entry);
+    if (format === FORMAT) this.roster.up(id, entry);
   }
 
   /** Ends the topic if it has no entries, readers or pending deletes. */
@@ -145,7 +147,7 @@ export class Topic {
   #freeKey(id: string): string {
     for (let number = this.roster.count(id); ; number += 1) {
       const key = JSON.stringify([id, number, this.#parts.state.localName]);
-      if (!this.roster.isUp(key)) return key;
+      if (!this.roster.isUp(id, key)) return key;
     }
   }
 
@@ -156,9 +158,9 @@ export class Topic {
   }
 }
 
-/** Copies the state out of an entry that is on a roster. */
-export function stateOf({ value }: StoredEntry): Uint8Array {
-  return bytesOf(typeof value === 'string' ? value.slice(1) : value.subarray(1));
+/** The state in an entry that is on a roster. */
+export function stateOf({ value }: StoredEntry): KeptBytes {
+  return typeof value === 'string' ? value.slice(1) : value.subarray(1);
 }
 
 function valueOf(state: Uint8Array): Uint8Array {
