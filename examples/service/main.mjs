@@ -13,7 +13,10 @@ const { signal } = stopping;
 
 // The key, the seeds, the label and the tables file come from the environment.
 const { POD_NAME, PORT = 3000, OPS_PORT = 9100 } = process.env;
-const { db, network } = await joinCluster('shop', { nodeName: POD_NAME, signal });
+const { db, network } = await joinCluster('shop', { nodeName: POD_NAME, signal }).catch((error) => {
+  if (signal.aborted) process.exit(); // stopped while it was joining
+  throw error;
+});
 const settings = network.table('settings', utf8(), { lifetime: 'network' });
 
 // PUT /NAME stores a setting, and GET /NAME reads it. A real service checks who asks.

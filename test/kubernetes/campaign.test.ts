@@ -31,7 +31,7 @@ class Election {
     const { clock } = this;
     const stop = new AbortController();
     const one = {
-      fault: (_verb: string): Fault => null,
+      fault: (() => null) as (verb: string) => Fault,
       terms: [] as Term[],
       error: null as unknown,
       stop: () => stop.abort(),

@@ -11,7 +11,7 @@ import { prepareBuild } from './service/image.ts';
 /*
  * Deploys examples/service to a real Kubernetes and a real Docker engine, and elects leaders in both stores.
  *
- *   npm run test:kubernetes                   everything, in about a quarter of an hour
+ *   npm run test:kubernetes                   everything, in about twenty minutes
  *   npm run test:kubernetes -- --short        what .ci/run plays
  *   npm run test:kubernetes -- compose        only the suites named
  *
@@ -58,9 +58,12 @@ try {
     suites.includes('leaders') && installClient(folder),
     deploys.length > 0 && prepareBuild(folder),
   ]);
-  // The leaders' terms last seconds, so they get the machine to themselves. The deploys mostly wait.
   if (suites.includes('leaders')) await play('leaders');
-  if (deploys.length > 0 && (await play('image'))) await Promise.all(deploys.map(play));
+  if (deploys.length > 0 && (await play('image'))) {
+    // Three replicas mostly wait, so the short suites share the time. Eight need the machine to themselves.
+    if (values.short) await Promise.all(deploys.map(play));
+    else for (const suite of deploys) await play(suite);
+  }
 } finally {
   if (values.keep) console.log(`the logs are in ${folder}`);
   else rmSync(folder, { recursive: true, force: true });

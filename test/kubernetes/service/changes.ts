@@ -83,20 +83,23 @@ export async function assertOk(
   }: { members: number; isShort: boolean; mayTakeTime?: boolean },
 ): Promise<string> {
   const deadline = performance.now() + LIMIT_MS;
-  for (let remark = ''; ; await delay(3_000)) {
+  let remark = '';
+  for (;;) {
     const output = await run([...status, '--json']).catch((error: unknown) => {
       const { output: printed } = error as { output: string };
       if (printed === '') throw error;
       return printed;
     });
     const { verdict, groups, findings } = JSON.parse(output) as Verdict;
+    const problems = findings.map(({ problem }) => problem);
     const isWhole = groups.flat().length === members;
     if (isWhole && verdict === 'OK') return remark;
     const onlyStalls =
       isWhole && findings.length > 0 && findings.every(({ code }) => code === 'stall');
-    if (onlyStalls) remark = findings[0]!.problem;
+    if (onlyStalls) remark = problems[0]!;
     if (onlyStalls && isShort) return remark;
-    assert.ok((onlyStalls || mayTakeTime) && performance.now() < deadline, output);
+    assert.ok((onlyStalls || mayTakeTime) && performance.now() < deadline, [`${verdict}: ${groups.join(' | ')}`, ...problems].join('\n'));
+    await delay(3_000);
   }
 }
 

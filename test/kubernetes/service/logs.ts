@@ -43,7 +43,7 @@ export class Logs {
   /** The last lines of each container, for a failure. */
   tail(): string {
     const tails = [...this.#open].map(
-      ([path, file]) => `== ${path}\n${textOf(file).slice(-1_500)}`,
+      ([path, file]) => `== ${path}\n${textOf(file).slice(-800)}`,
     );
     return tails.slice(-12).join('');
   }
