@@ -98,7 +98,10 @@ export async function assertOk(
       isWhole && findings.length > 0 && findings.every(({ code }) => code === 'stall');
     if (onlyStalls) remark = problems[0]!;
     if (onlyStalls && isShort) return remark;
-    assert.ok((onlyStalls || mayTakeTime) && performance.now() < deadline, [`${verdict}: ${groups.join(' | ')}`, ...problems].join('\n'));
+    assert.ok(
+      (onlyStalls || mayTakeTime) && performance.now() < deadline,
+      [`${verdict}: ${groups.join(' | ')}`, ...problems].join('\n'),
+    );
     await delay(3_000);
   }
 }

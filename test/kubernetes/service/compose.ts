@@ -35,6 +35,7 @@ export async function compose(stage: Stage): Promise<void> {
   await stage.step('Docker starts, and Compose asks for the key', async () => {
     await startDocker();
     await run(['docker', 'load', '-i', imagesIn(stage.shared)]);
+    setKeys();
     await assert.rejects(up(), /put the key into \.env/);
     setKeys(first);
   });

@@ -42,9 +42,7 @@ export class Logs {
 
   /** The last lines of each container, for a failure. */
   tail(): string {
-    const tails = [...this.#open].map(
-      ([path, file]) => `== ${path}\n${textOf(file).slice(-800)}`,
-    );
+    const tails = [...this.#open].map(([path, file]) => `== ${path}\n${textOf(file).slice(-800)}`);
     return tails.slice(-12).join('');
   }
 
