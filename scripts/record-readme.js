@@ -14,9 +14,9 @@ import { setTimeout as wait } from 'node:timers/promises';
 
 const OUT = 'docs/three-processes.svg';
 const PANES = [
-  { name: 'a', port: 7946, startMs: 0 },
-  { name: 'b', port: 7947, startMs: 1_500 },
-  { name: 'c', port: 7948, startMs: 3_000 },
+  { name: 'a', startMs: 0 },
+  { name: 'b', startMs: 1_500 },
+  { name: 'c', startMs: 3_000 },
 ];
 /** How long the third process runs after the other two have seen it. */
 const TOGETHER_MS = 1_500;
@@ -41,38 +41,35 @@ async function record() {
   mkdirSync(join(folder, 'node_modules'));
   symlinkSync(resolve('.'), join(folder, 'node_modules', 'networkdb'));
   writeFileSync(join(folder, 'service.mjs'), example());
-  const env = { ...process.env, CLUSTER_KEY: '07'.repeat(32) };
   const began = Date.now();
   const lines = PANES.map(() => []);
   const running = [];
   const show = (pane, text) => lines[pane].push({ atMs: Date.now() - began, text });
   try {
-    for (const [pane, { name, port, startMs }] of PANES.entries()) {
+    for (const [pane, { startMs }] of PANES.entries()) {
       await wait(began + startMs - Date.now());
-      show(pane, `$ node service.mjs ${name} ${port}`);
-      const child = spawn(process.execPath, ['service.mjs', name, String(port)], {
-        cwd: folder,
-        env,
-      });
+      show(pane, '$ node service.mjs');
+      const child = spawn(process.execPath, ['service.mjs'], { cwd: folder });
       child.stdout.setEncoding('utf8').on('data', (text) => {
         for (const line of text.trimEnd().split('\n')) show(pane, line.trimEnd());
       });
       child.stderr.pipe(process.stderr);
       running.push(child);
     }
-    const bothShow = async (start) => {
-      const shows = (pane) => lines[pane].some(({ text }) => text.startsWith(start));
+    const bothShow = async (start, times) => {
+      const shows = (pane) =>
+        lines[pane].filter(({ text }) => text.startsWith(start)).length >= times;
       while (!shows(0) || !shows(1)) {
         if (Date.now() - began > GIVE_UP_MS)
           throw new Error(`timed out waiting for a and b to print "${start}"`);
         await wait(20);
       }
     };
-    await bothShow('create c');
+    await bothShow('create', 2);
     await wait(TOGETHER_MS);
     running[2].kill('SIGKILL');
     show(2, 'Killed');
-    await bothShow('delete c');
+    await bothShow('delete', 1);
     return lines;
   } finally {
     for (const child of running) child.kill('SIGKILL');
@@ -85,7 +82,7 @@ const escape = (text) => text.replace(/&/g, '&amp;').replace(/</g, '&lt;').repla
 /** Draws a line that appears at its recorded time. Viewers without animation show all lines. */
 function drawLine({ atMs, text }, row, left, totalMs) {
   const at = Math.max(atMs / totalMs, 0.001).toFixed(4);
-  const kind = text.startsWith('$') ? 'typed' : /^(delete|Killed|.* died)/.test(text) ? 'gone' : '';
+  const kind = text.startsWith('$') ? 'typed' : /^(delete|Killed)/.test(text) ? 'gone' : '';
   return (
     `<text x="${left + 12}" y="${52 + row * LINE}" class="${kind}">${escape(text)}` +
     `<animate attributeName="opacity" calcMode="discrete" values="0;1" keyTimes="0;${at}" ` +

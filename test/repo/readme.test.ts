@@ -3,7 +3,6 @@ import type { ChildProcess } from 'node:child_process';
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
-import { connect } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as wait } from 'node:timers/promises';
@@ -13,7 +12,6 @@ import type { DocBlock } from '../support/repo/doc-blocks.ts';
 import { compileBlocks, runnableModule, tsBlocks } from '../support/repo/doc-blocks.ts';
 import { readFiles } from '../support/repo/source-files.ts';
 import { slow } from '../support/slow.ts';
-import { NEEDS_UNIX } from '../support/systems.ts';
 
 /*
  * Every TypeScript block in the README and docs/ must compile against the sources. Blocks marked to
@@ -49,61 +47,73 @@ test('every TypeScript block of the documents compiles', () => {
   assert.deepEqual(compileBlocks(blocks, FOLDER), []);
 });
 
-/** Resolves when a loopback port accepts connections. */
-async function listening(port: number): Promise<void> {
-  for (;;) {
-    const socket = connect(port, '127.0.0.1');
-    const isOpen = await once(socket, 'connect').then(
-      () => true,
-      () => false,
-    );
-    socket.destroy();
-    if (isOpen) return;
-    await wait(50);
-  }
+/** A process that runs the first JavaScript block of a page. */
+interface Pasted {
+  readonly child: ChildProcess;
+  /** Resolves with the first group of the pattern, once the process has printed a match. */
+  printed(pattern: RegExp): Promise<string>;
 }
 
-test(
-  'the example of the README runs as pasted: two processes see what the other published',
-  NEEDS_UNIX,
-  async () => {
-    const readme = documents.find((document) => document.path === 'README.md');
-    const code = /^```js\n([\s\S]*?)^```$/m.exec(readme?.text ?? '')?.[1] ?? '';
-    const [portA, portB] = [await freePort(), await freePort()];
-    const module = runnableModule({ where: 'README.md', code, isRunnable: true }, '..');
-    mkdirSync(FOLDER, { recursive: true });
-    const path = join(FOLDER, 'service.mjs');
-    writeFileSync(path, module.replace('7946', `${portA}`).replace('7947', `${portB}`));
-    const start = (name: string, port: number): ChildProcess => {
-      const env = { ...process.env, CLUSTER_KEY: '0a'.repeat(32) };
-      return spawn(process.execPath, [path, name, String(port)], {
-        env,
-        stdio: ['ignore', 'pipe', 'inherit'],
-        timeout: TIME_LIMIT_MS,
-      });
-    };
-    const a = start('a', portA);
-    await listening(portA);
-    const b = start('b', portB);
-    const sees = async (child: ChildProcess, wanted: string): Promise<void> => {
-      let output = '';
-      for await (const text of child.stdout ?? []) {
-        output += String(text);
-        if (output.includes(wanted)) return;
+/** Saves a page's program, with ports that no other test uses. @returns a function that starts it */
+async function paste(page: string): Promise<(...args: string[]) => Pasted> {
+  const text = documents.find(({ path }) => path === page)?.text ?? '';
+  const from = Math.min(await freePort(), 65_500);
+  const options = JSON.stringify({ bindPorts: { from, to: from + 7 }, label: `pasted-${from}` });
+  const code = /^```js\n([\s\S]*?)^```$/m.exec(text)?.[1] ?? '';
+  assert.ok(code.includes("joinCluster('shop')"));
+  const path = join(FOLDER, `pasted-${from}.mjs`);
+  mkdirSync(FOLDER, { recursive: true });
+  const module = runnableModule({ where: page, code, isRunnable: true }, '..');
+  writeFileSync(path, module.replace("joinCluster('shop')", `joinCluster('shop', ${options})`));
+  return (...args) => {
+    const child = spawn(process.execPath, ['--no-warnings', path, ...args], {
+      stdio: ['ignore', 'pipe', 'inherit'],
+      timeout: TIME_LIMIT_MS,
+      killSignal: 'SIGKILL',
+    });
+    let output = '';
+    child.stdout.on('data', (data) => (output += String(data)));
+    const printed = async (pattern: RegExp): Promise<string> => {
+      while (!pattern.test(output)) {
+        assert.equal(child.exitCode ?? child.signalCode, null, `it ended after: ${output}`);
+        await wait(20);
       }
-      assert.fail(`the process ended after it printed ${JSON.stringify(output)}`);
+      return pattern.exec(output)?.[1] ?? '';
     };
-    await Promise.all([
-      sees(a, `create b http://127.0.0.1:${portB}\n`),
-      sees(b, `create a http://127.0.0.1:${portA}\n`),
-    ]);
-    const ends = [a, b].map((child) => once(child, 'exit'));
-    a.kill('SIGINT');
-    b.kill('SIGINT');
-    assert.deepEqual(await Promise.all(ends), [
-      [0, null],
-      [0, null],
-    ]);
+    return { child, printed };
+  };
+}
+
+/** Presses Ctrl+C. Windows cannot deliver that to another process, and kills it. */
+async function interrupt({ child }: Pasted): Promise<void> {
+  const exited = once(child, 'exit');
+  child.kill('SIGINT');
+  assert.deepEqual(await exited, process.platform === 'win32' ? [null, 'SIGINT'] : [0, null]);
+}
+
+test('the example of the README runs as pasted: two processes see the entry of each other', async () => {
+  const start = await paste('README.md');
+  const [a, b] = [start(), start()];
+  const [nameOfB, nameOfA] = [await a.printed(/create (\w+)/), await b.printed(/create (\w+)/)];
+  assert.notEqual(nameOfA, nameOfB);
+  await interrupt(b);
+  assert.equal(await a.printed(/delete (\w+)/), nameOfB);
+  await interrupt(a);
+});
+
+slow(
+  'the service of the guide runs as pasted: a setting outlives the replica that took it',
+  async () => {
+    const start = await paste('docs/guide.md');
+    const urlOf = async (replica: Pasted): Promise<string> =>
+      `http://127.0.0.1:${await replica.printed(/listening on (\d+)/)}/theme`;
+    const first = start('0');
+    await (await fetch(await urlOf(first), { method: 'PUT', body: 'dark' })).text();
+    const second = start('0');
+    const url = await urlOf(second);
+    await interrupt(first);
+    assert.equal(await (await fetch(url)).text(), 'dark\n');
+    await interrupt(second);
   },
 );
 
