@@ -12,6 +12,7 @@ import {
   readOptions,
   sharedOptions,
   withProfile,
+  withChanges,
 } from '../../sim/boards/forecast/config.ts';
 import { hintsFor } from '../../sim/boards/forecast/hints.ts';
 import { forecast } from '../../sim/boards/forecast/index.ts';
@@ -292,4 +293,15 @@ test('if the cluster cannot form, the error says why', async () => {
     message:
       /^3 members with mine .* do not converge on links of 3000 to 3005 ms: no join target .*$/,
   });
+});
+
+test('changes from the command line keep the rest of their group, and wrong ones are named', () => {
+  const options = { probe: { timeoutMs: 100 } };
+  assert.deepEqual(withChanges(options, 'probe.intervalMs=500,profile=wan,gossip.prompt=false'), {
+    probe: { timeoutMs: 100, intervalMs: 500 },
+    profile: 'wan',
+    gossip: { prompt: false },
+  });
+  assert.throws(() => withChanges(options, 'probe.intervalMs'), /must look like/);
+  assert.throws(() => withChanges(options, 'probe.intervalMs=soon'), /probe\.intervalMs/);
 });

@@ -43,13 +43,45 @@ export function readOptions(path: string): PlainOptions {
   if (typeof options !== 'object' || options === null || Array.isArray(options)) {
     throw new InputError(`${path} must hold one object, the options of NetworkDB.create`);
   }
+  return checked(options as PlainOptions, path);
+}
+
+/**
+ * The options with some of them changed.
+ *
+ * @param changes - such as `probe.intervalMs=500,profile=wan`
+ * @throws InputError that names every wrong field
+ */
+export function withChanges(plain: PlainOptions, changes: string): PlainOptions {
+  const changed = changes.split(',').reduce((options, change) => {
+    const [, path, text] = /^\s*([\w.]+)=(\S+)\s*$/.exec(change) ?? [];
+    if (path === undefined || text === undefined) {
+      throw new InputError(`${JSON.stringify(change)} must look like probe.intervalMs=500`);
+    }
+    const value = /^(true|false|\d+(\.\d+)?)$/.test(text) ? (parseJson(text) as Plain) : text;
+    return withValue(options, path.split('.'), value);
+  }, plain);
+  return checked(changed, changes);
+}
+
+function withValue(
+  group: Plain | undefined,
+  [name = '', ...rest]: string[],
+  value: Plain,
+): PlainOptions {
+  const fields = isObject(group) ? group : {};
+  return { ...fields, [name]: rest.length === 0 ? value : withValue(fields[name], rest, value) };
+}
+
+/** @param source - where the options come from, for the error */
+function checked(options: PlainOptions, source: string): PlainOptions {
   try {
-    configOf(options as PlainOptions);
+    configOf(options);
   } catch (error) {
     if ((error as Partial<ConfigError>).code !== 'ERR_CONFIG_INVALID') throw error;
-    throw new InputError(`${path}: ${(error as Error).message}`);
+    throw new InputError(`${source}: ${(error as Error).message}`);
   }
-  return options as PlainOptions;
+  return options;
 }
 
 /** The options as a node takes them. */

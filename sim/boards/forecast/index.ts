@@ -5,7 +5,7 @@ import type { CommandValues } from '../../../testkit/report/command.ts';
 import { numberOf } from '../../../testkit/report/command.ts';
 import type { Tell } from '../../framework/telling.ts';
 import type { PlainOptions } from './config.ts';
-import { readOptions, withoutSecrets, withProfile } from './config.ts';
+import { readOptions, withChanges, withoutSecrets, withProfile } from './config.ts';
 import type { ForecastInput, ForecastOutcome } from './play.ts';
 import { playForecast } from './play.ts';
 import { forecastReport } from './report.ts';
@@ -21,6 +21,7 @@ export const forecast: Board = {
   name: 'forecast',
   summary: 'detection time, false alarms, convergence and traffic of a configuration',
   help: `  --config FILE          options of NetworkDB.create as JSON, keys as hex or base64 (default: {})
+  --try CHANGES          also run with these options changed, as in probe.intervalMs=500,gossip.nodes=4; repeatable
   --nodes N              members (default 100)
   --loss P               percent of packets lost, 0 to 90: 5 is one of twenty, 0.05 one of two thousand (default 0)
   --latency MS           time that every packet takes (default 1)
@@ -35,6 +36,7 @@ export const forecast: Board = {
 `,
   options: {
     config: { type: 'string' },
+    try: { type: 'string', multiple: true },
     nodes: { type: 'string' },
     loss: { type: 'string' },
     latency: { type: 'string' },
@@ -81,15 +83,18 @@ export const forecast: Board = {
   },
 };
 
-function configs({ config: path, compare }: CommandValues): readonly {
+function configs({ config: path, compare, try: tries }: CommandValues): readonly {
   readonly name: string;
   readonly config: PlainOptions;
 }[] {
   const config = typeof path === 'string' ? readOptions(path) : {};
   const name = typeof path === 'string' ? basename(path) : 'defaults';
-  if (compare !== true) return [{ name, config }];
+  const tried = (Array.isArray(tries) ? tries : []).map(String).map((changes) => {
+    return { name: changes, config: withChanges(config, changes) };
+  });
+  if (compare !== true) return [{ name, config }, ...tried];
   const profiles = (['lan', 'wan', 'local'] as const).map((profile) => {
     return { name: profile, config: withProfile(config, profile) };
   });
-  return [{ name, config }, ...profiles];
+  return [{ name, config }, ...tried, ...profiles];
 }
