@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import type { Channel, Network } from '../../../../src/index.ts';
+import { bytes } from '../../../../src/index.ts';
 import type { World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 
@@ -53,8 +54,8 @@ for (const [way, { answer, count }] of Object.entries(WAYS)) {
       const play = async (network: Network): Promise<void> => {
         const channel = network.channel('jobs');
         void (async () => {
-          for await (const { from, message: bytes } of channel.watch()) {
-            if (bytes[0] === ANSWER) answers += 1;
+          for await (const { from, message: body } of channel.watch()) {
+            if (body[0] === ANSWER) answers += 1;
             else await answer(channel, from, world);
           }
         })().catch(() => undefined);
@@ -70,14 +71,36 @@ for (const [way, { answer, count }] of Object.entries(WAYS)) {
   });
 }
 
+test('three members in a ring that answer on another channel do not block each other', async () => {
+  await simulate({ seed: 1, nodes: 3 }, async (world) => {
+    let answers = 0;
+    const play = async (network: Network, at: number): Promise<void> => {
+      // Each member reads its own channel, and writes to that of the next.
+      const next = network.channel(`ring${(at + 1) % 3}`, bytes, { route: 'watchers' });
+      const watch = network.channel(`ring${at}`).watch();
+      void (async () => {
+        for await (const { message: body } of watch) {
+          if (body[0] === ANSWER) answers += 1;
+          else await next.publish(message(ANSWER, 1));
+        }
+      })().catch(() => undefined);
+      await next.publish(message(ANSWER, 1));
+      await world.sleep(500);
+      for (let sent = 0; sent < JOBS; sent += 1) await next.publish(message(JOB));
+    };
+    await Promise.all((await joined(world)).map(play));
+    await world.until(() => answers === 3 * (JOBS + 1), { withinMs: 9_000 });
+  });
+});
+
 test('a reader that publishes to its own full watch goes on', async () => {
   await simulate({ seed: 1, nodes: 1 }, async (world) => {
     const channel = (await joined(world))[0]!.channel('jobs');
     const watch = channel.watch({ local: true });
     for (let sent = 0; sent < 100; sent += 1) void channel.publish(message(JOB));
     let answers = 0;
-    for await (const { message: bytes } of watch) {
-      if (bytes[0] === JOB) await channel.publish(message(ANSWER));
+    for await (const { message: body } of watch) {
+      if (body[0] === JOB) await channel.publish(message(ANSWER));
       else if ((answers += 1) === 100) break;
     }
     assert.equal(answers, 100);
