@@ -234,7 +234,7 @@ describe('the simulated network', () => {
     log.connection?.write(pattern(50_000));
     world.clock.runFor(500);
     assert.equal(b.packets.length, 10);
-    assert.equal(b.accepted[0]?.bytes.length, 0);
+    assert.equal(b.accepted[0]?.bytes.length, 25_000);
     world.clock.runFor(100);
     assert.equal(b.accepted[0].bytes.length, 50_000);
     for (let index = 0; index < 1200; index += 1) a.transport.sendPacket(b.address, pattern(1000));

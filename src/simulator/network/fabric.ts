@@ -99,6 +99,11 @@ export class Fabric {
     else this.#uplinks.set(host, new Uplink(this.clock, bytesPerSecond));
   }
 
+  /** What a host's uplink carries in a time. Infinity if it has no limit. */
+  bytesWithin(host: string, durationMs: number): number {
+    return Math.floor((this.#uplinks.get(host)?.bytesPerMs ?? Infinity) * durationMs);
+  }
+
   /**
    * Sends a datagram. The bytes are copied here, and again for a duplicate.
    *
@@ -201,22 +206,22 @@ export class Fabric {
 /** Serializes one host's sends at a fixed rate. */
 class Uplink {
   readonly #clock: Clock;
-  readonly #bytesPerMs: number;
+  readonly bytesPerMs: number;
   #freeAt = 0;
 
   constructor(clock: Clock, bytesPerSecond: number) {
     this.#clock = clock;
-    this.#bytesPerMs = bytesPerSecond / 1000;
+    this.bytesPerMs = bytesPerSecond / 1000;
   }
 
   backlogBytes(): number {
-    return Math.max(0, this.#freeAt - this.#clock.now()) * this.#bytesPerMs;
+    return Math.max(0, this.#freeAt - this.#clock.now()) * this.bytesPerMs;
   }
 
   /** Queues the bytes; milliseconds until the last of them has left. */
   reserve(sizeBytes: number): number {
     const now = this.#clock.now();
-    this.#freeAt = Math.max(this.#freeAt, now) + sizeBytes / this.#bytesPerMs;
+    this.#freeAt = Math.max(this.#freeAt, now) + sizeBytes / this.bytesPerMs;
     return this.#freeAt - now;
   }
 }

@@ -27,6 +27,9 @@ import type { Fabric } from './fabric.ts';
 const HIGH_WATER_BYTES = 64 * 1024;
 /** A read of a socket gives at most this much. */
 const MAX_SEGMENT_BYTES = 64 * 1024;
+/** On a slow uplink, bytes arrive bit by bit. */
+const MAX_SEGMENT_MS = 250;
+const MIN_SEGMENT_BYTES = 1_400;
 /** Retry interval for a segment on a cut link. */
 const RETRY_MS = 200;
 
@@ -150,8 +153,10 @@ export class MemoryStream implements StreamConnection {
     if (this.#phase === 'closed' || this.#hasEnded) return false;
     this.#waitingBytes += bytes.length;
     this.#lastActivityAt = this.#fabric.clock.now();
-    for (let at = 0; at < bytes.length; at += MAX_SEGMENT_BYTES) {
-      this.#queue({ kind: 'data', bytes: bytes.slice(at, at + MAX_SEGMENT_BYTES) });
+    const carried = this.#fabric.bytesWithin(this.#owner.host, MAX_SEGMENT_MS);
+    const segmentBytes = Math.min(MAX_SEGMENT_BYTES, Math.max(MIN_SEGMENT_BYTES, carried));
+    for (let at = 0; at < bytes.length; at += segmentBytes) {
+      this.#queue({ kind: 'data', bytes: bytes.slice(at, at + segmentBytes) });
     }
     if (this.#waitingBytes < HIGH_WATER_BYTES) return true;
     this.#owesDrain = true;

@@ -7,6 +7,8 @@ for (const { receivers, count, bytesPerSecond } of [
   { receivers: 5, count: 5, bytesPerSecond: 125_000 },
   { receivers: 15, count: 2, bytesPerSecond: 125_000 },
   { receivers: 2, count: 3, bytesPerSecond: 16_000 },
+  // One record takes longer than a link may be silent.
+  { receivers: 1, count: 1, bytesPerSecond: 2_500 },
 ]) {
   test(`an uplink of ${bytesPerSecond} B/s carries large messages to ${receivers} members, each once`, async () => {
     const network = { latencyMs: 150 };
