@@ -1,4 +1,4 @@
-import type { Change, Network, Table, Watch } from '../networkdb/index.ts';
+import type { Network, Table, Watch } from '../networkdb/index.ts';
 import { bytes, utf8 } from '../networkdb/index.ts';
 import type { Copy } from './lookups.ts';
 import { Lookups } from './lookups.ts';
@@ -99,7 +99,7 @@ export class Sessions {
     }
   }
 
-  async #follow(watch: Watch<Change>): Promise<void> {
+  async #follow(watch: Watch): Promise<void> {
     for await (const change of watch) {
       if (change.kind !== 'create' && change.kind !== 'update') continue;
       try {

@@ -18,7 +18,7 @@ import { simulate } from '../../src/simulator/index.ts';
 const DAY_MS = 86_400_000;
 
 function data(user: string, maxAge: number = 600_000): SessionData {
-  return { cookie: { maxAge, originalMaxAge: maxAge }, user } as SessionData;
+  return { cookie: { maxAge, originalMaxAge: maxAge }, user } as unknown as SessionData;
 }
 
 function promised(network: Network, options?: SessionStoreOptions) {
@@ -151,7 +151,7 @@ test('wrong options throw, and failures reach the callback', async () => {
     const { db } = world.node('n1');
     const network = await db.joinNetwork('web');
     for (const options of [{ ttl: 60 }, { ttlMs: 0 }, { waitMs: 10 }])
-      assert.throws(() => sessionStore(network, options as never), {
+      assert.throws(() => sessionStore(network, options), {
         code: 'ERR_ARGUMENT_INVALID',
       });
     const [first, second] = [promised(network), promised(network)];
