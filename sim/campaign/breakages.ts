@@ -217,14 +217,14 @@ export const BREAKAGES: readonly Breakage[] = [
     file: 'networkdb/replication/gossip/broadcasts.js',
     find: 'joinSides() {',
     replace: 'joinSides() { return;',
-    noticedBy: 15,
+    noticedBy: 'networkdb/replication/gossip/gossip',
   },
   {
     name: 'queues of events have no cap',
     file: 'networkdb/replication/gossip/broadcasts.js',
     find: 'if (this.length > this.#maxEvents) this.#dropOne();',
     replace: '',
-    noticedBy: 9,
+    noticedBy: 'networkdb/replication/gossip/event-list',
   },
   {
     name: 'lasting writes ignore the date',

@@ -26,6 +26,7 @@ const LEAST: Readonly<Record<string, number>> = {
   'splits of streams': 0.5,
   'cuts oneWay': 5,
   'cuts both': 0.5,
+  'lasting cuts': 5,
   'packets clogged': 100,
   'pieces of streams clogged': 30,
   'slow uplinks': 4,

@@ -71,6 +71,7 @@ export class Fleet {
   cutOffFromNewHosts: readonly string[] = [];
   readonly #hosts: string[] = [];
   readonly #vanished: string[] = [];
+  #brokenPath: [string, string] | null = null;
   #started = 0;
   #ending = 0;
   #keysMade = 0;
@@ -138,13 +139,18 @@ export class Fleet {
     // In half of the runs with files, one process in three has none.
     const isSpared = settings.seed % 2 === 0 && this.#started % 3 === 0;
     const hasFile = this.has('file') && release !== '0.1' && !isSpared;
-    const config = optionsOf(settings, { release, keys, hasFile });
+    // A large network in zones has groups from 34 members on, and its own order of the circle.
+    const hasZone = settings.nodes >= 20 && settings.seed % 4 === 1 && release >= '0.3';
+    const zone = `z${this.#started % 3}`;
+    const tags = hasZone ? { tags: { zone } } : {};
+    const config = { ...optionsOf(settings, { release, keys, hasFile }), ...tags };
     if (release === '0.2' && settings.variant.releases === 'mixed') disk.downgradeKeyFile();
     world.createDb = program.create;
     const date = dateOffsetMs === 0 ? {} : { dateOffsetMs };
     const node = await world.spawn({ name, host, join: false, config, files: disk, ...date });
     const promised = settings.variant.releases === '0.2' ? TODAY : release;
     this.#record(life, { kind: 'start', name, release: promised, disk: hasFile ? disk.id : null });
+    if (hasZone) this.#record(life, { kind: 'tagged', tag: zone });
     const service = new Service({
       ...{
         db: node.db,
@@ -243,6 +249,16 @@ export class Fleet {
     for (const host of this.#slowHosts.splice(0)) this.world.network.setBandwidth(host, usual);
     this.cutOffFromNewHosts = [];
     for (const host of this.#vanished) this.#cutOff(host);
+    if (!this.#isCalm && this.#brokenPath !== null) this.world.network.cut(...this.#brokenPath);
+  }
+
+  /** Cuts the path between two hosts until all faults end. */
+  breakPath(): void {
+    const [a, b] = [0, 1].map((at) => nth(this.#hosts, this.settings.seed + at));
+    if (a === undefined || b === undefined || this.#hosts.length < 3) return;
+    this.count('lasting cuts');
+    this.#brokenPath = [a, b];
+    this.world.network.cut(a, b);
   }
 
   /** Limits what a host sends, until the next `heal`. */

@@ -1,4 +1,5 @@
 import type { Profile, WireName } from '../../../src/memberlist/index.ts';
+import type { TableRoute } from '../../../src/networkdb/index.ts';
 import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
 import { featureOf, isAct } from '../service/acts.ts';
 import { FEATURES } from '../service/caller.ts';
@@ -48,6 +49,7 @@ export const FAULTS = [
   'narrow',
   'slowUplink',
   'noLinks',
+  'brokenPath',
   'file',
   'rekey',
   ...FEATURES,
@@ -132,6 +134,9 @@ export interface Settings {
   readonly bulkSyncMs: number;
   readonly bootstrapMs: number;
   readonly retransmitMult: number;
+  /** The options of that name, for the members that have them. */
+  readonly route: TableRoute;
+  readonly batchMs: number | null;
   readonly reapEntryMs: number;
   /** Nodes find each other by a name, not by addresses. */
   readonly usesNames: boolean;
@@ -168,11 +173,17 @@ const PROMPT_SIZES: typeof SIZES = [
   [100, 8, 16],
 ];
 
+/** One seed in so many has 20 to 64 nodes, which is enough for the circle and for groups. It costs as much as dozens. */
+const CROWD_EVERY = 150;
+
+/** What such a run goes without, because its cost grows with the square of the nodes or with idle time. */
+const NOT_IN_CROWD: readonly Fault[] = ['limits', 'idle', 'deploy', 'blackout', 'noLinks', 'tight'];
+
 /** In how many of 24 runs a fault is drawn. */
 const SHARES: Partial<Record<Fault, number>> = {
   ...Object.fromEntries(FEATURES.map((feature) => [feature, 18])),
   ...{ tight: 3, rotate: 5, forge: 5, rekey: 7, noLinks: 3, blackout: 6, date: 8, narrow: 6 },
-  ...{ idle: 8, deploy: 8, flood: 5, burst: 12 },
+  ...{ idle: 8, deploy: 8, brokenPath: 6, flood: 5, burst: 12 },
   // A rate limit sends all the time, so it reports losses that would excuse those of other channels.
   limits: 6,
 };
@@ -238,10 +249,12 @@ export const NO_MTU = 65_507;
 
 function settingsOf(seed: number, below: Below): Omit<Settings, 'variant'> {
   const isPrompt = below(3) === 0;
+  const isCrowd = seed % CROWD_EVERY === CROWD_EVERY - 1;
   const all = FAULTS.filter((fault) => below(24) < (SHARES[fault] ?? 12));
   // An operator rotates keys by hand or with rotateKey(), and the old peer can only do the first.
   const isExcluded = (fault: Fault): boolean =>
-    all.includes('rekey') && (fault === 'rotate' || fault === 'forge');
+    (all.includes('rekey') && (fault === 'rotate' || fault === 'forge')) ||
+    (isCrowd && NOT_IN_CROWD.includes(fault));
   const drawn = all.filter((fault) => !isExcluded(fault));
   const faults = isPrompt ? drawn.filter((fault) => HARMLESS.includes(fault)) : drawn;
   const has = (fault: Fault): boolean => faults.includes(fault);
@@ -249,8 +262,9 @@ function settingsOf(seed: number, below: Below): Omit<Settings, 'variant'> {
   const [, least, most] = (isPrompt ? PROMPT_SIZES : SIZES).find(([limit]) => percent < limit) ?? [
     0, 2, 3,
   ];
-  const isForgetting = below(100) < (has('idle') ? 50 : 5) && !isPrompt;
-  const nodes = Math.min(least + below(most - least + 1), isForgetting ? 4 : 20);
+  const isForgetting = below(100) < (has('idle') ? 50 : 5) && !isPrompt && !isCrowd;
+  const usual = Math.min(least + below(most - least + 1), isForgetting ? 4 : most);
+  const nodes = isCrowd ? 20 + below(45) : usual;
   const isFast = below(3) !== 0;
   return {
     seed,
@@ -282,5 +296,7 @@ function settingsOf(seed: number, below: Below): Omit<Settings, 'variant'> {
     hasKeyFile: has('rekey') && below(3) !== 0,
     isJoinedAtStart: below(5) !== 0,
     isForgetting,
+    route: (['auto', 'auto', 'gossip', 'links'] as const)[below(4)] as TableRoute,
+    batchMs: [null, null, null, 0, 30, 200][below(6)] as number | null,
   };
 }

@@ -59,6 +59,7 @@ export async function run(plan: Plan, o: RunOptions = {}): Promise<Outcome> {
       const fleet = new Fleet(world, settings, programs);
       state.fleet = fleet;
       await form(fleet);
+      if (fleet.has('brokenPath')) fleet.breakPath();
       for (const step of plan.steps) if (!CALM_KINDS.includes(step.kind)) await take(fleet, step);
       Object.assign(state, await recover(fleet));
       await rest(fleet);

@@ -182,40 +182,38 @@ const LOADS: Readonly<Record<string, Load & { readonly firstMs: number }>> = {
   large: { count: 12, everyMs: 300, bytes: 5_000, firstMs: 1_500 },
 };
 
-for (const [name, load] of Object.entries(LOADS)) {
-  test(`${name} writes get around a cut between two members by way of a third`, async () => {
+test('occasional, flushed, sustained and large writes get around a cut between two members', async () => {
+  for (const [name, load] of Object.entries(LOADS)) {
     await withMembers(3, async (world, [a, b]) => {
       await delays(world, a, b, { ...load, count: load.count / 4 });
       await world.sleep(1_500);
       world.cut(a.node, b.node);
       const took = await delays(world, a, b, load);
-      assert.ok(Math.max(...took) <= load.firstMs, `${Math.max(...took)} ms at first`);
-      assert.ok((took.at(-1) ?? NaN) <= 30, `${took.at(-1)} ms later on`);
+      assert.ok(Math.max(...took) <= load.firstMs, `${name}: ${Math.max(...took)} ms at first`);
+      assert.ok((took.at(-1) ?? NaN) <= 30, `${name}: ${took.at(-1)} ms later on`);
     });
-  });
+  }
+});
+
+async function blockPackets(world: World, [a, b]: [Member, Member, ...Member[]]): Promise<void> {
+  world.partition([[b.node]], 'packets');
+  for (const [from, to] of [
+    [a, b],
+    [b, a],
+  ] as const) {
+    const took = await delays(world, from, to, { count: 8, everyMs: 500 });
+    assert.ok(Math.max(...took) <= 3_000, `${Math.max(...took)} ms at first`);
+    assert.ok((took.at(-1) ?? NaN) <= 50, `${took.at(-1)} ms later on`);
+  }
 }
 
-for (const [count, run] of [
-  [3, test],
-  [18, slow],
-] as const) {
-  run(
-    `writes take links to and from one of ${count} members whose packets are blocked`,
-    async () => {
-      await withMembers(count, async (world, [a, b]) => {
-        world.partition([[b.node]], 'packets');
-        for (const [from, to] of [
-          [a, b],
-          [b, a],
-        ] as const) {
-          const took = await delays(world, from, to, { count: 8, everyMs: 500 });
-          assert.ok(Math.max(...took) <= 3_000, `${Math.max(...took)} ms at first`);
-          assert.ok((took.at(-1) ?? NaN) <= 50, `${took.at(-1)} ms later on`);
-        }
-      });
-    },
-  );
-}
+test('writes take links to and from a member whose packets are blocked', async () => {
+  await withMembers(3, blockPackets);
+});
+
+slow('they do so too in a network that gossips along the circle', async () => {
+  await withMembers(18, blockPackets);
+});
 
 test('a link that does not open to a live member is reported, and one to a crashed member is not', async () => {
   await withMembers(3, async (world, [a, b, c]) => {

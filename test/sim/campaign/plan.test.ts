@@ -26,6 +26,9 @@ test('every fault and feature is on in some runs and off in others, and every se
     }
   }
   assert.ok(all.some(({ nodes }) => nodes === 2) && all.some(({ nodes }) => nodes > 9));
+  assert.ok(plans.some(({ nodes }) => nodes > 33), 'a run with groups');
+  assert.equal(new Set(plans.map(({ route }) => route)).size, 3);
+  assert.equal(new Set(plans.map(({ batchMs }) => batchMs)).size, 4);
   assert.ok(all.some(({ label }) => label !== '') && all.some(({ isForgetting }) => isForgetting));
   for (const compression of [null, true, false]) {
     assert.ok(all.some((one) => one.compression === compression));
@@ -65,6 +68,7 @@ const OF_SETTINGS = [
   'tight',
   'narrow',
   'noLinks',
+  'brokenPath',
 ];
 const STEPS_ARE: ReadonlySet<string> = new Set(FAULTS.filter((one) => !OF_SETTINGS.includes(one)));
 
