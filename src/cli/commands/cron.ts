@@ -1,12 +1,11 @@
 import { duration } from '../../runtime/index.ts';
-import type { Survey, Task } from '../../survey/index.ts';
-import { answeredOf, collect, field, groupBy, queryNotes } from '../../survey/index.ts';
+import type { Task } from '../../survey/index.ts';
+import { answeredOf, groupBy, queryNotes } from '../../survey/index.ts';
 import { tasksOf, versionNotes } from '../../survey/index.ts';
 import type { Column } from '../columns.ts';
 import type { Command } from '../command.ts';
-import type { Cluster } from '../connect.ts';
 import { EXIT, Failure } from '../failure.ts';
-import { askEntries } from '../holders.ts';
+import { claimedTasks } from '../older/index.ts';
 import { dateText, printRows, tellNotes } from '../output.ts';
 
 /** `networkdb cron`: who runs each task, and how its latest run went. */
@@ -31,39 +30,9 @@ export const cron: Command = {
   },
 };
 
-/** Members of 0.2 report no tasks, but the table `cron` has the runs that each has claimed. */
-async function claimedTasks(cluster: Cluster, survey: Survey): Promise<Task[]> {
-  const older = answeredOf(survey).filter(({ canAct }) => !canAct);
-  const places = older.flatMap((member) =>
-    member.status.networks.map(({ network }) => ({ member, network })),
-  );
-  const tasks: Task[] = [];
-  for (const [network, [{ member }]] of groupBy(places, (place) => place.network)) {
-    const lines = await collect(askEntries(cluster, member, { network, table: 'cron' }));
-    for (const { owner, value } of lines) {
-      const { task, runs } = readClaim(parsed(value));
-      const [lastRunAt] = runs;
-      if (lastRunAt === undefined) continue;
-      const unknown = { outcome: null, tookMs: null, error: null, schedulers: null };
-      tasks.push({ network, task, runner: field.text(owner), lastRunAt, ...unknown });
-    }
-  }
-  return tasks;
-}
-
-function parsed(value: unknown): unknown {
-  try {
-    return JSON.parse(field.text(value));
-  } catch {
-    return null;
-  }
-}
-
 function isBad({ outcome }: Task): boolean {
   return outcome === 'failed' || outcome === 'missed';
 }
-
-const readClaim = field.shape({ task: field.text, runs: field.listOf(field.number) });
 
 const COLUMNS: readonly Column<Task>[] = [
   { title: 'NETWORK', cell: ({ network }) => network },

@@ -1,4 +1,5 @@
 import type { ComparedSpace, Comparison, Space } from '../../codec/index.ts';
+import type { EntryPlace, EntryVersion } from '../store/entry.ts';
 
 /*
  * What this folder needs from replication, which lies above it.
@@ -28,4 +29,20 @@ export interface Queries {
   open(onAnswer: (answer: Comparison) => void): Query;
   /** The sums of some owners' writes up to a Lamport time. */
   summarize(space: Space, owners: readonly string[], time: number): ComparedSpace;
+}
+
+/** Has entries written again: our own, or those of other owners. */
+export interface Rewriting {
+  readonly writer: {
+    encode(kind: 'create' | 'delete', address: EntryPlace, version: EntryVersion): Uint8Array;
+  };
+  readonly rewrites: {
+    plan(rewrite: {
+      address: EntryPlace;
+      mine: EntryVersion;
+      delayMs: number;
+      isNeeded: (held: EntryVersion) => boolean;
+    }): void;
+  };
+  readonly notices: { send(owner: string, id: string, encode: () => Uint8Array): void };
 }

@@ -144,6 +144,29 @@ test('in a small network an occasional write costs one packet per member, and fe
   });
 });
 
+test('a member that is slow once causes no lasting detours, but one that misses a packet does', async () => {
+  await withMembers(3, async (world, members) => {
+    const [a, b] = members;
+    const packetsAfter = async (disturb: () => Promise<void> | void): Promise<number> => {
+      a.table.set('disturbed', `${world.now}`);
+      await disturb();
+      await world.sleep(1_000);
+      const before = counted([a], 'tables.sent.packets');
+      await delays(world, a, b, { count: 1, everyMs: 1_000 });
+      return counted([a], 'tables.sent.packets') - before;
+    };
+    assert.equal(await packetsAfter(() => b.node.pause(150)), 2);
+    const loseOne = async (): Promise<void> => {
+      world.cut(a.node, b.node);
+      await world.sleep(50);
+      world.heal();
+    };
+    assert.equal(await packetsAfter(loseOne), 3);
+    await world.sleep(10_000);
+    assert.equal(await packetsAfter(() => undefined), 2);
+  });
+});
+
 test('a member that is alone queues nothing, and a later member gets its writes', async () => {
   await withMembers(1, async (world, [a]) => {
     fill(a.table, 100);

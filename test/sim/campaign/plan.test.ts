@@ -26,7 +26,10 @@ test('every fault and feature is on in some runs and off in others, and every se
     }
   }
   assert.ok(all.some(({ nodes }) => nodes === 2) && all.some(({ nodes }) => nodes > 9));
-  assert.ok(plans.some(({ nodes }) => nodes > 33), 'a run with groups');
+  assert.ok(
+    plans.some(({ nodes }) => nodes > 33),
+    'a run with groups',
+  );
   assert.equal(new Set(plans.map(({ route }) => route)).size, 3);
   assert.equal(new Set(plans.map(({ batchMs }) => batchMs)).size, 4);
   assert.ok(all.some(({ label }) => label !== '') && all.some(({ isForgetting }) => isForgetting));

@@ -18,7 +18,8 @@ import type { WaitingEvent } from './broadcasts.ts';
  *          ◀────── ◀───────── ack           returns by every way that the packet came
  *
  * A member that has missed a packet gets the next ones by way of others from the start, until its own path has
- * proved itself again. What it never acknowledges is handed back.
+ * proved itself again. A first send has an even number and its retransmissions the next odd one, so the
+ * acknowledgement tells whether the member missed it or was only slow. What it never acknowledges is handed back.
  */
 
 type Context = Uses<
@@ -41,6 +42,8 @@ interface Sent {
   readonly number: number;
   readonly events: readonly WaitingEvent[];
   readonly missing: Set<string>;
+  /** The members that are doubted only because of this packet. */
+  readonly doubts: string[];
   sends: number;
   sentAt: number;
 }
@@ -106,9 +109,10 @@ export class DirectPackets {
 
   /** Sends one packet of events to some members. */
   send(circle: Circle, members: readonly string[], events: readonly WaitingEvent[]): void {
-    const number = (this.#number = (this.#number % 0xffff_ffff) + 1);
+    const number = (this.#number = (this.#number % 0xffff_fffe) + 2);
     const { space } = circle;
-    this.#transmit({ space, number, events, missing: new Set(members), sends: 0, sentAt: 0 });
+    const missing = new Set(members);
+    this.#transmit({ space, number, events, missing, doubts: [], sends: 0, sentAt: 0 });
   }
 
   /** Handles a packet. @returns the writes in it that are for this node */
@@ -138,10 +142,11 @@ export class DirectPackets {
 
   #transmit(sent: Sent): void {
     const { clock, counters, life, options, pacer, random } = this.#state;
-    const { events, missing, number, space } = sent;
+    const { events, missing, space } = sent;
+    const number = sent.number + Math.min(sent.sends, 1);
     sent.sends += 1;
     sent.sentAt = clock.now();
-    this.#sent.set(number, sent);
+    this.#sent.set(sent.number, sent);
     this.#resendTimer ??= this.#resendIn(options.gossipIntervalMs);
     if (life.isClosed || (sent.sends > 1 && !pacer.hasSpareCredit())) return;
     const writes = messageOf(events);
@@ -180,8 +185,11 @@ export class DirectPackets {
       const { events, missing, space } = sent;
       const { peers } = this.#circles.of(space);
       for (const member of missing) {
-        if (peers.includes(member)) this.#doubted.set(member, now);
-        else missing.delete(member);
+        if (!peers.includes(member)) missing.delete(member);
+        else {
+          if (!this.#doubted.has(member)) sent.doubts.push(member);
+          this.#doubted.set(member, now);
+        }
       }
       if (missing.size > 0 && sent.sends < options.retransmitMult) this.#transmit(sent);
       else for (const member of missing) this.giveUp(member, space, events);
@@ -207,8 +215,10 @@ export class DirectPackets {
       this.#doubted.delete(from);
     }
     for (const number of acknowledged) {
-      const missing = this.#sent.get(number)?.missing;
-      if (missing?.delete(from) === true && missing.size === 0) this.#sent.delete(number);
+      const sent = this.#sent.get(number - (number % 2));
+      if (sent === undefined) continue;
+      if (sent.number === number && sent.doubts.includes(from)) this.#doubted.delete(from);
+      if (sent.missing.delete(from) && sent.missing.size === 0) this.#sent.delete(sent.number);
     }
     if (this.#sent.size > 0) return;
     this.#resendTimer?.cancel();

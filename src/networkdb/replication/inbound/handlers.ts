@@ -7,7 +7,7 @@ import type { Uses } from '../../replica/context.ts';
 import type { EventPath, Router } from '../router.ts';
 import { reportIfBlind } from '../conflicts/blind-writes.ts';
 import type { Conflicts } from '../conflicts/conflicts.ts';
-import { resolveCollision } from '../conflicts/equal-times.ts';
+import { resolveCollision } from '../../older/index.ts';
 import type { OwnerNotices } from '../conflicts/owner-notices.ts';
 import type { Reassertions } from '../conflicts/reassertions.ts';
 import type { StaleStateRefuter } from '../conflicts/refutations.ts';

@@ -1,12 +1,9 @@
-import { randomFraction } from '../../../runtime/index.ts';
-import { isGo } from '../../older/index.ts';
-import type { Uses } from '../../replica/context.ts';
-import type { EntryPlace, EntryVersion } from '../../store/entry.ts';
-import { placeKey, tupleKey } from '../../store/map-keys.ts';
-import { othersOn } from '../repair/peers.ts';
-import type { Writer } from '../local-writes/writer.ts';
-import type { OwnerNotices } from './owner-notices.ts';
-import type { Reassertions } from './reassertions.ts';
+import { randomFraction } from '../../runtime/index.ts';
+import type { Rewriting } from './ports.ts';
+import { isGo } from './abilities.ts';
+import type { Uses } from '../replica/context.ts';
+import type { EntryPlace, EntryVersion } from '../store/entry.ts';
+import { placeKey, tupleKey } from '../store/map-keys.ts';
 
 /*
  * Resolves concurrent writes on networks with Go nodes. For equal Lamport times Go keeps the first write
@@ -28,14 +25,15 @@ const DELAY_SPAN_MS = 1_000;
 
 /** Makes Go nodes agree with the others on two writes with equal times. They may have been seen before. */
 export function resolveCollision(
-  parts: { state: Context; writer: Writer; rewrites: Reassertions; notices: OwnerNotices },
+  parts: Rewriting & { readonly state: Context },
   address: EntryPlace,
   winner: EntryVersion,
   loser: EntryVersion,
 ): void {
   const { state, writer, rewrites, notices } = parts;
   const { localName, random } = state;
-  if (!othersOn(state, address.space).some((name) => isGo(state, name))) return;
+  const isOtherGo = (name: string): boolean => name !== localName && isGo(state, name);
+  if (!state.attachments.participants(address.space).some(isOtherGo)) return;
   const isOneOwner = winner.owner === loser.owner;
   const isForeignWinner = winner.owner !== localName && isGo(state, winner.owner);
   const [rewritten, other] = isForeignWinner ? [loser, winner] : [winner, loser];

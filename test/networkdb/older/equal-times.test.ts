@@ -2,13 +2,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { asSpace } from '../../../../src/codec/index.ts';
-import { encodeCapabilities } from '../../../../src/networkdb/index.ts';
-import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
-import { encode, view } from '../../../../testkit/peers/fake-membership.ts';
-import type { GoNode } from '../../../../testkit/peers/go-node.ts';
-import { MixedCluster } from '../../../../testkit/peers/go-node.ts';
-import { slow } from '../../../support/slow.ts';
+import { asSpace } from '../../../src/codec/index.ts';
+import { encodeCapabilities } from '../../../src/networkdb/index.ts';
+import type { FakeNode } from '../../../testkit/peers/fake-membership.ts';
+import { encode, view } from '../../../testkit/peers/fake-membership.ts';
+import type { GoNode } from '../../../testkit/peers/go-node.ts';
+import { MixedCluster } from '../../../testkit/peers/go-node.ts';
+import { slow } from '../../support/slow.ts';
 
 const HOUR_MS = 3_600_000;
 const at = (key: string) => ({ space: asSpace('prod'), table: 't', key });
