@@ -59,8 +59,8 @@ export async function compose(stage: Stage): Promise<void> {
 }
 
 async function replicas(): Promise<{ id: string; address: string; exec: string[] }[]> {
-  const lines = await run(['docker', 'ps', '--format={{.ID}} {{.Ports}}']);
-  return [...lines.matchAll(/^(\w+) (\S+)->3000/gm)].map(([, id = '', address = '']) => {
-    return { id, address, exec: ['docker', 'exec', id] };
-  });
+  const ids = (await run(['docker', 'ps', '--quiet'])).trim().split('\n');
+  const format = '--format={{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}';
+  const hosts = (await run(['docker', 'inspect', format, ...ids])).split('\n');
+  return ids.map((id, at) => ({ id, address: `${hosts[at]}:3000`, exec: ['docker', 'exec', id] }));
 }

@@ -2,11 +2,13 @@ import assert from 'node:assert/strict';
 import { request } from 'node:http';
 import { setTimeout as delay } from 'node:timers/promises';
 
-/** Where a request can go, as `HOST:PORT`. Like a proxy, it moves on to the next only if it cannot connect. */
+/** Where a request can go, as `HOST:PORT`. Like nginx, it moves on to the next if a connection fails. Any answer counts. */
 export type Upstreams = () => readonly string[];
 
 const PAUSE_MS = 50;
 const REQUEST_MS = 10_000;
+/** The address of a removed container does not even refuse. */
+const NEXT_UPSTREAM_MS = 2_000;
 /** One request in this many stores a new setting. The others read the latest. */
 const WRITE_EVERY = 10;
 const MAX_REQUESTS = 20_000;
@@ -55,13 +57,14 @@ export class Customers {
     const [method, path] = isWrite ? ['PUT', `/setting-${number}`] : ['GET', latest];
     const all = this.#upstreams();
     for (const offset of all.keys()) {
-      const answer = await send(all[(number + offset) % all.length]!, method, path).catch(
-        (error: unknown) => {
-          if ((error as NodeJS.ErrnoException).syscall === 'connect' && offset < all.length - 1)
-            return null;
-          throw error;
-        },
+      const isLast = offset === all.length - 1;
+      const sent = send(
+        all[(number + offset) % all.length]!,
+        method,
+        path,
+        isLast ? REQUEST_MS : NEXT_UPSTREAM_MS,
       );
+      const answer = await (isLast ? sent : sent.catch(() => null));
       if (answer === null) continue;
       if (answer !== `200 ${path}`) throw new Error(`${method} ${path}: ${answer}`);
       if (isWrite) this.#confirmed.push(path);
@@ -76,9 +79,14 @@ function describe(error: unknown): string {
 }
 
 /** A setting's value is its own path. @returns the status and the body */
-async function send(to: string, method: string, path: string): Promise<string> {
+async function send(
+  to: string,
+  method: string,
+  path: string,
+  limitMs = REQUEST_MS,
+): Promise<string> {
   return new Promise((resolve, reject) => {
-    const options = { method, agent: false, signal: AbortSignal.timeout(REQUEST_MS) };
+    const options = { method, agent: false, signal: AbortSignal.timeout(limitMs) };
     const sent = request(`http://${to}${path}`, options, (response) => {
       let body = '';
       response.setEncoding('utf8').on('data', (text: string) => (body += text));
