@@ -62,6 +62,21 @@ test('keys and status say what admits until the old key is worthless', async () 
   assert.doesNotMatch(await ask('status'), /keys:/);
 });
 
+slow('doctor gives no key to a process that was shut out', async () => {
+  const shop = await Shop.of(3);
+  shutOutD3(shop);
+  const args = ['doctor', '--seed', shop.node(1).host, '--key-file', '-'];
+  for (const waitMs of [0, 20_000]) {
+    await shop.sleep(waitMs);
+    const { output } = await runCommand(shop, args, { piped: NEW });
+    assert.match(
+      output,
+      /d3 .*\n +fix: if it is yours, .*; if a change of key has shut it out, stop it/,
+    );
+    assert.doesNotMatch(output, /give (it|all)|add the key/);
+  }
+});
+
 slow('watch follows its key file, and shows nothing of a process that was shut out', async () => {
   const shop = await Shop.of(3);
   const { files, output } = startWithFile(shop, ['watch', 'shop']);

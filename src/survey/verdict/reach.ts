@@ -136,6 +136,8 @@ export function findUnanswered({ members }: Survey): Finding[] {
       );
     }
     if (queryError === null) return [];
+    if (queryError.includes('shares no key'))
+      return found('refuses the key of this command', NOT_ADMITTED);
     const through = member.hearsay?.through ?? null;
     if (through !== null) {
       return found(
