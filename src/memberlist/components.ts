@@ -28,7 +28,7 @@ import { Namesake } from './push-pull/namesake.ts';
 import { PushPull } from './push-pull/push-pull.ts';
 import { createAnswerer } from './queries/answerer.ts';
 import { QueryServer } from './queries/query-server.ts';
-import { StandingStreams } from './streams/standing-streams.ts';
+import { LongLivedStreams } from './streams/long-lived-streams.ts';
 import { StreamClient } from './streams/stream-client.ts';
 import type { ServedStream } from './streams/stream-server.ts';
 import { StreamServer } from './streams/stream-server.ts';
@@ -60,7 +60,7 @@ export class MemberComponents extends MemberContext {
   readonly inbound: Inbound = new Inbound(this);
   readonly ownAddress: OwnAddress = new OwnAddress(this);
   readonly client: StreamClient = new StreamClient(this);
-  readonly standing: StandingStreams = new StandingStreams(this);
+  readonly longLived: LongLivedStreams = new LongLivedStreams(this);
   readonly journal: Journal = new Journal(this);
   readonly server: StreamServer = new StreamServer(this, this.#serve.bind(this));
   readonly queries: QueryServer = new QueryServer(this, createAnswerer(this));
@@ -127,7 +127,7 @@ export class MemberComponents extends MemberContext {
     for (const part of [this.ownAddress, this.rollCall, this.namesake]) part.stop();
     const keysSaved = new Promise<void>((resolve) => this.clusterKeys.stop(resolve));
     for (const part of [inbound, sender, gossip, prober, pushPull, rejoin]) part.stop();
-    for (const part of [this.client, this.queries, this.standing, this.server]) part.stop();
+    for (const part of [this.client, this.queries, this.longLived, this.server]) part.stop();
     this.claims.close();
     this.pinger.acks.clear();
     await new Promise<void>((resolve) => this.ports.transport.close(resolve));
@@ -170,7 +170,7 @@ export class MemberComponents extends MemberContext {
         return null;
       }
       case 'standing':
-        return this.standing.serve(request, stream);
+        return this.longLived.serve(request, stream);
       case 'ack':
       case 'error':
         this.counters.add('streams.rejected.ERR_CODEC_UNSUPPORTED');

@@ -29,5 +29,5 @@ export { listedNode } from './queries/member-list.ts';
 export { isClosedPort } from './queries/presence-at.ts';
 export type { MemberQueries } from './query-client.ts';
 export { QueryClient } from './query-client.ts';
-export type * from './delegates/standing.ts';
+export type * from './delegates/long-lived.ts';
 export { EVENT_STREAM_FIELDS } from './events/event-stream.ts';

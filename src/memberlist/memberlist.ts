@@ -55,7 +55,7 @@ export class Memberlist implements AsyncDisposable {
   /** The encryption keys, for rotation at run time. */
   readonly keyring: RingKeys;
   /** Long-lived streams. @internal */
-  readonly standing: MemberComponents['standing'];
+  readonly longLived: MemberComponents['longLived'];
   /** Sends the table layer's packets. @internal */
   readonly sender: MemberSender;
   /** Asks members about themselves. @internal */
@@ -76,7 +76,7 @@ export class Memberlist implements AsyncDisposable {
     this.sender = parts.sender;
     this.#waiters = new Waiters(parts.ports.clock);
     this.keyring = new RingKeys(parts, () => this.#assertOpen());
-    this.standing = parts.standing;
+    this.longLived = parts.longLived;
     this.queries = QueryClient.of(parts);
     this.bearings = {
       seedDoubt: () => parts.seeds.doubt(),

@@ -57,7 +57,7 @@ export interface StatsContext extends Uses<
 > {
   readonly claims: { accusersOf(name: string): readonly string[] };
   readonly server: { readonly openCount: number };
-  readonly standing: { readonly inboundLinkCount: number };
+  readonly longLived: { readonly inboundLinkCount: number };
   readonly pushPull: { readonly servedCount: number };
   readonly answers: { readonly relayedCount: number };
   readonly inbound: { readonly waitingUserMessages: number };
@@ -90,7 +90,7 @@ export function collectStats(context: StatsContext): MemberlistStats {
       maxMembers: use('maxMembers', table.size),
       maxQueuedBroadcasts: use('maxQueuedBroadcasts', Math.max(queuedBroadcasts, userQueue.length)),
       maxInboundStreams: use('maxInboundStreams', context.server.openCount),
-      maxInboundLinks: use('maxInboundLinks', context.standing.inboundLinkCount),
+      maxInboundLinks: use('maxInboundLinks', context.longLived.inboundLinkCount),
       maxConcurrentPushPulls: use('maxConcurrentPushPulls', context.pushPull.servedCount),
       maxRelayedProbes: use('maxRelayedProbes', context.answers.relayedCount),
       maxWaitingUserMessages: use('maxWaitingUserMessages', context.inbound.waitingUserMessages),

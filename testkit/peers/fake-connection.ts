@@ -1,8 +1,8 @@
 import type {
-  StandingAcceptor,
-  StandingDialler,
-  StandingHandlers,
-  StandingStream,
+  LongLivedAcceptor,
+  LongLivedDialler,
+  LongLivedHandlers,
+  LongLivedStream,
 } from '../../src/memberlist/index.ts';
 import type { Clock } from '../../src/runtime/index.ts';
 import { StateError } from '../../src/runtime/index.ts';
@@ -12,23 +12,23 @@ export interface FakePath {
   readonly clock: Clock;
   readonly delayMs: number;
   /** Null if nobody listens. */
-  readonly accept: StandingAcceptor | null;
+  readonly accept: LongLivedAcceptor | null;
   /** Whether the path carries bytes now. */
   isWhole(): boolean;
 }
 
 interface End {
-  handlers: StandingHandlers | null;
+  handlers: LongLivedHandlers | null;
   isClosed: boolean;
 }
 
 /**
- * Opens a standing stream in memory. Records arrive in order. Once one is lost on a broken path, the connection stays
+ * Opens a long-lived stream in memory. Records arrive in order. Once one is lost on a broken path, the connection stays
  * silent, as TCP's does for a long time.
  *
  * @returns a function that cancels the dial
  */
-export function dial(path: FakePath, greeting: Uint8Array, dialler: StandingDialler): () => void {
+export function dial(path: FakePath, greeting: Uint8Array, dialler: LongLivedDialler): () => void {
   const near: End = { handlers: null, isClosed: false };
   const far: End = { handlers: null, isClosed: false };
   let isDead = false;
@@ -38,7 +38,7 @@ export function dial(path: FakePath, greeting: Uint8Array, dialler: StandingDial
       if (!isDead && !to.isClosed) run();
     });
   };
-  const streamOf = (own: End, other: End): StandingStream => ({
+  const streamOf = (own: End, other: End): LongLivedStream => ({
     write: (parts) => {
       const record = new Uint8Array(Buffer.concat(parts));
       if (!own.isClosed) deliver(other, () => other.handlers?.onRecord(record));

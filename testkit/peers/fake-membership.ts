@@ -1,5 +1,5 @@
 import { asSpace } from '../../src/codec/index.ts';
-import type { MemberSender, StandingDialler, WarningCode } from '../../src/memberlist/index.ts';
+import type { MemberSender, LongLivedDialler, WarningCode } from '../../src/memberlist/index.ts';
 import type {
   ClusterNode,
   EntryPlace,
@@ -179,7 +179,7 @@ export class FakeNode implements Membership {
     this.#cluster.stream(this, node, message, done);
   }
 
-  openStream(node: string, greeting: Uint8Array, dialler: StandingDialler): () => void {
+  openStream(node: string, greeting: Uint8Array, dialler: LongLivedDialler): () => void {
     return this.#cluster.dial(this, node, greeting, dialler);
   }
 
@@ -385,7 +385,7 @@ export class FakeCluster {
     });
   }
 
-  dial(from: FakeNode, to: string, greeting: Uint8Array, dialler: StandingDialler): () => void {
+  dial(from: FakeNode, to: string, greeting: Uint8Array, dialler: LongLivedDialler): () => void {
     const { delayMs = 1, links = true } = this.#options;
     const peer = this.nodes.get(to);
     const accept = links ? (peer?.engine.links.accept ?? null) : null;

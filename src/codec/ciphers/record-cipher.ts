@@ -17,7 +17,7 @@ import { decryptFrom, encryptInto, TAG_BYTES } from './aes-gcm.ts';
 import { OlderRecordCipher } from '../older/index.ts';
 
 /*
- * After its handshake, a standing stream carries records in each direction:
+ * After its handshake, a long-lived stream carries records in each direction:
  *
  *   length (4 bytes, big-endian) | sealed record | tag (16)
  *
@@ -33,7 +33,7 @@ import { OlderRecordCipher } from '../older/index.ts';
  */
 
 /** Size of each side's secret: 24 random bytes and the mark. */
-export const STANDING_SECRET_BYTES = 32;
+export const LONG_LIVED_SECRET_BYTES = 32;
 /** Maximum record size: 64 KiB plus a header. */
 export const MAX_RECORD_BYTES = 69_632;
 /** A stream is replaced before one of its keys has sealed this many records. */
@@ -41,7 +41,7 @@ export const MAX_RECORDS_PER_KEY: number = 2 ** 24;
 
 const LENGTH_BYTES = 4;
 const MARK = encodeText('records2');
-const MARK_AT = STANDING_SECRET_BYTES - MARK.length;
+const MARK_AT = LONG_LIVED_SECRET_BYTES - MARK.length;
 
 /** The key of one direction. */
 export interface RecordKey {
@@ -51,21 +51,21 @@ export interface RecordKey {
 }
 
 /** The keys of both directions. */
-export interface StandingKeys {
+export interface LongLivedKeys {
   readonly ofDialler: RecordKey;
   readonly ofAcceptor: RecordKey;
 }
 
 /** Creates this side's secret. @param fill - fills an array with random bytes */
-export function standingSecret(fill: (bytes: Uint8Array) => void): Uint8Array {
-  const secret = new Uint8Array(STANDING_SECRET_BYTES);
+export function longLivedSecret(fill: (bytes: Uint8Array) => void): Uint8Array {
+  const secret = new Uint8Array(LONG_LIVED_SECRET_BYTES);
   fill(secret);
   secret.set(MARK, MARK_AT);
   return secret;
 }
 
 /** Derives the keys from the secrets of both sides. */
-export function standingKeys(dialler: Uint8Array, acceptor: Uint8Array): StandingKeys {
+export function longLivedKeys(dialler: Uint8Array, acceptor: Uint8Array): LongLivedKeys {
   const isMarked = (secret: Uint8Array): boolean => equalBytes(secret.subarray(MARK_AT), MARK);
   const version = isMarked(dialler) && isMarked(acceptor) ? 2 : 1;
   const derive = (side: string): RecordKey => {

@@ -34,7 +34,7 @@ export interface LinkGreeting {
   readonly address?: string | undefined;
 }
 
-/** Whether a standing stream is opened for a link, and not for a query or the channels of release 0.2. */
+/** Whether a long-lived stream is opened for a link, and not for a query or the channels of release 0.2. */
 export function isLinkGreeting(bytes: Uint8Array): boolean {
   return bytes[0] === MARK;
 }

@@ -7,7 +7,7 @@ import type { BatchMessages } from '../channels/batch.ts';
 import { MAX_BATCH_BYTES, messagesFrom } from '../channels/batch.ts';
 
 /*
- * With members of release 0.2, a batch of channel messages is one record on a standing stream:
+ * With members of release 0.2, a batch of channel messages is one record on a long-lived stream:
  *
  *   01 | names | (length as varint | message)*      whole messages
  *   02 | names | total length as varint | piece     a piece of a message too large for one batch

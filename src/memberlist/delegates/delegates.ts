@@ -1,7 +1,7 @@
 import type { Address } from '../../runtime/index.ts';
 import type { BearingsDelegate } from './bearings.ts';
 import type { AnswersAbove } from './query.ts';
-import type { StandingAcceptor } from './standing.ts';
+import type { LongLivedAcceptor } from './long-lived.ts';
 import type { Member } from '../members/member.ts';
 
 /*
@@ -109,7 +109,7 @@ export interface MemberlistDelegates {
   /** Whether a higher layer's user hears warnings. By default the member's own listeners decide. @internal */
   readonly hearsWarnings?: () => boolean;
   /** Accepts long-lived streams. @internal */
-  readonly standing?: StandingAcceptor;
+  readonly longLived?: LongLivedAcceptor;
   /** Hears the evidence of this node's place in the cluster. @internal */
   readonly bearings?: BearingsDelegate;
   /** Answers operator queries. @internal */

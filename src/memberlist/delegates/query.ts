@@ -1,7 +1,7 @@
 import { CodecError } from '../../runtime/index.ts';
 
 /*
- * Operator queries to one member, over a long-lived stream (`streams/standing-streams.ts`). The query is the
+ * Operator queries to one member, over a long-lived stream (`streams/long-lived-streams.ts`). The query is the
  * stream's greeting, in JSON; a channel greeting never starts with a brace. The answer is JSON lines,
  * split into records without regard to line breaks:
  *

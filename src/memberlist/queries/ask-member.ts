@@ -8,19 +8,19 @@ import {
   utf8,
 } from '../../runtime/index.ts';
 import type { Uses } from '../member-context.ts';
-import type { StandingStreams } from '../streams/standing-streams.ts';
-import type { StandingHandlers, StandingStream } from '../delegates/standing.ts';
+import type { LongLivedStreams } from '../streams/long-lived-streams.ts';
+import type { LongLivedHandlers, LongLivedStream } from '../delegates/long-lived.ts';
 import type { AnswerLine, Query } from '../delegates/query.ts';
 import { BODY_RECORD, LineReader, readLine, RECORD_BYTES } from '../delegates/query.ts';
 
 export type AskContext = Uses<'ports'> & {
   readonly queries: { readonly stopped: AbortSignal };
-  readonly standing: Pick<StandingStreams, 'dial'>;
+  readonly longLived: Pick<LongLivedStreams, 'dial'>;
 };
 
 /** Sends a query over a new stream, and yields the lines of the answer. See `QueryClient.ask`. */
 export async function* askMember(
-  { ports, queries, standing }: AskContext,
+  { ports, queries, longLived }: AskContext,
   at: Address,
   query: Query,
   timeoutMs: number | null,
@@ -34,7 +34,7 @@ export async function* askMember(
   const arrived: (AnswerLine | GossipError)[] = [];
   let waitingBytes = 0;
   let wake: (() => void) | undefined;
-  let stream: StandingStream | undefined;
+  let stream: LongLivedStream | undefined;
   let keepalive: Timer | undefined;
   const put = (item: AnswerLine | GossipError): void => {
     arrived.push(item);
@@ -57,7 +57,7 @@ export async function* askMember(
     keepalive?.cancel();
     put(error ?? fault('closed the stream before its answer was complete'));
   };
-  const onAnswer = (reply: Uint8Array, opened: StandingStream): StandingHandlers => {
+  const onAnswer = (reply: Uint8Array, opened: LongLivedStream): LongLivedHandlers => {
     stream = opened;
     const { refused } = readLine(new TextDecoder().decode(reply));
     if (refused === undefined) {
@@ -70,7 +70,7 @@ export async function* askMember(
   const timeout = timeoutMs === null ? null : ports.clock.schedule(timeoutMs, onTimeout);
   for (const each of ends) addAbortListener(each, onTimeout);
   const greeting = utf8(JSON.stringify(query));
-  const cancel = standing.dial({ endpoint: at }, greeting, { onAnswer, onFailed: put });
+  const cancel = longLived.dial({ endpoint: at }, greeting, { onAnswer, onFailed: put });
   try {
     for (;;) {
       if (arrived.length === 0) await new Promise<void>((resolve) => (wake = resolve));
@@ -91,7 +91,7 @@ export async function* askMember(
   }
 }
 
-function sendBody(stream: StandingStream, body: readonly AnswerLine[]): void {
+function sendBody(stream: LongLivedStream, body: readonly AnswerLine[]): void {
   const bytes = utf8(body.map((line) => `${JSON.stringify(line)}\n`).join(''));
   for (let at = 0; at < bytes.length; at += RECORD_BYTES) {
     stream.write([Uint8Array.of(BODY_RECORD), bytes.subarray(at, at + RECORD_BYTES)]);

@@ -2,7 +2,7 @@ import { closedError, CodecError, utf8 } from '../../runtime/index.ts';
 import { messageOf } from '../warner.ts';
 import type { Uses } from '../member-context.ts';
 import { callHook } from '../member-context.ts';
-import type { AcceptedStream, StandingStream } from '../delegates/standing.ts';
+import type { AcceptedStream, LongLivedStream } from '../delegates/long-lived.ts';
 import type { Asker, Answer, Answerer, AnswerLine, Query } from '../delegates/query.ts';
 import { BODY_RECORD, LineReader, readQuery, RECORD_BYTES } from '../delegates/query.ts';
 
@@ -31,7 +31,7 @@ export class QueryServer {
   }
 
   /** Accepts or rejects a query. */
-  accept(greeting: Uint8Array, stream: StandingStream, asker: Asker): AcceptedStream {
+  accept(greeting: Uint8Array, stream: LongLivedStream, asker: Asker): AcceptedStream {
     const over = new AbortController();
     const refusal = this.#refusalOf(asker);
     const query = refusal === null ? readQuery(greeting) : null;
@@ -74,7 +74,7 @@ export class QueryServer {
   }
 
   /** After the body, each record from the client is a keepalive. The first one starts the answer. */
-  #serve(stream: StandingStream, answer: ReturnType<Answerer>, over: AbortController, body: Body) {
+  #serve(stream: LongLivedStream, answer: ReturnType<Answerer>, over: AbortController, body: Body) {
     const { clock } = this.#context.ports;
     let drained: (() => void) | undefined;
     let writing: Promise<void> | undefined;

@@ -43,7 +43,7 @@ export class MessageStream {
   #writing: Task | null = null;
   #sentBytes = 0;
   #deadline: Timer;
-  #standing: StreamHandlers | null = null;
+  #longLived: StreamHandlers | null = null;
   #isStopped = false;
 
   constructor(
@@ -72,7 +72,7 @@ export class MessageStream {
     this.#deadline = this.#armDeadline(this.#runningMs() + timeoutMs, events.onTimeout);
     this.handlers = {
       onData: (bytes) => {
-        if (this.#standing !== null) return this.#standing.onData(bytes);
+        if (this.#longLived !== null) return this.#longLived.onData(bytes);
         if (this.#reading.isOver) return;
         this.receivedBytes += bytes.length;
         counters.add('streams.receivedBytes', bytes.length);
@@ -81,26 +81,26 @@ export class MessageStream {
       },
       onDrain: () => {
         this.#writing?.resume();
-        this.#standing?.onDrain?.();
+        this.#longLived?.onDrain?.();
       },
       onEnd: () => {
         arrive(null);
-        this.#standing?.onEnd?.();
+        this.#longLived?.onEnd?.();
       },
       onClose: (error) => {
         events.onClose(error);
-        this.#standing?.onClose(error);
+        this.#longLived?.onClose(error);
       },
     };
   }
 
   get isKeptOpen(): boolean {
-    return this.#standing !== null;
+    return this.#longLived !== null;
   }
 
   /** Lifts the deadline and passes the connection's further events to these handlers. */
   keepOpen(handlers: StreamHandlers): void {
-    this.#standing = handlers;
+    this.#longLived = handlers;
     this.#deadline.cancel();
   }
 

@@ -1,6 +1,6 @@
 import type { LinkGreeting } from '../../codec/index.ts';
 import { decodeLinkGreeting, encodeLinkGreeting } from '../../codec/index.ts';
-import type { AcceptedStream, StandingHandlers, StandingStream } from '../../memberlist/index.ts';
+import type { AcceptedStream, LongLivedHandlers, LongLivedStream } from '../../memberlist/index.ts';
 import type { GossipError, Timer } from '../../runtime/index.ts';
 import { CodecError, formatAddress } from '../../runtime/index.ts';
 import type { Uses } from '../replica/context.ts';
@@ -40,11 +40,11 @@ export class Connections {
   readonly #state: Context;
   readonly #own: LinkGreeting;
   readonly #events: ConnectionEvents;
-  readonly #streams: Record<Side, StandingStream | null> = { dialled: null, accepted: null };
+  readonly #streams: Record<Side, LongLivedStream | null> = { dialled: null, accepted: null };
   /** Accepted streams that have not carried a record, oldest first. */
-  readonly #unproven = new Set<StandingStream>();
+  readonly #unproven = new Set<LongLivedStream>();
   #peer: LinkGreeting | null;
-  #current: StandingStream | null = null;
+  #current: LongLivedStream | null = null;
   #isBackedUp = false;
   #cancelDial: (() => void) | null = null;
   #retry: Timer | null = null;
@@ -121,7 +121,7 @@ export class Connections {
     return true;
   }
 
-  accept(peer: LinkGreeting, stream: StandingStream): AcceptedStream {
+  accept(peer: LinkGreeting, stream: LongLivedStream): AcceptedStream {
     const known = this.#peer;
     const [oldest] = this.#unproven.add(stream);
     if (this.#unproven.size > MAX_UNPROVEN && oldest !== undefined) {
@@ -202,7 +202,7 @@ export class Connections {
   /** @param known - the other end when this handshake began. If another has come since, that one is newer */
   #adopt(
     side: Side,
-    stream: StandingStream,
+    stream: LongLivedStream,
     peer: LinkGreeting,
     known: LinkGreeting | null,
   ): boolean {
@@ -222,7 +222,7 @@ export class Connections {
     return true;
   }
 
-  #handlersOf(stream: StandingStream): StandingHandlers {
+  #handlersOf(stream: LongLivedStream): LongLivedHandlers {
     return {
       onRecord: (record) => this.#events.record(record, stream === this.#current),
       onPartOfRecord: () => {

@@ -1,6 +1,6 @@
 import type { LaneId, LaneKind, LinkGreeting } from '../../codec/index.ts';
 import { decodeLinkGreeting, LANE, LinkRecordWriter, parseLaneKey } from '../../codec/index.ts';
-import type { StandingAcceptor } from '../../memberlist/index.ts';
+import type { LongLivedAcceptor } from '../../memberlist/index.ts';
 import type { Timer, Waiter, WaitOptions } from '../../runtime/index.ts';
 import { formatAddress, randomBelow } from '../../runtime/index.ts';
 import { hasLinks } from '../older/index.ts';
@@ -174,7 +174,7 @@ export class Links {
   }
 
   /** Accepts a connection, also from a member that this node has not heard of yet. */
-  readonly accept: StandingAcceptor = (bytes, stream) => {
+  readonly accept: LongLivedAcceptor = (bytes, stream) => {
     const { life, localName } = this.#state;
     const peer = decodeLinkGreeting(bytes);
     if (life.isClosed || this.#isRefusing) return null;

@@ -9,7 +9,7 @@ import {
   olderBatches,
   RecordOpener,
   RecordSealer,
-  standingKeys,
+  longLivedKeys,
   writeBatchHead,
 } from '../../../src/codec/index.ts';
 
@@ -95,7 +95,7 @@ test('an oversized record is rejected before its body arrives', () => {
 
 test('each direction and each pair of secrets has a key of its own', () => {
   const [a, b] = [new Uint8Array(32).fill(1), new Uint8Array(32).fill(2)];
-  const keys = [standingKeys(a, b), standingKeys(b, a), standingKeys(a, a)];
+  const keys = [longLivedKeys(a, b), longLivedKeys(b, a), longLivedKeys(a, a)];
   const all = keys.flatMap(({ ofDialler, ofAcceptor }) => [ofDialler, ofAcceptor]);
   assert.equal(new Set(all.map((key) => Buffer.from(key.bytes).toString('hex'))).size, 6);
 });

@@ -12,12 +12,12 @@ import {
   parseLaneKey,
   RecordOpener,
   RecordSealer,
-  standingKeys,
-  standingSecret,
+  longLivedKeys,
+  longLivedSecret,
 } from '../../../src/codec/index.ts';
 
-const secretOf = (byte: number): Uint8Array => standingSecret((bytes) => bytes.fill(byte));
-const KEY = standingKeys(secretOf(1), secretOf(2)).ofDialler;
+const secretOf = (byte: number): Uint8Array => longLivedSecret((bytes) => bytes.fill(byte));
+const KEY = longLivedKeys(secretOf(1), secretOf(2)).ofDialler;
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
 
 test('leaving out, repeating or swapping any record of a long stream is noticed at that record', () => {
@@ -43,9 +43,9 @@ test('leaving out, repeating or swapping any record of a long stream is noticed 
 test('the cipher of release 0.2 is used only if a secret lacks the mark', () => {
   const [marked, plain] = [secretOf(1), new Uint8Array(32).fill(1)];
   const keys = [
-    standingKeys(marked, marked),
-    standingKeys(marked, plain),
-    standingKeys(plain, marked),
+    longLivedKeys(marked, marked),
+    longLivedKeys(marked, plain),
+    longLivedKeys(plain, marked),
   ];
   assert.deepEqual(
     keys.map(({ ofAcceptor }) => ofAcceptor.version),

@@ -138,7 +138,7 @@ export function channelTargets(): FuzzTarget[] {
       run: decodeChannelReceipt,
     },
     {
-      name: 'records of a standing stream',
+      name: 'records of a long-lived stream',
       seeds: [1, 3].map((count) => {
         const sealer = new RecordSealer(key);
         return joined(batches.slice(0, count).map((batch) => sealer.seal([batch])));

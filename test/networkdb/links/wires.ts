@@ -1,9 +1,9 @@
 import type { LaneId } from '../../../src/codec/index.ts';
 import { LANE } from '../../../src/codec/index.ts';
 import type {
-  StandingDialler,
-  StandingHandlers,
-  StandingStream,
+  LongLivedDialler,
+  LongLivedHandlers,
+  LongLivedStream,
 } from '../../../src/memberlist/index.ts';
 import type { TableContext } from '../../../src/networkdb/replica/context.ts';
 import { Lifecycle } from '../../../src/networkdb/replica/lifecycle.ts';
@@ -27,7 +27,7 @@ export interface End {
 }
 
 interface Side {
-  handlers: StandingHandlers | null;
+  handlers: LongLivedHandlers | null;
   isClosed: boolean;
   /** Whether all that is sent to this side vanishes. */
   isForgotten: boolean;
@@ -59,7 +59,7 @@ export class Wires {
   add(localName: string): End {
     const { clock, random } = this;
     const counters = new Counters();
-    const openStream = (to: string, greeting: Uint8Array, dialler: StandingDialler) =>
+    const openStream = (to: string, greeting: Uint8Array, dialler: LongLivedDialler) =>
       this.#dial(to, greeting, dialler);
     const isFailed = (name: string): boolean => !this.forgotten.has(name);
     const links = new Links({
@@ -95,7 +95,7 @@ export class Wires {
     }
   }
 
-  #dial(to: string, greeting: Uint8Array, dialler: StandingDialler): () => void {
+  #dial(to: string, greeting: Uint8Array, dialler: LongLivedDialler): () => void {
     this.dials.push(this.clock.now());
     const [near, far] = [this.#side(), this.#side()];
     const stream = this.#stream(near, far);
@@ -120,7 +120,7 @@ export class Wires {
     return side;
   }
 
-  #stream(near: Side, far: Side): StandingStream {
+  #stream(near: Side, far: Side): LongLivedStream {
     return {
       write: (parts) => {
         const record = new Uint8Array(Buffer.concat(parts));

@@ -111,7 +111,7 @@ export function delegatesOf(
       ackPayload: (asker) => events.probedBy(asker),
       onPingComplete: ({ name }, _roundTripMs, payload) => events.probeAnswered(name, payload),
     },
-    standing: (greeting, stream) =>
+    longLived: (greeting, stream) =>
       (isLinkGreeting(greeting) ? links : channels.older.inbox).accept(greeting, stream),
     observer: {
       onJoin: (member, startId) => events.nodeJoined(clusterNode(member, startId)),

@@ -6,7 +6,7 @@ import {
   equalBytes,
   GrowingBytes,
 } from '../../../codec/index.ts';
-import type { StandingAcceptor, StandingStream } from '../../../memberlist/index.ts';
+import type { LongLivedAcceptor, LongLivedStream } from '../../../memberlist/index.ts';
 import type { Timer } from '../../../runtime/index.ts';
 import { StateError } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
@@ -40,7 +40,7 @@ class Session {
   arrived: number;
   /** The message being reassembled. An oversized one has no `bytes`: its pieces are discarded. */
   large: { bytes: GrowingBytes | null; reservedBytes: number; leftBytes: number } | null = null;
-  stream: StandingStream | null = null;
+  stream: LongLivedStream | null = null;
   unackedBytes = 0;
   receiptTimer: Timer | null = null;
   /** One for each channel whose reader is behind. */
@@ -82,7 +82,7 @@ export class Inbox {
   }
 
   /** Accepts a sender's stream, unless it belongs to an earlier session or there are too many. */
-  readonly accept: StandingAcceptor = (bytes, stream) => {
+  readonly accept: LongLivedAcceptor = (bytes, stream) => {
     const greeting = decodeChannelGreeting(bytes);
     if (this.#state.life.isClosed || greeting.to !== this.#state.localName) return null;
     const session = this.#sessionFor(greeting);

@@ -1,6 +1,6 @@
 import type { ChannelGreeting } from '../../../codec/index.ts';
 import { decodeChannelReceipt, encodeChannelGreeting } from '../../../codec/index.ts';
-import type { StandingHandlers, StandingStream } from '../../../memberlist/index.ts';
+import type { LongLivedHandlers, LongLivedStream } from '../../../memberlist/index.ts';
 import type { Timer, Waiter, WaitOptions } from '../../../runtime/index.ts';
 import { CodecError } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
@@ -44,7 +44,7 @@ export class Outbox {
   /** Number of queued batches written to the current stream. */
   #written = 0;
   #writtenBytes = 0;
-  #stream: StandingStream | null = null;
+  #stream: LongLivedStream | null = null;
   #cancelDial: (() => void) | null = null;
   #retry: Timer | null = null;
   #check: Timer | null = null;
@@ -140,7 +140,7 @@ export class Outbox {
     });
   }
 
-  #opened(answer: Uint8Array, stream: StandingStream): StandingHandlers {
+  #opened(answer: Uint8Array, stream: LongLivedStream): LongLivedHandlers {
     this.#cancelDial = null;
     this.#confirm(decodeChannelReceipt(answer).arrived, this.#batches.length);
     this.#stream = stream;

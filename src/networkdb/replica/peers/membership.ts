@@ -2,7 +2,7 @@ import type {
   Bearings,
   Memberlist,
   MemberSender,
-  StandingDialler,
+  LongLivedDialler,
   WarningCode,
 } from '../../../memberlist/index.ts';
 import type { Address, Clock, LogFields } from '../../../runtime/index.ts';
@@ -71,14 +71,14 @@ export class MembershipBridge {
   }
 
   get maxStreamMessageBytes(): number {
-    return this.#memberlist?.standing.maxMessageBytes ?? 0;
+    return this.#memberlist?.longLived.maxMessageBytes ?? 0;
   }
 
   /** Opens a persistent stream to a node. @returns a function that cancels a pending attempt */
-  openStream(node: string, greeting: Uint8Array, dialler: StandingDialler): () => void {
+  openStream(node: string, greeting: Uint8Array, dialler: LongLivedDialler): () => void {
     const endpoint = this.#endpointOf(node);
     if (this.#memberlist !== null && endpoint !== null && !isNameHeld(this)) {
-      return this.#memberlist.standing.dial({ node, endpoint }, greeting, dialler);
+      return this.#memberlist.longLived.dial({ node, endpoint }, greeting, dialler);
     }
     const timer = this.#clock.schedule(0, () => {
       dialler.onFailed(new StateError('ERR_MEMBER_UNKNOWN', 'the recipient is unknown', { node }));

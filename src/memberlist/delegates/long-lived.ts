@@ -1,11 +1,11 @@
 import type { GossipError } from '../../runtime/index.ts';
 
 /*
- * The interface of long-lived ("standing") streams. `streams/standing-streams.ts` implements it.
+ * The interface of long-lived streams. `streams/long-lived-streams.ts` implements it.
  */
 
 /** Event handlers for a long-lived stream. */
-export interface StandingHandlers {
+export interface LongLivedHandlers {
   /** Receives each record in order, and may keep the bytes. Throwing closes the stream. */
   onRecord(record: Uint8Array): void;
   /** Called when bytes have arrived that do not yet complete a record. */
@@ -17,7 +17,7 @@ export interface StandingHandlers {
 }
 
 /** One end of a long-lived stream. */
-export interface StandingStream {
+export interface LongLivedStream {
   /** Encrypts and queues a record of at most 68 KiB, given in parts. If it returns false, wait for `onDrain`. */
   write(record: readonly Uint8Array[]): boolean;
   /** Closes the stream without calling `onClose`. */
@@ -27,19 +27,19 @@ export interface StandingStream {
 /** The reply to a greeting, and the handlers for the rest of the stream. */
 export interface AcceptedStream {
   readonly answer: Uint8Array;
-  readonly handlers: StandingHandlers;
+  readonly handlers: LongLivedHandlers;
 }
 
 /** Accepts a peer's long-lived stream, or returns null to reject it. */
-export type StandingAcceptor = (
+export type LongLivedAcceptor = (
   greeting: Uint8Array,
-  stream: StandingStream,
+  stream: LongLivedStream,
 ) => AcceptedStream | null;
 
 /** Callbacks for the result of a dial. */
-export interface StandingDialler {
+export interface LongLivedDialler {
   /** Called when the peer accepts the stream. */
-  onAnswer(answer: Uint8Array, stream: StandingStream): StandingHandlers;
+  onAnswer(answer: Uint8Array, stream: LongLivedStream): LongLivedHandlers;
   /** Called when the dial fails. */
   onFailed(error: GossipError): void;
 }

@@ -2,9 +2,9 @@ import {
   concatBytes,
   RecordOpener,
   RecordSealer,
-  STANDING_SECRET_BYTES,
-  standingKeys,
-  standingSecret,
+  LONG_LIVED_SECRET_BYTES,
+  longLivedKeys,
+  longLivedSecret,
 } from '../../codec/index.ts';
 import type { ErrorMessage, RecordKey, StandingMessage } from '../../codec/index.ts';
 import type { Address, StreamConnection, StreamHandlers } from '../../runtime/index.ts';
@@ -15,15 +15,15 @@ import { isQuery } from '../delegates/query.ts';
 import type { Asker } from '../delegates/query.ts';
 import type {
   AcceptedStream,
-  StandingDialler,
-  StandingHandlers,
-  StandingStream,
-} from '../delegates/standing.ts';
+  LongLivedDialler,
+  LongLivedHandlers,
+  LongLivedStream,
+} from '../delegates/long-lived.ts';
 import type { ServedStream } from './stream-server.ts';
 import type { StreamClient } from './stream-client.ts';
 
 /*
- * Long-lived ("standing") streams for the layer above. They start with a request and a reply like any
+ * Long-lived streams for the layer above. They start with a request and a reply like any
  * other stream, so the label, encryption and replay protection all apply:
  *
  *   dialler                                             acceptor
@@ -43,15 +43,15 @@ interface Context extends Uses<'config' | 'counters' | 'delegates' | 'keyring' |
   readonly clusterKeys: { readonly shared: { readonly held: { readonly withdrawals: number } } };
   readonly client: StreamClient;
   readonly queries: {
-    accept(greeting: Uint8Array, stream: StandingStream, asker: Asker): AcceptedStream;
+    accept(greeting: Uint8Array, stream: LongLivedStream, asker: Asker): AcceptedStream;
   };
   readonly prober: { probeSoon(node: string): void };
 }
 
 /** Manages a member's long-lived streams. */
-export class StandingStreams {
+export class LongLivedStreams {
   readonly #context: Context;
-  readonly #open = new Set<StandingStream>();
+  readonly #open = new Set<LongLivedStream>();
   readonly #inboundCounts = { links: 0, queries: 0 };
 
   constructor(context: Context) {
@@ -76,7 +76,7 @@ export class StandingStreams {
   dial(
     { node, endpoint }: { readonly node?: string; readonly endpoint: Address },
     greeting: Uint8Array,
-    dialler: StandingDialler,
+    dialler: LongLivedDialler,
   ): () => void {
     const secret = this.#newSecret();
     const request = { type: 'standing', payload: concatBytes([secret, greeting]) } as const;
@@ -88,7 +88,7 @@ export class StandingStreams {
       if (!this.#stillHas(key))
         throw new CryptoError('ERR_KEY_MISMATCH', 'the key was removed during the handshake');
       const [theirs, answer] = splitSecret(reply.payload);
-      const keys = standingKeys(secret, theirs);
+      const keys = longLivedKeys(secret, theirs);
       const { end, attach } = this.#seal(
         connection,
         keys.ofDialler,
@@ -106,7 +106,7 @@ export class StandingStreams {
 
   /** Answers a request for a stream. Returns null to reject it. */
   serve({ payload }: StandingMessage, stream: ServedStream): StandingMessage | ErrorMessage | null {
-    if (payload.length < STANDING_SECRET_BYTES) return null;
+    if (payload.length < LONG_LIVED_SECRET_BYTES) return null;
     if (!this.#stillHas(stream.keyFingerprint))
       return { type: 'error', reason: 'key', text: 'ERR_KEY_MISMATCH' };
     const [theirs, greeting] = splitSecret(payload);
@@ -114,7 +114,7 @@ export class StandingStreams {
     if (!this.#admit(kind, stream)) return null;
     const { delegates, queries } = this.#context;
     const secret = this.#newSecret();
-    const keys = standingKeys(theirs, secret);
+    const keys = longLivedKeys(theirs, secret);
     const { end, attach } = this.#seal(
       stream.connection,
       keys.ofAcceptor,
@@ -125,8 +125,8 @@ export class StandingStreams {
     const accept = () =>
       kind === 'queries'
         ? queries.accept(greeting, end, asker)
-        : delegates.standing?.(greeting, end);
-    const accepted = callHook(this.#context, 'standing', accept, null);
+        : delegates.longLived?.(greeting, end);
+    const accepted = callHook(this.#context, 'longLived', accept, null);
     if (!accepted) {
       this.#open.delete(end);
       return null;
@@ -176,7 +176,7 @@ export class StandingStreams {
       connection.destroy();
       return false;
     };
-    const end: StandingStream = {
+    const end: LongLivedStream = {
       write: (record) => {
         if (!mayCarry()) return false;
         const sealed = sealer.seal(record);
@@ -187,7 +187,7 @@ export class StandingStreams {
         if (this.#open.delete(end)) connection.destroy();
       },
     };
-    const receive = (bytes: Uint8Array, handlers: StandingHandlers): void => {
+    const receive = (bytes: Uint8Array, handlers: LongLivedHandlers): void => {
       counters.add('streams.receivedBytes', bytes.length);
       if (!mayCarry()) return;
       try {
@@ -204,7 +204,7 @@ export class StandingStreams {
         connection.destroy();
       }
     };
-    const attach = (handlers: StandingHandlers): StreamHandlers => {
+    const attach = (handlers: LongLivedHandlers): StreamHandlers => {
       connection.keepOpen?.();
       return {
         onData: (bytes) => receive(bytes, handlers),
@@ -230,7 +230,7 @@ export class StandingStreams {
   }
 
   #newSecret(): Uint8Array {
-    return standingSecret((bytes) => this.#context.ports.entropy.fill(bytes));
+    return longLivedSecret((bytes) => this.#context.ports.entropy.fill(bytes));
   }
 }
 
@@ -240,11 +240,11 @@ const DIAL_TIMEOUT_MS = 5_000;
 const MAX_QUERY_STREAMS = 512;
 
 function splitSecret(payload: Uint8Array): [secret: Uint8Array, rest: Uint8Array] {
-  if (payload.length < STANDING_SECRET_BYTES) {
+  if (payload.length < LONG_LIVED_SECRET_BYTES) {
     throw new CodecError(
       'ERR_CODEC_TRUNCATED',
       'the handshake reply on a long-lived stream is too short',
     );
   }
-  return [payload.subarray(0, STANDING_SECRET_BYTES), payload.slice(STANDING_SECRET_BYTES)];
+  return [payload.subarray(0, LONG_LIVED_SECRET_BYTES), payload.slice(LONG_LIVED_SECRET_BYTES)];
 }
