@@ -2,19 +2,17 @@ import { once } from 'node:events';
 
 import express from 'express';
 import { rateLimit } from 'express-rate-limit';
-import { NetworkDB } from 'networkdb';
+import { joinCluster } from 'networkdb';
 import { expressStore } from 'networkdb/rate-limit';
 
 /* Each client may send 100 requests an hour, whichever replicas it reaches. */
 
 const { env } = process;
 const port = Number(env.GOSSIP_PORT ?? 7946);
-const db = await NetworkDB.create({
-  bindAddress: env.GOSSIP_HOST ?? '0.0.0.0',
+const { db, network } = await joinCluster('api', {
+  bindAddress: env.GOSSIP_HOST,
   bindPorts: { from: port, to: port + 7 },
-  encryption: { keys: [env.CLUSTER_KEY] },
 });
-const network = await db.joinNetwork('api');
 const store = expressStore(network, { name: 'requests' });
 
 const app = express();
@@ -27,8 +25,7 @@ await once(server, 'listening');
 console.log(`listening on port ${server.address().port}`);
 
 await Promise.race([once(process, 'SIGINT'), once(process, 'SIGTERM')]);
-db.drain();
-await once(server.close(), 'close');
-await store.shutdown(); // sends the last hits
-await db.leave({ timeoutMs: 2_000 }).catch(console.error);
-await db.close();
+await db.stop(async () => {
+  await once(server.close(), 'close');
+  await store.shutdown(); // sends the last hits
+}).catch(console.error);

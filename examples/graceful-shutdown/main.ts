@@ -44,17 +44,18 @@ const prod = await db.joinNetwork('prod');
 const services = prod.table('services', json<{ url: string }>());
 let isStopping = false;
 
+async function finishRequests(): Promise<void> {
+  services.delete(db.name);
+  await prod.flush({ timeoutMs: TELL_LIMIT_MS }).catch(console.error);
+  await once(server.close(), 'close');
+}
+
 async function stop(signal: NodeJS.Signals): Promise<void> {
   if (isStopping) process.exit(1); // a second signal forces the exit
   isStopping = true;
   console.log(`stopping on ${signal}`);
   setTimeout(() => process.exit(1), STOP_LIMIT_MS).unref();
-  db.drain();
-  services.delete(db.name);
-  await prod.flush({ timeoutMs: TELL_LIMIT_MS }).catch(console.error);
-  await once(server.close(), 'close');
-  await db.leave().catch(console.error);
-  await db.close();
+  await db.stop(finishRequests).catch(console.error);
   console.log('stopped');
 }
 

@@ -2,6 +2,6 @@
 // do not join the cluster.
 export async function register() {
   if (process.env.NEXT_RUNTIME !== 'nodejs') return;
-  const { joinCluster } = await import('./cache/cluster.mjs');
-  await joinCluster();
+  const { shareTags } = await import('./cache/cluster.mjs');
+  await shareTags();
 }

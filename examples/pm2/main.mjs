@@ -2,19 +2,17 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { setTimeout as delay } from 'node:timers/promises';
 
-import { json, NetworkDB } from 'networkdb';
+import { joinCluster, json } from 'networkdb';
 
 /* Workers on one host share a table, which survives `pm2 reload`. `PUT /name` turns a flag on, and GET reads it. */
 
 const { env } = process;
 const port = Number(env.GOSSIP_PORT ?? 7946);
-const db = await NetworkDB.create({
-  bindAddress: env.GOSSIP_HOST ?? '0.0.0.0',
+const { db, network } = await joinCluster('web', {
+  bindAddress: env.GOSSIP_HOST,
   // Each worker takes a free port and finds the others. A reload needs room for old and new workers.
   bindPorts: { from: port, to: port + 7 },
-  encryption: { keys: [env.CLUSTER_KEY] },
 });
-const network = await db.joinNetwork('web');
 const flags = network.table('flags', json(), { lifetime: 'network' });
 
 async function answer({ method, url }) {
@@ -36,8 +34,6 @@ await once(server.listen(Number(env.PORT ?? 3000), env.HOST), 'listening');
 process.send?.('ready');
 
 await Promise.race([once(process, 'SIGINT'), once(process, 'SIGTERM')]);
-db.drain();
-await once(server.close(), 'close'); // the node closes last, because requests read from it
-await db.leave().catch(console.error);
-await db.close();
+// The node closes last, because requests read from it.
+await db.stop(() => once(server.close(), 'close')).catch(console.error);
 process.exit(); // pm2's channel would keep the process alive

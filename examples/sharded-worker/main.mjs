@@ -1,19 +1,17 @@
 import { once } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
 
-import { NetworkDB } from 'networkdb';
+import { joinCluster } from 'networkdb';
 
 /* Workers divide 32 shards among themselves. When one starts, stops or dies, only its share moves. */
 
 const SHARDS = Array.from({ length: 32 }, (_, number) => `shard-${number}`);
 
 const port = Number(process.env.GOSSIP_PORT ?? 7946);
-const db = await NetworkDB.create({
-  bindAddress: process.env.GOSSIP_HOST ?? '0.0.0.0',
+const { db, network } = await joinCluster('workers', {
+  bindAddress: process.env.GOSSIP_HOST,
   bindPorts: { from: port, to: port + 7 },
-  encryption: { keys: [process.env.CLUSTER_KEY] },
 });
-const network = await db.joinNetwork('workers');
 
 /** Two workers can hold a shard for a moment during a hand-over, so the work must be safe to do twice. */
 async function work(shard, signal) {
@@ -40,8 +38,8 @@ void follow();
 console.log('ready');
 
 await Promise.race([once(process, 'SIGINT'), once(process, 'SIGTERM')]);
-db.drain(); // the others take the shards while this worker finishes its batches
-for (const { controller } of shards.values()) controller.abort();
-await Promise.all([...shards.values()].map(({ done }) => done));
-await db.leave().catch(console.error);
-await db.close();
+// The others take the shards while this worker finishes its batches.
+await db.stop(async () => {
+  for (const { controller } of shards.values()) controller.abort();
+  await Promise.all([...shards.values()].map(({ done }) => done));
+}).catch(console.error);

@@ -1,4 +1,4 @@
-import type { NetworkDB, NetworkDBStats } from '../networkdb/index.ts';
+import type { NetworkDB, NetworkDBStats, Standing } from '../networkdb/index.ts';
 import { namesChecksum, VERSION } from '../runtime/index.ts';
 import { groupBy, readReports } from '../survey/index.ts';
 import { limitsOf } from './report.ts';
@@ -195,6 +195,10 @@ function most(values: readonly number[]): number {
   return values.reduce((a, b) => Math.max(a, b), 0);
 }
 
+function countStanding({ networks }: NetworkDBStats['tables'], wanted: Standing): number {
+  return Object.values(networks).filter(({ standing }) => standing === wanted).length;
+}
+
 /** A name ending in a dot matches all counters with that prefix. */
 function sumOf(counters: Readonly<Record<string, number>>, counted: string): number {
   if (!counted.endsWith('.')) return counters[counted] ?? 0;
@@ -248,6 +252,16 @@ const GAUGES: readonly (readonly [string, string, (stats: NetworkDBStats) => num
     'networkdb_refused',
     '1 while this node is alone because its seeds refuse it.',
     ({ membership }) => Number(membership.refusedBy.length > 0),
+  ],
+  [
+    'networkdb_joining',
+    'Networks on which this node is not ready yet. The route ready says why.',
+    ({ tables }) => countStanding(tables, 'joining'),
+  ],
+  [
+    'networkdb_draining',
+    'Networks on which this node drains.',
+    ({ tables }) => countStanding(tables, 'draining'),
   ],
   [
     'networkdb_unwritable_files',

@@ -7,6 +7,7 @@ import {
   groupBy,
   groupNumbers,
   isStuck,
+  joiningOf,
   named,
   tasksOf,
 } from '../survey/index.ts';
@@ -108,6 +109,7 @@ function membersOf(survey: Survey, findings: readonly Finding[]): readonly ViewM
       failedAgoMs === null || isRunning ? null : `${duration(failedAgoMs)} ago`,
       through === null ? null : `checked through ${through}`,
       by === undefined ? null : `by ${named(by)}`,
+      joiningOf(status)?.reason ?? null,
     ];
     return {
       name,
@@ -134,6 +136,7 @@ function stateOf(member: Surveyed, group: number | undefined): ViewMember['state
   if (state === 'suspect') return 'suspect';
   if (!isRunning && status === null && queryError?.startsWith('not asked') !== true)
     return 'silent';
+  if (joiningOf(status) !== null) return 'joining';
   return isDraining ? 'draining' : 'alive';
 }
 
@@ -178,6 +181,7 @@ const ORDER: readonly ViewMember['state'][] = [
   'suspect',
   'silent',
   'unwell',
+  'joining',
   'draining',
   'alive',
   'replaced',
@@ -185,6 +189,7 @@ const ORDER: readonly ViewMember['state'][] = [
 ];
 const ILLS: Readonly<Record<string, string>> = {
   file: 'cannot write',
+  joining: 'stuck',
   limit: 'near a limit',
   reader: 'slow reader',
   stall: 'stalls',

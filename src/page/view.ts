@@ -20,10 +20,11 @@ export interface ViewMember {
     | 'silent'
     | 'unwell'
     | 'replaced'
+    | 'joining'
     | 'draining'
     | 'alive'
     | 'left';
-  /** Its problems, its group in a split, its accusers, or the age of its failure. */
+  /** Its problems, its group in a split, its accusers, why it is joining, or the age of its failure. */
   readonly remark: string;
   readonly address: string;
   readonly hostname: string | null;

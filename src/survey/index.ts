@@ -35,3 +35,4 @@ export { Timeline } from './timeline.ts';
 export type { SenderBacklog, Task } from './work.ts';
 export { backlogsOf, isStuck, tasksOf } from './work.ts';
 export { describeKeys } from './verdict/keys.ts';
+export { joiningOf } from './verdict/joining.ts';

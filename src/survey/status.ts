@@ -77,6 +77,10 @@ export interface Status extends Head {
     sum: string | null;
     /** False while it still fetches the tables; null from a member of 0.2. */
     isSynced: boolean | null;
+    /** Null from a member before 0.4, which counts as ready. */
+    standing: string | null;
+    joiningReason: string | null;
+    joiningMs: number | null;
   }>[];
   /** Members that lack entries which this one has. */
   readonly lags: readonly Readonly<{ name: string; missingEntries: number; behindMs: number }>[];
@@ -101,7 +105,7 @@ export function readStatus([head, ...lines]: readonly AnswerLine[]): Status {
     suspects: having('suspect', shape({ suspect: text, by: listOf(text) })),
     networks: having(
       'network',
-      shape({ network: text, entries: number, sum: optional(text), isSynced: optional(flag) }),
+      shape({ network: text, entries: number, sum: optional(text), isSynced: optional(flag), standing: optional(text), joiningReason: optional(text), joiningMs: optional(number) }),
     ),
     lags: under('lag', shape({ name: text, missingEntries: number, behindMs: number })),
     failed: under('gone', readFailed),

@@ -39,7 +39,6 @@ export class ClusterModule implements OnModuleDestroy, OnApplicationShutdown {
 
   /** Nest calls this last, when no request reads from the node any more. */
   async onApplicationShutdown(): Promise<void> {
-    await this.db.leave().catch(console.error);
-    await this.db.close();
+    await this.db.stop().catch(console.error);
   }
 }

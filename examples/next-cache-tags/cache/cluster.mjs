@@ -1,17 +1,15 @@
-import { json, NetworkDB } from 'networkdb';
+import { joinCluster, json } from 'networkdb';
 import nextCache from 'next/dist/server/lib/cache-handlers/default.js';
 
 import { setPublisher } from './publish.mjs';
 
 /** Shares revalidated tags with the other instances. They find each other through NETWORKDB_SEEDS. */
-export async function joinCluster() {
+export async function shareTags() {
   const port = Number(process.env.GOSSIP_PORT ?? 7946);
-  const db = await NetworkDB.create({
-    bindAddress: process.env.GOSSIP_HOST ?? '0.0.0.0',
+  const { db, network } = await joinCluster('next', {
+    bindAddress: process.env.GOSSIP_HOST,
     bindPorts: { from: port, to: port + 7 },
-    encryption: { keys: [process.env.CLUSTER_KEY] },
   });
-  const network = await db.joinNetwork('next');
   // The entries outlive their writers, so an instance that starts later drops what its build cached.
   const table = network.table('tags', json(), { lifetime: 'network' });
   void follow(table, db.name);

@@ -1,7 +1,7 @@
 import { duration, formatAddress } from '../../runtime/index.ts';
 import type { Survey, Surveyed } from '../../survey/index.ts';
 import { accusersOf, answeredOf, entriesOf, groupNumbers } from '../../survey/index.ts';
-import { isAiling, queryNotes } from '../../survey/index.ts';
+import { isAiling, joiningOf, queryNotes } from '../../survey/index.ts';
 import type { Column } from '../columns.ts';
 import type { Command } from '../command.ts';
 import { EXIT } from '../failure.ts';
@@ -29,6 +29,9 @@ interface Row extends Pick<
   'name' | 'state' | 'hostname' | 'tags' | 'isDraining' | 'failedAgoMs' | 'isReplaced'
 > {
   readonly address: string;
+  /** `joining` if it is so on any network; null if it is not running. */
+  readonly standing: 'joining' | 'ready' | 'draining' | null;
+  readonly joiningReason: string | null;
   /** The number of its group; null if it is not running. */
   readonly group: number | null;
   readonly suspectedBy: readonly string[] | null;
@@ -56,10 +59,15 @@ function describe(survey: Survey): readonly Row[] {
     const lacks = status?.networks.map(
       ({ network, entries }) => (most.get(network) ?? 0) - entries,
     );
+    const joining = joiningOf(status);
+    const isMember = state === 'alive' || state === 'suspect';
+    const settled = isDraining ? 'draining' : 'ready';
     return {
       name,
       address: formatAddress(address),
       state,
+      standing: joining === null ? (isMember ? settled : null) : 'joining',
+      joiningReason: joining?.reason ?? null,
       suspectedBy: answered.length > 0 ? (accusers.get(name) ?? []) : null,
       roundTripMs: roundTripMs === null ? null : Math.round(roundTripMs * 10) / 10,
       loopDelayMs: status?.loopDelayMs ?? null,
@@ -77,7 +85,8 @@ function describe(survey: Survey): readonly Row[] {
   });
 }
 
-function remarkOf({ state, failedAgoMs, isReplaced, isDraining }: Row): string | null {
+function remarkOf({ state, failedAgoMs, isReplaced, isDraining, joiningReason }: Row): string | null {
+  if (joiningReason !== null) return `joining: ${joiningReason}`;
   if (state !== 'dead' || failedAgoMs === null) return isDraining ? 'draining' : null;
   return `failed ${duration(failedAgoMs)} ago${isReplaced ? ', replaced' : ''}`;
 }

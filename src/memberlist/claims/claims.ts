@@ -410,10 +410,19 @@ export class ClaimHandler {
     const { config, pinger } = this.#context;
     if (this.#verifying.has(name)) return;
     this.#verifying.add(name);
-    pinger.ping({ name, address }, config.probe.timeoutMs, (roundTripMs) => {
+    const end = (answers: boolean): void => {
+      for (const cancel of cancels) cancel();
       this.#verifying.delete(name);
-      done(roundTripMs !== null);
+      done(answers);
+    };
+    const { timeoutMs } = config.probe;
+    const cancels = [pinger.ping({ name, address }, timeoutMs, (tookMs) => end(tookMs !== null))];
+    // One lost packet must not give a live process's name away.
+    if (this.#context.delegates.bearings === undefined) return;
+    const byStream = pinger.streamPing({ name, address }, timeoutMs, (outcome) => {
+      if (outcome === 'answered') end(true);
     });
+    cancels.push(byStream);
   }
 
   /** Conflicting claims are not gossiped, so we notify the current holder of the name directly. */

@@ -5,6 +5,7 @@ import type { SeedDoubt } from '../delegates/bearings.ts';
 import { isRefusal } from '../health/refusals.ts';
 import type { Uses } from '../member-context.ts';
 import { commonPort } from '../member-context.ts';
+import { isClosedPort } from '../queries/presence-at.ts';
 import type { JoinTarget } from './join-targets.ts';
 import { hasPort, parseJoinTarget } from './join-targets.ts';
 import type { ListOrigin } from './seed-source.ts';
@@ -196,9 +197,9 @@ function outcomeOf(error: GossipError | null): Outcome {
   if (error === null) return 'answered';
   if (isRefusal(error)) return { refusal: error.message };
   if (error.code === 'ERR_TIMEOUT') return 'silent';
-  if (error.code !== 'ERR_DIAL_FAILED' || error.fields['reason'] === 'descriptors')
-    return 'unclear';
-  return error.fields['reason'] === 'refused' ? 'closed' : 'silent';
+  if (isClosedPort(error)) return 'closed';
+  const isUnreached = error.code === 'ERR_DIAL_FAILED' && error.fields['reason'] !== 'descriptors';
+  return isUnreached ? 'silent' : 'unclear';
 }
 
 function refusedBy(seed: string, message: string): SeedDoubt {

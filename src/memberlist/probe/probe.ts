@@ -158,7 +158,10 @@ export class Prober {
       late: [
         { afterMs: STREAM_PING_SHARE * config.probe.timeoutMs, run: () => this.#tryStream(probe) },
         { afterMs: config.probe.timeoutMs, run: () => this.#askHelpers(probe) },
-        { afterMs: (config.probe.timeoutMs + intervalMs) / 2, run: () => this.#overdue(probe) },
+        ...Array.from({ length: Math.round(lengthMs / intervalMs) }, (_, at) => ({
+          afterMs: at * intervalMs + (config.probe.timeoutMs + intervalMs) / 2,
+          run: () => this.#overdue(probe),
+        })),
       ],
     });
     const probe: Probe = {
@@ -218,7 +221,7 @@ export class Prober {
 
   #overdue({ record, stream, lostAtStart }: Probe): void {
     const { loopHealth, rollCall } = this.#context;
-    if (stream === 'answered' || !isMember(record)) return;
+    if (stream === 'answered') return;
     if (loopHealth.lostMs - lostAtStart < this.#context.config.probe.timeoutMs)
       rollCall.overdue(record);
   }

@@ -2,7 +2,7 @@ import type { Timer } from '../../runtime/index.ts';
 import type { Uses } from '../member-context.ts';
 import { probeIntervalMs } from '../members/formulas.ts';
 import type { MemberRecord } from '../members/member.ts';
-import { isMember } from '../members/member.ts';
+import { isLivePeer, isMember } from '../members/member.ts';
 import type { PingContext } from '../packets/pinger.ts';
 
 /*
@@ -58,18 +58,23 @@ export class RollCall {
     return this.#silent;
   }
 
-  /** A probe of this node has had no answer, by any way, for most of an interval. */
+  /** A probe of this node has had no answer, by any way, for most of an interval. Repeated while it lasts. */
   overdue(record: MemberRecord): void {
-    const { delegates, table } = this.#context;
+    const { config, delegates, pinger, table } = this.#context;
     const isWanted = this.#isAskedFor || table.memberCount() <= MAX_MEMBERS_UNASKED;
-    if (delegates.bearings === undefined || !isWanted || this.#silent.has(record.name)) return;
-    if (this.#call === null) this.#begin();
-    else this.#call.mustRepeat ||= !this.#call.unanswered.has(record);
+    if (delegates.bearings === undefined || !isWanted) return;
+    if (isMember(record) && !this.#silent.has(record.name)) return this.#doubt(record);
+    // The probe shows nothing new, and may last for seconds. Another member is asked in its place.
+    const [other] = table.pick(1, (each) => isLivePeer(each) && !this.#silent.has(each.name));
+    if (other === undefined) return;
+    pinger.ping(other, config.probe.timeoutMs, (roundTripMs) => {
+      if (roundTripMs === null) this.#doubt(other);
+    });
   }
 
   /** Any member suspects another. Our own probes may take long to reach the other side of a partition. */
   suspected(record: MemberRecord): void {
-    if (this.#isAskedFor) this.overdue(record);
+    if (this.#isAskedFor) this.#doubt(record);
   }
 
   answeredByStream(): void {
@@ -87,6 +92,12 @@ export class RollCall {
     this.#timer?.cancel();
     for (const cancel of this.#call?.cancels ?? []) cancel();
     this.#call = null;
+  }
+
+  #doubt(record: MemberRecord): void {
+    if (!isMember(record) || this.#silent.has(record.name)) return;
+    if (this.#call === null) this.#begin();
+    else this.#call.mustRepeat ||= !this.#call.unanswered.has(record);
   }
 
   #begin(): void {

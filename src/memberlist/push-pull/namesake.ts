@@ -18,7 +18,7 @@ type Context = Uses<'config' | 'delegates' | 'local' | 'ports' | 'table'> &
   };
 
 /** The cluster is also asked at every so many checks, because a process that has left still answers. */
-const ASK_EVERY = 10;
+const ASK_EVERY = 20;
 /** After this many checks, the name counts as taken even if its holder is silent. */
 const SETTLING_CHECKS = 3;
 

@@ -52,6 +52,7 @@ import type { FileTrouble } from './queries/file-health.ts';
 import { FileHealth } from './queries/file-health.ts';
 import { SeedFollower } from './seeds/seed-follower.ts';
 import { seedsFromEnvironment } from './seeds/seeds-variable.ts';
+import { takeLastItems } from './last-items.ts';
 import { Stop } from './stop.ts';
 import type { Tags } from '../tags.ts';
 import { copyTags, TAGS } from '../tags.ts';
@@ -611,6 +612,7 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
     const sent = this.#engine.channels.drained();
     const saved = this.#file?.flush(this.#waiters, limited);
     await Promise.all([this.#memberlist.leave(limited), told, sent, this.#seeds?.end(true), saved]);
+    await takeLastItems(this.#engine.state, this.#engine.links);
   }
 
   async #close(): Promise<void> {

@@ -66,6 +66,7 @@ const TONES: Readonly<Record<ViewMember['state'], Tone>> = {
   suspect: 'warn',
   silent: 'warn',
   unwell: 'warn',
+  joining: 'plain',
   draining: 'plain',
   alive: 'good',
   replaced: 'plain',

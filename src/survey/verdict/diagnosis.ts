@@ -7,6 +7,7 @@ import * as data from './data.ts';
 import type { Finding } from './finding.ts';
 import * as health from './health.ts';
 import { describeKeys } from './keys.ts';
+import { findStuckJoiners, joiningNotes } from './joining.ts';
 import * as reach from './reach.ts';
 import type { Pair } from '../paths.ts';
 import { chooseForPaths, tryPaths } from '../paths.ts';
@@ -73,6 +74,7 @@ export function diagnose(
     reach.findUnanswered(survey),
     reach.findRefusals(survey),
     reach.findBadPaths(survey, pairs),
+    findStuckJoiners(survey),
     data.findDiffering(survey, differences, showsKeys),
     health.findUnwritable(members),
     data.findSlowReaders(known),
@@ -107,6 +109,7 @@ export function diagnose(
     notes: [
       ...sightNotes(survey),
       ...queryNotes(survey.members.filter(reach.isUnasked)),
+      ...joiningNotes(survey),
       ...versionNotes(survey),
       ...health.exposureNotes(members),
     ],

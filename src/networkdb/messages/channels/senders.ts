@@ -207,7 +207,8 @@ export class Senders {
     const isActive = (member: string): boolean => nodes.isActive(member);
     const gone: string[] = [];
     for (const member of route.linked) {
-      if (isActive(member)) links.send(member, lane, item);
+      // One that has left since the batch began still reads for a moment.
+      if (isActive(member) || nodes.get(member)?.state === 'left') links.send(member, lane, item);
       else gone.push(member);
     }
     if (route.older.length > 0) {

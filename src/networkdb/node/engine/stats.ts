@@ -68,6 +68,8 @@ export interface NetworkStats {
   readonly standing: Standing;
   /** Why this node is still joining, or null. */
   readonly joiningReason: string | null;
+  /** How long it has been joining; 0 if it is not. */
+  readonly joiningMs: number;
 }
 
 /** Reads all figures at once. */
@@ -84,6 +86,7 @@ export function collectStats(parts: EngineParts): TableStats {
     ...router.gossip.sizeOf(spaceOf(network, 'owner')),
     standing: parts.standings.of(network)?.value ?? 'left',
     joiningReason: parts.standings.of(network)?.reason ?? null,
+    joiningMs: parts.standings.of(network)?.joiningMs ?? 0,
   });
   const used: Readonly<Record<CountedLimit, number>> = {
     maxEntries: store.occupied,

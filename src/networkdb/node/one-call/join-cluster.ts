@@ -1,3 +1,4 @@
+import { env } from '../../../discovery/index.ts';
 import type { Clock, WaitOptions } from '../../../runtime/index.ts';
 import {
   checkWait,
@@ -112,7 +113,6 @@ function starter(given: NetworkDBOptions): () => Promise<NetworkDB> {
   return async () => {
     const db = await NetworkDB.start(options, async (created) => {
       if (!environment.hasSeeds) return;
-      const { env } = await import('../../../discovery/index.ts');
       await created.join(env(SEEDS_VARIABLE), { timeoutMs: FIRST_CONTACT_MS }).catch(unlessTimeout);
     });
     if (notice !== null) db.warn('WARN_UNENCRYPTED', notice);

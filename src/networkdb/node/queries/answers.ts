@@ -68,7 +68,9 @@ function* statusLines(engine: TableEngine, node: Node): Generator<AnswerLine, vo
     for (const [, count] of engine.state.store.visibleCounts(network)) entries += count;
     const sum = networkSum(engine.state, network);
     const isSynced = engine.state.attachments.joined(network)?.isSynced;
-    yield { network, members: engine.peers(network).length, entries, sum, isSynced };
+    const { standing, joiningReason, joiningMs } = tables.networks[network] ?? {};
+    const members = engine.peers(network).length;
+    yield { network, members, entries, sum, isSynced, standing, joiningReason, joiningMs };
   }
   const lagging = Object.entries(tables.lag).filter(([, { behindMs }]) => behindMs > 0);
   for (const [name, lag] of lagging.slice(0, MAX_ROWS)) yield { lag: { name, ...lag } };

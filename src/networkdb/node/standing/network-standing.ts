@@ -86,13 +86,15 @@ export class NetworkStanding {
   #mayFetch = true;
   /** How long no ready member has been in reach. Counted in retries, so that a frozen process waits too. */
   #silentMs: number;
+  #joiningSince: number;
   #retry: Timer | null = null;
   #review: Timer | null = null;
 
   constructor(parts: StandingParts, own: OwnAttachment) {
-    const { membership, options } = parts.state;
+    const { clock, membership, options } = parts.state;
     this.#parts = parts;
     this.#own = own;
+    this.#joiningSince = clock.now();
     const searchedMs = membership.bearings?.searchedMs() ?? 0;
     this.#silentMs = Math.min(searchedMs, options.dnsCacheMs - MIN_RETRIES * RETRY_MS);
   }
@@ -109,6 +111,11 @@ export class NetworkStanding {
   get reason(): string | null {
     if (this.value !== 'joining') return null;
     return this.#obstacle()?.text ?? 'it is about to be ready';
+  }
+
+  /** How long it has been joining; 0 if it is not. */
+  get joiningMs(): number {
+    return this.value === 'joining' ? Math.round(this.#parts.state.clock.now() - this.#joiningSince) : 0;
   }
 
   /** See `Network.isSynced`. */
@@ -285,7 +292,8 @@ export class NetworkStanding {
   }
 
   #change(readyAt: number | null): void {
-    const { attachments, logger } = this.#parts.state;
+    const { attachments, clock, logger } = this.#parts.state;
+    this.#joiningSince = clock.now();
     attachments.setReadyAt(this.#own, readyAt);
     this.#parts.announce(this.#own);
     logger.info(

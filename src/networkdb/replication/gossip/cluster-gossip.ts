@@ -73,7 +73,15 @@ export class ClusterGossip {
 
   /** Tells the cluster that we joined or are leaving. Calls `finished` after the last transmission. */
   announceNode(kind: 'join' | 'leave', time: number, finished?: () => void): void {
-    this.relayNodeEvent(encodeNodeEvent({ kind, time, node: this.#state.localName }), finished);
+    const { attachments, localName, membership, random } = this.#state;
+    const inner = encodeNodeEvent({ kind, time, node: localName });
+    this.relayNodeEvent(inner, finished);
+    if (kind === 'join') return;
+    // Directly too, so that members stop sending calls and messages while this node can still take the last ones.
+    const peers = new Set(attachments.joinedNetworks().flatMap((it) => attachments.participants(it)));
+    peers.delete(localName);
+    const members = sample(random, [...peers], MAX_NOTIFIED);
+    membership.sender.sendToMembers(members, wrapGossip(GOSSIP_TYPE.nodeEvent, inner));
   }
 
   relayNodeEvent(inner: Uint8Array, finished?: () => void): void {

@@ -1,0 +1,28 @@
+import type { Links } from '../links/links.ts';
+import type { Uses } from '../replica/context.ts';
+
+const STEP_MS = 100;
+
+/**
+ * Members send messages and calls until they hear of a leave. A node that closed at once would make them report those
+ * as lost, so it first reads and acknowledges what is still on its way. Never rejects.
+ */
+export async function takeLastItems(
+  { membership, waiters }: Uses<'membership' | 'waiters'>,
+  links: Pick<Links, 'drained' | 'isOpen' | 'stats'>,
+): Promise<void> {
+  const { bearings } = membership;
+  const members = Object.keys(links.stats()).filter((member) => links.isOpen(member));
+  if (bearings === undefined || members.length === 0) return;
+  const roundTrip = (member: string): Promise<undefined> => {
+    const answered = waiters.create<undefined>('an answer');
+    bearings.roundTrip(member, STEP_MS, () => answered.resolve(undefined));
+    return answered.promise;
+  };
+  // The members have heard of the leave, and then what they had gathered has arrived.
+  await Promise.allSettled(members.map(roundTrip));
+  await Promise.allSettled(members.map(roundTrip));
+  await links.drained({ timeoutMs: STEP_MS });
+  // Closing a connection discards the acknowledgements that are still in it.
+  await Promise.allSettled(members.map(roundTrip));
+}

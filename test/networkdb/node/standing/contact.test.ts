@@ -1,0 +1,108 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import type { Network } from '../../../../src/index.ts';
+import { simulate } from '../../../../src/simulator/index.ts';
+import { slow } from '../../../support/slow.ts';
+import { joinAll, ownedBy, SHARDS } from './replicas.ts';
+
+for (const [nodes, apart] of [
+  [3, 1],
+  [5, 2],
+  [8, 4],
+  [128, 1],
+  [64, 31],
+] as const) {
+  const name = `${apart} of ${nodes} members that are cut off give up their keys within five probe intervals`;
+  (nodes > 16 ? slow : test)(name, async () => {
+    await simulate({ seed: nodes, nodes }, async (world) => {
+      const networks = await joinAll(world);
+      const owned = networks.map((network) => ownedBy(network, nodes));
+      await world.sleep(2_000);
+      world.partition([world.nodes.slice(0, apart)]);
+      await world.sleep(5_000);
+      for (const [at, network] of networks.entries()) {
+        const hasMajority = at >= apart && 2 * apart < nodes;
+        assert.equal(network.membersFor('key', { majorityOf: nodes }).length > 0, hasMajority);
+        if (!hasMajority) assert.equal(owned[at]?.keys.size, 0);
+      }
+      if (nodes > 16) return;
+      world.heal();
+      await world.sleep(15_000);
+      assert.deepEqual(owned.flatMap(({ keys }) => [...keys]).sort(), SHARDS.toSorted());
+    });
+  });
+}
+
+test('a member that is first asked for a majority after it was cut off has none', async () => {
+  await simulate({ seed: 1, nodes: 8 }, async (world) => {
+    const [network] = await joinAll(world);
+    world.partition([['n1']]);
+    await world.sleep(5_000);
+    assert.deepEqual(network?.membersFor('key', { majorityOf: 8 }), []);
+  });
+});
+
+test('a healthy cluster calls no roll, and a bare majority survives 10 % packet loss', async () => {
+  await simulate({ seed: 1, nodes: 3 }, async (world) => {
+    const owned = (await joinAll(world)).map((network) => ownedBy(network, 5));
+    await world.sleep(30_000);
+    for (const { db } of world.nodes) assert.equal(db.stats().membership.counters['rollCalls'], undefined);
+    world.setLinks({ lossRate: 0.1 });
+    await world.sleep(300_000);
+    for (const { changes } of owned) assert.equal(changes.length, 1);
+  });
+});
+
+for (const [what, awayMs] of [
+  ['frozen', 20_000],
+  ['cut off', 120_000],
+] as const) {
+  test(`a member that was ${what} and counted as failed says so once, and gains its keys anew`, async () => {
+    await simulate({ seed: 1, nodes: 3 }, async (world) => {
+      const [, , network] = await joinAll(world);
+      const owned = ownedBy(network as Network, 3);
+      let rejoins = 0;
+      world.node('n3').db.on('rejoin', () => (rejoins += 1));
+      await world.sleep(1_000);
+      const { size } = owned.keys;
+      if (what === 'frozen') world.node('n3').pause(awayMs);
+      else world.partition([['n3']]);
+      await world.sleep(awayMs);
+      world.heal();
+      await world.sleep(30_000);
+      assert.equal(rejoins, 1);
+      assert.deepEqual(owned.changes.slice(0, 2), [`+${size} -0`, `+0 -${size}`]);
+      assert.equal(owned.keys.size, size);
+    });
+  });
+}
+
+test('a restart under the name of a failed member is no rejoin, and neither is a refuted suspicion', async () => {
+  await simulate({ seed: 1, nodes: 3 }, async (world) => {
+    await joinAll(world);
+    let rejoins = 0;
+    const former = world.node('n3');
+    former.crash();
+    await world.sleep(10_000);
+    const node = await world.restart(former, { join: false });
+    node.db.on('rejoin', () => (rejoins += 1));
+    await node.db.join([world.node('n1').host]);
+    node.pause(2_500);
+    await world.sleep(20_000);
+    assert.equal(rejoins, 0);
+  });
+});
+
+test('draining members gain nothing, and the last one keeps what nobody else can take', async () => {
+  await simulate({ seed: 1, nodes: 3 }, async (world) => {
+    const networks = await joinAll(world);
+    const owned = networks.map((network) => ownedBy(network));
+    for (const { db } of world.nodes) {
+      db.drain();
+      await world.sleep(1_000);
+    }
+    assert.deepEqual(networks.map(({ standing }) => standing), ['draining', 'draining', 'draining']);
+    assert.deepEqual(owned.map(({ keys }) => keys.size), [0, 0, 64]);
+  });
+});

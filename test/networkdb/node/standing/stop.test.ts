@@ -1,0 +1,78 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import type { GossipError, Network } from '../../../../src/index.ts';
+import { json } from '../../../../src/index.ts';
+import { simulate } from '../../../../src/simulator/index.ts';
+import { joinAll } from './replicas.ts';
+
+test('a leave lets running calls finish and write, refuses later ones, and waits half its timeout at most', async () => {
+  await simulate({ seed: 1, nodes: 3 }, async (world) => {
+    const [caller, server] = (await joinAll(world)) as [Network, Network];
+    const orders = (network: Network) => network.table('orders', json(), { lifetime: 'network' });
+    server.service<number>('charge', json()).serve(async (ms) => {
+      await world.sleep(ms);
+      orders(server).set(`${ms}`, true);
+      return ms;
+    });
+    const call = (ms: number): Promise<unknown> =>
+      caller
+        .service<number>('charge', json())
+        .call('n2', ms)
+        .catch(({ code, fields }: GossipError) => `${code} ${String(fields['mayHaveRun'])}`);
+    const running = [call(200), call(9_000)];
+    await world.sleep(50);
+    const startedAt = world.now;
+    const stopped = world.node('n2').db.stop().then(() => world.now - startedAt);
+    const later = [];
+    for (let at = 0; at < 140; at += 1) {
+      await world.sleep(at < 100 ? 24 : 4);
+      later.push(call(1));
+    }
+    assert.deepEqual(await Promise.all(running), [200, 'ERR_CALL_LOST true']);
+    assert.deepEqual(new Set(await Promise.all(later)), new Set(['ERR_CALL_REFUSED false']));
+    assert.ok((await stopped) >= 2_500 && (await stopped) < 3_500);
+    assert.equal(orders(caller).get('200'), true);
+  });
+});
+
+test('members that publish all the time lose no message to an orderly stop', async () => {
+  for (const seed of [1, 2, 3]) {
+    await simulate({ seed, nodes: 5, network: { latencyMs: seed, jitterMs: 2 } }, async (world) => {
+      const [leaver, ...others] = (await joinAll(world)).map((it) => it.channel('news', json()));
+      const losses: unknown[] = [];
+      for (const { db } of world.nodes) db.on('messagesLost', (loss) => losses.push(loss));
+      let read = 0;
+      void (async () => {
+        for await (const { message } of leaver?.watch() ?? []) read += Number(message);
+      })();
+      let stopped;
+      for (let at = 0; at < 150; at += 1) {
+        if (at === 50) stopped = world.node('n1').db.stop();
+        for (const channel of others) void channel.publish(1);
+        await world.sleep(2);
+      }
+      await stopped;
+      await world.sleep(5_000);
+      assert.ok(read >= 200);
+      assert.deepEqual(losses, [], `seed ${seed}`);
+    });
+  }
+});
+
+test('stop() drains, awaits every callback, and leaves and closes even if one throws', async () => {
+  await simulate({ seed: 1, nodes: 2 }, async (world) => {
+    const [network] = (await joinAll(world)) as [Network];
+    const { db } = world.node('n1');
+    const seen: string[] = [];
+    await assert.rejects(db.stop('soon' as never), { code: 'ERR_ARGUMENT_INVALID' });
+    const first = db.stop(() => Promise.reject(new Error('the server is stuck')));
+    const second = db.stop(async () => {
+      await world.sleep(1_000);
+      seen.push(network.standing);
+    });
+    await Promise.all([assert.rejects(first, /the server is stuck/), second, db.stop()]);
+    assert.deepEqual([...seen, network.standing, db.node.isOpen], ['draining', 'left', false]);
+    assert.equal(world.node('n2').db.member('n1')?.state, 'left');
+  });
+});
