@@ -127,9 +127,11 @@ export interface EventFields {
 
   /** `state` is null when the entry ends. */
   tracked: OnNetwork & { id: string; state: string | null };
-  due: OnNetwork & { run: string };
+  due: OnNetwork & { run: string; isJoining?: boolean };
   elected: OnNetwork & { run: string; isOurs: boolean };
   drained: { isDraining: boolean };
+  /** An item of `watchOwned()`; with `majorityOf`, of the watch that asks for a majority. */
+  owns: OnNetwork & { gained: readonly string[]; lost: readonly string[]; majorityOf?: number };
   tagged: { tag: string };
   /** `count` is what the rate limit answered. */
   hit: OnNetwork & { key: string; cost: number; count: number };
@@ -153,6 +155,14 @@ export interface EventFields {
   keyExpected: { key: string; why: 'file' | 'larger side' };
   /** A change of key has ended. Counts the writes that a process with the old key has read, and those that a member lacks. */
   keyChanged: { way: string; readBefore: number; readAfter: number; lost: number };
+
+  /** An orchestrator begins to replace the members, each only after its successor is ready. */
+  rolling: object;
+  /** It has finished or given up. The members have read just before. */
+  rolled: object;
+  /** Nothing passes between these lives and all others, until `healed`. */
+  parted: { side: readonly string[]; others: readonly string[] };
+  healed: object;
 
   /** From now on nothing is lost or delayed, and no process fails. */
   calm: object;

@@ -9,6 +9,7 @@ import { MESSAGE_RULES } from './messages.ts';
 import { OPERATOR_RULES } from './operators.ts';
 import { OWNED_RULES } from './owned.ts';
 import type { Rule } from './rule.ts';
+import { STANDING_RULES } from './standing.ts';
 import { WORK_RULES } from './work.ts';
 import { WRITE_RULES } from './writes.ts';
 
@@ -22,6 +23,7 @@ export const RULES: readonly Rule[] = [
   ...MESSAGE_RULES,
   ...CALL_RULES,
   ...WORK_RULES,
+  ...STANDING_RULES,
   ...LIMIT_RULES,
   ...KEY_RULES,
   ...OPERATOR_RULES,

@@ -3,7 +3,7 @@ import { presenceLine, SHARDS } from '../history/events.ts';
 import type { History } from '../history/history.ts';
 import { during, listAt, peersAt } from '../history/history.ts';
 import type { Rule } from './rule.ts';
-import { differences, KNOWN_MS, when } from './rule.ts';
+import { differences, keep, KNOWN_MS, when } from './rule.ts';
 
 /* Promises about presence and about sharing out work. */
 
@@ -39,15 +39,20 @@ export const WORK_RULES: readonly Rule[] = [
       for (const read of history.finalReads) {
         const { life, network, owned, ownedByWatch = [] } = read;
         if (owned === undefined) continue;
-        yield* differences(`watchOwned() of ${life} on ${network}`, ownedByWatch, owned);
+        // A draining member gains nothing, and may keep what nobody else can take.
+        const mayDiffer = isDraining(history, read) && keep('0.4', history.lifeOf(read));
+        if (!mayDiffer) {
+          yield* differences(`watchOwned() of ${life} on ${network}`, ownedByWatch, owned);
+        }
         const reads = history.finalReads.filter((other) => other.network === network);
         // Members of earlier releases know neither call, and keep the others from draining.
         if (reads.some((other) => other.owned === undefined)) continue;
         const all = reads.flatMap((other) => other.owned ?? []);
         if (read === reads[0]) yield* differences(`the work on ${network}`, all, SHARDS);
         const isNeeded = reads.every((other) => isDraining(history, other));
-        if (owned.length > 0 && isDraining(history, read) && !isNeeded) {
-          yield `${life} drains, and still owns ${owned.join()} on ${network}`;
+        const kept = [...owned, ...ownedByWatch];
+        if (kept.length > 0 && isDraining(history, read) && !isNeeded) {
+          yield `${life} drains, and still owns ${kept.join()} on ${network}`;
         }
       }
     },
@@ -82,7 +87,7 @@ export const WORK_RULES: readonly Rule[] = [
           .filter((one) => one.network === network && one.run === run && one.isOurs)
           .map(({ life }) => life);
         const text = `the run on ${network} ${when(first)} went to [${runners.join()}]`;
-        const isWilling = (due: Event): boolean => history.stayOf(due)?.over === null;
+        const isWilling = (due: Event<'due'>): boolean => history.stayOf(due)?.over === null && due.isJoining !== true;
         if (runners.length === 0 && dues.some(isWilling)) yield text;
         const isChanging = history.stays.some(
           ({ entering, entered, over, ...stay }) =>

@@ -245,6 +245,7 @@ export class Fleet {
   /** Ends cuts and partitions. Vanished machines stay away. */
   heal(): void {
     this.world.heal();
+    this.record({ kind: 'healed' });
     const usual = this.has('narrow') ? NARROW_BYTES_PER_SECOND : null;
     for (const host of this.#slowHosts.splice(0)) this.world.network.setBandwidth(host, usual);
     this.cutOffFromNewHosts = [];

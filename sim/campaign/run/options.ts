@@ -52,7 +52,8 @@ export function optionsOf(
   };
 }
 
-export function workloadOf({ faults, tables, keys, isPrompt, isForgetting }: Settings): Workload {
+export function workloadOf(settings: Settings): Workload {
+  const { faults, tables, keys, isPrompt, isForgetting, nodes } = settings;
   // A value that a leaver overwrote on some nodes returns only with a bulk sync, which a prompt run lacks.
   const hasLeavers = faults.some((fault) => ['exit', 'leave', 'deploy', 'rekey'].includes(fault));
   // After a partition that outlasts `reapEntryMs`, an entry that another member deleted may return.
@@ -62,6 +63,7 @@ export function workloadOf({ faults, tables, keys, isPrompt, isForgetting }: Set
     tables: ['t0', 't1'].slice(0, tables),
     keys,
     sharesKeys,
+    majorityOf: nodes,
     hasLargeValues: faults.includes('large'),
   };
 }

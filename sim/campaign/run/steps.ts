@@ -9,6 +9,7 @@ import { knock, leak, rekey, revoke, rotateByHand, stray } from './key-steps.ts'
 import { operate, survey } from './operator-steps.ts';
 import { blackout, deploy, startAlone, startOne, startTwin, wrongDate } from './process-steps.ts';
 import type { Step, StepKind } from './script.ts';
+import { callLeaver, rollOut, startNamesake } from './standing-steps.ts';
 
 /*
  * Executes steps. A step's numbers select among the nodes, networks and keys that exist at that time. Steps that do not
@@ -61,14 +62,24 @@ const HANDLERS: Readonly<Record<Exclude<StepKind, Act>, Handler>> = {
   }),
   crash,
   vanish: crash,
-  leave: byOne((fleet, vessel) => {
+  leave: byOne(async (fleet, vessel, step) => {
     if (fleet.vessels.length <= 1) return;
+    if (fleet.has('calls') && step.ms % 2 === 0) {
+      fleet.begin(callLeaver(fleet, vessel, step));
+      await fleet.world.sleep(10 * fleet.settings.latencyMs);
+    }
     fleet.begin(fleet.stop(vessel, true).then((former) => fleet.former.push(former)));
   }),
-  start: startOne,
+  start: async (fleet, step) => {
+    if (isToday(fleet) && step.ms % 4 === 0) await startNamesake(fleet, step);
+    await startOne(fleet, step);
+  },
   lone: startAlone,
   twin: byOne(startTwin),
-  deploy,
+  deploy: (fleet, step) => {
+    const isStale = isToday(fleet) && fleet.has('dns') && fleet.vessels.length <= 4;
+    return isStale && step.ms % 3 !== 0 ? rollOut(fleet, step) : deploy(fleet, step);
+  },
   blackout,
   clockRate: byOne((fleet, vessel, { other }) => {
     fleet.count('clock rates');
@@ -125,6 +136,10 @@ async function idle(fleet: Fleet, { key }: Step): Promise<void> {
   await world.sleep(isWhole ? settings.reapEntryMs + 30_000 : 60_000);
 }
 
+function isToday({ settings }: Fleet): boolean {
+  return settings.variant.releases === 'today';
+}
+
 /** Several nodes write one key in the same instant. */
 function raceOthers(fleet: Fleet, { service }: Vessel, step: Step): void {
   const network = networkOf(service, step);
@@ -179,6 +194,9 @@ function split(fleet: Fleet, group: readonly Vessel[], mode: CutMode): void {
   fleet.count(`splits of ${mode}`);
   fleet.cutOffFromNewHosts = [...fleet.cutOffFromNewHosts, ...group.map(({ node }) => node.host)];
   fleet.world.partition([group.map(({ node }) => node)], mode);
+  const livesOf = (some: readonly Vessel[]): string[] => some.map(({ service }) => service.caller.life);
+  const others = livesOf(fleet.vessels.filter((vessel) => !group.includes(vessel)));
+  if (mode === 'all') fleet.record({ kind: 'parted', side: livesOf(group), others });
 }
 
 /** Cuts off a member: from everybody, or only from today's members, so that newcomers and operators reach both sides. */

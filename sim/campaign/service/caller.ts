@@ -44,6 +44,8 @@ export interface Workload {
   readonly keys: number;
   /** Whether several members may write one key of such a table. */
   readonly sharesKeys: boolean;
+  /** The number of replicas, for the watch that asks for a majority. */
+  readonly majorityOf?: number;
   /** Whether some values exceed a packet. */
   readonly hasLargeValues: boolean;
 }

@@ -13,10 +13,15 @@ export class Shards {
   constructor(caller: Caller, network: Network, signal: AbortSignal) {
     this.#caller = caller;
     this.#network = network;
-    caller.follow(this.#follow(signal), (error) => {
-      if (error === null || signal.aborted) return;
-      caller.record({ kind: 'watchFailed', network: network.name, error });
-    });
+    const { majorityOf } = caller.workload;
+    const loops = [this.#follow(signal)];
+    if (majorityOf !== undefined) loops.push(this.#followMajority(majorityOf, signal));
+    for (const loop of loops) {
+      caller.follow(loop, (error) => {
+        if (error === null || signal.aborted) return;
+        caller.record({ kind: 'watchFailed', network: network.name, error });
+      });
+    }
   }
 
   read(): Pick<EventFields['read'], 'owned' | 'ownedByWatch' | 'tags'> {
@@ -29,8 +34,16 @@ export class Shards {
     };
   }
 
+  async #followMajority(majorityOf: number, signal: AbortSignal): Promise<void> {
+    const network = this.#network.name;
+    for await (const change of this.#network.watchOwned(SHARDS, { majorityOf, signal })) {
+      this.#caller.record({ kind: 'owns', network, ...change, majorityOf });
+    }
+  }
+
   async #follow(signal: AbortSignal): Promise<void> {
     for await (const { gained, lost } of this.#network.watchOwned(SHARDS, { signal })) {
+      this.#caller.record({ kind: 'owns', network: this.#network.name, gained, lost });
       for (const key of lost) {
         if (this.#watched.includes(key)) this.#watched.splice(this.#watched.indexOf(key), 1);
         else this.#watched.push(key, key);

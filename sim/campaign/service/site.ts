@@ -53,7 +53,7 @@ export class Site {
     if (this.#cron === null) return;
     const { record } = this.#caller;
     const network = this.network.name;
-    record({ kind: 'due', network, run });
+    record({ kind: 'due', network, run, isJoining: this.network.standing === 'joining' });
     record({ kind: 'elected', network, run, isOurs: await this.#cron.shouldRun(`report:${run}`) });
   }
 

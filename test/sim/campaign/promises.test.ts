@@ -424,6 +424,43 @@ const STORIES: Readonly<Record<string, (s: Story, isKept: boolean) => void>> = {
       lost: 0,
     });
   },
+  'rolled: the successor is ready without the setting': (s, isKept) => {
+    const entry = s.set('a', 'settings', 'on');
+    s.tell('', { kind: 'rolling' });
+    s.start('d');
+    s.tell('a', { kind: 'leaving' });
+    s.tell('a', { kind: 'left', error: null, members: [] });
+    s.read('d', { settings: isKept ? [entry] : [] });
+    s.tell('', { kind: 'rolled' });
+  },
+  'majority: a member that is cut off keeps a key': (s, isKept) => {
+    const owns = { kind: 'owns', network, majorityOf: 3, gained: [], lost: [] } as const;
+    s.tell('a', { ...owns, gained: ['shard 0'] });
+    s.tell('', { kind: 'parted', side: ['a'], others: ['b', 'c'] });
+    s.wait(isKept ? 4_000 : 6_000);
+    s.tell('a', { ...owns, lost: ['shard 0'] });
+  },
+  'majority: two members own a key': (s, isKept) => {
+    const owns = { kind: 'owns', network, majorityOf: 3, gained: [], lost: [] } as const;
+    for (const life of ['a', 'b']) s.tell(life, { ...owns, gained: ['shard 0'] });
+    s.wait(isKept ? 4_000 : 6_000);
+    s.tell('a', { ...owns, lost: ['shard 0'] });
+  },
+  'woken: a frozen owner goes on as if nothing had happened': (s, isKept) => {
+    const owns = { kind: 'owns', network, gained: [], lost: [] } as const;
+    s.tell('a', { ...owns, gained: ['shard 0'] });
+    s.tell('a', { kind: 'paused', forMs: 20_000 });
+    s.tell('b', { kind: 'peers', network, names: ['b', 'c'] });
+    s.tell('b', { ...owns, gained: ['shard 0'] });
+    s.wait(20_000);
+    if (isKept) s.tell('a', { ...owns, lost: ['shard 0'] });
+  },
+  'finished: a leave cuts a call off': (s, isKept) => {
+    s.tell('a', { kind: 'calling', network, id: 'r', to: 'b' });
+    s.tell('b', { kind: 'leaving' });
+    const error = isKept ? 'ERR_CALL_REFUSED' : 'ERR_CALL_LOST';
+    s.tell('a', { kind: 'called', id: 'r', error, reply: null, mayHaveRun: !isKept });
+  },
   'rotated: two sides keep their keys': (s, isKept) => {
     s.rest(() => ({}));
     s.tell('a', { kind: 'keyring', keys: ['left'] });
