@@ -25,7 +25,9 @@ await once(server, 'listening');
 console.log(`listening on port ${server.address().port}`);
 
 await Promise.race([once(process, 'SIGINT'), once(process, 'SIGTERM')]);
-await db.stop(async () => {
-  await once(server.close(), 'close');
-  await store.shutdown(); // sends the last hits
-}).catch(console.error);
+await db
+  .stop(async () => {
+    await once(server.close(), 'close');
+    await store.shutdown(); // sends the last hits
+  })
+  .catch(console.error);

@@ -39,7 +39,9 @@ console.log('ready');
 
 await Promise.race([once(process, 'SIGINT'), once(process, 'SIGTERM')]);
 // The others take the shards while this worker finishes its batches.
-await db.stop(async () => {
-  for (const { controller } of shards.values()) controller.abort();
-  await Promise.all([...shards.values()].map(({ done }) => done));
-}).catch(console.error);
+await db
+  .stop(async () => {
+    for (const { controller } of shards.values()) controller.abort();
+    await Promise.all([...shards.values()].map(({ done }) => done));
+  })
+  .catch(console.error);

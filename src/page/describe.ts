@@ -104,12 +104,13 @@ function membersOf(survey: Survey, findings: readonly Finding[]): readonly ViewM
     const by = accusers.get(name);
     const ills = [...new Set(problems.get(name)?.map(({ code }) => ILLS[code] ?? code))];
     const state = far.has(member) ? 'unreachable' : stateOf(member, group);
+    const joining = joiningOf(status);
     const remarks = [
       group === undefined ? null : `group ${group}`,
       failedAgoMs === null || isRunning ? null : `${duration(failedAgoMs)} ago`,
       through === null ? null : `checked through ${through}`,
       by === undefined ? null : `by ${named(by)}`,
-      joiningOf(status)?.reason ?? null,
+      joining && `${joining.network}, for ${duration(joining.forMs)}`,
     ];
     return {
       name,

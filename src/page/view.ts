@@ -24,7 +24,7 @@ export interface ViewMember {
     | 'draining'
     | 'alive'
     | 'left';
-  /** Its problems, its group in a split, its accusers, why it is joining, or the age of its failure. */
+  /** Its problems, its group in a split, its accusers, what it is joining, or the age of its failure. */
   readonly remark: string;
   readonly address: string;
   readonly hostname: string | null;

@@ -105,7 +105,15 @@ export function readStatus([head, ...lines]: readonly AnswerLine[]): Status {
     suspects: having('suspect', shape({ suspect: text, by: listOf(text) })),
     networks: having(
       'network',
-      shape({ network: text, entries: number, sum: optional(text), isSynced: optional(flag), standing: optional(text), joiningReason: optional(text), joiningMs: optional(number) }),
+      shape({
+        network: text,
+        entries: number,
+        sum: optional(text),
+        isSynced: optional(flag),
+        standing: optional(text),
+        joiningReason: optional(text),
+        joiningMs: optional(number),
+      }),
     ),
     lags: under('lag', shape({ name: text, missingEntries: number, behindMs: number })),
     failed: under('gone', readFailed),

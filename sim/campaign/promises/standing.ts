@@ -18,14 +18,18 @@ export const STANDING_RULES: readonly Rule[] = [
     *check(history) {
       for (const end of history.of('rolled')) {
         const start = history.of('rolling').findLast(({ n }) => n < end.n) as Event;
-        const stopped = history.of('left').filter(({ n, error }) => n > start.n && n < end.n && error === null);
+        const stopped = history
+          .of('left')
+          .filter(({ n, error }) => n > start.n && n < end.n && error === null);
         for (const stay of stopped.flatMap((left) => history.lifeOf(left).stays)) {
           if (stay.over?.kind !== 'leaving' || stay.over.n < start.n) continue;
           const reads = history
             .staysDuring(stay.network, end.n)
             .flatMap((each) => during(each, 'read').findLast(({ n }) => n < end.n) ?? []);
           for (const version of versionsIn(stay, ({ n }) => n < start.n)) {
-            const gaps = reads.flatMap((read) => [...lacks(history, read, [version], `${stay.life.id} had`)]);
+            const gaps = reads.flatMap((read) => [
+              ...lacks(history, read, [version], `${stay.life.id} had`),
+            ]);
             if (gaps.length === reads.length) yield* gaps.slice(0, 1);
           }
         }
@@ -65,7 +69,8 @@ export const STANDING_RULES: readonly Rule[] = [
           const held = ownedAfter(changes(stay).filter(({ n }) => n < pause.n));
           const lost = changes(stay).flatMap((change) => (change.n > pause.n ? change.lost : []));
           for (const other of history.staysDuring(stay.network, pause.n, Infinity)) {
-            if (!keep('0.4', life, other.life) || !peersAt(other, pause.n).includes(life.name)) continue;
+            if (!keep('0.4', life, other.life) || !peersAt(other, pause.n).includes(life.name))
+              continue;
             for (const { atMs, gained, n } of changes(other)) {
               const isAway = n > pause.n && atMs < pause.atMs + pause.forMs;
               if (!isAway || peersAt(other, n).includes(life.name)) continue;
@@ -108,7 +113,8 @@ function* keptWhileCutOff(history: History, stays: readonly Stay[]): Generator<s
     const dueMs = parted.atMs + NOTICED_MS;
     // A process that starts later may reach both sides.
     const isOver = ({ atMs, n }: Event): boolean => n > parted.n && atMs <= dueMs;
-    if ([...history.of('healed'), ...history.of('start'), ...history.of('parted')].some(isOver)) continue;
+    if ([...history.of('healed'), ...history.of('start'), ...history.of('parted')].some(isOver))
+      continue;
     for (const stay of stays) {
       const { id, wrongSince } = stay.life;
       const side = [parted.side, parted.others].find((lives) => lives.includes(id)) ?? [];
@@ -116,11 +122,14 @@ function* keptWhileCutOff(history: History, stays: readonly Stay[]): Generator<s
       if (side.length === 0 || 2 * side.length > (changes[0]?.majorityOf ?? 0)) continue;
       const wasFrozen = history
         .of('paused')
-        .some(({ life, atMs, forMs }) => life === id && atMs <= dueMs && atMs + forMs > parted.atMs);
+        .some(
+          ({ life, atMs, forMs }) => life === id && atMs <= dueMs && atMs + forMs > parted.atMs,
+        );
       const untilMs = stay.over?.atMs ?? history.events.at(-1)?.atMs ?? 0;
       if (wasFrozen || wrongSince < Infinity || untilMs <= dueMs) continue;
       const kept = [...ownedAfter(changes)];
-      if (kept.length > 0) yield `${id} kept ${kept.join()}, although it was cut off ${when(parted)}`;
+      if (kept.length > 0)
+        yield `${id} kept ${kept.join()}, although it was cut off ${when(parted)}`;
     }
   }
 }
@@ -139,7 +148,11 @@ function ownedAfter(changes: readonly Event<'owns'>[]): ReadonlySet<string> {
 }
 
 /** The times for which a stay owned a key by a majority. */
-function termsOf(stay: Stay, key: string, endMs: number): { stay: Stay; gain: Event; untilMs: number }[] {
+function termsOf(
+  stay: Stay,
+  key: string,
+  endMs: number,
+): { stay: Stay; gain: Event; untilMs: number }[] {
   const changes = ofMajority(stay);
   return changes
     .filter(({ gained }) => gained.includes(key))

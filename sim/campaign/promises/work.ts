@@ -87,7 +87,8 @@ export const WORK_RULES: readonly Rule[] = [
           .filter((one) => one.network === network && one.run === run && one.isOurs)
           .map(({ life }) => life);
         const text = `the run on ${network} ${when(first)} went to [${runners.join()}]`;
-        const isWilling = (due: Event<'due'>): boolean => history.stayOf(due)?.over === null && due.isJoining !== true;
+        const isWilling = (due: Event<'due'>): boolean =>
+          history.stayOf(due)?.over === null && due.isJoining !== true;
         if (runners.length === 0 && dues.some(isWilling)) yield text;
         const isChanging = history.stays.some(
           ({ entering, entered, over, ...stay }) =>

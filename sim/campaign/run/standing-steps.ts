@@ -19,12 +19,17 @@ export async function rollOut(fleet: Fleet, step: Step): Promise<void> {
   fleet.heal();
   world.names.setFailing(false);
   world.names.setDelay(0);
-  await world.sleep(Math.max(world.network.heldMs, ...vessels.map((it) => it.pausedUntilMs - world.now)));
+  await world.sleep(
+    Math.max(world.network.heldMs, ...vessels.map((it) => it.pausedUntilMs - world.now)),
+  );
   let answeredAt = -Infinity;
   const refresh = (): void => {
     if (world.now - answeredAt < CACHE_MS) return;
     answeredAt = world.now;
-    world.names.set(PODS, vessels.map(({ node }) => node.host));
+    world.names.set(
+      PODS,
+      vessels.map(({ node }) => node.host),
+    );
   };
   refresh();
   fleet.record({ kind: 'rolling' });
@@ -34,7 +39,8 @@ export async function rollOut(fleet: Fleet, step: Step): Promise<void> {
     const { db } = fresh.node;
     await outcomeOf(db.join([PODS]));
     for (const network of fleet.networks) fleet.enter(fresh, network, 2 * step.other);
-    const isReady = (): boolean => fleet.networks.every((it) => db.network(it)?.standing === 'ready');
+    const isReady = (): boolean =>
+      fleet.networks.every((it) => db.network(it)?.standing === 'ready');
     for (let ms = 0; ms < READY_WITHIN_MS && !isReady(); ms += POLL_MS) {
       await world.sleep(POLL_MS);
       refresh();
@@ -67,7 +73,15 @@ export async function startNamesake(fleet: Fleet, step: Step): Promise<void> {
   const main = async ({ host: bindAddress, runtime }: SimProcess): Promise<void> => {
     const { wire, label, profile } = settings;
     const keys = fleet.keys.length > 0 ? { encryption: { keys: fleet.keys } } : {};
-    const options = { wire, label, profile, ...keys, nodeName: first.node.name, bindAddress, runtime };
+    const options = {
+      wire,
+      label,
+      profile,
+      ...keys,
+      nodeName: first.node.name,
+      bindAddress,
+      runtime,
+    };
     await using db = await NetworkDB.create(options);
     db.on('warning', () => undefined);
     if ((await outcomeOf(db.join([third.node.host], { timeoutMs: 2_000 }))) !== null) return;
@@ -82,9 +96,13 @@ export async function startNamesake(fleet: Fleet, step: Step): Promise<void> {
     }
   };
   let isOver = false;
-  const second = world.start(`namesake ${step.id}`, (self) => main(self).finally(() => (isOver = true)), {
-    host: fleet.nextHost(),
-  });
+  const second = world.start(
+    `namesake ${step.id}`,
+    (self) => main(self).finally(() => (isOver = true)),
+    {
+      host: fleet.nextHost(),
+    },
+  );
   await world.until(() => isOver);
   if (second.isRunning) second.crash();
   // Its last claims are checked while the first still answers.
@@ -93,7 +111,10 @@ export async function startNamesake(fleet: Fleet, step: Step): Promise<void> {
 
 /** Another member calls one that is about to stop, and goes on calling while it does. */
 export async function callLeaver(fleet: Fleet, leaver: Vessel, { other }: Step): Promise<void> {
-  const caller = nth(fleet.awake.filter((vessel) => vessel !== leaver), other);
+  const caller = nth(
+    fleet.awake.filter((vessel) => vessel !== leaver),
+    other,
+  );
   for (const [round, afterMs] of [4 * fleet.settings.latencyMs, 390, 10, 10, 10, 0].entries()) {
     if (caller === undefined || !fleet.awake.includes(caller)) return;
     const calls = caller.service.site(caller.service.networks[0])?.calls;

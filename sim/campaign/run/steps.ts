@@ -194,7 +194,8 @@ function split(fleet: Fleet, group: readonly Vessel[], mode: CutMode): void {
   fleet.count(`splits of ${mode}`);
   fleet.cutOffFromNewHosts = [...fleet.cutOffFromNewHosts, ...group.map(({ node }) => node.host)];
   fleet.world.partition([group.map(({ node }) => node)], mode);
-  const livesOf = (some: readonly Vessel[]): string[] => some.map(({ service }) => service.caller.life);
+  const livesOf = (some: readonly Vessel[]): string[] =>
+    some.map(({ service }) => service.caller.life);
   const others = livesOf(fleet.vessels.filter((vessel) => !group.includes(vessel)));
   if (mode === 'all') fleet.record({ kind: 'parted', side: livesOf(group), others });
 }

@@ -18,7 +18,10 @@ export const members: Command = {
     const extras = EXTRAS.filter(({ cell }) => rows.some((row) => cell(row) !== null));
     const columns = [...COLUMNS.toSpliced(3, 0, ...(isSplit ? [GROUP] : [])), ...extras];
     await printRows(context, { name: 'members', columns, ifNone: 'no members' }, rows);
-    tellNotes(context.terminal, queryNotes(survey.members));
+    const reasons = rows.flatMap(({ name, joiningReason }) =>
+      joiningReason === null ? [] : `${name} is joining, because ${joiningReason}`,
+    );
+    tellNotes(context.terminal, [...reasons, ...queryNotes(survey.members)]);
     return isSplit || rows.some(isAiling) ? EXIT.problem : EXIT.fine;
   },
 };
@@ -85,8 +88,14 @@ function describe(survey: Survey): readonly Row[] {
   });
 }
 
-function remarkOf({ state, failedAgoMs, isReplaced, isDraining, joiningReason }: Row): string | null {
-  if (joiningReason !== null) return `joining: ${joiningReason}`;
+function remarkOf({
+  state,
+  failedAgoMs,
+  isReplaced,
+  isDraining,
+  joiningReason,
+}: Row): string | null {
+  if (joiningReason !== null) return 'joining';
   if (state !== 'dead' || failedAgoMs === null) return isDraining ? 'draining' : null;
   return `failed ${duration(failedAgoMs)} ago${isReplaced ? ', replaced' : ''}`;
 }

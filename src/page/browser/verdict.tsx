@@ -57,7 +57,7 @@ export function Verdict({ view }: { view: View }): JSX.Element {
         </details>
       )}
       {notes.map((note) => (
-        <p class="dim note">Not checked: {note}</p>
+        <p class="dim note">Note: {note}</p>
       ))}
     </section>
   );

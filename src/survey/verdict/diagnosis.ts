@@ -36,7 +36,7 @@ export interface Diagnosis {
   readonly lastKnown: readonly (Finding & { readonly ageMs: number })[];
   /** Which keys admit members, unless that is only the key in use. It is no problem by itself. */
   readonly keys: readonly string[];
-  /** What could not be checked. */
+  /** What could not be checked, and the members that are joining. */
   readonly notes: readonly string[];
 }
 

@@ -115,7 +115,9 @@ export class NetworkStanding {
 
   /** How long it has been joining; 0 if it is not. */
   get joiningMs(): number {
-    return this.value === 'joining' ? Math.round(this.#parts.state.clock.now() - this.#joiningSince) : 0;
+    return this.value === 'joining'
+      ? Math.round(this.#parts.state.clock.now() - this.#joiningSince)
+      : 0;
   }
 
   /** See `Network.isSynced`. */

@@ -78,7 +78,9 @@ export class ClusterGossip {
     this.relayNodeEvent(inner, finished);
     if (kind === 'join') return;
     // Directly too, so that members stop sending calls and messages while this node can still take the last ones.
-    const peers = new Set(attachments.joinedNetworks().flatMap((it) => attachments.participants(it)));
+    const peers = new Set(
+      attachments.joinedNetworks().flatMap((it) => attachments.participants(it)),
+    );
     peers.delete(localName);
     const members = sample(random, [...peers], MAX_NOTIFIED);
     membership.sender.sendToMembers(members, wrapGossip(GOSSIP_TYPE.nodeEvent, inner));

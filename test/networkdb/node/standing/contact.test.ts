@@ -47,7 +47,8 @@ test('a healthy cluster calls no roll, and a bare majority survives 10 % packet 
   await simulate({ seed: 1, nodes: 3 }, async (world) => {
     const owned = (await joinAll(world)).map((network) => ownedBy(network, 5));
     await world.sleep(30_000);
-    for (const { db } of world.nodes) assert.equal(db.stats().membership.counters['rollCalls'], undefined);
+    for (const { db } of world.nodes)
+      assert.equal(db.stats().membership.counters['rollCalls'], undefined);
     world.setLinks({ lossRate: 0.1 });
     await world.sleep(300_000);
     for (const { changes } of owned) assert.equal(changes.length, 1);
@@ -102,7 +103,13 @@ test('draining members gain nothing, and the last one keeps what nobody else can
       db.drain();
       await world.sleep(1_000);
     }
-    assert.deepEqual(networks.map(({ standing }) => standing), ['draining', 'draining', 'draining']);
-    assert.deepEqual(owned.map(({ keys }) => keys.size), [0, 0, 64]);
+    assert.deepEqual(
+      networks.map(({ standing }) => standing),
+      ['draining', 'draining', 'draining'],
+    );
+    assert.deepEqual(
+      owned.map(({ keys }) => keys.size),
+      [0, 0, 64],
+    );
   });
 });

@@ -85,10 +85,13 @@ test('calls in one process share a node until it is stopped, and other options a
 test('a call that times out says why, and leaves no node behind', async (t) => {
   useEnvironment(t, { CLUSTER_KEY: KEY, NETWORKDB_SEEDS: 'balancer' });
   await simulate({ seed: 1 }, async (world) => {
-    await assert.rejects(joinCluster('shop', { ...(await optionsAt(world, 1)), timeoutMs: 5_000 }), {
-      code: 'ERR_TIMEOUT',
-      message: /still joining shop, because DNS does not list this member under balancer/,
-    });
+    await assert.rejects(
+      joinCluster('shop', { ...(await optionsAt(world, 1)), timeoutMs: 5_000 }),
+      {
+        code: 'ERR_TIMEOUT',
+        message: /still joining shop, because DNS does not list this member under balancer/,
+      },
+    );
     assert.equal(world.network.isBound({ host: hostOf(1), port: 7946 }), false);
   });
 });

@@ -64,7 +64,10 @@ test('no wait overrides a seed that refuses the key', async () => {
     const refused = await startReplica(world, 2, [hostOf(1)], options);
     await world.sleep(15_000);
     assert.match(reasonOf(refused), /refuses this member/);
-    await Promise.all([assert.rejects(refused.network.ready(), { code: 'ERR_LEFT' }), refused.db.stop()]);
+    await Promise.all([
+      assert.rejects(refused.network.ready(), { code: 'ERR_LEFT' }),
+      refused.db.stop(),
+    ]);
     assert.equal(refused.network.standing, 'left');
   });
 });
@@ -104,7 +107,8 @@ for (const others of [0, 2]) {
     await simulate({ seed: 1 }, async (world) => {
       const first = await startReplica(world, 1, []);
       const rest = [];
-      for (let at = 0; at < others; at += 1) rest.push(await startReplica(world, 5 + at, [hostOf(1)]));
+      for (let at = 0; at < others; at += 1)
+        rest.push(await startReplica(world, 5 + at, [hostOf(1)]));
       await world.sleep(2_000);
       const owned = ownedBy(first.network);
       const mistake = await startReplica(world, 2, [hostOf(1)], { nodeName: 'r1' });

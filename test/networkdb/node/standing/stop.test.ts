@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import type { GossipError, Network } from '../../../../src/index.ts';
 import { json } from '../../../../src/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
+import { slow } from '../../../support/slow.ts';
 import { joinAll } from './replicas.ts';
 
 test('a leave lets running calls finish and write, refuses later ones, and waits half its timeout at most', async () => {
@@ -23,7 +24,10 @@ test('a leave lets running calls finish and write, refuses later ones, and waits
     const running = [call(200), call(9_000)];
     await world.sleep(50);
     const startedAt = world.now;
-    const stopped = world.node('n2').db.stop().then(() => world.now - startedAt);
+    const stopped = world
+      .node('n2')
+      .db.stop()
+      .then(() => world.now - startedAt);
     const later = [];
     for (let at = 0; at < 140; at += 1) {
       await world.sleep(at < 100 ? 24 : 4);
@@ -36,7 +40,7 @@ test('a leave lets running calls finish and write, refuses later ones, and waits
   });
 });
 
-test('members that publish all the time lose no message to an orderly stop', async () => {
+slow('members that publish all the time lose no message to an orderly stop', async () => {
   for (const seed of [1, 2, 3]) {
     await simulate({ seed, nodes: 5, network: { latencyMs: seed, jitterMs: 2 } }, async (world) => {
       const [leaver, ...others] = (await joinAll(world)).map((it) => it.channel('news', json()));
