@@ -89,8 +89,8 @@ export const BREAKAGES: readonly Breakage[] = [
   {
     name: 'joining a network does not wait for the exchange',
     file: 'networkdb/replication/repair/sync-rounds.js',
-    find: 'join.start(asksOthers);',
-    replace: '{ done(null); join.start(asksOthers); }',
+    find: 'join.start(kind);',
+    replace: '{ done(null); join.start(kind); }',
     noticedBy: 5,
   },
   {
@@ -166,8 +166,8 @@ export const BREAKAGES: readonly Breakage[] = [
   {
     name: 'old accusations count',
     file: 'memberlist/claims/claims.js',
-    find: 'return this.#oldAccusation(record, claim.from); if (!isMember(record))',
-    replace: 'this.#oldAccusation(record, claim.from); if (!isMember(record))',
+    find: 'claim.incarnation < record.incarnation || !isMember(record))',
+    replace: '!isMember(record))',
     noticedBy: 2,
   },
   {

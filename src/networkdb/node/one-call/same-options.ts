@@ -1,3 +1,5 @@
+import { inspect } from 'node:util';
+
 import { toHex } from '../../../codec/index.ts';
 
 const MAX_DEPTH = 4;
@@ -17,11 +19,7 @@ export function describeOptions(options: object): ReadonlyMap<string, string> {
       texts.set(path, 'given');
     } else if (typeof value === 'object' && value !== null && depth < MAX_DEPTH) {
       for (const [name, each] of Object.entries(value)) visit(`${path}.${name}`, each, depth + 1);
-    } else
-      texts.set(
-        path,
-        typeof value === 'object' ? 'null' : `${typeof value} ${(value as string).toString()}`,
-      );
+    } else texts.set(path, inspect(value));
   };
   for (const [name, value] of Object.entries(options)) visit(name, value, 0);
   return texts;

@@ -14,7 +14,7 @@ for (const [nodes, apart] of [
   [64, 31],
 ] as const) {
   const name = `${apart} of ${nodes} members that are cut off give up their keys within five probe intervals`;
-  (nodes > 16 ? slow : test)(name, async () => {
+  void (nodes > 16 ? slow : test)(name, async () => {
     await simulate({ seed: nodes, nodes }, async (world) => {
       const networks = await joinAll(world);
       const owned = networks.map((network) => ownedBy(network, nodes));

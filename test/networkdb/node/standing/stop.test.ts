@@ -20,7 +20,10 @@ test('a leave lets running calls finish and write, refuses later ones, and waits
       caller
         .service<number>('charge', json())
         .call('n2', ms)
-        .catch(({ code, fields }: GossipError) => `${code} ${String(fields['mayHaveRun'])}`);
+        .catch((error: unknown) => {
+ const { code, fields } = error as GossipError;
+ return `${code} ${String(fields['mayHaveRun'])}`;
+});
     const running = [call(200), call(9_000)];
     await world.sleep(50);
     const startedAt = world.now;
