@@ -8,6 +8,7 @@ import {
   TimeoutError,
 } from '../../runtime/index.ts';
 import { portsOf } from '../config/port-range.ts';
+import { isClosedPort } from '../health/refusals.ts';
 import type { Uses } from '../member-context.ts';
 import { commonPort } from '../member-context.ts';
 import type { PushPull, PushPullCallback } from '../push-pull/push-pull.ts';
@@ -41,8 +42,12 @@ interface JoinerHooks {
   readonly choose?: (endpoints: readonly Address[]) => readonly Address[];
   /** Asked just before each contact, which is skipped if this returns false. */
   readonly isWanted?: (to: Address) => boolean;
-  /** Called once: how many answered, and why the others did not. */
-  readonly done?: (contacted: number, failures: readonly JoinFailure[]) => void;
+  /** Called once: how many answered, why the others did not, and the targets with an address that answered. */
+  readonly done?: (
+    contacted: number,
+    failures: readonly JoinFailure[],
+    reached: ReadonlySet<JoinTarget>,
+  ) => void;
 }
 
 /** An address that did not answer, or a host name that did not resolve. */
@@ -89,6 +94,7 @@ export class Joiner {
   readonly #running = new Set<Step>();
   readonly #slots = new Map<Step, Timer>();
   readonly #failures: JoinFailure[] = [];
+  readonly #reached = new Set<JoinTarget>();
   #grace: Timer | null = null;
   #contacted = 0;
   #isStarting = false;
@@ -161,6 +167,7 @@ export class Joiner {
     step.cancel = this.#hooks.exchange(to, (error) => {
       if (error === null) {
         this.#contacted += 1;
+        this.#reached.add(step.target);
         // A node may be one of its own seeds. Reaching itself does not count as finding a peer.
         if (!sameAddress(to, local.address) && table.memberCount() > 1)
           this.#grace ??= ports.clock.schedule(GRACE_MS, () => this.#finish());
@@ -214,7 +221,7 @@ export class Joiner {
     }
     this.abandon();
     this.#context.refusals.roundEnded(this.#failures);
-    this.#hooks.done?.(this.#contacted, this.#failures);
+    this.#hooks.done?.(this.#contacted, this.#failures, this.#reached);
   }
 }
 
@@ -239,10 +246,13 @@ export function createJoin(
   }
   return new Joiner(context, targets, {
     exchange: (to, answered) => context.pushPull.exchange(to, true, answered),
-    done: (contacted, failures) => {
+    done: (contacted, failures, reached) => {
       if (contacted === 0) return done(failures.length === 0 ? null : joinError(failures), 0);
       context.pushPull.followUp();
-      const attempts = failures.filter(({ isOurs }) => !isOurs).map(asAttempt);
+      // A name for all replicas also lists those that are still starting.
+      const isStarting = ({ error, target }: JoinFailure): boolean =>
+        reached.has(target) && isClosedPort(error);
+      const attempts = failures.filter((it) => !it.isOurs && !isStarting(it)).map(asAttempt);
       if (attempts.length > 0) context.warn.joinPartial(attempts);
       done(null, contacted);
     },

@@ -1,5 +1,4 @@
-import type { GossipError } from '../../runtime/index.ts';
-import { isRefusal } from '../health/refusals.ts';
+import { isClosedPort, isRefusal } from '../health/refusals.ts';
 import type { Peer, Pinger, StreamOutcome } from '../packets/pinger.ts';
 
 /** What an operator's ping over a stream found. `foreign` is a process with another key or label. */
@@ -13,13 +12,4 @@ export async function presenceAt(pinger: Pinger, peer: Peer, timeoutMs: number):
       else resolve(isRefusal(error) ? 'foreign' : isClosedPort(error) ? 'refused' : outcome);
     });
   });
-}
-
-/**
- * Whether a failed request shows that the member is not there. A proxy in front of an ended process accepts the
- * connection and closes it without a byte, and so does a member that has taken over the address.
- */
-export function isClosedPort({ code, fields }: GossipError): boolean {
-  if (code === 'ERR_DIAL_FAILED') return fields['reason'] === 'refused';
-  return fields['isEmpty'] === true && fields['reason'] !== 'idle';
 }

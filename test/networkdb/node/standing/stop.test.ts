@@ -21,9 +21,9 @@ test('a leave lets running calls finish and write, refuses later ones, and waits
         .service<number>('charge', json())
         .call('n2', ms)
         .catch((error: unknown) => {
- const { code, fields } = error as GossipError;
- return `${code} ${String(fields['mayHaveRun'])}`;
-});
+          const { code, fields } = error as GossipError;
+          return `${code} ${String(fields['mayHaveRun'])}`;
+        });
     const running = [call(200), call(9_000)];
     await world.sleep(50);
     const startedAt = world.now;
