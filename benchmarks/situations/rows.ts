@@ -33,10 +33,12 @@ export const SITUATION_ROWS: readonly Row[] = [
   ...rowsOf('scale', 32, [
     ...costs('32'),
     ['32 members, a write at 100/s: sends of each', 'steady.sends', 'times', 1.5],
+    ['32 members, a write of 200 B at 100/s: across zones', 'steady.across', 'bytes'],
     ['32 members: an unused rate limiter, to idle traffic', 'limiter.ratio', 'times', 1.1],
   ]),
   ...rowsOf('scale', 200, [
     ...costs('200'),
+    ['200 members, a write at 100/s: sends of each', 'steady.sends', 'times'],
     ['200 members, a write of 200 B at 100/s: across zones', 'steady.across', 'bytes', 6_000],
   ]),
   ...rowsOf('scale', 1_000, costs('1,000')),
