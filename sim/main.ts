@@ -8,6 +8,7 @@ import { propertyCommand } from './commands/property.ts';
 import { rotations } from './commands/rotations.ts';
 import { speed } from './commands/speed.ts';
 import { trace } from './commands/trace.ts';
+import { writes } from './commands/writes.ts';
 
 /** The entry point of `npm run sim -- <command>`. */
 
@@ -19,6 +20,7 @@ const COMMANDS: readonly Command[] = [
   rotations,
   speed,
   trace,
+  writes,
 ];
 
 function helpText(): string {

@@ -27,7 +27,8 @@ export class CircleRelay {
     if (peers.length === 1) return [successor];
     const distant =
       this.#distant.get(peers) ??
-      (peers[1 + randomBelow(this.#state.random, peers.length - 1)] as string);
+      peers[1 + randomBelow(this.#state.random, peers.length - 1)] ??
+      successor;
     this.#distant.set(peers, distant);
     return distant === successor || isAvoided(distant) ? [successor] : [successor, distant];
   }

@@ -77,7 +77,8 @@ export class SilenceWatch {
     const keys = [this.#older, this.#newer];
     this.#check?.timer.cancel();
     this.#check = null;
-    [this.#older, this.#newer] = [new Map(), new Map()];
+    this.#older = new Map();
+    this.#newer = new Map();
     return keys;
   }
 
@@ -99,7 +100,8 @@ export class SilenceWatch {
     const heardAt = this.#links.heardAt(this.#member);
     if (life.isClosed || heardAt > this.#lastSentAt) this.stop();
     else if (heardAt > this.#askedAt) {
-      [this.#older, this.#newer] = [this.#newer, new Map()];
+      this.#older = this.#newer;
+      this.#newer = new Map();
       this.#askedAt = this.#lastSentAt;
       this.#checkIn(Math.max(0, this.#askedAt + this.#patienceMs - clock.now()));
     } else {
