@@ -1,12 +1,14 @@
 import type { AnswerLine } from '../memberlist/index.ts';
+import type { EntriesHead, EntryLine, FlushLine, WriteLine } from '../networkdb/index.ts';
 import { GossipError } from '../runtime/index.ts';
-import type { Answered, Survey } from '../survey/index.ts';
+import type { Answered, Received, Survey } from '../survey/index.ts';
 import {
   answeredOf,
   collect,
   counted,
   field,
   groupBy,
+  linesOf,
   isOutOfReach,
   isPresent,
   mapSome,
@@ -85,10 +87,12 @@ export class Actor {
     about: { key?: string; limit?: number } = {},
   ): AsyncGenerator<Change, void> {
     const query = { ask: 'entries', network: this.network, table, isWhole: true, ...about };
-    for await (const line of this.#client.ask(this.member.via, query, LONGEST_MS)) {
-      if (line['isHere'] === false)
+    for await (const line of linesOf<EntriesHead | EntryLine>(
+      this.#client.ask(this.member.via, query, LONGEST_MS),
+    )) {
+      if (line.isHere === false)
         throw new Failure(EXIT.problem, `${this.member.name} has left the network`);
-      if (typeof line['key'] !== 'string') continue;
+      if (typeof line.key !== 'string') continue;
       const { key, value, expiresAt } = line as unknown as Change;
       yield { table, key, value, ...(expiresAt === undefined ? {} : { expiresAt }) };
     }
@@ -111,11 +115,11 @@ export class Actor {
       const body = some.map((change: Change) => ({ ...change, value: '' }));
       const answers = await mapSome(others, WIDTH, ({ via }) =>
         // A member that does not answer is reported when it does not confirm the change.
-        collect(this.#client.ask(via, query, CHECK_MS, { body })).catch(() => []),
+        collect<WriteLine>(this.#client.ask(via, query, CHECK_MS, { body })).catch(() => []),
       );
       const line = answers.flat().find(({ bad }) => bad !== undefined);
       if (line !== undefined) {
-        return { change: some[field.number(line['bad'])], problem: field.text(line['problem']) };
+        return { change: some[field.number(line.bad)], problem: field.text(line.problem) };
       }
     }
     return null;
@@ -129,7 +133,7 @@ export class Actor {
   write(
     changes: readonly Change[],
     how: { isDryRun?: boolean; wantsExpiry?: boolean; prunes?: boolean },
-  ): Promise<AnswerLine[]> {
+  ): Promise<Received<WriteLine>[]> {
     const query = { ask: 'write', network: this.network, ...how };
     const body = changes.map((change) => ({ ...change }));
     this.#hasWrittenExpiring ||= changes.some(
@@ -228,7 +232,10 @@ function noActor(survey: Survey, network: string, on: readonly Answered[]): Fail
   return new Failure(EXIT.noAnswer, `no member that answers is on the network ${name}; ${why}`);
 }
 
-const readFlush = field.shape({ holders: field.number, missing: field.listOf(field.text) });
+const readFlush = field.shape<FlushLine>({
+  holders: field.number,
+  missing: field.listOf(field.text),
+});
 const LONGEST_MS = 600_000;
 const CHECK_MS = 5_000;
 const CHECKED_TABLES = 1_000;

@@ -1,5 +1,6 @@
+import type { CopyLine, EntriesHead, SumLine } from '../networkdb/index.ts';
 import type { Answered } from '../survey/index.ts';
-import { collect, field, groupBy, mapSome } from '../survey/index.ts';
+import { collect, field, groupBy, linesOf, mapSome } from '../survey/index.ts';
 import type { Value } from './change.ts';
 import type { Cluster } from './connect.ts';
 import type { Scratch } from './spool.ts';
@@ -79,9 +80,9 @@ export async function mergeCopies(
   ): Promise<void> => {
     let unread = 0;
     const query = { ask: canAct ? 'copy' : 'entries', ...place };
-    for await (const line of client.ask(via, query, LONGEST_MS)) {
-      if (typeof line['key'] === 'string') copy.add({ time: 0, ...line } as never);
-      else if (place.key === undefined) unread += field.number(line['entries']);
+    for await (const line of linesOf<CopyLine | EntriesHead>(client.ask(via, query, LONGEST_MS))) {
+      if (typeof line.key === 'string') copy.add({ time: 0, ...line } as never);
+      else if (place.key === undefined) unread += field.number(line.entries);
     }
     if (unread > copy.length)
       doubts.push(`${name} runs 0.2, which gives only a part of so large a table`);
@@ -164,8 +165,10 @@ async function distinct(
   const sums = new Map<Answered, string>();
   await mapSome(members, WIDTH, async (member) => {
     try {
-      const [line] = await collect(client.ask(member.via, { ask: 'copySum', ...place }, SUM_MS));
-      sums.set(member, field.text(line?.['sum']));
+      const [line] = await collect<SumLine>(
+        client.ask(member.via, { ask: 'copySum', ...place }, SUM_MS),
+      );
+      sums.set(member, field.text(line?.sum));
     } catch (error) {
       doubt(member, error);
     }

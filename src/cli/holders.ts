@@ -1,6 +1,7 @@
-import type { AnswerLine } from '../memberlist/index.ts';
+import type { EntriesHead, EntryLine } from '../networkdb/index.ts';
 import type { Address } from '../runtime/index.ts';
 import { formatAddress, sameAddress } from '../runtime/index.ts';
+import type { Received } from '../survey/index.ts';
 import { isPresent, traitsOf } from '../survey/index.ts';
 import type { Session } from './connect.ts';
 import { EXIT, Failure } from './failure.ts';
@@ -52,8 +53,8 @@ export async function findOnNetwork(
     if (doubtful !== null && !holder.canAct) continue;
     try {
       for await (const line of askEntries(session, holder, { network, table, limit: 0 })) {
-        if (line['isHere'] !== true) continue;
-        if ((line['isSynced'] ?? Number(line['entries']) > 0) === true) return holder;
+        if (line.isHere !== true) continue;
+        if ((line.isSynced ?? Number(line.entries) > 0) === true) return holder;
         doubtful ??= holder;
       }
     } catch (error) {
@@ -73,7 +74,7 @@ export function askEntries(
   { client }: Session,
   { via }: Pick<Holder, 'via'>,
   about: Readonly<Record<string, unknown>>,
-): AsyncGenerator<AnswerLine, void> {
+): AsyncIterable<Received<EntriesHead | EntryLine>> {
   return client.ask(via, { table: '', ...about, ask: 'entries' });
 }
 

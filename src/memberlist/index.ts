@@ -30,3 +30,4 @@ export type { MemberQueries } from './query-client.ts';
 export { QueryClient } from './query-client.ts';
 export type * from './delegates/long-lived.ts';
 export { EVENT_STREAM_FIELDS } from './events/event-stream.ts';
+export type * from './queries/lines.ts';

@@ -98,3 +98,4 @@ export type { FileTrouble } from './node/queries/file-health.ts';
 export type { Inspector } from './node/inspector.ts';
 export { inspect } from './node/inspector.ts';
 export { endOf, hashIn, isRemnant } from './store/remnants.ts';
+export type * from './node/queries/lines.ts';

@@ -1,4 +1,5 @@
 import type { MemberQueries } from '../memberlist/index.ts';
+import type { FoundLine } from '../networkdb/index.ts';
 import { StateError, utf8Length } from '../runtime/index.ts';
 import type { Survey } from '../survey/index.ts';
 import { answeredOf, collect, field } from '../survey/index.ts';
@@ -21,7 +22,7 @@ export async function readEntries(
   const asked = member.canAct
     ? { ask: 'search', network, table, text, from }
     : { ask: 'entries', network, table, prefix: text, limit: PAGE_ENTRIES };
-  const lines = await collect(client.ask(member.via, asked, ASK_MS));
+  const lines = await collect<FoundLine>(client.ask(member.via, asked, ASK_MS));
   const entries = lines
     .filter(({ key }) => key !== undefined)
     .map(({ key, owner, value, sizeBytes }) => {

@@ -1,10 +1,18 @@
 import type { AnswerLine } from '../memberlist/index.ts';
 import { StateError } from '../runtime/index.ts';
+import type { Received } from './fields.ts';
+
+/** Names the type of an answer's lines. */
+export function linesOf<Line>(answer: AsyncIterable<AnswerLine>): AsyncIterable<Received<Line>> {
+  return answer as AsyncIterable<Received<Line>>;
+}
 
 /** Reads a whole answer. @throws what the query throws; StateError with `ERR_REMOTE` if it has too many lines */
-export async function collect(answer: AsyncIterable<AnswerLine>): Promise<AnswerLine[]> {
-  const lines: AnswerLine[] = [];
-  for await (const line of answer) {
+export async function collect<Line = AnswerLine>(
+  answer: AsyncIterable<AnswerLine>,
+): Promise<Received<Line>[]> {
+  const lines: Received<Line>[] = [];
+  for await (const line of linesOf<Line>(answer)) {
     if (lines.push(line) > MAX_LINES) throw new StateError('ERR_REMOTE', 'an answer is too long');
   }
   return lines;

@@ -1,4 +1,5 @@
 import type { MemberQueries } from '../memberlist/index.ts';
+import type { DigestLine, VersionLine } from '../networkdb/index.ts';
 import { collect, groupBy, mapSome } from './asking.ts';
 import { listOf, number, optional, shape, text } from './fields.ts';
 import type { Answered, Survey } from './surveyed.ts';
@@ -64,20 +65,22 @@ async function compare(
   { network, onlyLasting }: { readonly network: string; readonly onlyLasting: boolean },
   members: readonly Answered[],
 ): Promise<Difference[]> {
-  const askAll = (query: { ask: string; buckets?: readonly number[] }) =>
+  const askAll = <Line>(query: { ask: string; buckets?: readonly number[] }) =>
     Promise.all(
       members.map(({ via }) =>
-        collect(client.ask(via, { ...query, network, onlyLasting }, ASK_MS)),
+        collect<Line>(client.ask(via, { ...query, network, onlyLasting }, ASK_MS)),
       ),
     );
-  const digests = (await askAll({ ask: 'digest' })).map(([line]) => readBuckets(line?.['buckets']));
+  const digests = (await askAll<DigestLine>({ ask: 'digest' })).map(([line]) =>
+    readBuckets(line?.buckets),
+  );
   const unequal = (digests[0] ?? []).flatMap((sum, at) =>
     digests.some((digest) => digest[at] !== sum) ? at : [],
   );
   if (unequal.length === 0) return [];
   const buckets = unequal.slice(0, MAX_BUCKETS);
-  const look = async (): Promise<Map<string, Version>[]> =>
-    (await askAll({ ask: 'versions', buckets })).map(
+  const look = async (): Promise<Map<string, VersionLine>[]> =>
+    (await askAll<VersionLine>({ ask: 'versions', buckets })).map(
       (lines) => new Map(lines.map(readVersion).map((one) => [idOf(one), one])),
     );
   const first = await look();
@@ -102,15 +105,7 @@ async function compare(
     }));
 }
 
-interface Version {
-  readonly table: string;
-  readonly key: string;
-  readonly time: number;
-  /** Null if readers do not see the entry. */
-  readonly hash: number | null;
-}
-
-type Looks = Readonly<Record<'before' | 'after', Pick<Version, 'time' | 'hash'>>>;
+type Looks = Readonly<Record<'before' | 'after', Pick<VersionLine, 'time' | 'hash'>>>;
 
 function staysBehind(one: Looks, other: Looks): boolean {
   const differs = one.before.hash !== other.before.hash && one.after.hash !== other.after.hash;
@@ -123,12 +118,12 @@ function staysBehind(one: Looks, other: Looks): boolean {
   return differs && isOlder && !hasMoved;
 }
 
-function idOf({ table, key }: Version): string {
+function idOf({ table, key }: VersionLine): string {
   return JSON.stringify([table, key]);
 }
 
 const readBuckets = listOf(number);
-const readVersion = shape<Version>({
+const readVersion = shape<VersionLine>({
   table: text,
   key: text,
   time: number,

@@ -3,6 +3,18 @@
  * missing or has another type gets a neutral value.
  */
 
+type NameOf<Line> = Line extends unknown ? keyof Line : never;
+type ValueOf<Line, Name> = Line extends unknown ? Line[Name & keyof Line] : never;
+
+/** A line as it arrived: the names of its fields are known, but no value has been checked. */
+export type Received<Line> = { readonly [Name in NameOf<Line>]?: unknown };
+
+/** The fields of a line that a reader takes. Those in `Maybe` are null where a member leaves them out. */
+export type Read<Line, Sure extends NameOf<Line>, Maybe extends NameOf<Line> = never> = {
+  readonly [Name in Sure | Maybe]:
+    NonNullable<ValueOf<Line, Name>> | (Name extends Maybe ? null : never);
+};
+
 /** Turns any value into a value of one type. */
 export type Field<T> = (value: unknown) => T;
 

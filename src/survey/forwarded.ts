@@ -1,4 +1,10 @@
-import type { AnswerLine, ListedNode, MemberQueries } from '../memberlist/index.ts';
+import type {
+  AnswerLine,
+  ListedNode,
+  MemberQueries,
+  NodeLine,
+  PingLine,
+} from '../memberlist/index.ts';
 import { listedNode } from '../memberlist/index.ts';
 import type { Address } from '../runtime/index.ts';
 import { sameAddress } from '../runtime/index.ts';
@@ -69,14 +75,16 @@ class Forwarded implements MemberQueries {
 
   async ping(peer: Peer, timeoutMs: number): Promise<number | null> {
     if (this.#isSeed(peer.address)) return null;
-    const [line] = await collect(this.call('ping', peer, timeoutMs)).catch(() => []);
-    return optional(number)(line?.['roundTripMs']);
+    const [line] = await collect<PingLine>(this.call('ping', peer, timeoutMs)).catch(() => []);
+    return optional(number)(line?.roundTripMs);
   }
 
   async streamPing(peer: Peer, timeoutMs: number): ReturnType<MemberQueries['streamPing']> {
     if (this.#isSeed(peer.address)) return this.#client.streamPing(peer, timeoutMs);
-    const [line] = await collect(this.call('streamPing', peer, timeoutMs)).catch(() => []);
-    return PRESENCES.find((each) => each === line?.['presence']) ?? 'silent';
+    const [line] = await collect<PingLine>(this.call('streamPing', peer, timeoutMs)).catch(
+      () => [],
+    );
+    return PRESENCES.find((each) => each === line?.presence) ?? 'silent';
   }
 
   ask(...[at, query, timeoutMs = ANSWER_MS, extras]: Parameters<MemberQueries['ask']>): Lines {
@@ -120,7 +128,7 @@ class Forwarded implements MemberQueries {
 
 type Lines = AsyncGenerator<AnswerLine, void>;
 
-const readNode = shape({
+const readNode = shape<NodeLine>({
   name: text,
   host: text,
   port: number,

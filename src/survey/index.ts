@@ -2,11 +2,12 @@
  * Asks a whole cluster how it is, and judges the answers. The command line and the page are built on it.
  */
 
-export { collect, counted, groupBy, mapSome, named } from './asking.ts';
+export { collect, counted, linesOf, groupBy, mapSome, named } from './asking.ts';
 export type { Diagnosis, Tests } from './verdict/diagnosis.ts';
 export { diagnose, queryNotes, runTests, versionNotes } from './verdict/diagnosis.ts';
 export type { Difference } from './differences.ts';
 export { findDifferences } from './differences.ts';
+export type { Received } from './fields.ts';
 export * as field from './fields.ts';
 export { throughSeed } from './forwarded.ts';
 export type { Finding } from './verdict/finding.ts';

@@ -1,18 +1,10 @@
-import type { MemberQueries } from '../memberlist/index.ts';
-import { mapSome } from './asking.ts';
+import type { MemberQueries, PathLine } from '../memberlist/index.ts';
+import { linesOf, mapSome } from './asking.ts';
 import type { Survey, Surveyed } from './surveyed.ts';
 import { groupNumbers, isPresent } from './surveyed.ts';
 
 /** The result of one member probing another. */
-interface Trial {
-  /** Round trip over UDP; null when no packet was answered. */
-  readonly udpMs: number | null;
-  readonly hasTcp: boolean;
-  /** The largest packet that was answered; null for none. */
-  readonly packetBytes: number | null;
-  /** The largest packet that members send. */
-  readonly maxPacketBytes: number;
-}
+type Trial = Omit<PathLine, 'to' | 'tcp'> & { readonly hasTcp: boolean };
 
 /** Two members and their probes of each other; null if that member did not report. */
 export interface Pair {
@@ -41,12 +33,12 @@ export async function tryPaths(
     const trials = new Map<string, Trial>();
     try {
       const members = names.filter((other) => other !== name);
-      for await (const line of client.ask(via, { ask: 'probe', members })) {
-        trials.set(String(line['to']), {
-          udpMs: numberOr(line['udpMs']),
-          hasTcp: line['tcp'] === 'answered',
-          packetBytes: numberOr(line['packetBytes']),
-          maxPacketBytes: Number(line['maxPacketBytes']),
+      for await (const line of linesOf<PathLine>(client.ask(via, { ask: 'probe', members }))) {
+        trials.set(String(line.to), {
+          udpMs: numberOr(line.udpMs),
+          hasTcp: line.tcp === 'answered',
+          packetBytes: numberOr(line.packetBytes),
+          maxPacketBytes: Number(line.maxPacketBytes),
         });
       }
     } catch {

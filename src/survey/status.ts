@@ -1,53 +1,52 @@
-import type { AnswerLine } from '../memberlist/index.ts';
-import type { AddOnReport, FailedMember, FileTrouble } from '../networkdb/index.ts';
-import type { Field } from './fields.ts';
+import type {
+  AnswerLine,
+  LimitLine,
+  StatusHead,
+  SuspectLine,
+  WarningLine,
+} from '../memberlist/index.ts';
+import type {
+  AddOnReport,
+  FailedMember,
+  FileTrouble,
+  NetworkLine,
+  StatusRows,
+} from '../networkdb/index.ts';
+import type { Field, Read } from './fields.ts';
 import { flag, listOf, number, optional, recordOf, shape, text } from './fields.ts';
 
-/** What a member says about itself in the first line of its status. Null marks what 0.2 does not report. */
-interface Head {
-  readonly member: string;
-  readonly version: string;
-  readonly uptimeMs: number;
-  readonly loopDelayMs: number;
-  /** The longest stall of the event loop since the start, and the age of the latest. */
-  readonly stalls: { readonly longestMs: number; readonly agoMs: number };
-  readonly lastMinute: { readonly share: number; readonly longestMs: number } | null;
-  /** The latest stall of half a second or more; null if there was none. */
-  readonly lastLong: { readonly stallMs: number; readonly agoMs: number } | null;
-  readonly members: number;
-  readonly membersChecksum: number | null;
-  readonly hasLeft: boolean;
-  readonly refusedBy: readonly { readonly seed: string; readonly message: string }[];
-  readonly traffic: Readonly<Record<'packetsIn' | 'packetsOut' | 'bytesIn' | 'bytesOut', number>>;
-  readonly timings: Readonly<Record<string, number>>;
-  readonly keys: readonly { readonly fingerprint: string; readonly isPrimary: boolean }[];
-  /** The keys with which a process can fetch the current one from this member. Null from earlier releases. */
-  readonly admits: readonly string[] | null;
-  /** The keys that could have fetched the member's rotated keys. */
-  readonly exposedTo: readonly string[];
-}
+/** What a member says about itself in the first line of its status. Null marks what earlier releases do not report. */
+type Head = Read<
+  StatusHead,
+  | 'member'
+  | 'version'
+  | 'uptimeMs'
+  | 'loopDelayMs'
+  | 'stalls'
+  | 'members'
+  | 'hasLeft'
+  | 'refusedBy'
+  | 'traffic'
+  | 'timings'
+  | 'keys'
+  | 'exposedTo',
+  'lastMinute' | 'lastLong' | 'membersChecksum' | 'admits'
+>;
 
 /** A warning that a member remembers. */
-export interface PastWarning {
-  readonly warning: string;
-  readonly message: string;
-  readonly agoMs: number;
-  readonly host: string | null;
-  readonly path: string | null;
-}
+export type PastWarning = Read<WarningLine, 'warning' | 'message' | 'agoMs', 'host' | 'path'>;
 
 /** Messages of one channel that wait at their sender for one receiver. */
-export interface Backlog {
-  readonly to: string;
-  readonly network: string;
-  readonly channel: string;
-  readonly queued: number;
-  readonly queuedBytes: number;
-  /** Age of the oldest. */
-  readonly waitedMs: number;
-  /** Whether the receiver has paused the channel, because its reader is slow. */
-  readonly isHeld: boolean;
-}
+export type Backlog = Omit<StatusRows['backlog'], 'kind'>;
+
+/** A member without a standing runs an earlier release, and counts as ready. */
+type OnNetwork = Read<
+  NetworkLine,
+  'network' | 'entries',
+  'sum' | 'isSynced' | 'standing' | 'joiningReason' | 'joiningMs'
+>;
+
+type Lag = Omit<StatusRows['lag'], 'checkedAgoMs'>;
 
 /** A task as one member that schedules it sees it. Dates are milliseconds since 1970. */
 export interface TaskReport {
@@ -68,22 +67,12 @@ export interface TaskReport {
 
 /** A member's answer to the query `status`. */
 export interface Status extends Head {
-  readonly limits: readonly Readonly<{ limit: string; used: number; allowed: number }>[];
+  readonly limits: readonly LimitLine[];
   readonly warnings: readonly PastWarning[];
-  readonly suspects: readonly Readonly<{ suspect: string; by: readonly string[] }>[];
-  readonly networks: readonly Readonly<{
-    network: string;
-    entries: number;
-    sum: string | null;
-    /** False while it still fetches the tables; null from a member of 0.2. */
-    isSynced: boolean | null;
-    /** Null from a member before 0.4, which counts as ready. */
-    standing: string | null;
-    joiningReason: string | null;
-    joiningMs: number | null;
-  }>[];
+  readonly suspects: readonly SuspectLine[];
+  readonly networks: readonly OnNetwork[];
   /** Members that lack entries which this one has. */
-  readonly lags: readonly Readonly<{ name: string; missingEntries: number; behindMs: number }>[];
+  readonly lags: readonly Lag[];
   readonly failed: readonly FailedMember[];
   readonly files: readonly FileTrouble[];
   readonly backlogs: readonly Backlog[];
@@ -96,7 +85,7 @@ export interface Status extends Head {
 export function readStatus([head, ...lines]: readonly AnswerLine[]): Status {
   const having = <T>(name: string, field: Field<T>): T[] =>
     lines.filter((line) => line[name] !== undefined).map(field);
-  const under = <T>(name: string, field: Field<T>): T[] =>
+  const under = <T>(name: keyof StatusRows, field: Field<T>): T[] =>
     having(name, (line) => field((line as AnswerLine)[name]));
   return {
     ...readHead(head),

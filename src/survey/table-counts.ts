@@ -1,5 +1,7 @@
 import type { MemberQueries } from '../memberlist/index.ts';
+import type { TableLine } from '../networkdb/index.ts';
 import { collect, mapSome } from './asking.ts';
+import type { Read } from './fields.ts';
 import { flag, number, optional, shape, text } from './fields.ts';
 import type { Surveyed } from './surveyed.ts';
 
@@ -18,7 +20,7 @@ export interface TableCount {
   readonly isLasting: boolean | null;
 }
 
-type Line = ReturnType<typeof readLine>;
+type Line = Read<TableLine, 'network' | 'entries' | 'expires', 'table' | 'isLasting'>;
 
 /** Asks members for the sizes of their tables. The rows are in the order of networks and tables. */
 export async function countTables(
@@ -71,7 +73,7 @@ function inOrder<T>(map: ReadonlyMap<string, T>): (readonly [string, T])[] {
   return [...map].sort(([a], [b]) => (a < b ? -1 : 1));
 }
 
-const readLine = shape({
+const readLine = shape<Line>({
   network: text,
   table: optional(text),
   entries: number,

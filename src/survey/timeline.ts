@@ -1,4 +1,4 @@
-import type { MemberQueries } from '../memberlist/index.ts';
+import type { EventLine, MemberQueries } from '../memberlist/index.ts';
 import { collect, mapSome } from './asking.ts';
 import { number, shape, text } from './fields.ts';
 import type { Answered } from './surveyed.ts';
@@ -77,7 +77,7 @@ export class Timeline {
   }
 }
 
-const readEvent = shape({ kind: text, text, agoMs: number });
+const readEvent = shape<Omit<EventLine, 'number'>>({ kind: text, text, agoMs: number });
 const WIDTH = 64;
 const ASK_MS = 5_000;
 const SAME_MS = 15_000;

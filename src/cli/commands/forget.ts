@@ -1,3 +1,4 @@
+import type { ForgetLine } from '../../networkdb/index.ts';
 import type { Survey } from '../../survey/index.ts';
 import { answeredOf, collect, counted, mapSome, named } from '../../survey/index.ts';
 import type { Command } from '../command.ts';
@@ -65,9 +66,11 @@ async function tellAll(
   const told = new Set<string>();
   let forgottenBy = 0;
   await mapSome(able, WIDTH, async (member) => {
-    const [line] = await collect(client.ask(member.via, { ask: 'forget', name })).catch(() => []);
+    const [line] = await collect<ForgetLine>(client.ask(member.via, { ask: 'forget', name })).catch(
+      () => [],
+    );
     if (line !== undefined) told.add(member.name);
-    if (line?.['wasFailed'] === true) forgottenBy += 1;
+    if (line?.wasFailed === true) forgottenBy += 1;
   });
   const others = survey.members.filter(
     (one) => one.isRunning && one.canAnswer && !told.has(one.name),

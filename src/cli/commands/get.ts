@@ -20,8 +20,8 @@ export const get: Command = {
     const rows = new Spool<Entry>(terminal);
     let entries = 0;
     for await (const line of askEntries(session, holder, { network, table, key })) {
-      if (typeof line['key'] === 'string') rows.add(line as unknown as Entry);
-      else if (key === undefined) entries = Number(line['entries']);
+      if (typeof line.key === 'string') rows.add(line as unknown as Entry);
+      else if (key === undefined) entries = Number(line.entries);
     }
     if (rows.length === 0) {
       const what = key === undefined ? 'entry' : `key ${JSON.stringify(key)}`;

@@ -176,11 +176,11 @@ async function carryOut(
   for (const batch of batchesOf(steps)) {
     const lines = await actor.write(batch, { isDryRun, prunes: options.flags.prune === true });
     for (const [index, line] of lines.entries()) {
-      if (line['bad'] !== undefined) {
-        const problem = field.text(line['problem']);
-        throw isDryRun ? badLine(batch[field.number(line['bad'])], problem) : new Error(problem);
+      if (line.bad !== undefined) {
+        const problem = field.text(line.problem);
+        throw isDryRun ? badLine(batch[field.number(line.bad)], problem) : new Error(problem);
       }
-      counts[OUTCOMES.get(line['done']) ?? outcomeElsewhere(batch[index])] += 1;
+      counts[OUTCOMES.get(line.done) ?? outcomeElsewhere(batch[index])] += 1;
     }
     done += batch.length;
     if ((batches += 1) % PROGRESS_BATCHES > 0) continue;

@@ -1,6 +1,7 @@
+import type { RotationLine } from '../../memberlist/index.ts';
 import { printable } from '../../runtime/index.ts';
 import type { Surveyed } from '../../survey/index.ts';
-import { isAiling } from '../../survey/index.ts';
+import { isAiling, linesOf } from '../../survey/index.ts';
 import type { Command } from '../command.ts';
 import type { Session } from '../connect.ts';
 import { EXIT, Failure } from '../failure.ts';
@@ -56,10 +57,9 @@ async function order(session: Session): Promise<string> {
   const [holder] = holdersOf(session);
   let fingerprint: string | null = null;
   try {
-    for await (const line of session.client.ask(holder?.via ?? session.seed, {
-      ask: 'rotate',
-    })) {
-      if (typeof line['fingerprint'] === 'string') fingerprint = printable(line['fingerprint']);
+    const answer = session.client.ask(holder?.via ?? session.seed, { ask: 'rotate' });
+    for await (const line of linesOf<RotationLine>(answer)) {
+      if (typeof line.fingerprint === 'string') fingerprint = printable(line.fingerprint);
     }
   } catch (error) {
     const { message } = error as Error;

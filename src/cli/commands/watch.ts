@@ -1,5 +1,6 @@
-import type { AnswerLine } from '../../memberlist/index.ts';
+import type { ChangeLine, EntriesHead } from '../../networkdb/index.ts';
 import { GossipError, printable } from '../../runtime/index.ts';
+import type { Received } from '../../survey/index.ts';
 import { collect } from '../../survey/index.ts';
 import type { Command, CommandContext } from '../command.ts';
 import type { Cluster } from '../connect.ts';
@@ -52,8 +53,8 @@ async function follow(
   const hasLeft = async (): Promise<boolean> => {
     if (about.network === undefined) return false;
     const query = { ask: 'entries', network: about.network, table: '', limit: 0 };
-    const [line] = await collect(client.ask(via, query, CHECK_MS)).catch(() => []);
-    return line?.['isHere'] === false;
+    const [line] = await collect<EntriesHead>(client.ask(via, query, CHECK_MS)).catch(() => []);
+    return line?.isHere === false;
   };
   // A machine that vanishes closes no connection, and a quiet table sends nothing.
   const guard = async (): Promise<void> => {
@@ -105,7 +106,10 @@ async function nextHolder(cluster: Cluster, scope: Scope, former: string): Promi
   throw new Failure(EXIT.noAnswer, `${former} has ended the watch, and no other member takes it`);
 }
 
-function print({ options, sight, terminal }: CommandContext, line: AnswerLine): Promise<void> {
+function print(
+  { options, sight, terminal }: CommandContext,
+  line: Received<ChangeLine>,
+): Promise<void> {
   if (options.isJson) return terminal.write(`${jsonText(sight.marked(line))}\n`);
   const { change, network, table, key, owner, value } = line;
   const place = [network, table, key].map((name) => printable(textOf(name))).join(' ');

@@ -8,6 +8,7 @@ import { askMember } from './ask-member.ts';
 import type { ForwardContext } from './forward.ts';
 import { forward } from './forward.ts';
 import type { Journal } from './journal.ts';
+import type { RotationLine } from './lines.ts';
 import type { PathContext } from './path-tests.ts';
 import { probePaths } from './path-tests.ts';
 import type { Answerer, AnswerLine } from '../delegates/query.ts';
@@ -64,7 +65,7 @@ async function* forget(
  */
 async function* rotate(
   context: Uses<'config' | 'ports'> & KeysContext,
-): AsyncGenerator<AnswerLine, void> {
+): AsyncGenerator<RotationLine, void> {
   const rotation = newRotation(context, {});
   yield { fingerprint: keyFingerprint(rotation.key) };
   await sleep(context.ports.clock, READ_GRACE_MS);

@@ -5,6 +5,7 @@ import type { Uses } from '../member-context.ts';
 import type { Pinger } from '../packets/pinger.ts';
 import type { AskContext } from './ask-member.ts';
 import { askMember } from './ask-member.ts';
+import type { NodeLine, PingLine } from './lines.ts';
 import type { ListContext } from './member-list.ts';
 import { fetchMemberList } from './member-list.ts';
 import { presenceAt } from './presence-at.ts';
@@ -34,13 +35,17 @@ export async function* forward(
   const limitMs = typeof timeoutMs === 'number' ? Math.max(1, timeoutMs) : null;
   const pingMs = Math.min(limitMs ?? MAX_PING_MS, MAX_PING_MS);
   if (call === 'ping') {
-    yield { roundTripMs: await new Promise((resolve) => pinger.ping(peer, pingMs, resolve)) };
+    yield {
+      roundTripMs: await new Promise<number | null>((resolve) =>
+        pinger.ping(peer, pingMs, resolve),
+      ),
+    } satisfies PingLine;
   } else if (call === 'streamPing') {
-    yield { presence: await presenceAt(pinger, peer, pingMs) };
+    yield { presence: await presenceAt(pinger, peer, pingMs) } satisfies PingLine;
   } else if (call === 'members') {
     for (const node of await fetchMemberList(context, address)) {
       const facts = { name: node.name, host: node.host, port: node.port, state: node.state };
-      yield { ...facts, metadata: [...node.metadata] };
+      yield { ...facts, metadata: [...node.metadata] } satisfies NodeLine;
     }
   } else if (call === 'ask' && isForwardable(query)) {
     yield* askMember(context, address, query, limitMs, { body: await body, signal });

@@ -1,7 +1,7 @@
 import type { Clock } from '../../runtime/index.ts';
 import { formatAddress, printable } from '../../runtime/index.ts';
 import type { Uses } from '../member-context.ts';
-import type { AnswerLine } from '../delegates/query.ts';
+import type { EventLine, WarningLine } from './lines.ts';
 
 interface Entry {
   /** Counts from 1 in this process. */
@@ -12,7 +12,7 @@ interface Entry {
   /** The member that the event is about, or the message of a warning. */
   readonly text: string;
   /** The sender or file that a warning is about. */
-  readonly about?: { readonly host?: unknown; readonly path?: unknown };
+  readonly about?: Pick<WarningLine, 'host' | 'path'>;
 }
 
 /** A member's latest events and warnings. They are kept apart, so that a deploy cannot push a warning out. */
@@ -31,7 +31,7 @@ export class Journal {
       this.#keep(this.#warnings, MAX_WARNINGS, {
         kind: code,
         text: message,
-        about: { host, path },
+        about: { host: textOf(host), path: textOf(path) },
       });
     });
     listeners.on('nameConflict', ({ existing, claimed }) => {
@@ -41,7 +41,7 @@ export class Journal {
   }
 
   /** The warnings, oldest first, as lines of a status. */
-  warnings(): AnswerLine[] {
+  warnings(): WarningLine[] {
     const now = this.#clock.now();
     return this.#warnings.map(({ at, kind, text, about }) => {
       return { warning: kind, message: text, agoMs: Math.round(now - at), ...about };
@@ -57,7 +57,7 @@ export class Journal {
   }
 
   /** Events and warnings, oldest first. */
-  all(): AnswerLine[] {
+  all(): EventLine[] {
     const now = this.#clock.now();
     return [...this.#events, ...this.#warnings]
       .sort((a, b) => a.number - b.number)
@@ -73,5 +73,8 @@ export class Journal {
 
 /** A command tries one seed for no longer than this. */
 const EXCUSED_MS = 10_000;
+const textOf = (field: unknown): string | undefined =>
+  typeof field === 'string' ? field : undefined;
+
 const MAX_EVENTS = 100;
 const MAX_WARNINGS = 32;

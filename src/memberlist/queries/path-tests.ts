@@ -3,8 +3,8 @@ import type { Uses } from '../member-context.ts';
 import { isMember } from '../members/member.ts';
 import type { LostMembers } from '../join/lost-members.ts';
 import type { Peer, PingContext, StreamOutcome } from '../packets/pinger.ts';
-import type { AnswerLine } from '../delegates/query.ts';
 import { packetSizes } from '../probe/path-size.ts';
+import type { PathLine } from './lines.ts';
 
 export type PathContext = Uses<'config' | 'ports' | 'table'> &
   PingContext & { readonly rejoin: { readonly lost: LostMembers } };
@@ -19,7 +19,7 @@ export async function* probePaths(
   context: PathContext,
   names: readonly unknown[],
   signal: AbortSignal,
-): AsyncGenerator<AnswerLine, void> {
+): AsyncGenerator<PathLine, void> {
   const records = names.slice(0, MAX_PROBED_MEMBERS).flatMap((name): Peer | [] => {
     const record = context.table.get(String(name));
     if (record !== undefined && isMember(record)) return record.isLocal ? [] : record;
@@ -35,7 +35,7 @@ async function probePath(
   context: Uses<'config' | 'ports'> & PingContext,
   record: Peer,
   signal: AbortSignal,
-): Promise<AnswerLine> {
+): Promise<PathLine> {
   const { maxPacketBytes, probe } = context.config;
   const ping = async (packetBytes: number | null): Promise<number | null> => {
     for (let tries = 0; tries < TRIES; tries += 1) {

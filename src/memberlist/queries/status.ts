@@ -9,6 +9,7 @@ import type { PingContext } from '../packets/pinger.ts';
 import { isMember } from '../members/member.ts';
 import type { Journal } from './journal.ts';
 import type { AnswerLine } from '../delegates/query.ts';
+import type { LimitLine, StatusHead, SuspectLine } from './lines.ts';
 
 export type StatusContext = Uses<
   'config' | 'counters' | 'delegates' | 'keyring' | 'local' | 'loopHealth' | 'ports' | 'table'
@@ -33,7 +34,7 @@ export function statusReporter(
     const { held } = context.clusterKeys.shared;
     const now = clock.now();
     const { probe, gossip, suspicion } = config;
-    yield {
+    const head: StatusHead = {
       member: local.name,
       version: VERSION,
       uptimeMs: Math.round(now - startedAt),
@@ -63,11 +64,12 @@ export function statusReporter(
       admits: namesOf(held.admitting),
       exposedTo: held.exposedTo,
     };
-    for (const [limit, use] of Object.entries(limits)) yield { limit, ...use };
+    yield head;
+    for (const [limit, use] of Object.entries(limits)) yield { limit, ...use } satisfies LimitLine;
     yield* journal.warnings();
     yield* Object.entries(suspects)
       .slice(0, MAX_SUSPECTS)
-      .map(([suspect, by]) => ({ suspect, by }));
+      .map(([suspect, by]): SuspectLine => ({ suspect, by }));
     yield* delegates.above?.status() ?? [];
   }
 }

@@ -1,4 +1,4 @@
-import type { Answerer, AnswerLine, AnswersAbove, Query } from '../../../memberlist/index.ts';
+import type { Answerer, AnswersAbove, Query } from '../../../memberlist/index.ts';
 import type { TableEngine } from '../engine/engine.ts';
 import type { TableStats } from '../engine/stats.ts';
 import { valueText } from '../../tables/file/tables-file-text.ts';
@@ -11,6 +11,15 @@ import { copyLines, copySumLines } from './copies.ts';
 import { digestLines, networkSum, versionLines } from './digests.ts';
 import type { FailedMember, FailedMembers } from './failed-members.ts';
 import type { FileTrouble } from './file-health.ts';
+import type {
+  ChangeLine,
+  EntriesHead,
+  EntryLine,
+  ForgetLine,
+  FoundLine,
+  TableLine,
+  TableStatusLine,
+} from './lines.ts';
 import { walk } from './walk.ts';
 
 /*
@@ -45,7 +54,7 @@ export function tableAnswers(
     copySum: (query, signal) => copySumLines(state, query, signal),
     write: async (query, signal, body) => writeLines(engine, query, await body, signal),
     flush: ({ network }, signal) => flushLines(node().network(String(network)), signal),
-    forget: async ({ name }, _signal, body) => {
+    forget: async ({ name }, _signal, body): Promise<ForgetLine[]> => {
       await body;
       return [{ wasFailed: failed.forget(String(name)) }];
     },
@@ -57,8 +66,7 @@ export function tableAnswers(
   };
 }
 
-/** A line of 0.2's kind has `limit` or `network`. Its tools would misread other lines with those fields. */
-function* statusLines(engine: TableEngine, node: Node): Generator<AnswerLine, void> {
+function* statusLines(engine: TableEngine, node: Node): Generator<TableStatusLine, void> {
   const { tables, failed, files } = node.stats();
   for (const [limit, { used, allowed }] of Object.entries(tables.limits)) {
     yield { limit, used, allowed };
@@ -86,7 +94,7 @@ function* statusLines(engine: TableEngine, node: Node): Generator<AnswerLine, vo
   for (const report of engine.node.reports().slice(0, MAX_REPORTS)) yield { report };
 }
 
-function* tableLines(engine: TableEngine): Generator<AnswerLine, void> {
+function* tableLines(engine: TableEngine): Generator<TableLine, void> {
   const { store } = engine.state;
   for (const network of engine.networks()) {
     yield { network, members: engine.peers(network).length };
@@ -105,7 +113,7 @@ function* tableLines(engine: TableEngine): Generator<AnswerLine, void> {
 function* entryLines(
   engine: TableEngine,
   { network, table, key, prefix, limit, isWhole }: Query,
-): Generator<AnswerLine, void> {
+): Generator<EntriesHead | EntryLine, void> {
   const isHere = typeof network === 'string' && engine.networks().includes(network);
   if (!isHere || typeof table !== 'string') {
     yield { isHere };
@@ -135,9 +143,9 @@ async function searchLines(
   engine: TableEngine,
   { network, table, text, from }: Query,
   signal: AbortSignal,
-): Promise<AnswerLine[]> {
+): Promise<FoundLine[]> {
   const wanted = (textOf(text) ?? '').toLowerCase();
-  const lines: AnswerLine[] = [];
+  const lines: FoundLine[] = [];
   for (const snapshot of snapshotsOf(engine, String(network), String(table))) {
     const entries = snapshot.entries({ from: textOf(from) });
     await walk({ clock: engine.state.clock, signal }, entries, ({ key, owner, value }) => {
@@ -166,7 +174,7 @@ async function* changeLines(
   engine: TableEngine,
   { network, table, prefix }: Query,
   signal: AbortSignal,
-): AsyncGenerator<AnswerLine, void> {
+): AsyncGenerator<ChangeLine, void> {
   const filter = { network: textOf(network), table: textOf(table), prefix: textOf(prefix) };
   const options = { ...filter, signal, local: true, overflow: 'resync' } as const;
   const changes = engine.state.watches.open(options, readBytes);

@@ -10,6 +10,7 @@ import { checkName } from '../../store/names.ts';
 import { isExpiring, isLasting, networkOf, spaceOf } from '../../store/spaces.ts';
 import type { Writer } from '../../replication/local-writes/writer.ts';
 import type { TableKinds } from '../../tables/table-kinds.ts';
+import type { FlushLine, WriteLine } from './lines.ts';
 import { walk } from './walk.ts';
 
 /*
@@ -56,7 +57,7 @@ export async function writeLines(
   { network, isDryRun, wantsExpiry, prunes }: Query,
   body: readonly AnswerLine[],
   signal: AbortSignal,
-): Promise<AnswerLine[]> {
+): Promise<WriteLine[]> {
   const { state } = parts;
   const pace = { clock: state.clock, signal };
   state.life.assertWritable();
@@ -68,7 +69,7 @@ export async function writeLines(
     if (!(error instanceof GossipError)) throw error;
     return [{ bad: changes.length, problem: error.message }];
   }
-  const lines: AnswerLine[] = [];
+  const lines: WriteLine[] = [];
   await walk(pace, changes, (change) => {
     const { address, expiresAt, after } = change;
     const hasExpired = expiresAt !== undefined && expiresAt <= state.expiry.now();
@@ -93,7 +94,7 @@ export async function writeLines(
 export async function flushLines(
   network: Network | undefined,
   signal: AbortSignal,
-): Promise<AnswerLine[]> {
+): Promise<FlushLine[]> {
   if (network === undefined) throw new StateError('ERR_NETWORK_NOT_JOINED', 'it left the network');
   try {
     const { holders, missing } = await network.flush({ signal, timeoutMs: FLUSH_MS });

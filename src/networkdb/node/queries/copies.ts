@@ -1,4 +1,4 @@
-import type { AnswerLine, Query } from '../../../memberlist/index.ts';
+import type { Query } from '../../../memberlist/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import { payloadOf } from '../../store/deadlines.ts';
 import type { StoredEntry } from '../../store/entry.ts';
@@ -6,6 +6,7 @@ import { isVisible } from '../../store/entry.ts';
 import { spacesFor } from '../../store/spaces.ts';
 import { addSum, noSum } from '../../store/sums.ts';
 import { valueText } from '../../tables/file/tables-file-text.ts';
+import type { CopyLine, SumLine } from './lines.ts';
 import { walk } from './walk.ts';
 
 /*
@@ -15,8 +16,8 @@ import { walk } from './walk.ts';
 
 type Context = Uses<'attachments' | 'clock' | 'store'>;
 
-/** Answers `copy` with one line per key. The value is null if it is deleted or has expired. */
-export function* copyLines(state: Context, query: Query): Generator<AnswerLine, void> {
+/** Answers `copy` with one line per key. */
+export function* copyLines(state: Context, query: Query): Generator<CopyLine, void> {
   for (const entry of storedIn(state, query)) {
     const { key, time, owner, deadline } = entry;
     yield isVisible(entry)
@@ -30,7 +31,7 @@ export async function copySumLines(
   state: Context,
   query: Query,
   signal: AbortSignal,
-): Promise<AnswerLine[]> {
+): Promise<SumLine[]> {
   const sum = noSum();
   await walk({ clock: state.clock, signal }, storedIn(state, query), (entry) => {
     addSum(sum, entry);

@@ -1,11 +1,12 @@
 import { asSpace } from '../../../codec/index.ts';
-import type { AnswerLine, Query } from '../../../memberlist/index.ts';
+import type { Query } from '../../../memberlist/index.ts';
 import { textHash } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { StoredEntry } from '../../store/entry.ts';
 import { isVisible } from '../../store/entry.ts';
 import { isLasting, spacesOf } from '../../store/spaces.ts';
 import { addSum, hashOf, noSum } from '../../store/sums.ts';
+import type { DigestLine, VersionLine } from './lines.ts';
 import { walk } from './walk.ts';
 
 /*
@@ -31,7 +32,7 @@ export async function digestLines(
   state: Context,
   query: Query,
   signal: AbortSignal,
-): Promise<AnswerLine[]> {
+): Promise<DigestLine[]> {
   const buckets = new Int32Array(BUCKETS);
   await walk({ ...state, signal }, storedIn(state, query), (entry) => {
     const at = bucketOf(entry);
@@ -41,15 +42,15 @@ export async function digestLines(
   return [{ buckets: [...buckets] }];
 }
 
-/** Answers `versions` with the time and hash of each entry in the buckets. The hash is null if readers do not see it. */
+/** Answers `versions` with the time and hash of each entry in the buckets. */
 export async function versionLines(
   state: Context,
   query: Query,
   signal: AbortSignal,
-): Promise<AnswerLine[]> {
+): Promise<VersionLine[]> {
   const { buckets } = query;
   const wanted = new Set<unknown>(Array.isArray(buckets) ? buckets : []);
-  const lines: AnswerLine[] = [];
+  const lines: VersionLine[] = [];
   await walk({ ...state, signal }, storedIn(state, query), (entry) => {
     if (!wanted.has(bucketOf(entry))) return true;
     const { table, key, time } = entry;

@@ -1,0 +1,74 @@
+import type { SeedRefusal } from '../health/refusals.ts';
+import type { StreamOutcome } from '../packets/pinger.ts';
+import type { ListedNode } from './member-list.ts';
+
+/*
+ * The lines of the answers about membership. The member that writes a line and the tools that read it share these
+ * types. Released tools read them too, so only add fields.
+ */
+
+/** The first line of `status`. */
+export type StatusHead = Readonly<{
+  member: string;
+  version: string;
+  uptimeMs: number;
+  loopDelayMs: number;
+  /** The longest stall of the event loop since the start, and the age of the latest. */
+  stalls: Readonly<{ longestMs: number; agoMs: number }>;
+  lastMinute: Readonly<{ share: number; longestMs: number }>;
+  /** The latest stall of half a second or more; null if there was none. */
+  lastLong: Readonly<{ stallMs: number; agoMs: number }> | null;
+  healthScore: number;
+  members: number;
+  membersChecksum: number;
+  hasLeft: boolean;
+  refusedBy: readonly Pick<SeedRefusal, 'seed' | 'message'>[];
+  packetBytes: number;
+  traffic: Readonly<Record<'packetsIn' | 'packetsOut' | 'bytesIn' | 'bytesOut', number>>;
+  timings: Readonly<Record<string, number | false>>;
+  keys: readonly Readonly<{ fingerprint: string; isPrimary: boolean }>[];
+  /** The keys with which a process can fetch the current one from this member. */
+  admits: readonly string[];
+  /** The keys that could have fetched the member's rotated keys. */
+  exposedTo: readonly string[];
+}>;
+
+/** In `status`: how much of a limit is used. */
+export type LimitLine = Readonly<{ limit: string; used: number; allowed: number }>;
+
+/** In `status`: a warning that the member remembers, with the sender or file that it is about. */
+export type WarningLine = Readonly<{
+  warning: string;
+  message: string;
+  agoMs: number;
+  host?: string | undefined;
+  path?: string | undefined;
+}>;
+
+/** In `status`: a suspect and its accusers. */
+export type SuspectLine = Readonly<{ suspect: string; by: readonly string[] }>;
+
+/** A line of `events`. */
+export type EventLine = Readonly<{ number: number; kind: string; text: string; agoMs: number }>;
+
+/** A line of `probe`: how the path to one member works. */
+export type PathLine = Readonly<{
+  to: string;
+  /** Round trip over UDP; null when no packet was answered. */
+  udpMs: number | null;
+  tcp: StreamOutcome;
+  /** The largest packet that was answered; null for none. */
+  packetBytes: number | null;
+  /** The largest packet that members send. */
+  maxPacketBytes: number;
+}>;
+
+/** The answer to `rotate`. */
+export type RotationLine = Readonly<{ fingerprint: string }>;
+
+/** The answer to a forwarded `ping` or `streamPing`. */
+export type PingLine = Readonly<{ roundTripMs: number | null } | { presence: string }>;
+
+/** A line of a forwarded `members`. */
+export type NodeLine = Pick<ListedNode, 'name' | 'host' | 'port'> &
+  Readonly<{ state: string; metadata: readonly number[] }>;

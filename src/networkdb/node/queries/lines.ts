@@ -1,0 +1,121 @@
+import type { LimitLine } from '../../../memberlist/index.ts';
+import type { LaneStats } from '../../links/link-stats.ts';
+import type { MemberLag } from '../../replication/repair/compare/lag.ts';
+import type { AddOnReport } from '../local-node.ts';
+import type { FailedMember } from './failed-members.ts';
+import type { FileTrouble } from './file-health.ts';
+
+/*
+ * The lines of the answers about tables. The member that writes a line and the tools that read it share these types.
+ * Released tools read them too, so only add fields.
+ */
+
+/** A value as text if it is valid UTF-8, and otherwise as hex. */
+export type ValueText = string | Readonly<{ hex: string }>;
+
+/** In `status`: a network that the member is on. */
+export type NetworkLine = Readonly<{
+  network: string;
+  members: number;
+  entries: number;
+  sum: string;
+  /** False while it still fetches the tables. */
+  isSynced: boolean | undefined;
+  standing: string | undefined;
+  joiningReason: string | null | undefined;
+  joiningMs: number | null | undefined;
+}>;
+
+/** The rows of `status` that stand alone in a line, under these names. */
+export type StatusRows = Readonly<{
+  /** A member that lacks entries which this one has. */
+  lag: MemberLag & Readonly<{ name: string }>;
+  /** Messages of one channel that wait here for one receiver. */
+  backlog: Omit<LaneStats, 'name'> & Readonly<{ to: string; channel: string }>;
+  gone: FailedMember;
+  file: FileTrouble;
+  report: AddOnReport;
+}>;
+
+/**
+ * What the tables add to `status`. The command line of 0.2 recognises lines by the fields `limit` and `network`, so
+ * other lines must avoid them.
+ */
+export type TableStatusLine = LimitLine | NetworkLine | Partial<StatusRows>;
+
+/** A line of `tables`: a network, and then each of its tables. */
+export type TableLine = Readonly<
+  | { network: string; members: number }
+  | { network: string; table: string; entries: number; isLasting: boolean; expires: boolean }
+>;
+
+/** The first line of `entries`: whether the member is on the network, and the size of its copy. */
+export type EntriesHead = Readonly<{
+  isHere: boolean;
+  isSynced?: boolean | undefined;
+  entries?: number;
+}>;
+
+/** Every further line of `entries`. */
+export type EntryLine = Readonly<{
+  key: string;
+  owner: string;
+  value: ValueText;
+  expiresAt: number | undefined;
+}>;
+
+/** A line of `search`. A long value is cut. */
+export type FoundLine = Readonly<{
+  key: string;
+  owner: string;
+  value: ValueText;
+  sizeBytes: number;
+}>;
+
+/** A line of `watch`. The value of a delete is null. */
+export type ChangeLine = Readonly<
+  | { change: 'resync' }
+  | {
+      change: 'create' | 'update' | 'delete';
+      network: string;
+      table: string;
+      key: string;
+      owner: string;
+      value: ValueText | null;
+    }
+>;
+
+/** A line of `copy`. The value is null if the entry is deleted or has expired. */
+export type CopyLine = Readonly<{
+  key: string;
+  time: number;
+  owner: string;
+  value: ValueText | null;
+  expiresAt?: number | null | undefined;
+}>;
+
+/** The answer to `copySum`. */
+export type SumLine = Readonly<{ sum: string }>;
+
+/** The answer to `digest`: the sum of each bucket. */
+export type DigestLine = Readonly<{ buckets: readonly number[] }>;
+
+/** A line of `versions`. The hash is null if readers do not see the entry. */
+export type VersionLine = Readonly<{
+  table: string;
+  key: string;
+  time: number;
+  hash: number | null;
+}>;
+
+/** A line of `write`: what became of one change, or else the only line, which names the first bad one. */
+export type WriteLine = Readonly<
+  | { done: 'create' | 'update' | 'delete' | 'same' | 'expired'; expiresAt?: number | undefined }
+  | { bad: number; problem: string }
+>;
+
+/** The answer to `flush`: how many members hold this one's writes, itself included, and who does not. */
+export type FlushLine = Readonly<{ holders: number; missing: readonly string[] }>;
+
+/** The answer to `forget`. */
+export type ForgetLine = Readonly<{ wasFailed: boolean }>;
