@@ -5,14 +5,20 @@ import { test } from 'node:test';
 import { cronCoordinator } from '../../src/cron/index.ts';
 import { diagnostics } from '../../src/diagnostics/index.ts';
 import { every } from '../../src/discovery/public.ts';
+import type { SessionStore } from '../../src/express-session/index.ts';
+import { sessionStore } from '../../src/express-session/index.ts';
 import { Gateway } from '../../src/gateway/gateway.ts';
 import type { GatewayOptions } from '../../src/gateway/index.ts';
 import type { TableCodec } from '../../src/index.ts';
 import { bytes, json, utf8 } from '../../src/index.ts';
+import { Kubernetes } from '../../src/kubernetes/index.ts';
+import { Leases } from '../../src/kubernetes/leases.ts';
 import type { MemberlistDelegates } from '../../src/memberlist/public.ts';
 import { BroadcastQueue } from '../../src/memberlist/public.ts';
 import { createAdapter } from '../../src/socket.io/index.ts';
 import { TestSocket } from '../gateway/test-socket.ts';
+import { slow } from '../support/slow.ts';
+import { assertComplete } from './public-api.ts';
 import { addressOf, Stage } from './stage.ts';
 
 /*
@@ -107,6 +113,19 @@ function gateway(optionsOf: (callback: Callback) => Partial<GatewayOptions>, ans
   };
 }
 
+/** Each call of a session store registers its own callback. */
+function session(call: (store: SessionStore, done: Callback) => void): Row {
+  return {
+    isNotice: true,
+    isPartOfCall: true,
+    register({ here, there }, done) {
+      const [store] = [sessionStore(here), sessionStore(there)];
+      return () => call(store, done);
+    },
+  };
+}
+
+const SESSION = { cookie: { originalMaxAge: 60_000 } };
 const STORE = { recordAgents: async () => undefined, nodes: async () => [] };
 
 const ROWS: Record<string, Row> = {
@@ -127,6 +146,45 @@ const ROWS: Record<string, Row> = {
     register({ db, here, peer }, callback) {
       db.node.onMessagesLost(callback);
       return () => here.channel('unwatched').send(peer.name, ONE);
+    },
+  },
+  'LocalNode.onRejoin(listener)': {
+    isNotice: true,
+    register({ db, peer, told, world }, callback) {
+      db.node.onRejoin(callback);
+      return async () => {
+        world.cut('p1', 'p2');
+        await world.until(() => db.members().length + peer.members().length === 2);
+        world.heal();
+        await world.until(() => db.peers('app').length + peer.peers('app').length === 4);
+        await world.sleep(5_000);
+        // The partition is logged too.
+        told.splice(0, Infinity, ...told.filter((text) => text.startsWith('WARN_LISTENER')));
+      };
+    },
+  },
+  'NetworkDB.stop(callback)': {
+    isPartOfCall: true,
+    register: (stage, callback) => async () =>
+      Promise.race([(await stage.node()).stop(callback), stage.world.sleep(21_000)]),
+  },
+  'LeaseApi.*': {
+    answer: { metadata: { resourceVersion: '1' } },
+    register({ db, told, world }, call) {
+      const { clock, random } = db.node;
+      const api = {
+        readNamespacedLease: call,
+        createNamespacedLease: call,
+        replaceNamespacedLease: call,
+      };
+      const onProblem = (error: unknown): void => void told.push(String(error));
+      const leases = new Leases(api, 'default', clock);
+      const store = new Kubernetes({ leases, clock, random, today: () => world.date, onProblem });
+      return async () => {
+        store.leader('office');
+        await world.sleep(6_000);
+        store.close();
+      };
     },
   },
   'LocalNode.report(source)': {
@@ -288,6 +346,13 @@ const ROWS: Record<string, Row> = {
     undefined,
   ),
   'AgentStore.nodes': gateway((nodes) => ({ store: { ...STORE, nodes } }), []),
+  'SessionStore.get(done)': session((store, done) => store.get('id', done)),
+  'SessionStore.set(done)': session((store, done) => store.set('id', SESSION, done)),
+  'SessionStore.touch(done)': session((store, done) => store.touch('id', SESSION, done)),
+  'SessionStore.destroy(done)': session((store, done) => store.destroy('id', done)),
+  'SessionStore.all(done)': session((store, done) => store.all(done)),
+  'SessionStore.length(done)': session((store, done) => store.length(done)),
+  'SessionStore.clear(done)': session((store, done) => store.clear(done)),
   'AgentOptions.token': {
     answer: 'secret',
     register(stage, token) {
@@ -312,6 +377,17 @@ const ROWS: Record<string, Row> = {
       return () => line.welcome();
     },
   },
+};
+
+const EXCEPTIONS = {
+  'they only remove a listener':
+    'NodeEmitter.off(listener) NodeEmitter.removeListener(listener) Memberlist.off(listener)',
+  'they run inside TableCodec.encode and TableCodec.decode': 'ProtobufType.*',
+  'it is read at once, and a failure is thrown to the caller': 'nodes(db).members',
+  'ports stand in for the platform, and their callbacks behave as its do': `Clock.* Random.* Entropy.* Transport.* Resolver.* FileStore.* FileLock.* TransportHandlers.* StreamHandlers.*
+    ClockView.* VirtualClock.* MemoryResolver.* MemoryTransport.*`,
+  'a failure must fail the simulation':
+    'simulate(scenario) World.start(main) World.until(condition) SimProcess.every(run)',
 };
 
 const BEHAVIOURS = {
@@ -353,6 +429,10 @@ for (const [name, row] of Object.entries(ROWS)) {
     }
   });
 }
+
+slow('every callback of the public API has a row', () => {
+  assertComplete('callbacks', ROWS, EXCEPTIONS);
+});
 
 test('a store that one call of a handler enters is not seen by the next', (t) =>
   Stage.run(async ({ db, here }) => {

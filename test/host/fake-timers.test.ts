@@ -5,10 +5,16 @@ import { fileURLToPath } from 'node:url';
 import { NetworkDB, utf8 } from '../../src/index.ts';
 import { Child } from '../../testkit/child.ts';
 import { slow } from '../support/slow.ts';
+import { assertComplete } from './public-api.ts';
 import { REAL_CALLS } from './real-calls.ts';
 import { KEY } from './stage.ts';
 
 /* The fake timers of `node:test`. `npm run test:apps` tries those of Vitest and Jest. */
+
+const EXCEPTIONS = {
+  'it waits for a server, on the same timers as a node': 'Etcd.*',
+  "it waits for a gateway, and an agent uses its platform's timers": 'Agent.request',
+};
 
 for (const [name, call] of Object.entries(REAL_CALLS)) {
   test(`fake timers do not hold up ${name}`, { timeout: 60_000 }, async (t) => {
@@ -16,6 +22,10 @@ for (const [name, call] of Object.entries(REAL_CALLS)) {
     await call();
   });
 }
+
+slow('every call that returns a promise has a row', () => {
+  assertComplete('promises', REAL_CALLS, EXCEPTIONS);
+});
 
 slow('timers may be fake before the package is loaded', async () => {
   const program = new URL('../support/programs/fakes-timers-first.js', import.meta.url);

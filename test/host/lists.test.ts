@@ -10,6 +10,8 @@ import { diagnostics } from '../../src/diagnostics/index.ts';
 import { etcd } from '../../src/etcd/index.ts';
 import { serveAgents } from '../../src/gateway/index.ts';
 import { NetworkDB, utf8 } from '../../src/index.ts';
+import { slow } from '../support/slow.ts';
+import { assertComplete } from './public-api.ts';
 import { KEY, Stage } from './stage.ts';
 
 /*
@@ -86,6 +88,12 @@ const ROWS: Record<string, Row> = {
   'MemoryNetwork.partition(groups)': refused(({ world }) => world.network.partition([])),
 };
 
+const EXCEPTIONS = {
+  'the list is data, and selects nothing':
+    'Etcd.recordAgents(agents) MemoryNames.set(hosts) MemoryResolver.set(hosts) MemoryTransportOptions.interfaces',
+  "Node's resolver is left without a server, so each lookup fails": 'SrvOptions.servers',
+};
+
 for (const [name, row] of Object.entries(ROWS)) {
   test(`an empty list does not mean all in ${name}`, () => Stage.run(row));
 }
@@ -107,4 +115,8 @@ test(`an empty list does not mean all in ${ORIGINS}`, async (t) => {
   const errors = await once(new WebSocket(url, { headers: { origin: `http://${host}` } }), 'error');
   gateway.close();
   assert.match(String(errors), /403/);
+});
+
+slow('every list of the public API has a row', () => {
+  assertComplete('lists', { ...ROWS, [ORIGINS]: true }, EXCEPTIONS);
 });

@@ -8,13 +8,15 @@ import { file, srv } from '../../src/discovery/public.ts';
 import { etcd } from '../../src/etcd/index.ts';
 import { sessionStore } from '../../src/express-session/index.ts';
 import { Gateway, serveAgents } from '../../src/gateway/index.ts';
-import { bytes, json, protobuf } from '../../src/index.ts';
+import { bytes, joinCluster, json, protobuf } from '../../src/index.ts';
 import { kubernetes } from '../../src/kubernetes/index.ts';
 import type { Memberlist } from '../../src/memberlist/public.ts';
 import { expressStore, rateLimiter } from '../../src/rate-limit/index.ts';
 import { createMemoryRuntime, simulate, VirtualClock } from '../../src/simulator/index.ts';
 import { createAdapter } from '../../src/socket.io/index.ts';
-import { addressOf, Stage } from './stage.ts';
+import { slow } from '../support/slow.ts';
+import { assertComplete } from './public-api.ts';
+import { addressOf, NO_API, Stage } from './stage.ts';
 
 /*
  * Every call that takes options is given one that it does not know.
@@ -26,12 +28,6 @@ type Call = (stage: Stage, options: never) => unknown;
 const ONE = Uint8Array.of(1);
 /** Every call is refused before it connects. */
 const store = () => etcd('http://127.0.0.1:1');
-const never = () => new Promise<object>(() => undefined);
-const NO_API = {
-  readNamespacedLease: never,
-  createNamespacedLease: never,
-  replaceNamespacedLease: never,
-};
 const table = ({ here }: Stage) => here.table('t');
 const presence = ({ here }: Stage) => here.presence('p', json());
 const and = (options: object, required: object): never => ({ ...options, ...required }) as never;
@@ -47,6 +43,8 @@ function onMember(call: (member: Memberlist, options: never) => unknown): Call {
 
 const REFUSING: Record<string, Call> = {
   'NetworkDB.create': (stage, o) => stage.node(o),
+  joinCluster: (stage, o) => joinCluster('app', and(o, stage.options())),
+  'Network.ready': ({ here }, o) => here.ready(o),
   'NetworkDB.rotateKey': ({ db }, o) => db.rotateKey(o),
   'NetworkDB.watch': ({ db }, o) => db.watch(o),
   'Network.table': ({ here }, o) => here.table('t', bytes, o),
@@ -82,8 +80,8 @@ const REFUSING: Record<string, Call> = {
   'Etcd.recordAgents': (_, o) => store().recordAgents([], o),
   'Etcd.recordLostGateway': (_, o) => store().recordLostGateway('gw', 0, o),
   'Etcd.compact': (_, o) => store().compact(o),
-  kubernetes: (_, o) => kubernetes(NO_API, and(o, { namespace: 'shop' })),
-  'Kubernetes.lead': (_, o) => kubernetes(NO_API, { namespace: 'shop' }).lead('office', o),
+  kubernetes: (_, o) => kubernetes(NO_API, and(o, { namespace: 'default' })),
+  'Kubernetes.lead': (_, o) => kubernetes(NO_API, { namespace: 'default' }).lead('office', o),
   cronCoordinator: ({ here }, o) => cronCoordinator(here, o),
   'CronCoordinator.run': ({ here }, o) => cronCoordinator(here).run('task', () => 1, o),
   createAdapter: ({ here }, o) => createAdapter(here, o),
@@ -146,6 +144,13 @@ const WARNING: Record<string, Call> = {
   'VirtualClock.view': (_, o) => new VirtualClock().view(o),
 };
 
+const EXCEPTIONS = {
+  'the object is a record, not options: any member fits as an address':
+    'Memberlist.sendBestEffort BroadcastQueue.queue',
+  'express-rate-limit passes all its own options': 'ExpressStore.init',
+  'only the node calls its ports': 'FileStore.read Transport.listen MemoryTransport.listen',
+};
+
 const UNKNOWN = { unheardOf: 1 } as never;
 
 for (const [name, call] of Object.entries(REFUSING)) {
@@ -164,6 +169,10 @@ for (const [name, call] of Object.entries(WARNING)) {
       assert.match(stage.told.join(), /^(WARN_USAGE|printed) .*unheardOf/);
     }));
 }
+
+slow('every call that takes options has a row', () => {
+  assertComplete('options', { ...REFUSING, ...WARNING }, EXCEPTIONS);
+});
 
 const WRITES =
   'EX PX EXAT NX XX KEEPTTL ttl TTL ttlms expires expiresIn expireAt expirationTtl maxAge ifAbsent onlyIfNew overwrite cas';

@@ -4,11 +4,12 @@ import { createServer } from 'node:http';
 import { cronCoordinator } from '../../src/cron/index.ts';
 import { serveAgents } from '../../src/gateway/index.ts';
 import type { Network } from '../../src/index.ts';
-import { NetworkDB, utf8 } from '../../src/index.ts';
+import { joinCluster, NetworkDB, utf8 } from '../../src/index.ts';
+import { kubernetes } from '../../src/kubernetes/index.ts';
 import { Memberlist } from '../../src/memberlist/public.ts';
 import { expressStore, rateLimiter } from '../../src/rate-limit/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
-import { addressOf, KEY } from './stage.ts';
+import { addressOf, KEY, NO_API } from './stage.ts';
 
 /*
  * The calls that return a promise, on real sockets. They are made while fake timers stand still.
@@ -45,6 +46,13 @@ export const REAL_CALLS: Record<string, () => Promise<unknown>> = {
     assert.equal(here.table('t', utf8(), { ttlMs: 60_000 }).get('key'), 'shared');
     await Promise.all([peer.close(), db.close()]);
   }),
+  'joinCluster Network.ready NetworkDB.stop': async () => {
+    const { db, network } = await joinCluster('app', LOCAL);
+    await network.ready();
+    await db.stop(() => undefined);
+  },
+  'Kubernetes.[Symbol.asyncDispose]': () =>
+    kubernetes(NO_API, { namespace: 'default' })[Symbol.asyncDispose](),
   'Service.call': alone(async (network, db) => {
     network.service('s', utf8()).serve((text) => text);
     for (const text of ['a', 'b', 'c']) {

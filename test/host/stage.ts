@@ -1,3 +1,5 @@
+import assert from 'node:assert/strict';
+
 import type { AgentOptions } from '../../src/agent/agent.ts';
 import { startAgent } from '../../src/agent/agent.ts';
 import type { Agent, AgentSocket, AgentSocketClass } from '../../src/agent/index.ts';
@@ -10,6 +12,20 @@ import type { World } from '../../src/simulator/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
 
 export const KEY = 'ab'.repeat(32);
+
+const unused = (): never => assert.fail('no request was expected');
+export const NO_API = {
+  readNamespacedLease: unused,
+  createNamespacedLease: unused,
+  replaceNamespacedLease: unused,
+};
+
+// `joinCluster()` reads these, and must not find the cluster of whoever runs the tests.
+for (const name of Object.keys(process.env)) {
+  if (/^(CLUSTER_KEYS?|NETWORKDB_(KEY|KEY_FILE|SEEDS|LABEL|TABLES_FILE))$/.test(name)) {
+    Reflect.deleteProperty(process.env, name);
+  }
+}
 
 /** A socket that an agent dials, and that the test answers. */
 export class AgentLine implements AgentSocket {

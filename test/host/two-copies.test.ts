@@ -1,16 +1,18 @@
 import assert from 'node:assert/strict';
 import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { after } from 'node:test';
+import { after, test } from 'node:test';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 
+import { sessionStore } from '../../src/express-session/index.ts';
 import { Gateway } from '../../src/gateway/index.ts';
 import * as ours from '../../src/index.ts';
 import { rateLimiter } from '../../src/rate-limit/index.ts';
 import { createAdapter } from '../../src/socket.io/index.ts';
 import { TestSocket } from '../gateway/test-socket.ts';
+import { readFiles } from '../support/repo/source-files.ts';
 import { slow } from '../support/slow.ts';
-import { Stage } from './stage.ts';
+import { KEY, Stage } from './stage.ts';
 
 /*
  * A bundler, a hot reload or two installed versions load the package twice, and objects pass between the copies.
@@ -69,6 +71,28 @@ slow('a node takes the codecs of the other copy, and a gateway its tables', asyn
   });
 });
 
+slow('joinCluster() of two copies gives one node', async () => {
+  const theirs = await copyOf<typeof ours>('index.js');
+  await Stage.run(async (stage) => {
+    const options = { ...stage.options(), encryption: { keys: [KEY] } };
+    const [one, other] = [
+      await ours.joinCluster('app', options),
+      await theirs.joinCluster('app', options),
+    ];
+    assert.ok(one.db === other.db && one.network === other.network);
+  });
+});
+
+slow('session stores of two copies hold the same sessions', async () => {
+  const theirs = await copyOf<{ sessionStore: typeof sessionStore }>('express-session/index.js');
+  await Stage.run(async ({ here }) => {
+    const [one, other] = [sessionStore(here), theirs.sessionStore(here)];
+    const session = { cookie: { originalMaxAge: 60_000 } };
+    await new Promise((resolve) => one.set('id', session, resolve));
+    assert.equal(await new Promise((resolve) => other.length((_, count) => resolve(count))), 1);
+  });
+});
+
 slow('rate limiters of two copies count together', async () => {
   const theirs = await copyOf<{ rateLimiter: typeof rateLimiter }>('rate-limit/index.js');
   await Stage.run(({ here }) => {
@@ -91,4 +115,40 @@ slow("socket.io adapters of two copies know each other's servers", async () => {
       code: 'ERR_ARGUMENT_INVALID',
     });
   });
+});
+
+/** State that may exist once per copy, by file. Anything else belongs in `sharedState()`. */
+const PRIVATE_STATE = {
+  'caches and spare buffers': [
+    'codec/ciphers/secretbox.ts',
+    'codec/lzw/encoder.ts',
+    'codec/node-metadata.ts',
+    'codec/tables/table-event.ts',
+    'memberlist/members/member.ts',
+    'networkdb/ownership/candidates.ts',
+    'networkdb/replica/values/codecs.ts',
+    'networkdb/replication/groups.ts',
+    'networkdb/replication/repair/compare/ranges.ts',
+    'networkdb/store/sums.ts',
+    'networkdb/store/value-pages.ts',
+    'networkdb/tables/table-cache.ts',
+    'simulator/checkers/sums.ts',
+  ],
+  'a warning may be printed once per copy': [
+    'runtime/node/files.ts',
+    'runtime/node/transport/receive-buffer.ts',
+  ],
+  'each copy listens to a signal by itself': ['runtime/time/waiters.ts'],
+  'the simulator looks only into nodes of its own copy': ['networkdb/node/inspector.ts'],
+};
+
+test('every module that keeps state is shared between copies, or listed as harmless', () => {
+  const state = /^(?:export )?(?:let |const \w+(?::.*)? = new (?:Weak)?(?:Map|Set)(?:<.*>)?\(\))/m;
+  const files = readFiles(['src'], ['.ts']).filter(({ text }) =>
+    state.test(text.replace(/: Readonly(Map|Set)<.*/g, '')),
+  );
+  assert.deepEqual(
+    files.map(({ path }) => path.slice('src/'.length)).sort(),
+    Object.values(PRIVATE_STATE).flat().sort(),
+  );
 });

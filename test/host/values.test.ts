@@ -1,8 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { sessionStore } from '../../src/express-session/index.ts';
 import type { Memberlist } from '../../src/memberlist/public.ts';
 import { bytes } from '../../src/index.ts';
+import { slow } from '../support/slow.ts';
+import { assertComplete } from './public-api.ts';
 import { addressOf, KEY, Stage } from './stage.ts';
 
 /*
@@ -158,6 +161,13 @@ const ROWS: Record<string, Row> = {
   }),
 };
 
+const EXCEPTIONS = {
+  'nothing is kept or sent':
+    'FeedIterator.throw(reason) GossipError.[Symbol.hasInstance](value) RingKeys.remove(key) TableCodec.* Trace.addPacket(bytes)',
+  'a bare queue hands back the very bytes that it was given': 'Broadcast.message',
+  'only the node calls its ports': 'Entropy.* Transport.* MemoryTransport.* StreamConnection.*',
+};
+
 async function assertArrives({ send, sizes }: Row): Promise<void> {
   for (const size of sizes) {
     const pass: Pass = (call) => {
@@ -179,10 +189,25 @@ for (const [name, row] of Object.entries(ROWS)) {
   test(`what is passed to ${name} is what is sent`, () => assertArrives(row));
 }
 
+slow('every call that takes bytes or a value has a row', () => {
+  assertComplete('values', ROWS, EXCEPTIONS);
+});
+
 test('a key that is passed to create() is copied', () =>
   assertArrives(
     key((stage, pass) => pass((buffer) => stage.node({ encryption: { keys: [buffer] } }))),
   ));
+
+test('a session is saved as it was passed', () =>
+  Stage.run(async ({ here, there }) => {
+    const [store, other] = [sessionStore(here), sessionStore(there)];
+    const session = { cookie: { originalMaxAge: 60_000 }, user: 'ann' };
+    const saved = new Promise((resolve) => store.set('id', session, resolve));
+    session.user = 'bob';
+    await saved;
+    const read = await new Promise((resolve) => other.get('id', (_, found) => resolve(found)));
+    assert.deepEqual(read, { ...session, user: 'ann' });
+  }));
 
 test('a handler may answer each call from the same buffer', () =>
   Stage.run(async ({ here, there, peer }) => {
