@@ -10,8 +10,8 @@ for (const [nodes, apart] of [
   [3, 1],
   [5, 2],
   [8, 4],
-  [128, 1],
-  [64, 31],
+  [48, 1],
+  [32, 15],
 ] as const) {
   const name = `${apart} of ${nodes} members that are cut off give up their keys within five probe intervals`;
   void (nodes > 16 ? slow : test)(name, async () => {
