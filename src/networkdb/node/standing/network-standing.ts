@@ -6,7 +6,7 @@ import type { Uses } from '../../replica/context.ts';
 import type { OwnAttachment } from '../../replica/peers/attachments.ts';
 import type { BulkSync } from '../../replication/repair/bulk-sync.ts';
 import type { JoinResult } from '../../replication/repair/join-sync.ts';
-import { isPortClosed } from '../../replication/repair/join-sync.ts';
+import { isPortClosed, MAX_OTHERS } from '../../replication/repair/join-sync.ts';
 import { othersOn } from '../../replication/repair/peers.ts';
 
 /*
@@ -209,7 +209,8 @@ export class NetworkStanding {
     if (this.lacksTables) return { text: 'no member has sent the tables' };
     if (this.#parts.isSyncing(network)) return { text: 'a sync is running' };
     const unasked = othersOn(state, network).filter((member) => !this.#asked.has(member));
-    if (unasked.length > 0) return waitingFor(unasked);
+    // In a mass start, each would otherwise fetch from every other. Comparisons bring the rest.
+    if (unasked.length > 0 && this.#asked.size < MAX_OTHERS) return waitingFor(unasked);
     const doubt = this.#knowsReadyCluster() ? null : (bearings?.seedDoubt() ?? null);
     if (doubt?.isRefusal === true) return { text: doubt.text, isAboutSeeds: true };
     const [lost] =
