@@ -102,7 +102,7 @@ export const BREAKAGES: readonly Breakage[] = [
   },
   {
     name: 'tombstones are passed on without what is left of their time',
-    file: 'networkdb/replication/repair/sync-content.js',
+    file: 'networkdb/replica/write.js',
     find: 'residualReapSeconds: hasRetention ? Math.max(1, Math.floor(leftMs / 1000)) : 0,',
     replace: 'residualReapSeconds: 0,',
     noticedBy: 'networkdb/replication/inbound/handlers',
