@@ -23,3 +23,19 @@ test('tests that need Unix or Linux skip themselves elsewhere', () => {
   );
   assert.deepEqual(unmarked, []);
 });
+
+test("the README's commands can be pasted into zsh, cmd and PowerShell", () => {
+  const [readme] = readFiles(['README.md'], ['.md']);
+  const blocks = [...readme!.text.matchAll(/^```sh\n([^]*?)^```/gm)];
+  const lines = blocks.flatMap(([, block]) => block!.split('\n'));
+  assert.ok(lines.length > 0);
+  const hazards = {
+    'zsh and cmd take a comment for arguments': /(^|\s)#/,
+    'cmd knows no single quotes': /'/,
+    'PowerShell may redirect as UTF-16': />/,
+    'only Unix shells set variables, substitute and continue lines like this': /^(export |\w+=)|\$|\\$/,
+  };
+  for (const [why, hazard] of Object.entries(hazards)) {
+    assert.deepEqual(lines.filter((line) => hazard.test(line.replace(/"[^"$]*"/g, ''))), [], why);
+  }
+});
