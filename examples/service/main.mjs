@@ -5,6 +5,7 @@ import { text } from 'node:stream/consumers';
 import { joinCluster, utf8 } from 'networkdb';
 import { cronCoordinator } from 'networkdb/cron';
 import { diagnostics } from 'networkdb/diagnostics';
+import cron from 'node-cron';
 
 // The first process of a container ignores SIGTERM unless it listens, so listen before joining.
 const stopping = new AbortController();
@@ -34,19 +35,15 @@ const app = createServer((request, response) => {
   );
 }).listen(PORT);
 
-// Every replica has this timer, and one of them runs the task.
-const cron = cronCoordinator(network);
-const report = () => console.log(`report at ${new Date().toISOString()}`);
-const everyMs = 5000;
-const timer = setInterval(
-  () => cron.run('report', report, { everyMs }).catch(console.error),
-  everyMs,
-);
+// Every replica schedules the task, and one of them runs it.
+cron.setRunCoordinator(cronCoordinator(network));
+const report = ({ date }) => console.log(`report for ${date.toISOString()}`);
+const task = cron.schedule('*/5 * * * * *', report, { name: 'report', distributed: true });
 
 // /ready for probes, /metrics for Prometheus, and the operators' page.
 const ops = createServer(diagnostics(db)).listen(OPS_PORT);
 
 if (!signal.aborted) await once(signal, 'abort');
-clearInterval(timer);
+await task.stop();
 await db.stop(() => once(app.close(), 'close')); // running requests end before the node leaves
 ops.close();

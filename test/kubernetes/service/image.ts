@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { cpSync, mkdirSync, readFileSync, realpathSync } from 'node:fs';
+import { cpSync, readFileSync, realpathSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 
 import { startDocker } from '../sandbox/docker.ts';
@@ -29,7 +29,7 @@ export async function prepareBuild(shared: string): Promise<void> {
   cpSync(EXAMPLE, project, { recursive: true });
   const packed = await run(['npm', 'pack', '--silent', '--pack-destination', project]);
   const tarball = join(project, packed.trim().split('\n').at(-1)!);
-  mkdirSync(scratch);
+  cpSync(EXAMPLE, scratch, { recursive: true });
   const quiet = ['--ignore-scripts', '--no-audit', '--no-fund'];
   await run([
     'npm',

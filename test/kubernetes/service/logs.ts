@@ -2,8 +2,6 @@ import { fstatSync, openSync, readdirSync, readSync } from 'node:fs';
 import { join } from 'node:path';
 
 const LOOK_EVERY_MS = 200;
-/** The period of the example's task. */
-const REPORT_EVERY_MS = 5_000;
 
 /** The output of all containers. It holds their files open, because the logs of a container are removed with it. */
 export class Logs {
@@ -23,20 +21,20 @@ export class Logs {
     }, LOOK_EVERY_MS).unref();
   }
 
-  /** The dates at which the task has run since a date, in order. */
+  /** When each run of the task was due, from a date on and in order. */
   runsSince(dateMs: number): number[] {
-    const dates = this.#lines().flatMap((line) => /report at ([\dT:.-]+Z)/.exec(line)?.[1] ?? []);
+    const dates = this.#lines().flatMap((line) => /report for ([\dT:.-]+Z)/.exec(line)?.[1] ?? []);
     return dates
       .map((date) => Date.parse(date))
       .filter((at) => at >= dateMs)
       .sort((a, b) => a - b);
   }
 
-  /** The runs that followed another within the same period. A run may be up to half a period late. */
+  /** The runs that took place more than once. */
   repeatedRunsSince(dateMs: number): string[] {
     const runs = this.runsSince(dateMs);
     return runs
-      .filter((at, index) => at - (runs[index - 1] ?? 0) < REPORT_EVERY_MS / 2)
+      .filter((at, index) => at === runs[index - 1])
       .map((at) => new Date(at).toISOString());
   }
 
