@@ -33,9 +33,14 @@ test("the README's commands can be pasted into zsh, cmd and PowerShell", () => {
     'zsh and cmd take a comment for arguments': /(^|\s)#/,
     'cmd knows no single quotes': /'/,
     'PowerShell may redirect as UTF-16': />/,
-    'only Unix shells set variables, substitute and continue lines like this': /^(export |\w+=)|\$|\\$/,
+    'only Unix shells set variables, substitute and continue lines like this':
+      /^(export |\w+=)|\$|\\$/,
   };
   for (const [why, hazard] of Object.entries(hazards)) {
-    assert.deepEqual(lines.filter((line) => hazard.test(line.replace(/"[^"$]*"/g, ''))), [], why);
+    assert.deepEqual(
+      lines.filter((line) => hazard.test(line.replace(/"[^"$]*"/g, ''))),
+      [],
+      why,
+    );
   }
 });

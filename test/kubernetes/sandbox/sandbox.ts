@@ -126,6 +126,8 @@ function hierarchies(): { top: string; own: string; controllers: string }[] {
 
 function makeGroup(path: string): void {
   mkdirSync(path);
+  // By default, all processes of a group together get as much processor time as one process outside it.
+  if (existsSync(join(path, 'cpu.shares'))) writeFileSync(join(path, 'cpu.shares'), `${4 * 1_024}`);
   // A new cpuset is empty, and takes no process.
   for (const name of ['cpuset.cpus', 'cpuset.mems'].filter((file) =>
     existsSync(join(path, file)),
