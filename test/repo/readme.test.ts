@@ -12,6 +12,7 @@ import type { DocBlock } from '../support/repo/doc-blocks.ts';
 import { compileBlocks, runnableModule, tsBlocks } from '../support/repo/doc-blocks.ts';
 import { readFiles } from '../support/repo/source-files.ts';
 import { slow } from '../support/slow.ts';
+import { NEEDS_UNIX } from '../support/systems.ts';
 
 /*
  * Every TypeScript block in the README and docs/ must compile against the sources. Blocks marked to
@@ -91,18 +92,23 @@ async function interrupt({ child }: Pasted): Promise<void> {
   assert.deepEqual(await exited, process.platform === 'win32' ? [null, 'SIGINT'] : [0, null]);
 }
 
-test('the example of the README runs as pasted: two processes see the entry of each other', async () => {
-  const start = await paste('README.md');
-  const [a, b] = [start(), start()];
-  const [nameOfB, nameOfA] = [await a.printed(/create (\w+)/), await b.printed(/create (\w+)/)];
-  assert.notEqual(nameOfA, nameOfB);
-  await interrupt(b);
-  assert.equal(await a.printed(/delete (\w+)/), nameOfB);
-  await interrupt(a);
-});
+test(
+  'the example of the README runs as pasted: two processes see the entry of each other',
+  NEEDS_UNIX,
+  async () => {
+    const start = await paste('README.md');
+    const [a, b] = [start(), start()];
+    const [nameOfB, nameOfA] = [await a.printed(/create (\w+)/), await b.printed(/create (\w+)/)];
+    assert.notEqual(nameOfA, nameOfB);
+    await interrupt(b);
+    assert.equal(await a.printed(/delete (\w+)/), nameOfB);
+    await interrupt(a);
+  },
+);
 
 slow(
   'the service of the guide runs as pasted: a setting outlives the replica that took it',
+  NEEDS_UNIX,
   async () => {
     const start = await paste('docs/guide.md');
     const urlOf = async (replica: Pasted): Promise<string> =>

@@ -16,6 +16,7 @@ test('tests that need Unix or Linux skip themselves elsewhere', () => {
     text
       .split(/^ *(?:void )?(?:test|it|slow)\(/m)
       .slice(1)
+      .map((rest) => rest.split(/^[})]/m)[0]!)
       .filter((body) =>
         Object.entries(NEEDS).some(([mark, use]) => use.test(body) && !new RegExp(mark).test(body)),
       )
