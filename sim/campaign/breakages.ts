@@ -263,7 +263,7 @@ export const BREAKAGES: readonly Breakage[] = [
   },
   {
     name: 'keys of operators may be sent',
-    file: 'memberlist/keys/held-keys.js',
+    file: 'memberlist/key-state/held-keys.js',
     find: 'isSendable({ bytes }) {',
     replace: 'isSendable({ bytes }) { return true;',
     noticedBy: 1,

@@ -10,7 +10,7 @@ import { MemberEvents } from './events/events.ts';
 import { Refusals } from './health/refusals.ts';
 import { Reachability } from './health/reachability.ts';
 import { Warnings } from './warnings.ts';
-import { watchKeyWear } from './health/key-wear.ts';
+import { watchKeyWear } from './older/index.ts';
 import { ReplayGuard, ClusterTime } from './replay-guard.ts';
 import { LoopHealth, observedClock } from './health/loop-health.ts';
 import type { MemberFacts } from './members/member.ts';

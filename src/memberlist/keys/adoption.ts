@@ -1,11 +1,11 @@
 import type { RingKey } from '../../codec/index.ts';
 import { equalBytes } from '../../codec/index.ts';
 import type { Uses } from '../member-context.ts';
-import type { HeldKeys } from './held-keys.ts';
-import { includesKey, isSameKey } from './held-keys.ts';
-import type { KeyState, KeyView } from './key-state.ts';
-import { isRetiring, isUnderWay } from './key-state.ts';
-import { sendsOnlyRotatedKeys } from './older/index.ts';
+import type { HeldKeys } from '../key-state/held-keys.ts';
+import { includesKey, isSameKey } from '../key-state/held-keys.ts';
+import type { KeyState, KeyView } from '../key-state/key-state.ts';
+import { isRetiring, isUnderWay } from '../key-state/key-state.ts';
+import { sendsOnlyRotatedKeys } from '../older/index.ts';
 
 type Context = Uses<'keyring' | 'table'>;
 

@@ -1,6 +1,6 @@
 import type { RingKey } from '../../codec/index.ts';
-import type { HeldKeys } from './held-keys.ts';
-import { includesKey, namesOf } from './held-keys.ts';
+import type { HeldKeys } from '../key-state/held-keys.ts';
+import { includesKey, namesOf } from '../key-state/held-keys.ts';
 
 /**
  * Repeats on the keys of a key file what the operator has changed in `encryption.keys` since the member wrote it.

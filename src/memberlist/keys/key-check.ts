@@ -3,8 +3,8 @@ import { toHex } from '../../codec/index.ts';
 import type { Address } from '../../runtime/index.ts';
 import type { Uses } from '../member-context.ts';
 import type { MemberFacts } from '../members/member.ts';
-import type { HeldKeys } from './held-keys.ts';
-import { namesOf } from './held-keys.ts';
+import type { HeldKeys } from '../key-state/held-keys.ts';
+import { namesOf } from '../key-state/held-keys.ts';
 
 type Context = Uses<'config' | 'endpoints' | 'keyring'>;
 

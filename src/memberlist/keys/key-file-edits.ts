@@ -1,5 +1,5 @@
 import type { RingKey } from '../../codec/index.ts';
-import { includesKey, isSameKey } from './held-keys.ts';
+import { includesKey, isSameKey } from '../key-state/held-keys.ts';
 import type { StoredKeys } from './key-file-text.ts';
 import type { SharedKeys } from './shared-keys.ts';
 

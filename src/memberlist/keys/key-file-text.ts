@@ -1,7 +1,13 @@
 import type { RingKey } from '../../codec/index.ts';
 import { readKey, ringKeyOf, toHex } from '../../codec/index.ts';
-import type { KeyState, Revocations } from './key-state.ts';
-import { KEY_STEPS, lineageName, MAX_LINEAGE, MAX_RING_KEYS, NO_ROTATION } from './key-state.ts';
+import type { KeyState, Revocations } from '../key-state/key-state.ts';
+import {
+  KEY_STEPS,
+  lineageName,
+  MAX_LINEAGE,
+  MAX_RING_KEYS,
+  NO_ROTATION,
+} from '../key-state/key-state.ts';
 
 /*
  * The key file format. A hand-written file has one key per line, primary first; `#` starts a comment, and the line

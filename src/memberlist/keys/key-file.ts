@@ -3,11 +3,11 @@ import { wireKeyLengths } from '../../codec/index.ts';
 import { GossipError, Ticker } from '../../runtime/index.ts';
 import { messageOf } from '../warner.ts';
 import type { Uses } from '../member-context.ts';
-import { includesKey, isSameKey } from './held-keys.ts';
+import { includesKey, isSameKey } from '../key-state/held-keys.ts';
 import { KeyFileEdits } from './key-file-edits.ts';
 import type { StoredKeys } from './key-file-text.ts';
 import { keyFileText, parseKeyFile } from './key-file-text.ts';
-import { compareKeyStates } from './key-state.ts';
+import { compareKeyStates } from '../key-state/key-state.ts';
 import type { SharedKeys } from './shared-keys.ts';
 
 type Context = Uses<'config' | 'delegates' | 'ports' | 'warn'>;

@@ -1,17 +1,17 @@
 import type { RingKey } from '../../codec/index.ts';
 import type { Address } from '../../runtime/index.ts';
 import type { Uses } from '../member-context.ts';
-import { includesKey, isSameKey } from './held-keys.ts';
+import { includesKey, isSameKey } from '../key-state/held-keys.ts';
 import type { Envelope, KeyPost } from './key-post.ts';
 import type { KeyRequests } from './key-requests.ts';
-import type { KeyMessage } from './key-state.ts';
+import type { KeyMessage } from '../key-state/key-state.ts';
 import {
   compareKeyStates,
   FIRST_REQUEST_TOKEN,
   isRetiring,
   isUnderWay,
   lineageName,
-} from './key-state.ts';
+} from '../key-state/key-state.ts';
 import type { Retirement } from './retirement.ts';
 import type { RotationDriver } from './rotation-driver.ts';
 import type { SharedKeys } from './shared-keys.ts';

@@ -2,9 +2,9 @@ import type { RingKey } from '../../codec/index.ts';
 import { KeyMessageCodec, wireKeyLengths } from '../../codec/index.ts';
 import type { Address } from '../../runtime/index.ts';
 import type { Uses } from '../member-context.ts';
-import { decodeKeyBody, encodeKeyBody, isKeyBody } from './key-body.ts';
-import type { KeyMessage } from './key-state.ts';
-import { readVersion1, writeVersion1 } from './older/index.ts';
+import { decodeKeyBody, encodeKeyBody, isKeyBody } from '../key-state/key-body.ts';
+import type { KeyMessage } from '../key-state/key-state.ts';
+import { readVersion1, writeVersion1 } from '../older/index.ts';
 import type { SharedKeys } from './shared-keys.ts';
 
 type Context = Uses<'config' | 'ports'>;

@@ -3,7 +3,7 @@ import type { Address, Entropy, Timer } from '../../runtime/index.ts';
 import { sameAddress } from '../../runtime/index.ts';
 import type { Uses } from '../member-context.ts';
 import type { KeyPost } from './key-post.ts';
-import { FIRST_REQUEST_TOKEN } from './key-state.ts';
+import { FIRST_REQUEST_TOKEN } from '../key-state/key-state.ts';
 import type { SharedKeys } from './shared-keys.ts';
 
 type Context = Uses<'counters' | 'ports' | 'table'>;

@@ -4,11 +4,11 @@ import { randomFraction } from '../../runtime/index.ts';
 import type { Uses } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { isMember } from '../members/member.ts';
-import { isSameKey, namesOf } from './held-keys.ts';
+import { isSameKey, namesOf } from '../key-state/held-keys.ts';
 import type { KeyPost } from './key-post.ts';
 import { newToken } from './key-requests.ts';
-import type { KeyMessage } from './key-state.ts';
-import { isRetiring } from './key-state.ts';
+import type { KeyMessage } from '../key-state/key-state.ts';
+import { isRetiring } from '../key-state/key-state.ts';
 import type { RotationDriver } from './rotation-driver.ts';
 import type { SharedKeys } from './shared-keys.ts';
 

@@ -7,8 +7,8 @@ import type { Uses } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { isMember } from '../members/member.ts';
 import type { KeyPost } from './key-post.ts';
-import { isRetiring, MAX_ROTATION } from './key-state.ts';
-import { sealForVersion1 } from './older/index.ts';
+import { isRetiring, MAX_ROTATION } from '../key-state/key-state.ts';
+import { sealForVersion1 } from '../older/index.ts';
 import type { NewRotation, SharedKeys } from './shared-keys.ts';
 
 type Context = Uses<'delegates' | 'ports' | 'table' | 'warn'>;

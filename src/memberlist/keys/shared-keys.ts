@@ -3,9 +3,9 @@ import { ringKeyOf } from '../../codec/index.ts';
 import type { Uses } from '../member-context.ts';
 import { Adoption } from './adoption.ts';
 import { followConfiguration } from './configured-keys.ts';
-import { HeldKeys, includesKey, isSameKey, namesOf } from './held-keys.ts';
+import { HeldKeys, includesKey, isSameKey, namesOf } from '../key-state/held-keys.ts';
 import type { StoredKeys } from './key-file-text.ts';
-import type { KeyState, KeyView, NamedKey } from './key-state.ts';
+import type { KeyState, KeyView, NamedKey } from '../key-state/key-state.ts';
 import {
   compareKeyStates,
   compareSides,
@@ -17,7 +17,7 @@ import {
   MAX_SENT_REVOCATIONS,
   newest,
   NO_ROTATION,
-} from './key-state.ts';
+} from '../key-state/key-state.ts';
 
 type Context = Uses<'config' | 'keyring' | 'ports' | 'table'>;
 

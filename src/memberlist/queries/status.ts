@@ -1,7 +1,7 @@
 import type { Clock } from '../../runtime/index.ts';
 import { namesChecksum, sleep, VERSION } from '../../runtime/index.ts';
 import type { KeysContext } from '../keys/cluster-keys.ts';
-import { namesOf } from '../keys/held-keys.ts';
+import { namesOf } from '../key-state/held-keys.ts';
 import type { Uses } from '../member-context.ts';
 import type { StatsContext } from '../stats.ts';
 import { collectStats } from '../stats.ts';

@@ -23,10 +23,10 @@ import {
   toHex,
 } from '../../../src/codec/index.ts';
 import { Memberlist } from '../../../src/memberlist/index.ts';
-import { encodeKeyBody } from '../../../src/memberlist/keys/key-body.ts';
+import { encodeKeyBody } from '../../../src/memberlist/key-state/key-body.ts';
 import { keyFileText, parseKeyFile } from '../../../src/memberlist/keys/key-file-text.ts';
-import type { KeyMessage, Side } from '../../../src/memberlist/keys/key-state.ts';
-import { compareSides, NO_ROTATION } from '../../../src/memberlist/keys/key-state.ts';
+import type { KeyMessage, Side } from '../../../src/memberlist/key-state/key-state.ts';
+import { compareSides, NO_ROTATION } from '../../../src/memberlist/key-state/key-state.ts';
 import type { FileStore } from '../../../src/runtime/index.ts';
 import { GossipError } from '../../../src/runtime/index.ts';
 import { nodeFiles } from '../../../src/runtime/node/files.ts';

@@ -1,7 +1,7 @@
-import type { RingKey } from '../../../codec/index.ts';
-import type { HeldKeys } from '../held-keys.ts';
-import { includesKey } from '../held-keys.ts';
-import type { KeyMessage, KeyState, KeyView } from '../key-state.ts';
+import type { RingKey } from '../../codec/index.ts';
+import type { HeldKeys } from '../key-state/held-keys.ts';
+import { includesKey } from '../key-state/held-keys.ts';
+import type { KeyMessage, KeyState, KeyView } from '../key-state/key-state.ts';
 import { decodeKeys, encodeKeys, fromBody1, toBody1 } from './key-body-1.ts';
 
 /*
