@@ -48,8 +48,11 @@ const bundle = await rollup({
     },
     {
       name: 'without-comments',
-      renderChunk: async (code) =>
-        (await transform(code, { target: 'es2023', minifyWhitespace: true, lineLimit: 160 })).code,
+      renderChunk: async (code, { name }) => {
+        // Browsers download the agent, which must stay under 3 KB compressed. The rest keeps its names for stack traces.
+        const minify = name === 'agent/index' ? { minify: true } : { minifyWhitespace: true };
+        return (await transform(code, { target: 'es2023', lineLimit: 160, ...minify })).code;
+      },
     },
   ],
   onwarn({ message }) {

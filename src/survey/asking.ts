@@ -3,12 +3,12 @@ import { StateError } from '../runtime/index.ts';
 import type { Received } from './fields.ts';
 
 /** Names the type of an answer's lines. */
-export function linesOf<Line>(answer: AsyncIterable<AnswerLine>): AsyncIterable<Received<Line>> {
+export function linesOf<Line extends AnswerLine>(answer: AsyncIterable<AnswerLine>): AsyncIterable<Received<Line>> {
   return answer as AsyncIterable<Received<Line>>;
 }
 
 /** Reads a whole answer. @throws what the query throws; StateError with `ERR_REMOTE` if it has too many lines */
-export async function collect<Line = AnswerLine>(
+export async function collect<Line extends AnswerLine = AnswerLine>(
   answer: AsyncIterable<AnswerLine>,
 ): Promise<Received<Line>[]> {
   const lines: Received<Line>[] = [];

@@ -8,7 +8,8 @@ import { VirtualClock } from '../../../src/simulator/index.ts';
 test('each Go node has its own limit of packets per second', () => {
   const clock = new VirtualClock();
   const get = (name: string) => ({ features: name.startsWith('go') ? null : 0 });
-  const pacer = new GoPacing({ clock, nodes: { get } as NodeTable });
+  const nodes = Object.assign(Object.create(null) as NodeTable, { get });
+  const pacer = new GoPacing({ clock, nodes });
   const send = (peer: string): number => {
     let sent = 0;
     for (; pacer.hasRoomFor([peer]) && sent < 1_000; sent += 1) pacer.notePacket(peer);
