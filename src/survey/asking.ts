@@ -3,7 +3,9 @@ import { StateError } from '../runtime/index.ts';
 import type { Received } from './fields.ts';
 
 /** Names the type of an answer's lines. */
-export function linesOf<Line extends AnswerLine>(answer: AsyncIterable<AnswerLine>): AsyncIterable<Received<Line>> {
+export function linesOf<Line extends AnswerLine>(
+  answer: AsyncIterable<AnswerLine>,
+): AsyncIterable<Received<Line>> {
   return answer as AsyncIterable<Received<Line>>;
 }
 

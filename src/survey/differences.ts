@@ -65,7 +65,10 @@ async function compare(
   { network, onlyLasting }: { readonly network: string; readonly onlyLasting: boolean },
   members: readonly Answered[],
 ): Promise<Difference[]> {
-  const askAll = <Line extends DigestLine | VersionLine>(query: { ask: string; buckets?: readonly number[] }) =>
+  const askAll = <Line extends DigestLine | VersionLine>(query: {
+    ask: string;
+    buckets?: readonly number[];
+  }) =>
     Promise.all(
       members.map(({ via }) =>
         collect<Line>(client.ask(via, { ...query, network, onlyLasting }, ASK_MS)),

@@ -37,7 +37,7 @@ test('members report their status, and the command does not join the cluster', a
       return { name, state, entries, missingEntries, version };
     }),
     ['d1', 'd2', 'd3'].map((name) => {
-      return { name, state: 'alive', entries: 3, missingEntries: 0, version: '0.3.0' };
+      return { name, state: 'alive', entries: 3, missingEntries: 0, version: '0.4.0' };
     }),
   );
   assert.ok(members.every(({ upMs }) => Number(upMs) >= 5_000));
