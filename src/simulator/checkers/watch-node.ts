@@ -149,16 +149,20 @@ export function sizesOf(
   const spreads = membership.members > 1 ? 'queue' : 'kept';
   const publishes = networks.some(({ peers }) => peers < 2) ? 'kept' : 'queue';
   const { entries, tombstones, hidden, nodes, queued, earlyEvents, waitingBytes } = held;
+  // A simulated member of 0.1 does not report it.
+  const longestQueue = (held as Partial<typeof held>).limits?.maxQueuedEvents.used ?? 0;
   return [
     size(spreads, 'membership broadcasts', membership.queuedBroadcasts, maxQueuedBroadcasts),
     size(spreads, 'user broadcasts', membership.queuedUserBroadcasts, maxQueuedBroadcasts),
     size('held', 'member records', membership.knownNodes, maxMembers),
-    // Local events use one queue. Relayed events use two, plus one for each of two neighbours.
+    size('kept', 'events in one queue', longestQueue, limits.maxQueuedEvents),
+    // Local events use three queues: for the circle, for direct packets, and for their acknowledgements.
+    // Relayed events use two, plus one for each of two neighbours.
     size(
       publishes,
       'own events',
       largest(({ own }) => own),
-      limits.maxQueuedEvents,
+      3 * limits.maxQueuedEvents,
     ),
     size(
       publishes,

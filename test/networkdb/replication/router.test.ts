@@ -279,3 +279,20 @@ for (const route of ['gossip', 'links'] as const) {
     await withMembers(3, run, { tables: { route, batchMs: 400 } });
   });
 }
+
+test('writes that wait for an acknowledgement are capped by maxQueuedEvents, and the dropped are repaired', async () => {
+  const run: Parameters<typeof withMembers>[1] = async (world, [a, b]) => {
+    world.cut(a.node, b.node, 'both', 'packets');
+    for (let at = 0; at < 5; at += 1) {
+      a.table.set(`key-${at}`, 'x');
+      await world.sleep(20);
+    }
+    const { queued, limits } = a.node.db.stats().tables;
+    assert.equal(queued.own, 2);
+    assert.equal(limits.maxQueuedEvents.used, 2);
+    assert.ok(a.warnings.includes('WARN_LIMIT'));
+    world.heal();
+    await world.until(() => b.table.size === 5);
+  };
+  await withMembers(2, run, { limits: { maxQueuedEvents: 2 } });
+});

@@ -26,6 +26,7 @@ type Context = Uses<
   | 'clock'
   | 'counters'
   | 'life'
+  | 'limits'
   | 'localName'
   | 'membership'
   | 'nodes'
@@ -76,6 +77,8 @@ export class DirectPackets {
   #resendTimer: Timer | null = null;
   #ackTimer: Timer | null = null;
   #number = 0;
+  /** The events in `#sent`. */
+  #length = 0;
 
   constructor(state: Context, circles: Circles, onUnanswered: OnUnanswered) {
     this.#state = state;
@@ -92,7 +95,12 @@ export class DirectPackets {
     return DIRECT_OVERHEAD_BYTES + namesBytes;
   }
 
-  /** The number of a space's writes that some member has not acknowledged yet. */
+  /** The number of writes that some member has not acknowledged yet. */
+  get length(): number {
+    return this.#length;
+  }
+
+  /** The same for one space. */
   lengthOf(space: Space): number {
     let length = 0;
     for (const sent of this.#sent.values()) if (sent.space === space) length += sent.events.length;
@@ -107,12 +115,18 @@ export class DirectPackets {
     return [...this.#unanswering.keys()].filter((member) => circle.peers.includes(member));
   }
 
-  /** Sends one packet of events to some members. */
+  /** Sends one packet of events to some members. Above `maxQueuedEvents`, earlier ones are not sent again. */
   send(circle: Circle, members: readonly string[], events: readonly WaitingEvent[]): void {
     const number = (this.#number = (this.#number % 0xffff_fffe) + 2);
     const { space } = circle;
     const missing = new Set(members);
     this.#transmit({ space, number, events, missing, doubts: [], sends: 0, sentAt: 0 });
+    const { limits, options } = this.#state;
+    for (const oldest of this.#sent.values()) {
+      if (this.#length <= options.limits.maxQueuedEvents) break;
+      this.#forget(oldest);
+      limits.reached('maxQueuedEvents', { network: oldest.space });
+    }
   }
 
   /** Handles a packet. @returns the writes in it that are for this node */
@@ -138,6 +152,11 @@ export class DirectPackets {
 
   stop(): void {
     for (const each of [this.#unanswering, this.#doubted, this.#owed, this.#sent]) each.clear();
+    this.#length = 0;
+  }
+
+  #forget({ number, events }: Sent): void {
+    if (this.#sent.delete(number)) this.#length -= events.length;
   }
 
   #transmit(sent: Sent): void {
@@ -147,6 +166,7 @@ export class DirectPackets {
     sent.sends += 1;
     sent.sentAt = clock.now();
     this.#sent.set(sent.number, sent);
+    this.#length += events.length;
     this.#resendTimer ??= this.#resendIn(options.gossipIntervalMs);
     if (life.isClosed || (sent.sends > 1 && !pacer.hasSpareCredit())) return;
     const writes = messageOf(events);
@@ -181,7 +201,7 @@ export class DirectPackets {
     for (const sent of [...this.#sent.values()]) {
       const waitMs = sent.sentAt + options.gossipIntervalMs - now;
       if (waitMs >= 1) break;
-      this.#sent.delete(sent.number);
+      this.#forget(sent);
       const { events, missing, space } = sent;
       const { peers } = this.#circles.of(space);
       for (const member of missing) {
@@ -218,7 +238,7 @@ export class DirectPackets {
       const sent = this.#sent.get(number - (number % 2));
       if (sent === undefined) continue;
       if (sent.number === number && sent.doubts.includes(from)) this.#doubted.delete(from);
-      if (sent.missing.delete(from) && sent.missing.size === 0) this.#sent.delete(sent.number);
+      if (sent.missing.delete(from) && sent.missing.size === 0) this.#forget(sent);
     }
     if (this.#sent.size > 0) return;
     this.#resendTimer?.cancel();

@@ -145,7 +145,8 @@ export class GossipRoad {
 
   /** The length of the longest list. */
   get longest(): number {
-    return [...this.#queues.values()].reduce((most, { longest }) => Math.max(most, longest), 0);
+    const queues = [...this.#queues.values()];
+    return queues.reduce((most, { longest }) => Math.max(most, longest), this.direct.length);
   }
 
   relayLength(space: Space): number {
