@@ -8,7 +8,7 @@ export type Upstreams = () => readonly string[];
 const PAUSE_MS = 50;
 const REQUEST_MS = 10_000;
 /** The address of a removed container does not even refuse. */
-const NEXT_UPSTREAM_MS = 2_000;
+const CONNECT_MS = 2_000;
 /** One request in this many stores a new setting. The others read the latest. */
 const WRITE_EVERY = 10;
 const MAX_REQUESTS = 20_000;
@@ -62,7 +62,7 @@ export class Customers {
         all[(number + offset) % all.length]!,
         method,
         path,
-        isLast ? REQUEST_MS : NEXT_UPSTREAM_MS,
+        isLast ? REQUEST_MS : CONNECT_MS,
       );
       const answer = await (isLast ? sent : sent.catch(() => null));
       if (answer === null) continue;
@@ -83,15 +83,21 @@ async function send(
   to: string,
   method: string,
   path: string,
-  limitMs = REQUEST_MS,
+  connectMs = REQUEST_MS,
 ): Promise<string> {
   return new Promise((resolve, reject) => {
-    const options = { method, agent: false, signal: AbortSignal.timeout(limitMs) };
+    const options = { method, agent: false, signal: AbortSignal.timeout(REQUEST_MS) };
     const sent = request(`http://${to}${path}`, options, (response) => {
       let body = '';
       response.setEncoding('utf8').on('data', (text: string) => (body += text));
       response.on('error', reject).on('end', () => resolve(`${response.statusCode} ${body}`));
     });
+    const giveUp = (): void => {
+      if (sent.socket?.connecting === true) sent.destroy(new Error(`cannot connect to ${to}`));
+    };
+    // After a stall of this process, the connection gets a turn before it is judged.
+    const timer = setTimeout(() => setImmediate(giveUp), connectMs);
+    sent.on('close', () => clearTimeout(timer));
     sent.on('error', reject).end(method === 'PUT' ? path : undefined);
   });
 }
