@@ -160,8 +160,8 @@ export interface EventFields {
   rolling: object;
   /** It has finished or given up. The members have read just before. */
   rolled: object;
-  /** Nothing passes between these lives and all others, until `healed`. */
-  parted: { side: readonly string[]; others: readonly string[] };
+  /** Nothing passes between two sides, or only packets or only streams do, until `healed` or the next `parted`. */
+  parted: { side: readonly string[]; others: readonly string[]; isTotal: boolean };
   healed: object;
 
   /** From now on nothing is lost or delayed, and no process fails. */

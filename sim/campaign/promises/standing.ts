@@ -109,7 +109,7 @@ export const STANDING_RULES: readonly Rule[] = [
 
 /** Describes the members that still had keys five probe intervals after they were left without a majority. */
 function* keptWhileCutOff(history: History, stays: readonly Stay[]): Generator<string> {
-  for (const parted of history.of('parted')) {
+  for (const parted of history.of('parted').filter(({ isTotal }) => isTotal)) {
     const dueMs = parted.atMs + NOTICED_MS;
     // A process that starts later may reach both sides.
     const isOver = ({ atMs, n }: Event): boolean => n > parted.n && atMs <= dueMs;

@@ -197,7 +197,7 @@ function split(fleet: Fleet, group: readonly Vessel[], mode: CutMode): void {
   const livesOf = (some: readonly Vessel[]): string[] =>
     some.map(({ service }) => service.caller.life);
   const others = livesOf(fleet.vessels.filter((vessel) => !group.includes(vessel)));
-  if (mode === 'all') fleet.record({ kind: 'parted', side: livesOf(group), others });
+  fleet.record({ kind: 'parted', side: livesOf(group), others, isTotal: mode === 'all' });
 }
 
 /** Cuts off a member: from everybody, or only from today's members, so that newcomers and operators reach both sides. */

@@ -436,7 +436,7 @@ const STORIES: Readonly<Record<string, (s: Story, isKept: boolean) => void>> = {
   'majority: a member that is cut off keeps a key': (s, isKept) => {
     const owns = { kind: 'owns', network, majorityOf: 3, gained: [], lost: [] } as const;
     s.tell('a', { ...owns, gained: ['shard 0'] });
-    s.tell('', { kind: 'parted', side: ['a'], others: ['b', 'c'] });
+    s.tell('', { kind: 'parted', side: ['a'], others: ['b', 'c'], isTotal: true });
     s.wait(isKept ? 4_000 : 6_000);
     s.tell('a', { ...owns, lost: ['shard 0'] });
   },
