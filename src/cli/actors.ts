@@ -3,17 +3,20 @@ import type { EntriesHead, EntryLine, FlushLine, WriteLine } from '../networkdb/
 import { GossipError } from '../runtime/index.ts';
 import type { Answered, Received, Survey } from '../survey/index.ts';
 import {
+  actsForOperators,
   answeredOf,
+  answersQueries,
   collect,
   counted,
   field,
   groupBy,
-  linesOf,
   isOutOfReach,
   isPresent,
+  linesOf,
   mapSome,
   named,
   queryNotes,
+  reportsInFull,
 } from '../survey/index.ts';
 import type { Cluster } from './connect.ts';
 import type { Change } from './change.ts';
@@ -22,6 +25,7 @@ import { mergeCopies } from './copies.ts';
 import { EXIT, Failure } from './failure.ts';
 import type { Sight } from './sight.ts';
 import type { Scratch } from './spool.ts';
+import { countForExpiring } from './older/index.ts';
 
 /** How far the changes have spread. */
 export interface Spread {
@@ -46,7 +50,7 @@ export class Actor {
   #hasWrittenExpiring = false;
 
   /**
-   * Chooses the member of 0.3 with the fullest copy, in the largest group that has one.
+   * Of the members that can act, chooses the one with the fullest copy, in the largest group that has one.
    *
    * @throws Failure if there is none
    */
@@ -57,7 +61,7 @@ export class Actor {
     );
     const copyOf = ({ status }: Answered) => status.networks.find((one) => one.network === network);
     const able = on
-      .filter((one) => one.canAct && copyOf(one)?.isSynced !== false)
+      .filter((one) => actsForOperators(one) && copyOf(one)?.isSynced !== false)
       .sort((a, b) => (copyOf(b)?.entries ?? 0) - (copyOf(a)?.entries ?? 0));
     const [member] = survey.groups.flatMap(
       (group) => able.find(({ name }) => group.includes(name)) ?? [],
@@ -68,7 +72,7 @@ export class Actor {
     this.#client = client;
     this.#members = on;
     const isUnseen = survey.members.some(isOutOfReach) || unansweredOf(survey).length > 0;
-    this.seesAll = !isUnseen && on.every(({ canAct }) => canAct);
+    this.seesAll = !isUnseen && on.every(reportsInFull);
   }
 
   /** A lasting table, or one key of it, as all members that answer hold it together. */
@@ -107,7 +111,7 @@ export class Actor {
   async findMisfit<One extends Change>(
     changes: readonly One[],
   ): Promise<{ change: One | undefined; problem: string } | null> {
-    const others = this.#members.filter((one) => one.canAct && one !== this.member);
+    const others = this.#members.filter((one) => actsForOperators(one) && one !== this.member);
     const firsts = [...groupBy(changes, ({ table }) => table).values()].map(([first]) => first);
     const query = { ask: 'write', network: this.network, isDryRun: true };
     for (let at = 0; at < firsts.length; at += CHECKED_TABLES) {
@@ -148,17 +152,8 @@ export class Actor {
     const [line] = await this.#repeating(() => this.#client.ask(this.member.via, query));
     const { holders, missing } = readFlush(line);
     const members = Math.max(this.#members.length, holders + missing.length);
-    // Members of 0.2 take no part in tables whose entries expire, and confirm without holding them.
-    const old = this.#members.flatMap(({ canAct, name }) => (canAct ? [] : name));
-    if (!this.#hasWrittenExpiring || old.length === 0) return { holders, members, missing };
-    const unconfirmed = missing.filter((name) => !old.includes(name));
-    const confirmedOld = old.length - (missing.length - unconfirmed.length);
-    return {
-      holders: Math.max(1, holders - confirmedOld),
-      members: members - old.length,
-      missing: unconfirmed,
-      tooOld: old,
-    };
+    const count = { holders, members, missing };
+    return this.#hasWrittenExpiring ? countForExpiring(count, this.#members) : count;
   }
 
   /** Collects the answer to a query that can be repeated. A member closes its streams when a key is revoked. */
@@ -196,7 +191,7 @@ export function beating<One extends Change>(change: One, held: Merged | undefine
 /** The members that count as running but did not say which networks they are on. */
 export function unansweredOf({ members }: Survey): readonly string[] {
   return members
-    .filter((one) => isPresent(one) && one.canAnswer && one.status === null)
+    .filter((one) => isPresent(one) && answersQueries(one) && one.status === null)
     .map(({ name }) => name);
 }
 
@@ -217,7 +212,7 @@ export function spreadText({ holders, members, missing, tooOld }: Spread, what: 
 
 function noActor(survey: Survey, network: string, on: readonly Answered[]): Failure {
   const name = JSON.stringify(network);
-  if (on.some(({ canAct }) => canAct)) {
+  if (on.some(actsForOperators)) {
     return new Failure(
       EXIT.problem,
       `the members on the network ${name} still fetch its tables: try again`,

@@ -11,7 +11,7 @@ import type {
 import { resolveJoinTarget, resolvePorts } from '../memberlist/index.ts';
 import type { Address, Terminal } from '../runtime/index.ts';
 import { formatAddress, GossipError } from '../runtime/index.ts';
-import { Surveyor, throughSeed, traitsOf } from '../survey/index.ts';
+import { actsForOperators, Surveyor, throughSeed, traitsOf } from '../survey/index.ts';
 import { Clients, firstOf } from './attempts.ts';
 import { EXIT, Failure } from './failure.ts';
 import type { Secrets } from './keys.ts';
@@ -165,7 +165,7 @@ async function tryWires(
     try {
       const nodes = await client.members(seed);
       // A Go member would only log the disclaimer as junk.
-      if (wasRefused() && nodes.some((node) => traitsOf(node).canAct)) await client.disclaim(seed);
+      if (wasRefused() && nodes.map(traitsOf).some(actsForOperators)) await client.disclaim(seed);
       return { client, wire, secrets, seed, nodes };
     } catch (error) {
       if (!(error instanceof GossipError)) throw error;

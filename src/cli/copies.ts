@@ -1,6 +1,6 @@
 import type { CopyLine, EntriesHead, SumLine } from '../networkdb/index.ts';
 import type { Answered } from '../survey/index.ts';
-import { collect, field, groupBy, linesOf, mapSome } from '../survey/index.ts';
+import { collect, field, groupBy, linesOf, mapSome, reportsInFull } from '../survey/index.ts';
 import type { Value } from './change.ts';
 import type { Cluster } from './connect.ts';
 import type { Scratch } from './spool.ts';
@@ -74,33 +74,31 @@ export async function mergeCopies(
   const doubts: string[] = [];
   const odd: string[] = [];
   const sources: string[] = [];
-  const read = async (
-    { name, via, canAct }: Answered,
-    copy: Spool<KeyedVersion>,
-  ): Promise<void> => {
+  const read = async (member: Answered, copy: Spool<KeyedVersion>): Promise<void> => {
+    const { name, via } = member;
     let unread = 0;
-    const query = { ask: canAct ? 'copy' : 'entries', ...place };
+    const query = { ask: reportsInFull(member) ? 'copy' : 'entries', ...place };
     for await (const line of linesOf<CopyLine | EntriesHead>(client.ask(via, query, LONGEST_MS))) {
       if (typeof line.key === 'string') copy.add({ time: 0, ...line } as never);
       else if (place.key === undefined) unread += field.number(line.entries);
     }
     if (unread > copy.length)
       doubts.push(`${name} runs 0.2, which gives only a part of so large a table`);
-    if (canAct) sources.push(name);
+    if (reportsInFull(member)) sources.push(name);
   };
   const doubt = ({ name }: Answered, error: unknown): void =>
     void doubts.push(`the copy of ${name} could not be read: ${(error as Error).message}`);
-  const able = members.filter(({ canAct }) => canAct);
-  const old = members.filter(({ canAct }) => !canAct);
+  const able = members.filter(reportsInFull);
+  const old = members.filter((member) => !reportsInFull(member));
   let merged: Iterable<Merging> = [];
   for (const [at, member] of [...(await distinct(client, able, place, doubt)), ...old].entries()) {
     const copy = new Spool<KeyedVersion>(scratch, byKey);
     await read(member, copy).catch((error: unknown) => doubt(member, error));
     const onOdd = (): number =>
       odd.push(`${member.name} holds other values, and runs 0.2, which does not tell their age`);
-    merged = withCopy(merged, closing(copy), member.canAct, onOdd);
+    merged = withCopy(merged, closing(copy), reportsInFull(member), onOdd);
     // Merging at once keeps the temporary files at three copies, however many members differ.
-    if (at > 0 || !member.canAct) merged = spooled(merged, scratch);
+    if (at > 0 || !reportsInFull(member)) merged = spooled(merged, scratch);
   }
   const keys = finished(merged, sources.length);
   return { keys, sources, doubts: [...doubts, ...odd], isWhole: doubts.length === 0 };

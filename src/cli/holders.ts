@@ -1,27 +1,31 @@
 import type { EntriesHead, EntryLine } from '../networkdb/index.ts';
 import type { Address } from '../runtime/index.ts';
 import { formatAddress, sameAddress } from '../runtime/index.ts';
-import type { Received } from '../survey/index.ts';
-import { isPresent, traitsOf } from '../survey/index.ts';
+import type { Received, Traits } from '../survey/index.ts';
+import {
+  answersQueries,
+  isPresent,
+  LEAST_TRAITS,
+  reportsInFull,
+  traitsOf,
+} from '../survey/index.ts';
 import type { Session } from './connect.ts';
 import { EXIT, Failure } from './failure.ts';
 
 /** A member that supports queries. */
-export interface Holder {
+export interface Holder extends Traits {
   readonly name: string;
   readonly via: Address;
-  /** Whether it is known to run 0.3 or later. */
-  readonly canAct: boolean;
 }
 
 /** Returns the members that support queries, seed first. @throws Failure when there are none */
 export function holdersOf({ nodes, seed }: Pick<Session, 'nodes' | 'seed'>): readonly Holder[] {
   const holders = nodes
-    .filter((node) => isPresent(node) && traitsOf(node).canAnswer)
+    .filter((node) => isPresent(node) && answersQueries(traitsOf(node)))
     .map((node) => ({
       name: node.name,
       via: { host: node.host, port: node.port },
-      canAct: traitsOf(node).canAct,
+      ...traitsOf(node),
     }));
   if (holders.length === 0) {
     throw new Failure(
@@ -31,7 +35,7 @@ export function holdersOf({ nodes, seed }: Pick<Session, 'nodes' | 'seed'>): rea
   }
   // Without a key, a member answers over loopback but not at the address that it advertises.
   const isListed = nodes.some((node) => sameAddress(node, seed));
-  if (!isListed) return [{ name: formatAddress(seed), via: seed, canAct: false }, ...holders];
+  if (!isListed) return [{ name: formatAddress(seed), via: seed, ...LEAST_TRAITS }, ...holders];
   const isSeed = ({ via }: Holder): number => Number(sameAddress(via, seed));
   return holders.sort((a, b) => isSeed(b) - isSeed(a));
 }
@@ -50,7 +54,7 @@ export async function findOnNetwork(
   let doubtful: Holder | null = null;
   let refusal: string | null = null;
   for (const holder of holdersOf(session)) {
-    if (doubtful !== null && !holder.canAct) continue;
+    if (doubtful !== null && !reportsInFull(holder)) continue;
     try {
       for await (const line of askEntries(session, holder, { network, table, limit: 0 })) {
         if (line.isHere !== true) continue;

@@ -1,3 +1,6 @@
+import type { Times } from './older/index.ts';
+import { timesOf } from './older/index.ts';
+
 /*
  * Which run a scheduler's call stands for. All times are milliseconds since 1970.
  *
@@ -32,12 +35,9 @@ export interface Call {
 export interface Run {
   readonly member: string;
   readonly dueAt: number;
-  /** Absent in claims of 0.2. */
+  /** Absent in claims of 0.2, so read them with `timesOf`. */
   readonly times: Times | undefined;
 }
-
-/** When a run was to start, when the next is expected, and when it was claimed. */
-export type Times = readonly [at: number, nextAt: number, claimedAt: number];
 
 /** A call that names its due time. */
 export function exactCall(task: string, dueAt: number, now: number): Call {
@@ -73,7 +73,7 @@ export function covers(run: Run, call: Call, isOwn: boolean): boolean {
   const { periodMs } = call;
   if (periodMs === 0) return run.dueAt === call.dueAt;
   if (!isOwn && run.dueAt === call.dueAt) return true;
-  const at = run.times?.[0] ?? run.dueAt;
+  const [at] = timesOf(run);
   if (isOwn && at === call.strayAt) return false;
   const [from, to] = [at - 0.75 * periodMs, (at + nextAfter(run, call)) / 2];
   return [call.at, call.plannedAt].some((time) => time > from && time < to);
@@ -81,12 +81,17 @@ export function covers(run: Run, call: Call, isOwn: boolean): boolean {
 
 /** When the run after this one is expected. */
 export function nextAfter(run: Run, { periodMs }: Call): number {
-  return run.times?.[1] ?? run.dueAt + periodMs;
+  return timesOf(run, periodMs)[1];
 }
 
-/** Of two claims for one run, all members let the same one win. A member of 0.2 never gives way. */
+/** When a run was claimed. That also tells one member's claims apart. */
+export function claimedAt(run: Run): number {
+  return timesOf(run)[2];
+}
+
+/** Of two claims for one run, all members let the same one win. */
 export function beats(rival: Run, own: Run): boolean {
-  const [theirs = -Infinity, ours = -Infinity] = [rival.times?.[2], own.times?.[2]];
+  const [theirs, ours] = [claimedAt(rival), claimedAt(own)];
   return theirs < ours || (theirs === ours && rival.member < own.member);
 }
 

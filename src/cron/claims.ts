@@ -1,8 +1,9 @@
 import type { Network, Table } from '../networkdb/index.ts';
 import { json } from '../networkdb/index.ts';
 import type { Clock } from '../runtime/index.ts';
-import type { Call, Run, Times } from './calls.ts';
-import { beats, covers } from './calls.ts';
+import type { Call, Run } from './calls.ts';
+import { beats, claimedAt, covers } from './calls.ts';
+import type { Times } from './older/index.ts';
 
 /*
  * Tracks which member has claimed each run of a task.
@@ -79,8 +80,8 @@ export class Claims {
   }
 
   /** Takes a claim back. @throws any error from `Table.set` */
-  withdraw(task: string, { times }: Run): void {
-    const kept = this.#own(task).filter((run) => run.times?.[2] !== times?.[2]);
+  withdraw(task: string, own: Run): void {
+    const kept = this.#own(task).filter((run) => claimedAt(run) !== claimedAt(own));
     this.#write(task, kept);
   }
 

@@ -6,6 +6,7 @@ import { exactCall, movedTo, nextAfter, SECOND_MS, timedCall } from './calls.ts'
 import { Claims, CLAIMS_TABLE, MAX_TASK_LENGTH } from './claims.ts';
 import type { Task } from './tasks.ts';
 import { Tasks } from './tasks.ts';
+import { isTurnOf } from './older/index.ts';
 
 /*
  * Elects one member for each run of a task.
@@ -211,10 +212,7 @@ export class CronCoordinator {
       const listed = all.filter(
         (name) => name === localName || this.#tasks.isScheduledBy(call.task, name),
       );
-      // Members of 0.2 list no tasks, and take the whole steps by their rank among all. So a member that passes
-      // unlisted ones takes a half step.
-      const turn = Math.min(2 * all.indexOf(localName), 2 * listed.indexOf(localName) + 3);
-      if (turn === halves % Math.min(2 * all.length, 2 * listed.length + 2)) return 'ours';
+      if (isTurnOf(localName, halves, all, listed)) return 'ours';
     }
   }
 

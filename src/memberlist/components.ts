@@ -1,5 +1,5 @@
 import type { StreamMessage } from '../codec/index.ts';
-import { NO_BYTES, wireStreamLimits } from '../codec/index.ts';
+import { NO_BYTES } from '../codec/index.ts';
 import type { Address, GossipError } from '../runtime/index.ts';
 import { StateError, isPortTaken, TransportError } from '../runtime/index.ts';
 import { ClaimHandler } from './claims/claims.ts';
@@ -32,6 +32,7 @@ import { LongLivedStreams } from './streams/long-lived-streams.ts';
 import { StreamClient } from './streams/stream-client.ts';
 import type { ServedStream } from './streams/stream-server.ts';
 import { StreamServer } from './streams/stream-server.ts';
+import { leastStreamBytes } from './older/index.ts';
 
 /**
  * All components of one member, and their start and stop.
@@ -181,9 +182,9 @@ export class MemberComponents extends MemberContext {
 }
 
 /** Maximum bytes per inbound stream. A push/pull must fit even if the user message limit is low. */
-function maxStreamBytes({ limits, wire }: MemberlistConfig): number {
-  const recordBytes = wire === 'memberlist' ? wireStreamLimits(wire).maxMessageBytes : 0;
-  return Math.max(limits.maxStreamMessageBytes, recordBytes) + STREAM_FRAMING_BYTES;
+function maxStreamBytes(config: MemberlistConfig): number {
+  const messageBytes = Math.max(config.limits.maxStreamMessageBytes, leastStreamBytes(config));
+  return messageBytes + STREAM_FRAMING_BYTES;
 }
 
 const MAX_OWN_METADATA_BYTES = 512;

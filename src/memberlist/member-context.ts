@@ -10,7 +10,7 @@ import { MemberEvents } from './events/events.ts';
 import { Refusals } from './health/refusals.ts';
 import { Reachability } from './health/reachability.ts';
 import { Warnings } from './warnings.ts';
-import { watchKeyWear } from './older/index.ts';
+import { hasStartIds, keyWearWatcher, knowsCircle, meansCommonPort } from './older/index.ts';
 import { ReplayGuard, ClusterTime } from './replay-guard.ts';
 import { LoopHealth, observedClock } from './health/loop-health.ts';
 import type { MemberFacts } from './members/member.ts';
@@ -90,7 +90,7 @@ export class MemberContext {
       () => retransmitLimit(config.gossip.retransmitMult, this.table.size),
     );
 
-    const onSealed = config.wire === 'memberlist' ? watchKeyWear(this.table, this.warn) : null;
+    const onSealed = keyWearWatcher(config, this.table, this.warn);
     this.keyring = new Keyring(keys, wireKeyLengths(config.wire), onSealed);
     const time = new ClusterTime(clock, (from, aheadMs) => this.warn.clockBehind(from, aheadMs));
     this.replays = new ReplayGuard(clock, time);
@@ -130,8 +130,7 @@ export class MemberContext {
 export type Uses<Name extends keyof MemberContext> = Pick<MemberContext, Name>;
 
 function localRecord(config: MemberlistConfig, ports: Ports): MemberRecord {
-  // The memberlist wire has no field for a start id.
-  const startId = new Uint8Array(config.wire === 'memberlist' ? 0 : START_ID_BYTES);
+  const startId = new Uint8Array(hasStartIds(config) ? START_ID_BYTES : 0);
   ports.entropy.fill(startId);
   const facts: MemberFacts = {
     name: config.nodeName ?? randomNodeName(ports.entropy),
@@ -146,13 +145,9 @@ function localRecord(config: MemberlistConfig, ports: Ports): MemberRecord {
   return new MemberRecord(facts, config.initialIncarnation, 'alive', ports.clock.now());
 }
 
-/**
- * Returns the port to use for a peer, given the port in a message. Go nodes send 0 for the cluster's
- * common port, and before protocol version 2 the common port is always assumed.
- */
+/** Returns the port to use for a peer, given the port in a message. */
 export function peerPort(context: Uses<'config' | 'local'>, port: number): number {
-  const { wire, protocolVersion } = context.config;
-  return wire !== 'memberlist' || (protocolVersion > 1 && port !== 0) ? port : commonPort(context);
+  return meansCommonPort(context.config, port) ? commonPort(context) : port;
 }
 
 /** Returns the port to assume for a peer that names none. */
@@ -161,12 +156,9 @@ export function commonPort({ config, local }: Uses<'config' | 'local'>): number 
   return config.bindPort === 0 ? local.address.port : config.bindPort;
 }
 
-/**
- * Whether newcomer announcements go around the circle. They use random gossip instead on the Go wire,
- * and when gossip rounds or prompt sends are off.
- */
-export function usesCircleRelay({ wire, gossip }: MemberlistConfig): boolean {
-  return wire !== 'memberlist' && gossip.intervalMs !== false && gossip.prompt;
+/** Whether newcomer announcements go around the circle, and not by random gossip. */
+export function usesCircleRelay(config: MemberlistConfig): boolean {
+  return knowsCircle(config) && config.gossip.intervalMs !== false && config.gossip.prompt;
 }
 
 /** Calls a hook. If it throws, reports the error and returns `fallback`. */

@@ -4,8 +4,9 @@ import { StateError, utf8Length } from '../runtime/index.ts';
 import type { Survey } from '../survey/index.ts';
 import { answeredOf, collect, field } from '../survey/index.ts';
 import type { EntriesAnswer } from './view.ts';
+import { newestFirst, prefixQuery } from './older/index.ts';
 
-/** Fetches one page of a table. A member of 0.2 can only give the first entries with a prefix. @throws GossipError */
+/** Fetches one page of a table. @throws GossipError */
 export async function readEntries(
   client: MemberQueries,
   survey: Survey,
@@ -17,11 +18,10 @@ export async function readEntries(
   const on = answeredOf(survey).filter(({ status }) =>
     status.networks.some((one) => one.network === network),
   );
-  const member = on.find(({ canAct }) => canAct) ?? on[0];
+  const [member] = newestFirst(on);
   if (member === undefined) throw new StateError('ERR_REMOTE', 'no member is on this network');
-  const asked = member.canAct
-    ? { ask: 'search', network, table, text, from }
-    : { ask: 'entries', network, table, prefix: text, limit: PAGE_ENTRIES };
+  const search = { ask: 'search', network, table, text, from };
+  const asked = prefixQuery(member, search, PAGE_ENTRIES) ?? search;
   const lines = await collect<FoundLine>(client.ask(member.via, asked, ASK_MS));
   const entries = lines
     .filter(({ key }) => key !== undefined)

@@ -9,6 +9,7 @@ import type {
 import { answeredOf, countTables, faultOf, groupBy, pauseAfter } from '../survey/index.ts';
 import { ratesOf, runTests, testable, Timeline } from '../survey/index.ts';
 import type { ViewSample } from './view.ts';
+import { newestFirst } from './older/index.ts';
 
 /*
  * Surveys a cluster while somebody looks at the page. Only requests start a survey, and all viewers share
@@ -122,11 +123,10 @@ function sampleOf(survey: Survey, before: Survey | undefined): Omit<ViewSample, 
   return sample;
 }
 
-/** A few members that cover the networks. Those of 0.3 come first, because they say more. */
+/** A few members that cover the networks. */
 function onePerNetwork(members: readonly Answered[]): readonly Answered[] {
   const covered = new Set<string>();
-  return members
-    .toSorted((a, b) => Number(b.canAct) - Number(a.canAct))
+  return newestFirst(members)
     .filter(({ status }) => {
       const before = covered.size;
       for (const { network } of status.networks) covered.add(network);

@@ -10,7 +10,8 @@ import type { Address } from '../runtime/index.ts';
 import { sameAddress } from '../runtime/index.ts';
 import { collect } from './asking.ts';
 import { listOf, number, optional, shape, text } from './fields.ts';
-import { isPresent, traitsOf } from './surveyed.ts';
+import { isPresent } from './surveyed.ts';
+import { actsForOperators, traitsOf } from './older/index.ts';
 
 /*
  * A port forward or an SSH tunnel leads to one member, over TCP only. That member then makes every call to the others,
@@ -30,7 +31,7 @@ export async function throughSeed(
 ): Promise<MemberQueries | null> {
   if (nodes.some((node) => sameAddress(node, seeds[0]))) return null;
   const peers = nodes
-    .filter((node) => isPresent(node) && traitsOf(node).canAct)
+    .filter((node) => isPresent(node) && actsForOperators(traitsOf(node)))
     .slice(0, TRIED_MEMBERS)
     .map(({ name, host, port }) => ({ name, address: { host, port } }));
   const [first] = peers;

@@ -5,6 +5,7 @@ import type { Status } from './status.ts';
 import { readStatus } from './status.ts';
 import type { Answered, Hearsay, Survey, Surveyed } from './surveyed.ts';
 import { answeredOf, isOutOfReach, isPresent } from './surveyed.ts';
+import { actsForOperators, answersQueries } from './older/index.ts';
 
 /** Learns about members that do not answer this machine: through other members, or from earlier surveys. */
 export class HearsayBook {
@@ -18,8 +19,8 @@ export class HearsayBook {
 
   /** Returns the survey with the `hearsay` of its members. */
   async complete(survey: Survey): Promise<Survey> {
-    const able = answeredOf(survey).filter(({ canAct }) => canAct);
-    const wanted = survey.members.filter((one) => isUnreached(one) && one.canAnswer);
+    const able = answeredOf(survey).filter(actsForOperators);
+    const wanted = survey.members.filter((one) => isUnreached(one) && answersQueries(one));
     const relayed = new Map(
       await Promise.all(
         wanted

@@ -4,7 +4,7 @@
 
 export { collect, counted, linesOf, groupBy, mapSome, named } from './asking.ts';
 export type { Diagnosis, Tests } from './verdict/diagnosis.ts';
-export { diagnose, queryNotes, runTests, versionNotes } from './verdict/diagnosis.ts';
+export { diagnose, queryNotes, runTests } from './verdict/diagnosis.ts';
 export type { Difference } from './differences.ts';
 export { findDifferences } from './differences.ts';
 export type { Received } from './fields.ts';
@@ -12,6 +12,16 @@ export * as field from './fields.ts';
 export { throughSeed } from './forwarded.ts';
 export type { Finding } from './verdict/finding.ts';
 export { cutOffOf } from './verdict/reach.ts';
+export type { Traits } from './older/index.ts';
+export {
+  actsForOperators,
+  answersQueries,
+  knowsExpiry,
+  LEAST_TRAITS,
+  reportsInFull,
+  traitsOf,
+  versionNotes,
+} from './older/index.ts';
 export type { Pair } from './paths.ts';
 export { chooseForPaths, faultOf, testable, tryPaths } from './paths.ts';
 export { entriesOf, ratesOf } from './rates.ts';
@@ -27,7 +37,6 @@ export {
   isOutOfReach,
   isPresent,
   pauseAfter,
-  traitsOf,
 } from './surveyed.ts';
 export type { TableCount } from './table-counts.ts';
 export { countTables } from './table-counts.ts';

@@ -6,7 +6,8 @@ import { collect, groupBy, mapSome } from './asking.ts';
 import type { Status } from './status.ts';
 import { readStatus } from './status.ts';
 import type { SilentSeed, Survey, Surveyed } from './surveyed.ts';
-import { answeredOf, isPresent, NOT_ASKED, traitsOf } from './surveyed.ts';
+import { answeredOf, isPresent, NOT_ASKED } from './surveyed.ts';
+import { answersQueries, reportsInFull, traitsOf } from './older/index.ts';
 
 /*
  * Finds the whole cluster, also the parts that the seeds have lost:
@@ -107,7 +108,7 @@ class Search {
     const visit = this.#visits.get(node.name);
     if (visit === undefined) return !this.#isTrusted(node);
     const wasAsked = visit.status !== null || visit.queryError !== null;
-    return visit.isRunning && !wasAsked && traitsOf(node).canAnswer;
+    return visit.isRunning && !wasAsked && answersQueries(traitsOf(node));
   }
 
   #isTrusted(node: ListedNode): boolean {
@@ -147,7 +148,7 @@ class Search {
   /** Finds out which member a seed is, if it is given by an address that none advertises. */
   async #identify({ from, nodes }: MemberList): Promise<void> {
     if (nodes.some((node) => sameAddress(node, from))) return;
-    if (!nodes.some((node) => traitsOf(node).canAnswer)) return;
+    if (!nodes.some((node) => answersQueries(traitsOf(node)))) return;
     const status = await this.#status(from).catch(() => null);
     if (status !== null) this.#via.set(status.member, from);
   }
@@ -174,7 +175,7 @@ class Search {
     const times = pings.filter((pingMs) => pingMs !== null);
     const roundTripMs = times.length === 0 ? null : Math.min(...times);
     const pinged = { ...silent, roundTripMs, isRunning: state === 'dead' || times.length > 0 };
-    if (!traitsOf(node).canAnswer) return pinged;
+    if (!answersQueries(traitsOf(node))) return pinged;
     try {
       const status = await this.#status(via, roundTripMs === null ? UNPINGED_STATUS_MS : STATUS_MS);
       if (status.member === name) return { ...pinged, status, isRunning: !status.hasLeft };
@@ -230,7 +231,7 @@ class Search {
 
 /** Adds what the members remember of failures, and drops the dead whom they have forgotten. */
 function withFailures(members: readonly Surveyed[]): readonly Surveyed[] {
-  const witnesses = answeredOf({ members }).filter(({ canAct }) => canAct);
+  const witnesses = answeredOf({ members }).filter(reportsInFull);
   const reports = groupBy(
     witnesses.flatMap(({ status }) => status.failed),
     ({ name }) => name,

@@ -1,11 +1,11 @@
 import type { ListedNode } from '../memberlist/index.ts';
-import { operatorAbilities } from '../networkdb/index.ts';
 import type { Address } from '../runtime/index.ts';
 import { groupBy } from './asking.ts';
+import type { Traits } from './older/index.ts';
 import type { Status } from './status.ts';
 
 /** What a survey found out about one member. */
-export interface Surveyed {
+export interface Surveyed extends Traits {
   readonly name: string;
   /** The address that it advertises. */
   readonly address: Address;
@@ -18,10 +18,6 @@ export interface Surveyed {
   readonly isDraining: boolean;
   /** Round trip of a packet from here in milliseconds; null when none was answered. */
   readonly roundTripMs: number | null;
-  /** Whether it answers queries, as members do from 0.2 on. */
-  readonly canAnswer: boolean;
-  /** Whether it acts for operators, as members do from 0.3 on. */
-  readonly canAct: boolean;
   readonly status: Status | null;
   /** Why its status is missing, if the query failed or was skipped. */
   readonly queryError: string | null;
@@ -85,13 +81,6 @@ export function isAiling({ state, isReplaced }: Pick<Surveyed, 'state' | 'isRepl
 /** Whether a member may be running out of sight: it is dead, and nothing answers at its address, not even a refusal. */
 export function isOutOfReach({ absence, isReplaced }: Surveyed): boolean {
   return absence === 'silent' && !isReplaced;
-}
-
-/** What a node can do, by its metadata. */
-export function traitsOf({
-  metadata,
-}: Pick<ListedNode, 'metadata'>): Pick<Surveyed, 'canAnswer' | 'canAct'> {
-  return operatorAbilities(metadata);
 }
 
 /** The number of each running member's group, from 1. */

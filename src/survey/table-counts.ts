@@ -4,6 +4,7 @@ import { collect, mapSome } from './asking.ts';
 import type { Read } from './fields.ts';
 import { flag, number, optional, shape, text } from './fields.ts';
 import type { Surveyed } from './surveyed.ts';
+import { knowsExpiry } from './older/index.ts';
 
 /** A table and how complete its copies are. */
 export interface TableCount {
@@ -25,7 +26,7 @@ type Line = Read<TableLine, 'network' | 'entries' | 'expires', 'table' | 'isLast
 /** Asks members for the sizes of their tables. The rows are in the order of networks and tables. */
 export async function countTables(
   client: MemberQueries,
-  members: readonly Pick<Surveyed, 'name' | 'via' | 'canAct'>[],
+  members: readonly Surveyed[],
 ): Promise<{ readonly rows: readonly TableCount[]; readonly failures: readonly string[] }> {
   const networks = new Map<
     string,
@@ -47,15 +48,16 @@ export async function countTables(
       failures.push(`${name}: ${(error as Error).message}`);
     }
   });
-  // Members of 0.2 take no part in tables whose entries expire.
-  const old = new Set(members.flatMap(({ canAct, name }) => (canAct ? [] : name)));
+  const withoutExpiry = new Set(members.flatMap((one) => (knowsExpiry(one) ? [] : one.name)));
   const rows = inOrder(networks).flatMap(([network, { names, tables }]): TableCount[] => {
     const copies = tables.size === 0 ? [[null, new Map<string, Line>()] as const] : inOrder(tables);
     return copies.map(([table, held]) => {
       const lines = [...held.values()];
       const entries = lines.reduce((most, line) => Math.max(most, line.entries), 0);
       const expires = lines.some((line) => line.expires);
-      const due = [...names].filter((name) => !expires || !old.has(name) || held.has(name));
+      const due = [...names].filter(
+        (name) => !expires || !withoutExpiry.has(name) || held.has(name),
+      );
       const worst = due
         .sort()
         .map((name) => ({ name, missing: entries - (held.get(name)?.entries ?? 0) }))

@@ -2,6 +2,7 @@ import type { EventLine, MemberQueries } from '../memberlist/index.ts';
 import { collect, mapSome } from './asking.ts';
 import { number, shape, text } from './fields.ts';
 import type { Answered } from './surveyed.ts';
+import { eventsFromStatus } from './older/index.ts';
 
 /** Something that happened in the cluster. */
 export interface ClusterEvent {
@@ -31,7 +32,7 @@ export class Timeline {
     return this.#events;
   }
 
-  /** Asks the members. Those of 0.2 remember only warnings. @returns the new events, oldest first */
+  /** Asks the members. @returns the new events, oldest first */
   async update(members: readonly Answered[]): Promise<readonly ClusterEvent[]> {
     const told = await mapSome(members, WIDTH, (member) => this.#eventsOf(member));
     // What has been dropped from a full timeline must not come back as new.
@@ -56,14 +57,11 @@ export class Timeline {
     return fresh.slice(-MAX_EVENTS);
   }
 
-  async #eventsOf({ name, via, canAct, status }: Answered) {
-    const lines = canAct
-      ? await collect(this.#client.ask(via, { ask: 'events' }, ASK_MS)).catch(() => [])
-      : status.warnings.map(({ warning, message, agoMs }) => ({
-          kind: warning,
-          text: message,
-          agoMs,
-        }));
+  async #eventsOf(member: Answered) {
+    const { name, via, status } = member;
+    const lines =
+      eventsFromStatus(member) ??
+      (await collect(this.#client.ask(via, { ask: 'events' }, ASK_MS)).catch(() => []));
     const now = this.#client.now();
     return lines
       .slice(0, MAX_EVENTS)

@@ -123,6 +123,24 @@ test('a feature bit outside older/, or an import that bypasses its index.ts, is 
   assert.deepEqual(checkOlderDoors(fine), []);
 });
 
+test('a question about a wire, a version or the traits of a member is found outside older/', () => {
+  const broken: [string, string][] = [
+    ['src/memberlist', "const isGo = config.wire === 'memberlist';"],
+    ['src/memberlist', "const hasSums = this.#context.wire.name !== 'protobuf';"],
+    ['src/memberlist', 'const hasNacks = (peer.versions[1] ?? 0) >= 4;'],
+    ['src/memberlist', 'const hasPorts = config.protocolVersion > 1;'],
+    ['src/cli', 'const isNew = member.canAct;'],
+    ['src/survey', 'const { canAnswer } = member;'],
+    ['src/page', 'const isNew = traitsOf(node).canAct;'],
+    ['src/cron', 'const at = run.times?.[0] ?? run.dueAt;'],
+    ['src/cron', 'const isOld = run.times === undefined;'],
+  ];
+  for (const [folder, line] of broken) {
+    assert.equal(checkOlderDoors([sample(`${folder}/one.ts`, line)]).length, 1, line);
+    assert.deepEqual(checkOlderDoors([sample(`${folder}/older/one.ts`, line)]), []);
+  }
+});
+
 test('there are no import cycles', () => {
   assert.deepEqual(checkCycles(sources), []);
 });

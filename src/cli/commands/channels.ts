@@ -1,6 +1,13 @@
 import { duration } from '../../runtime/index.ts';
 import type { SenderBacklog } from '../../survey/index.ts';
-import { answeredOf, backlogsOf, isStuck, queryNotes, versionNotes } from '../../survey/index.ts';
+import {
+  answeredOf,
+  backlogsOf,
+  isStuck,
+  queryNotes,
+  reportsInFull,
+  versionNotes,
+} from '../../survey/index.ts';
 import type { Column } from '../columns.ts';
 import type { Command } from '../command.ts';
 import { EXIT, Failure } from '../failure.ts';
@@ -13,7 +20,7 @@ export const channels: Command = {
   run: async (context) => {
     const survey = await context.sight.survey();
     tellNotes(context.terminal, [...queryNotes(survey.members), ...versionNotes(survey)]);
-    if (!answeredOf(survey).some(({ canAct }) => canAct)) {
+    if (!answeredOf(survey).some(reportsInFull)) {
       throw new Failure(EXIT.noAnswer, 'no member reports its channels');
     }
     const rows = backlogsOf(survey);

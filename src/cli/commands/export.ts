@@ -1,5 +1,12 @@
 import { printable } from '../../runtime/index.ts';
-import { answeredOf, counted, countTables, named, queryNotes } from '../../survey/index.ts';
+import {
+  answeredOf,
+  counted,
+  countTables,
+  named,
+  queryNotes,
+  reportsInFull,
+} from '../../survey/index.ts';
 import { Actor, unansweredOf } from '../actors.ts';
 import type { Command } from '../command.ts';
 import { entryLine, FIRST_LINE, isRestorable, LAST_LINE } from '../export-format.ts';
@@ -23,10 +30,7 @@ export const exportTables: Command = {
     const all = answered.flatMap(({ status }) => status.networks.map(({ network }) => network));
     const networks = only === undefined ? [...new Set(all)].sort() : [only];
     const actors = networks.map((network) => new Actor(cluster, survey, network));
-    const { rows, failures } = await countTables(
-      cluster.client,
-      answered.filter(({ canAct }) => canAct),
-    );
+    const { rows, failures } = await countTables(cluster.client, answered.filter(reportsInFull));
     const tables = actors.flatMap((actor) =>
       rows.flatMap(({ network, table, isLasting }) => {
         const isWanted = network === actor.network && (onlyTable ?? table) === table;

@@ -28,6 +28,7 @@ import { asExchange, ClaimBroadcaster } from './broadcast-claim.ts';
 import { Suspicion } from './suspicion.ts';
 import type { ClaimPath, GossipContext, PathOf } from './broadcast-claim.ts';
 import type { PingContext } from '../packets/pinger.ts';
+import { hasStartIds } from '../older/index.ts';
 
 interface Context
   extends
@@ -127,7 +128,7 @@ export class ClaimHandler {
     if (record === local) return this.#aliveOurselves(claim, endpoint, path);
     // Without start ids, a dead node's name can move to another address only after a timeout.
     const isOld = ports.clock.now() - record.stateChangedAt > RECLAIM_MS;
-    switch (judgeAlive(record, claim, endpoint, isOld && config.wire === 'memberlist')) {
+    switch (judgeAlive(record, claim, endpoint, isOld && !hasStartIds(config))) {
       case 'stale':
         return this.#aliveStale(record, claim, endpoint, path);
       case 'accept':

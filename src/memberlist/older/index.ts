@@ -1,7 +1,8 @@
 /*
- * The one door to all that only Go nodes and earlier releases need. The rest of the membership layer never asks
- * which wire is in use or which version a peer speaks.
+ * The one door to all that only Go nodes and earlier releases need. The rest of the membership layer does not ask
+ * which wire is in use, or which version a peer speaks.
  */
 
-export { watchKeyWear } from './key-wear.ts';
+export * from './go-wire.ts';
 export { readVersion1, sealForVersion1, sendsOnlyRotatedKeys, writeVersion1 } from './keys.ts';
+export { answersStreamPings, ComparingPeers, sendsNacks } from './peers.ts';

@@ -13,6 +13,7 @@ import { callHook, requireBytes } from '../member-context.ts';
 import type { BroadcastQueue } from '../queues/broadcast-queue.ts';
 import { PADDING_SEQ } from './acks.ts';
 import { PROTOCOL_VERSION } from '../config/compatibility.ts';
+import { envelopeFor } from '../older/index.ts';
 
 type Context = Uses<
   | 'config'
@@ -179,7 +180,7 @@ export class PacketSender {
     let sealedFor: number | undefined;
     let sentBytes = 0;
     for (const address of to) {
-      const options = this.#optionsFor(address);
+      const options = envelopeFor(this.#context, address);
       if (datagram === undefined || options.peerMaxVersion !== sealedFor) {
         datagram = wire.packets.seal(message, options);
         sealedFor = options.peerMaxVersion;
@@ -201,15 +202,8 @@ export class PacketSender {
 
   /** Returns the size of the envelope. @param to - omit it for a size that suits any peer */
   #overheadBytes(to?: Address): number {
-    const options = to === undefined ? NEWEST_PEER : this.#optionsFor(to);
+    const options = to === undefined ? NEWEST_PEER : envelopeFor(this.#context, to);
     return this.#context.wire.packets.overheadBytes(options);
-  }
-
-  /** Returns the envelope options. They depend on the recipient only on the memberlist wire. */
-  #optionsFor(to: Address): PacketOptions {
-    if (this.#context.config.wire !== 'memberlist') return NO_OPTIONS;
-    const peerMaxVersion = this.#context.endpoints.find(to)?.versions[1];
-    return peerMaxVersion === undefined ? NO_OPTIONS : { peerMaxVersion };
   }
 
   /** Whether there may be gossip to send. This check makes gossip nearly free in an idle cluster. */
@@ -329,4 +323,3 @@ export const USER_TYPE_BYTES = 1;
 const USER_PART_BYTES = COMPOUND_PART_BYTES + USER_TYPE_BYTES;
 /** The kind of peer with the most packet overhead. A message that fits for it fits for every peer. */
 const NEWEST_PEER: PacketOptions = { peerMaxVersion: PROTOCOL_VERSION.max };
-const NO_OPTIONS: PacketOptions = {};

@@ -7,6 +7,7 @@ import type { MemberRecord } from '../members/member.ts';
 import { suspectClaim } from '../members/member.ts';
 import type { StreamClient } from '../streams/stream-client.ts';
 import { AckTable } from './acks.ts';
+import { answersStreamPings } from '../older/index.ts';
 
 type Context = Uses<'config' | 'counters' | 'local' | 'ports' | 'warn'> & {
   readonly sender: PacketSender;
@@ -121,17 +122,15 @@ export class Pinger {
     });
   }
 
-  wantsStreamPing({ name, versions }: MemberRecord): boolean {
+  wantsStreamPing(record: MemberRecord): boolean {
     const { streamFallback } = this.#context.config.probe;
-    if ((versions[1] ?? 0) < STREAM_PING_VERSION) return false;
+    if (!answersStreamPings(record)) return false;
     if (typeof streamFallback === 'boolean') return streamFallback;
-    return callHook(this.#context, 'streamFallback', () => streamFallback(name), true);
+    return callHook(this.#context, 'streamFallback', () => streamFallback(record.name), true);
   }
 }
 
 /** Fraction of the probe timeout to wait before trying a stream. */
 export const STREAM_PING_SHARE = 0.25;
-/** The first protocol version that supports stream pings. */
-const STREAM_PING_VERSION = 3;
 /** Maximum concurrent pings to suspects. If half of a large cluster fails, the suspicions expire together. */
 const MAX_FINAL_PROBES = 32;

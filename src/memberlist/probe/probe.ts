@@ -13,6 +13,7 @@ import type { PingContext, StreamOutcome } from '../packets/pinger.ts';
 import { STREAM_PING_SHARE } from '../packets/pinger.ts';
 import type { RollCall } from './roll-call.ts';
 import { checkUdpBlocked } from './udp-blocked.ts';
+import { sendsNacks } from '../older/index.ts';
 
 type Context = Uses<
   | 'awareness'
@@ -205,7 +206,7 @@ export class Prober {
     const isHelper = (each: MemberRecord): boolean => isLivePeer(each) && each !== record;
     const helpers = table.pick(config.probe.indirectChecks, isHelper);
     for (const helper of helpers) {
-      const wantsNack = config.probe.nacks && (helper.versions[1] ?? 0) >= NACK_VERSION;
+      const wantsNack = config.probe.nacks && sendsNacks(helper);
       if (wantsNack) probe.expectedNacks += 1;
       sender.sendWithGossip(helper.address, {
         ...pinger.message(probe.seq, record.name),
@@ -296,7 +297,5 @@ export class Prober {
   }
 }
 
-/** The first protocol version that supports nacks. */
-const NACK_VERSION = 4;
 /** Direct timeouts above this share of the interval leave a stream too little time, so it gets more. */
 const MAX_TIMEOUT_SHARE = 0.8;

@@ -31,12 +31,11 @@ import { watchStateSize } from './state-size.ts';
 import type { StreamClient } from '../streams/stream-client.ts';
 import type { ServedStream } from '../streams/stream-server.ts';
 import type { ClaimHandler } from '../claims/claims.ts';
+import { ComparingPeers } from '../older/index.ts';
 
 export type PushPullCallback = (error: GossipError | null) => void;
 
-type Context = Uses<
-  'config' | 'counters' | 'delegates' | 'local' | 'ports' | 'table' | 'warn' | 'wire'
-> & {
+type Context = Uses<'config' | 'counters' | 'delegates' | 'local' | 'ports' | 'table' | 'warn'> & {
   readonly clusterKeys: { readonly check: KeyCheck };
   readonly client: StreamClient;
   readonly claims: ClaimHandler;
@@ -75,12 +74,12 @@ export class PushPull {
   #firstContacts: InitialExchanges | null = null;
   #isBusy = false;
   readonly #records: LocalRecords;
-  /** Members that replied without sums. A restart replaces a member's facts, so we notice an upgrade. */
-  readonly #legacyPeers = new WeakSet<MemberFacts>();
+  readonly #comparing: ComparingPeers;
 
   constructor(context: Context) {
     this.#context = context;
     this.#records = new LocalRecords(context.table);
+    this.#comparing = new ComparingPeers(context.config);
   }
 
   start(): void {
@@ -208,7 +207,7 @@ export class PushPull {
       this.#context.counters.add('pushPulls.failed');
       this.#context.ports.logger.warn({ node: target.name, code: error.code }, 'push/pull failed');
     };
-    if (this.#context.wire.name === 'protobuf' && !this.#legacyPeers.has(target.facts)) {
+    if (this.#comparing.mayInclude(target.facts)) {
       this.#compare(target.facts, done);
     } else this.exchange(target.address, false, done);
   }
@@ -225,7 +224,7 @@ export class PushPull {
     this.#send(peer.address, partial(ours, [], userState), done, (reply) => {
       const theirs = reply.sums;
       const canCompare = theirs?.records.length === ours.records.length;
-      if (!canCompare) this.#legacyPeers.add(peer);
+      if (!canCompare) this.#comparing.repliedWithoutSums(peer);
       this.#merge(reply, false, asExchange, (error) => {
         if (error !== null) done(error);
         else if (canCompare) this.#push(peer.address, ours, theirs, done);

@@ -1,6 +1,7 @@
 import type { PushPullMessage } from '../../codec/index.ts';
 import { MAX_USER_STATE_BYTES } from '../../codec/index.ts';
 import type { Uses } from '../member-context.ts';
+import { sizeForGo } from '../older/index.ts';
 
 /**
  * Warns before a push/pull grows too large to exchange, which would stop nodes from joining.
@@ -13,8 +14,9 @@ import type { Uses } from '../member-context.ts';
 export function watchStateSize(
   context: Uses<'config' | 'table' | 'warn'>,
   way: 'sent' | 'received',
-  { nodes, userState }: PushPullMessage,
+  message: PushPullMessage,
 ): void {
+  const { nodes, userState } = message;
   const { config, table, warn } = context;
   // A comparison sends few records, but the next join will need them all.
   const size = way === 'sent' ? table.size : nodes.length;
@@ -22,17 +24,10 @@ export function watchStateSize(
   if (isNearLimit(records)) warn.manyRecords(records);
   const state = { way, size: userState.length, limit: MAX_USER_STATE_BYTES };
   if (isNearLimit(state)) warn.largeUserState(state);
-  if (config.wire !== 'memberlist') return;
-  const all = { ...state, limit: GO_STATE_BYTES };
-  for (const { name, metadata } of nodes) all.size += RECORD_BYTES + name.length + metadata.length;
-  if (isNearLimit(all)) warn.largeStateForGo(all);
+  const all = sizeForGo(config, message);
+  if (all !== null && isNearLimit(all)) warn.largeStateForGo({ way, ...all });
 }
 
 function isNearLimit({ size, limit }: { size: number; limit: number }): boolean {
   return size > 0.6 * limit;
 }
-
-/** Size of a record on the memberlist wire without its name and metadata: field names and numbers. */
-const RECORD_BYTES = 60;
-/** The largest push/pull that a Go node accepts. */
-const GO_STATE_BYTES = 20_971_520;

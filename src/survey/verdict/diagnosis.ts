@@ -13,6 +13,7 @@ import type { Pair } from '../paths.ts';
 import { chooseForPaths, tryPaths } from '../paths.ts';
 import type { Survey, Surveyed } from '../surveyed.ts';
 import { answeredOf, isOutOfReach, isPresent } from '../surveyed.ts';
+import { versionNotes } from '../older/index.ts';
 
 /** The results of the tests that cost more than a survey. */
 export interface Tests {
@@ -190,15 +191,6 @@ export function queryNotes(members: readonly Surveyed[]): string[] {
   return [...groupBy(failed, reasonOf)].map(([reason, [first, ...others]]) => {
     return `${first.name}${others.length === 0 ? '' : ` and ${others.length} more`}: ${reason}`;
   });
-}
-
-/** Says what members of 0.2 cannot tell. */
-export function versionNotes(survey: Survey): string[] {
-  const older = answeredOf(survey).flatMap(({ name, canAct }) => (canAct ? [] : name));
-  if (older.length === 0) return [];
-  return [
-    `members of 0.2 (${named(older)}) do not report table checksums, backlogs, outcomes of tasks, events other than warnings, or members that failed more than 30 s ago`,
-  ];
 }
 
 const MAX_PER_KIND = 20;

@@ -6,6 +6,7 @@ import type { Survey, Surveyed } from '../surveyed.ts';
 import { answeredOf, groupNumbers, isOutOfReach, isPresent, NOT_ASKED } from '../surveyed.ts';
 import type { Finding } from './finding.ts';
 import { RECENT_MS } from './finding.ts';
+import { answersQueries } from '../older/index.ts';
 
 /*
  * Findings about who reaches whom.
@@ -124,12 +125,12 @@ function describeFailed(member: Surveyed): Finding {
 /** Members that should have answered this machine. Go members can only be pinged. */
 export function findUnanswered({ members }: Survey): Finding[] {
   const findings = members.flatMap((member): Finding | [] => {
-    const { canAnswer, queryError, roundTripMs } = member;
+    const { queryError, roundTripMs } = member;
     const found = (problem: string, fix: string): Finding => {
       return { code: 'unanswered', problem: `${placeOf(member)} ${problem}`, fix };
     };
     if (!isPresent(member) || isUnasked(member)) return [];
-    if (!canAnswer && roundTripMs === null) {
+    if (!answersQueries(member) && roundTripMs === null) {
       return found(
         'does not answer UDP pings from this machine',
         'allow inbound UDP on that port; nothing to do if this machine is not meant to reach it',

@@ -153,9 +153,17 @@ function cyclesOf(targets: ReadonlyMap<string, readonly string[]>): string[] {
 }
 
 /** Names that read which release a peer runs. */
-const RELEASE_QUESTIONS = new Set(['FEATURE', 'announces']);
+const RELEASE_QUESTIONS = new Set(['FEATURE', 'announces', 'canAct', 'canAnswer']);
 
-/** Finds code outside the folders `older/` that reads feature bits, or that gets in past their index.ts. */
+/** Expressions that do the same, in the folder that each is listed with. */
+const RELEASE_EXPRESSIONS: readonly (readonly [folder: string, pattern: RegExp])[] = [
+  ['src/memberlist/', /^[\w.#]*\bwire(\.name)? [!=]== '\w+'$/],
+  ['src/memberlist/', /\bversions\[\d\]$/],
+  ['src/memberlist/', /^[\w.#]*\bprotocolVersion [<>!=]=* \d+$/],
+  ['src/cron/', /\btimes(\?\.\[\d\]| [!=]== undefined)$/],
+];
+
+/** Finds code outside the folders `older/` that asks which release a peer runs, or that gets in past their index.ts. */
 export function checkOlderDoors(files: readonly SourceFile[]): string[] {
   return files.flatMap((file) => {
     const findings = importsOf(file).flatMap(({ to, line }) => {
@@ -165,13 +173,18 @@ export function checkOlderDoors(files: readonly SourceFile[]): string[] {
       return isFine ? [] : `${file.path}:${line} imports ${to}: not through its index.ts`;
     });
     if (file.path.includes('/older/')) return findings;
+    const patterns = RELEASE_EXPRESSIONS.filter(([folder]) => file.path.startsWith(folder));
     walkNodes(parse(file), (node) => {
       const isQuestion = ts.isIdentifier(node) && RELEASE_QUESTIONS.has(node.text);
       const isBitTest =
         ts.isBinaryExpression(node) &&
         node.operatorToken.kind === ts.SyntaxKind.AmpersandToken &&
         /\bfeatures\b/.test(node.getText());
-      if (isQuestion || isBitTest) findings.push(`${file.path}: ${node.getText()}: ask older/`);
+      const isExpression =
+        (ts.isBinaryExpression(node) || ts.isElementAccessExpression(node)) &&
+        patterns.some(([, pattern]) => pattern.test(node.getText()));
+      if (isQuestion || isBitTest || isExpression)
+        findings.push(`${file.path}: ${node.getText()}: ask older/`);
     });
     return findings;
   });

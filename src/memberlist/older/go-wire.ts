@@ -1,0 +1,74 @@
+import type { PacketOptions, PushPullMessage } from '../../codec/index.ts';
+import { wireStreamLimits } from '../../codec/index.ts';
+import type { Address } from '../../runtime/index.ts';
+import type { MemberlistConfig } from '../config/config.ts';
+import type { EndpointIndex } from '../members/endpoint-index.ts';
+import { watchKeyWear } from './key-wear.ts';
+import { maxVersionOf } from './peers.ts';
+
+/*
+ * What is different on the memberlist wire, which Go nodes speak.
+ */
+
+type Config = Pick<MemberlistConfig, 'wire'>;
+
+/** Size of a record without its name and metadata: field names and numbers. */
+const RECORD_BYTES = 60;
+
+/** The largest push/pull that a Go node accepts. */
+const GO_STATE_BYTES = 20_971_520;
+
+const NO_OPTIONS: PacketOptions = {};
+
+function isGoWire({ wire }: Config): boolean {
+  return wire === 'memberlist';
+}
+
+/** Whether records tell one process of a name from the next. The memberlist wire has no field for that. */
+export function hasStartIds(config: Config): boolean {
+  return !isGoWire(config);
+}
+
+/** Whether a port in a message stands for the cluster's common port: 0 does, and any before protocol version 2. */
+export function meansCommonPort(config: MemberlistConfig, port: number): boolean {
+  return isGoWire(config) && (config.protocolVersion <= 1 || port === 0);
+}
+
+/** Whether members pass a newcomer's announcement around the circle. Go nodes only gossip at random. */
+export function knowsCircle(config: Config): boolean {
+  return !isGoWire(config);
+}
+
+/** The options of a packet's envelope. They depend on the recipient only on the memberlist wire. */
+export function envelopeFor(
+  { config, endpoints }: { readonly config: Config; readonly endpoints: EndpointIndex },
+  to: Address,
+): PacketOptions {
+  const peer = isGoWire(config) ? endpoints.find(to) : undefined;
+  const peerMaxVersion = peer ? maxVersionOf(peer) : undefined;
+  return peerMaxVersion === undefined ? NO_OPTIONS : { peerMaxVersion };
+}
+
+/** What an inbound stream must have room for, however low the limit for user messages is. */
+export function leastStreamBytes(config: Config): number {
+  return isGoWire(config) ? wireStreamLimits(config.wire).maxMessageBytes : 0;
+}
+
+/** Estimates how much of Go's limit a push/pull takes. Null if no Go node can get it. */
+export function sizeForGo(
+  config: Config,
+  { nodes, userState }: PushPullMessage,
+): { size: number; limit: number } | null {
+  if (!isGoWire(config)) return null;
+  let size = userState.length;
+  for (const { name, metadata } of nodes) size += RECORD_BYTES + name.length + metadata.length;
+  return { size, limit: GO_STATE_BYTES };
+}
+
+/** What to call for each sealed message. Null unless the wire's cipher wears its keys out. */
+export function keyWearWatcher(
+  config: Config,
+  ...parts: Parameters<typeof watchKeyWear>
+): ReturnType<typeof watchKeyWear> | null {
+  return isGoWire(config) ? watchKeyWear(...parts) : null;
+}

@@ -1,0 +1,42 @@
+import type { MemberlistConfig } from '../config/config.ts';
+import type { MemberFacts } from '../members/member.ts';
+
+/*
+ * What a peer can do. A member of this release can do everything.
+ */
+
+type Peer = Pick<MemberFacts, 'versions'>;
+
+/** The highest version of memberlist's protocol that a peer understands. */
+export function maxVersionOf({ versions }: Peer): number | undefined {
+  return versions[1];
+}
+
+/** Whether it answers a ping over a stream. Since protocol version 3. */
+export function answersStreamPings(peer: Peer): boolean {
+  return (maxVersionOf(peer) ?? 0) >= 3;
+}
+
+/** Whether it says so when an indirect ping gets no answer. Since protocol version 4. */
+export function sendsNacks(peer: Peer): boolean {
+  return (maxVersionOf(peer) ?? 0) >= 4;
+}
+
+/** The peers that can compare sums in a push/pull. Nothing announces that, so each is tried once. */
+export class ComparingPeers {
+  readonly #wireHasSums: boolean;
+  /** A restart replaces a member's facts, so we notice an upgrade. */
+  readonly #withoutSums = new WeakSet<MemberFacts>();
+
+  constructor({ wire }: Pick<MemberlistConfig, 'wire'>) {
+    this.#wireHasSums = wire === 'protobuf';
+  }
+
+  mayInclude(peer: MemberFacts): boolean {
+    return this.#wireHasSums && !this.#withoutSums.has(peer);
+  }
+
+  repliedWithoutSums(peer: MemberFacts): void {
+    this.#withoutSums.add(peer);
+  }
+}
