@@ -1,7 +1,6 @@
 import type { MemberQueries } from '../memberlist/index.ts';
-import type { FoundLine } from '../networkdb/index.ts';
 import { StateError, utf8Length } from '../runtime/index.ts';
-import type { Survey } from '../survey/index.ts';
+import type { FoundLine, Survey } from '../survey/index.ts';
 import { answeredOf, collect, field } from '../survey/index.ts';
 import type { EntriesAnswer } from './view.ts';
 import { newestFirst, prefixQuery } from './older/index.ts';

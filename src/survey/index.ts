@@ -2,6 +2,7 @@
  * Asks a whole cluster how it is, and judges the answers. The command line and the page are built on it.
  */
 
+export type { FoundLine } from '../networkdb/index.ts';
 export { collect, counted, linesOf, groupBy, mapSome, named } from './asking.ts';
 export type { Diagnosis, Tests } from './verdict/diagnosis.ts';
 export { diagnose, queryNotes, runTests } from './verdict/diagnosis.ts';
