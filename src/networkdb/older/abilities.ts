@@ -31,14 +31,14 @@ export function syncsOwnEntries(state: Context, peer: string): boolean {
 }
 
 /** Whether it knows the kind of entries in a space. It receives no others. */
-export function holds(state: Context, peer: string, space: Space): boolean {
+export function knowsSpace(state: Context, peer: string, space: Space): boolean {
   if (isExpiring(space)) return has(state, peer, FEATURE.expiringTables);
   return !isLasting(space) || has(state, peer, FEATURE.lastingEntries);
 }
 
-/** The spaces of a network that it holds. */
+/** The spaces of a network that it knows. */
 export function spacesWith(state: Context, peer: string, network: string): Space[] {
-  return spacesOf(network).filter((space) => holds(state, peer, space));
+  return spacesOf(network).filter((space) => knowsSpace(state, peer, space));
 }
 
 /** Whether it compares tables, and so fetches what it lacks and can confirm writes. Since 0.2. */

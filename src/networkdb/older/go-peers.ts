@@ -90,12 +90,12 @@ export class GoPeers {
     const share = new Map<string, string[]>();
     for (const network of attachments.joinedNetworks()) {
       const members = attachments.participants(network);
-      const foreign = members.filter((name) => name !== localName && isGo(this.#state, name));
-      if (foreign.length === 0) continue;
-      const there = new Set(foreign);
-      const ours = members.filter((name) => !there.has(name) && !except.has(name));
+      const goNodes = members.filter((name) => name !== localName && isGo(this.#state, name));
+      if (goNodes.length === 0) continue;
+      const goNames = new Set(goNodes);
+      const ours = members.filter((name) => !goNames.has(name) && !except.has(name));
       const rank = ours.indexOf(localName);
-      for (const [at, peer] of foreign.entries()) {
+      for (const [at, peer] of goNodes.entries()) {
         if (at % ours.length !== rank) continue;
         const networks = share.get(peer) ?? [];
         networks.push(network);

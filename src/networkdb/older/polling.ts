@@ -4,7 +4,7 @@ import type { EntryPlace, StoredEntry } from '../store/entry.ts';
 import { placeKey } from '../store/map-keys.ts';
 import type { StoreContext, Write } from '../replica/write.ts';
 import { currentWrite } from '../replica/write.ts';
-import { holds } from './abilities.ts';
+import { knowsSpace } from './abilities.ts';
 import type { Queries, Query } from './ports.ts';
 
 /*
@@ -74,7 +74,7 @@ export class Poll {
       if (bytes >= CARRIED_BYTES) break;
       upTo += 1;
       const write = currentWrite(state, address, state.clock.now());
-      if (write === null || !holds(state, member, address.space)) continue;
+      if (write === null || !knowsSpace(state, member, address.space)) continue;
       writes.push(write);
       bytes += write.message.length;
     }
@@ -85,7 +85,7 @@ export class Poll {
     });
     if (progress.requests.push(request) > MAX_OPEN_QUERIES) progress.requests.shift()?.cancel();
     const sums = this.#polled.spaces
-      .filter((space) => holds(state, member, space))
+      .filter((space) => knowsSpace(state, member, space))
       .map((space) => this.#client.summarize(space, this.#polled.owners, this.#time));
     const events = writes.map(({ message }) => message);
     request.sendBehind(member, events, sums);

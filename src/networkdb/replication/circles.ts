@@ -1,6 +1,6 @@
 import type { Space } from '../../codec/index.ts';
 import { profileOf } from '../../codec/index.ts';
-import { compares, forwards, hasLinks, holds } from '../older/index.ts';
+import { compares, forwards, hasLinks, knowsSpace } from '../older/index.ts';
 import type { Uses } from '../replica/context.ts';
 import { networkOf } from '../store/spaces.ts';
 
@@ -88,7 +88,7 @@ function build(
     const record = nodes.get(name);
     return (record && profileOf(record.metadata).tags['zone']) ?? '';
   };
-  const members = participants.filter((name) => name === localName || holds(state, name, space));
+  const members = participants.filter((name) => name === localName || knowsSpace(state, name, space));
   const all = (can: typeof compares): boolean =>
     members.every((name) => name === localName || can(state, name));
   const zones = new Map<string, string[]>();

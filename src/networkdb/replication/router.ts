@@ -33,19 +33,24 @@ import type { Errand } from './outboxes/table-lane.ts';
  *     by gossip along the circle, or in a
  *     bulk sync                             gossip   along the circle
  *     by link, with recipients named        links    those recipients
+ *     large, from Go in a bulk sync         links    as if it were ours
  *     in any other way                      -        nobody: its sender serves everybody
  *   handed back
  *     by gossip: a member does not answer   links    that member; everybody, if neither neighbour answers
  *     by a link that is silent or refused   links    a third member, which passes it on
  *     the same, and no other link works     gossip   everybody, if it is small
  *
- * `tables.route` makes every small write count as occasional, or as busy. Whatever is still missed, such as the writes
- * that a member should have passed on when it crashed, is left to comparison (`repair/`).
+ * `tables.route` makes every small write count as occasional, or as busy. With `tables.oversize: 'bulk-only'`, a large
+ * write takes no road. Whatever is still missed, such as the writes that a member should have passed on when it
+ * crashed, is left to comparison (`repair/`).
+ *
+ * A flush (`flush/`) trusts a link only for the writes that went through it. So the outboxes are told of all others:
+ * `noteElsewhere` for one that a flush can send again, `noteBypassed` for one that it must find by an audit.
  *
  * Go and earlier releases change three things, all served by `older/`. A member without a usable link gets one-way
- * streams in its place, and small writes stay in packets for its sake. A backlog is relayed along the circle if some
- * member has no links, as is whatever their members ask us to relay. And every received write is gossiped on if
- * some member cannot compare tables.
+ * streams in its place, and small writes stay in packets along the circle for its sake. A backlog is relayed along the
+ * circle if some member has no links, as is whatever their members ask us to relay. And every received write is
+ * gossiped on if some member cannot compare tables.
  */
 
 type Context = Uses<
@@ -168,7 +173,7 @@ export class Router {
     }
   }
 
-  /** Passes on a write whose sender has named its recipients, even if it was known here already. */
+  /** Serves the recipients that a write's sender has named. Unlike `relay`, also if the write was known here. */
   forward(event: TableEventReader, recipients: Recipients, sender: string): void {
     const circle = this.#circles.of(event.space);
     const write = { ...this.#writeOf(event), isLastLeg: isOneMember(recipients) };
@@ -239,7 +244,11 @@ export class Router {
     this.outboxes.noteElsewhere(write);
   }
 
-  /** @param except - a member of our group that has the write */
+  /**
+   * Members without a link, such as Go's, get the write by one-way stream.
+   *
+   * @param except - a member of our group that has the write
+   */
   #byLinks(write: Write, circle: Circle, except?: string): void {
     const { mates, others } = groupsOf(circle, this.#state.localName);
     this.gossip.forget(write);
@@ -258,12 +267,11 @@ export class Router {
   }
 
   #toMember(member: string, write: Write, circle: Circle): void {
-    this.#connect(member, write, 'keep');
+    this.#byLinkOrStream(member, write, 'keep');
     if (!this.#linkWorks(member, circle)) this.#detour(member, write, circle);
   }
 
-  /** Sends over the member's link, or else over one-way streams. */
-  #connect(member: string, write: Write, errand: 'keep' | 'relay'): void {
+  #byLinkOrStream(member: string, write: Write, errand: 'keep' | 'relay'): void {
     if (this.#links.isUsable(member)) return this.outboxes.send(member, write, errand);
     this.outboxes.find(networkOf(write.space), member)?.noteGap();
     this.streams.send(member, write, errand === 'relay');
@@ -283,7 +291,7 @@ export class Router {
   #alongCircle(write: Write, circle: Circle): boolean {
     const relays = this.#relaysOf(circle);
     if (relays.length > 0) this.gossip.forget(write);
-    for (const member of relays) this.#connect(member, write, 'relay');
+    for (const member of relays) this.#byLinkOrStream(member, write, 'relay');
     return relays.length > 0;
   }
 

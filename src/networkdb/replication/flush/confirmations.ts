@@ -17,8 +17,8 @@ import type { OnReceipt } from '../outboxes/table-lane.ts';
  * that write or one that beats it.
  *
  * Over a link, that takes one round trip: a mark behind the writes in each lane. After a gap in the lanes
- * (`outbox.ts`), an audit follows. Members without a link are polled. Whatever fails is tried again, at
- * growing intervals, until the caller stops the confirmation.
+ * (`outbox.ts`), an audit follows. Members without a link are polled, except that Go and 0.1 cannot confirm and
+ * are never asked. Whatever fails is tried again, at growing intervals, until the caller stops the confirmation.
  *
  * Lanes, audits and polls all take the writes from the store. Once this node has left the network and dropped
  * them, every member would seem to hold them. So leaving ends the network's confirmations.
@@ -48,7 +48,7 @@ export interface Task {
   /** The members to ask now. Called before each round. */
   readonly members: () => readonly string[];
   /** Whether the task can do without a member for now. That one gets the latest writes, but no audit. */
-  readonly spares?: (member: string) => boolean;
+  readonly canDoWithout?: (member: string) => boolean;
   /** Called before each round, and after each verdict. It may stop the confirmation. */
   readonly onProgress: () => void;
   /** Called when this node leaves the network, while it still has the entries. The confirmation has stopped. */
@@ -73,6 +73,9 @@ const OPENING_MS = 300;
 
 /** A query has room for the sums of this many owners. */
 const MAX_POLLED_OWNERS = 500;
+
+/** Audits of single tables that are remembered per member and network. */
+const MAX_PASSED_AUDITS = 256;
 
 /** Runs the confirmations of a node. */
 export class Confirmations {
@@ -176,20 +179,20 @@ export class Confirmations {
   }
 
   /** Makes one attempt over a link. */
-  #confirm(outbox: Outbox, { scope, spares }: Task, done: (verdict: Verdict) => void): void {
+  #confirm(outbox: Outbox, { scope, canDoWithout }: Task, done: (verdict: Verdict) => void): void {
     const tables = scope === 'lasting' ? undefined : scope.tables;
     const lanes = [...outbox.lanes.values()].filter(({ kind, isIdle }) => {
       if (kind.errand !== 'keep' || isIdle) return false;
       return scope === 'lasting' ? isLasting(kind.space) : (tables?.includes(kind.table) ?? true);
     });
-    const marked = all(Math.max(1, lanes.length), (verdict) => {
+    const marked = collectVerdicts(Math.max(1, lanes.length), (verdict) => {
       if (verdict !== 'holds') return done(verdict);
-      if (spares?.(outbox.member) === true) return done('unknown');
+      if (canDoWithout?.(outbox.member) === true) return done('unknown');
       if (scope === 'lasting') {
         new Audit(this.#state, outbox, { isLastingOnly: true, includes: () => true }, done);
         return;
       }
-      const audited = all(tables?.length ?? 1, done);
+      const audited = collectVerdicts(tables?.length ?? 1, done);
       for (const table of tables ?? [undefined]) this.#closeGaps(outbox, table, audited);
     });
     const onReceipt: OnReceipt = (receipt) => {
@@ -244,11 +247,8 @@ export class Confirmations {
   }
 }
 
-/** Audits of single tables that are remembered per member and network. */
-const MAX_PASSED_AUDITS = 256;
-
 /** Returns a function that collects `count` verdicts, and then passes on one that is not `holds`, if any. */
-function all(count: number, done: (verdict: Verdict) => void): (verdict: Verdict) => void {
+function collectVerdicts(count: number, done: (verdict: Verdict) => void): (verdict: Verdict) => void {
   let [left, overall]: [number, Verdict] = [count, 'holds'];
   return (verdict) => {
     if (verdict !== 'holds') overall = verdict;

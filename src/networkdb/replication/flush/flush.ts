@@ -1,7 +1,7 @@
 import type { Space } from '../../../codec/index.ts';
 import type { WaitOptions } from '../../../runtime/index.ts';
 import { checkWait, StateError, TimeoutError } from '../../../runtime/index.ts';
-import { holds } from '../../older/index.ts';
+import { knowsSpace } from '../../older/index.ts';
 import type { Rule } from '../../arguments.ts';
 import { ANY, checkOptions, integer } from '../../arguments.ts';
 import type { Uses } from '../../replica/context.ts';
@@ -79,15 +79,15 @@ export async function flush(
   const { attachments, clock, waiters } = state;
   attachments.requireJoined(network);
   const startedAt = clock.now();
-  // A member of 0.2 confirms only the spaces that it knows.
   const expiring = expiringSpaces(state, network, options.tables);
 
   const hasConfirmed = (name: string): boolean => confirmation.verdicts.get(name) === 'holds';
-  const spares = (name: string): boolean => members === 'all' && joiners.isJoining(network, name);
+  const canDoWithout = (name: string): boolean => members === 'all' && joiners.isJoining(network, name);
   const result = (): FlushResult => {
     const others = othersOn(state, network);
+    // A member of 0.2 confirms only the spaces that it knows, so it can have confirmed and still be missing.
     const hasAll = (name: string): boolean =>
-      hasConfirmed(name) && expiring.every((space) => holds(state, name, space));
+      hasConfirmed(name) && expiring.every((space) => knowsSpace(state, name, space));
     const [holders, missing] = [others.filter(hasAll), others.filter((name) => !hasAll(name))];
     return Object.freeze({ holders, missing, tookMs: clock.now() - startedAt });
   };
@@ -98,14 +98,14 @@ export async function flush(
     }
     if (members !== 'all') return holders.length >= members;
     return missing.every(
-      (name) => hasConfirmed(name) || spares(name) || !confirmations.canConfirm(name),
+      (name) => hasConfirmed(name) || canDoWithout(name) || !confirmations.canConfirm(name),
     );
   };
   const confirmation = confirmations.create({
     network,
     scope: { tables: options.tables?.slice() },
     members: () => othersOn(state, network),
-    spares,
+    canDoWithout,
     onProgress: () => {
       const now = result();
       if (isEnough(now)) waiter.resolve(now);

@@ -14,7 +14,7 @@ import { SIDES } from '../circles.ts';
  *   own              other local writes: sent to both neighbours and random members, then always
  *                    retransmitted to random members up to the limit
  *   relay            peers' events that arrived by packet and have not been relayed yet
- *   streamed         peers' events that arrived by stream and will be relayed in a batch
+ *   streamed         peers' events that arrived by link, stream or sync, and will be relayed in a batch
  *   next, previous   events that a neighbour may lack: retransmitted until it sends them to us or
  *                    the limit is reached
  *

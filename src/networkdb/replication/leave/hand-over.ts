@@ -1,6 +1,6 @@
 import type { Space } from '../../../codec/index.ts';
 import type { WaitOptions } from '../../../runtime/index.ts';
-import { holds } from '../../older/index.ts';
+import { knowsSpace } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import { isLasting, spacesOf } from '../../store/spaces.ts';
 import { othersOn } from '../repair/peers.ts';
@@ -42,7 +42,7 @@ export async function handOver(
   const startedAt = clock.now();
   const spaces = lastingSpaces(network).filter((space) => store.sizeOf([space]) > 0);
   const takers = (space: Space, names: readonly string[]): string[] =>
-    names.filter((name) => holds(state, name, space));
+    names.filter((name) => knowsSpace(state, name, space));
   // Members that can take everything come first. Those that leave together start with different successors.
   const candidates = (): string[] => {
     const staying = othersOn(state, network).filter(
@@ -52,7 +52,7 @@ export async function handOver(
       ...staying.filter((name) => name > localName),
       ...staying.filter((name) => name < localName),
     ];
-    const takesAll = (name: string): boolean => spaces.every((space) => holds(state, name, space));
+    const takesAll = (name: string): boolean => spaces.every((space) => knowsSpace(state, name, space));
     return [...inTurn.filter(takesAll), ...inTurn.filter((name) => !takesAll(name))];
   };
   const unheld = (staying: readonly string[]): Space[] => {

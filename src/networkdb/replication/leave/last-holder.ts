@@ -1,4 +1,4 @@
-import { holds } from '../../older/index.ts';
+import { knowsSpace } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import { spacesFor } from '../../store/spaces.ts';
 import { othersOn } from '../repair/peers.ts';
@@ -11,7 +11,7 @@ export function warnIfLastHolder(state: Context, network: string): void {
   if (options.file !== null) return;
   const others = othersOn(state, network);
   const entries = spacesFor(network, 'network')
-    .filter((space) => !others.some((name) => holds(state, name, space)))
+    .filter((space) => !others.some((name) => knowsSpace(state, name, space)))
     .flatMap((space) => store.groupsOf(space))
     .reduce((sum, group) => sum + group.entries.size - group.tombstoneCount, 0);
   if (entries > 0) warn.lastingEntriesLost(network, entries);

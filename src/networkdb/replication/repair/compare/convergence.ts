@@ -1,5 +1,5 @@
 import type { Timer } from '../../../../runtime/index.ts';
-import { compares, holds } from '../../../older/index.ts';
+import { compares, knowsSpace } from '../../../older/index.ts';
 import type { Uses } from '../../../replica/context.ts';
 import { spacesOf } from '../../../store/spaces.ts';
 import type { Sum } from '../../../store/sums.ts';
@@ -115,7 +115,7 @@ export class ConvergenceMonitor {
       retry.dueAt = clock.now() + Math.min(TICK_MS * 2 ** retry.attempts, MAX_BACKOFF_MS);
       poll.request.send(
         peer,
-        sums.filter(({ name }) => holds(this.#state, peer, name)),
+        sums.filter(({ name }) => knowsSpace(this.#state, peer, name)),
       );
     }
     this.#polls.delete(network);
