@@ -38,6 +38,28 @@ test('entries are listed in UTF-8 byte order within a range, forward or in rever
   }
 });
 
+test('every read finds a write as soon as the call returns', () => {
+  const { ours } = pair();
+  const reads = (): unknown[] => [
+    ours.get('k'),
+    ours.snapshot().get('k'),
+    [...ours.entries()][0]?.value,
+    [...ours.ownEntries()][0]?.value,
+  ];
+  const steps: [write: () => void, value: string | undefined][] = [
+    [() => ours.create('k', 'created'), 'created'],
+    [() => ours.update('k', 'updated'), 'updated'],
+    [() => ours.delete('k'), undefined],
+    [() => ours.set('k', 'set'), 'set'],
+  ];
+  for (const [write, value] of steps) {
+    write();
+    assert.deepEqual(reads(), [value, value, value, value]);
+    const keys = value === undefined ? [] : ['k'];
+    assert.deepEqual([[...ours.keys()], ours.size, ours.has('k')], [keys, keys.length, keys.length > 0]);
+  }
+});
+
 test('an invalid range is rejected', () => {
   const { ours } = pair();
   const odd = (value: unknown): KeyRange => value as KeyRange;

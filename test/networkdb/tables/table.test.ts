@@ -106,6 +106,7 @@ test('setting an unchanged value sends nothing', () => {
   table.set('k', 'v');
   cluster.clock.runFor(5_000);
   const before = a.engine.stats().counters['tables.sent.events'];
+  assert.ok(before !== undefined && before > 0);
   const time = table.get('k', { detail: true })?.time;
   table.set('k', 'v');
   cluster.clock.runFor(1_000);

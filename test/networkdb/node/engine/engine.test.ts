@@ -40,7 +40,7 @@ test('a write reaches the other member within a few milliseconds', () => {
   assert.deepEqual(view(b), {});
 });
 
-test('a node that is not on the network never sees its entries', () => {
+test('a node that is not on the network is sent none of its entries', () => {
   const cluster = new FakeCluster();
   const [a, b, c] = cluster.startAll(['a', 'b', 'c']);
   assert.ok(a && b && c);
@@ -52,6 +52,20 @@ test('a node that is not on the network never sees its entries', () => {
   cluster.clock.runFor(60_000);
   assert.deepEqual(view(b), { k: 'v' });
   assert.deepEqual(view(c), {});
+  // An entry that arrived would be dropped, and counted.
+  assert.equal(c.engine.stats().counters['tables.dropped.notAttached'] ?? 0, 0);
+});
+
+test('a write from before the node joined the cluster reaches every member', () => {
+  const cluster = new FakeCluster({ tables: { bulkSyncIntervalMs: false } });
+  const nodes = cluster.startOn('prod', ['a', 'b', 'c']);
+  const lone = cluster.start('lone');
+  lone.engine.joinNetwork('prod');
+  lone.engine.writer.create(at('k'), encode('early'));
+  cluster.clock.runFor(10_000);
+  cluster.join(lone);
+  cluster.clock.runFor(3_000);
+  for (const node of nodes) assert.deepEqual(view(node), { k: 'early' });
 });
 
 test('a write right after joining is not lost, even if it overtakes the join', () => {

@@ -70,6 +70,8 @@ test('a joiner gets every lasting entry even if nearly all other members are new
   const [written] = [flagsOf(admin), flagsOf(old)];
   cluster.clock.runFor(1_000);
   written.set('dark', 'on');
+  const others = Array.from({ length: 1_023 }, (_, at) => `flag-${at}`);
+  for (const key of others) written.set(key, 'on');
   cluster.clock.runFor(1_000);
   cluster.crash(admin);
   cluster.clock.runFor(5_000);
@@ -83,6 +85,8 @@ test('a joiner gets every lasting entry even if nearly all other members are new
         const held = entry && (toChange({ kind: 'create', entry }, readBytes) as CreateChange);
         assert.equal(held?.owner, 'admin');
         assert.equal(held.network, 'prod');
+        const { store } = node.engine.state;
+        assert.ok(others.every((key) => store.visible(asSpace('prod\0'), 'flags', key)));
       },
     });
   }
