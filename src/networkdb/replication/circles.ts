@@ -88,7 +88,9 @@ function build(
     const record = nodes.get(name);
     return (record && profileOf(record.metadata).tags['zone']) ?? '';
   };
-  const members = participants.filter((name) => name === localName || knowsSpace(state, name, space));
+  const members = participants.filter(
+    (name) => name === localName || knowsSpace(state, name, space),
+  );
   const all = (can: typeof compares): boolean =>
     members.every((name) => name === localName || can(state, name));
   const zones = new Map<string, string[]>();

@@ -56,7 +56,10 @@ test('every read finds a write as soon as the call returns', () => {
     write();
     assert.deepEqual(reads(), [value, value, value, value]);
     const keys = value === undefined ? [] : ['k'];
-    assert.deepEqual([[...ours.keys()], ours.size, ours.has('k')], [keys, keys.length, keys.length > 0]);
+    assert.deepEqual(
+      [[...ours.keys()], ours.size, ours.has('k')],
+      [keys, keys.length, keys.length > 0],
+    );
   }
 });
 

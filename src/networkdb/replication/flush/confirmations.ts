@@ -248,7 +248,10 @@ export class Confirmations {
 }
 
 /** Returns a function that collects `count` verdicts, and then passes on one that is not `holds`, if any. */
-function collectVerdicts(count: number, done: (verdict: Verdict) => void): (verdict: Verdict) => void {
+function collectVerdicts(
+  count: number,
+  done: (verdict: Verdict) => void,
+): (verdict: Verdict) => void {
   let [left, overall]: [number, Verdict] = [count, 'holds'];
   return (verdict) => {
     if (verdict !== 'holds') overall = verdict;

@@ -82,7 +82,8 @@ export async function flush(
   const expiring = expiringSpaces(state, network, options.tables);
 
   const hasConfirmed = (name: string): boolean => confirmation.verdicts.get(name) === 'holds';
-  const canDoWithout = (name: string): boolean => members === 'all' && joiners.isJoining(network, name);
+  const canDoWithout = (name: string): boolean =>
+    members === 'all' && joiners.isJoining(network, name);
   const result = (): FlushResult => {
     const others = othersOn(state, network);
     // A member of 0.2 confirms only the spaces that it knows, so it can have confirmed and still be missing.

@@ -52,7 +52,8 @@ export async function handOver(
       ...staying.filter((name) => name > localName),
       ...staying.filter((name) => name < localName),
     ];
-    const takesAll = (name: string): boolean => spaces.every((space) => knowsSpace(state, name, space));
+    const takesAll = (name: string): boolean =>
+      spaces.every((space) => knowsSpace(state, name, space));
     return [...inTurn.filter(takesAll), ...inTurn.filter((name) => !takesAll(name))];
   };
   const unheld = (staying: readonly string[]): Space[] => {
