@@ -14,8 +14,13 @@ services:
     ports: ['127.0.0.1::3000']
     healthcheck:
       test:
-        [CMD, node, -e, "fetch('http://127.0.0.1:9100/ready').then((r) => process.exit(+!r.ok))"]
-      interval: 5s
+        [
+          CMD,
+          node,
+          -e,
+          "http.get('http://127.0.0.1:9100/ready', (r) => process.exit(+(r.statusCode > 200)))",
+        ]
+      interval: 10s
       start_period: 1m
     stop_grace_period: 30s
     read_only: true
