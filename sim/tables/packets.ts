@@ -3,6 +3,7 @@ import {
   CodecError,
   compoundParts,
   createWire,
+  decodeDirectPacket,
   decodeGossip,
   decodeTableEvent,
   GOSSIP_TYPE,
@@ -139,6 +140,12 @@ function readGossip(
       const { key, time } = decodeTableEvent(data);
       writes.push({ key, time: Number(time), sizeBytes: bytes.length });
       sizes.tables += bytes.length;
+      return;
+    }
+    case GOSSIP_TYPE.direct: {
+      const inner = decodeDirectPacket(data).writes;
+      if (inner.length > 0) readGossip(inner, sizes, writes);
+      sizes.tables += bytes.length - inner.length;
       return;
     }
     case GOSSIP_TYPE.networkEvent:
