@@ -44,13 +44,21 @@ for (const { name, steps } of scenarios) {
     const watch = self.engine.state.watches.open({}, readBytes) as Watch<Change | NodeChange>;
     const oursBefore: Counts = { tombstones: 0, table: 0, network: 0 };
     const theirsBefore: Counts = { tombstones: 0, table: 0, network: 0 };
+    let ticksAhead = 0;
     for (const step of steps) {
       const result = step.results.find(({ versions }) => versions.includes(VERSION));
       if (result === undefined || step.op === 'start') continue;
       // Time does not advance, so no bulk sync moves a clock between steps.
       const isOk = applyStep(self, step);
-      const ours = movedBy(oursBefore, await summary(self, watch, isOk, result.state));
-      const theirs = movedBy(theirsBefore, goSummary(result, step));
+      const recorded = goSummary(result, step);
+      // A join takes one more tick than in Go, to announce that the member is ready. Our clock stays that far ahead
+      // until both have witnessed a later time.
+      const isWitnessed = step.op === 'message' || step.op === 'mergeRemoteState';
+      if (step.op === 'joinNetwork' && isOk) ticksAhead += 1;
+      else if (isWitnessed) ticksAhead = Math.max(0, ticksAhead - (recorded.counts.network - theirsBefore.network));
+      const { counts, seen } = await summary(self, watch, isOk, result.state);
+      const ours = movedBy(oursBefore, { seen, counts: { ...counts, network: counts.network - ticksAhead } });
+      const theirs = movedBy(theirsBefore, recorded);
       const at = `${name}: ${step.description}`;
       if (DIFFERENCES[at] === undefined) assert.deepEqual(ours, theirs, at);
       else assert.notDeepEqual(ours, theirs, `${at}: the listed difference no longer exists`);
