@@ -197,7 +197,8 @@ test('every metric exists from the start, including those that the dashboard and
     for (const file of ['dashboard.json', 'alerts.yaml']) {
       // A name after a colon is that of a recording rule, which the file defines itself.
       const asked =
-        readFileSync(`docs/operations/monitoring/${file}`, 'utf8').match(/(?<!:)networkdb_\w+/g) ?? [];
+        readFileSync(`docs/operations/monitoring/${file}`, 'utf8').match(/(?<!:)networkdb_\w+/g) ??
+        [];
       assert.ok(asked.length > 3);
       assert.deepEqual(
         asked.filter((name) => !names.has(name)),

@@ -49,15 +49,21 @@ for (const { name, steps } of scenarios) {
       const result = step.results.find(({ versions }) => versions.includes(VERSION));
       if (result === undefined || step.op === 'start') continue;
       // Time does not advance, so no bulk sync moves a clock between steps.
+      const wasJoining = self.engine.standings.isAnyJoining;
       const isOk = applyStep(self, step);
       const recorded = goSummary(result, step);
-      // A join takes one more tick than in Go, to announce that the member is ready. Our clock stays that far ahead
+      // Announcing that the member is ready takes a tick that Go does not spend. Our clock stays that far ahead
       // until both have witnessed a later time.
       const isWitnessed = step.op === 'message' || step.op === 'mergeRemoteState';
-      if (step.op === 'joinNetwork' && isOk) ticksAhead += 1;
-      else if (isWitnessed) ticksAhead = Math.max(0, ticksAhead - (recorded.counts.network - theirsBefore.network));
+      const couldBecomeReady = wasJoining || (step.op === 'joinNetwork' && isOk);
+      if (couldBecomeReady && !self.engine.standings.isAnyJoining) ticksAhead += 1;
+      else if (isWitnessed)
+        ticksAhead = Math.max(0, ticksAhead - (recorded.counts.network - theirsBefore.network));
       const { counts, seen } = await summary(self, watch, isOk, result.state);
-      const ours = movedBy(oursBefore, { seen, counts: { ...counts, network: counts.network - ticksAhead } });
+      const ours = movedBy(oursBefore, {
+        seen,
+        counts: { ...counts, network: counts.network - ticksAhead },
+      });
       const theirs = movedBy(theirsBefore, recorded);
       const at = `${name}: ${step.description}`;
       if (DIFFERENCES[at] === undefined) assert.deepEqual(ours, theirs, at);
