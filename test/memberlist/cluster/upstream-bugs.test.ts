@@ -203,7 +203,7 @@ test('the address with the default route is preferred over a container bridge', 
     return chooseAdvertiseHost({ host: '0.0.0.0', port: 7946 }, interfaces);
   };
   assert.equal(told(true), card.host);
-  assert.equal(told(false), bridge.host, 'where no route is known the larger network');
+  assert.equal(told(false), card.host, 'also where no route is known');
 });
 
 test('a claim is encoded once, however often it is sent (243)', () => {

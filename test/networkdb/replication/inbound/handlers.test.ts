@@ -443,7 +443,7 @@ test('a push/pull lists all attachments, restamps local ones on a join, and is n
       (entry) => `${entry.node} ${entry.network} ${entry.time}`,
     );
   const clock = self.engine.stats().clocks.network;
-  assert.deepEqual(read(false), ['self prod 1', 'peer prod 5']);
+  assert.deepEqual(read(false), ['self prod 2', 'peer prod 5']); // 1 was the join, 2 its readiness
   assert.deepEqual(read(true), [`self prod ${clock + 1}`, 'peer prod 5']);
   const before = self.engine.stats().queued.cluster;
   const networks = [
