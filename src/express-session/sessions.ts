@@ -1,5 +1,6 @@
 import type { Network, Table, Watch } from '../networkdb/index.ts';
 import { bytes, utf8 } from '../networkdb/index.ts';
+import { StateError } from '../runtime/index.ts';
 import type { Copy } from './lookups.ts';
 import { Lookups } from './lookups.ts';
 
@@ -8,7 +9,8 @@ import { Lookups } from './lookups.ts';
  *
  * A logout is an entry of its own, in the second table. A delete would not do: it needs the session to have
  * arrived, and it loses to a slower request that saves the session afterwards. Whoever holds a session that would
- * outlive its logout deletes it.
+ * outlive its logout deletes it. A logout ends only by expiring: whoever sees it deleted, as by `import --prune`,
+ * writes it again.
  */
 
 /** A logout is kept at least this long, for its session to meet it. */
@@ -30,7 +32,7 @@ export class Sessions {
     this.#ended = network.table(`${name}:ended`, utf8(), options);
     this.#lookups = new Lookups(network, `sessions:${name}`, waitMs, (key) => this.copyOf(key));
     const watches = [this.#live, this.#ended].map((table) =>
-      this.#follow(network.table(table.name, bytes, options).watch({ overflow: 'resync' })),
+      this.#follow(table, network.table(table.name, bytes, options).watch({ overflow: 'resync' })),
     );
     void Promise.all(watches).finally(() => this.#lookups.stop());
   }
@@ -46,6 +48,8 @@ export class Sessions {
   async read(key: string): Promise<string | undefined> {
     const own = this.copyOf(key);
     if (own.isEnded === true) return undefined;
+    if (own.text === undefined && this.#network.standing === 'left')
+      throw new StateError('ERR_NETWORK_NOT_JOINED', 'sessions: this node has left the network');
     if (own.text !== undefined && !this.#lookups.mayLag) return own.text;
     const copies = [...(await this.#lookups.ask(key)), this.copyOf(key)];
     if (copies.some(({ isEnded }) => isEnded === true)) return undefined;
@@ -99,11 +103,12 @@ export class Sessions {
     }
   }
 
-  async #follow(watch: Watch): Promise<void> {
+  async #follow(table: Table<string>, watch: Watch): Promise<void> {
     for await (const change of watch) {
-      if (change.kind !== 'create' && change.kind !== 'update') continue;
       try {
-        this.#deleteIfEnded(change.key);
+        if (change.kind === 'create' || change.kind === 'update') this.#deleteIfEnded(change.key);
+        else if (change.kind === 'delete' && table === this.#ended && !change.isExpired)
+          this.end(change.key);
       } catch {
         // This node is leaving. Every other member does the same.
       }

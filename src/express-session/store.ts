@@ -57,6 +57,8 @@ export class SessionStore extends session.Store {
   readonly #network: Network;
   readonly #sessions: Sessions;
   readonly #ttlMs: number;
+  /** The life that each cookie had when it was loaded. It tells an outdated cookie from one that a request changed. */
+  readonly #loadedLives = new WeakMap<CookieTimes, number>();
 
   /** Use {@link sessionStore}. */
   constructor(network: Network, options: SessionStoreOptions = {}) {
@@ -73,8 +75,15 @@ export class SessionStore extends session.Store {
   get(id: string, done: Done<SessionData | null>): void {
     this.#run(done, async () => {
       const text = await this.#sessions.read(keyOf(id));
-      return text === undefined ? null : (JSON.parse(text) as SessionData);
+      return text === undefined ? null : this.#noteLoaded(JSON.parse(text) as SessionData);
     });
+  }
+
+  /** Called by express-session, which gives a loaded session a new cookie object. */
+  override createSession(
+    ...given: Parameters<session.Store['createSession']>
+  ): session.Session & SessionData {
+    return this.#noteLoaded(super.createSession(...given));
   }
 
   /** Saves a session, unless it has been destroyed. */
@@ -89,6 +98,9 @@ export class SessionStore extends session.Store {
       const { text } = this.#sessions.copyOf(key);
       if (text === undefined) return;
       const held = JSON.parse(text) as SessionData;
+      const loadedMs = this.#loadedLives.get(cookieOf(data));
+      // Another request has changed the cookie's life since this one loaded it.
+      if (hasLife(data, loadedMs) && !hasLife(held, loadedMs)) return;
       const ttlMs = this.#ttlOf(data);
       // A touch cannot move a deadline back.
       if (ttlMs <= 0 || maxAgeOf(data) < maxAgeOf(held) - DRIFT_MS)
@@ -129,6 +141,11 @@ export class SessionStore extends session.Store {
       }
       await this.#sessions.spread();
     });
+  }
+
+  #noteLoaded<T extends SessionData>(data: T): T {
+    this.#loadedLives.set(cookieOf(data), maxAgeOf(data));
+    return data;
   }
 
   async #save(key: string, data: SessionData): Promise<void> {
@@ -201,6 +218,10 @@ function cookieOf(data: SessionData): CookieTimes {
 function maxAgeOf(data: SessionData): number {
   const { originalMaxAge } = cookieOf(data);
   return typeof originalMaxAge === 'number' ? originalMaxAge : Infinity;
+}
+
+function hasLife(data: SessionData, ms = NaN): boolean {
+  return maxAgeOf(data) >= ms - DRIFT_MS && maxAgeOf(data) <= ms + DRIFT_MS;
 }
 
 function checkMs(name: string, value: number, least: number, most: number): number {

@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
+import { promisify } from 'node:util';
 
+import { sessionStore } from '../../src/express-session/index.ts';
 import { bytes, json } from '../../src/index.ts';
 import { Cluster } from '../../testkit/cluster.ts';
 import { readExport, runCommand } from '../support/command.ts';
@@ -212,6 +214,24 @@ test('prune deletes only in the tables of the file, and expired entries stay out
       ['raw', 1],
     ],
   );
+  await shop.close();
+});
+
+test('a backup from before a logout does not undo it, even with --prune', async () => {
+  const shop = await Shop.of(2);
+  const stores = [1, 2].map((at) => sessionStore(shop.node(at).db.network('shop')!));
+  for (const id of ['ada', 'bob']) stores[0]?.set(id, { cookie: { originalMaxAge: 600_000 } });
+  stores[0]?.destroy('earlier');
+  await shop.sleep(1_000);
+  const { output: input } = await shop.run(['export']);
+  stores[1]?.destroy('ada');
+  await shop.sleep(1_000);
+  assert.equal((await shop.run(['import', 'backup', '--prune'], { input })).exitCode, 0);
+  await shop.sleep(1_000);
+  for (const store of stores) {
+    const ids = (await promisify(store.all.bind(store))())?.map(({ id }) => id);
+    assert.deepEqual(ids, ['bob']);
+  }
   await shop.close();
 });
 

@@ -26,6 +26,8 @@ function promised(network: Network, options?: SessionStoreOptions) {
   const get = promisify(store.get.bind(store));
   return {
     user: async (id: string) => ((await get(id)) as { user: string } | null)?.user,
+    /** What express-session puts into a request. */
+    load: async (id: string) => store.createSession({} as never, (await get(id))!),
     set: promisify(store.set.bind(store)),
     touch: promisify(store.touch.bind(store)),
     destroy: promisify(store.destroy.bind(store)),
@@ -146,6 +148,28 @@ test('a session ends with its cookie, which a touch can extend or shorten', asyn
   });
 });
 
+test('a slow request keeps the life that another has given the session', async () => {
+  await simulate({ nodes: 3 }, async (world) => {
+    const [a, b, c] = await storesOf(world);
+    for (const [id, before, after] of [
+      ['remembered', 10_000, DAY_MS],
+      ['shortened', DAY_MS, 10_000],
+    ] as const) {
+      await a.set(id, data('ada', before));
+      const slow = await b.load(id);
+      await a.set(id, data('admin', after));
+      await b.touch(id, slow.touch() as never);
+    }
+    await a.set('own', data('ada', DAY_MS));
+    const changing = await b.load('own');
+    changing.cookie.maxAge = 10_000;
+    await b.touch('own', changing);
+    await world.sleep(20_000);
+    const users = await Promise.all(['remembered', 'shortened', 'own'].map(c.user));
+    assert.deepEqual(users, ['admin', undefined, undefined]);
+  });
+});
+
 test('wrong options throw, and failures reach the callback', async () => {
   await simulate({ nodes: 1 }, async (world) => {
     const { db } = world.node('n1');
@@ -162,6 +186,7 @@ test('wrong options throw, and failures reach the callback', async () => {
     });
     network.leave();
     await assert.rejects(first.destroy('s'), { code: 'ERR_NETWORK_NOT_JOINED' });
+    await assert.rejects(first.user('s'), { code: 'ERR_NETWORK_NOT_JOINED' });
     const again = promised(await db.joinNetwork('web'));
     await again.set('s', data('bob'));
     assert.equal(await again.user('s'), 'bob');
