@@ -29,6 +29,9 @@ const MAX_VALUE_BYTES = 7 * 1024 * 1024;
 /** Fits such a value with all of its characters escaped. */
 export const MAX_LINE_LENGTH: number = 7 * MAX_VALUE_BYTES;
 
+/** The years 2001 to 5138 in seconds. As milliseconds they are long past, so `--prune` would delete the key. */
+const SECONDS = { from: 1e9, to: 1e11 };
+
 /** Whether `import` can send a value. All that the default of `maxValueBytes` allows fit. */
 export function isRestorable(value: Change['value']): boolean {
   const length = typeof value === 'string' ? value.length : (value?.hex.length ?? 0);
@@ -99,6 +102,8 @@ function problemOf(fields: Readonly<Record<string, unknown>>): string | null {
   const isHex = typeof hex === 'string' && hex.length % 2 === 0 && !/[^\da-f]/i.test(hex);
   if (typeof value !== 'string' && !isHex) return '"value" must be text, or {"hex":"…"} for bytes';
   if (!isRestorable(value as Value)) return 'the value is too large';
+  if (typeof expiresAt === 'number' && expiresAt >= SECONDS.from && expiresAt < SECONDS.to)
+    return '"expiresAt" seems to be in seconds, but must be milliseconds since 1970';
   const isDate =
     expiresAt === undefined || (Number.isSafeInteger(expiresAt) && Number(expiresAt) > 0);
   return isDate ? null : '"expiresAt" must be milliseconds since 1970';

@@ -33,7 +33,7 @@ import type { Writer, WritersPolicy } from '../replication/local-writes/writer.t
 import { cached } from './table-cache.ts';
 import type { KeyRange, TableEntry } from './table-snapshot.ts';
 import { checkRange, GET_FIELDS, readEntries, readEntry, TableSnapshot } from './table-snapshot.ts';
-import { checkPlainWrite } from './write-options.ts';
+import { checkPlainWrite, refuseBareTime } from './write-options.ts';
 
 type Context = Uses<
   'counters' | 'expiry' | 'life' | 'localName' | 'listenerThrew' | 'store' | 'warn' | 'watches'
@@ -236,6 +236,7 @@ export class Table<T> {
    * @remarks Sends as many bytes as a write of the value.
    */
   touch(key: string, options: WriteOptions = {}): boolean {
+    refuseBareTime('touch', options);
     checkOptions('touch', options, WRITE_RULES);
     return this.#parts.writer.touch(this.#at(key), this.#deadline('touch', options), this.#writers);
   }
@@ -373,6 +374,7 @@ export class Table<T> {
   /** Encodes a value as it is stored. */
   #encode(value: T, options: WriteOptions | undefined): Uint8Array {
     const bytes = encodeMessage(this.#codec, value);
+    refuseBareTime('write', options);
     if (this.#ttlMs === undefined) {
       checkPlainWrite(options, this.#parts.state.warn);
       if (options?.ttlMs === undefined && options?.expiresAt === undefined) return bytes;

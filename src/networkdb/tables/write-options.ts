@@ -1,5 +1,5 @@
 import type { ToleratedFields, UsageWarner } from '../../runtime/index.ts';
-import { tolerateFields } from '../../runtime/index.ts';
+import { StateError, tolerateFields } from '../../runtime/index.ts';
 import { checkArgument, OBJECT } from '../arguments.ts';
 
 const WRITE: ToleratedFields = {
@@ -18,7 +18,18 @@ const WRITE: ToleratedFields = {
  */
 export function checkPlainWrite(options: unknown, warn: UsageWarner): void {
   if (options === undefined || options === null) return;
-  // As in `set(key, value, 60_000)` and `set(key, value, 'EX', 60)`.
+  // As in `set(key, value, 'EX', 60)`.
   checkArgument('write', 'options', options, OBJECT);
   tolerateFields(WRITE, options, warn);
+}
+
+/**
+ * Catches `set(key, value, 60_000)`, as caches take it. A number or a date has no fields, so it would pass for no options.
+ *
+ * @throws StateError `ERR_ARGUMENT_INVALID`
+ */
+export function refuseBareTime(call: string, options: unknown): void {
+  if (typeof options !== 'number' && !(options instanceof Date)) return;
+  const text = `${call}: options must be an object, such as { ttlMs } or { expiresAt }`;
+  throw new StateError('ERR_ARGUMENT_INVALID', text, { options });
 }
