@@ -1,6 +1,8 @@
 import type { Refusal } from '../../codec/index.ts';
+import { ringKeyOf } from '../../codec/index.ts';
 import type { Address, GossipError, Timer } from '../../runtime/index.ts';
 import { CryptoError, randomFraction, sample, StateError, Ticker } from '../../runtime/index.ts';
+import { includesKey } from '../key-state/held-keys.ts';
 import type { Uses } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { isMember } from '../members/member.ts';
@@ -57,6 +59,7 @@ export class ClusterKeys {
   readonly #schedule: Ticker | null = null;
   #telling: Timer | null = null;
   #isRunning = false;
+  #hasReportedFirstKey = false;
   /** Hosts whose traffic we could not decrypt, each with the timer for its warning. */
   readonly #pendingWarnings = new Map<string, Timer>();
 
@@ -70,6 +73,7 @@ export class ClusterKeys {
         this.#logKeys?.();
         this.#file?.save();
         this.#keepTelling();
+        this.#checkFirstKey();
         if (this.#isRunning) this.retirement.review();
       },
       // At once, because this member may be the only one that knows, and about to stop.
@@ -121,6 +125,14 @@ export class ClusterKeys {
     this.#pendingWarnings.get(from.host)?.cancel();
     this.#pendingWarnings.delete(from.host);
     this.#listener.hear(opened.message, opened, from);
+  }
+
+  /** Decrypts again with the key that a peer's refusal names, if it is one of ours that a rotation has set aside. */
+  openLacking({ fields }: GossipError): void {
+    const key = this.shared.held.own.find(
+      ({ fingerprint }) => fingerprint === fields['lackingKey'],
+    );
+    if (key !== undefined) this.shared.decryptWith(key);
   }
 
   /** Adds to a peer's refusal of our keys where they came from, if that is more than one place. */
@@ -177,6 +189,22 @@ export class ClusterKeys {
       if (isOurTurn)
         for (const record of this.#peers()) if (record.name === name) this.#tell(record);
     });
+  }
+
+  /**
+   * Warns if the members have revoked the key that the configuration puts first, so that we run on a later one. The
+   * next step of a change would remove that one, and shut us out.
+   */
+  #checkFirstKey(): void {
+    const { config, warn } = this.#context;
+    const { held, isChosenAtRunTime } = this.shared;
+    if (this.#hasReportedFirstKey || isChosenAtRunTime || held.revocations.size === 0) return;
+    const [first, ...others] = config.encryption.keys.map(ringKeyOf);
+    if (first === undefined || !held.isRevoked(first.fingerprint)) return;
+    if (!others.some((key) => includesKey(held.own, key))) return;
+    this.#hasReportedFirstKey = true;
+    const text = `the first key in encryption.keys, ${first.fingerprint}, is revoked and not used: if it is meant to be the new key, keep the other one and start the change again with a fresh key`;
+    warn.rotationFailed(new StateError('ERR_ROTATION_BLOCKED', text, { members: [] }));
   }
 
   #tellSome(count: number): void {

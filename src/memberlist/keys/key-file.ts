@@ -56,6 +56,8 @@ export class KeyFile {
   /** What the file held when it was last read or written. */
   #known: { readonly text: string; readonly keys: StoredKeys } | null;
   #startupWarning: string | null;
+  /** Whether `encryption.keys` has changed since the file was written, and we have yet to see if that took effect. */
+  #hasNewConfiguration: boolean;
   #isUnsaved: boolean;
   #isBusy = false;
   #onIdle: () => void = () => undefined;
@@ -69,6 +71,7 @@ export class KeyFile {
     this.#edits = new KeyFileEdits(keys, saved?.keys);
     const isReconfigured = saved?.keys.configured.join() !== keys.stored.configured.join();
     this.#isUnsaved = saved === null || (saved.keys.version === 2 && isReconfigured);
+    this.#hasNewConfiguration = isReconfigured && (saved?.keys.configured.length ?? 0) > 0;
     this.#startupWarning = saved?.warning ?? null;
     this.#ticker = new Ticker(context.ports, {
       intervalMs: () => POLL_MS,
@@ -76,6 +79,7 @@ export class KeyFile {
         // Deferred from startup, when no listener is attached yet.
         if (this.#startupWarning !== null) context.warn.keyFile(path, this.#startupWarning);
         this.#startupWarning = null;
+        if (this.#hasNewConfiguration) this.#warnIfIgnored();
         this.#sync();
       },
     });
@@ -102,6 +106,22 @@ export class KeyFile {
   save(): void {
     this.#isUnsaved = true;
     this.#sync();
+  }
+
+  /** An operator who has replaced all configured keys expects the old ones to be gone. */
+  #warnIfIgnored(): void {
+    const { held, stored } = this.#keys;
+    const { configured } = stored;
+    this.#hasNewConfiguration = false;
+    if (
+      configured.length === 0 ||
+      held.all.some(({ fingerprint }) => configured.includes(fingerprint))
+    )
+      return;
+    this.#context.warn.keyFile(
+      this.#path,
+      `encryption.keys has changed, but is not used: it has no key in common with the key file ${this.#path}, whose keys still admit; to use it, stop the member and delete the file`,
+    );
   }
 
   /** Reads the file, follows an edit, and writes what is unsaved. */

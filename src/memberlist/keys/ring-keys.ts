@@ -1,5 +1,7 @@
-import type { Keyring } from '../../codec/index.ts';
+import type { Keyring, RingKey } from '../../codec/index.ts';
 import { readKey, ringKeyOf, wireKeyLengths } from '../../codec/index.ts';
+import { CryptoError } from '../../runtime/index.ts';
+import { isSameKey } from '../key-state/held-keys.ts';
 import type { Uses } from '../member-context.ts';
 import { isMember } from '../members/member.ts';
 import type { KeysContext } from './cluster-keys.ts';
@@ -66,7 +68,8 @@ export class RingKeys {
    * Stops accepting this key and revokes it, which the other members learn. The members also give up
    * every key that it could have fetched. Removing an unknown key has no effect.
    *
-   * @throws CryptoError with `ERR_KEY_PRIMARY` for the key in use
+   * @throws CryptoError with `ERR_KEY_PRIMARY` for the key in use, and for the last key with which a process could
+   * join, unless a key file keeps the rotated one
    */
   remove(key: Uint8Array | string): void {
     this.#change('remove', (keyring) => keyring.remove(key), key);
@@ -101,6 +104,18 @@ export class RingKeys {
     this.#assertOpen();
     const { clusterKeys, config } = this.#context;
     const bytes = key === undefined ? null : readKey(key, wireKeyLengths(config.wire)).bytes;
-    clusterKeys.shared.changeManually(what, change, bytes === null ? undefined : ringKeyOf(bytes));
+    const named = bytes === null ? undefined : ringKeyOf(bytes);
+    if (what === 'remove' && named !== undefined) this.#assertNotLast(named);
+    clusterKeys.shared.changeManually(what, change, named);
+  }
+
+  /** After a rotation the operator's key no longer encrypts, but every start still needs it. */
+  #assertNotLast(key: RingKey): void {
+    const { clusterKeys, config } = this.#context;
+    const { admitting, ring } = clusterKeys.shared.held;
+    const isLast = admitting.length === 1 && isSameKey(key, admitting[0]);
+    if (!isLast || isSameKey(key, ring[0]) || config.encryption.keyFile !== null) return;
+    const text = 'cannot remove the only key with which a process can join: add another first';
+    throw new CryptoError('ERR_KEY_PRIMARY', text, { fingerprint: key.fingerprint });
   }
 }

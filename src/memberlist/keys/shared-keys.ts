@@ -59,6 +59,7 @@ export class SharedKeys {
   /** Whether an operator chose the primary key and has yet to remove the others. */
   #isByHand = false;
   #isUrgent = false;
+  #isChosenAtRunTime = false;
 
   constructor(context: Context, saved: StoredKeys | null, observer: KeysObserver) {
     this.#context = context;
@@ -101,6 +102,11 @@ export class SharedKeys {
   /** Whether the rotation by file should go on without the members that lack the key. */
   get isUrgent(): boolean {
     return this.#isUrgent;
+  }
+
+  /** Whether the first key was chosen through `keyring`, a key file or a rotation, so that the configuration is outdated. */
+  get isChosenAtRunTime(): boolean {
+    return this.#isChosenAtRunTime || this.#state.isRevoking;
   }
 
   /** Milliseconds that the primary key has been in use, by the oldest report from any member. */
@@ -213,6 +219,13 @@ export class SharedKeys {
         (key) => key.fingerprint !== before.newKey && !includesKey(ring, key),
       );
       if (isRevoking) held.revoke(ended);
+      // The members have finished our key file's rotation without us, and gone on to another.
+      if (
+        before.isByFile &&
+        isSameKey(seal, this.awaited ?? undefined) &&
+        state.newKey !== before.newKey
+      )
+        held.give(seal);
       for (const key of ring) if (includesKey(held.spare, key)) held.admit(key);
       this.#setRing(ring);
       const isKept = (key: RingKey): boolean =>
@@ -338,6 +351,7 @@ export class SharedKeys {
         held.give(key);
       }
       if (isChosen) held.prefer(primary);
+      if (isChosen || removed.length > 0) this.#isChosenAtRunTime = true;
       const isOwn = !held.isSendable(primary);
       held.revoke(removed);
       if (isOwn && (removed.length > 0 || what === 'replace')) held.revokeFormer();

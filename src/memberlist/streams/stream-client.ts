@@ -75,6 +75,7 @@ export class StreamClient {
         } else if (error !== null && isOtherKey(error) && asksLeft > 0) {
           // We may have missed a key rotation, so ask the peer for the current key.
           asksLeft -= 1;
+          clusterKeys.openLacking(error);
           const retry = (isShared: boolean): void => {
             if (isCancelled) return;
             if (isShared) abandon = attempt();

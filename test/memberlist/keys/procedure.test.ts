@@ -327,3 +327,72 @@ test('a member that could not read the others is refused, told which key it lack
   assert.ok(service.pods.every(({ node }) => node.member.memberCount === 3));
   await service.cluster.close();
 });
+
+function warningsOf({ member }: MemberNode): string[] {
+  const warnings: string[] = [];
+  member.on('warning', ({ code, message }) => warnings.push(`${code} ${message}`));
+  return warnings;
+}
+
+test('the last key that admits cannot be removed after a rotation', async () => {
+  const service = await Service.start('keyring', [OLD]);
+  await service.cluster.settle(service.first.member.rotateKey());
+  assert.throws(() => service.first.member.keyring.remove(OLD), { code: 'ERR_KEY_PRIMARY' });
+  assert.equal(await service.admits(OLD), true);
+  await service.cluster.close();
+});
+
+test('a member that was frozen while the others took step 2 and rotated admits the new key', async () => {
+  const service = await Service.start('secret', [OLD]);
+  const frozen = (service.pods[2] as Pod).node;
+  frozen.runtime.pause(60_000);
+  for (const keys of STEPS.slice(0, 2)) await service.give(keys);
+  service.cluster.runFor(15_000);
+  await service.cluster.settle(service.first.member.rotateKey());
+  service.cluster.runFor(60_000);
+  assert.equal((await service.visit([NEW], frozen))[1], null);
+  assert.notEqual((await service.visit([OLD], frozen))[1], null);
+  await service.cluster.close();
+});
+
+test('the new key admits while some members encrypt with it and others with a rotated key', async () => {
+  const service = await Service.start('keyring', [OLD, NEW]);
+  await service.cluster.settle(service.first.member.rotateKey());
+  service.pods[1]?.node.member.keyring.use(NEW);
+  service.cluster.runFor(5000);
+  assert.equal(await service.admits(NEW), true);
+  await service.cluster.close();
+});
+
+test('a member warns if its first key was revoked by an earlier rollback', async () => {
+  const service = await Service.start('keyring', [OLD]);
+  const quiet = warningsOf(service.first);
+  await service.give([OLD, NEW]);
+  await service.give([OLD]);
+  const node = await service.cluster.spawn({ encryption: { keys: [NEW, OLD] } });
+  const warnings = warningsOf(node);
+  await service.cluster.settle(node.member.join([service.first.host]));
+  service.cluster.runFor(5000);
+  assert.match(
+    warnings.join(),
+    new RegExp(`WARN_KEY_ROTATION .*${keyFingerprint(NEW)}, is revoked`),
+  );
+  assert.doesNotMatch(quiet.join(), /revoked/);
+  await service.cluster.close();
+});
+
+test('a member warns if its key file overrides newly configured keys', async () => {
+  const service = await Service.start('environment beside a key file', [OLD]);
+  const pod = service.pods[0] as Pod;
+  for (const [keys, expected] of [
+    [[OLD], /^$/],
+    [[NEW], /^WARN_KEY_FILE .*is not used/],
+  ] as const) {
+    pod.keys = keys;
+    await service.restart(pod);
+    const warnings = warningsOf(pod.node);
+    service.cluster.runFor(5000);
+    assert.match(warnings.join(), expected);
+  }
+  await service.cluster.close();
+});
