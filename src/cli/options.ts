@@ -112,6 +112,7 @@ function parse(args: readonly string[]): Parsed {
     return parseArgs({ args: [...args], options: OPTIONS, allowPositionals: true });
   } catch (error) {
     const [line = ''] = (error as Error).message.split('\n');
-    throw new Failure(EXIT.usage, line.replace(/\. To specify.*/, ''));
+    const hint = /^Unknown option '-\d/.test(line) ? ': put -- before a negative number' : '';
+    throw new Failure(EXIT.usage, line.replace(/\. To specify.*/, '') + hint);
   }
 }

@@ -72,6 +72,12 @@ export class Claims {
     return latest;
   }
 
+  /** Reads this member's claims again, since another coordinator on the node may have added one. */
+  rereadOwn(task: string): void {
+    const claim = this.#table.get(this.#keyOf(task));
+    if (claim !== undefined) this.#note(this.#localName, claim);
+  }
+
   /** Claims the call's run for this member. @throws any error from `Table.set` */
   take({ task, dueAt, at, plannedAt, periodMs }: Call, now: number): Run {
     const run: Run = { member: this.#localName, dueAt, times: [at, plannedAt + periodMs, now] };
@@ -126,10 +132,14 @@ export class Claims {
     return this.#runs.get(task)?.get(this.#localName) ?? [];
   }
 
+  #keyOf(task: string): string {
+    return JSON.stringify([task, this.#localName]);
+  }
+
   #write(task: string, own: readonly Run[]): void {
     const runs = own.map(({ dueAt }) => dueAt);
     const claim = { task, runs, times: own.map(({ times }) => times ?? null) };
-    this.#table.set(JSON.stringify([task, this.#localName]), claim);
+    this.#table.set(this.#keyOf(task), claim);
     this.#note(this.#localName, claim);
   }
 

@@ -232,6 +232,7 @@ export class CronCoordinator {
   /** Claims the run and tells the others, because the job may block this process. @returns whether the claim stands */
   async #claim(call: Call): Promise<boolean> {
     // Another call on this member may have waited for the same run.
+    this.#claims.rereadOwn(call.task);
     if (this.#claims.isTaken(call) || this.#network.standing === 'joining') return false;
     const run = this.#claims.take(call, this.#now());
     // A member that does not confirm must not stop the task, and nobody else takes a claimed run.

@@ -149,7 +149,8 @@ export class NamespaceAdapter extends Adapter implements NamespaceListener {
     const packet = args.slice(0, -1);
     void this.#servers
       .ask((requestId) => ({ nsp, type, data: { packet, requestId } }), TIMEOUT_MS)
-      .then(({ error, values }) => (last as Acknowledge)(error, values));
+      .then(({ error, values }) => (last as Acknowledge)(error, values))
+      .catch((error: unknown) => this.#servers.warnOfListener(error, { nsp }));
   }
 
   hear(from: string, { type, data }: Message): void {

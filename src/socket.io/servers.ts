@@ -250,12 +250,14 @@ export class Servers {
       this.answer(from, { nsp, type: MessageType.ADAPTER_CLOSE, data: { requestId } });
     } catch (error) {
       // Otherwise one server's message could end all the others.
-      this.#network.node.warnOfUsage(`socket.io: a listener threw: ${textOf(error)}`, {
-        nsp,
-        from,
-        error,
-      });
+      this.warnOfListener(error, { nsp, from });
     }
+  }
+
+  /** Reports what a listener or callback of the application threw. */
+  warnOfListener(error: unknown, fields: Readonly<Record<string, string>>): void {
+    const text = `socket.io: a listener threw: ${textOf(error)}`;
+    this.#network.node.warnOfUsage(text, { ...fields, error });
   }
 
   async #follow(signal: AbortSignal): Promise<void> {

@@ -124,6 +124,7 @@ test('a usage or configuration error prints its cause on one line and sets the e
     [['members', '--key-file', 'missing'], '', 2, /there is no file missing/],
     [['members', '--key', KEY], '', 2, /do not pass a key as an argument/],
     [['members', '--seeed', 'x'], '', 2, /Unknown option '--seeed'/],
+    [['set', 'shop', 'flags', 'n', '-1'], '', 2, /put -- before a negative number/],
     [['members', 'x'], '', 2, /type: networkdb members/],
     [['memebrs'], '', 2, /there is no command "memebrs"/],
     [['members', '--wire', 'http'], '', 2, /--wire must be protobuf or memberlist/],

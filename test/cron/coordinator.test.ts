@@ -188,3 +188,17 @@ test('invalid options, keys and task names are rejected', async () => {
     }
   });
 });
+
+test('two coordinators on one node run a task once between them', async () => {
+  await simulate({ seed: 1, nodes: 2 }, async (world) => {
+    const networks = await Promise.all(world.nodes.map(({ db }) => db.joinNetwork('app')));
+    const coordinators = [...networks, ...networks].map((network) => cronCoordinator(network));
+    await world.sleep(2_000);
+    let runs = 0;
+    for (let period = 1; period <= 4; period += 1) {
+      const calls = coordinators.map((one) => one.run('job', () => runs++, { everyMs: 10_000 }));
+      await Promise.all([...calls, world.sleep(10_000)]);
+      assert.equal(runs, period);
+    }
+  });
+});

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 
 import { NetworkDB, utf8 } from '../../src/index.ts';
+import { realNow } from '../../src/runtime/node/timers.ts';
 import { Child } from '../../testkit/child.ts';
 import { slow } from '../support/slow.ts';
 import { assertComplete } from './public-api.ts';
@@ -47,4 +48,10 @@ test('a fake date ends entries, and running all fake timers leaves the node alon
   assert.equal(codes.get('ann'), '1234');
   t.mock.timers.tick(1_000);
   assert.deepEqual([codes.get('ann'), [...codes.keys()], db.healthScore], [undefined, [], 0]);
+});
+
+test('time passes for a node while performance.now() is fake, as under Sinon', (t) => {
+  Object.defineProperty(performance, 'now', { value: () => 0, configurable: true });
+  t.after(() => Reflect.deleteProperty(performance, 'now'));
+  assert.ok(realNow() > 0);
 });

@@ -126,3 +126,14 @@ test('a request outlives the dynamic namespace that made it', async () => {
     { cleanupEmptyChildNamespaces: true },
   );
 });
+
+test('a callback of serverSideEmit() that throws raises a warning', async () => {
+  await twoServers(async (world, first, second, warnings) => {
+    second.on('ask', (answer: (value: number) => void) => answer(1));
+    first.serverSideEmit('ask', () => {
+      throw new Error('a bug');
+    });
+    await world.sleep(1_000);
+    assert.deepEqual(warnings, ['socket.io: a listener threw: a bug']);
+  });
+});

@@ -20,9 +20,12 @@ const schedulerClass = Object.getPrototypeOf(scheduler) as {
   yield(): Promise<void>;
 };
 
+/** Sinon and spies put their `now` on the object, and leave that of its class alone. */
+const readClock = (Object.getPrototypeOf(performance) as typeof performance).now.bind(performance);
+
 /** Monotonic milliseconds. */
 export function realNow(): number {
-  return performance.now();
+  return readClock();
 }
 
 /** Like `setTimeout`. @param keepsAlive - whether it keeps the process from exiting */

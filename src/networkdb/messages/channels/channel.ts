@@ -12,7 +12,7 @@ import { ANY, checkArgument, checkOptions, CODEC, either, FLAG, TEXT } from '../
 import type { Uses } from '../../replica/context.ts';
 import { checkName } from '../../store/names.ts';
 import type { TableCodec } from '../../replica/values/codecs.ts';
-import { decodeValue, encodeMessage } from '../../replica/values/codecs.ts';
+import { decodeMessage, encodeMessage } from '../../replica/values/codecs.ts';
 import type { Arrival, ChannelMessage } from './channel-feed.ts';
 import { ChannelWatch, TOPICS } from './channel-watch.ts';
 import type { Channels } from './channels.ts';
@@ -167,7 +167,7 @@ export class Channel<T> {
     { from, batch }: Arrival,
   ): Required<ChannelMessage<T>> | typeof SKIPPED => {
     try {
-      return { from, message: decodeValue(this.#codec, bytes), topics: batch.topics };
+      return { from, message: decodeMessage(this.#codec, bytes), topics: batch.topics };
     } catch (error) {
       const { counters, logger } = this.#parts.state;
       const fields = { network: this.#lane.network, channel: this.name, from, error };
@@ -211,9 +211,9 @@ const SEND_FIELDS: ToleratedFields = {
   what: 'send',
   known: WAIT_FIELDS,
   decisive: ['topics'],
-  // How brokers and socket.io name a message's receivers.
+  // How brokers and socket.io name a message's receivers. '0' is a list in place of the options.
   foreign:
-    /^(?:to|for)$|topic|room|channel|subject|rout|tag|group|member|recipient|receiver|target|only|except|exclude|filter/i,
+    /^(?:to|for|0)$|topic|room|channel|subject|rout|tag|group|member|recipient|receiver|target|only|except|exclude|filter/i,
 };
 const PUBLISH_FIELDS: ToleratedFields = {
   ...SEND_FIELDS,

@@ -13,7 +13,7 @@ import type { Uses } from '../../replica/context.ts';
 import { checkMessageSize } from '../../links/lane.ts';
 import { checkName } from '../../store/names.ts';
 import type { TableCodec } from '../../replica/values/codecs.ts';
-import { decodeValue, encodeMessage } from '../../replica/values/codecs.ts';
+import { decodeMessage, encodeMessage } from '../../replica/values/codecs.ts';
 import { failedError, refusedError } from './call-errors.ts';
 import type { ServiceLanes } from './callers.ts';
 import type { CallContext } from './servers.ts';
@@ -91,7 +91,7 @@ export class Service<Request, Reply> {
       reply === undefined ? null : this.#encode(this.#reply, reply);
     const stop = this.#parts.services.servers.add({
       lanes: this.#lanes,
-      decode: (body) => decodeValue(this.#request, body),
+      decode: (body) => decodeMessage(this.#request, body),
       handle: (request, call) => {
         const reply = handler(request as Request, call);
         // At once if possible, because the next call may reuse the reply's buffer.
@@ -132,7 +132,7 @@ export class Service<Request, Reply> {
     }
     const reply = await this.#parts.services.callers.call(member, this.#lanes, body, wait);
     try {
-      return reply === null ? (undefined as Reply) : decodeValue(this.#reply, reply);
+      return reply === null ? (undefined as Reply) : decodeMessage(this.#reply, reply);
     } catch (error) {
       throw failedError(target, error as Error);
     }

@@ -1,6 +1,11 @@
 import type { KeptBytes } from '../../../codec/index.ts';
 import { arrayOf, bytesOf, slabText } from '../../../codec/index.ts';
-import { refusePromise, StateError, utf8 as encodeUtf8 } from '../../../runtime/index.ts';
+import {
+  isThenable,
+  refusePromise,
+  StateError,
+  utf8 as encodeUtf8,
+} from '../../../runtime/index.ts';
 import type { Schema } from './schema.ts';
 import { checkOf } from './schema.ts';
 
@@ -87,6 +92,9 @@ function createJson<T>(check?: (value: unknown) => T): TableCodec<T> {
       if (text === undefined) {
         throw new StateError('ERR_TABLE_CODEC', 'the value cannot be serialized as JSON');
       }
+      if (text === '{}' && isThenable(value)) {
+        throw new StateError('ERR_TABLE_CODEC', 'the value is a promise: await it first');
+      }
       check?.(JSON.parse(text));
       return text;
     },
@@ -126,6 +134,14 @@ export function decodeValue<T>(codec: TableCodec<T>, value: Uint8Array): T {
   } catch (error) {
     throw codecError('decode', error);
   }
+}
+
+/**
+ * Like {@link decodeValue}, for a view of a frame that holds other messages too, and that other watches read. A codec
+ * may keep, change or transfer its bytes, so it gets a copy, unless it only reads them as text.
+ */
+export function decodeMessage<T>(codec: TableCodec<T>, view: Uint8Array): T {
+  return decodeValue(codec, textFormOf(codec) === undefined ? new Uint8Array(view) : view);
 }
 
 /**

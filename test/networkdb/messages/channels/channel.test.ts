@@ -126,3 +126,12 @@ test('a watch that starts aborted rejects once and is not subscribed', async () 
     assert.equal((await watch.next()).done, true);
   });
 });
+
+test('a list in place of the options is refused, because the message would reach every watch', async () => {
+  await simulate({ seed: 1, nodes: 1 }, async (world) => {
+    const channel = (await world.node('n1').db.joinNetwork('app')).channel('chat');
+    await assert.rejects(async () => channel.publish(Uint8Array.of(1), ['private'] as never), {
+      code: 'ERR_ARGUMENT_INVALID',
+    });
+  });
+});

@@ -124,3 +124,8 @@ test('unknown protobuf fields are dropped', () => {
   const again = codec.encode(codec.decode(bytes));
   assert.equal((newer.decode(again) as unknown as { weight: number }).weight, 0);
 });
+
+test('json() refuses a promise, which JSON would turn into an empty object', () => {
+  assert.throws(() => json().encode(Promise.resolve(1)), { ...isRefused, message: /await it/ });
+  assert.deepEqual(json().decode(json().encode({})), {});
+});
