@@ -158,7 +158,7 @@ test('a slow request keeps the life that another has given the session', async (
       await a.set(id, data('ada', before));
       const slow = await b.load(id);
       await a.set(id, data('admin', after));
-      await b.touch(id, slow.touch() as never);
+      await b.touch(id, slow.touch());
     }
     await a.set('own', data('ada', DAY_MS));
     const changing = await b.load('own');
