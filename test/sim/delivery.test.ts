@@ -100,7 +100,8 @@ test('table events reach every node at 25 % loss, and arrive promptly without lo
   const calm = await playDelivery({ ...cluster, lossPercent: 0 });
   assert.ok(Math.max(...calm.allMs) < 50);
   const copies = [lossy, calm].map((each) => histogramMean(each.copies));
-  assert.ok((copies[0] ?? 0) > (copies[1] ?? 0) && (copies[1] ?? 0) >= 2, copies.join(' '));
+  assert.equal(copies[1], 4 / 5, 'without loss, one copy for each of the four receivers');
+  assert.ok((copies[0] ?? 0) > 4 / 5, copies.join(' '));
   assert.ok(calm.bytes.tables > 0 && calm.bytes.probe > 0);
 });
 
