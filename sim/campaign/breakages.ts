@@ -20,7 +20,7 @@ export const BREAKAGES: readonly Breakage[] = [
     file: 'networkdb/store/entry.js',
     find: 'if (byOwner !== 0) return byOwner;',
     replace: 'if (byOwner !== 0) return 0;',
-    noticedBy: 1,
+    noticedBy: 282,
   },
   {
     name: 'a tombstone beats the live entry of its time and owner',
@@ -63,7 +63,7 @@ export const BREAKAGES: readonly Breakage[] = [
     file: 'networkdb/replica/replica.js',
     find: 'group.hiddenUntil = hiddenUntil;',
     replace: "if (state === 'present') return; group.hiddenUntil = hiddenUntil;",
-    noticedBy: 1,
+    noticedBy: 191,
   },
   {
     name: 'members given up for a late farewell stay given up',
@@ -77,7 +77,7 @@ export const BREAKAGES: readonly Breakage[] = [
     file: 'networkdb/replication/conflicts/refutations.js',
     find: 'refuteWrite(event, time) {',
     replace: 'refuteWrite(event, time) { return;',
-    noticedBy: 33,
+    noticedBy: 70,
   },
   {
     name: 'attachments that claim to be ours are not answered',
@@ -91,14 +91,14 @@ export const BREAKAGES: readonly Breakage[] = [
     file: 'networkdb/replication/repair/sync-rounds.js',
     find: 'join.start(kind);',
     replace: '{ done(null); join.start(kind); }',
-    noticedBy: 5,
+    noticedBy: 213,
   },
   {
     name: 'bulk syncs are not answered',
     file: 'networkdb/replication/repair/bulk-sync.js',
     find: '#pumpAnswers() {',
     replace: '#pumpAnswers() { return;',
-    noticedBy: 37,
+    noticedBy: 191,
   },
   {
     name: 'tombstones are passed on without what is left of their time',
@@ -119,7 +119,7 @@ export const BREAKAGES: readonly Breakage[] = [
     file: 'networkdb/replica/replica.js',
     find: "if (group !== undefined) this.#setGroup(group, 'gone');",
     replace: '',
-    noticedBy: 8,
+    noticedBy: 233,
   },
   {
     name: 'members given up wrongly are not taken back',
@@ -154,7 +154,7 @@ export const BREAKAGES: readonly Breakage[] = [
     file: 'networkdb/store/clocks.js',
     find: 'this.#time = Math.min(time + 1, MAX_LAMPORT_TIME);',
     replace: '',
-    noticedBy: 155,
+    noticedBy: 240,
   },
   {
     name: 'others raise the incarnation of a suspect',
@@ -168,21 +168,21 @@ export const BREAKAGES: readonly Breakage[] = [
     file: 'memberlist/claims/claims.js',
     find: 'claim.incarnation < record.incarnation || !isMember(record))',
     replace: '!isMember(record))',
-    noticedBy: 2,
+    noticedBy: 175,
   },
   {
     name: 'suspects are never declared dead',
     file: 'memberlist/claims/claims.js',
     find: "this.dead({ type: 'dead', incarnation, node: claim.node, from: local.name });",
     replace: '',
-    noticedBy: 3,
+    noticedBy: 50,
   },
   {
     name: 'whoever is dead for others is dead for us at once',
     file: 'memberlist/claims/claims.js',
     find: "if (state === 'left')",
     replace: "if (state !== 'suspect')",
-    noticedBy: 10,
+    noticedBy: 191,
   },
   {
     name: 'a close leaves the tickers running',
@@ -210,7 +210,7 @@ export const BREAKAGES: readonly Breakage[] = [
     file: 'networkdb/replication/reaper.js',
     find: '#isExpired(entry) {',
     replace: '#isExpired(entry) { if (entry.isDeleted) return true;',
-    noticedBy: 1,
+    noticedBy: 199,
   },
   {
     name: 'what waits for a neighbour that is gone waits for good',
@@ -231,14 +231,14 @@ export const BREAKAGES: readonly Breakage[] = [
     file: 'networkdb/replication/local-writes/stamps.js',
     find: 'Math.max(date, (held',
     replace: 'Math.max(0, (held',
-    noticedBy: 77,
+    noticedBy: 26,
   },
   {
     name: 'a leave hands nothing over',
     file: 'networkdb/replication/leave/hand-over.js',
     find: 'store.sizeOf(lastingSpaces(network)) > 0',
     replace: 'false',
-    noticedBy: 1,
+    noticedBy: 250,
   },
   {
     name: 'failed members do not count in a majority',
@@ -252,21 +252,21 @@ export const BREAKAGES: readonly Breakage[] = [
     file: 'networkdb/messages/channels/losses.js',
     find: 'leftOut(members) {',
     replace: 'leftOut(members) { return;',
-    noticedBy: 19,
+    noticedBy: 191,
   },
   {
     name: 'a send that nobody reads is not reported',
     file: 'networkdb/messages/channels/losses.js',
     find: 'notRead(from) {',
     replace: 'notRead(from) { return;',
-    noticedBy: 40,
+    noticedBy: 136,
   },
   {
     name: 'keys of operators may be sent',
     file: 'memberlist/key-state/held-keys.js',
     find: 'isSendable({ bytes }) {',
     replace: 'isSendable({ bytes }) { return true;',
-    noticedBy: 1,
+    noticedBy: 182,
   },
 ];
 
