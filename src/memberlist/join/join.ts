@@ -216,7 +216,6 @@ export class Joiner {
       if (step.to === null) continue;
       const text = `${formatAddress(step.to)} had not answered ${GRACE_MS} ms after another member did`;
       const error = new TimeoutError('ERR_TIMEOUT', text, { timeoutMs: GRACE_MS });
-      this.#context.seeds.contacted(step.to, error);
       if (step.search === undefined) this.#failed(step, error);
     }
     this.abandon();

@@ -195,7 +195,9 @@ function isDnsName(host: string): boolean {
 function outcomeOf(error: GossipError | null): Outcome {
   if (error === null) return 'answered';
   if (isRefusal(error)) return { refusal: error.message };
-  if (error.code === 'ERR_TIMEOUT') return 'silent';
+  // The system accepts connections for a frozen process.
+  if (error.code === 'ERR_TIMEOUT')
+    return error.fields['isConnected'] === true ? 'unclear' : 'silent';
   if (isClosedPort(error)) return 'closed';
   const isUnreached = error.code === 'ERR_DIAL_FAILED' && error.fields['reason'] !== 'descriptors';
   return isUnreached ? 'silent' : 'unclear';

@@ -10,6 +10,9 @@ import type { PingContext } from '../packets/pinger.ts';
  * A name belongs to the process that the cluster lists. A node learns at its first contact whether that is another
  * one. It then watches that process, and asks the cluster again when it stops answering. Usually it is the node's
  * own previous run, and all is settled within a probe timeout.
+ *
+ * Not every list that names this node frees the name: the node may be among its own seeds, and so may other newcomers
+ * that have heard only of it. Only the answer to such a check does, or the news that the holder has gone.
  */
 
 type Context = Uses<'config' | 'delegates' | 'local' | 'ports' | 'table'> &
@@ -17,7 +20,7 @@ type Context = Uses<'config' | 'delegates' | 'local' | 'ports' | 'table'> &
     readonly pushPull: { exchange(to: Address, isJoin: boolean, done: () => void): () => void };
   };
 
-/** The cluster is also asked at every so many checks, because a process that has left still answers. */
+/** The holder is asked for its records at every so many checks, because a process that has left still answers. */
 const ASK_EVERY = 20;
 /** After this many checks, the name counts as taken even if its holder is silent. */
 const SETTLING_CHECKS = 3;
@@ -28,6 +31,8 @@ export class Namesake {
   readonly #context: Context;
   /** A process with our name that came to us while both were alone. It gives way. */
   #junior: Address | null = null;
+  /** Whom the latest check asked for its records. */
+  #asked: Address | null = null;
   /** Those who wait for the first result; null once it is known. */
   #waiting: (() => void)[] | null = null;
   #cancel: (() => void) | null = null;
@@ -44,17 +49,21 @@ export class Namesake {
     return this.holder !== null || table.size <= 1;
   }
 
-  /** Reads all records of a peer. @param isReply - whether this node began the exchange */
-  heard(nodes: readonly PushPullNode[], isReply: boolean): void {
+  /** Reads all records of a peer. @param dialled - the peer, if this node began the exchange */
+  heard(nodes: readonly PushPullNode[], dialled: Address | null): void {
     const { local } = this.#context;
     const listed = nodes.find(({ name }) => name === local.name);
     if (listed === undefined || this.#isStopped) return;
     const address = endpointOf(listed.address, listed.port);
     const isOurStart = listed.startId.length > 0 && equalBytes(listed.startId, local.startId);
-    if (address === null || isOurStart || sameAddress(address, local.address) || !isMember(listed))
-      return this.#release();
+    if (address === null || !isMember(listed)) return this.#release();
+    if (isOurStart || sameAddress(address, local.address)) {
+      if (dialled !== null && this.#asked !== null && sameAddress(dialled, this.#asked))
+        this.#release();
+      return;
+    }
     const isAlone = !nodes.some((node) => node !== listed && isMember(node));
-    if (!isAlone || this.#givesWay(listed, address, isReply)) this.#hold(address);
+    if (!isAlone || this.#givesWay(listed, address, dialled !== null)) this.#hold(address);
   }
 
   /** Whether a newcomer has the name of a member elsewhere. What it says of itself would be taken for that member's. */
@@ -99,7 +108,7 @@ export class Namesake {
 
   #release(): void {
     if (this.holder === null) return;
-    this.holder = null;
+    this.holder = this.#asked = null;
     this.#context.delegates.bearings?.onNameHolder();
     this.#settle();
   }
@@ -122,18 +131,19 @@ export class Namesake {
       const timer = ports.clock.schedule(timeoutMs, () => this.#check(count + 1));
       this.#cancel = () => timer.cancel();
     };
-    const askCluster = (isHolderSilent: boolean): void => {
-      const [member] = table.pick(1, isLivePeer);
-      if (member !== undefined) this.#cancel = pushPull.exchange(member.address, true, again);
-      else if (isHolderSilent) this.#release();
-      else again();
+    const ask = (peer: Address): void => {
+      this.#asked = peer;
+      this.#cancel = pushPull.exchange(peer, true, again);
     };
     // A stream survives a lost packet.
     this.#cancel = pinger.streamPing({ name: local.name, address }, timeoutMs, (outcome) => {
-      const isSilent = outcome !== 'answered';
-      if (!isSilent) this.#settle();
-      if (isSilent || count % ASK_EVERY === 0) askCluster(isSilent);
-      else again();
+      if (outcome === 'answered') {
+        this.#settle();
+        return count % ASK_EVERY === 0 ? ask(address) : again();
+      }
+      const [member] = table.pick(1, isLivePeer);
+      if (member === undefined) this.#release();
+      else ask(member.address);
     });
   }
 }

@@ -117,7 +117,7 @@ export class PushPull {
       if (isWanted) done(error);
     };
     const cancel = this.#send(to, this.#fullState(isJoin), finish, (reply) => {
-      if (decidesName) namesake.heard(reply.nodes, true);
+      if (decidesName) namesake.heard(reply.nodes, to);
       this.#merge(reply, isJoin, first?.pathsOf(reply.nodes, claims) ?? asExchange, finish);
     });
     return () => {
@@ -146,7 +146,7 @@ export class PushPull {
       return refusal;
     }
     counters.add('pushPulls.served');
-    if (request.join && namesake.isUndecided) namesake.heard(request.nodes, false);
+    if (request.join && namesake.isUndecided) namesake.heard(request.nodes, null);
     const reply = this.#replyTo(request);
     watchStateSize(this.#context, 'sent', reply);
     this.servedCount += 1;

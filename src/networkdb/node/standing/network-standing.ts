@@ -59,6 +59,8 @@ interface Obstacle {
   readonly isAboutSeeds?: boolean;
   /** Whether it is only silence, which a long wait overrides. */
   readonly isSilence?: boolean;
+  /** Whether a seed has refused this node. That is an answer, so the wait starts over. */
+  readonly isRefusal?: boolean;
 }
 
 export const RETRY_MS = 1_000;
@@ -212,7 +214,7 @@ export class NetworkStanding {
     // In a mass start, each would otherwise fetch from every other. Comparisons bring the rest.
     if (unasked.length > 0 && this.#asked.size < MAX_OTHERS) return waitingFor(unasked);
     const doubt = this.#knowsReadyCluster() ? null : (bearings?.seedDoubt() ?? null);
-    if (doubt?.isRefusal === true) return { text: doubt.text, isAboutSeeds: true };
+    if (doubt?.isRefusal === true) return { text: doubt.text, isAboutSeeds: true, isRefusal: true };
     const [lost] =
       [...this.#seen].find(([it, hasEnded]) => !hasEnded && state.nodes.isFailed(it)) ?? [];
     const text =
@@ -277,7 +279,8 @@ export class NetworkStanding {
     this.#mayFetch = true;
     if (this.value !== 'joining') return this.review();
     const obstacle = this.#obstacle();
-    this.#silentMs = this.#readyMembers().length > 0 ? 0 : this.#silentMs + RETRY_MS;
+    const isAnswered = obstacle?.isRefusal === true || this.#readyMembers().length > 0;
+    this.#silentMs = isAnswered ? 0 : this.#silentMs + RETRY_MS;
     this.review();
     if (obstacle?.isAboutSeeds === true && this.#own.readyAt === null) this.#parts.askSeedsAgain();
   }
