@@ -84,3 +84,13 @@ test('the last members leave with a warning, unless a file keeps the entries', a
     await withMembers(2, run, { tables: { file } });
   }
 });
+
+test('the last members warn even if their link opens too late to say that both are leaving', async () => {
+  await withMembers(2, async (world, [a, b]) => {
+    a.lasting.set('key', 'x');
+    await world.until(() => b.lasting.has('key'));
+    world.setLinks({ latencyMs: 200 });
+    await Promise.all([a, b].map(({ node }) => node.db.leave()));
+    for (const { warnings } of [a, b]) assert.deepEqual(warnings, ['WARN_LASTING_LOST']);
+  });
+});

@@ -67,12 +67,14 @@ export class ComparisonServer {
     const state = this.#state;
     const { node, number } = request;
     const newest = Math.max(Number(request.settled), settled);
+    // A mere check of sums has no settled time.
+    const isRepair = Number(request.settled) > 0;
     const reply = (spaces: readonly ComparedSpace[], hasEntries = false): void => {
+      // A check that matches makes this node a holder, which one that is leaving must not be.
+      if (!isRepair && state.life.hasLeft) return;
       const answer = { isAnswer: true, number, spaces, ...(hasEntries && { hasEntries, settled }) };
       sendComparison(state, node, route, answer);
     };
-    // A mere check of sums has no settled time.
-    const isRepair = Number(request.settled) > 0;
     const shared = new Set((isRepair ? comparedNetworks : sharedNetworks)(state, node));
     const spaces = request.spaces.filter(({ name }) => shared.has(networkOf(name)));
     if (spaces.length === 0) {
