@@ -519,7 +519,10 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
     if (callback !== undefined) checkArgument('stop', 'callback', callback, FUNCTION);
     const { life, warn } = this.#engine.state;
     this.#stop ??= new Stop({
-      drain: () => this.drain(),
+      drain: () => {
+        this.drain();
+        return this.#engine.ownership.reported();
+      },
       warnLater: () => life.after(SLOW_STOP_MS, () => warn.stopHangs(SLOW_STOP_MS)),
       leave: async () => (this.node.isOpen ? this.leave() : undefined),
       close: () => this.close(),

@@ -2,7 +2,8 @@ import type { Timer } from '../../runtime/index.ts';
 
 /** What a stop does to its node. */
 export interface Stoppable {
-  drain(): void;
+  /** Resolves when the watches have reported the keys that the drain took. */
+  drain(): Promise<void>;
   /** Starts the timer that warns of a callback that does not finish. */
   warnLater(): Timer;
   /** Does nothing if the node is closed. */
@@ -17,8 +18,7 @@ export class Stop {
   readonly #callbacks: Promise<unknown>[] = [];
 
   constructor(node: Stoppable) {
-    node.drain();
-    this.ended = this.#run(node);
+    this.ended = this.#run(node, node.drain());
   }
 
   /** Runs a callback, for which the leave waits unless it has begun. @throws the callback's error, or else the leave's */
@@ -30,9 +30,9 @@ export class Stop {
     if (failure !== null) throw failure.error;
   }
 
-  async #run(node: Stoppable): Promise<{ readonly error: unknown } | null> {
+  async #run(node: Stoppable, drained: Promise<void>): Promise<{ readonly error: unknown } | null> {
     // The first callback is added in this turn.
-    await Promise.resolve();
+    await drained;
     const warning = node.warnLater();
     for (const callback of this.#callbacks) await callback;
     warning.cancel();

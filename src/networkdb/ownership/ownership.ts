@@ -77,6 +77,12 @@ export class Ownership {
     return this.#feeds.has(network);
   }
 
+  /** Resolves once the watches have been told of the changes so far, and waiting readers have had a turn. */
+  async reported(): Promise<void> {
+    if (this.#report === null || this.#feeds.size === 0) return;
+    await new Promise<void>((resolve) => this.#context.clock.schedule(0, resolve));
+  }
+
   /** Lets a network's watches lose all their keys. @returns the function that lets them gain keys again; it may be called twice */
   suspend(network: string): () => void {
     const suspension = {};

@@ -5,7 +5,7 @@ import type { GossipError, Network } from '../../../../src/index.ts';
 import { json } from '../../../../src/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import { slow } from '../../../support/slow.ts';
-import { joinAll } from './replicas.ts';
+import { joinAll, SHARDS } from './replicas.ts';
 
 test('a leave lets running calls finish and write, refuses later ones, and waits half its timeout at most', async () => {
   await simulate({ seed: 1, nodes: 3 }, async (world) => {
@@ -81,5 +81,22 @@ test('stop() drains, awaits every callback, and leaves and closes even if one th
     await Promise.all([assert.rejects(first, /the server is stuck/), second, db.stop()]);
     assert.deepEqual([...seen, network.standing, db.node.isOpen], ['draining', 'left', false]);
     assert.equal(world.node('n2').db.member('n1')?.state, 'left');
+  });
+});
+
+test('a loop that hears of lost keys during stop() can still write', async () => {
+  await simulate({ seed: 1, nodes: 2 }, async (world) => {
+    const [leaver, stayer] = (await joinAll(world)) as [Network, Network];
+    const saved = (network: Network) => network.table('saved', json(), { lifetime: 'network' });
+    let owned = 0;
+    const work = async (): Promise<void> => {
+      for await (const { gained, lost } of leaver.watchOwned(SHARDS)) {
+        owned += gained.length;
+        for (const shard of lost) saved(leaver).set(shard, true);
+      }
+    };
+    await Promise.all([work(), world.sleep(1_000).then(() => world.node('n1').db.stop())]);
+    assert.ok(owned > 0);
+    assert.equal(saved(stayer).size, owned);
   });
 });
