@@ -1,3 +1,5 @@
+import type { AnswerLine } from '../memberlist/index.ts';
+
 /*
  * Reads the fields of an answer. A member may run another version or be faulty, so a field that is
  * missing or has another type gets a neutral value.
@@ -7,7 +9,9 @@ type NameOf<Line> = Line extends unknown ? keyof Line : never;
 type ValueOf<Line, Name> = Line extends unknown ? Line[Name & keyof Line] : never;
 
 /** A line as it arrived: the names of its fields are known, but no value has been checked. */
-export type Received<Line> = { readonly [Name in NameOf<Line>]?: unknown };
+export type Received<Line> = [Line] extends [AnswerLine]
+  ? { readonly [Name in NameOf<Line>]?: unknown }
+  : never;
 
 /** The fields of a line that a reader takes. Those in `Maybe` are null where a member leaves them out. */
 export type Read<Line, Sure extends NameOf<Line>, Maybe extends NameOf<Line> = never> = {
