@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
+
+import session from 'express-session';
 import { promisify } from 'node:util';
 
 import { sessionStore } from '../../src/express-session/index.ts';
@@ -220,7 +222,8 @@ test('prune deletes only in the tables of the file, and expired entries stay out
 test('a backup from before a logout does not undo it, even with --prune', async () => {
   const shop = await Shop.of(2);
   const stores = [1, 2].map((at) => sessionStore(shop.node(at).db.network('shop')!));
-  for (const id of ['ada', 'bob']) stores[0]?.set(id, { cookie: { originalMaxAge: 600_000 } });
+  const cookie = Object.assign(new session.Cookie(), { originalMaxAge: 600_000 });
+  for (const id of ['ada', 'bob']) stores[0]?.set(id, { cookie });
   stores[0]?.destroy('earlier');
   await shop.sleep(1_000);
   const { output: input } = await shop.run(['export']);
