@@ -151,7 +151,7 @@ export interface TableTimings {
   /**
    * Path of a file that preserves tables with the lifetime `network` when the whole cluster stops. It is
    * created if missing, and changes are written within a second. If another process is using it, as during a
-   * deploy, this one reads it, warns, and takes it over when the other has gone.
+   * deploy, this one reads it, and takes it over when the other has gone.
    *
    * @defaultValue null: the entries last as long as any member of the network runs
    */
