@@ -20,8 +20,9 @@ const schedulerClass = Object.getPrototypeOf(scheduler) as {
   yield(): Promise<void>;
 };
 
-/** Sinon and spies put their `now` on the object, and leave that of its class alone. */
-const readClock = (Object.getPrototypeOf(performance) as typeof performance).now.bind(performance);
+/** Sinon and spies put their `now` on the object, and leave that of its class alone. Bun has only the object's. */
+const performanceClass = Object.getPrototypeOf(performance) as Partial<typeof performance>;
+const readClock = (performanceClass.now ?? performance.now).bind(performance);
 
 /** Monotonic milliseconds. */
 export function realNow(): number {
