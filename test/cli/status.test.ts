@@ -24,7 +24,7 @@ async function assertFine(shop: Shop): Promise<void> {
   assert.equal(exitCode, 0);
 }
 
-test('an even split is found from one seed, with its cause and the keys that differ', async () => {
+slow('an even split is found from one seed, with its cause and the keys that differ', async () => {
   const shop = await Shop.of(4);
   shop.flags(1).set('checkout', 'old');
   shop.flags(1).set('search', 'same');

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 
 import { Counts } from '../../src/rate-limit/counts.ts';
 import { randomBelow, SeededRandom } from '../../src/runtime/index.ts';
+import { slow } from '../support/slow.ts';
 
 /** Gives every member the own shares of every other. */
 function exchange(members: readonly Counts[]): void {
@@ -14,7 +15,7 @@ function exchange(members: readonly Counts[]): void {
   }
 }
 
-test('no key is counted too low, whichever members had room for it', () => {
+slow('no key is counted too low, whichever members had room for it', () => {
   for (let seed = 1; seed <= 2; seed += 1) {
     const random = new SeededRandom(seed);
     const members = [1, 50, 3_000].map((maxKeys) => new Counts(maxKeys));

@@ -5,6 +5,8 @@ import { test } from 'node:test';
 
 import ts from 'typescript';
 
+import { slow } from '../support/slow.ts';
+
 interface PublicNames {
   /** Names that exist at run time. */
   readonly values: readonly string[];
@@ -50,7 +52,7 @@ function isTypeExport(specifier: ts.ExportSpecifier): boolean {
   return specifier.isTypeOnly || specifier.parent.parent.isTypeOnly;
 }
 
-test('every subpath exports exactly the listed names', () => {
+slow('every subpath exports exactly the listed names', () => {
   const entries = entryFiles();
   const { config } = ts.readConfigFile('tsconfig.json', (path) => readFileSync(path, 'utf8')) as {
     config: { compilerOptions: object };

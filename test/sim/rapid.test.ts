@@ -51,12 +51,23 @@ slow(
   },
 );
 
-test("by Go's rules alone a deaf member is removed in every cycle, as memberlist does in the paper", async () => {
-  const outcome = await playFault({
-    ...{ kind: 'fault', fault: 'deaf', nodes: 12, faulty: 1, forMs: 200_000, rules: 'go', seed: 1 },
-  });
-  assert.ok(outcome.flapsMost >= 4, `${outcome.flapsMost} flaps`);
-});
+slow(
+  "by Go's rules alone a deaf member is removed in every cycle, as memberlist does in the paper",
+  async () => {
+    const outcome = await playFault({
+      ...{
+        kind: 'fault',
+        fault: 'deaf',
+        nodes: 12,
+        faulty: 1,
+        forMs: 200_000,
+        rules: 'go',
+        seed: 1,
+      },
+    });
+    assert.ok(outcome.flapsMost >= 4, `${outcome.flapsMost} flaps`);
+  },
+);
 
 test('removals are counted per pair, and separately for faulty observers', () => {
   const fail = (observer: number, subject: number): ClusterEvent => {

@@ -106,7 +106,7 @@ test('a packet replayed to a different member is accepted once, and never after 
 });
 
 for (const release of RELEASES) {
-  test(
+  slow(
     `a member of ${release} sends nothing to a stranger that replays our pings`,
     needs(release),
     async () => {

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import type { MemberlistOptions } from '../../../src/memberlist/index.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';
 import { alive, ClaimsBench, dead, suspect } from '../../support/claims-bench.ts';
+import { slow } from '../../support/slow.ts';
 
 function benchOfFive(options: MemberlistOptions = {}): ClaimsBench {
   const bench = new ClaimsBench(options);
@@ -57,30 +58,33 @@ for (const [size, cutOff] of [
   [5, 2],
   [9, 3],
 ] as const) {
-  test(`when ${cutOff} of ${size} members return, nobody fails a member of its own side`, async () => {
-    const failures: string[] = [];
-    for (const cutMs of [6_000, 16_000, 25_000, 40_000]) {
-      for (let seed = 1; seed <= 4; seed += 1) {
-        const cluster = new MemberCluster({ seed });
-        const nodes = await cluster.spawnJoined(size);
-        const sides = [nodes.slice(0, cutOff), nodes.slice(cutOff)];
-        for (const side of sides) {
-          for (const { member } of side) {
-            member.on('fail', ({ name, host }) => {
-              if (side.every((node) => node.host !== host)) return;
-              failures.push(`${name}, seed ${seed}, cut for ${cutMs} ms`);
-            });
+  slow(
+    `when ${cutOff} of ${size} members return, nobody fails a member of its own side`,
+    async () => {
+      const failures: string[] = [];
+      for (const cutMs of [6_000, 16_000, 25_000, 40_000]) {
+        for (let seed = 1; seed <= 4; seed += 1) {
+          const cluster = new MemberCluster({ seed });
+          const nodes = await cluster.spawnJoined(size);
+          const sides = [nodes.slice(0, cutOff), nodes.slice(cutOff)];
+          for (const side of sides) {
+            for (const { member } of side) {
+              member.on('fail', ({ name, host }) => {
+                if (side.every((node) => node.host !== host)) return;
+                failures.push(`${name}, seed ${seed}, cut for ${cutMs} ms`);
+              });
+            }
           }
+          cluster.runFor(3_000);
+          cluster.network.partition(sides.map((side) => side.map(({ host }) => host)));
+          cluster.runFor(cutMs);
+          cluster.network.heal();
+          cluster.runFor(15_000);
+          assert.ok(nodes.every(({ member }) => member.memberCount === size));
+          await cluster.close();
         }
-        cluster.runFor(3_000);
-        cluster.network.partition(sides.map((side) => side.map(({ host }) => host)));
-        cluster.runFor(cutMs);
-        cluster.network.heal();
-        cluster.runFor(15_000);
-        assert.ok(nodes.every(({ member }) => member.memberCount === size));
-        await cluster.close();
       }
-    }
-    assert.deepEqual(failures, []);
-  });
+      assert.deepEqual(failures, []);
+    },
+  );
 }

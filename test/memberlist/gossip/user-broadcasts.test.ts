@@ -51,9 +51,12 @@ slow('with a share of 0, membership claims starve user broadcasts, as in Go (299
   assert.deepEqual([...(await heardInFlood({ userBroadcastShare: 0 }))], []);
 });
 
-test('with the default share, user broadcasts of any size get through a flood of claims (299)', async () => {
-  assert.deepEqual([...(await heardInFlood({}))].sort(), ['large', 'small']);
-});
+slow(
+  'with the default share, user broadcasts of any size get through a flood of claims (299)',
+  async () => {
+    assert.deepEqual([...(await heardInFlood({}))].sort(), ['large', 'small']);
+  },
+);
 
 test('the share is the fraction of packets that user broadcasts fill first', () => {
   for (const [userBroadcastShare, expected] of [

@@ -6,6 +6,7 @@ import { TransportError } from '../../../src/runtime/index.ts';
 import { MemoryFiles, createMemoryRuntime } from '../../../src/simulator/index.ts';
 import type { MemberNode } from '../../../testkit/memberlists.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';
+import { slow } from '../../support/slow.ts';
 
 /*
  * Split clusters heal without configuration: after a partition that outlasts the member records, after
@@ -108,7 +109,7 @@ describe('lost members', () => {
     await cluster.close();
   });
 
-  test('that never return are retried less and less often across the cluster', async () => {
+  slow('that never return are retried less and less often across the cluster', async () => {
     const cluster = new MemberCluster();
     const nodes = await cluster.spawnJoined(13, { rejoin: { bootstrapIntervalMs: false } });
     const [left, gone] = [nodes.slice(0, 3), nodes.slice(3)];
@@ -132,7 +133,7 @@ describe('lost members', () => {
     await cluster.close();
   });
 
-  test('are found again even among many that never return', async () => {
+  slow('are found again even among many that never return', async () => {
     const cluster = new MemberCluster();
     const nodes = await cluster.spawnJoined(12, { rejoin: { bootstrapIntervalMs: false } });
     const [a, b, gone] = [nodes.slice(0, 3), nodes.slice(3, 6), nodes.slice(6)];
@@ -222,7 +223,7 @@ describe('seeds', () => {
 });
 
 describe('seeds that change at run time', () => {
-  test('reconnect an isolated member whose only seed is gone', async () => {
+  slow('reconnect an isolated member whose only seed is gone', async () => {
     const cluster = new MemberCluster();
     const gone = await cluster.spawn();
     // Otherwise a day of empty gossip rounds would dominate the run time.

@@ -18,7 +18,7 @@ function isWhole(nodes: readonly MemberNode[]): boolean {
   return nodes.every(({ member }) => member.hasMembers(nodes.map((node) => node.member.name)));
 }
 
-test('all members detect a killed process in under two seconds on average', async () => {
+slow('all members detect a killed process in under two seconds on average', async () => {
   for (const count of [5, 20]) {
     let totalMs = 0;
     const seeds = 10;

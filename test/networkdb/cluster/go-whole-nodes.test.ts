@@ -149,28 +149,32 @@ function twins() {
   return { cluster, first, second, b };
 }
 
-test('two processes with the same name stop correcting each other while the conflict is open', () => {
-  const fight = (isOpen: boolean) => {
-    const { cluster, first, second, b } = twins();
-    for (const node of [first, second]) node.engine.refuter.suspend(isOpen ? Infinity : 0);
-    first.engine.writer.set(at('k'), encode('of the first'));
-    cluster.clock.runFor(100);
-    for (let i = 0; i < 5; i += 1) second.engine.writer.set(at('k'), encode(`of the second ${i}`));
-    cluster.clock.runFor(600_000);
-    const early = answers(first) + answers(second);
-    cluster.clock.runFor(600_000);
-    const later = answers(first) + answers(second) - early;
-    return { cluster, first, second, b, early, later };
-  };
-  const unaware = fight(false);
-  assert.ok(unaware.early > 5 && unaware.later > 5, `${unaware.early} and ${unaware.later}`);
+slow(
+  'two processes with the same name stop correcting each other while the conflict is open',
+  () => {
+    const fight = (isOpen: boolean) => {
+      const { cluster, first, second, b } = twins();
+      for (const node of [first, second]) node.engine.refuter.suspend(isOpen ? Infinity : 0);
+      first.engine.writer.set(at('k'), encode('of the first'));
+      cluster.clock.runFor(100);
+      for (let i = 0; i < 5; i += 1)
+        second.engine.writer.set(at('k'), encode(`of the second ${i}`));
+      cluster.clock.runFor(600_000);
+      const early = answers(first) + answers(second);
+      cluster.clock.runFor(600_000);
+      const later = answers(first) + answers(second) - early;
+      return { cluster, first, second, b, early, later };
+    };
+    const unaware = fight(false);
+    assert.ok(unaware.early > 5 && unaware.later > 5, `${unaware.early} and ${unaware.later}`);
 
-  const { cluster, first, second, b, early, later } = fight(true);
-  assert.equal(early + later, 0);
-  assert.deepEqual(view(b), { k: 'of the second 4' });
-  second.kill();
-  first.engine.refuter.suspend(0);
-  cluster.clock.runFor(120_000);
-  assert.deepEqual(view(b), { k: 'of the first' }, 'when it is over, the ghost is put right');
-  assert.ok(answers(first) > 0);
-});
+    const { cluster, first, second, b, early, later } = fight(true);
+    assert.equal(early + later, 0);
+    assert.deepEqual(view(b), { k: 'of the second 4' });
+    second.kill();
+    first.engine.refuter.suspend(0);
+    cluster.clock.runFor(120_000);
+    assert.deepEqual(view(b), { k: 'of the first' }, 'when it is over, the ghost is put right');
+    assert.ok(answers(first) > 0);
+  },
+);

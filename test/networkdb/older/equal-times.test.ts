@@ -65,7 +65,7 @@ for (const [name, rank] of [
   ['zulu', 'after'],
   ['alpha', 'before'],
 ] as const) {
-  test(`a collision with Go converges on our write when our name sorts ${rank} theirs`, () => {
+  slow(`a collision with Go converges on our write when our name sorts ${rank} theirs`, () => {
     const apart = mixed([name, 'other'], ['go', 'go2'], DISGUISE);
     collide(apart);
     apart.cluster.clock.runFor(HOUR_MS);

@@ -5,6 +5,7 @@ import type { Channel, Network } from '../../../../src/index.ts';
 import { bytes } from '../../../../src/index.ts';
 import type { World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
+import { slow } from '../../../support/slow.ts';
 
 const JOBS = 600;
 const [JOB, ANSWER] = [1, 2];
@@ -48,27 +49,30 @@ function queuedBytes(world: World): number {
 }
 
 for (const [way, { answer, count }] of Object.entries(WAYS)) {
-  test(`two members that flood each other and answer in their watches ${way} get all answers`, async () => {
-    await simulate({ seed: 1, nodes: 2 }, async (world) => {
-      let [answers, mostBytes] = [0, 0];
-      const play = async (network: Network): Promise<void> => {
-        const channel = network.channel('jobs');
-        void (async () => {
-          for await (const { from, message: body } of channel.watch()) {
-            if (body[0] === ANSWER) answers += 1;
-            else await answer(channel, from, world);
+  slow(
+    `two members that flood each other and answer in their watches ${way} get all answers`,
+    async () => {
+      await simulate({ seed: 1, nodes: 2 }, async (world) => {
+        let [answers, mostBytes] = [0, 0];
+        const play = async (network: Network): Promise<void> => {
+          const channel = network.channel('jobs');
+          void (async () => {
+            for await (const { from, message: body } of channel.watch()) {
+              if (body[0] === ANSWER) answers += 1;
+              else await answer(channel, from, world);
+            }
+          })().catch(() => undefined);
+          for (let sent = 0; sent < JOBS; sent += 1) {
+            await channel.publish(message(JOB));
+            if (sent % 50 === 0) mostBytes = Math.max(mostBytes, queuedBytes(world));
           }
-        })().catch(() => undefined);
-        for (let sent = 0; sent < JOBS; sent += 1) {
-          await channel.publish(message(JOB));
-          if (sent % 50 === 0) mostBytes = Math.max(mostBytes, queuedBytes(world));
-        }
-      };
-      await Promise.all((await joined(world)).map(play));
-      await world.until(() => answers === 2 * JOBS * count, { withinMs: 9_000 });
-      assert.ok(mostBytes < 8_000_000, `the publishers ran ${mostBytes} bytes ahead`);
-    });
-  });
+        };
+        await Promise.all((await joined(world)).map(play));
+        await world.until(() => answers === 2 * JOBS * count, { withinMs: 9_000 });
+        assert.ok(mostBytes < 8_000_000, `the publishers ran ${mostBytes} bytes ahead`);
+      });
+    },
+  );
 }
 
 test('three members in a ring that answer on another channel do not block each other', async () => {

@@ -102,19 +102,22 @@ void test('a node that is not on the network delays a join by 2 s at most, howev
   await cluster.close();
 });
 
-void test('members that join a network at nearly the same moment do not wait for each other', async () => {
-  for (let apartMs = 0; apartMs <= 12; apartMs += 0.5) {
-    const cluster = new Cluster({ seed: 1 + 2 * apartMs });
-    const nodes = await cluster.spawnJoinedDbs(4);
-    const startedAt = cluster.clock.now();
-    const joins = [];
-    for (const { db } of nodes) {
-      joins.push(db.joinNetwork('prod'));
-      cluster.runFor(apartMs);
+slow(
+  'members that join a network at nearly the same moment do not wait for each other',
+  async () => {
+    for (let apartMs = 0; apartMs <= 12; apartMs += 0.5) {
+      const cluster = new Cluster({ seed: 1 + 2 * apartMs });
+      const nodes = await cluster.spawnJoinedDbs(4);
+      const startedAt = cluster.clock.now();
+      const joins = [];
+      for (const { db } of nodes) {
+        joins.push(db.joinNetwork('prod'));
+        cluster.runFor(apartMs);
+      }
+      await cluster.settle(Promise.all(joins));
+      const tookMs = cluster.clock.now() - startedAt - 4 * apartMs;
+      assert.ok(tookMs < 500, `${tookMs} ms, ${apartMs} ms apart`);
+      await cluster.close();
     }
-    await cluster.settle(Promise.all(joins));
-    const tookMs = cluster.clock.now() - startedAt - 4 * apartMs;
-    assert.ok(tookMs < 500, `${tookMs} ms, ${apartMs} ms apart`);
-    await cluster.close();
-  }
-});
+  },
+);

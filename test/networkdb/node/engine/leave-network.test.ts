@@ -38,7 +38,7 @@ slow('all members see a leave and drop its entries within 5 ms', () => {
   );
 });
 
-test('all members see a join within 5 ms, without a gossip tick', () => {
+slow('all members see a join within 5 ms, without a gossip tick', () => {
   const cluster = new FakeCluster({ seed: 3 });
   const names = Array.from({ length: 40 }, (_, at) => `node${at}`);
   const members = cluster.startOn('prod', names);

@@ -14,6 +14,7 @@ import type { TableLimits, TableStats } from '../../../../src/networkdb/index.ts
 import { DEFAULT_TABLES_OPTIONS } from '../../../../src/networkdb/index.ts';
 import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
 import { encode, FakeCluster, view } from '../../../../testkit/peers/fake-membership.ts';
+import { slow } from '../../../support/slow.ts';
 
 /* Table limits and the warnings they cause. */
 
@@ -145,7 +146,7 @@ test('networks that a node has left do not count towards its limits', () => {
   b.kill();
 });
 
-test('a node on two thousand networks at once is seen on all of them', () => {
+slow('a node on two thousand networks at once is seen on all of them', () => {
   const cluster = new FakeCluster({ tables: { bulkSyncIntervalMs: false } });
   const [a, b] = cluster.startAll(['a', 'b']);
   assert.ok(a && b);

@@ -4,30 +4,34 @@ import { test } from 'node:test';
 
 import { utf8 } from '../../../../src/networkdb/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
+import { slow } from '../../../support/slow.ts';
 
 /** Only gossip and initial syncs deliver entries. */
 const config = { tables: { bulkSyncIntervalMs: false } } as const;
 
-test('a member that joins several networks at once has the entries of each when its join resolves', async () => {
-  const names = ['a', 'b', 'c', 'd'];
-  for (const seed of [1, 2, 3, 4, 5, 6]) {
-    await simulate({ seed, nodes: 4, config, network: { latencyMs: 5 } }, async (world) => {
-      const [late, ...holders] = world.nodes;
-      assert.ok(late);
-      for (const { db, name } of holders) {
-        for (const network of names) {
-          (await db.joinNetwork(network)).table('t', utf8()).set(name, 'up');
+slow(
+  'a member that joins several networks at once has the entries of each when its join resolves',
+  async () => {
+    const names = ['a', 'b', 'c', 'd'];
+    for (const seed of [1, 2, 3, 4, 5, 6]) {
+      await simulate({ seed, nodes: 4, config, network: { latencyMs: 5 } }, async (world) => {
+        const [late, ...holders] = world.nodes;
+        assert.ok(late);
+        for (const { db, name } of holders) {
+          for (const network of names) {
+            (await db.joinNetwork(network)).table('t', utf8()).set(name, 'up');
+          }
         }
-      }
-      await world.sleep(5_000);
-      const held = names.map(async (name) => {
-        const table = (await late.db.joinNetwork(name)).table('t', utf8());
-        return [...table.entries()].length;
+        await world.sleep(5_000);
+        const held = names.map(async (name) => {
+          const table = (await late.db.joinNetwork(name)).table('t', utf8());
+          return [...table.entries()].length;
+        });
+        assert.deepEqual(await Promise.all(held), [3, 3, 3, 3], `seed ${seed}`);
       });
-      assert.deepEqual(await Promise.all(held), [3, 3, 3, 3], `seed ${seed}`);
-    });
-  }
-});
+    }
+  },
+);
 
 test('a formerly lone member syncs with all peers, even if a newcomer has synced with it first', async () => {
   await simulate({ nodes: 3, config }, async (world) => {

@@ -3,10 +3,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { FakeCluster, FIRST_FEATURES } from '../../../../testkit/peers/fake-membership.ts';
+import { slow } from '../../../support/slow.ts';
 
 const NONE = new Uint8Array(0);
 
-test('sync rounds keep running on a node that is alone on thousands of networks', () => {
+slow('sync rounds keep running on a node that is alone on thousands of networks', () => {
   const cluster = new FakeCluster({
     features: FIRST_FEATURES,
     tables: { bulkSyncIntervalMs: 1_000 },

@@ -16,6 +16,7 @@ import type { SavedEntry } from '../../../../src/networkdb/store/entry.ts';
 import { SeededRandom, shuffle } from '../../../../src/runtime/index.ts';
 import type { SimNode, World } from '../../../../src/simulator/index.ts';
 import { MemoryFiles, simulate } from '../../../../src/simulator/index.ts';
+import { slow } from '../../../support/slow.ts';
 
 const PATH = '/data/tables';
 const config = {
@@ -119,7 +120,7 @@ async function startAgain(
   return tables;
 }
 
-test('the newest lasting entries survive a full cluster crash, in any restart order', async () => {
+slow('the newest lasting entries survive a full cluster crash, in any restart order', async () => {
   for (let seed = 1; seed <= 8; seed += 1) {
     await simulate({ seed, nodes: 3, config, checks: true }, async (world) => {
       const nodes = [...world.nodes];

@@ -165,7 +165,7 @@ test('entries that a member rejects are offered less and less often', () => {
   killAll([c, d]);
 });
 
-test('constant writes do not trigger constant comparisons', () => {
+slow('constant writes do not trigger constant comparisons', () => {
   const cluster = new FakeCluster({ ...NO_LINKS, delayMs: 20 });
   const nodes = cluster.startOn('prod', ['a', 'b', 'c']);
   const write = (seconds: number): void => {
