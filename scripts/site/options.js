@@ -35,7 +35,7 @@ const INTRO = `# Options
 \`joinCluster()\` and \`NetworkDB.create()\` take these options. A dot stands for a nested object, so
 \`gossip.intervalMs\` is \`{ gossip: { intervalMs: 100 } }\`. Times are in milliseconds. The defaults are those of
 \`NetworkDB.create()\`; \`joinCluster()\` [fills in some more](starting.md). [Tuning](tuning.md) says which option to
-change for which goal.`;
+change for which goal, and [How it works](concepts.md#terms) explains terms such as claim and push/pull.`;
 
 /** A doc comment as Markdown, with the names that it links to as code. */
 function prose(parts) {

@@ -313,7 +313,7 @@ export class Gateway<State = unknown, Request = unknown> implements AsyncDisposa
    * started are dropped. Only `authorize` keeps it from coming back, so withdraw its token first.
    *
    * @returns whether it was connected, once every gateway that this one sees has confirmed
-   * @throws TimeoutError `ERR_TIMEOUT`: the gateways in `fields.missing` did not confirm within 5 s, or run 0.2
+   * @throws TimeoutError `ERR_TIMEOUT`: the gateways in `fields.missing` did not confirm within 5 s
    * @throws StateError `ERR_ARGUMENT_INVALID`, `ERR_CLOSED`
    */
   async disconnect(id: string): Promise<boolean> {

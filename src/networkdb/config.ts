@@ -114,9 +114,9 @@ export interface TableTimings {
    */
   readonly route?: TableRoute;
   /**
-   * Milliseconds between bulk syncs with a random peer that cannot compare tables (Go, or release 0.1).
-   * Other peers compare tables on every probe, or at this interval if no probe is answered by packet.
-   * `false` does not affect the comparisons on probes.
+   * Milliseconds between bulk syncs, which exchange whole tables with a random peer that cannot compare them, such as
+   * a Go member. Other peers compare tables on every probe, or at this interval if UDP is blocked. `false` does not
+   * affect the comparisons on probes.
    *
    * @defaultValue as `pushPull.intervalMs` of the profile
    */
@@ -129,7 +129,7 @@ export interface TableTimings {
    */
   readonly bulkSyncTimeoutMs: number;
   /**
-   * Milliseconds between two rounds of the reaper.
+   * Milliseconds between two sweeps that free tombstones and failed members' entries after `reapEntryMs`.
    *
    * @defaultValue 5000
    */

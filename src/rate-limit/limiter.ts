@@ -130,7 +130,7 @@ export class RateLimiter implements AsyncDisposable {
 }
 
 /**
- * Creates a counter of hits that the members of a network share. Members before 0.3 take no part.
+ * Creates a counter of hits that the members of a network share.
  *
  * @throws ConfigError `ERR_CONFIG_INVALID`; StateError `ERR_NAME_INVALID`, `ERR_NETWORK_NOT_JOINED`, `ERR_CLOSED`
  */

@@ -266,7 +266,7 @@ export interface DnsOptions {
    * @defaultValue true
    */
   readonly tcp?: boolean;
-  /** The former name of `tcp`. @defaultValue true */
+  /** Another name for `tcp`. @defaultValue true */
   readonly tcpFirst: boolean;
   /**
    * The resolv.conf that names the server, optionally with a port (`nameserver 10.0.0.2:5353`). If this is
@@ -349,7 +349,7 @@ export interface MemberlistLimits {
    */
   readonly maxInboundStreams: number;
   /**
-   * Connections of links that peers may hold open at once. The channel streams of 0.2 count too.
+   * Connections of links that peers may hold open at once.
    *
    * @defaultValue 4096
    */

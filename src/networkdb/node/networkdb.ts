@@ -367,8 +367,8 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
    * Gives up this node's keys, tasks and agents, so that the process can finish its work before it leaves. The node
    * stays a member, reads and writes as before, and counts towards a majority.
    *
-   * `membersFor()` leaves it out, unless that would leave nobody, or a member of the network is older than 0.3. After
-   * `leave()` or `close()` it does nothing, so a signal handler can call it twice.
+   * `membersFor()` leaves it out, unless that would leave nobody. After `leave()` or `close()` it does nothing, so a
+   * signal handler can call it twice.
    */
   drain(): void {
     if (this.node.isOpen && this.#leaving === null) this.#announce({ isDraining: true });

@@ -18,7 +18,7 @@ export interface OwnerOptions {
    */
   readonly majorityOf?: number | undefined;
   /**
-   * Chooses only among members that have all of these tags. Members before 0.3 have none.
+   * Chooses only among members that have all of these tags.
    *
    * @defaultValue all members
    */

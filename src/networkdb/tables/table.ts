@@ -59,7 +59,7 @@ export interface TableOptions {
   /**
    * Makes entries expire this many milliseconds after their last write, unless the write says otherwise. The
    * moment travels with the entry, so members' clocks must agree. All handles of a table must have this option
-   * or lack it, but its value may differ. Members before 0.3 do not see such a table.
+   * or lack it, but its value may differ.
    *
    * @defaultValue entries do not expire
    */

@@ -61,7 +61,7 @@ export interface ChannelWatchOptions {
 export interface PublishOptions extends WaitOptions {
   /**
    * Limits the message to watches of one of these topics, and watches that name none. With an empty list it
-   * goes to nobody. Members of release 0.2 know no topics, and read everything.
+   * goes to nobody.
    *
    * @defaultValue none: every watch reads it
    */

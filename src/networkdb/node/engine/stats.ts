@@ -44,10 +44,10 @@ export interface TableStats {
   readonly peerSyncs: Readonly<Record<string, PeerSyncStats>>;
   /**
    * How far each member is behind this node, by name. A member is listed from its first check until it
-   * fails or leaves. Go members and members on 0.1 are never checked.
+   * fails or leaves. Go members are never checked.
    */
   readonly lag: Readonly<Record<string, MemberLag>>;
-  /** What waits to be sent on each link, by member. Members of release 0.2 and earlier have no links. */
+  /** What waits to be sent on each link, by member. */
   readonly links: Readonly<Record<string, LinkStats>>;
   readonly slices: SliceCounts;
   readonly clocks: { readonly table: number; readonly network: number };

@@ -21,7 +21,7 @@ export interface Converged {
   readonly network: string;
   /** The other members that have confirmed that they hold the same entries as this node. */
   readonly confirmed: readonly string[];
-  /** Members that cannot confirm, because they run Go or 0.1. */
+  /** Members that cannot confirm, such as Go members. */
   readonly unverified: readonly string[];
 }
 
