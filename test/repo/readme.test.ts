@@ -3,7 +3,9 @@ import type { ChildProcess } from 'node:child_process';
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
+import { connect } from 'node:net';
 import { join } from 'node:path';
+import { text as textOf } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { setTimeout as wait } from 'node:timers/promises';
 
@@ -122,6 +124,21 @@ slow(
     await interrupt(second);
   },
 );
+
+slow('the service of the guide stops although a client keeps sending', NEEDS_UNIX, async () => {
+  const replica = (await paste('docs/guide.md'))('0');
+  const port = Number(await replica.printed(/listening on (\d+)/));
+  const client = connect(port, '127.0.0.1');
+  client.write('PUT /a HTTP/1.1\r\nHost: x\r\nExpect: 100-continue\r\nContent-Length: 1\r\n\r\n');
+  await once(client, 'readable');
+  const stopped = interrupt(replica);
+  const isListening = (): Promise<boolean> =>
+    fetch(`http://127.0.0.1:${port}/`, { method: 'HEAD' }).then(Boolean, () => false);
+  while (await isListening()) await wait(20);
+  client.write('1GET /a HTTP/1.1\r\nHost: x\r\n\r\n');
+  assert.match(await textOf(client), /connection: close/);
+  await stopped;
+});
 
 for (const [at, block] of blocks.entries()) {
   if (!block.isRunnable) continue;
