@@ -25,6 +25,7 @@ async function answer({ method, url }) {
 }
 
 const server = createServer((request, response) => {
+  if (!server.listening) response.setHeader('connection', 'close'); // or close() waits for a busy client
   answer(request).then(
     (body) => response.end(JSON.stringify(body)),
     () => response.writeHead(500).end(),

@@ -29,6 +29,7 @@ async function answer(request) {
   return settings.get(request.url);
 }
 const app = createServer((request, response) => {
+  if (!app.listening) response.setHeader('connection', 'close'); // or close() waits for a busy client
   answer(request).then(
     (value) => response.writeHead(value === undefined ? 404 : 200).end(value),
     (error) => response.writeHead(503).end(error.message),
