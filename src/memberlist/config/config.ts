@@ -45,7 +45,7 @@ export interface MemberlistOptions {
    */
   readonly bindAddress?: string;
   /**
-   * Port for packets and streams; 0 picks a free one.
+   * Port for UDP and TCP; 0 picks a free one.
    *
    * @defaultValue 7946
    */
@@ -100,7 +100,7 @@ export interface MemberlistOptions {
    */
   readonly compression?: boolean;
   /**
-   * Tag that separates clusters sharing a network; up to 255 bytes, sent unencrypted.
+   * A name for the cluster, which keeps it apart from others; up to 255 bytes, sent unencrypted.
    *
    * @defaultValue none
    */
@@ -165,7 +165,7 @@ export interface MemberlistOptions {
    */
   readonly userMessageOrder?: 'fifo' | 'lifo';
   /**
-   * Timing preset; individual options override it.
+   * A set of default timings: `lan`, `wan` or `local`. Individual options override it.
    *
    * @defaultValue `lan`
    */
@@ -341,8 +341,8 @@ export interface EncryptionOptions extends EncryptionInput {
 /** Encryption of all traffic. */
 export interface EncryptionInput {
   /**
-   * Keys of 32 bytes (16, 24 or 32 on the memberlist wire). The first encrypts; all of them decrypt. A string is
-   * `hex:…` or `base64:…`; the prefix is optional if only one encoding gives a key.
+   * The cluster's keys, of 32 bytes each. The first encrypts; all of them decrypt. A string is `hex:…` or `base64:…`;
+   * the prefix is optional if only one encoding gives a key. The memberlist wire also takes 16 or 24 bytes.
    *
    * @defaultValue none; required unless `keyFile` exists
    */

@@ -74,7 +74,8 @@ export function probeRule(profile: Profile): Rule<ProbeOptions> {
 /** Suspicion timeouts (Lifeguard section IV-B). */
 export interface SuspicionOptions {
   /**
-   * Minimum timeout = mult x log10(members) x probe interval. Higher means fewer false alarms but slower detection.
+   * Probe intervals that a suspect has to answer before it counts as failed. Above ten members, the time is
+   * multiplied by log10(members). Higher means fewer false alarms but slower detection.
    *
    * @defaultValue lan 4, wan 6, local 3
    */
