@@ -172,11 +172,15 @@ async function tryWires(
       errors.push(error);
       if (wire === wires.at(-1) && wasRefused()) await client.disclaim(seed);
       await clients.close(client);
-      // Nothing is listening, so another wire format would not help.
-      if (error.code === 'ERR_DIAL_FAILED') break;
+      // Another wire format would not help if nothing is listening, or if the member got as far as the key.
+      if (error.code === 'ERR_DIAL_FAILED' || isKeyRefused(error)) break;
     }
   }
   return explain(seed, errors, secrets);
+}
+
+function isKeyRefused({ code, fields }: GossipError): boolean {
+  return [code, fields['remoteText']].includes('ERR_KEY_MISMATCH');
 }
 
 /** Picks the most useful error, since errors from the wrong wire format are misleading. */

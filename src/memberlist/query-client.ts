@@ -11,7 +11,7 @@ import type { ListedNode } from './queries/member-list.ts';
 import { fetchMemberList, listedNode } from './queries/member-list.ts';
 import type { Presence } from './queries/presence-at.ts';
 import { presenceAt } from './queries/presence-at.ts';
-import { sendDisclaimer } from './streams/disclaimer.ts';
+import { Disclaimers, sendDisclaimer } from './streams/disclaimer.ts';
 import type { AnswerLine, Query } from './delegates/query.ts';
 
 /** An empty name matches any node at the address. */
@@ -133,6 +133,7 @@ export class QueryClient {
 
   /** Closes its port and every stream. */
   async close(): Promise<void> {
+    await this.#parts.client.disclaimers?.finish();
     await this.#parts.stop();
   }
 
@@ -144,6 +145,7 @@ export class QueryClient {
   async #listen(): Promise<void> {
     const { config, ports, server } = this.#parts;
     const inbound = new Inbound(this.#parts, 'queryClient');
+    this.#parts.client.disclaimers = new Disclaimers(this.#parts);
     const { streamTimeoutMs, maxStreamMessageBytes } = config.limits;
     const limits = {
       maxInboundStreams: 0,

@@ -109,6 +109,42 @@ for (const args of [
   });
 }
 
+for (const isRotated of [false, true]) {
+  const after = isRotated ? ', also after a rotation' : '';
+  slow(
+    `commands with the old key leave the verdict OK, and no advice on wires${after}`,
+    async () => {
+      const shop = await Shop.of(3);
+      const dbs = [1, 2, 3].map((at) => shop.node(at).db);
+      const warnings: string[] = [];
+      for (const db of dbs) db.on('warning', ({ message }) => warnings.push(message));
+      if (isRotated) await shop.settle(shop.node(1).db.rotateKey());
+      const { ended } = startWithFile(shop, ['watch', 'shop']);
+      await shop.sleep(2_000);
+      for (const { keyring } of dbs) keyring.add(NEW);
+      for (const { keyring } of dbs) keyring.use(NEW);
+      for (const { keyring } of dbs) keyring.remove(KEY);
+      const seeds = [1, 2, 3].map((at) => shop.node(at).host).join();
+      const status = (piped: string) =>
+        runCommand(shop, ['status', '--seed', seeds, '--key-file', '-'], { piped });
+      const assertOk = async (): Promise<void> => {
+        await shop.sleep(4_000);
+        assert.match((await status(NEW)).output, /^shop: OK/);
+      };
+      assert.equal(await settleFully(shop, ended), 3);
+      await assertOk();
+      for (const keys of [KEY, `${KEY}\n${NEW}`]) {
+        // Members repeat a warning only after a minute.
+        await shop.sleep(61_000);
+        assert.equal((await status(keys)).exitCode, keys === KEY ? 3 : 0);
+        await assertOk();
+      }
+      assert.match(warnings.join(), /no installed key/);
+      assert.doesNotMatch(warnings.join(), /wire/);
+    },
+  );
+}
+
 slow('an import survives rotations, and a change of key in its key file', async () => {
   const shop = await Shop.of(2);
   shop.flags(1);

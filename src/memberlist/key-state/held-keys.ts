@@ -10,7 +10,8 @@ import { newest } from './key-state.ts';
  *   admitting  opens requests for the current key
  *   own        an admitting key that the operator gave this member. While there are several, the operator is
  *              changing keys, so they open all traffic too: members may differ in which one is first.
- *   spare      in the configuration but not in the key file: it only seals our own requests
+ *   added      an own key that came at run time, in a change that is not final yet: removing it is a rollback
+ *   spare      of the configuration or the key file, whichever we did not start with: it only seals our own requests
  *
  * A key is *sendable* only if a rotation made it or was given it. That is remembered by the key's bytes, so
  * nobody who lacks a key can make it sendable. Each sendable key travels under an earlier one, so together they
@@ -20,6 +21,7 @@ export class HeldKeys {
   readonly #keyring: Keyring;
   #admitting: readonly RingKey[] = [];
   #own: readonly RingKey[] = [];
+  #added: readonly string[] = [];
   #spare: readonly RingKey[] = [];
   readonly #sendable = new Set<string>();
   #hasNewSendable = false;
@@ -44,6 +46,11 @@ export class HeldKeys {
   /** The operator's keys, in the operator's order. */
   get own(): readonly RingKey[] {
     return this.#own;
+  }
+
+  /** Fingerprints of the operator's keys that were added at run time, and have not replaced another yet. */
+  get added(): readonly string[] {
+    return this.#added;
   }
 
   /** Fingerprints of the keys that could have fetched our sendable keys. */
@@ -150,16 +157,37 @@ export class HeldKeys {
     this.#changes += 1;
   }
 
+  /** Notes that some of the operator's keys came after the others. */
+  noteAdded(fingerprints: readonly string[]): void {
+    const added = namesOf(this.#own).filter(
+      (name) => this.#added.includes(name) || fingerprints.includes(name),
+    );
+    if (added.length === this.#added.length || added.length === this.#own.length) return;
+    this.#added = added;
+    this.#changes += 1;
+  }
+
+  /** Takes a key away. That revokes it, unless it undoes the adding of the key, which may then be tried again. */
+  remove(key: RingKey): void {
+    if (this.#added.includes(key.fingerprint) && !this.isSendable(key)) this.drop([key]);
+    else this.revoke([key]);
+  }
+
   /** Stops admitting by these keys here. Other members may go on. */
   drop(keys: readonly RingKey[]): void {
     if (!keys.some((key) => includesKey(this.#admitting, key))) return;
     this.#admitting = this.#admitting.filter((key) => !includesKey(keys, key));
-    this.#own = this.#own.filter((key) => !includesKey(keys, key));
+    const own = this.#own.filter((key) => !includesKey(keys, key));
+    // The first key has now replaced another.
+    const later = namesOf(own.slice(1));
+    if (own.length < this.#own.length)
+      this.#added = this.#added.filter((name) => later.includes(name));
+    this.#own = own;
     this.#changes += 1;
     this.#withdrawals += 1;
   }
 
-  /** Keeps those of the configured keys that we do not have otherwise. */
+  /** Keeps those of the keys that we do not have otherwise. */
   keepSpare(keys: readonly RingKey[]): void {
     this.#spare = keys.filter((key) => !includesKey(this.all, key));
   }

@@ -21,7 +21,8 @@ import {
  *   268  inventory, in place of the sixth former key: 8 × fingerprint(4), own keys first
  *   301  revocations:           16 × fingerprint(4) count
  *   381  lineage:               16 × name(2)
- *   413  of the inventory: number of own keys, and a bit for each key that could have fetched the sendable ones
+ *   413  of the inventory: number of own keys, a bit for each key that could have fetched the sendable ones,
+ *        and a bit for each that was added at run time
  */
 
 /** Whether a body has this version. */
@@ -75,8 +76,12 @@ export function encodeKeyBody(message: KeyMessage): Uint8Array {
     const gone = inventory.exposedTo.filter((name) => !inventory.own.includes(name));
     const names = [...own, ...gone].slice(0, INVENTORY_NAMES);
     for (const [i, name] of names.entries()) setName(INVENTORY_AT + i * 4, name);
-    const bits = names.map((name, i) => (inventory.exposedTo.includes(name) ? 1 << i : 0));
-    body.set([own.length, bits.reduce((all, bit) => all | bit, 0)], INVENTORY_SHAPE_AT);
+    const bitsOf = (some: readonly string[]): number =>
+      names.reduce((bits, name, i) => (some.includes(name) ? bits | (1 << i) : bits), 0);
+    body.set(
+      [own.length, bitsOf(inventory.exposedTo), bitsOf(inventory.added)],
+      INVENTORY_SHAPE_AT,
+    );
   }
   return body;
 }
@@ -106,10 +111,11 @@ export function decodeKeyBody(body: Uint8Array, lengths: readonly number[]): Key
   const revocations = places(REVOKED_AT, 5, revoked).map((at): [string, number] => {
     return [nameAt(at), view.getUint8(at + 4)];
   });
-  const [ownCount = 0, exposedBits = 0] = body.subarray(INVENTORY_SHAPE_AT);
+  const [ownCount = 0, exposedBits = 0, addedBits = 0] = body.subarray(INVENTORY_SHAPE_AT);
   const names = places(INVENTORY_AT, 4, INVENTORY_NAMES).map((at) => nameAt(at));
   const inventory: Inventory = {
     own: names.slice(0, Math.min(ownCount, MAX_SENT_OWN)),
+    added: names.filter((_, i) => (addedBits & (1 << i)) !== 0),
     exposedTo: names.filter((_, i) => (exposedBits & (1 << i)) !== 0),
   };
   return {

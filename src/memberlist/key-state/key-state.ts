@@ -59,6 +59,8 @@ export interface Side {
 export interface Inventory {
   /** The keys that the operator gave this member, the first one first. */
   readonly own: readonly string[];
+  /** Those that were added at run time, in a change that is not final yet. */
+  readonly added: readonly string[];
   /** The keys that could have fetched the member's sendable keys. */
   readonly exposedTo: readonly string[];
 }

@@ -2,7 +2,7 @@ import type { RingKey } from '../../codec/index.ts';
 import { equalBytes } from '../../codec/index.ts';
 import type { Uses } from '../member-context.ts';
 import type { HeldKeys } from '../key-state/held-keys.ts';
-import { includesKey, isSameKey } from '../key-state/held-keys.ts';
+import { includesKey, isSameKey, namesOf } from '../key-state/held-keys.ts';
 import type { KeyState, KeyView } from '../key-state/key-state.ts';
 import { isRetiring, isUnderWay } from '../key-state/key-state.ts';
 import { sendsOnlyRotatedKeys } from '../older/index.ts';
@@ -47,6 +47,9 @@ export class Adoption {
     else if (isUnderWay(state)) return null;
     if (!isUnderWay(ours) && !isUnderWay(state) && isSameKey(primary, ring[0])) return ring;
     if (state.step === 'removed') return [primary];
+    // Members may have begun this rotation with different keys.
+    if (isUnderWay(ours) && state.step === 'used' && state.newKey === ours.newKey)
+      return [primary, ...ring];
     // An operator's keys stay until a rotation ends, unless we have missed the one that removed them.
     const own = includesKey(ring, primary) ? ring.filter((key) => !held.isSendable(key)) : [];
     const old = second ?? (other?.fingerprint === ring[0]?.fingerprint ? ring[0] : undefined);
@@ -59,13 +62,12 @@ export class Adoption {
     const { keyring } = this.#context;
     const theirs = keyring.openers().find(({ fingerprint }) => fingerprint === primary.fingerprint);
     const ours = keyring.primary;
-    if (theirs === undefined || [ours, theirs].some((key) => held.isSendable(key))) return false;
-    if (held.isRevoked(ours.fingerprint)) return false;
-    return (
-      state.step === 'added' ||
-      state.step === 'stopped' ||
-      inventory?.own.includes(ours.fingerprint) === true
-    );
+    if (theirs === undefined || held.isSendable(theirs) || held.isRevoked(ours.fingerprint))
+      return false;
+    const isUnused = state.step === 'added' || state.step === 'stopped';
+    // The other member has left the rotated key by `keyring.use()`, and we have yet to be told the same.
+    if (held.isSendable(ours)) return isUnused && includesKey(held.own.slice(1), theirs);
+    return isUnused || inventory?.own.includes(ours.fingerprint) === true;
   }
 
   /**
@@ -87,6 +89,9 @@ export class Adoption {
     const { admitting, inventory, other, primary, revocations } = theirs;
     const held = this.#held;
     held.merge(revocations, admitting);
+    // A member that started in the middle of a change cannot tell which of its keys is the new one.
+    const isAtOurStep = inventory?.own.toSorted().join() === namesOf(held.own).sort().join();
+    if (isAtOurStep && held.added.length === 0) held.noteAdded(inventory.added);
     const shared = held.all.filter((key) =>
       [primary, other, ...admitting].some(
         (sent) => sent?.bytes && equalBytes(sent.bytes, key.bytes),

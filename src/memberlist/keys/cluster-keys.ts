@@ -60,8 +60,8 @@ export class ClusterKeys {
   #telling: Timer | null = null;
   #isRunning = false;
   #hasReportedFirstKey = false;
-  /** Hosts whose traffic we could not decrypt, each with the timer for its warning. */
-  readonly #pendingWarnings = new Map<string, Timer>();
+  /** Hosts whose traffic we could not decrypt, each with its warning and the timer for it. */
+  readonly #pendingWarnings = new Map<string, { readonly timer: Timer; warn(): void }>();
 
   constructor(context: Context, saved: SavedKeys | null) {
     this.#context = context;
@@ -77,7 +77,7 @@ export class ClusterKeys {
         if (this.#isRunning) this.retirement.review();
       },
       // At once, because this member may be the only one that knows, and about to stop.
-      onExposed: () => this.#tellSome(TELLERS),
+      onNews: () => this.#tellSome(TELLERS),
     });
     this.post = new KeyPost(context, this.shared);
     this.driver = new RotationDriver(context, this.shared, this.post);
@@ -96,6 +96,12 @@ export class ClusterKeys {
   start(): void {
     this.#isRunning = true;
     this.#file?.start();
+    const { events, table } = this.#context;
+    if (this.shared.mayReturnToFile) {
+      events.listeners.on('join', () => {
+        if (table.memberCount() > 1) this.shared.leaveFile();
+      });
+    }
     this.#schedule?.start();
     // Resume a rotation that a restart interrupted.
     if (this.shared.isRotating) this.driver.changed();
@@ -112,7 +118,7 @@ export class ClusterKeys {
     this.retirement.stop();
     this.#schedule?.stop();
     this.#telling?.cancel();
-    for (const timer of this.#pendingWarnings.values()) timer.cancel();
+    for (const { timer } of this.#pendingWarnings.values()) timer.cancel();
     if (this.#file === null) done();
     else this.#file.stop(done);
   }
@@ -122,7 +128,7 @@ export class ClusterKeys {
     const opened = this.post.open(datagram);
     if (opened === null) return this.#context.counters.add('keys.dropped');
     if (opened.message === null) return;
-    this.#pendingWarnings.get(from.host)?.cancel();
+    this.#pendingWarnings.get(from.host)?.timer.cancel();
     this.#pendingWarnings.delete(from.host);
     this.#listener.hear(opened.message, opened, from);
   }
@@ -163,11 +169,18 @@ export class ClusterKeys {
     else if (this.shared.state.rotation === 0) return warn();
     if (this.#pendingWarnings.has(from.host) || this.#pendingWarnings.size >= MAX_PENDING_WARNINGS)
       return;
-    const timer = this.#context.ports.clock.schedule(WARNING_DELAY_MS, () => {
-      this.#pendingWarnings.delete(from.host);
-      warn();
-    });
-    this.#pendingWarnings.set(from.host, timer);
+    const timer = this.#context.ports.clock.schedule(WARNING_DELAY_MS, () =>
+      this.warnNow(from.host),
+    );
+    this.#pendingWarnings.set(from.host, { timer, warn });
+  }
+
+  /** Raises the warning about a host's traffic that still waits for a key exchange, if there is one. */
+  warnNow(host: string): void {
+    const pending = this.#pendingWarnings.get(host);
+    this.#pendingWarnings.delete(host);
+    pending?.timer.cancel();
+    pending?.warn();
   }
 
   /**
@@ -176,7 +189,7 @@ export class ClusterKeys {
    */
   #keepTelling(): void {
     const { held, state } = this.shared;
-    const hasNews = state.rotation > 0 || held.revocations.size > 0;
+    const hasNews = state.rotation > 0 || held.revocations.size > 0 || held.added.length > 0;
     if (!this.#isRunning || this.#telling !== null || !hasNews) return;
     const { events, ports, table } = this.#context;
     const tellOne = (): void => {
@@ -217,11 +230,11 @@ export class ClusterKeys {
   }
 
   #tell({ address, metadata }: MemberRecord): void {
-    const { awaited, isRotating, ring, state } = this.shared;
+    const { isRotating, ring, state } = this.shared;
     const [key] = ring;
     const follows =
       this.#context.delegates.user?.followsKeyRotation?.(metadata) ?? state.rotation > 0;
-    if (!this.#isRunning || key === undefined || awaited !== null || isRotating || !follows) return;
+    if (!this.#isRunning || key === undefined || isRotating || !follows) return;
     this.post.send(address, { key, version: 2 }, 'tell', 0);
   }
 

@@ -1,11 +1,20 @@
 import type { RingKey } from '../../codec/index.ts';
 import type { HeldKeys } from '../key-state/held-keys.ts';
 import { includesKey, namesOf } from '../key-state/held-keys.ts';
+import type { StoredKeys } from './key-file-text.ts';
+
+/** Whether the operator has replaced all configured keys, by keys of which the member's key file knows nothing. */
+export function replacesFile(configured: readonly RingKey[], saved: StoredKeys): boolean {
+  const held = namesOf([...saved.ring, ...saved.admitting]);
+  const known = [...held, ...saved.configured, ...saved.revocations.keys()];
+  if (saved.configured.length === 0 || configured.length === 0) return false;
+  return namesOf(configured).every((name) => !known.includes(name));
+}
 
 /**
  * Repeats on the keys of a key file what the operator has changed in `encryption.keys` since the member wrote it.
  *
- * Each step of a change keeps a key. A list without a known key may be an old one with a leaked key, and is ignored.
+ * Each step of a change keeps a key. A list that keeps none is an old one with a revoked key, and is ignored.
  *
  * @param before - fingerprints of the keys that were configured then; empty if the file does not say
  * @returns the keyring to start with

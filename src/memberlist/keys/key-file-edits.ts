@@ -43,7 +43,7 @@ export class KeyFileEdits {
       keys.begin({ key: edit.first.bytes, source: 'file', isRevoking: true });
     else if (this.#callsOff(edit)) keys.stop();
     if (read.isUrgent || edit.retired.length > 0) keys.hurry();
-    for (const key of edit.ring.slice(1).filter((each) => !includesKey(edit.before, each))) {
+    for (const key of this.#added(edit)) {
       keys.changeManually('add', (keyring) => keyring.add(key.bytes));
     }
     for (const key of this.#removed(edit)) {
@@ -83,6 +83,13 @@ export class KeyFileEdits {
     if (awaited === undefined || step !== 'added' || !isRevoking) return false;
     const isMovedBack = isPlain && isSameKey(awaited, earlier[0]) && !isSameKey(awaited, first);
     return isMovedBack || !includesKey(ring, awaited);
+  }
+
+  /** A key that the operator has only moved is not added again, if another member's file has revoked it meanwhile. */
+  #added({ before, earlier, ring }: Edit): readonly RingKey[] {
+    const isMoved = (key: RingKey): boolean =>
+      includesKey(earlier, key) && this.#keys.held.isRevoked(key.fingerprint);
+    return ring.slice(1).filter((key) => !includesKey(before, key) && !isMoved(key));
   }
 
   #removed({ before, retired, ring }: Edit): readonly RingKey[] {

@@ -23,10 +23,11 @@ import {
  *   lineage 51c0 3f1c                             the keys that rotations put into use
  *   by-hand                                       an operator chose the first key and has yet to remove the others
  *   #: own 9be01d77 0badcafe                      the operator's keys, in the operator's order
+ *   #: added 0badcafe                             those that came at run time, in a change that is not final yet
  *   #: exposed 9be01d77                           the keys that could have fetched the sendable ones
  *   #: configured 9be01d77                        `encryption.keys` of the member that wrote the file
  *
- * The last three lines are comments to release 0.3, so that a deploy can be rolled back.
+ * The last four lines are comments to release 0.3, so that a deploy can be rolled back.
  * A rotation line may end with `by-file`, `revoking` and `given`. Version 1 lacks `given` and the lines from `sendable` on.
  * Sendable keys are listed apart, so that a key which an operator pastes over another is not among them.
  * Errors give the line number, never its content.
@@ -49,8 +50,9 @@ export interface StoredKeys {
   readonly usedAt: number | null;
   readonly isByHand: boolean;
   readonly isUrgent: boolean;
-  /** Three lists of fingerprints, as described above. */
+  /** Four lists of fingerprints, as described above. */
   readonly own: readonly string[];
+  readonly added: readonly string[];
   readonly exposedTo: readonly string[];
   readonly configured: readonly string[];
 }
@@ -85,6 +87,7 @@ export function keyFileText(keys: StoredKeys, label: string): string {
     ...(keys.isByHand ? ['by-hand'] : []),
     ...(keys.isUrgent ? ['now'] : []),
     ...list('#: own', keys.own),
+    ...list('#: added', keys.added),
     ...list('#: exposed', keys.exposedTo),
     ...list('#: configured', keys.configured),
   ];
@@ -111,6 +114,7 @@ export function parseKeyFile(text: string, rules: KeyFileRules): StoredKeys {
     isByHand: false,
     isUrgent: false,
     own: [],
+    added: [],
     exposedTo: [],
     configured: [],
   };
@@ -133,7 +137,7 @@ export function parseKeyFile(text: string, rules: KeyFileRules): StoredKeys {
 
 function readNote(line: string): Partial<StoredKeys> {
   const [, word, rest = ''] =
-    /^#: (own|exposed|configured)((?: [0-9a-f]{8}){1,1024})$/.exec(line) ?? [];
+    /^#: (own|added|exposed|configured)((?: [0-9a-f]{8}){1,1024})$/.exec(line) ?? [];
   return word === undefined
     ? {}
     : { [word === 'exposed' ? 'exposedTo' : word]: rest.trim().split(' ') };

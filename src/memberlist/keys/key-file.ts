@@ -1,5 +1,5 @@
 import type { RingKey } from '../../codec/index.ts';
-import { wireKeyLengths } from '../../codec/index.ts';
+import { ringKeyOf, wireKeyLengths } from '../../codec/index.ts';
 import { GossipError, Ticker } from '../../runtime/index.ts';
 import { messageOf } from '../warner.ts';
 import type { Uses } from '../member-context.ts';
@@ -79,7 +79,7 @@ export class KeyFile {
         // Deferred from startup, when no listener is attached yet.
         if (this.#startupWarning !== null) context.warn.keyFile(path, this.#startupWarning);
         this.#startupWarning = null;
-        if (this.#hasNewConfiguration) this.#warnIfIgnored();
+        if (this.#hasNewConfiguration && !keys.mayReturnToFile) this.#warnIfIgnored();
         this.#sync();
       },
     });
@@ -110,17 +110,14 @@ export class KeyFile {
 
   /** An operator who has replaced all configured keys expects the old ones to be gone. */
   #warnIfIgnored(): void {
-    const { held, stored } = this.#keys;
-    const { configured } = stored;
+    const { config, warn } = this.#context;
+    const configured = config.encryption.keys.map(ringKeyOf);
     this.#hasNewConfiguration = false;
-    if (
-      configured.length === 0 ||
-      held.all.some(({ fingerprint }) => configured.includes(fingerprint))
-    )
+    if (configured.length === 0 || configured.some((key) => includesKey(this.#keys.held.all, key)))
       return;
-    this.#context.warn.keyFile(
+    warn.keyFile(
       this.#path,
-      `encryption.keys has changed, but is not used: it has no key in common with the key file ${this.#path}, whose keys still admit; to use it, stop the member and delete the file`,
+      `encryption.keys has changed, but is not used: the cluster still has the keys of the key file ${this.#path}, which go on admitting; change the key in three steps, as docs/keys.md describes`,
     );
   }
 
@@ -132,7 +129,8 @@ export class KeyFile {
       if (error !== null) this.#context.warn.keyFile(this.#path, error.message);
       else if (text === null) this.#isUnsaved = true;
       const isKnown = text === null || text === this.#known?.text || this.#follow(text);
-      if (error === null && isKnown && this.#isUnsaved) this.#write();
+      const mayWrite = error === null && isKnown && !this.#keys.mayReturnToFile;
+      if (mayWrite && this.#isUnsaved) this.#write();
       else this.#rest();
     });
   }

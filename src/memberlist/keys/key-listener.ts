@@ -8,7 +8,6 @@ import type { KeyMessage } from '../key-state/key-state.ts';
 import {
   compareKeyStates,
   FIRST_REQUEST_TOKEN,
-  isRetiring,
   isUnderWay,
   lineageName,
 } from '../key-state/key-state.ts';
@@ -73,7 +72,7 @@ export class KeyListener {
   #isCurrent({ state }: KeyMessage, key: RingKey): boolean {
     const { awaited, held, ring } = this.#parts.shared;
     if (awaited !== null) return includesKey(ring, key);
-    const isReturn = isRetiring(state) && isSameKey(key, held.own[0]);
+    const isReturn = state.isByFile && isUnderWay(state) && isSameKey(key, held.own[0]);
     return isReturn || includesKey(this.#context.keyring.openers(), key);
   }
 
@@ -103,6 +102,7 @@ export class KeyListener {
 
   #onAnswer(message: KeyMessage, key: RingKey): void {
     const { driver, requests, shared } = this.#parts;
+    if (includesKey(shared.held.spare, key)) shared.returnToFile();
     if (!this.#heeds(message, key)) return;
     if (this.#yields(message, key) && shared.adopt(message, key)) driver.overtaken();
     const isChosen =
@@ -129,15 +129,18 @@ export class KeyListener {
     return this.#parts.shared.ring.some(({ fingerprint }) => fingerprint === primary.fingerprint);
   }
 
-  /** While a key is awaited, only a member that is moving to it as well, or has done so, is heeded. */
-  #heeds({ lineage, primary, state }: KeyMessage, key: RingKey): boolean {
+  /**
+   * While a key is awaited, only messages under it are heeded: those of a member that is moving to it as well or has
+   * done so, and, if it was chosen by hand, the steps of a rotation that revokes nothing.
+   */
+  #heeds({ kind, lineage, primary, state, token }: KeyMessage, key: RingKey): boolean {
     const { awaited, isRotating, state: ours } = this.#parts.shared;
     if (awaited === null) return true;
     if (!isSameKey(awaited, key)) return false;
     const { fingerprint } = awaited;
     if (primary.fingerprint === fingerprint) return true;
-    if (!isRotating) return false;
-    const isMoving = state.newKey === ours.newKey && isUnderWay(state);
-    return isMoving || (ours.isByFile && lineage?.includes(lineageName(fingerprint)) === true);
+    if (isRotating && state.newKey === ours.newKey && isUnderWay(state)) return true;
+    if (isRotating && ours.isByFile) return lineage?.includes(lineageName(fingerprint)) === true;
+    return kind !== 'tell' && token < FIRST_REQUEST_TOKEN && !state.isRevoking;
   }
 }

@@ -55,8 +55,8 @@ export class RingKeys {
   }
 
   /**
-   * Encrypts with this key, starting with the next packet. Until the other keys are removed, nothing
-   * that they encrypt can change this member's keys, and `rotateEveryMs` waits.
+   * Encrypts with this key, starting with the next packet. Until the other keys are removed or a member
+   * that has this key rotates, nothing that they encrypt can change this member's keys, and `rotateEveryMs` waits.
    *
    * @throws CryptoError with `ERR_KEY_UNKNOWN` when it was not added
    */
@@ -67,6 +67,9 @@ export class RingKeys {
   /**
    * Stops accepting this key and revokes it, which the other members learn. The members also give up
    * every key that it could have fetched. Removing an unknown key has no effect.
+   *
+   * To remove a key that came by `add` and has not replaced another is a rollback. It is not revoked, so call this
+   * on every member.
    *
    * @throws CryptoError with `ERR_KEY_PRIMARY` for the key in use, and for the last key with which a process could
    * join, unless a key file keeps the rotated one

@@ -6,6 +6,7 @@ import { listed } from '../warner.ts';
 import type { Uses } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { isMember } from '../members/member.ts';
+import { isSameKey } from '../key-state/held-keys.ts';
 import type { KeyPost } from './key-post.ts';
 import { isRetiring, MAX_ROTATION } from '../key-state/key-state.ts';
 import { sealForVersion1 } from '../older/index.ts';
@@ -160,7 +161,9 @@ export class RotationDriver {
   #isDriving(): boolean {
     if (this.#keys.isUrgent) this.#hasTakenOver = true;
     if ([...this.#orders].some((order) => this.#isOurs(order))) return true;
-    const silenceMs = this.#context.ports.clock.now() - this.#driverSeenAt;
+    // A request that waits here takes over a step that is stuck, also from a driver that is not silent.
+    const since = this.#orders.size > 0 ? this.#changedAt : this.#driverSeenAt;
+    const silenceMs = this.#context.ports.clock.now() - since;
     const isAbandoned = silenceMs > 3 * this.#takeoverJitter * this.#scaled(FULL_ROUND_MS);
     if (isAbandoned && this.#keys.isRotating) this.#hasTakenOver = true;
     return this.#hasTakenOver;
@@ -221,10 +224,22 @@ export class RotationDriver {
     for (const record of this.#round.splice(0, BATCH_MEMBERS)) {
       const token = this.#tokens.get(record) ?? 0;
       this.#post.send(record.address, { key, version: 2 }, 'step', token);
-      // A member that stays silent may read only version 1.
       if (this.#rounds === 1 || !this.#isLate(record)) continue;
+      // A member that stays silent may read only version 1, or heed only the key that it was told to use.
       this.#post.send(record.address, { key: keyFor1, version: 1 }, 'step', token);
+      for (const own of this.#otherKeys(key))
+        this.#post.send(record.address, { key: own, version: 2 }, 'step', token);
     }
+  }
+
+  /**
+   * The keys to which an operator may have moved other members by hand. Using them vouches for the rotation, which a
+   * thief of the old key may have begun, so we do that only if a rotation was requested here.
+   */
+  #otherKeys(used: RingKey): readonly RingKey[] {
+    const { held, state } = this.#keys;
+    if (this.#orders.size === 0 || state.isByFile || held.own.length < 2) return [];
+    return held.own.filter((key) => !isSameKey(key, used));
   }
 
   /** Picks the old key, which lagging members have. Every third round picks the new key, in case they are ahead. */

@@ -2,7 +2,7 @@ import type { Keyring, RingKey } from '../../codec/index.ts';
 import { ringKeyOf } from '../../codec/index.ts';
 import type { Uses } from '../member-context.ts';
 import { Adoption } from './adoption.ts';
-import { followConfiguration } from './configured-keys.ts';
+import { followConfiguration, replacesFile } from './configured-keys.ts';
 import { HeldKeys, includesKey, isSameKey, namesOf } from '../key-state/held-keys.ts';
 import type { StoredKeys } from './key-file-text.ts';
 import type { KeyState, KeyView, NamedKey } from '../key-state/key-state.ts';
@@ -41,8 +41,8 @@ export interface KeysObserver {
   readonly onChange: () => void;
   /** The rotation state changed. */
   readonly onStep: () => void;
-  /** One more key could have fetched our sendable keys. */
-  readonly onExposed: () => void;
+  /** A key was added at run time, or one more key could have fetched our sendable keys. */
+  readonly onNews: () => void;
 }
 
 /** This member's keys and their rotation state, with every way in which they change. It sends nothing. */
@@ -51,7 +51,9 @@ export class SharedKeys {
   readonly #context: Context;
   readonly #observer: KeysObserver;
   readonly #adoption: Adoption;
-  readonly #configured: readonly string[];
+  #configured: readonly string[];
+  /** The key file, while we run on newly configured keys in its place and no member has shown which are right. */
+  #setAside: StoredKeys | null = null;
   #state = NO_ROTATION;
   #lineage: readonly string[] = [];
   #members = 0;
@@ -67,23 +69,24 @@ export class SharedKeys {
     this.held = new HeldKeys(context.keyring);
     this.#adoption = new Adoption(context, this.held);
     this.#usedSince = context.ports.clock.now();
-    if (saved !== null) this.#load(saved);
-    const isOperators = ({ fingerprint }: RingKey): boolean =>
-      this.#state.rotation === 0 || (saved?.version === 2 && fingerprint !== this.#state.newKey);
-    for (const key of this.ring)
-      if (isOperators(key) && !this.held.isSendable(key)) this.held.admit(key);
-    const [primary] = this.ring;
-    if (
-      primary !== undefined &&
-      includesKey(this.held.own, primary) &&
-      !this.held.isSendable(primary)
-    )
-      this.held.prefer(primary);
     const configured = context.config.encryption.keys.map(ringKeyOf);
     this.#configured = namesOf(configured);
-    if (saved !== null) this.#setRing(followConfiguration(this.held, saved.configured, configured));
-    this.held.keepSpare(configured);
+    if (saved !== null && replacesFile(configured, saved)) {
+      this.#setAside = saved;
+      this.#setRing(configured);
+      this.held.merge(saved.revocations, []);
+      this.#startWith(null, [...saved.ring, ...saved.admitting]);
+    } else {
+      this.#startWith(saved, configured);
+      if (saved !== null)
+        this.#setRing(followConfiguration(this.held, saved.configured, configured));
+    }
     this.held.tidy(this.awaited);
+  }
+
+  /** Whether we may yet go back to the keys of the key file, which must therefore stay as it is. */
+  get mayReturnToFile(): boolean {
+    return this.#setAside !== null;
   }
 
   get state(): KeyState {
@@ -141,7 +144,7 @@ export class SharedKeys {
       // While a key is awaited, a thief may have put its own among ours.
       admitting:
         this.awaited === null ? newest(held.admitting.filter(isShown), MAX_SENT_KEYS - 1) : [],
-      inventory: { own: namesOf(held.own), exposedTo: held.exposedTo },
+      inventory: { own: namesOf(held.own), added: held.added, exposedTo: held.exposedTo },
       revocations: new Map(newest([...held.revocations], MAX_SENT_REVOCATIONS)),
       lineage: this.#lineage,
       members: this.#members,
@@ -166,6 +169,7 @@ export class SharedKeys {
       isByHand: this.#isByHand,
       isUrgent: this.#isUrgent,
       own: namesOf(this.held.own),
+      added: this.held.added,
       exposedTo: this.held.exposedTo,
       configured: this.#configured,
     };
@@ -251,6 +255,28 @@ export class SharedKeys {
     });
   }
 
+  /** Goes back to the key file that was set aside, because a seed still has its keys and not the configured ones. */
+  returnToFile(): void {
+    const saved = this.#setAside;
+    if (saved === null) return;
+    this.#setAside = null;
+    this.#configured = saved.configured;
+    this.#change(() => {
+      const configured = this.held.own;
+      this.held.drop(configured);
+      this.#setRing(saved.ring);
+      this.#startWith(saved, configured);
+    });
+  }
+
+  /** Gives up the key file that was set aside, because the configured keys are in use. */
+  leaveFile(): void {
+    if (this.#setAside === null) return;
+    this.#setAside = null;
+    this.held.keepSpare([]);
+    this.#observer.onChange();
+  }
+
   /** Forgets all keys and rotations, as if the process had started with these keys. For a client, which revokes nothing. */
   startOver(keys: readonly RingKey[]): void {
     this.#change(() => {
@@ -328,8 +354,8 @@ export class SharedKeys {
   }
 
   /**
-   * Applies an operator's change to the keyring. A removed key is revoked. If the primary key is the operator's,
-   * so are all former keys and all keys that it could have fetched; otherwise new members still need those.
+   * Applies an operator's change to the keyring. If a key is removed while the primary key is the operator's,
+   * all former keys and all keys that it could have fetched are revoked; otherwise new members still need those.
    *
    * @param named - the key to use or remove, which a rotation may have taken out of the keyring
    */
@@ -346,14 +372,19 @@ export class SharedKeys {
       const removed = before.filter((key) => !this.ring.includes(key));
       const added = this.ring.filter((key) => !before.includes(key));
       const isChosen = what === 'use' || what === 'replace';
+      const isNew = (key: RingKey): boolean =>
+        !includesKey(held.own, key) && !held.isRevoked(key.fingerprint);
+      const fresh = what === 'add' ? namesOf(added.filter(isNew)) : [];
       for (const key of isChosen ? [primary, ...added] : added) {
         held.reinstate(key.fingerprint);
         held.give(key);
       }
+      held.noteAdded(fresh);
       if (isChosen) held.prefer(primary);
       if (isChosen || removed.length > 0) this.#isChosenAtRunTime = true;
       const isOwn = !held.isSendable(primary);
-      held.revoke(removed);
+      if (what === 'remove') for (const key of removed) held.remove(key);
+      else held.revoke(removed);
       if (isOwn && (removed.length > 0 || what === 'replace')) held.revokeFormer();
       if (isOwn && what === 'remove' && removed.length > 0 && !this.isRotating) {
         held.revoke(this.ring.filter((key) => held.isSendable(key)));
@@ -374,7 +405,7 @@ export class SharedKeys {
   #change(change: () => void): void {
     const { held } = this;
     const [ring, state, isByHand] = [this.ring, this.#state, this.#isByHand];
-    const { changes, exposedTo } = held;
+    const { added, changes, exposedTo } = held;
     change();
     if (!this.isRotating) this.#isUrgent = false;
     held.tidy(this.awaited);
@@ -386,8 +417,23 @@ export class SharedKeys {
       this.#observer.onStep();
     }
     const isSame = ring === this.ring && changes === held.changes && isByHand === this.#isByHand;
+    if (isStep || ring !== this.ring) this.leaveFile();
     if (isStep || !isSame) this.#observer.onChange();
-    if (held.exposedTo.some((name) => !exposedTo.includes(name))) this.#observer.onExposed();
+    const isExposed = held.exposedTo.some((name) => !exposedTo.includes(name));
+    if (isExposed || held.added.length > added.length) this.#observer.onNews();
+  }
+
+  /** Takes the keyring's keys for the operator's, unless the key file says that a rotation brought them. */
+  #startWith(saved: StoredKeys | null, spare: readonly RingKey[]): void {
+    const { held } = this;
+    if (saved !== null) this.#load(saved);
+    const isOperators = ({ fingerprint }: RingKey): boolean =>
+      this.#state.rotation === 0 || (saved?.version === 2 && fingerprint !== this.#state.newKey);
+    for (const key of this.ring) if (isOperators(key) && !held.isSendable(key)) held.admit(key);
+    const [primary] = this.ring;
+    if (primary !== undefined && includesKey(held.own, primary) && !held.isSendable(primary))
+      held.prefer(primary);
+    held.keepSpare(spare);
   }
 
   #load(saved: StoredKeys): void {
@@ -401,6 +447,7 @@ export class SharedKeys {
       if (key !== undefined) this.held.give(key);
     }
     for (const key of saved.admitting) this.held.admit(key);
+    this.held.noteAdded(saved.added);
     this.held.expose(saved.exposedTo);
     this.#state = saved.state;
     this.#lineage = saved.lineage;

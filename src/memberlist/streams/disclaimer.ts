@@ -1,5 +1,5 @@
 import type { Address } from '../../runtime/index.ts';
-import { utf8 } from '../../runtime/index.ts';
+import { formatAddress, utf8 } from '../../runtime/index.ts';
 import type { Uses } from '../member-context.ts';
 
 /*
@@ -29,6 +29,34 @@ export async function sendDisclaimer({ ports }: Uses<'ports'>, to: Address): Pro
     connection.write(DISCLAIMER);
     connection.end();
   });
+}
+
+/** Sends the disclaimer to each member that has refused a command's key, unless that was routine. */
+export class Disclaimers {
+  readonly #context: Uses<'ports'>;
+  readonly #owed = new Map<string, Address>();
+  readonly #sending = new Set<Promise<void>>();
+
+  constructor(context: Uses<'ports'>) {
+    this.#context = context;
+  }
+
+  refused(by: Address): void {
+    this.#owed.set(formatAddress(by), by);
+  }
+
+  /** Call it when the request for the member's key has ended. @param isRoutine - it fetched a rotated key, so nobody warned */
+  settle(at: Address, isRoutine: boolean): void {
+    if (!this.#owed.delete(formatAddress(at)) || isRoutine) return;
+    const sent = sendDisclaimer(this.#context, at).then(() => void this.#sending.delete(sent));
+    this.#sending.add(sent);
+  }
+
+  /** Sends what is owed, and waits until all is sent. */
+  async finish(): Promise<void> {
+    for (const at of this.#owed.values()) this.settle(at, false);
+    await Promise.all(this.#sending);
+  }
 }
 
 const LIMIT_MS = 1_000;

@@ -12,6 +12,7 @@ import {
 import type { Uses } from '../member-context.ts';
 import type { KeysContext } from '../keys/cluster-keys.ts';
 import { lackingKey } from '../keys/key-check.ts';
+import type { Disclaimers } from './disclaimer.ts';
 import { MessageStream } from './message-stream.ts';
 
 type Context = Uses<
@@ -39,6 +40,8 @@ export interface ExchangeOptions {
 
 /** The client side of streams: one request, at most one reply, then the stream ends. */
 export class StreamClient {
+  /** Set for a command, which owns up to the requests that were refused for their key. */
+  disclaimers: Disclaimers | null = null;
   readonly #context: Context;
   /** For each open stream, the function that abandons it. */
   readonly #open = new Set<() => void>();
@@ -76,7 +79,9 @@ export class StreamClient {
           // We may have missed a key rotation, so ask the peer for the current key.
           asksLeft -= 1;
           clusterKeys.openLacking(error);
+          this.disclaimers?.refused(to);
           const retry = (isShared: boolean): void => {
+            this.disclaimers?.settle(to, isShared && clusterKeys.shared.state.rotation > 0);
             if (isCancelled) return;
             if (isShared) abandon = attempt();
             else done(clusterKeys.explain(error), null);

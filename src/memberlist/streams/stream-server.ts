@@ -138,6 +138,7 @@ export class StreamServer {
     const onData = (bytes: Uint8Array): void => {
       if (stream.receivedBytes > 0 || !isDisclaimer(bytes)) return stream.handlers.onData(bytes);
       stream.stopReading();
+      clusterKeys.warnNow(connection.remote.host);
       this.#context.journal.excuse(connection.remote.host);
       connection.end();
     };

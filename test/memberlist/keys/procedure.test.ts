@@ -98,12 +98,18 @@ class Service {
   }
 
   async restart(pod: Pod): Promise<void> {
-    await this.#stop(pod.node);
+    await this.stop(pod.node);
     pod.node = await this.#spawn(
       pod.keys,
       pod.files,
       this.pods.filter((other) => other !== pod).slice(0, 1),
     );
+  }
+
+  async restartTogether(): Promise<void> {
+    for (const { node } of this.pods) await this.stop(node);
+    for (const [at, pod] of this.pods.entries())
+      pod.node = await this.#spawn(pod.keys, pod.files, this.pods.slice(0, at));
   }
 
   /** Starts a member that is not the service's. Returns it with the error of its join. */
@@ -118,7 +124,7 @@ class Service {
 
   async admits(key: Uint8Array): Promise<boolean> {
     const [node, error] = await this.visit([key]);
-    await this.#stop(node);
+    await this.stop(node);
     return error === null;
   }
 
@@ -151,7 +157,7 @@ class Service {
     return node;
   }
 
-  async #stop({ member }: MemberNode): Promise<void> {
+  async stop({ member }: MemberNode): Promise<void> {
     await this.cluster.settle(member.leave());
     await this.cluster.settle(member.close());
   }
@@ -364,11 +370,10 @@ test('the new key admits while some members encrypt with it and others with a ro
   await service.cluster.close();
 });
 
-test('a member warns if its first key was revoked by an earlier rollback', async () => {
-  const service = await Service.start('keyring', [OLD]);
+test('a member warns if its first key is revoked', async () => {
+  const service = await Service.start('keyring', [OLD, NEW]);
   const quiet = warningsOf(service.first);
-  await service.give([OLD, NEW]);
-  await service.give([OLD]);
+  for (const { node } of service.pods) node.member.keyring.replaceKeys([OLD], OLD);
   const node = await service.cluster.spawn({ encryption: { keys: [NEW, OLD] } });
   const warnings = warningsOf(node);
   await service.cluster.settle(node.member.join([service.first.host]));
@@ -381,18 +386,124 @@ test('a member warns if its first key was revoked by an earlier rollback', async
   await service.cluster.close();
 });
 
-test('a member warns if its key file overrides newly configured keys', async () => {
-  const service = await Service.start('environment beside a key file', [OLD]);
-  const pod = service.pods[0] as Pod;
-  for (const [keys, expected] of [
-    [[OLD], /^$/],
-    [[NEW], /^WARN_KEY_FILE .*is not used/],
-  ] as const) {
-    pod.keys = keys;
-    await service.restart(pod);
-    const warnings = warningsOf(pod.node);
-    service.cluster.runFor(5000);
-    assert.match(warnings.join(), expected);
+for (const way of ['keyring', 'secret', 'key file'] as const) {
+  slow(`a rollback through the ${way} revokes nothing, and the last step does`, async () => {
+    const service = await Service.start(way, [OLD]);
+    const { cluster, pods } = service;
+    await cluster.settle(service.first.member.rotateKey());
+    const forth = way === 'keyring' ? [STEPS[0], STEPS[1], STEPS[0]] : [STEPS[0]];
+    // This member starts with both keys, and must learn from the others which is the new one.
+    for (const keys of forth) await service.give(keys, () => service.restart(pods[0] as Pod));
+    await service.give([OLD]);
+    cluster.runFor(40_000);
+    assert.equal(await service.admits(NEW), false);
+
+    const [early] = await service.visit([OLD, NEW]);
+    cluster.runFor(3000);
+    early.member.keyring.use(NEW);
+    await service.stop(early);
+    for (const keys of STEPS) await service.give(keys);
+    cluster.runFor(30_000);
+    const [late] = await service.visit([NEW, OLD]);
+    cluster.runFor(3000);
+    assert.throws(() => late.member.keyring.use(OLD), { code: 'ERR_KEY_UNKNOWN' });
+    assert.deepEqual(service.failed, []);
+    await cluster.close();
+  });
+}
+
+slow('rotateKey succeeds on every member while only one has called use', async () => {
+  for (const isRotated of [false, true]) {
+    for (const at of [0, 1]) {
+      const service = await Service.start('keyring', [OLD, NEW]);
+      const { cluster, first, pods } = service;
+      if (isRotated) await cluster.settle(first.member.rotateKey());
+      first.member.keyring.use(NEW);
+      const { member } = (pods[at] as Pod).node;
+      const { fingerprint, missing } = await cluster.settle(member.rotateKey({ timeoutMs: 5000 }));
+      const used = pods.map(({ node }) => primaryOf(node));
+      assert.deepEqual([missing, used], [[], pods.map(() => fingerprint)]);
+      await cluster.close();
+    }
+  }
+});
+
+test('a member that has called use follows no rotation of a process with only the old key', async () => {
+  const service = await Service.start('keyring', [OLD, NEW]);
+  const [outsider] = await service.visit([OLD]);
+  service.cluster.runFor(2000);
+  service.first.member.keyring.use(NEW);
+  for (const revoke of [true, false]) {
+    outsider.member.rotateKey({ key: GIVEN, revoke, timeoutMs: 4000 }).catch(() => undefined);
+    service.cluster.runFor(15_000);
+    assert.equal(primaryOf(service.first), keyFingerprint(NEW));
   }
   await service.cluster.close();
+});
+
+slow('rotations at any moment of steps 2 and 3 in key files end, and split nothing', async () => {
+  for (const delayMs of [0, 10, 30]) {
+    const service = await Service.start('key file', [OLD]);
+    const { cluster, pods } = service;
+    for (const keys of [STEPS[0], [OLD] as const, STEPS[0]]) await service.give(keys);
+    for (const keys of STEPS.slice(1)) {
+      for (const { files, node } of pods) {
+        // A rotation makes the member read its file, before it saves the new key there.
+        const rotated = (pods[2] as Pod).node.member.rotateKey({ timeoutMs: 20_000 });
+        cluster.runFor(delayMs);
+        files.set(PATH, textOf(keys));
+        await cluster.settle(rotated);
+        cluster.runFor(10_000);
+        await cluster.settle(node.member.rotateKey({ timeoutMs: 5000 }));
+        assert.equal(await service.admits(NEW), true);
+      }
+      assert.equal(await service.admits(OLD), false);
+    }
+    assert.deepEqual(service.failed, []);
+    await cluster.close();
+  }
+});
+
+slow(
+  'newly configured keys replace those of the key files once all members have stopped',
+  async () => {
+    const service = await Service.start('environment beside a key file', [OLD]);
+    const { cluster, pods } = service;
+    await cluster.settle(service.first.member.rotateKey());
+    // One by one, each finds the others on the keys of its file, stays with them, and says so.
+    for (const pod of pods) {
+      pod.keys = [NEW];
+      await service.restart(pod);
+      const warnings = warningsOf(pod.node);
+      cluster.runFor(5000);
+      assert.match(warnings.join(), /^WARN_KEY_FILE .*is not used/);
+      assert.equal(pod.node.member.memberCount, 3);
+    }
+    const [outsider, error] = await service.visit([OLD]);
+    assert.equal(error, null);
+
+    await service.restartTogether();
+    const warnings = warningsOf(service.first);
+    cluster.runFor(60_000);
+    service.assertShutOut(outsider, '');
+    assert.doesNotMatch(warnings.join(), /WARN_KEY_FILE/);
+    assert.deepEqual([await service.admits(OLD), await service.admits(NEW)], [false, true]);
+    for (const { files } of pods) assert.ok(!files.get(PATH)?.includes(toHex(OLD)));
+    await cluster.close();
+  },
+);
+
+test('a mistaken configuration leaves the key file as it is while the member is alone', async () => {
+  const cluster = new MemberCluster();
+  const files = new MemoryFiles();
+  const texts: unknown[] = [];
+  for (const key of [OLD, NEW]) {
+    const node = await cluster.spawn({ encryption: { keys: [key], keyFile: PATH } }, { files });
+    cluster.runFor(5000);
+    assert.equal(primaryOf(node), keyFingerprint(key));
+    await cluster.settle(node.member.close());
+    texts.push(files.get(PATH));
+  }
+  assert.equal(texts[1], texts[0]);
+  await cluster.close();
 });
