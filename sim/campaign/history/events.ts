@@ -164,6 +164,8 @@ export interface EventFields {
   parted: { side: readonly string[]; others: readonly string[]; isTotal: boolean };
   healed: object;
 
+  /** The calm is over: mild faults return, to overlap a change of key. */
+  stirred: object;
   /** From now on nothing is lost or delayed, and no process fails. */
   calm: object;
   /** Faults and writes have ended. The reads that follow are final, unless another rest comes. */

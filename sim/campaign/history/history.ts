@@ -104,13 +104,17 @@ export class History {
 
   /** Whether nothing has been lost or delayed since the event. */
   isCalmAt({ n }: { readonly n: number }): boolean {
-    return this.conditions.isPrompt || n > (this.of('calm')[0]?.n ?? Infinity);
+    return this.conditions.isPrompt || this.#isInCalm(n);
   }
 
   /** Whether the cluster has been calm since the event, and able to open links. */
   hasLinksAt({ n }: { readonly n: number }): boolean {
     const { isPrompt, hasLinks } = this.conditions;
-    return (isPrompt && hasLinks) || n > (this.of('calm')[0]?.n ?? Infinity);
+    return (isPrompt && hasLinks) || this.#isInCalm(n);
+  }
+
+  #isInCalm(n: number): boolean {
+    return n > (this.of('calm')[0]?.n ?? Infinity) && n < (this.of('stirred')[0]?.n ?? Infinity);
   }
 
   #follow(life: Life, event: Event): void {

@@ -1,7 +1,8 @@
 import type { Table } from '../../../src/networkdb/index.ts';
 import { NetworkDB, utf8 } from '../../../src/networkdb/index.ts';
+import { randomBelow, randomFraction, SeededRandom } from '../../../src/runtime/index.ts';
 import { perform } from '../service/acts.ts';
-import { outcomeOf } from '../service/caller.ts';
+import { nth, outcomeOf } from '../service/caller.ts';
 import { Disk, KEY_FILE } from './disk.ts';
 import type { Fleet, Vessel } from './fleet.ts';
 import { distribute, isCurrent, rekey, replaceKeys, textOf } from './key-steps.ts';
@@ -9,8 +10,12 @@ import { optionsOf } from './options.ts';
 import type { Step } from './script.ts';
 
 /*
- * The three steps of "Change the key" in docs/keys.md, during deploys, writes and rotations. A process that keeps the
- * old key is a member throughout. It runs no service, so it shares only a network of its own with the members.
+ * "Change the key" in docs/keys.md, with rollbacks and retries, during deploys, writes and rotations. The run's mild
+ * faults return meanwhile: packets are lost, doubled and reordered, and processes crash. Partitions do not, because a
+ * member that misses the last step is shut out by design.
+ *
+ * A process that keeps the old key is a member at the start. It runs no service, so it shares only a network of its
+ * own with the members.
  */
 
 type Keys = readonly [Uint8Array, ...Uint8Array[]];
@@ -21,98 +26,169 @@ const VAULT = 'vault';
 const STEP_MS = 3_000;
 /** The manual's half a minute. */
 const WORTHLESS_MS = 30_000;
+const MAX_LOSS_RATE = 0.1;
+/** In each step, about this many members are disturbed, however large the cluster is. */
+const DISTURBED = 1.5;
 
 /** Changes the key in the way that the step draws. */
 export async function changeKey(fleet: Fleet, step: Step): Promise<void> {
-  const { settings, vessels, world } = fleet;
   const [old, second] = fleet.keys;
   // In a prompt run no member may be declared dead.
-  if (
-    !isCurrent(fleet) ||
-    settings.isPrompt ||
-    old === undefined ||
-    second !== undefined ||
-    vessels.length < 2
-  )
-    return;
-  const others = step.key % 2 === 0 ? 'the environment' : 'the keyring';
-  const way = settings.hasKeyFile && step.key % 3 !== 0 ? 'files' : others;
-  fleet.count(`keys changed through ${way}`);
-  const holder = await startHolder(fleet, step, old);
-  const written: string[] = [];
-  const write = async (vessel: Vessel): Promise<void> => {
-    const key = String(written.length);
-    perform(vessel.service, 'setting', { ...step, key: step.key + written.length });
-    (await vaultOf(vessel.node.db)).set(key, 'secret');
-    written.push(key);
-  };
-  if (step.other % 3 !== 0) await outcomeOf((vessels[0] as Vessel).node.db.rotateKey());
-  await write(vessels[0] as Vessel);
+  if (!isCurrent(fleet) || fleet.settings.isPrompt || fleet.vessels.length < 2) return;
+  if (old !== undefined && second === undefined) await new KeyChange(fleet, step, old).play();
+}
 
-  const next = distribute(fleet);
-  let turn = 0;
-  for (const keys of [[old, next], [next, old], [next]] as const) {
-    fleet.keys = keys;
-    for (const member of [...vessels]) {
-      const draw = ((step.node << 16) | step.other) >> (2 * (turn++ % 14));
-      if (way === 'files') member.disk.set(KEY_FILE, keys.map(textOf).join(''));
-      if (way === 'the keyring') callKeyring(member, keys, old);
-      await world.sleep(step.ms % STEP_MS);
-      const isDeployed = way === 'the environment' || (draw & 1) === 0;
-      const vessel = isDeployed ? await replace(fleet, member, keys, way, step) : member;
-      if ((draw & 2) === 0 && step.ms % 2 === 0) rekey(fleet, vessel);
-      await write(vessel);
-    }
+class KeyChange {
+  readonly #fleet: Fleet;
+  readonly #step: Step;
+  readonly #old: Uint8Array;
+  readonly #way: Way;
+  readonly #random: SeededRandom;
+  readonly #written: string[] = [];
+
+  constructor(fleet: Fleet, step: Step, old: Uint8Array) {
+    this.#fleet = fleet;
+    this.#step = step;
+    this.#old = old;
+    this.#random = new SeededRandom((step.node << 16) | step.other);
+    const others = step.key % 2 === 0 ? 'the environment' : 'the keyring';
+    this.#way = fleet.settings.hasKeyFile && step.key % 5 < 3 ? 'files' : others;
+  }
+
+  async play(): Promise<void> {
+    const [fleet, old, written] = [this.#fleet, this.#old, this.#written];
+    const { vessels, world } = fleet;
+    fleet.count(`keys changed through ${this.#way}`);
+    const holder = await startHolder(fleet, this.#step, old);
+    if (this.#happens(2 / 3)) await outcomeOf(this.#anyMember().node.db.rotateKey());
+    await this.#write(this.#anyMember());
     await world.sleep(STEP_MS);
-  }
-  fleet.keys = [old];
-  replaceKeys(fleet, next);
-  await world.sleep(WORTHLESS_MS);
 
-  const before = written.length;
-  for (const vessel of vessels) await write(vessel);
-  await world.sleep(WORTHLESS_MS);
-  const vaults = await Promise.all(vessels.map(({ node }) => vaultOf(node.db)));
-  fleet.record({
-    kind: 'keyChanged',
-    way,
-    readBefore: written.slice(0, before).filter((key) => holder.vault.has(key)).length,
-    readAfter: written.slice(before).filter((key) => holder.vault.has(key)).length,
-    lost: written.filter((key) => !vaults.every((vault) => vault.has(key))).length,
-  });
-  holder.crash();
+    this.#stir();
+    const next = distribute(fleet);
+    const stages: readonly Keys[] = [[old], [old, next], [next, old], [next]];
+    for (const stage of this.#route()) await this.#take(stages[stage] as Keys);
+    fleet.keys = [old];
+    replaceKeys(fleet, next);
+    await world.sleep(WORTHLESS_MS);
+
+    const before = written.length;
+    for (const vessel of vessels) await this.#write(vessel);
+    fleet.endFaults();
+    await world.sleep(WORTHLESS_MS);
+    const vaults = await Promise.all(vessels.map(({ node }) => vaultOf(node.db)));
+    fleet.record({
+      kind: 'keyChanged',
+      way: this.#way,
+      readBefore: written.slice(0, before).filter((key) => holder.vault.has(key)).length,
+      readAfter: written.slice(before).filter((key) => holder.vault.has(key)).length,
+      lost: written.filter((key) => !vaults.every((vault) => vault.has(key))).length,
+    });
+    holder.crash();
+  }
+
+  /** The steps in the order in which they are taken; 0 is the start. In key files, step 2 is final. */
+  #route(): readonly number[] {
+    const ofStep2 =
+      this.#way === 'files'
+        ? []
+        : [
+            [2, 1],
+            [2, 1, 0, 1],
+          ];
+    const detour = this.#pick([[], [0, 1], ...ofStep2]);
+    this.#fleet.count('steps of a change of key rolled back', detour.length / 2);
+    return [1, ...detour, 2, 3];
+  }
+
+  #stir(): void {
+    const fleet = this.#fleet;
+    const { duplicateRate, jitterMs, lossRate, reorderRate } = fleet.settings;
+    if (lossRate + duplicateRate + reorderRate + jitterMs === 0 && !fleet.has('crash')) return;
+    fleet.count('changes of key under faults');
+    fleet.record({ kind: 'stirred' });
+    const links = { duplicateRate, jitterMs, reorderRate };
+    fleet.world.setLinks({ ...links, lossRate: Math.min(lossRate, MAX_LOSS_RATE) });
+  }
+
+  /** Takes one step on each member in turn. */
+  async #take(keys: Keys): Promise<void> {
+    const [fleet, way] = [this.#fleet, this.#way];
+    const before = fleet.keys;
+    const members = [...fleet.vessels];
+    const share = Math.min(1 / 2, DISTURBED / members.length);
+    fleet.keys = keys;
+    fleet.world.note(`a step of a change of key through ${way} begins`);
+    for (const member of members) {
+      if (way !== 'the environment') fleet.give(member, keys);
+      if (way === 'files') member.disk.set(KEY_FILE, keys.map(textOf).join(''));
+      if (way === 'the keyring') callKeyring(member, before, keys);
+      await fleet.world.sleep(randomBelow(this.#random, Math.round(2 * share * STEP_MS)));
+      const isDeployed = way === 'the environment' || this.#happens(share);
+      const vessel = isDeployed ? await this.#replace(member, keys) : member;
+      if (this.#happens(share / 2)) rekey(fleet, this.#anyMember());
+      await this.#write(vessel);
+    }
+    await fleet.world.sleep(STEP_MS);
+  }
+
+  /** Replaces a member by a process with the keys of this step, which starts before or after the member stops. */
+  async #replace(member: Vessel, keys: Keys): Promise<Vessel> {
+    const [fleet, way] = [this.#fleet, this.#way];
+    const overlaps = this.#happens(1 / 2);
+    if (!overlaps) await this.#end(member);
+    // A key file that an operator wrote wins over the configuration.
+    const isMembers = member.disk.get(KEY_FILE)?.includes('#: configured') !== false;
+    const keepsDisk = !overlaps && (way === 'files' || isMembers);
+    const disk = keepsDisk ? member.disk : new Disk(`${member.disk.id}+`);
+    if (way === 'files' && !keepsDisk) {
+      disk.hasReadOnlyKeys = this.#happens(1 / 2);
+      disk.set(KEY_FILE, keys.map(textOf).join(''));
+    }
+    const vessel = await fleet.start({ disk, keys });
+    await fleet.join(vessel);
+    for (const network of fleet.networks) fleet.enter(vessel, network, 0);
+    await vaultOf(vessel.node.db);
+    if (overlaps) await this.#end(member);
+    return vessel;
+  }
+
+  /** A member crashes only if the others have all writes, so that none may be lost. */
+  async #end(member: Vessel): Promise<void> {
+    const fleet = this.#fleet;
+    const vaults = await Promise.all(fleet.vessels.map(({ node }) => vaultOf(node.db)));
+    const isSpread = vaults.every((vault) => this.#written.every((key) => vault.has(key)));
+    if (fleet.has('crash') && isSpread && this.#happens(1 / 3)) {
+      fleet.count('crashes during a change of key');
+      fleet.crash(member);
+    } else await fleet.stop(member, true);
+  }
+
+  async #write({ node, service }: Vessel): Promise<void> {
+    const [step, written] = [this.#step, this.#written];
+    const key = String(written.length);
+    perform(service, 'setting', { ...step, key: step.key + written.length });
+    (await vaultOf(node.db)).set(key, 'secret');
+    written.push(key);
+  }
+
+  #anyMember(): Vessel {
+    return this.#pick(this.#fleet.vessels);
+  }
+
+  #pick<Item>(items: readonly Item[]): Item {
+    return nth(items, randomBelow(this.#random, items.length)) as Item;
+  }
+
+  #happens(share: number): boolean {
+    return randomFraction(this.#random) < share;
+  }
 }
 
-function callKeyring({ node: { db } }: Vessel, [first, second]: Keys, old: Uint8Array): void {
-  if (second === undefined) db.keyring.remove(old);
-  else if (first === old) db.keyring.add(second);
-  else db.keyring.use(first);
-}
-
-/** Replaces a member by a process with the keys of this step, which starts before or after the member stops. */
-async function replace(
-  fleet: Fleet,
-  member: Vessel,
-  keys: Keys,
-  way: Way,
-  { node }: Step,
-): Promise<Vessel> {
-  const overlaps = node % 2 === 0;
-  if (!overlaps) await fleet.stop(member, true);
-  // A key file that an operator wrote wins over the configuration.
-  const isMembers = member.disk.get(KEY_FILE)?.includes('#: configured') !== false;
-  const keepsDisk = !overlaps && (way === 'files' || isMembers);
-  const disk = keepsDisk ? member.disk : new Disk(`${member.disk.id}+`);
-  if (way === 'files' && !keepsDisk) {
-    disk.hasReadOnlyKeys = node % 4 === 0;
-    disk.set(KEY_FILE, keys.map(textOf).join(''));
-  }
-  const vessel = await fleet.start({ disk, keys });
-  await fleet.join(vessel);
-  for (const network of fleet.networks) fleet.enter(vessel, network, 0);
-  await vaultOf(vessel.node.db);
-  if (overlaps) await fleet.stop(member, true);
-  return vessel;
+function callKeyring({ node: { db } }: Vessel, before: readonly Uint8Array[], keys: Keys): void {
+  for (const key of keys) if (!before.includes(key)) db.keyring.add(key);
+  if (keys[0] !== before[0]) db.keyring.use(keys[0]);
+  for (const key of before) if (!keys.includes(key)) db.keyring.remove(key);
 }
 
 async function startHolder(

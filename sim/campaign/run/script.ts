@@ -119,7 +119,8 @@ export function scriptOf(stage: Stage, below: Below): readonly Step[] {
   if (below(3) === 0) script.add('operate');
   for (let i = below(4); i >= 0; i -= 1) script.add(CALM_KINDS[below(3)] as StepKind);
   script.add('knock');
-  if (nodes <= 4 && below(2) === 0) script.add('changeKey');
+  // Few runs have more than four members, so all of those change their key, except crowds.
+  if (nodes <= 4 ? below(2) === 0 : nodes <= 16) script.add('changeKey');
   return script.steps;
 }
 
