@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import { FIRST_LINE, LAST_LINE } from '../../src/cli/export-format.ts';
 import { keyFingerprint } from '../../src/codec/index.ts';
-import { MemoryFiles } from '../../src/simulator/index.ts';
+import { createMemoryRuntime, MemoryFiles } from '../../src/simulator/index.ts';
 import { runCommand, settleFully, startCommand } from '../support/command.ts';
 import { KEY, Shop } from '../support/shop.ts';
 import { slow } from '../support/slow.ts';
@@ -144,6 +144,28 @@ for (const isRotated of [false, true]) {
     },
   );
 }
+
+slow(
+  'a member that restarts at its address after a rotation leaves no warning in the verdict',
+  async () => {
+    const shop = await Shop.of(3);
+    await shop.settle(shop.node(1).db.rotateKey());
+    const { host } = shop.node(3);
+    await shop.kill(3);
+    const runtime = createMemoryRuntime({ network: shop.network, host, seed: 9 });
+    const { db } = await shop.spawnDb({
+      nodeName: 'd3',
+      bindAddress: host,
+      runtime,
+      encryption: { keys: [KEY] },
+    });
+    await shop.sleep(3_000);
+    assert.ok(db.stats().membership.counters['warnings.WARN_FOREIGN_TRAFFIC']! > 0);
+    await shop.settle(db.join([shop.node(1).host]));
+    await shop.sleep(5_000);
+    assert.doesNotMatch((await shop.run(['status'])).output, /WARN_FOREIGN_TRAFFIC/);
+  },
+);
 
 slow('an import survives rotations, and a change of key in its key file', async () => {
   const shop = await Shop.of(2);

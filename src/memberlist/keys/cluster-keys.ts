@@ -27,7 +27,7 @@ type Context = Uses<
   | 'ports'
   | 'table'
   | 'warn'
->;
+> & { readonly journal: { excuse(host: string): void } };
 
 /** The context of a component that needs the cluster's keys. */
 export interface KeysContext {
@@ -62,13 +62,19 @@ export class ClusterKeys {
   #hasReportedFirstKey = false;
   /** Hosts whose traffic we could not decrypt, each with its warning and the timer for it. */
   readonly #pendingWarnings = new Map<string, { readonly timer: Timer; warn(): void }>();
+  /** Hosts that we warned about before joining. If the cluster turns out to have rotated, they were members that knew our address. */
+  readonly #refusedAlone = new Set<string>();
 
   constructor(context: Context, saved: SavedKeys | null) {
     this.#context = context;
     const { keyFile, keyLogFile, rotateEveryMs } = context.config.encryption;
     this.#logKeys = keyLogFile === null ? null : keyLog(context, keyLogFile);
     this.shared = new SharedKeys(context, saved?.keys ?? null, {
-      onStep: () => this.driver.changed(),
+      onStep: () => {
+        this.driver.changed();
+        for (const host of this.#refusedAlone) context.journal.excuse(host);
+        this.#refusedAlone.clear();
+      },
       onChange: () => {
         this.#logKeys?.();
         this.#file?.save();
@@ -166,7 +172,12 @@ export class ClusterKeys {
     if (refusal.code !== 'ERR_KEY_MISMATCH') return warn();
     const isMember = this.#context.endpoints.find(from) !== undefined;
     if (isMember) this.requests.ask(from);
-    else if (this.shared.state.rotation === 0) return warn();
+    else if (this.shared.state.rotation === 0) {
+      const isAlone = this.#context.table.memberCount() <= 1;
+      if (isAlone && this.#refusedAlone.size < MAX_PENDING_WARNINGS)
+        this.#refusedAlone.add(from.host);
+      return warn();
+    }
     if (this.#pendingWarnings.has(from.host) || this.#pendingWarnings.size >= MAX_PENDING_WARNINGS)
       return;
     const timer = this.#context.ports.clock.schedule(WARNING_DELAY_MS, () =>
