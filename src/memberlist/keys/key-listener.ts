@@ -61,6 +61,7 @@ export class KeyListener {
       if (this.#isAtLastStep(message, key)) shared.hurry();
     } else {
       if (isCurrent && this.#heeds(message, key)) this.#follow(message, key);
+      else if (isSameKey(key, shared.awaited ?? undefined)) shared.outbid(message.state);
       const isSameState = compareKeyStates(message.state, shared.state) === 0;
       if (isSameState && kind === 'answer') driver.confirmed(token);
       if (isSameState && kind === 'step' && this.#heeds(message, key)) driver.sawDriver();

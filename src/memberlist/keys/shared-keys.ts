@@ -311,6 +311,14 @@ export class SharedKeys {
     });
   }
 
+  /** Puts our rotation by file ahead of a `rotateKey()` that began beside it. Otherwise each would wait for the other. */
+  outbid(theirs: KeyState): void {
+    const { isByFile, step } = this.#state;
+    if (!isByFile || step !== 'added' || theirs.isByFile || theirs.rotation >= MAX_ROTATION) return;
+    if (compareKeyStates(theirs, this.#state) > 0)
+      this.#change(() => this.#enter({ rotation: theirs.rotation + 1 }));
+  }
+
   /** Takes the next step. Call it once every member has taken the current one. */
   advance(): void {
     const { isByFile, isGiven, isRevoking, newKey, step } = this.#state;

@@ -507,3 +507,18 @@ test('a mistaken configuration leaves the key file as it is while the member is 
   assert.equal(texts[1], texts[0]);
   await cluster.close();
 });
+
+test('step 2 in a key file and a rotation that begins beside it both end', async () => {
+  // Equal numbers are ordered by fingerprint, so try a key on each side of the new one.
+  const keys = Array.from({ length: 32 }, (_, at) => new Uint8Array(32).fill(10 + at));
+  for (const isHigher of [false, true]) {
+    const key = keys.find((one) => keyFingerprint(one) > keyFingerprint(NEW) === isHigher);
+    const service = await Service.start('secret', [OLD, NEW]);
+    const [edited, other] = service.pods as [Pod, Pod];
+    edited.files.set(PATH, textOf([NEW, OLD]));
+    service.cluster.runFor(2100);
+    await service.cluster.settle(other.node.member.rotateKey({ key: key!, timeoutMs: 20_000 }));
+    assert.deepEqual([await service.admits(OLD), await service.admits(NEW)], [false, true]);
+    await service.cluster.close();
+  }
+});
