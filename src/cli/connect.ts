@@ -89,6 +89,10 @@ export async function connect(
         [...addressesOf([here], 'ports'), ...addressesOf([here], 'laterPorts')],
         keyed,
       );
+    if (contact !== null)
+      terminal.tell(
+        'note: no seed in NETWORKDB_SEEDS answers, so a member on this machine is asked',
+      );
   }
   if (contact !== null) return clusterOf(contact, named, terminal);
   targets.forEach(seedPortsOf);
@@ -131,7 +135,8 @@ async function firstContact(
     for (const { secrets, wires } of tries) {
       const result = await tryWires(seed, wires, secrets, clients);
       if (typeof result !== 'string') return result;
-      failed[at]?.push(result);
+      // A try without a key, after one with a key, would advise to give a key.
+      if (secrets.keys.length > 0 || failed[at]?.length === 0) failed[at]?.push(result);
     }
     return null;
   });

@@ -143,7 +143,8 @@ export class QueryClient {
   }
 
   async #listen(): Promise<void> {
-    const { config, ports, server } = this.#parts;
+    const { clusterKeys, config, ports, server } = this.#parts;
+    clusterKeys.requests.useStreams((datagram, from) => clusterKeys.receive(datagram, from));
     const inbound = new Inbound(this.#parts, 'queryClient');
     this.#parts.client.disclaimers = new Disclaimers(this.#parts);
     const { streamTimeoutMs, maxStreamMessageBytes } = config.limits;

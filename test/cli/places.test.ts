@@ -4,6 +4,7 @@ import type { TestContext } from 'node:test';
 import { test } from 'node:test';
 
 import { joinCluster } from '../../src/index.ts';
+import { keyDatagramReader } from '../../src/memberlist/keys/key-stream.ts';
 import type { Address, StreamConnection } from '../../src/runtime/index.ts';
 import { createMemoryRuntime, MemoryNames } from '../../src/simulator/index.ts';
 import { runCommand, settleFully } from '../support/command.ts';
@@ -63,6 +64,43 @@ slow('through a port forward, every member is checked and the commands work', as
   assert.equal(shop.flags(12).get('sale'), true);
   const backup = await shop.run(['export', ...seed]);
   assert.deepEqual([backup.exitCode, /"key":"sale"/.test(backup.output)], [0, true]);
+});
+
+test('through a port forward, the configured key fetches a rotated one, and no other key does', async () => {
+  const shop = await Shop.of(3);
+  const seed = await portForward(shop);
+  await shop.settle(shop.node(2).db.rotateKey());
+  assert.equal((await shop.run(['rotate-key', ...seed])).exitCode, 0);
+  await shop.sleep(10_000);
+  assert.match((await shop.run(['status', ...seed])).output, /^shop: OK, 3 members\n/);
+  const wrong = await runCommand(shop, ['status', ...seed, '--key-file', '-'], {
+    piped: '09'.repeat(32),
+  });
+  assert.equal(wrong.exitCode, 3);
+});
+
+test('a key datagram on a stream is read once, however the stream is cut into pieces', () => {
+  const bytes = Uint8Array.from({ length: 1_000 }, (_, at) => at);
+  for (const size of [1, 100, 462, 1_000]) {
+    const whole: Uint8Array[] = [];
+    const read = keyDatagramReader((datagram) => whole.push(datagram));
+    for (let at = 0; at < bytes.length; at += size) read(bytes.subarray(at, at + size));
+    assert.deepEqual(whole, [bytes.slice(0, 462)]);
+  }
+});
+
+test('a wrong key in a variable is called wrong, and not missing', async (t) => {
+  const shop = await Shop.of(2);
+  setVariable(t, 'CLUSTER_KEYS', '09'.repeat(32));
+  const { told } = await runCommand(shop, ['status', '--seed', shop.node(1).host]);
+  assert.match(told.join(), /do not use this key/);
+  assert.doesNotMatch(told.join(), /set CLUSTER_KEY/);
+});
+
+test('doctor does not count a member that has left', async () => {
+  const shop = await Shop.of(3);
+  await shop.settle(shop.node(3).db.stop());
+  assert.match((await shop.run(['doctor'])).output, /^2 members, 2 of them answered/);
 });
 
 test('through a port forward, faults of the other members are still found', async () => {

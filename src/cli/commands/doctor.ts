@@ -10,6 +10,9 @@ export const doctor: Command = {
   details: 'Problems that ended in the last ten minutes are listed as cured. They do not count.',
   run: async (context) => {
     const { survey, findings, cured, notes } = await examine(context);
+    const members = survey.members.filter(
+      ({ state, status }) => state !== 'left' || status !== null,
+    );
     const last = findings.length === 0 ? 'nothing is wrong' : `${findings.length} found`;
     await printResult(context, { findings, cured, notes }, [
       ...findings.flatMap(({ code, problem, fix }) => [
@@ -17,7 +20,7 @@ export const doctor: Command = {
         `  fix: ${fix}`,
       ]),
       ...cured.map(({ problem }) => `cured: ${problem}`),
-      `${survey.members.length} members, ${answeredOf(survey).length} of them answered queries: ${last}`,
+      `${members.length} members, ${answeredOf(survey).length} of them answered queries: ${last}`,
     ]);
     return findings.length === 0 ? EXIT.fine : EXIT.problem;
   },

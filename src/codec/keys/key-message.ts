@@ -23,7 +23,8 @@ const FORMAT = 1;
 const FINGERPRINT_AT = 2;
 const NONCE_AT = 6;
 const BOX_AT = NONCE_AT + NONCE_BYTES;
-const DATAGRAM_BYTES = BOX_AT + KEY_BODY_BYTES + BOX_OVERHEAD_BYTES;
+/** Size of the whole datagram. */
+export const KEY_MESSAGE_BYTES: number = BOX_AT + KEY_BODY_BYTES + BOX_OVERHEAD_BYTES;
 
 /** Seals and opens key messages. The label is authenticated, as in packets. */
 export class KeyMessageCodec {
@@ -37,7 +38,7 @@ export class KeyMessageCodec {
 
   /** @param body - exactly {@link KEY_BODY_BYTES} long */
   seal(body: Uint8Array, key: RingKey): Uint8Array {
-    const datagram = new Uint8Array(DATAGRAM_BYTES);
+    const datagram = new Uint8Array(KEY_MESSAGE_BYTES);
     datagram.set([KEY_MARK, FORMAT]);
     writeUint32(datagram, FINGERPRINT_AT, Number.parseInt(key.fingerprint, 16));
     const nonce = datagram.subarray(NONCE_AT, BOX_AT);
@@ -51,7 +52,7 @@ export class KeyMessageCodec {
     datagram: Uint8Array,
     keys: readonly RingKey[],
   ): { readonly body: Uint8Array; readonly key: RingKey } | null {
-    if (datagram.length !== DATAGRAM_BYTES || datagram[1] !== FORMAT) return null;
+    if (datagram.length !== KEY_MESSAGE_BYTES || datagram[1] !== FORMAT) return null;
     const named = toHex(datagram.subarray(FINGERPRINT_AT, NONCE_AT));
     const key = keys.find(({ fingerprint }) => fingerprint === named);
     if (key === undefined) return null;

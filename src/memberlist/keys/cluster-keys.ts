@@ -11,6 +11,7 @@ import type { SavedKeys } from './key-file.ts';
 import { KeyFile } from './key-file.ts';
 import { KeyListener } from './key-listener.ts';
 import { keyLog } from './key-log.ts';
+import type { Envelope } from './key-post.ts';
 import { KeyPost } from './key-post.ts';
 import { KeyRequests } from './key-requests.ts';
 import { Retirement } from './retirement.ts';
@@ -129,14 +130,14 @@ export class ClusterKeys {
     else this.#file.stop(done);
   }
 
-  /** Handles a key datagram. */
-  receive(datagram: Uint8Array, from: Address): void {
+  /** Handles a key datagram. @param carry - takes the answer, if the datagram came over a stream */
+  receive(datagram: Uint8Array, from: Address, carry?: Envelope['carry']): void {
     const opened = this.post.open(datagram);
     if (opened === null) return this.#context.counters.add('keys.dropped');
     if (opened.message === null) return;
     this.#pendingWarnings.get(from.host)?.timer.cancel();
     this.#pendingWarnings.delete(from.host);
-    this.#listener.hear(opened.message, opened, from);
+    this.#listener.hear(opened.message, { ...opened, carry }, from);
   }
 
   /** Decrypts again with the key that a peer's refusal names, if it is one of ours that a rotation has set aside. */

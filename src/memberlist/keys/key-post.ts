@@ -13,6 +13,8 @@ type Context = Uses<'config' | 'ports'>;
 export interface Envelope {
   readonly key: RingKey;
   readonly version: 1 | 2;
+  /** Carries the datagram in place of a packet. */
+  readonly carry?: ((datagram: Uint8Array) => void) | undefined;
 }
 
 /** Sends and opens key datagrams. It sends only what `SharedKeys.view` shows. */
@@ -44,7 +46,12 @@ export class KeyPost {
     return read && { key, version: 1, ...read };
   }
 
-  send(to: Address, { key, version }: Envelope, kind: KeyMessage['kind'], token: number): void {
+  send(
+    to: Address,
+    { carry, key, version }: Envelope,
+    kind: KeyMessage['kind'],
+    token: number,
+  ): void {
     if (kind !== 'ask') this.#keys.sendingUnder(key);
     const { held, view } = this.#keys;
     // A request goes out under keys that may have been revoked meanwhile, so it holds no key.
@@ -52,6 +59,9 @@ export class KeyPost {
     const shown = kind === 'ask' ? { ...view, primary, other: null, admitting: [] } : view;
     const message = { ...shown, kind, token };
     const body = version === 2 ? encodeKeyBody(message) : writeVersion1(message, key, held);
-    if (body !== null) this.#context.ports.transport.sendPacket(to, this.#codec.seal(body, key));
+    if (body === null) return;
+    const datagram = this.#codec.seal(body, key);
+    if (carry === undefined) this.#context.ports.transport.sendPacket(to, datagram);
+    else carry(datagram);
   }
 }

@@ -3,6 +3,7 @@ import type { Address, Entropy, Timer } from '../../runtime/index.ts';
 import { sameAddress } from '../../runtime/index.ts';
 import type { Uses } from '../member-context.ts';
 import type { KeyPost } from './key-post.ts';
+import { sendOverStream } from './key-stream.ts';
 import { FIRST_REQUEST_TOKEN } from '../key-state/key-state.ts';
 import type { SharedKeys } from './shared-keys.ts';
 
@@ -16,6 +17,8 @@ interface KeyRequest {
   /** Whether the peer has answered in today's format. */
   isCurrent: boolean;
   timer?: Timer;
+  /** For each stream that carries the request, the function that ends it. */
+  readonly streams: (() => void)[];
 }
 
 /**
@@ -30,6 +33,7 @@ export class KeyRequests {
   readonly #post: KeyPost;
   /** By token. */
   readonly #open = new Map<number, KeyRequest>();
+  #onStreamAnswer: ((datagram: Uint8Array, from: Address) => void) | null = null;
 
   constructor(context: Context, keys: SharedKeys, post: KeyPost) {
     this.#context = context;
@@ -48,7 +52,12 @@ export class KeyRequests {
       open.waiting.push(...waiting);
       open.isJoin ||= isJoin;
     } else if (this.#open.size >= MAX_OPEN || this.#candidates(isJoin).length === 0) done?.(false);
-    else this.#begin({ to, waiting, isJoin, isCurrent: false });
+    else this.#begin({ to, waiting, isJoin, isCurrent: false, streams: [] });
+  }
+
+  /** From now on, a request that gets no answer by packet is also sent over streams. */
+  useStreams(onAnswer: (datagram: Uint8Array, from: Address) => void): void {
+    this.#onStreamAnswer = onAnswer;
   }
 
   /** Notes an answer. @returns whether it belongs to a request that is open */
@@ -62,13 +71,13 @@ export class KeyRequests {
   end(token: number, isShared: boolean): void {
     const request = this.#open.get(token);
     this.#open.delete(token);
-    request?.timer?.cancel();
+    if (request !== undefined) cancel(request);
     for (const done of request?.waiting ?? []) done(isShared);
   }
 
   /** Cancels all requests without calling their callbacks. */
   stop(): void {
-    for (const { timer } of this.#open.values()) timer?.cancel();
+    for (const request of this.#open.values()) cancel(request);
     this.#open.clear();
   }
 
@@ -80,12 +89,22 @@ export class KeyRequests {
       if (attempts === MAX_ATTEMPTS) return this.end(token, false);
       for (const key of this.#candidates(request.isJoin)) {
         this.#post.send(request.to, { key, version: 2 }, 'ask', token);
+        if (STREAM_ATTEMPTS.includes(attempts)) this.#askOverStream(request, key, token);
         if (attempts === 0 || request.isCurrent) continue;
         this.#post.send(request.to, { key, version: 1 }, 'ask', token);
       }
       request.timer = this.#context.ports.clock.schedule(RETRY_MS, () => send(attempts + 1));
     };
     send(0);
+  }
+
+  #askOverStream({ streams, to }: KeyRequest, key: RingKey, token: number): void {
+    const onAnswer = this.#onStreamAnswer;
+    if (onAnswer === null) return;
+    const carry = (datagram: Uint8Array): void => {
+      streams.push(sendOverStream(this.#context, to, datagram, (answer) => onAnswer(answer, to)));
+    };
+    this.#post.send(to, { key, version: 2, carry }, 'ask', token);
   }
 
   /**
@@ -101,6 +120,11 @@ export class KeyRequests {
   }
 }
 
+function cancel({ streams, timer }: KeyRequest): void {
+  timer?.cancel();
+  for (const end of streams) end();
+}
+
 /** Tokens are random, so that the recorded answer to an earlier request is not taken for this one's. */
 export function newToken(entropy: Entropy, taken: ReadonlyMap<number, unknown>): number {
   const bytes = new Uint8Array(4);
@@ -113,4 +137,6 @@ export function newToken(entropy: Entropy, taken: ReadonlyMap<number, unknown>):
 /** Maximum concurrent requests. */
 const MAX_OPEN = 64;
 const MAX_ATTEMPTS = 8;
+/** A stream loses nothing. The second one is for a peer that was between two keys. */
+const STREAM_ATTEMPTS = [1, 4];
 const RETRY_MS = 200;

@@ -1,5 +1,5 @@
 import type { RefusalReason, StreamMessage } from '../../codec/index.ts';
-import { Refusal } from '../../codec/index.ts';
+import { isKeyMessage, Refusal } from '../../codec/index.ts';
 import type {
   ErrorCode,
   GossipError,
@@ -9,6 +9,7 @@ import type {
 import { CodecError, CryptoError, StateError } from '../../runtime/index.ts';
 import type { Uses } from '../member-context.ts';
 import type { KeysContext } from '../keys/cluster-keys.ts';
+import { keyDatagramReader } from '../keys/key-stream.ts';
 import { asksForTime } from '../replay-guard.ts';
 import { isDisclaimer } from './disclaimer.ts';
 import { MessageStream } from './message-stream.ts';
@@ -135,7 +136,20 @@ export class StreamServer {
     this.#open.set(connection, release);
     const evicted = this.#admission.enter(connection);
     if (evicted !== null) this.#drop(evicted, 'crowded');
+    let readKeyDatagram: ((bytes: Uint8Array) => void) | null = null;
     const onData = (bytes: Uint8Array): void => {
+      if (stream.receivedBytes === 0 && isKeyMessage(bytes)) {
+        readKeyDatagram ??= keyDatagramReader((datagram) => {
+          stream.stopReading();
+          clusterKeys.receive(
+            datagram,
+            connection.remote,
+            (answer) => void connection.write(answer),
+          );
+          connection.end();
+        });
+      }
+      if (readKeyDatagram !== null) return readKeyDatagram(bytes);
       if (stream.receivedBytes > 0 || !isDisclaimer(bytes)) return stream.handlers.onData(bytes);
       stream.stopReading();
       clusterKeys.warnNow(connection.remote.host);
