@@ -12,6 +12,7 @@ import {
   checkFields,
   GossipError,
   hostLogger,
+  printable,
   quietLogger,
   silentLogger,
   sleep,
@@ -24,7 +25,7 @@ import {
   nodeRandom,
   nodeWallClock,
 } from '../runtime/node/index.ts';
-import type { CampaignParts } from './campaign.ts';
+import type { CampaignParts, Candidacy } from './campaign.ts';
 import { Campaign } from './campaign.ts';
 import type { LeaseApi } from './leases.ts';
 import { Leases } from './leases.ts';
@@ -37,7 +38,7 @@ export interface KubernetesOptions {
   /**
    * Gets a warning for each request that fails and will be repeated.
    *
-   * @defaultValue silent
+   * @defaultValue none; Node prints one warning if a request fails before any has succeeded
    */
   readonly logger?: Logger;
 }
@@ -70,6 +71,8 @@ export class Kubernetes implements AsyncDisposable {
   readonly #parts: CampaignParts;
   readonly #tasks = new Tasks();
   readonly #observers = new Map<string, Observer>();
+  /** The loops of `lead()` that have begun and not ended. */
+  readonly #loops = new Set<{ readonly ended: Promise<void>; readonly ttlMs: number }>();
 
   /** @internal */
   constructor(parts: CampaignParts) {
@@ -89,7 +92,7 @@ export class Kubernetes implements AsyncDisposable {
     checkName('as', as);
     checkDuration('ttlMs', ttlMs, MIN_TTL_MS);
     return this.#tasks.iterate(options.signal, (signal) =>
-      new Campaign(this.#parts, { office, as, ttlMs }).terms(signal),
+      this.#campaign({ office, as, ttlMs }, signal),
     );
   }
 
@@ -108,15 +111,39 @@ export class Kubernetes implements AsyncDisposable {
     return this.#observers.get(office)?.holder;
   }
 
-  /** Ends all terms and campaigns. Each Lease is released when its loop body has ended. Idempotent. */
-  close(): void {
+  /**
+   * Ends all terms and campaigns. Idempotent.
+   *
+   * @returns once each loop body has ended and its Lease is released, or else after `ttlMs`, when the Lease has expired
+   */
+  async close(): Promise<void> {
     this.#tasks.close();
+    const waits = [...this.#loops].map(async ({ ended, ttlMs }) => {
+      const over = new AbortController();
+      void ended.then(() => over.abort());
+      await sleep(this.#parts.clock, ttlMs, over.signal).catch(() => undefined);
+    });
+    await Promise.all(waits);
   }
 
   /** Closes the store, for `await using`. */
   async [Symbol.asyncDispose](): Promise<void> {
-    this.close();
-    await Promise.resolve();
+    await this.close();
+  }
+
+  async *#campaign(
+    candidacy: Candidacy,
+    signal: AbortSignal,
+  ): AsyncGenerator<Term, void, undefined> {
+    let end = (): void => undefined;
+    const loop = { ended: new Promise<void>((resolve) => (end = resolve)), ttlMs: candidacy.ttlMs };
+    this.#loops.add(loop);
+    try {
+      yield* new Campaign(this.#parts, candidacy).terms(signal);
+    } finally {
+      this.#loops.delete(loop);
+      end();
+    }
   }
 
   async #observe(office: string): Promise<void> {
@@ -152,14 +179,21 @@ export function kubernetes(api: LeaseApi, options: KubernetesOptions): Kubernete
   checkFields('kubernetes', options, ['namespace', 'logger']);
   const clock = nodeClock();
   const logger = quietLogger(hostLogger(options.logger ?? silentLogger, emitProcessWarning), clock);
+  const leases = new Leases(api, options.namespace, clock);
+  let mayPrint = options.logger === undefined;
   return new Kubernetes({
-    leases: new Leases(api, options.namespace, clock),
+    leases,
     clock,
     random: nodeRandom(),
     today: nodeWallClock,
     onProblem: (error) => {
       const code = error instanceof GossipError ? error.code : null;
       logger.warn({ code, error }, 'the Kubernetes API failed, trying again');
+      // With a wrong address, a campaign would otherwise wait for ever without a word.
+      if (!mayPrint || leases.hasAnswered || !(error instanceof GossipError)) return;
+      mayPrint = false;
+      const text = `${error.message}; nobody leads until the Kubernetes API answers: check its address, and that the pod mounts its service account's token`;
+      emitProcessWarning('WARN_USAGE', printable(text));
     },
   });
 }

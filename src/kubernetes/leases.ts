@@ -6,19 +6,30 @@ import {
   TransportError,
 } from '../runtime/index.ts';
 import { nodeDate } from '../runtime/node/index.ts';
+import type { Call } from './cancelling.ts';
+import { cancellable } from './cancelling.ts';
 
 /** The methods of `CoordinationV1Api` that the store calls. `@kubernetes/client-node` has them from version 1.0 on. */
 export interface LeaseApi {
   /** Needs the verb `get`. */
-  readNamespacedLease(request: { name: string; namespace: string }): Promise<object>;
+  readNamespacedLease(
+    request: { name: string; namespace: string },
+    options?: object,
+  ): Promise<object>;
   /** Needs the verb `create`. */
-  createNamespacedLease(request: { namespace: string; body: object }): Promise<object>;
+  createNamespacedLease(
+    request: { namespace: string; body: object },
+    options?: object,
+  ): Promise<object>;
   /** Needs the verb `update`. */
-  replaceNamespacedLease(request: {
-    name: string;
-    namespace: string;
-    body: object;
-  }): Promise<object>;
+  replaceNamespacedLease(
+    request: {
+      name: string;
+      namespace: string;
+      body: object;
+    },
+    options?: object,
+  ): Promise<object>;
 }
 
 /** Who holds a Lease. Dates are milliseconds since 1970, on the holder's clock. */
@@ -41,7 +52,7 @@ export interface Lease extends Claim {
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** When a request is given up. The client cannot cancel it, so it may still take effect. */
+/** When a request is given up. It may still take effect. */
 export interface Limit {
   readonly timeoutMs: number;
   readonly signal?: AbortSignal;
@@ -53,7 +64,7 @@ export class Leases {
   readonly #namespace: string;
   readonly #clock: Clock;
   /** Any request may start a campaign or a poll, and the client must not see its context. */
-  readonly #call = inContext((call: Request['call']) => call());
+  readonly #call = inContext(cancellable);
   /** The kinds of request that the API server has accepted before. */
   readonly #accepted = new Set<string>();
 
@@ -63,9 +74,15 @@ export class Leases {
     this.#clock = clock;
   }
 
+  /** Whether the API server has accepted any request. */
+  get hasAnswered(): boolean {
+    return this.#accepted.size > 0;
+  }
+
   /** @returns null if there is no such Lease */
   async read(name: string, limit: Limit): Promise<Lease | null> {
-    const call = () => this.#api.readNamespacedLease({ name, namespace: this.#namespace });
+    const call: Call = (options) =>
+      this.#api.readNamespacedLease({ name, namespace: this.#namespace }, options);
     return this.#request({ verb: 'get', name, nullOn: [NOT_FOUND], call }, limit);
   }
 
@@ -84,10 +101,11 @@ export class Leases {
       spec: { ...over?.stored.spec, ...specOf(claim) },
     };
     if (over === null) {
-      const call = () => this.#api.createNamespacedLease({ namespace, body });
+      const call: Call = (options) => this.#api.createNamespacedLease({ namespace, body }, options);
       return this.#request({ verb: 'create', name, nullOn: [CONFLICT], call }, limit);
     }
-    const call = () => this.#api.replaceNamespacedLease({ name, namespace, body });
+    const call: Call = (options) =>
+      this.#api.replaceNamespacedLease({ name, namespace, body }, options);
     return this.#request({ verb: 'update', name, nullOn: [CONFLICT, NOT_FOUND], call }, limit);
   }
 
@@ -108,16 +126,20 @@ export class Leases {
     return stored === null ? null : leaseOf(stored);
   }
 
-  async #within({ timeoutMs, signal }: Limit, call: Request['call']): Promise<object> {
+  async #within({ timeoutMs, signal }: Limit, call: Call): Promise<object> {
     signal?.throwIfAborted();
     let giveUp = (): void => undefined;
     const givenUp = new Promise<never>((_, reject) => {
       giveUp = () => reject(new Error(`no answer within ${Math.round(timeoutMs)} ms`));
     });
+    const request = new AbortController();
     const timer = this.#clock.schedule(timeoutMs, giveUp);
     addAbortListener(signal, giveUp);
     try {
-      return await Promise.race([this.#call(call), givenUp]);
+      return await Promise.race([this.#call(call, request.signal), givenUp]);
+    } catch (error) {
+      request.abort();
+      throw error;
     } finally {
       timer.cancel();
       removeAbortListener(signal, giveUp);
@@ -130,7 +152,7 @@ interface Request {
   readonly name: string;
   /** The HTTP statuses that are an answer and no failure. */
   readonly nullOn: readonly number[];
-  readonly call: () => Promise<object>;
+  readonly call: Call;
 }
 
 function specOf({ holder, durationMs, acquiredAt, renewedAt, transitions }: Claim): Fields {
@@ -185,8 +207,12 @@ function failure(
   cause: unknown,
 ): TransportError {
   if (status === null) {
-    const why = cause instanceof Error ? cause.message : String(cause);
-    return new TransportError('ERR_STORE_UNREACHABLE', `cannot ${what}: ${why}`, { cause });
+    // Node's fetch says only that it failed, and has the reason as its cause.
+    const reason = cause instanceof Error && cause.cause instanceof Error ? cause.cause : cause;
+    const text = `cannot ${what}: ${reason instanceof Error ? reason.message : String(reason)}`;
+    const isUntrusted = UNTRUSTED.test(String((reason as { code?: unknown } | null)?.code));
+    const code = isUntrusted ? 'ERR_STORE_REFUSED' : 'ERR_STORE_UNREACHABLE';
+    return new TransportError(code, text, { wasAccepted, cause });
   }
   const advice = REFUSALS.get(status);
   const text = `cannot ${what}: status ${status}${advice === undefined ? '' : `; ${advice}`}`;
@@ -194,6 +220,8 @@ function failure(
   return new TransportError(code, text, { status, wasAccepted, cause });
 }
 
+/** Node's codes for a certificate that has expired, is for another name, or has an unknown authority. */
+const UNTRUSTED = /CERT|UNABLE_TO_VERIFY/;
 const NOT_FOUND = 404;
 const CONFLICT = 409;
 const REFUSALS = new Map([

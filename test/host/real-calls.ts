@@ -51,6 +51,7 @@ export const REAL_CALLS: Record<string, () => Promise<unknown>> = {
     await network.ready();
     await db.stop(() => undefined);
   },
+  'Kubernetes.close': () => kubernetes(NO_API, { namespace: 'default' }).close(),
   'Kubernetes.[Symbol.asyncDispose]': () =>
     kubernetes(NO_API, { namespace: 'default' })[Symbol.asyncDispose](),
   'Service.call': alone(async (network, db) => {

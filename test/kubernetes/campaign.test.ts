@@ -1,12 +1,13 @@
 // The rules of an election in virtual time. leaders/ has the tests with a real API server.
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
 
 import type { LeaseApi, Term } from '../../src/kubernetes/index.ts';
 import { Kubernetes, kubernetes } from '../../src/kubernetes/index.ts';
 import { Leases } from '../../src/kubernetes/leases.ts';
-import { SeededRandom } from '../../src/runtime/index.ts';
+import { SeededRandom, sleep } from '../../src/runtime/index.ts';
 import { VirtualClock } from '../../src/simulator/index.ts';
 
 interface Stored {
@@ -152,7 +153,7 @@ test('a Lease of another program holds for the duration that it names', async ()
   await election.pass(3);
   assert.deepEqual([a.leads(), a.store.leader('jobs')], [true, 'a']);
   assert.match(String(election.lease?.spec['renewTime']), /:\d\d\.\d{6}Z$/);
-  a.store.close();
+  void a.store.close();
   await election.pass(5);
   assert.deepEqual([election.lease?.spec['holderIdentity'], election.clock.pendingCount], ['', 0]);
 });
@@ -170,6 +171,95 @@ test('a missing permission ends a campaign at once, and a withdrawn one only if 
   c.fault = (verb) => (verb === 'create' ? 403 : null);
   await fresh.pass(0.1);
   assert.equal((c.error as { code: string }).code, 'ERR_STORE_REFUSED');
+});
+
+test('close() resolves when the loop body has ended and the Lease is released', async () => {
+  const election = new Election();
+  const { store, stop } = election.stand('a');
+  stop();
+  void (async () => {
+    for await (const { signal } of store.lead('jobs', { as: 'a' })) {
+      await once(signal, 'abort');
+      await sleep(election.clock, 3_000);
+    }
+  })();
+  await election.pass(10);
+  assert.equal(election.lease?.spec['holderIdentity'], 'a');
+  const closed = store.close().then(() => election.lease?.spec['holderIdentity']);
+  await election.pass(4);
+  assert.deepEqual([await closed, election.clock.pendingCount], ['', 0]);
+});
+
+test('close() inside a loop body resolves when the Lease has expired', async () => {
+  const election = new Election();
+  const { store, stop } = election.stand('a');
+  stop();
+  const loop = (async () => {
+    for await (const { signal } of store.lead('jobs', { as: 'a' })) {
+      await store.close();
+      assert.ok(signal.aborted);
+    }
+  })();
+  await election.pass(20);
+  await loop;
+});
+
+/** An API whose reads do this. A campaign does not get as far as a write. */
+function reading(readNamespacedLease: LeaseApi['readNamespacedLease']): LeaseApi {
+  const unused = () => Promise.reject(new Error('unused'));
+  return { readNamespacedLease, createNamespacedLease: unused, replaceNamespacedLease: unused };
+}
+
+test('a request that is given up is cancelled', async () => {
+  const clock = new VirtualClock();
+  const signals: AbortSignal[] = [];
+  const api = reading((_, options) => {
+    const { middleware } = options as { middleware: { pre(request: object): unknown }[] };
+    middleware[0]!.pre({ setSignal: (signal: AbortSignal) => signals.push(signal) });
+    return new Promise(() => undefined);
+  });
+  const read = new Leases(api, 'shop', clock).read('jobs', { timeoutMs: 5_000 });
+  assert.equal(signals[0]?.aborted, false);
+  clock.runNext();
+  await assert.rejects(read, /no answer within 5000 ms/);
+  assert.equal(signals[0].aborted, true);
+});
+
+test('version 1.0 of the client, which takes no options, is called without them', async () => {
+  const api = reading((_, options) =>
+    options === undefined
+      ? Promise.resolve({ metadata: { resourceVersion: '7' } })
+      : Promise.reject(new TypeError('no baseServer')),
+  );
+  const lease = await new Leases(api, 'shop', new VirtualClock()).read('jobs', { timeoutMs: 1 });
+  assert.equal(lease?.revision, 7n);
+});
+
+test('a certificate that is not trusted ends the campaign, with the reason', async () => {
+  const reason = Object.assign(new Error('self-signed'), { code: 'DEPTH_ZERO_SELF_SIGNED_CERT' });
+  for (const error of [reason, new TypeError('fetch failed', { cause: reason })]) {
+    const store = kubernetes(
+      reading(() => Promise.reject(error)),
+      { namespace: 'shop' },
+    );
+    await assert.rejects(store.lead('jobs')[Symbol.asyncIterator]().next(), {
+      code: 'ERR_STORE_REFUSED',
+      message: 'cannot get the Lease shop/jobs: self-signed',
+    });
+  }
+});
+
+test('without a logger, an API server that has never answered is reported once', async (t) => {
+  const printed = t.mock.method(process, 'emitWarning', () => undefined);
+  const store = kubernetes(
+    reading(() => Promise.reject(new Error('ECONNREFUSED'))),
+    { namespace: 'shop' },
+  );
+  for (const office of ['jobs', 'mail']) store.leader(office);
+  await turn();
+  await store.close();
+  assert.equal(printed.mock.callCount(), 1);
+  assert.match(String(printed.mock.calls[0]?.arguments[0]), /ECONNREFUSED; nobody leads/);
 });
 
 test('wrong arguments are refused at the call', () => {

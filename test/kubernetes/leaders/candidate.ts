@@ -37,4 +37,4 @@ for await (const term of store.lead(office, { as: name, ttlMs, signal: stop.sign
   await once(term.signal, 'abort');
   tell('ended', term.revision);
 }
-store.close();
+await store[Symbol.asyncDispose]();

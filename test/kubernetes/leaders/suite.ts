@@ -149,7 +149,7 @@ async function takeTurns({ open }: Store): Promise<void> {
     [1, 1, 1],
   );
   assert.ok(tokens[0]! < tokens[1]! && tokens[1]! < tokens[2]!);
-  store.close();
+  await store[Symbol.asyncDispose]();
 }
 
 interface Candidate {

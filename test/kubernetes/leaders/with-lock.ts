@@ -11,6 +11,10 @@ export async function withLock<T>(
   name: string,
   work: (term: Term) => Promise<T>,
 ): Promise<T> {
-  for await (const term of store.lead(name)) return await work(term);
+  for await (const term of store.lead(name)) {
+    const result = await work(term);
+    term.signal.throwIfAborted(); // the lock was lost before the work ended
+    return result;
+  }
   throw new Error('the store was closed');
 }
