@@ -46,5 +46,7 @@ const ops = createServer(diagnostics(db)).listen(OPS_PORT);
 
 if (!signal.aborted) await once(signal, 'abort');
 await task.stop();
-await db.stop(() => once(app.close(), 'close')); // running requests end before the node leaves
-ops.close();
+// Running requests end before the node leaves. A client that stalls gets 10 s.
+setTimeout(() => app.closeAllConnections(), 10_000).unref();
+await db.stop(() => once(app.close(), 'close'));
+ops.close().closeAllConnections();
