@@ -9,6 +9,8 @@ export function isVirtualNetwork(name: string): boolean {
 const VIRTUAL_NAMES = [
   // Linux: Docker, Podman, Kubernetes, libvirt, LXC, Incus and Multipass
   /^(docker|br-[\da-f]{12}$|podman|cni|flannel|virbr|lxcbr|lxdbr|incusbr|mpqemubr)/,
+  // Linux: the pod networks of Cilium, Calico, Weave, Antrea, OVN and kube-router, and the addresses of Services
+  /^(cilium_|cali|tunl0$|vxlan(-v6)?\.calico|weave$|antrea-|ovn-k8s-|kube-|nodelocaldns$)/,
   // macOS and Linux: VMware, VirtualBox, Parallels, and the bridges of macOS's own hypervisor
   /^(vmnet|vboxnet|vnic|vmenet|bridge1\d\d$)/,
   // Windows. A switch of Hyper-V with another name may be the real network.
