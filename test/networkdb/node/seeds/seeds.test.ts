@@ -80,6 +80,21 @@ test('once a node has peers, the source is polled at its own interval without wa
   });
 });
 
+test('a node whose only peer has gone does not say that it found nobody', async () => {
+  await simulate({}, async (world) => {
+    const first = await world.spawn();
+    const { node, warnings } = await lonely(world);
+    await node.db.join(once([first.host]));
+    await world.sleep(5_000);
+    await first.db.stop();
+    await world.sleep(40_000);
+    assert.deepEqual(
+      warnings.filter(({ code }) => code === 'WARN_ALONE'),
+      [],
+    );
+  });
+});
+
 test('a single seed list is retried until a seed answers', async () => {
   await simulate({}, async (world) => {
     const { node } = await lonely(world);
