@@ -39,6 +39,9 @@ export interface ProcessParts {
   readonly fail?: (error: unknown) => void;
 }
 
+/** Times that differ by less differ only by rounding. */
+const SAME_INSTANT_MS = 1e-6;
+
 /** Creates the node of a process. */
 export type CreateDb = (options: NetworkDBOptions) => Promise<NetworkDB>;
 
@@ -119,7 +122,8 @@ export class SimProcess {
   }
 
   /**
-   * Freezes it for `durationMs`, like a blocked event loop: input and timers wait.
+   * Freezes it for `durationMs`, like a blocked event loop: input and timers wait. If another pause has just ended,
+   * what has waited runs first, as in one turn of the loop.
    *
    * @throws StateError with `ERR_ARGUMENT_INVALID`; with `ERR_CLOSED` if it has crashed or ended,
    * because a fault with no effect would let a test pass vacuously
@@ -129,8 +133,11 @@ export class SimProcess {
     this.#assertRunning('pause()');
     this.#disturb();
     this.note(`pauses for ${durationMs} ms`);
-    this.#pausedUntil = Math.max(this.#pausedUntil, this.network.clock.now() + durationMs);
-    this.runtime.pause(durationMs);
+    const { clock } = this.network;
+    const hasJustWoken = Math.abs(clock.now() - this.#pausedUntil) < SAME_INSTANT_MS;
+    this.#pausedUntil = Math.max(this.#pausedUntil, clock.now() + durationMs);
+    if (hasJustWoken) clock.afterPendingInput(() => this.runtime.pause(durationMs));
+    else this.runtime.pause(durationMs);
   }
 
   /**

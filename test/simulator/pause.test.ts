@@ -178,3 +178,20 @@ for (const call of ['stop', 'close'] as const) {
     });
   });
 }
+
+test('a process that pauses in a loop reads its input between the pauses, and stays busy', async () => {
+  await simulate({ nodes: 2 }, async (world) => {
+    const [writer, reader] = await Promise.all(world.nodes.map(({ db }) => db.joinNetwork('n')));
+    const busy = world.node('n2');
+    let turns = 0;
+    busy.every(1, () => {
+      turns += 1;
+      busy.pause(30);
+    });
+    await world.sleep(100);
+    writer!.table('t').set('key', Uint8Array.of(1));
+    await world.sleep(200);
+    assert.ok(reader!.table('t').has('key'));
+    assert.equal(turns, 10);
+  });
+});
