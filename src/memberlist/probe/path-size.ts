@@ -101,18 +101,28 @@ export class PathSize {
     lost: number,
     done: (size: number | null) => void,
   ): void {
-    const { config, pinger } = this.#context;
+    const { config, pinger, sender } = this.#context;
     const { address } = record;
     const size = this.#sizes[first + Math.floor(lost / LOST_IN_A_ROW)];
     if (size === undefined) return done(null);
-    const afterPadded = (roundTripMs: number | null): void => {
-      if (roundTripMs !== null) return done(size);
-      pinger.ping(record, config.probe.timeoutMs, (smallMs) => {
+    const { timeoutMs } = config.probe;
+    let cancelSmall: (() => void) | undefined;
+    const pingSmall = (): void => {
+      cancelSmall = pinger.ping(record, timeoutMs, (smallMs) => {
+        pinger.acks.forget(seq);
         if (smallMs === null || record.address !== address) done(null);
         else this.#measure(record, first, lost + 1, done);
       });
     };
-    pinger.ping(record, config.probe.timeoutMs, afterPadded, size);
+    // On a congested path the answer is only late. It counts until the small ping, which queues behind it, has ended.
+    const seq = pinger.acks.register(2 * timeoutMs, {
+      onAck: () => {
+        cancelSmall?.();
+        done(size);
+      },
+      late: [{ afterMs: timeoutMs, run: pingSmall }],
+    });
+    sender.sendPadded(address, pinger.message(seq, record.name), size);
   }
 
   #resize(record: MemberRecord): void {
