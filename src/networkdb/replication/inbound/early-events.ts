@@ -23,6 +23,8 @@ export interface EarlyEvent {
   readonly network?: string;
   /** A copy of the received bytes. */
   readonly inner: Uint8Array;
+  /** Whether a sync or a repair brought it. Those also carry all entries of owners that failed before this node came. */
+  readonly isSynced?: boolean;
 }
 
 /** The buffered events, oldest first. */
@@ -48,22 +50,20 @@ export class EarlyEvents {
     return most;
   }
 
-  /** Buffers an event. At a limit, evicts the oldest. */
+  /** Buffers an event. At a limit, evicts the oldest, with a warning unless one of the two is synced. */
   keep(event: EarlyEvent): void {
-    const { counters, limits, options } = this.#state;
+    const { counters, options } = this.#state;
     const bytes = bytesOf(event);
     if (bytes > MAX_BYTES) return counters.add('tables.early.dropped');
     const held = this.#byNode.get(event.node) ?? new Set<EarlyEvent>();
     const [oldestOfNode] = held;
     if (oldestOfNode !== undefined && held.size >= options.limits.maxEarlyEventsPerOwner) {
-      this.#drop(oldestOfNode);
-      limits.reached('maxEarlyEventsPerOwner', { node: event.node });
+      this.#evict(oldestOfNode, event, 'maxEarlyEventsPerOwner');
     }
     for (const oldest of this.#all.items.keys()) {
       const hasRoom = this.#bytes + bytes <= MAX_BYTES;
       if (hasRoom && this.#all.items.size < options.limits.maxEarlyEvents) break;
-      this.#drop(oldest);
-      limits.reached('maxEarlyEvents', { node: event.node });
+      this.#evict(oldest, event, 'maxEarlyEvents');
     }
     const copy = { ...event, inner: new Uint8Array(event.inner) };
     this.#byNode.set(event.node, held.add(copy));
@@ -83,6 +83,11 @@ export class EarlyEvents {
   stop(): void {
     this.#byNode.clear();
     this.#all.stop();
+  }
+
+  #evict(old: EarlyEvent, by: EarlyEvent, limit: 'maxEarlyEvents' | 'maxEarlyEventsPerOwner'): void {
+    this.#drop(old);
+    if (old.isSynced !== true && by.isSynced !== true) this.#state.limits.reached(limit, { node: by.node });
   }
 
   #drop(event: EarlyEvent): void {

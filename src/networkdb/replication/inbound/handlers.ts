@@ -228,7 +228,8 @@ function mergeOwned(parts: HandlerParts, write: Write, source: Source): boolean 
   const { space, table, key, owner, time, isDeleted, outlasts } = write;
   const attachment = state.attachments.peer(owner, networkOf(space));
   if (attachment === undefined) {
-    parts.early.keep({ node: owner, network: networkOf(space), inner: write.encoded() });
+    const isSynced = source.path === 'bulk-sync' || source.path === 'repair';
+    parts.early.keep({ node: owner, network: networkOf(space), inner: write.encoded(), isSynced });
     handleUnknownOwner(state, parts.rewrites, write);
     return refuse(state, 'ownerUnknown');
   }

@@ -66,6 +66,9 @@ const FIRST_CHUNK_BYTES = 262_144;
 /** Later chunks double in size up to this, because each costs a round trip or two. */
 const CHUNK_BYTES = 4_194_304;
 
+/** A chunk must arrive within the timeout. So they stop growing once one takes this share of it. */
+const SLOW_CHUNK_SHARE = 1 / 8;
+
 /** Overall deadline for an answer, as a multiple of the chunk timeout. */
 const LONGEST_ANSWER_CHUNKS = 20;
 
@@ -389,9 +392,10 @@ export class BulkSync {
       const chunk = new BulkSyncWriter(head, { atMost, isLikely: atMost > FIRST_CHUNK_BYTES });
       state.slices.run(walk.fill(chunk, atMost), () => {
         if (walk.isDone) return this.#sendLast(content, chunk, done);
+        const slowAt = state.clock.now() + SLOW_CHUNK_SHARE * state.options.bulkSyncTimeoutMs;
         this.#write(peer, chunk.finish({ time: 0, isRequest: false }), (error) => {
-          if (error === null) sendChunk(Math.min(2 * atMost, CHUNK_BYTES));
-          else done(error);
+          if (error !== null) return done(error);
+          sendChunk(state.clock.now() < slowAt ? Math.min(2 * atMost, CHUNK_BYTES) : atMost);
         });
       });
     };

@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
 import { test } from 'node:test';
 
 import { diagnostics } from '../../../../src/diagnostics/index.ts';
 import type { NetworkDB } from '../../../../src/index.ts';
+import { slow } from '../../../support/slow.ts';
 import { memberOf, withMembers } from '../outboxes/members.ts';
 
 const handlers = new WeakMap<NetworkDB, ReturnType<typeof diagnostics>>();
@@ -55,5 +57,30 @@ test('a node whose peers all died before they sent the tables is ready, as the f
     const { network } = await memberOf(node);
     await world.until(() => network.peers().length === 1);
     assert.equal(readiness(node.db), 200);
+  });
+});
+
+test('a joiner does not warn of the entries of an owner that failed before it came', async () => {
+  await withMembers(2, async (world, [a, b]) => {
+    for (let key = 0; key < 300; key += 1) a.network.table('owned').set(`${key}`, Uint8Array.of(1));
+    await a.network.flush();
+    a.node.crash();
+    await world.until(() => b.node.db.members().length === 1);
+    const joiner = await memberOf(await world.spawn());
+    await world.sleep(5_000);
+    const { counters } = joiner.node.db.stats().tables;
+    assert.ok((counters['tables.early.dropped'] ?? 0) >= 300);
+    assert.deepEqual(joiner.warnings, []);
+  });
+});
+
+slow('a joiner gets all tables over an uplink of 1 Mbit/s, without a warning', async () => {
+  await withMembers(1, async (world, [a]) => {
+    for (let key = 0; key < 8; key += 1) a.network.table('large').set(`${key}`, randomBytes(1_000_000));
+    await world.sleep(5_000);
+    world.network.setBandwidth(a.node.host, 125_000);
+    const joiner = await memberOf(await world.spawn());
+    assert.equal(joiner.network.table('large').size, 8);
+    assert.deepEqual([...a.warnings, ...joiner.warnings], []);
   });
 });
