@@ -10,6 +10,11 @@ import type { Window, Windows } from './windows.ts';
 const BATCH_MS = 10;
 /** A slow member may hold up the news to the others for this long. */
 const WAIT = { timeoutMs: 100 };
+/** What follows from each limit on messages. */
+const LIMITS: Readonly<Record<string, string>> = {
+  ERR_CHANNEL_LIMIT: 'each member counts only its own hits',
+  ERR_MESSAGE_TOO_LARGE: 'other members miss hits',
+};
 
 /** All limiters, one that is known to watch, or one that may not: that one gets the message under its topic. */
 export type Audience = 'all' | { readonly member: string } | { readonly topic: string };
@@ -105,8 +110,10 @@ export class Sender {
       else if ('member' in to) await channel.send(to.member, message, WAIT);
       else await channel.publish(message, { ...WAIT, topics: [to.topic] });
     } catch (error) {
-      if (!(error instanceof GossipError) || error.code !== 'ERR_CHANNEL_LIMIT') return;
-      const text = `rate limit: each member counts only its own hits: ${error.message}`;
+      if (!(error instanceof GossipError)) return;
+      const effect = LIMITS[error.code];
+      if (effect === undefined) return;
+      const text = `rate limit: ${effect}: ${error.message}`;
       this.#node.warnOfLimit(text, { ...error.fields, channel: channel.name });
     }
   }

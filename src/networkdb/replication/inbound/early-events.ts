@@ -85,9 +85,14 @@ export class EarlyEvents {
     this.#all.stop();
   }
 
-  #evict(old: EarlyEvent, by: EarlyEvent, limit: 'maxEarlyEvents' | 'maxEarlyEventsPerOwner'): void {
+  #evict(
+    old: EarlyEvent,
+    by: EarlyEvent,
+    limit: 'maxEarlyEvents' | 'maxEarlyEventsPerOwner',
+  ): void {
     this.#drop(old);
-    if (old.isSynced !== true && by.isSynced !== true) this.#state.limits.reached(limit, { node: by.node });
+    if (old.isSynced !== true && by.isSynced !== true)
+      this.#state.limits.reached(limit, { node: by.node });
   }
 
   #drop(event: EarlyEvent): void {

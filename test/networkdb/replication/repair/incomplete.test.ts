@@ -76,7 +76,8 @@ test('a joiner does not warn of the entries of an owner that failed before it ca
 
 slow('a joiner gets all tables over an uplink of 1 Mbit/s, without a warning', async () => {
   await withMembers(1, async (world, [a]) => {
-    for (let key = 0; key < 8; key += 1) a.network.table('large').set(`${key}`, randomBytes(1_000_000));
+    for (let key = 0; key < 8; key += 1)
+      a.network.table('large').set(`${key}`, randomBytes(1_000_000));
     await world.sleep(5_000);
     world.network.setBandwidth(a.node.host, 125_000);
     const joiner = await memberOf(await world.spawn());
