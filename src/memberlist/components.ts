@@ -7,6 +7,7 @@ import type { MemberlistConfig } from './config/config.ts';
 import type { Ports } from './config/ports.ts';
 import type { MemberlistDelegates } from './delegates/delegates.ts';
 import { Gossip } from './gossip/gossip.ts';
+import { StreamGossip } from './gossip/stream-gossip.ts';
 import { Inbound } from './inbound/inbound.ts';
 import { Rejoin } from './join/rejoin.ts';
 import { SeedSurvey } from './join/seed-survey.ts';
@@ -49,6 +50,7 @@ export class MemberComponents extends MemberContext {
   readonly sender: PacketSender = new PacketSender(this);
   readonly pinger: Pinger = new Pinger(this);
   readonly gossip: Gossip = new Gossip(this);
+  readonly streamGossip: StreamGossip = new StreamGossip(this);
   readonly claims: ClaimHandler = new ClaimHandler(this);
   readonly prober: Prober = new Prober(this);
   readonly rollCall: RollCall = new RollCall(this);
@@ -164,6 +166,7 @@ export class MemberComponents extends MemberContext {
         return this.pushPull.serve(request, stream);
       case 'ping':
         if (request.node !== '' && request.node !== this.local.name) return null;
+        if (!this.namesake.answers(request, 'streams')) return null;
         return { type: 'ack', seq: request.seq, payload: NO_BYTES };
       case 'user': {
         const deliver = (): void => this.delegates.user?.onUserMessage?.(request.payload);

@@ -627,9 +627,8 @@ export class Memberlist implements AsyncDisposable {
   async #leave(wait: WaitOptions): Promise<void> {
     const onEnd = this.#parts.gossip.hurry();
     this.#phase = 'left';
-    const enqueue = (done: () => void): void => {
-      this.#parts.claims.leave(done);
-    };
+    const { claims, streamGossip } = this.#parts;
+    const enqueue = (done: () => void): void => claims.leave(() => streamGossip.tellLeave(done));
     const what = 'the leave announcement to be gossiped';
     const gossiped = this.untilGossiped(wait, { what, enqueue, onEnd });
     if (this.#parts.config.rejoin.peersFile === null) return gossiped;

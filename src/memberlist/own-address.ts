@@ -7,7 +7,7 @@ import { isMember } from './members/member.ts';
 type Interfaces = readonly InterfaceAddress[];
 
 interface Context extends Uses<'config' | 'keyring' | 'local' | 'ports' | 'warn'> {
-  readonly claims: { announce(metadata: Uint8Array): unknown };
+  readonly claims: { announceNewStart(): void };
 }
 
 /**
@@ -78,13 +78,9 @@ export class OwnAddress {
   }
 
   #move(former: string, host: string, interfaces: Interfaces): void {
-    const { local, ports } = this.#context;
-    const startId = new Uint8Array(local.startId.length);
-    ports.entropy.fill(startId);
-    local.amend({ startId });
     this.#formerHosts.add(former).delete(host);
     this.#take(host, interfaces);
-    this.#context.claims.announce(local.metadata);
+    this.#context.claims.announceNewStart();
     this.#warnIfExposed();
     this.#context.warn.addressChanged(former, host);
     this.#warnIfGuessed(interfaces);

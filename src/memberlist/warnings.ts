@@ -75,9 +75,9 @@ export class Warnings extends Warner {
 
   // Joining
 
-  joinPartial(attempts: readonly { readonly target: string; readonly message: string }[]): void {
+  joinPartial(attempts: readonly { readonly target: string; readonly message: string }[], hasPeers: boolean): void {
     const failures = attempts.map(({ target, message }) => `${target} (${message})`);
-    const text = `joined the cluster, but not through ${listed(failures)}`;
+    const text = hasPeers ? `joined the cluster, but not through ${listed(failures)}` : `met no other member, and could not reach ${listed(failures)}`;
     this.raise('WARN_JOIN_PARTIAL', text, { attempts });
   }
 

@@ -1,5 +1,7 @@
-import type { PushPullNode } from '../../codec/index.ts';
+import type { DeadMessage, PushPullNode } from '../../codec/index.ts';
 import { equalBytes } from '../../codec/index.ts';
+import type { Address } from '../../runtime/index.ts';
+import { formatAddress } from '../../runtime/index.ts';
 import type { Uses } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 import type { PingContext } from '../packets/pinger.ts';
@@ -8,12 +10,16 @@ import type { PingContext } from '../packets/pinger.ts';
  * Lets a member know that it counted as failed. The gossip of its death cannot reach it while it is cut off, so each
  * member that sees it return repeats the verdict to it alone. A verdict names an incarnation, and the member has a
  * higher one once it has heard it, so it reports one absence once.
+ *
+ * A member that hears nothing declares everybody dead. Its verdicts count once it hears again, and repeats them.
  */
 
-type Context = Uses<'config' | 'delegates' | 'local' | 'table'> & PingContext;
+type Context = Uses<'config' | 'delegates' | 'local' | 'ports' | 'table'> & PingContext;
 
 /** All members together send at least this many packets, since some may be lost. */
 const MIN_NOTICES = 4;
+/** Senders of verdicts that are pinged at a time. */
+const MAX_DOUBTED = 8;
 
 /** The absences of other members, and of this one. */
 export class Absences {
@@ -23,6 +29,8 @@ export class Absences {
   /** Verdicts below this incarnation have been reported, or were about a previous process. */
   #knownBelow = 0;
   #hasMetMember = false;
+  /** The pings to senders of verdicts, by address. */
+  readonly #doubted = new Map<string, { readonly since: number; readonly cancel: () => void }>();
 
   constructor(context: Context) {
     this.#context = context;
@@ -62,12 +70,37 @@ export class Absences {
       const { local } = this.#context;
       const isPrevious = isFirstContact || !equalBytes(startId, local.startId);
       if (isPrevious) this.#knownBelow = local.incarnation;
-      else if (state === 'dead') this.declaredDead(incarnation);
+      else if (state === 'dead') this.#declaredDead(incarnation);
     };
   }
 
-  /** A verdict about this node has arrived, and has been refuted. */
-  declaredDead(incarnation: number): void {
+  /** A verdict about this node has arrived in a packet, and has been refuted. */
+  heardVerdict({ from, incarnation }: DeadMessage, sender: Address): void {
+    const { delegates, local, table } = this.#context;
+    if (delegates.bearings === undefined || from === local.name) return;
+    const accuser = table.get(from);
+    const isBelieved = !this.#hasMetMember || accuser?.state === 'alive';
+    if (isBelieved) this.#declaredDead(incarnation);
+    else if (incarnation >= this.#knownBelow) this.#ifHears(sender, () => this.#declaredDead(incarnation));
+  }
+
+  /** Calls back unless an address is silent. A dial from before a path healed may hang, so a new one replaces it. */
+  #ifHears(sender: Address, run: () => void): void {
+    const { config, pinger, ports } = this.#context;
+    const since = ports.clock.now();
+    const key = formatAddress(sender);
+    const former = this.#doubted.get(key);
+    if (former === undefined && this.#doubted.size >= MAX_DOUBTED) return;
+    if (former !== undefined && since - former.since < config.probe.timeoutMs) return;
+    former?.cancel();
+    const cancel = pinger.streamPing({ name: '', address: sender }, config.limits.streamTimeoutMs, (outcome) => {
+      this.#doubted.delete(key);
+      if (outcome !== 'silent') run();
+    });
+    this.#doubted.set(key, { since, cancel });
+  }
+
+  #declaredDead(incarnation: number): void {
     const { delegates, local } = this.#context;
     if (incarnation < this.#knownBelow) return;
     this.#knownBelow = local.incarnation;

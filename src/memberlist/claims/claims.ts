@@ -49,6 +49,7 @@ interface Context
     >,
     PingContext,
     GossipContext {
+  readonly namesake: { claimedBy(address: Address): void };
   readonly prober: { isRefusing(record: MemberRecord): boolean };
   readonly rollCall: { suspected(record: MemberRecord): void; gone(record: MemberRecord): void };
 }
@@ -98,6 +99,15 @@ export class ClaimHandler {
     if (isFirst) this.#broadcasts.spreadNewcomer(aliveClaim(local), 'newcomer');
     if (isFirst) events.joined(local);
     else if (hasChanged) events.updated(local);
+  }
+
+  /** Announces the local node as a new process. Members ignore a start that another one has replaced. */
+  announceNewStart(): void {
+    const { local, ports } = this.#context;
+    const startId = new Uint8Array(local.startId.length);
+    ports.entropy.fill(startId);
+    local.amend({ startId });
+    this.announce(local.metadata);
   }
 
   alive(incoming: AliveMessage, path: ClaimPath = 'exchange'): void {
@@ -218,10 +228,14 @@ export class ClaimHandler {
    * Handles a death or a leave that a peer reports. A death waits until the member has had time to refute,
    * because its accuser may have been cut off, and we may be hearing the accusation for the first time.
    */
-  verdict(claim: DeadMessage): void {
-    const { config, table } = this.#context;
+  verdict(claim: DeadMessage, sender: Address): void {
+    const { config, local, table } = this.#context;
     const { from, incarnation, node } = claim;
     const record = table.get(node);
+    if (record === local && !this.#isLeaving) {
+      this.dead(claim);
+      return this.#absences.heardVerdict(claim, sender);
+    }
     const mayRefute = config.suspicion.secondChance && from !== node && record?.isLocal === false;
     if (!mayRefute || incarnation < record.incarnation) return this.dead(claim);
     if (record.state === 'alive') this.suspect({ type: 'suspect', incarnation, node, from });
@@ -349,7 +363,9 @@ export class ClaimHandler {
     }
     // Either another process uses our name or the claim is from our previous run. Only a live process answers.
     this.#pingHolder(local.name, endpoint, (answers) => {
-      if (answers) this.#reportConflict(local, claim, endpoint);
+      if (!answers) return;
+      this.#reportConflict(local, claim, endpoint);
+      this.#context.namesake.claimedBy(endpoint);
     });
   }
 
@@ -357,7 +373,6 @@ export class ClaimHandler {
     const { local } = this.#context;
     if (incarnation < local.incarnation) this.#oldAccusation(local, from);
     else this.#refute(incarnation);
-    if (from !== local.name) this.#absences.declaredDead(incarnation);
   }
 
   #accept(record: MemberRecord, claim: AliveMessage, facts: MemberFacts, path: ClaimPath): void {

@@ -99,12 +99,18 @@ export class Joiner {
   #contacted = 0;
   #isStarting = false;
   #isOver = false;
+  #listsUs = false;
 
   /** @param targets - must already be validated */
   constructor(context: JoinContext, targets: readonly JoinTarget[], hooks: JoinerHooks) {
     this.#context = context;
     this.#hooks = hooks;
     this.#waiting = targets.map((target) => ({ target, to: null }));
+  }
+
+  /** Whether this node has turned out to be among the targets. */
+  get listsUs(): boolean {
+    return this.#listsUs;
   }
 
   /** Starts as many steps as there are free slots. */
@@ -164,6 +170,7 @@ export class Joiner {
   #contact(step: Step, to: Address, retries: number): void {
     const { counters, local, ports, seeds, table } = this.#context;
     seeds.contacting(to);
+    this.#listsUs ||= isOwnAddress(this.#context, to);
     step.cancel = this.#hooks.exchange(to, (error) => {
       if (error === null) {
         this.#contacted += 1;
@@ -243,19 +250,20 @@ export function createJoin(
     const text = 'a join target must include the node name: name/host:port';
     throw new StateError('ERR_NODE_NAME_REQUIRED', text, { target: unnamed });
   }
-  return new Joiner(context, targets, {
+  const joiner: Joiner = new Joiner(context, targets, {
     exchange: (to, answered) => context.pushPull.exchange(to, true, answered),
     done: (contacted, failures, reached) => {
       if (contacted === 0) return done(failures.length === 0 ? null : joinError(failures), 0);
       context.pushPull.followUp();
-      // A name for all replicas also lists those that are still starting.
+      // A name or a list for all replicas also has those that are still starting.
       const isStarting = ({ error, target }: JoinFailure): boolean =>
-        reached.has(target) && isClosedPort(error);
+        (joiner.listsUs || reached.has(target)) && isClosedPort(error);
       const attempts = failures.filter((it) => !it.isOurs && !isStarting(it)).map(asAttempt);
-      if (attempts.length > 0) context.warn.joinPartial(attempts);
+      if (attempts.length > 0) context.warn.joinPartial(attempts, context.table.memberCount() > 1);
       done(null, contacted);
     },
   });
+  return joiner;
 }
 
 /** Notes how one contact of a search ended. @returns its error, once all have failed */

@@ -12,11 +12,12 @@ import type { PingContext } from '../packets/pinger.ts';
 import { STREAM_PING_SHARE } from '../packets/pinger.ts';
 import { callHook, peerPort, requireBytes } from '../member-context.ts';
 import { endpointOf, isMember, suspectClaim } from '../members/member.ts';
+import type { Namesake } from '../push-pull/namesake.ts';
 
 type Context = Uses<
   'config' | 'counters' | 'delegates' | 'local' | 'ports' | 'reachability' | 'table' | 'warn'
 > &
-  PingContext;
+  PingContext & { readonly namesake: Pick<Namesake, 'answers' | 'pingedBy'> };
 
 /**
  * Answers pings and runs indirect probes for peers.
@@ -36,16 +37,19 @@ export class ProbeAnswers {
   }
 
   onPing(ping: PingMessage, from: Address): void {
-    const { counters, local, ports } = this.#context;
+    const { counters, local, namesake, ports } = this.#context;
     if (ping.node !== '' && ping.node !== local.name) {
       counters.add('pings.wrongName');
       return ports.logger.warn({ node: ping.node, ...from }, 'a probe was meant for another name');
     }
     if (this.#lacksName(ping.sourceNode)) return counters.add('pings.unnamed');
+    if (!namesake.answers(ping, 'packets')) return;
     counters.add('pings.answered');
     if (ping.sourceNode !== local.name) this.#context.reachability.reached('packets');
     const ack = { type: 'ack', seq: ping.seq, payload: this.#ackPayload(ping.sourceNode) } as const;
-    this.#send(ping.sourceNode, this.#replyAddress(ping, from), ack);
+    const sender = this.#replyAddress(ping, from);
+    this.#send(ping.sourceNode, sender, ack);
+    namesake.pingedBy(ping.sourceNode, sender);
   }
 
   #ackPayload(asker: string): Uint8Array {

@@ -6,6 +6,7 @@ import { callHook } from '../member-context.ts';
 import { isMember, isLivePeer, suspectClaim, toMember } from '../members/member.ts';
 import type { MemberFacts, MemberRecord } from '../members/member.ts';
 import type { ClaimHandler } from '../claims/claims.ts';
+import type { StreamGossip } from '../gossip/stream-gossip.ts';
 import type { OwnAddress } from '../own-address.ts';
 import { SAFE_PACKET_BYTES } from '../packets/packet-sender.ts';
 import type { PathSize } from './path-size.ts';
@@ -32,6 +33,7 @@ type Context = Uses<
     readonly ownAddress: OwnAddress;
     readonly pathSize: PathSize;
     readonly rollCall: RollCall;
+    readonly streamGossip: StreamGossip;
   };
 
 /** A probe in progress. */
@@ -275,6 +277,7 @@ export class Prober {
       awareness.apply(probe.successDelta);
       counters.add('probes.answeredByStream');
       this.#context.rollCall.answeredByStream();
+      this.#context.streamGossip.answeredByStream(record);
       this.#checkUdp(record);
     } else {
       const missingNacks = Math.max(0, probe.expectedNacks - probe.nacks);

@@ -1,9 +1,9 @@
-import type { PushPullNode } from '../../codec/index.ts';
+import type { PingMessage, PushPullNode } from '../../codec/index.ts';
 import { equalBytes, startOf } from '../../codec/index.ts';
 import type { Address } from '../../runtime/index.ts';
-import { sameAddress } from '../../runtime/index.ts';
+import { formatAddress, sameAddress } from '../../runtime/index.ts';
 import type { Uses } from '../member-context.ts';
-import { endpointOf, isLivePeer, isMember } from '../members/member.ts';
+import { aliveClaim, endpointOf, isLivePeer, isMember } from '../members/member.ts';
 import type { PingContext } from '../packets/pinger.ts';
 
 /*
@@ -13,15 +13,23 @@ import type { PingContext } from '../packets/pinger.ts';
  *
  * Not every list that names this node frees the name: the node may be among its own seeds, and so may other newcomers
  * that have heard only of it. Only the answer to such a check does, or the news that the holder has gone.
+ *
+ * A node that waits for its name answers no ping, so a peer that has met it first moves the name to the holder.
+ *
+ * A node can also lose its name, while it is frozen or cut off. The members that it pings then tell it whom they list.
+ * If that process answers, the node asks a member for its records, as at a first contact.
  */
 
-type Context = Uses<'config' | 'delegates' | 'local' | 'ports' | 'table'> &
+type Context = Uses<'config' | 'delegates' | 'local' | 'ports' | 'table' | 'throttle'> &
   PingContext & {
+    readonly claims: { announceNewStart(): void };
     readonly pushPull: { exchange(to: Address, isJoin: boolean, done: () => void): () => void };
   };
 
 /** The holder is asked for its records at every so many checks, because a process that has left still answers. */
 const ASK_EVERY = 20;
+/** The first time, it is soon: its records correct those of other processes that wait for a name. */
+const FIRST_ASK = 2;
 /** After this many checks, the name counts as taken even if its holder is silent. */
 const SETTLING_CHECKS = 3;
 
@@ -36,17 +44,19 @@ export class Namesake {
   /** Those who wait for the first result; null once it is known. */
   #waiting: (() => void)[] | null = null;
   #cancel: (() => void) | null = null;
+  /** Whether the holder has answered, so that members may know this start as one that it replaced. */
+  #hasHolderAnswered = false;
   #isStopped = false;
 
   constructor(context: Context) {
     this.#context = context;
   }
 
-  /** Whether the records of an exchange that begins now decide who holds the name. */
-  get isUndecided(): boolean {
+  /** Whether the records of an exchange that begins now decide who holds the name. @param dialled - as for `heard` */
+  isDecidedBy(dialled: Address | null): boolean {
     const { delegates, table } = this.#context;
     if (delegates.bearings === undefined || this.#isStopped) return false;
-    return this.holder !== null || table.size <= 1;
+    return this.holder !== null || table.size <= 1 || this.#isAsked(dialled);
   }
 
   /** Reads all records of a peer. @param dialled - the peer, if this node began the exchange */
@@ -58,8 +68,7 @@ export class Namesake {
     const isOurStart = listed.startId.length > 0 && equalBytes(listed.startId, local.startId);
     if (address === null || !isMember(listed)) return this.#release();
     if (isOurStart || sameAddress(address, local.address)) {
-      if (dialled !== null && this.#asked !== null && sameAddress(dialled, this.#asked))
-        this.#release();
+      if (this.#isAsked(dialled)) this.#release();
       return;
     }
     const isAlone = !nodes.some((node) => node !== listed && isMember(node));
@@ -76,6 +85,38 @@ export class Namesake {
     return isMember(listed) && !sameAddress(listed.address, address);
   }
 
+  /** Whether to answer a ping. A packet from the holder is answered, so that it can report the conflict. */
+  answers({ node, sourceNode }: PingMessage, way: 'packets' | 'streams'): boolean {
+    const { name } = this.#context.local;
+    return this.holder === null || node !== name || (way === 'packets' && sourceNode === name);
+  }
+
+  /** Tells the sender of a ping if this node lists another process under its name. */
+  pingedBy(name: string, address: Address): void {
+    const { delegates, sender, table, throttle } = this.#context;
+    const listed = table.get(name);
+    if (listed === undefined || sameAddress(listed.address, address) || !isMember(listed)) return;
+    if (delegates.bearings?.hearsOfFailure(listed.metadata) !== true || this.holder !== null) return;
+    if (throttle.isDue('namesake', formatAddress(address)))
+      sender.sendTogether(address, [aliveClaim(listed)]);
+  }
+
+  /** Another running process claims this node's name. Unless that one waits for it, a member decides. */
+  claimedBy(address: Address): void {
+    const { config, delegates, local, pinger, pushPull, table } = this.#context;
+    if (delegates.bearings === undefined || this.#isStopped || this.#cancel !== null) return;
+    const end = (): void => {
+      if (this.holder === null) this.#cancel = this.#asked = null;
+    };
+    const rival = { name: local.name, address };
+    this.#cancel = pinger.streamPing(rival, config.probe.timeoutMs, (outcome) => {
+      if (outcome !== 'answered') return end();
+      const [member] = table.pick(1, isLivePeer);
+      this.#asked = member?.address ?? address;
+      this.#cancel = pushPull.exchange(this.#asked, member === undefined, end);
+    });
+  }
+
   /** See `Bearings.afterNameCheck`. */
   afterCheck(done: () => void): void {
     if (this.#waiting === null) done();
@@ -87,6 +128,10 @@ export class Namesake {
     this.#isStopped = true;
     this.#cancel?.();
     this.#settle();
+  }
+
+  #isAsked(peer: Address | null): boolean {
+    return peer !== null && this.#asked !== null && sameAddress(peer, this.#asked);
   }
 
   /** Of two that are alone, the one that started later gives way, or else the one that dialled first. */
@@ -102,13 +147,17 @@ export class Namesake {
     this.holder = address;
     if (wasHeld) return;
     this.#waiting = [];
+    this.#asked = null;
     this.#check(1);
     this.#context.delegates.bearings?.onNameHolder();
   }
 
   #release(): void {
     if (this.holder === null) return;
-    this.holder = this.#asked = null;
+    this.#cancel?.();
+    this.holder = this.#asked = this.#cancel = null;
+    if (this.#hasHolderAnswered) this.#context.claims.announceNewStart();
+    this.#hasHolderAnswered = false;
     this.#context.delegates.bearings?.onNameHolder();
     this.#settle();
   }
@@ -138,8 +187,9 @@ export class Namesake {
     // A stream survives a lost packet.
     this.#cancel = pinger.streamPing({ name: local.name, address }, timeoutMs, (outcome) => {
       if (outcome === 'answered') {
+        this.#hasHolderAnswered = true;
         this.#settle();
-        return count % ASK_EVERY === 0 ? ask(address) : again();
+        return count % ASK_EVERY === FIRST_ASK ? ask(address) : again();
       }
       const [member] = table.pick(1, isLivePeer);
       if (member === undefined) this.#release();

@@ -19,7 +19,7 @@ import type { KeyCheck } from '../keys/key-check.ts';
 import type { Uses } from '../member-context.ts';
 import { callHook, requireBytes, usesCircleRelay } from '../member-context.ts';
 import { pushPullScaleMs } from '../members/formulas.ts';
-import type { MemberFacts } from '../members/member.ts';
+import type { MemberFacts, MemberRecord } from '../members/member.ts';
 import { isLivePeer, toMember } from '../members/member.ts';
 import { LocalRecords } from './local-records.ts';
 import type { Namesake } from './namesake.ts';
@@ -109,7 +109,7 @@ export class PushPull {
     this.#countStart(to, isJoin);
     let isWanted = true;
     const { claims, config, namesake, table } = this.#context;
-    const decidesName = namesake.isUndecided;
+    const decidesName = namesake.isDecidedBy(to);
     const isFirstContact = isJoin && usesCircleRelay(config) && table.size <= 1;
     const first = isFirstContact ? (this.#firstContacts ??= new InitialExchanges()) : null;
     const finish: PushPullCallback = (error) => {
@@ -146,7 +146,7 @@ export class PushPull {
       return refusal;
     }
     counters.add('pushPulls.served');
-    if (request.join && namesake.isUndecided) namesake.heard(request.nodes, null);
+    if (request.join && namesake.isDecidedBy(null)) namesake.heard(request.nodes, null);
     const reply = this.#replyTo(request);
     watchStateSize(this.#context, 'sent', reply);
     this.servedCount += 1;
@@ -196,9 +196,14 @@ export class PushPull {
     });
   }
 
-  #round(): void {
+  /** Runs an extra round with a member, unless one is running or the member cannot compare cheaply. */
+  compareWith(member: MemberRecord): void {
+    if (this.#ticker !== null && this.#comparing.mayInclude(member.facts)) this.#round(member);
+  }
+
+  #round(chosen?: MemberRecord): void {
     if (this.#isBusy) return;
-    const [target] = this.#context.table.pick(1, isLivePeer);
+    const target = chosen ?? this.#context.table.pick(1, isLivePeer)[0];
     if (target === undefined) return;
     this.#isBusy = true;
     const done: PushPullCallback = (error) => {

@@ -6,6 +6,8 @@ import { MemberCluster } from '../../../testkit/memberlists.ts';
 import { alive, ClaimsBench, dead, suspect } from '../../support/claims-bench.ts';
 import { slow } from '../../support/slow.ts';
 
+const SENDER = { host: '10.0.0.9', port: 7946 };
+
 function benchOfFive(options: MemberlistOptions = {}): ClaimsBench {
   const bench = new ClaimsBench(options);
   for (const name of ['a', 'b', 'c', 'd']) bench.claims.alive(alive(name, 1));
@@ -15,9 +17,9 @@ function benchOfFive(options: MemberlistOptions = {}): ClaimsBench {
 
 test('a verdict on a live member waits half a probe timeout, however often it arrives', () => {
   const bench = benchOfFive();
-  bench.claims.verdict(dead('a', 1, 'b'));
+  bench.claims.verdict(dead('a', 1, 'b'), SENDER);
   bench.clock.runFor(249);
-  bench.claims.verdict(dead('a', 1, 'c'));
+  bench.claims.verdict(dead('a', 1, 'c'), SENDER);
   assert.deepEqual(bench.queued(), ['suspect a 1']);
   assert.equal(bench.finalProbes.length, 1);
   bench.clock.runFor(2);
@@ -28,7 +30,7 @@ test('a verdict on a live member waits half a probe timeout, however often it ar
 test('a refutation or an answer voids a verdict and its later copies', () => {
   const bench = benchOfFive();
   const hearVerdicts = (): void => {
-    for (const name of ['a', 'b']) bench.claims.verdict(dead(name, 1, 'c'));
+    for (const name of ['a', 'b']) bench.claims.verdict(dead(name, 1, 'c'), SENDER);
   };
   hearVerdicts();
   bench.claims.alive(alive('a', 2));
@@ -41,15 +43,15 @@ test('a refutation or an answer voids a verdict and its later copies', () => {
 
 test('a leave, a verdict on a silent suspect, and any verdict without secondChance hold at once', () => {
   const bench = benchOfFive();
-  bench.claims.verdict(dead('a', 1, 'a'));
+  bench.claims.verdict(dead('a', 1, 'a'), SENDER);
   assert.equal(bench.stateOf('a'), 'left 1');
   bench.claims.suspect(suspect('b', 1, 'c'));
   bench.clock.runFor(250);
-  bench.claims.verdict(dead('b', 1, 'c'));
+  bench.claims.verdict(dead('b', 1, 'c'), SENDER);
   assert.equal(bench.stateOf('b'), 'dead 1');
 
   const off = benchOfFive({ suspicion: { secondChance: false } });
-  off.claims.verdict(dead('a', 1, 'b'));
+  off.claims.verdict(dead('a', 1, 'b'), SENDER);
   assert.equal(off.stateOf('a'), 'dead 1');
 });
 

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import type { Network } from '../../../../src/index.ts';
+import type { SimNode } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import { slow } from '../../../support/slow.ts';
 import { joinAll, ownedBy, SHARDS } from './replicas.ts';
@@ -113,3 +114,48 @@ test('draining members gain nothing, and the last one keeps what nobody else can
     );
   });
 });
+
+test('a member that hears nothing does not make the others drop their keys', async () => {
+  await simulate({ seed: 1, nodes: 3 }, async (world) => {
+    const [, ...healthy] = (await joinAll(world)).map((network) => ownedBy(network, 3));
+    await world.sleep(2_000);
+    for (const other of ['n2', 'n3']) world.cut(other, 'n1', 'oneWay');
+    await world.sleep(60_000);
+    assert.equal(world.node('n1').db.members().length, 1);
+    for (const { changes } of healthy) assert.ok(changes.every((it) => it.endsWith(' -0')));
+    assert.equal(healthy.flatMap(({ keys }) => [...keys]).length, SHARDS.length);
+  });
+});
+
+for (const [nodes, blocked] of [
+  [4, 4],
+  [12, 1],
+  [12, 12],
+] as const) {
+  const name = `a join, a drain and a leave settle within five probe intervals if ${blocked} of ${nodes} lack UDP`;
+  void (blocked > 4 ? slow : test)(name, async () => {
+    await simulate({ seed: 1, nodes }, async (world) => {
+      const [changing, ...others] = world.nodes as [SimNode, ...SimNode[]];
+      for (const { db } of world.nodes) db.on('warning', () => undefined);
+      const networks = await Promise.all(others.map(({ db }) => db.joinNetwork('prod')));
+      const owned = networks.map((network) => ownedBy(network, nodes));
+      world.partition(
+        world.nodes.slice(0, blocked).map((node) => [node]),
+        'packets',
+      );
+      await world.sleep(3_000);
+      const steps = [
+        async () => owned.push(ownedBy(await changing.db.joinNetwork('prod'), nodes)),
+        () => changing.db.drain(),
+        () => changing.db.resume(),
+        () => changing.db.stop(),
+      ];
+      for (const step of steps) {
+        await step();
+        await world.sleep(5_000);
+        assert.deepEqual(owned.flatMap(({ keys }) => [...keys]).sort(), SHARDS.toSorted());
+      }
+      for (const { db } of others) assert.equal(db.member('n1')?.state, 'left');
+    });
+  });
+}

@@ -1,0 +1,54 @@
+import type { Uses } from '../member-context.ts';
+import { probeIntervalMs } from '../members/formulas.ts';
+import type { MemberRecord } from '../members/member.ts';
+import { isLivePeer } from '../members/member.ts';
+import type { PushPull } from '../push-pull/push-pull.ts';
+
+/*
+ * Spreads news where UDP is blocked. A probe that only a stream got through has carried no gossip, so a push/pull with
+ * that member follows it. News then moves in both directions once per probe interval, and costs nothing while packets
+ * arrive. A node that leaves cannot wait for its next probe, and tells a few members at once.
+ *
+ * Only a node whose members act on the list pays for this: see `bearings.ts`.
+ */
+
+type Context = Uses<'config' | 'delegates' | 'ports' | 'table'> & {
+  readonly pushPull: Pick<PushPull, 'compareWith' | 'exchange'>;
+};
+
+/** For this many probe intervals after such a probe, a leave does not rely on packets. */
+const DOUBT_INTERVALS = 10;
+
+/** The push/pulls that stand in for gossip. */
+export class StreamGossip {
+  readonly #context: Context;
+  #doubtsPacketsUntil = -Infinity;
+
+  constructor(context: Context) {
+    this.#context = context;
+  }
+
+  answeredByStream(member: MemberRecord): void {
+    const { config, delegates, ports, pushPull } = this.#context;
+    if (delegates.bearings === undefined) return;
+    this.#doubtsPacketsUntil = ports.clock.now() + DOUBT_INTERVALS * probeIntervalMs(config);
+    pushPull.compareWith(member);
+  }
+
+  /** @param done - called when the members have answered, or after a probe timeout */
+  tellLeave(done: () => void): void {
+    const { config, ports, pushPull, table } = this.#context;
+    if (ports.clock.now() >= this.#doubtsPacketsUntil) return done();
+    const open = new Set(table.pick(config.gossip.nodes, isLivePeer));
+    if (open.size === 0) return done();
+    const timer = ports.clock.schedule(config.probe.timeoutMs, done);
+    for (const member of [...open]) {
+      pushPull.exchange(member.address, false, () => {
+        open.delete(member);
+        if (open.size > 0) return;
+        timer.cancel();
+        done();
+      });
+    }
+  }
+}
