@@ -3,7 +3,7 @@ import type { Clock } from '../runtime/index.ts';
 import { checkFields, GossipError, StateError, Validator } from '../runtime/index.ts';
 import type { Call, Run } from './calls.ts';
 import { exactCall, movedTo, nextAfter, SECOND_MS, timedCall } from './calls.ts';
-import { Claims, CLAIMS_TABLE, MAX_TASK_LENGTH } from './claims.ts';
+import { Claims, CLAIMS_TABLE, MAX_TASK_LENGTH, MAX_TASKS } from './claims.ts';
 import type { Task } from './tasks.ts';
 import { Tasks } from './tasks.ts';
 import { isTurnOf } from './older/index.ts';
@@ -52,6 +52,13 @@ export interface CronRunOptions {
   readonly everyMs?: number | undefined;
 }
 
+/** A run that this member has claimed. */
+interface Turn {
+  readonly state: Task;
+  /** Lets a stop of the node go on. */
+  readonly end: () => void;
+}
+
 /** Decides which member runs a task. Implements node-cron's `RunCoordinator` and stops with its node. */
 export class CronCoordinator {
   readonly #network: Network;
@@ -60,6 +67,8 @@ export class CronCoordinator {
   readonly #tasks: Tasks;
   /** Ends the wait of each task's latest call, while this member is joining. */
   readonly #waits = new Map<string, AbortController>();
+  /** The latest run of each task that node-cron has begun here and not completed. */
+  readonly #scheduled = new Map<string, { readonly key: string; readonly end: () => void }>();
   readonly #stepMs: number;
   readonly #majorityOf: number | undefined;
 
@@ -91,10 +100,20 @@ export class CronCoordinator {
     const [, task, date = ''] = /^(.*):(\d{4}-\d\d-\d\dT[\d:.]+Z)$/s.exec(key) ?? [];
     const dueAt = Date.parse(date);
     if (task !== undefined && !Number.isNaN(dueAt)) {
-      return (await this.#elect(exactCall(task, dueAt, this.#now()))) !== null;
+      const turn = await this.#elect(exactCall(task, dueAt, this.#now()));
+      if (turn === null) return false;
+      const [oldest = task] = this.#scheduled.keys();
+      this.#endScheduled(this.#scheduled.has(task) || this.#scheduled.size < MAX_TASKS ? task : oldest);
+      this.#scheduled.set(task, { key, end: turn.end });
+      return true;
     }
     const text = 'the key of a run must be the name of its task, a colon and an ISO date';
     throw new StateError('ERR_ARGUMENT_INVALID', text, { key });
+  }
+
+  /** Called by node-cron when a run that `shouldRun` allowed has ended. Until then, `db.stop()` waits for it. */
+  onComplete(key: string): void {
+    for (const [task, run] of this.#scheduled) if (run.key === key) this.#endScheduled(task);
   }
 
   /**
@@ -119,10 +138,11 @@ export class CronCoordinator {
       const text = 'run takes the name of a task, a function, and everyMs of 1000 or more';
       throw new StateError('ERR_ARGUMENT_INVALID', text, { task, everyMs });
     }
-    const state = await this.#elect(
+    const turn = await this.#elect(
       timedCall(task, this.#now(), everyMs, this.#tasks.latestCall(task)),
     );
-    if (state === null) return undefined;
+    if (turn === null) return undefined;
+    const { end, state } = turn;
     const startedAt = this.#clock.now();
     state.outcome = 'running';
     try {
@@ -136,16 +156,23 @@ export class CronCoordinator {
       throw error;
     } finally {
       state.tookMs = Math.round(this.#clock.now() - startedAt);
+      end();
     }
   }
 
-  /** @returns the task if this member is to run it. A node that has left or closed never claims */
-  async #elect(asked: Call): Promise<Task | null> {
+  #endScheduled(task: string): void {
+    this.#scheduled.get(task)?.end();
+    this.#scheduled.delete(task);
+  }
+
+  /** @returns the turn if this member is to run the task. A node that has left or closed never claims */
+  async #elect(asked: Call): Promise<Turn | null> {
     const { task } = asked;
     if (typeof task !== 'string' || task === '' || task.length > MAX_TASK_LENGTH) {
       const text = `the name of a task must be text of 1 to ${MAX_TASK_LENGTH} characters`;
       throw new StateError('ERR_ARGUMENT_INVALID', text, { task });
     }
+    let end: (() => void) | undefined;
     try {
       const state = this.#tasks.called(asked);
       if (this.#network.standing === 'joining' && !(await this.#untilReady(task))) return null;
@@ -153,10 +180,17 @@ export class CronCoordinator {
       const turn = call === null ? 'taken' : await this.#untilTurn(call);
       if (call !== null && turn === 'barred') void this.#observe(call, state);
       else state.isMissing = false;
-      if (call === null || turn !== 'ours' || !(await this.#claim(call))) return null;
+      if (call === null || turn !== 'ours') return null;
+      // Nobody else takes a claimed run, so a stop waits from the claim on.
+      end = this.#network.node.beginJob();
+      if (!(await this.#claim(call))) {
+        end();
+        return null;
+      }
       const fresh = { ranAt: call.dueAt, outcome: null, tookMs: null, error: null };
-      return Object.assign(state, fresh, { runs: state.runs + 1 });
+      return { state: Object.assign(state, fresh, { runs: state.runs + 1 }), end };
     } catch (error) {
+      end?.();
       if (error instanceof GossipError && GONE.includes(error.code)) return null;
       throw error;
     }

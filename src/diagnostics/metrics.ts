@@ -76,6 +76,15 @@ export function metrics(db: NetworkDB): readonly Metric[] {
       limits.map(({ limit, allowed }) => [limit, allowed]),
     ),
     ...GAUGES.map(([name, help, read]) => single(name, help, read(stats))),
+    labelled(
+      'networkdb_joining_by_reason',
+      'reason',
+      'Networks on which this node is not ready yet, by what it waits for.',
+      JOINING_CAUSES.map((cause) => [
+        cause,
+        Object.values(tables.networks).filter(({ joiningCause }) => joiningCause === cause).length,
+      ]),
+    ),
     ...COUNTERS.map(([name, help, counted]) => single(name, help, sumOf(counters, counted))),
     single('networkdb_loop_stalled_seconds_total', stalled, membership.stalledMs / 1_000),
     labelled(
@@ -206,6 +215,8 @@ function sumOf(counters: Readonly<Record<string, number>>, counted: string): num
   return sum(parts.map(([, count]) => count));
 }
 
+const JOINING_CAUSES = ['name', 'tables', 'refused', 'seeds'] as const;
+
 const GAUGES: readonly (readonly [string, string, (stats: NetworkDBStats) => number])[] = [
   [
     'networkdb_health_score',
@@ -255,7 +266,7 @@ const GAUGES: readonly (readonly [string, string, (stats: NetworkDBStats) => num
   ],
   [
     'networkdb_joining',
-    'Networks on which this node is not ready yet. The route ready says why.',
+    'Networks on which this node is not ready yet.',
     ({ tables }) => countStanding(tables, 'joining'),
   ],
   [

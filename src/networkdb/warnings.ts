@@ -62,6 +62,11 @@ export class TableWarnings extends Warner {
     this.raise('WARN_LISTENER', text, { hook: 'stop' });
   }
 
+  jobsHang(afterMs: number): void {
+    const text = `a job is still running ${afterMs / 1_000} s after stop(), and this node leaves without it: await long jobs in the callback of stop()`;
+    this.raise('WARN_LISTENER', text, { hook: 'job' });
+  }
+
   // Services
 
   serviceBusy(service: string, calls: number): void {

@@ -39,6 +39,12 @@ export interface LocalNode {
    */
   beforeLeave(listener: () => void): () => void;
   /**
+   * Says that the add-on begins work that needs the node. `db.stop()` waits up to 10 s for it before it leaves.
+   *
+   * @returns the function that ends the job; it may be called twice
+   */
+  beginJob(): () => void;
+  /**
    * Calls a function for each `messagesLost` event, so that an add-on can repair what it shares over channels. If it
    * throws or rejects, the node raises `WARN_LISTENER`.
    *
@@ -96,6 +102,7 @@ export function localNode(
       life.beforeLeave.add(call);
       return () => void life.beforeLeave.delete(call);
     },
+    beginJob: () => life.jobs.begin(),
     onMessagesLost: (listener) => {
       const call = guarded(listener, (error) => warn.listenerThrew('onMessagesLost', error));
       lossListeners.add(call);

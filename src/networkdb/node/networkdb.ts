@@ -64,7 +64,7 @@ import type {
   FilteredWatchOptions,
 } from '../replica/watch/watch-options.ts';
 import type { Watch } from '../replica/watch/watch.ts';
-import { handOver, lastingNetworks } from '../replication/leave/hand-over.ts';
+import { handOver, hasJoiner, lastingNetworks } from '../replication/leave/hand-over.ts';
 
 /** The result of {@link NetworkDB.stats}. */
 export interface NetworkDBStats {
@@ -506,10 +506,13 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
   }
 
   /**
-   * Stops the node in order: drains, awaits the callback, leaves and closes. Each step runs even if an earlier one
-   * fails. Call it from your signal handler; the library installs none.
+   * Stops the node in order: drains, awaits the callback and running cron jobs, leaves and closes. Each step runs even
+   * if an earlier one fails. Call it from your signal handler; the library installs none.
    *
-   * A second call joins the same stop. Its callback runs too, and the leave waits for it unless it has begun.
+   * Jobs get 10 s. While a member is joining, the leave gets 15 s more to hand over the lasting entries.
+   *
+   * A second call joins the same stop. Its callback runs too, and the leave waits for it unless it has begun. A call from
+   * inside a callback ends the wait for that callback.
    *
    * @param callback - finishes your own work, such as closing a server. The node still reads, writes and answers calls
    * @throws what the callback throws, or else what {@link NetworkDB.leave} throws; the node is closed by then
@@ -524,7 +527,10 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
         return this.#engine.ownership.reported();
       },
       warnLater: () => life.after(SLOW_STOP_MS, () => warn.stopHangs(SLOW_STOP_MS)),
-      leave: async () => (this.node.isOpen ? this.leave() : undefined),
+      finishJobs: () => life.jobs.finish(STOP_JOBS_MS, () => warn.jobsHang(STOP_JOBS_MS)),
+      leave: async () => {
+        if (this.node.isOpen) await (this.#leaving ??= this.#leave({}, STOP_JOINERS_MS));
+      },
       close: () => this.close(),
     });
     return this.#stop.after(callback);
@@ -572,10 +578,11 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
     };
   }
 
-  async #leave(wait: WaitOptions): Promise<void> {
+  /** @param joinersMs - extra time for a hand-over to a network with a joining member */
+  async #leave(wait: WaitOptions, joinersMs = 0): Promise<void> {
     const { confirmations, services, state } = this.#engine;
     const { timeoutMs = LEAVE_TIMEOUT_MS } = wait;
-    const endsAt = state.clock.now() + timeoutMs;
+    let endsAt = state.clock.now() + timeoutMs;
     const within = (share: number): WaitOptions & { readonly timeoutMs: number } => {
       const leftMs = Math.max(0, Math.ceil(endsAt - state.clock.now()));
       return { ...wait, timeoutMs: share * Math.min(leftMs, timeoutMs) };
@@ -590,7 +597,10 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
     const networks = lastingNetworks(state);
     if (networks.length === 0) return this.#announceLeave(within(1));
     const share = within(HAND_OVER_SHARE);
-    const handedOver = networks.map((name) => handOver(state, confirmations, name, share));
+    const extraMs = networks.some((name) => hasJoiner(state, name)) ? joinersMs : 0;
+    const limit = { ...share, timeoutMs: share.timeoutMs + extraMs };
+    endsAt += extraMs;
+    const handedOver = networks.map((name) => handOver(state, confirmations, name, limit));
     await Promise.allSettled(handedOver);
     // Even after a failed hand-over, the others should not take this node for failed.
     const announced = this.#announceLeave(within(1));
@@ -653,6 +663,8 @@ function ignore(): void {
 const JOIN_NETWORK_FIELDS = { what: 'joinNetwork', known: ['signal', 'timeoutMs', 'waitForSync'] };
 /** Kubernetes kills a pod 30 s after it asked it to stop. */
 const SLOW_STOP_MS = 20_000;
+const STOP_JOBS_MS = 10_000;
+const STOP_JOINERS_MS = 15_000;
 const LEAVE_TIMEOUT_MS = 5000;
 /** Of a leave's time, for the calls that are running. */
 const CALLS_SHARE = 0.5;

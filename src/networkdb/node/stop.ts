@@ -1,4 +1,5 @@
 import type { Timer } from '../../runtime/index.ts';
+import { CallScope } from '../../runtime/index.ts';
 
 /** What a stop does to its node. */
 export interface Stoppable {
@@ -6,16 +7,20 @@ export interface Stoppable {
   drain(): Promise<void>;
   /** Starts the timer that warns of a callback that does not finish. */
   warnLater(): Timer;
+  /** Resolves when no job of an add-on runs, or they have had their time. */
+  finishJobs(): Promise<void>;
   /** Does nothing if the node is closed. */
   leave(): Promise<void>;
   close(): Promise<void>;
 }
 
-/** An orderly stop: drain, the host's callbacks, leave, close. Each step runs even if an earlier one has failed. */
+/** An orderly stop: drain, the host's callbacks and the jobs, leave, close. Each step runs even if an earlier one has failed. */
 export class Stop {
   /** Resolves when the node is closed, with the error of its leave if that failed. */
   readonly ended: Promise<{ readonly error: unknown } | null>;
   readonly #callbacks: Promise<unknown>[] = [];
+  /** Inside a callback, the function that ends the wait for it. */
+  readonly #inside = new CallScope<() => void>();
 
   constructor(node: Stoppable) {
     this.ended = this.#run(node, node.drain());
@@ -23,9 +28,14 @@ export class Stop {
 
   /** Runs a callback, for which the leave waits unless it has begun. @throws the callback's error, or else the leave's */
   async after(callback: (() => unknown) | undefined): Promise<void> {
-    const result = new Promise((resolve) => resolve(callback?.()));
-    this.#callbacks.push(result.catch(() => undefined));
+    // A callback that stops the node would otherwise wait for itself.
+    this.#inside.current?.();
+    let endWait: () => void = () => undefined;
+    this.#callbacks.push(new Promise<void>((resolve) => (endWait = resolve)));
+    const result = new Promise((resolve) => resolve(callback && this.#inside.run(endWait, callback)));
+    result.then(endWait, endWait);
     const failure = await this.ended;
+    this.#inside.end();
     await result;
     if (failure !== null) throw failure.error;
   }
@@ -36,6 +46,7 @@ export class Stop {
     const warning = node.warnLater();
     for (const callback of this.#callbacks) await callback;
     warning.cancel();
+    await node.finishJobs();
     const failure = await node.leave().then(
       () => null,
       (error: unknown) => ({ error }),

@@ -1,5 +1,6 @@
 import type { Clock, Timer } from '../../runtime/index.ts';
 import { closedError, StateError } from '../../runtime/index.ts';
+import { RunningJobs } from './running-jobs.ts';
 
 /** Whether a node still runs, and the timers that end with it. */
 export class Lifecycle {
@@ -17,6 +18,7 @@ export class Lifecycle {
   readonly beforeLeave: Set<() => void> = new Set();
   /** Called when the node learns that it counted as failed. None may throw. */
   readonly onRejoin: Set<() => void> = new Set();
+  readonly jobs: RunningJobs = new RunningJobs(this);
   readonly #clock: Clock;
   readonly #timers = new Set<Timer>();
 
@@ -51,6 +53,7 @@ export class Lifecycle {
     this.isClosed = true;
     for (const timer of this.#timers) timer.cancel();
     this.#timers.clear();
+    this.jobs.giveUp();
   }
 
   /** @throws StateError `ERR_CLOSED` */

@@ -1,4 +1,4 @@
-import { AsyncResource } from 'node:async_hooks';
+import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks';
 
 import { StateError } from '../errors.ts';
 
@@ -71,3 +71,22 @@ export function isThenable(value: unknown): value is PromiseLike<unknown> {
 }
 
 const RESOURCE_TYPE = 'networkdb';
+
+/** Lets the library know that a call comes from inside a callback of the host, also after an `await`. */
+export class CallScope<Value> {
+  readonly #storage = new AsyncLocalStorage<Value>();
+
+  /** The value of the enclosing `run`, if there is one. */
+  get current(): Value | undefined {
+    return this.#storage.getStore();
+  }
+
+  run<Result>(value: Value, callback: () => Result): Result {
+    return this.#storage.run(value, callback);
+  }
+
+  /** Before Node 24, a scope in use slows every promise of the process. */
+  end(): void {
+    this.#storage.disable();
+  }
+}

@@ -68,6 +68,8 @@ export interface NetworkStats {
   readonly standing: Standing;
   /** Why this node is still joining, or null. */
   readonly joiningReason: string | null;
+  /** The kind of that reason: its name is in use, it waits for tables, a seed refuses it, or its seeds are in doubt. */
+  readonly joiningCause: 'name' | 'tables' | 'refused' | 'seeds' | null;
   /** How long it has been joining; 0 if it is not. */
   readonly joiningMs: number;
 }
@@ -86,6 +88,7 @@ export function collectStats(parts: EngineParts): TableStats {
     ...router.gossip.sizeOf(spaceOf(network, 'owner')),
     standing: parts.standings.of(network)?.value ?? 'left',
     joiningReason: parts.standings.of(network)?.reason ?? null,
+    joiningCause: parts.standings.of(network)?.cause ?? null,
     joiningMs: parts.standings.of(network)?.joiningMs ?? 0,
   });
   const used: Readonly<Record<CountedLimit, number>> = {

@@ -25,6 +25,9 @@ import { othersOn } from '../../replication/repair/peers.ts';
  */
 export type Standing = 'joining' | 'ready' | 'draining' | 'left';
 
+/** The kinds of reason why a member is still joining. */
+export type JoiningCause = 'name' | 'tables' | 'refused' | 'seeds';
+
 export type StandingContext = Uses<
   | 'attachments'
   | 'clock'
@@ -52,15 +55,11 @@ export interface StandingParts {
 
 /** What keeps a member from being ready. */
 interface Obstacle {
+  /** Only `seeds` is mere silence, which a long wait overrides. A refusal is an answer, so the wait starts over. */
+  readonly cause: JoiningCause;
   readonly text: string;
   /** The tables of any of these members would help. */
   readonly sources?: readonly string[];
-  /** Whether the seeds should be asked again. */
-  readonly isAboutSeeds?: boolean;
-  /** Whether it is only silence, which a long wait overrides. */
-  readonly isSilence?: boolean;
-  /** Whether a seed has refused this node. That is an answer, so the wait starts over. */
-  readonly isRefusal?: boolean;
 }
 
 export const RETRY_MS = 1_000;
@@ -113,6 +112,11 @@ export class NetworkStanding {
   get reason(): string | null {
     if (this.value !== 'joining') return null;
     return this.#obstacle()?.text ?? 'it is about to be ready';
+  }
+
+  /** The kind of that reason, or null. */
+  get cause(): JoiningCause | null {
+    return this.value === 'joining' ? (this.#obstacle()?.cause ?? 'tables') : null;
   }
 
   /** How long it has been joining; 0 if it is not. */
@@ -185,7 +189,7 @@ export class NetworkStanding {
     if (this.value === 'joining') this.#noteReadyMembers();
     const obstacle = this.value === 'joining' ? this.#obstacle() : null;
     const hasWaited = this.#silentMs >= this.#parts.state.options.dnsCacheMs;
-    if (obstacle !== null && !(obstacle.isSilence === true && hasWaited)) {
+    if (obstacle !== null && !(obstacle.cause === 'seeds' && hasWaited)) {
       if (obstacle.sources !== undefined) this.#fetch(obstacle.sources);
       this.#retry ??= this.#parts.state.life.after(RETRY_MS, () => this.#tryAgain());
       return;
@@ -202,24 +206,24 @@ export class NetworkStanding {
     const { bearings } = state.membership;
     const { isSynced, network } = this.#own;
     const holder = bearings?.nameHolder() ?? null;
-    if (holder !== null) return { text: `the process at ${formatAddress(holder)} has its name` };
-    if (!isSynced) return { text: 'its first sync is running' };
+    if (holder !== null) return { cause: 'name', text: `the process at ${formatAddress(holder)} has its name` };
+    if (!isSynced) return { cause: 'tables', text: 'its first sync is running' };
     if (this.#hasReadyTables) return null;
     const ready = this.#readyMembers();
     const sources = this.#fetchingFrom === null ? ready : [this.#fetchingFrom];
     if (sources.length > 0) return waitingFor(sources);
-    if (this.lacksTables) return { text: 'no member has sent the tables' };
-    if (this.#parts.isSyncing(network)) return { text: 'a sync is running' };
+    if (this.lacksTables) return { cause: 'tables', text: 'no member has sent the tables' };
+    if (this.#parts.isSyncing(network)) return { cause: 'tables', text: 'a sync is running' };
     const unasked = othersOn(state, network).filter((member) => !this.#asked.has(member));
     // In a mass start, each would otherwise fetch from every other. Comparisons bring the rest.
     if (unasked.length > 0 && this.#asked.size < MAX_OTHERS) return waitingFor(unasked);
     const doubt = this.#knowsReadyCluster() ? null : (bearings?.seedDoubt() ?? null);
-    if (doubt?.isRefusal === true) return { text: doubt.text, isAboutSeeds: true, isRefusal: true };
+    if (doubt?.isRefusal === true) return { cause: 'refused', text: doubt.text };
     const [lost] =
       [...this.#seen].find(([it, hasEnded]) => !hasEnded && state.nodes.isFailed(it)) ?? [];
     const text =
       lost === undefined ? doubt?.text : `${lost} fell silent before it had sent the tables`;
-    return text === undefined ? null : { text, isAboutSeeds: true, isSilence: true };
+    return text === undefined ? null : { cause: 'seeds', text };
   }
 
   #noteReadyMembers(): void {
@@ -278,11 +282,12 @@ export class NetworkStanding {
     this.#retry = null;
     this.#mayFetch = true;
     if (this.value !== 'joining') return this.review();
-    const obstacle = this.#obstacle();
-    const isAnswered = obstacle?.isRefusal === true || this.#readyMembers().length > 0;
+    const { cause } = this;
+    const isAnswered = cause === 'refused' || this.#readyMembers().length > 0;
     this.#silentMs = isAnswered ? 0 : this.#silentMs + RETRY_MS;
     this.review();
-    if (obstacle?.isAboutSeeds === true && this.#own.readyAt === null) this.#parts.askSeedsAgain();
+    const isAboutSeeds = cause === 'seeds' || cause === 'refused';
+    if (isAboutSeeds && this.#own.readyAt === null) this.#parts.askSeedsAgain();
   }
 
   /** @param silence - what the wait has overridden, if anything */
@@ -323,5 +328,5 @@ export class NetworkStanding {
 }
 
 function waitingFor(sources: readonly string[]): Obstacle {
-  return { text: `it waits for tables from ${listed(sources)}`, sources };
+  return { cause: 'tables', text: `it waits for tables from ${listed(sources)}`, sources };
 }

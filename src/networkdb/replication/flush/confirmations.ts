@@ -1,5 +1,5 @@
 import type { Timer } from '../../../runtime/index.ts';
-import { compares, Poll } from '../../older/index.ts';
+import { compares, hasLinks, Poll } from '../../older/index.ts';
 import type { Polled, Queries } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { StoredEntry } from '../../store/entry.ts';
@@ -231,11 +231,12 @@ export class Confirmations {
     const { localName, nodes, store } = this.#state;
     const spaces = spacesOf(network).filter((space) => scope !== 'lasting' || isLasting(space));
     const owners = new Set([localName]);
-    // A writer that is still there has its entries itself.
-    for (const space of scope === 'lasting' ? spaces : []) {
-      for (const { owner } of store.presentGroups(space)) {
-        if (!nodes.isActive(owner) && owners.size < MAX_POLLED_OWNERS) owners.add(owner);
-      }
+    // A writer that is still there may be leaving too. If it stays, it says so over its link, and needs no poll.
+    const groups = scope === 'lasting' ? spaces.flatMap((it) => [...store.presentGroups(it)]) : [];
+    const writers = groups.map(({ owner }) => owner);
+    const gone = writers.filter((name) => !nodes.isActive(name));
+    for (const owner of [...gone, ...writers.filter((name) => hasLinks(this.#state, name))]) {
+      if (owners.size < MAX_POLLED_OWNERS) owners.add(owner);
     }
     const queries: Queries = {
       open: (onAnswer) => this.#client.open(onAnswer),

@@ -26,6 +26,11 @@ export function lastingNetworks({ attachments, store }: Context): readonly strin
   return attachments.joinedNetworks().filter((network) => store.sizeOf(lastingSpaces(network)) > 0);
 }
 
+/** Whether a member is still fetching the tables of a network, and so may need long to hold them. */
+export function hasJoiner(state: Context, network: string): boolean {
+  return othersOn(state, network).some((name) => !state.attachments.isReady(network, name));
+}
+
 /**
  * Waits until a member that stays holds the lasting entries of a network. If no such member is left, or this
  * node leaves the network meanwhile, it warns, unless a file keeps them.

@@ -2,8 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { metrics } from '../../../../src/diagnostics/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
-import { hostOf, ownedBy, reasonOf, startReplica } from './replicas.ts';
+import { hostOf, ownedBy, reasonOf, SHARDS, startReplica } from './replicas.ts';
 
 const RANGE = { bindPorts: { from: 7946, to: 7949 } };
 const keyed = (digit: string) => ({ ...RANGE, encryption: { keys: [digit.repeat(64)] } });
@@ -29,11 +30,14 @@ for (const [members, doubles] of [
       await world.sleep(25_000);
       for (const second of seconds) assert.match(reasonOf(second), /has its name/);
       for (const { changes } of owned) assert.equal(changes.length, 1);
-      if (doubles > 1) return;
-      // A process that has left still answers.
-      await firsts[0]?.db.leave();
-      await seconds[0]?.network.ready({ timeoutMs: 30_000 });
-      if (members > 1) assert.equal(seconds[0]?.settings.get('checkout'), 'on');
+      for (const [at, second] of seconds.entries()) {
+        // A process that has left still answers.
+        await firsts[at]?.db.leave();
+        await second.network.ready({ timeoutMs: 30_000 });
+        if (members > 1) assert.equal(second.settings.get('checkout'), 'on');
+      }
+      await world.sleep(2_000);
+      for (const { network } of seconds) assert.equal(network.membersFor('key').length, members);
     });
   });
 }
@@ -75,4 +79,78 @@ test('newcomers that share a wrong key stay joining, also through a failure of D
       for (const each of all) assert.match(reasonOf(each), /refuses this member/);
     });
   }
+});
+
+for (const [members, fault, awayMs] of [
+  [1, 'frozen', 20_000],
+  [2, 'frozen', 20_000],
+  [4, 'frozen', 3_000],
+  [3, 'cut off', 3_000],
+  [3, 'cut off', 90_000],
+] as const) {
+  test(`one of ${members} that was ${fault} for ${awayMs} ms and lost its name gives way, and takes over later`, async () => {
+    await simulate({ seed: 1 }, async (world) => {
+      const first = await startReplica(world, 1, []);
+      const rest = [];
+      for (let at = 2; at <= members; at += 1)
+        rest.push(await startReplica(world, at, [hostOf(1)]));
+      await world.sleep(2_000);
+      const second = await startReplica(world, 11, [hostOf(1)], { nodeName: 'r1' });
+      const owned = [first, second, ...rest].map(({ network }) => ownedBy(network));
+      const allKeys = (): string[] => owned.flatMap(({ keys }) => [...keys]).sort();
+      await world.sleep(2_000);
+      if (fault === 'frozen') first.process.pause(awayMs);
+      else world.partition([[hostOf(1)]]);
+      await world.sleep(awayMs);
+      assert.equal(second.network.standing, 'ready');
+      world.heal();
+      await world.sleep(members === 1 ? 60_000 : 5_000);
+      // With nobody to ask, the one that started later gives way.
+      const [holder, waiter] = members === 1 ? [first, second] : [second, first];
+      assert.match(reasonOf(waiter), /has its name/);
+      assert.deepEqual(allKeys(), SHARDS.toSorted());
+      holder.settings.set('by', 'the holder');
+      await holder.db.stop();
+      await waiter.network.ready({ timeoutMs: 5_000 });
+      await world.sleep(2_000);
+      assert.deepEqual(allKeys(), SHARDS.toSorted());
+      if (members > 1) assert.equal(waiter.settings.get('by'), 'the holder');
+    });
+  });
+}
+
+test('replicas that start together from one list do not warn, and nobody claims to have joined itself', async () => {
+  await simulate({ seed: 1 }, async (world) => {
+    const list = [1, 2, 3].map(hostOf);
+    for (const at of [2, 3]) world.start(`idle ${at}`, () => world.sleep(1), { host: hostOf(at) });
+    await world.sleep(10);
+    const all = [];
+    for (const at of [1, 2, 3]) all.push(await startReplica(world, at, list));
+    for (const { warnings } of all) assert.ok(!warnings.includes('WARN_JOIN_PARTIAL'));
+    const { db } = await startReplica(world, 4, []);
+    const messages: string[] = [];
+    db.on('warning', ({ message }) => messages.push(message));
+    world.partition([[hostOf(4)]]);
+    await db.join([hostOf(4), hostOf(1)]);
+    assert.match(messages.join(), /^met no other member, and could not reach 10.1.0.1/);
+  });
+});
+
+test('the metrics say what a joining member waits for', async () => {
+  await simulate({ seed: 1 }, async (world) => {
+    const ready = await startReplica(world, 1, [], keyed('a'));
+    const all = [
+      ready,
+      await startReplica(world, 2, [hostOf(1)], { ...keyed('a'), nodeName: 'r1' }),
+      await startReplica(world, 3, [hostOf(1)], keyed('b')),
+      await startReplica(world, 4, ['nowhere'], keyed('a')),
+    ];
+    await world.sleep(5_000);
+    const reasons = all.map(({ db }) =>
+      metrics(db)
+        .find(({ name }) => name === 'networkdb_joining_by_reason')
+        ?.samples.flatMap(({ labels, value }) => (value > 0 ? [labels['reason']] : [])),
+    );
+    assert.deepEqual(reasons, [[], ['name'], ['refused'], ['seeds']]);
+  });
 });

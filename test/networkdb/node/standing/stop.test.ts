@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { cronCoordinator } from '../../../../src/cron/index.ts';
 import type { GossipError, Network } from '../../../../src/index.ts';
 import { json } from '../../../../src/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import { slow } from '../../../support/slow.ts';
-import { joinAll, SHARDS } from './replicas.ts';
+import { hostOf, joinAll, SHARDS, startReplica } from './replicas.ts';
 
 test('a leave lets running calls finish and write, refuses later ones, and waits half its timeout at most', async () => {
   await simulate({ seed: 1, nodes: 3 }, async (world) => {
@@ -100,3 +101,76 @@ test('a loop that hears of lost keys during stop() can still write', async () =>
     assert.equal(saved(stayer).size, owned);
   });
 });
+
+test('a callback that awaits stop() does not wait for itself, and others are still awaited', async () => {
+  await simulate({ seed: 1, nodes: 2 }, async (world) => {
+    const [network] = (await joinAll(world)) as [Network];
+    const { db } = world.node('n1');
+    const seen: string[] = [];
+    const nested = db.stop(async () => {
+      await world.sleep(100);
+      await db.stop();
+      seen.push(network.standing);
+    });
+    await Promise.all([nested, db.stop(() => world.sleep(500).then(() => seen.push(network.standing)))]);
+    assert.deepEqual(seen, ['draining', 'left']);
+  });
+});
+
+test('stop() waits for running jobs, but not for ever', async () => {
+  for (const [way, jobMs] of [
+    ['run', 1_000],
+    ['node-cron', 1_000],
+    ['run', 60_000],
+  ] as const) {
+    await simulate({ seed: 1, nodes: 1 }, async (world) => {
+      const [network] = (await joinAll(world)) as [Network];
+      const { db } = world.node('n1');
+      const coordinator = cronCoordinator(network);
+      const seen: string[] = [];
+      db.on('warning', ({ code }) => seen.push(code));
+      const job = (): Promise<unknown> => world.sleep(jobMs).then(() => seen.push(network.standing));
+      if (way === 'run') void coordinator.run('report', job);
+      else {
+        const key = `report:${new Date(db.node.clock.wallTime?.() ?? 0).toISOString()}`;
+        void coordinator.shouldRun(key).then(async () => {
+          await job();
+          coordinator.onComplete(key);
+        });
+      }
+      await world.sleep(1_000);
+      const startedAt = world.now;
+      await db.stop();
+      assert.deepEqual(seen, [jobMs > 10_000 ? 'WARN_LISTENER' : 'draining']);
+      assert.ok(world.now - startedAt <= Math.min(jobMs, 10_100));
+    });
+  }
+});
+
+for (const [bytesPerSecond, isInTime] of [
+  [50_000, true],
+  [5_000, false],
+] as const) {
+  slow(`members that stop together beside a joiner at ${bytesPerSecond} B/s hand over everything, or all say so`, async () => {
+    await simulate({ seed: 1 }, async (world) => {
+      const writer = await startReplica(world, 1, []);
+      const holders = [writer, await startReplica(world, 2, [hostOf(1)])];
+      for (let at = 0; at < 100; at += 1) {
+        const noise = Array.from({ length: 200 }, (_, each) => Math.sin(200 * at + each));
+        writer.settings.set(`${at}`, noise.join());
+      }
+      await world.sleep(5_000);
+      for (const { process } of holders) world.network.setBandwidth(process.host, bytesPerSecond);
+      const joiner = await startReplica(world, 3, [hostOf(1)]);
+      await world.sleep(1_000);
+      const outcomes = await Promise.allSettled(
+        holders.map(({ db }, at) => world.sleep(500 * at).then(() => db.stop())),
+      );
+      assert.equal(joiner.settings.size === 100, isInTime);
+      for (const [at, { status }] of outcomes.entries()) {
+        const hasWarned = holders[at]?.warnings.includes('WARN_LASTING_LOST') === true;
+        assert.equal(status === 'fulfilled' && !hasWarned, isInTime);
+      }
+    });
+  });
+}
