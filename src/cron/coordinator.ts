@@ -103,7 +103,9 @@ export class CronCoordinator {
       const turn = await this.#elect(exactCall(task, dueAt, this.#now()));
       if (turn === null) return false;
       const [oldest = task] = this.#scheduled.keys();
-      this.#endScheduled(this.#scheduled.has(task) || this.#scheduled.size < MAX_TASKS ? task : oldest);
+      this.#endScheduled(
+        this.#scheduled.has(task) || this.#scheduled.size < MAX_TASKS ? task : oldest,
+      );
       this.#scheduled.set(task, { key, end: turn.end });
       return true;
     }

@@ -75,9 +75,14 @@ export class Warnings extends Warner {
 
   // Joining
 
-  joinPartial(attempts: readonly { readonly target: string; readonly message: string }[], hasPeers: boolean): void {
+  joinPartial(
+    attempts: readonly { readonly target: string; readonly message: string }[],
+    hasPeers: boolean,
+  ): void {
     const failures = attempts.map(({ target, message }) => `${target} (${message})`);
-    const text = hasPeers ? `joined the cluster, but not through ${listed(failures)}` : `met no other member, and could not reach ${listed(failures)}`;
+    const text = hasPeers
+      ? `joined the cluster, but not through ${listed(failures)}`
+      : `met no other member, and could not reach ${listed(failures)}`;
     this.raise('WARN_JOIN_PARTIAL', text, { attempts });
   }
 

@@ -81,7 +81,8 @@ export class Absences {
     const accuser = table.get(from);
     const isBelieved = !this.#hasMetMember || accuser?.state === 'alive';
     if (isBelieved) this.#declaredDead(incarnation);
-    else if (incarnation >= this.#knownBelow) this.#ifHears(sender, () => this.#declaredDead(incarnation));
+    else if (incarnation >= this.#knownBelow)
+      this.#ifHears(sender, () => this.#declaredDead(incarnation));
   }
 
   /** Calls back unless an address is silent. A dial from before a path healed may hang, so a new one replaces it. */
@@ -93,10 +94,14 @@ export class Absences {
     if (former === undefined && this.#doubted.size >= MAX_DOUBTED) return;
     if (former !== undefined && since - former.since < config.probe.timeoutMs) return;
     former?.cancel();
-    const cancel = pinger.streamPing({ name: '', address: sender }, config.limits.streamTimeoutMs, (outcome) => {
-      this.#doubted.delete(key);
-      if (outcome !== 'silent') run();
-    });
+    const cancel = pinger.streamPing(
+      { name: '', address: sender },
+      config.limits.streamTimeoutMs,
+      (outcome) => {
+        this.#doubted.delete(key);
+        if (outcome !== 'silent') run();
+      },
+    );
     this.#doubted.set(key, { since, cancel });
   }
 

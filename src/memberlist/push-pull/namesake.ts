@@ -96,7 +96,8 @@ export class Namesake {
     const { delegates, sender, table, throttle } = this.#context;
     const listed = table.get(name);
     if (listed === undefined || sameAddress(listed.address, address) || !isMember(listed)) return;
-    if (delegates.bearings?.hearsOfFailure(listed.metadata) !== true || this.holder !== null) return;
+    if (delegates.bearings?.hearsOfFailure(listed.metadata) !== true || this.holder !== null)
+      return;
     if (throttle.isDue('namesake', formatAddress(address)))
       sender.sendTogether(address, [aliveClaim(listed)]);
   }

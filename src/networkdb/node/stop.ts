@@ -32,7 +32,9 @@ export class Stop {
     this.#inside.current?.();
     let endWait: () => void = () => undefined;
     this.#callbacks.push(new Promise<void>((resolve) => (endWait = resolve)));
-    const result = new Promise((resolve) => resolve(callback && this.#inside.run(endWait, callback)));
+    const result = new Promise((resolve) =>
+      resolve(callback && this.#inside.run(endWait, callback)),
+    );
     result.then(endWait, endWait);
     const failure = await this.ended;
     this.#inside.end();

@@ -206,7 +206,8 @@ export class NetworkStanding {
     const { bearings } = state.membership;
     const { isSynced, network } = this.#own;
     const holder = bearings?.nameHolder() ?? null;
-    if (holder !== null) return { cause: 'name', text: `the process at ${formatAddress(holder)} has its name` };
+    if (holder !== null)
+      return { cause: 'name', text: `the process at ${formatAddress(holder)} has its name` };
     if (!isSynced) return { cause: 'tables', text: 'its first sync is running' };
     if (this.#hasReadyTables) return null;
     const ready = this.#readyMembers();

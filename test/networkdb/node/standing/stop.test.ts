@@ -112,7 +112,10 @@ test('a callback that awaits stop() does not wait for itself, and others are sti
       await db.stop();
       seen.push(network.standing);
     });
-    await Promise.all([nested, db.stop(() => world.sleep(500).then(() => seen.push(network.standing)))]);
+    await Promise.all([
+      nested,
+      db.stop(() => world.sleep(500).then(() => seen.push(network.standing))),
+    ]);
     assert.deepEqual(seen, ['draining', 'left']);
   });
 });
@@ -129,7 +132,8 @@ test('stop() waits for running jobs, but not for ever', async () => {
       const coordinator = cronCoordinator(network);
       const seen: string[] = [];
       db.on('warning', ({ code }) => seen.push(code));
-      const job = (): Promise<unknown> => world.sleep(jobMs).then(() => seen.push(network.standing));
+      const job = (): Promise<unknown> =>
+        world.sleep(jobMs).then(() => seen.push(network.standing));
       if (way === 'run') void coordinator.run('report', job);
       else {
         const key = `report:${new Date(db.node.clock.wallTime?.() ?? 0).toISOString()}`;
@@ -151,26 +155,29 @@ for (const [bytesPerSecond, isInTime] of [
   [50_000, true],
   [5_000, false],
 ] as const) {
-  slow(`members that stop together beside a joiner at ${bytesPerSecond} B/s hand over everything, or all say so`, async () => {
-    await simulate({ seed: 1 }, async (world) => {
-      const writer = await startReplica(world, 1, []);
-      const holders = [writer, await startReplica(world, 2, [hostOf(1)])];
-      for (let at = 0; at < 100; at += 1) {
-        const noise = Array.from({ length: 200 }, (_, each) => Math.sin(200 * at + each));
-        writer.settings.set(`${at}`, noise.join());
-      }
-      await world.sleep(5_000);
-      for (const { process } of holders) world.network.setBandwidth(process.host, bytesPerSecond);
-      const joiner = await startReplica(world, 3, [hostOf(1)]);
-      await world.sleep(1_000);
-      const outcomes = await Promise.allSettled(
-        holders.map(({ db }, at) => world.sleep(500 * at).then(() => db.stop())),
-      );
-      assert.equal(joiner.settings.size === 100, isInTime);
-      for (const [at, { status }] of outcomes.entries()) {
-        const hasWarned = holders[at]?.warnings.includes('WARN_LASTING_LOST') === true;
-        assert.equal(status === 'fulfilled' && !hasWarned, isInTime);
-      }
-    });
-  });
+  slow(
+    `members that stop together beside a joiner at ${bytesPerSecond} B/s hand over everything, or all say so`,
+    async () => {
+      await simulate({ seed: 1 }, async (world) => {
+        const writer = await startReplica(world, 1, []);
+        const holders = [writer, await startReplica(world, 2, [hostOf(1)])];
+        for (let at = 0; at < 100; at += 1) {
+          const noise = Array.from({ length: 200 }, (_, each) => Math.sin(200 * at + each));
+          writer.settings.set(`${at}`, noise.join());
+        }
+        await world.sleep(5_000);
+        for (const { process } of holders) world.network.setBandwidth(process.host, bytesPerSecond);
+        const joiner = await startReplica(world, 3, [hostOf(1)]);
+        await world.sleep(1_000);
+        const outcomes = await Promise.allSettled(
+          holders.map(({ db }, at) => world.sleep(500 * at).then(() => db.stop())),
+        );
+        assert.equal(joiner.settings.size === 100, isInTime);
+        for (const [at, { status }] of outcomes.entries()) {
+          const hasWarned = holders[at]?.warnings.includes('WARN_LASTING_LOST') === true;
+          assert.equal(status === 'fulfilled' && !hasWarned, isInTime);
+        }
+      });
+    },
+  );
 }
