@@ -144,7 +144,7 @@ for (const [nodes, blocked] of [
         'packets',
       );
       await world.sleep(3_000);
-      const steps = [
+      const steps: (() => unknown)[] = [
         async () => owned.push(ownedBy(await changing.db.joinNetwork('prod'), nodes)),
         () => changing.db.drain(),
         () => changing.db.resume(),
