@@ -99,16 +99,16 @@ const LIMIT_RULES: rule.Rules<TableLimits> = {
 /** Replication and retention of tables. */
 export interface TableTimings {
   /**
-   * Milliseconds for which writes are collected before they are sent, on either road: 0 to 10,000. More is cheaper and
-   * slower. Each member that gossips a write on waits as long. `flush()` sends at once.
+   * Milliseconds for which writes are collected before they are sent, by gossip or over links: 0 to 10,000. More is
+   * cheaper and slower. Each member that passes a write on by gossip waits as long again. `flush()` sends at once.
    *
    * @defaultValue null: 1 to 4 in packets; over links 15, and none for the first write after a pause
    */
   readonly batchMs?: number | null;
   /**
-   * The road for writes that fit in a packet. `auto` gossips occasional ones, and uses links above 20 writes a second
+   * How writes that fit in a packet travel. `auto` gossips occasional ones, and uses links above 20 writes a second
    * or for a burst. `gossip` sends them all in packets, and `links` uses links whenever they open. Whatever the choice,
-   * a write takes the other road to a member that it cannot reach, and `flush()` uses links.
+   * a write goes the other way to a member that it cannot reach, and `flush()` uses links.
    *
    * @defaultValue 'auto'
    */

@@ -348,9 +348,9 @@ export interface EncryptionInput {
    */
   readonly keys?: readonly (Uint8Array | string)[];
   /**
-   * File that stores the cluster's keys, one per line, primary key first. It is created at startup if missing
-   * and rewritten after each change. Once it exists, the member starts with its keys, and with the changes made to
-   * `keys` since. It is polled every 2 s for external changes: see `docs/keys.md`. `null` for none.
+   * File that stores the cluster's keys, one per line, primary key first. The member creates it from `keys` if it
+   * is missing, rewrites it after each change, and follows your edits within 2 s. If it exists, the member starts with
+   * the file's keys, and applies what you have changed in `keys` since it wrote the file. `null` for none.
    *
    * @defaultValue null
    */
