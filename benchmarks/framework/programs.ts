@@ -22,7 +22,8 @@ export interface Side {
   readonly argsOf?: Readonly<Record<string, readonly string[]>>;
 }
 
-const PLAY_LIMIT_MS = 1_200_000;
+/** The longest run is `scale:1000`, with about twenty minutes on an idle machine. */
+const PLAY_LIMIT_MS = 3_600_000;
 const LOAD_PLAYER = fileURLToPath(new URL('../brokers/player.js', import.meta.url));
 const GO_FOLDER = resolve('benchmarks/go');
 
