@@ -7,7 +7,7 @@ import type { MemberlistConfig } from './config/config.ts';
 import type { Ports } from './config/ports.ts';
 import type { MemberlistDelegates } from './delegates/delegates.ts';
 import { Gossip } from './gossip/gossip.ts';
-import { StreamGossip } from './gossip/stream-gossip.ts';
+import { StreamGossip } from './push-pull/stream-gossip.ts';
 import { Inbound } from './inbound/inbound.ts';
 import { Rejoin } from './join/rejoin.ts';
 import { SeedSurvey } from './join/seed-survey.ts';

@@ -71,6 +71,8 @@ interface Step {
 interface Search {
   open: number;
   isFound: boolean;
+  /** Whether another member has answered. It knows the workers of its host, so the remaining ports are skipped. */
+  hasPeer: boolean;
   /** The most telling error: any other says more than an empty port. */
   error: GossipError | null;
 }
@@ -120,7 +122,8 @@ export class Joiner {
     this.#isStarting = true;
     while (this.#slots.size < SLOT_COUNT && this.#waiting.length > 0) {
       const step = this.#waiting.shift() as Step;
-      if (step.to !== null && this.#hooks.isWanted?.(step.to) === false) {
+      const isKnown = step.search?.hasPeer === true;
+      if (step.to !== null && (isKnown || this.#hooks.isWanted?.(step.to) === false)) {
         if (step.search !== undefined) step.search.open -= 1;
         continue;
       }
@@ -155,8 +158,10 @@ export class Joiner {
       const { bindPorts } = this.#context.config;
       const ports = bindPorts === null || hasPort(step.target) ? [] : portsOf(bindPorts).slice(1);
       for (const to of chosen) {
-        const search =
-          ports.length === 0 ? undefined : { open: 1 + ports.length, error: null, isFound: false };
+        const search: Search | undefined =
+          ports.length === 0
+            ? undefined
+            : { open: 1 + ports.length, error: null, isFound: false, hasPeer: false };
         for (const port of [to.port, ...ports]) {
           this.#waiting.push({ target: step.target, to: { host: to.host, port }, search });
         }
@@ -176,8 +181,10 @@ export class Joiner {
         this.#contacted += 1;
         this.#reached.add(step.target);
         // A node may be one of its own seeds. Reaching itself does not count as finding a peer.
-        if (!sameAddress(to, local.address) && table.memberCount() > 1)
+        if (!sameAddress(to, local.address) && table.memberCount() > 1) {
           this.#grace ??= ports.clock.schedule(GRACE_MS, () => this.#finish());
+          if (step.search !== undefined) step.search.hasPeer = true;
+        }
       }
       if (error === null || retries >= retriesAfter(error)) {
         seeds.contacted(to, error);

@@ -126,6 +126,12 @@ export class Rejoin {
     for (const done of search?.waiting ?? []) done();
   }
 
+  /** Where a node that is alone looks beside its seeds: the saved peers, and the other ports of this host. */
+  guesses(): readonly Address[] {
+    const isAlone = this.#context.table.memberCount() <= 1;
+    return isAlone ? [...this.#saved, ...emptyLocalPorts(this.#context)] : [];
+  }
+
   /** See `Bearings.askSeedsAgain`. */
   askAgain(): void {
     const { seeds } = this.#context;

@@ -16,7 +16,7 @@ import type { ListOrigin } from './seed-source.ts';
  * it lists this node, because it is then newer than the node, and every host in it must have replied in some way.
  */
 
-type Context = Uses<'config' | 'delegates' | 'local' | 'ports' | 'refusals'>;
+type Context = Uses<'config' | 'delegates' | 'local' | 'ports'>;
 
 /** How the latest contact with an address ended. `unclear` is something that listens, but gave no member list. */
 type Outcome = 'answered' | 'closed' | 'silent' | 'unclear' | { readonly refusal: string };
@@ -99,10 +99,16 @@ export class SeedSurvey {
     return !isOwnAddress(this.#context, address);
   }
 
-  /** See `Bearings.seedDoubt`. */
-  doubt(): SeedDoubt | null {
-    const [refused] = this.#context.refusals.latest;
-    if (refused !== undefined) return refusedBy(refused.seed, refused.message);
+  /**
+   * See `Bearings.seedDoubt`.
+   *
+   * @param others - addresses that are searched beside the seeds. Their silence means nothing, but a refusal counts
+   */
+  doubt(others: readonly Address[]): SeedDoubt | null {
+    for (const address of others.map(formatAddress)) {
+      const outcome = this.#outcomes.get(address);
+      if (typeof outcome === 'object') return refusedBy(address, outcome.refusal);
+    }
     const doubts = this.#targets.flatMap((target) =>
       this.#hostsOf(target).flatMap((host) => this.#doubtAboutHost(target, host) ?? []),
     );

@@ -6,7 +6,7 @@ import { callHook } from '../member-context.ts';
 import { isMember, isLivePeer, suspectClaim, toMember } from '../members/member.ts';
 import type { MemberFacts, MemberRecord } from '../members/member.ts';
 import type { ClaimHandler } from '../claims/claims.ts';
-import type { StreamGossip } from '../gossip/stream-gossip.ts';
+import type { StreamGossip } from '../push-pull/stream-gossip.ts';
 import type { OwnAddress } from '../own-address.ts';
 import { SAFE_PACKET_BYTES } from '../packets/packet-sender.ts';
 import type { PathSize } from './path-size.ts';

@@ -88,3 +88,41 @@ test('a shared name, a full range and a fixed port each get a clear error', asyn
   }
   await cluster.close();
 });
+
+test('a worker whose neighbours refuse its key stays joining, until they have gone', async () => {
+  const cluster = new Cluster();
+  const start = async (digit: string): Promise<NetworkDB> => {
+    const encryption = { keys: [digit.repeat(64)] };
+    return (await cluster.spawnDb({ bindPorts, encryption }, ONE)).db;
+  };
+  const neighbour = await start('a');
+  const worker = await start('b');
+  const network = await cluster.settle(worker.joinNetwork('shop'));
+  // Long enough for the searches of every second and the periodic one to overlap.
+  for (let tenth = 0; tenth < 1_200; tenth += 1) {
+    cluster.runFor(100);
+    assert.equal(network.standing, 'joining');
+  }
+  // A join through other seeds says nothing about this host.
+  await assert.rejects(cluster.settle(worker.join([TWO])), { code: 'ERR_JOIN_FAILED' });
+  cluster.runFor(15_000);
+  assert.equal(network.standing, 'joining');
+  await cluster.settle(neighbour.close());
+  assert.ok(cluster.runUntil(() => network.standing === 'ready', 15_000));
+  await cluster.close();
+});
+
+test('the other ports of a host are not tried once one of its workers has answered', async () => {
+  const cluster = new Cluster();
+  const wide = { bindPorts: { from: 7946, to: 7977 } };
+  await cluster.spawnDb(wide, ONE);
+  const { db } = await cluster.spawnDb(wide, TWO);
+  let dials = 0;
+  cluster.network.dropDial = (from, to) => {
+    if (from === TWO && to.host === ONE) dials += 1;
+    return false;
+  };
+  assert.equal(await cluster.settle(db.join([ONE])), 1);
+  assert.ok(dials > 0 && dials < 24, `${dials} dials`);
+  await cluster.close();
+});

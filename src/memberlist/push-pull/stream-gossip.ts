@@ -2,7 +2,7 @@ import type { Uses } from '../member-context.ts';
 import { probeIntervalMs } from '../members/formulas.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { isLivePeer } from '../members/member.ts';
-import type { PushPull } from '../push-pull/push-pull.ts';
+import type { PushPull } from './push-pull.ts';
 
 /*
  * Spreads news where UDP is blocked. A probe that only a stream got through has carried no gossip, so a push/pull with
