@@ -19,6 +19,9 @@ export class Sharing {
   /** When each network last changed, until the holder has had time to save that. */
   readonly #unsaved = new Map<string, number>();
   #unservedSince: number | null = null;
+  /** The latest holder that was a member of our networks. */
+  #saver: string | null = null;
+  #isOrphaned = false;
 
   constructor(state: Context) {
     this.#state = state;
@@ -29,9 +32,14 @@ export class Sharing {
     return this.#state.clock.now() - (this.#unservedSince ?? Infinity) >= MEETING_MS;
   }
 
+  /** Whether the holder has gone from our networks, but its lock has not. Nobody knows what it saved last. */
+  get isOrphaned(): boolean {
+    return this.#isOrphaned;
+  }
+
   /** Whether the holder was there to save every change. */
   get isSaved(): boolean {
-    return this.#unsaved.size === 0;
+    return !this.#isOrphaned && this.#unsaved.size === 0;
   }
 
   changed(network: string): void {
@@ -48,8 +56,13 @@ export class Sharing {
     const now = this.#state.clock.now();
     if (holder === null || !this.#serves(holder)) {
       this.#unservedSince ??= now;
+      this.#isOrphaned = holder !== null && holder === this.#saver;
       return;
     }
+    const { attachments } = this.#state;
+    if (attachments.joinedNetworks().some((one) => attachments.isParticipant(one, holder)))
+      this.#saver = holder;
+    this.#isOrphaned = false;
     this.#unservedSince = null;
     for (const [network, changedAt] of this.#unsaved) {
       if (isHandedOver || now - changedAt >= SAVING_MS) this.#unsaved.delete(network);
@@ -58,6 +71,7 @@ export class Sharing {
 
   /** Notes that this node has the lock. */
   taken(): void {
+    this.#isOrphaned = false;
     this.#unservedSince = null;
     this.#unsaved.clear();
   }

@@ -1,6 +1,6 @@
 import type { LimitUse } from '../../../memberlist/index.ts';
 import type { FileStore, Timer, Waiters, WaitOptions } from '../../../runtime/index.ts';
-import { TimeoutError } from '../../../runtime/index.ts';
+import { sleep, TimeoutError } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { StoredEntry } from '../../store/entry.ts';
 import { isLasting, networkOf } from '../../store/spaces.ts';
@@ -64,6 +64,8 @@ export class TablesFile {
   #phase: 'opening' | 'running' | 'closing' = 'opening';
   /** How many calls of `flush` wait. */
   #flushes = 0;
+  /** A node that stops waits only once for an orphaned lock. */
+  #waitEndsAt: number | null = null;
   #pass: Promise<void> | null = null;
   #timer: Timer | null = null;
 
@@ -164,10 +166,23 @@ export class TablesFile {
   async #saveOrWarn(): Promise<void> {
     if (await this.#file.wasReplaced()) this.#isIncomplete = true;
     const hasCutoffs = this.#obstacle === null && this.#contents.cutoffs.unsaved().length > 0;
-    const obstacle = this.#hasUnsaved || hasCutoffs ? await this.#save() : null;
+    const obstacle = this.#hasUnsaved || hasCutoffs ? await this.#saveAsHeir() : null;
     this.#report();
     if (obstacle === null || (obstacle === 'locked' && this.#sharing.isSaved)) return;
     this.#state.warn.tablesFileUnsaved(this.#file.path, reasonOf(obstacle));
+  }
+
+  /** A pass that outwaits the lock of a holder that has gone, since nobody may be left to save after this node. */
+  async #saveAsHeir(): Promise<Obstacle | null> {
+    const { clock } = this.#state;
+    for (;;) {
+      const obstacle = await this.#save();
+      if (obstacle !== 'locked' || !this.#sharing.isOrphaned) return obstacle;
+      // Another replica may have taken over.
+      this.#sharing.found(this.#file.holder, false);
+      if (clock.now() >= (this.#waitEndsAt ??= clock.now() + ORPHANED_MS)) return obstacle;
+      await sleep(clock, LOCKED_MS);
+    }
   }
 
   /** Keeps other passes from starting until this one has ended. */
@@ -341,5 +356,7 @@ const DELAY_MS = 500;
 const LOCKED_MS = 500;
 const RETRY_MS = 5_000;
 const FULL_MS = 60_000;
+/** A little longer than the lock of a dead process lasts. */
+const ORPHANED_MS = 11_000;
 /** The file may exceed twice the size of its entries by this much. */
 const SPARE_BYTES = 65_536;

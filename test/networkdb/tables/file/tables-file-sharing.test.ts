@@ -165,3 +165,37 @@ test('a shared file is unwritable while its holder is on another network, or cut
     assert.deepEqual([unwritable(other), other.warnings.length], [1, 2]);
   });
 });
+
+/** As between containers, where nobody sees that the holder's process has ended. */
+class LingeringLocks extends MemoryFiles {
+  readonly dead: Clock[] = [];
+  override unlock(clock: Clock): void {
+    this.dead.push(clock);
+  }
+  expire(): void {
+    for (const clock of this.dead) super.unlock(clock);
+  }
+}
+
+for (const expires of [true, false]) {
+  test(`stop() after the holder's crash ${expires ? 'waits for its lock' : 'warns if its lock stays'}`, async () => {
+    for (const writeAfterMs of [0, 3_000, 8_000]) {
+      await simulate({ nodes: 0 }, async (world) => {
+        const files = new LingeringLocks();
+        const [holder, heir] = [await start(world, files, 'prod'), await start(world, files, 'prod')];
+        holder.table.set('before', 'v');
+        await world.sleep(5_000);
+        holder.node.crash();
+        await world.sleep(writeAfterMs);
+        heir.table.set('last', 'v');
+        await world.sleep(9_000 - writeAfterMs);
+        const stopped = heir.node.stop();
+        await world.sleep(1_000);
+        if (expires) files.expire();
+        await stopped;
+        assert.equal(files.get(PATH)?.includes('"last"'), expires);
+        assert.equal(heir.warnings.some((text) => text.includes('changes are not in')), !expires);
+      });
+    }
+  });
+}
