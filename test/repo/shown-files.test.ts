@@ -15,7 +15,7 @@ test('the manual shows every file of the example service, exactly as it is', () 
   const shown = readFiles(['docs'], ['.md']).flatMap(({ text }) => [...text.matchAll(SHOWN)]);
   for (const [, path = '', block] of shown) assert.equal(block, readFileSync(path, 'utf8'), path);
   const manifests = readdirSync(`${EXAMPLE}/kubernetes`).map((name) => `kubernetes/${name}`);
-  const files = ['main.mjs', 'Dockerfile', 'compose.yaml', ...manifests];
+  const files = ['main.mjs', 'Dockerfile', 'compose.yaml', 'deploy.mjs', ...manifests];
   assert.deepEqual(
     [...new Set(shown.map(([, path]) => path))].sort(),
     files.map((name) => posix.join(EXAMPLE, name)).sort(),

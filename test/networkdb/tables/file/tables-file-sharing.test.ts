@@ -182,7 +182,10 @@ for (const expires of [true, false]) {
     for (const writeAfterMs of [0, 3_000, 8_000]) {
       await simulate({ nodes: 0 }, async (world) => {
         const files = new LingeringLocks();
-        const [holder, heir] = [await start(world, files, 'prod'), await start(world, files, 'prod')];
+        const [holder, heir] = [
+          await start(world, files, 'prod'),
+          await start(world, files, 'prod'),
+        ];
         holder.table.set('before', 'v');
         await world.sleep(5_000);
         holder.node.crash();
@@ -194,7 +197,10 @@ for (const expires of [true, false]) {
         if (expires) files.expire();
         await stopped;
         assert.equal(files.get(PATH)?.includes('"last"'), expires);
-        assert.equal(heir.warnings.some((text) => text.includes('changes are not in')), !expires);
+        assert.equal(
+          heir.warnings.some((text) => text.includes('changes are not in')),
+          !expires,
+        );
       });
     }
   });
