@@ -18,7 +18,7 @@ services:
           CMD,
           node,
           -e,
-          "http.get('http://127.0.0.1:9100/ready', (r) => process.exit(+(r.statusCode > 200)))",
+          "http.get('http://127.0.0.1:9100/ready', (r) => process.exit(+(r.statusCode > 200))).on('error', () => process.exit(1))",
         ]
       interval: 10s
       start_period: 1m

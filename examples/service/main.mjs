@@ -30,9 +30,12 @@ async function answer(request) {
 }
 const app = createServer((request, response) => {
   if (!app.listening) response.setHeader('connection', 'close'); // or close() waits for a busy client
+  if (!['GET', 'PUT'].includes(request.method))
+    return response.writeHead(405, { allow: 'GET, PUT' }).end();
   answer(request).then(
     (value) => response.writeHead(value === undefined ? 404 : 200).end(value),
-    (error) => response.writeHead(503).end(error.message),
+    (error) =>
+      response.writeHead(error.code === 'ERR_VALUE_TOO_LARGE' ? 413 : 503).end(error.message),
   );
 }).listen(PORT);
 
@@ -48,5 +51,10 @@ if (!signal.aborted) await once(signal, 'abort');
 await task.stop();
 // Running requests end before the node leaves. A client that stalls gets 10 s.
 setTimeout(() => app.closeAllConnections(), 10_000).unref();
-await db.stop(() => once(app.close(), 'close'));
+await db
+  .stop(() => once(app.close(), 'close'))
+  .catch((error) => {
+    console.error(`the stop was not orderly: ${error.message}`);
+    process.exitCode = 1;
+  });
 ops.close().closeAllConnections();
