@@ -16,6 +16,7 @@ import { ZonedCluster } from './zoned-cluster.ts';
 const VALUE_BYTES = 200;
 const IDLE_SECONDS = 10;
 const SETTLE_MS = 10_000;
+const MAX_WAITS = 12;
 
 /** Random members write new keys. @returns the keys */
 async function write(cluster: ZonedCluster, perSecond: number, seconds: number): Promise<string[]> {
@@ -52,6 +53,20 @@ async function writes(
   };
 }
 
+/** Waits until the news of the start has been gossiped, which among 1,000 members outlasts the start by far. */
+async function untilQuiet(cluster: ZonedCluster): Promise<void> {
+  const isGossiping = ({ db }: TableNode): boolean => {
+    const { membership, tables } = db.stats();
+    return (
+      membership.queuedBroadcasts + membership.queuedUserBroadcasts + tables.queued.cluster > 0
+    );
+  };
+  for (let waits = 0; waits === 0 || cluster.nodes.some(isGossiping); waits += 1) {
+    check(waits < MAX_WAITS, 'an end of the gossip about the start');
+    await cluster.pass(SETTLE_MS);
+  }
+}
+
 async function idle(cluster: ZonedCluster): Promise<Traffic> {
   return cluster.trafficOf(() => cluster.pass(1_000 * IDLE_SECONDS));
 }
@@ -86,7 +101,7 @@ export const scale: AnyBench = benchOf({
       await cluster.joinAll();
       await cluster.joinNetwork();
       figures['join.ms'] = cluster.clock.now() - startedAt;
-      await cluster.pass(SETTLE_MS);
+      await untilQuiet(cluster);
     });
     figures['join.bytes'] = bytes / size;
     for (const [part, play] of Object.entries(PARTS)) {

@@ -183,7 +183,7 @@ const ROWS: Record<string, Row> = {
       return async () => {
         store.leader('office');
         await world.sleep(6_000);
-        store.close();
+        await store.close();
       };
     },
   },
