@@ -49,7 +49,9 @@ export class KeyCheck {
     const { primary } = keyring;
     if (keys === undefined) {
       // A command or an earlier release. If it comes with a key from before a rotation, it has yet to fetch the current one.
-      const isBehind = this.#held.isSendable(primary) && !namesOf(keyring.entries()).includes(seal);
+      // The memberlist wire has no list for members either, and one may have returned to a key that its operator is changing.
+      const inUse = config.wire === 'memberlist' ? keyring.openers() : keyring.entries();
+      const isBehind = this.#held.isSendable(primary) && !namesOf(inUse).includes(seal);
       return isBehind ? refusal(primary.fingerprint) : null;
     }
     const offered: readonly string[] =

@@ -522,3 +522,25 @@ test('step 2 in a key file and a rotation that begins beside it both end', async
     await service.cluster.close();
   }
 });
+
+for (const wire of ['protobuf', 'memberlist'] as const) {
+  test(`on the ${wire} wire, a member that rolled step 2 back after a rotation can restart`, async () => {
+    const cluster = new MemberCluster({ seed: 1 });
+    const files = new MemoryFiles();
+    const options = { wire, encryption: { keys: [OLD], keyFile: PATH } };
+    const first = await cluster.spawn(options, { files: new MemoryFiles() });
+    const second = await cluster.spawn(options, { files });
+    await cluster.settle(second.member.join([first.host]));
+    for (const { member } of [first, second]) member.keyring.add(NEW);
+    for (const { member } of [first, second]) member.keyring.use(NEW);
+    await cluster.settle(first.member.rotateKey());
+    second.member.keyring.use(OLD);
+    await cluster.settle(second.member.leave());
+    await cluster.settle(second.member.close());
+    const encryption = { keys: [OLD, NEW], keyFile: PATH };
+    const again = await cluster.spawn({ wire, encryption }, { files });
+    assert.equal(await cluster.settle(again.member.join([first.host])), 1);
+    cluster.runFor(30_000);
+    for (const { member } of [first, again]) assert.equal(member.members().length, 2);
+  });
+}
