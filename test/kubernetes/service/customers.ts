@@ -12,12 +12,19 @@ const CONNECT_MS = 2_000;
 /** One request in this many stores a new setting. The others read the latest. */
 const WRITE_EVERY = 10;
 const MAX_REQUESTS = 20_000;
+/**
+ * Customers take these ports in turn, which lie below those that Linux hands out. Linux remembers an unanswered
+ * connection for two minutes, with the pod that kube-proxy chose for it, and sends a new one from the same port there
+ * too. If it chose the ports, an outage would cost requests in later changes.
+ */
+const PORTS = { first: 12_000, count: 18_000 };
 
 /** Steady requests to the service. They remember every setting that it has confirmed. */
 export class Customers {
   readonly #upstreams: Upstreams;
   readonly #confirmed: string[] = [];
   #sent = 0;
+  #connections = 0;
 
   constructor(upstreams: Upstreams) {
     this.#upstreams = upstreams;
@@ -58,12 +65,11 @@ export class Customers {
     const all = this.#upstreams();
     for (const offset of all.keys()) {
       const isLast = offset === all.length - 1;
-      const sent = send(
-        all[(number + offset) % all.length]!,
-        method,
-        path,
-        isLast ? REQUEST_MS : CONNECT_MS,
-      );
+      this.#connections += 1;
+      const sent = send(all[(number + offset) % all.length]!, method, path, {
+        connectMs: isLast ? REQUEST_MS : CONNECT_MS,
+        localPort: PORTS.first + (this.#connections % PORTS.count),
+      });
       const answer = await (isLast ? sent : sent.catch(() => null));
       if (answer === null) continue;
       if (answer !== `200 ${path}`) throw new Error(`${method} ${path}: ${answer}`);
@@ -83,10 +89,10 @@ async function send(
   to: string,
   method: string,
   path: string,
-  connectMs = REQUEST_MS,
+  { connectMs = REQUEST_MS, localPort = 0 }: { connectMs?: number; localPort?: number } = {},
 ): Promise<string> {
   return new Promise((resolve, reject) => {
-    const options = { method, agent: false, signal: AbortSignal.timeout(REQUEST_MS) };
+    const options = { method, localPort, agent: false, signal: AbortSignal.timeout(REQUEST_MS) };
     const sent = request(`http://${to}${path}`, options, (response) => {
       let body = '';
       response.setEncoding('utf8').on('data', (text: string) => (body += text));
