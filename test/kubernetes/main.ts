@@ -16,8 +16,6 @@ import { prepareBuild } from './service/image.ts';
  *   npm run test:kubernetes -- compose        only the suites named
  *
  * With --where-possible, a machine that lacks something says what, and exits with 0. With --keep, the logs stay.
- * With --retry, a suite that fails is played once more, and the summary names it: the sandbox's own network can drop a
- * connection before it reaches any replica.
  */
 
 const SUITES = ['leaders', 'compose', 'deployment', 'statefulset'];
@@ -25,7 +23,7 @@ const SHORT_SUITES = ['leaders', 'compose', 'deployment'];
 
 const flag = { type: 'boolean', default: false } as const;
 const { values, positionals } = parseArgs({
-  options: { short: flag, keep: flag, retry: flag, 'where-possible': flag },
+  options: { short: flag, keep: flag, 'where-possible': flag },
   allowPositionals: true,
 });
 const unknown = positionals.filter((name) => !SUITES.includes(name));
@@ -46,15 +44,10 @@ const stop = new AbortController();
 for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => stop.abort());
 
 const failed: string[] = [];
-const retried: string[] = [];
 async function play(suite: string): Promise<boolean> {
   const args = [suite, folder, values.short ? 'short' : 'full'];
   const module = new URL('inside.js', import.meta.url);
-  let isFine = await runInSandbox(module, args, join(folder, suite), stop.signal);
-  if (!isFine && values.retry && !stop.signal.aborted) {
-    retried.push(suite);
-    isFine = await runInSandbox(module, args, join(folder, `${suite}-again`), stop.signal);
-  }
+  const isFine = await runInSandbox(module, args, join(folder, suite), stop.signal);
   if (!isFine) failed.push(suite);
   return isFine;
 }
@@ -75,6 +68,5 @@ try {
   if (values.keep) console.log(`the logs are in ${folder}`);
   else rmSync(folder, { recursive: true, force: true });
 }
-if (retried.length > 0) console.log(`FAILED AT FIRST, and played again: ${retried.join(', ')}`);
 console.log(failed.length === 0 ? `passed: ${suites.join(', ')}` : `FAILED: ${failed.join(', ')}`);
 process.exitCode = failed.length === 0 ? 0 : 1;
