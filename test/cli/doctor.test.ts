@@ -108,7 +108,8 @@ test('five staged faults are found, each with its fix', async () => {
     [/WARN_FOREIGN_TRAFFIC.*10\.1\.0\.7.* key/, /to the sender/],
     [/WARN_FOREIGN_TRAFFIC.*10\.1\.0\.7.* label/, /to the sender/],
     [/^a different profile on d8: probe\.intervalMs 5000/, /same profile/],
-    [/^d9 at 10\.1\.0\.200:7946 is dead/, /advertiseAddress/],
+    // It hears of each suspicion over its own streams, and so stays listed.
+    [/^d9 at 10\.1\.0\.200:7946 could not be queried/, /advertiseAddress/],
     [/^d1 has used 9 of 10 of limits\.maxEntries/, /raise limits\.maxEntries/],
   ];
   for (const [problem, fix] of expected) {

@@ -154,7 +154,7 @@ export function findUnanswered({ members }: Survey): Finding[] {
     }
     return found(
       `could not be queried: ${queryError}`,
-      'allow inbound TCP on that port from this machine, or run the command where the members are',
+      'allow inbound TCP on that port from this machine, or run the command where the members are; if the address is wrong, set its advertiseAddress and advertisePort',
     );
   });
   return findings.slice(0, MAX_NAMED);
