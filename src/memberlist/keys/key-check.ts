@@ -5,6 +5,7 @@ import type { Uses } from '../member-context.ts';
 import type { MemberFacts } from '../members/member.ts';
 import type { HeldKeys } from '../key-state/held-keys.ts';
 import { namesOf } from '../key-state/held-keys.ts';
+import { listsKeys } from '../older/index.ts';
 
 type Context = Uses<'config' | 'endpoints' | 'keyring'>;
 
@@ -49,8 +50,8 @@ export class KeyCheck {
     const { primary } = keyring;
     if (keys === undefined) {
       // A command or an earlier release. If it comes with a key from before a rotation, it has yet to fetch the current one.
-      // The memberlist wire has no list for members either, and one may have returned to a key that its operator is changing.
-      const inUse = config.wire === 'memberlist' ? keyring.openers() : keyring.entries();
+      // Where members list no keys either, it may be one that has returned to a key which its operator is changing.
+      const inUse = listsKeys(config) ? keyring.entries() : keyring.openers();
       const isBehind = this.#held.isSendable(primary) && !namesOf(inUse).includes(seal);
       return isBehind ? refusal(primary.fingerprint) : null;
     }

@@ -39,6 +39,11 @@ export function knowsCircle(config: Config): boolean {
   return !isGoWire(config);
 }
 
+/** Whether a member's push/pull says which keys it has. The memberlist wire has no field for that. */
+export function listsKeys(config: Config): boolean {
+  return !isGoWire(config);
+}
+
 /** The options of a packet's envelope. They depend on the recipient only on the memberlist wire. */
 export function envelopeFor(
   { config, endpoints }: { readonly config: Config; readonly endpoints: EndpointIndex },
