@@ -22,7 +22,7 @@ export interface Side {
   readonly argsOf?: Readonly<Record<string, readonly string[]>>;
 }
 
-/** The longest run is `scale:1000`, with about twenty minutes on an idle machine. */
+/** The longest run is `scale:1000`, with a quarter of an hour on an idle machine. */
 const PLAY_LIMIT_MS = 3_600_000;
 const LOAD_PLAYER = fileURLToPath(new URL('../brokers/player.js', import.meta.url));
 const GO_FOLDER = resolve('benchmarks/go');
