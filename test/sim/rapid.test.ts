@@ -8,6 +8,15 @@ import { UsageError } from '../../testkit/report/command.ts';
 import type { ClusterEvent } from '../../sim/clusters/member-cluster.ts';
 import { slow } from '../support/slow.ts';
 
+const ONE_DEAF = {
+  kind: 'fault',
+  fault: 'deaf',
+  nodes: 12,
+  faulty: 1,
+  forMs: 200_000,
+  seed: 1,
+} as const;
+
 test('processes that start within a second soon form a cluster, in any seed order', async () => {
   const outcome = await playStartup({ kind: 'startup', nodes: 12, seeds: 3, seed: 1 });
   assert.ok(outcome.wholeMs !== null && outcome.wholeMs > 500 && outcome.wholeMs < 10_000);
@@ -35,17 +44,7 @@ test('crashed members are removed soon, and healthy ones stay', async () => {
 slow(
   'a member that is deaf for 20 s of every 40 s is removed a few times and then tolerated',
   async () => {
-    const outcome = await playFault({
-      ...{
-        kind: 'fault',
-        fault: 'deaf',
-        nodes: 12,
-        faulty: 1,
-        forMs: 200_000,
-        rules: 'ours',
-        seed: 1,
-      },
-    });
+    const outcome = await playFault({ ...ONE_DEAF, rules: 'ours' });
     assert.equal(outcome.healthyRemoved, 0);
     assert.ok(outcome.flapsMost >= 1 && outcome.flapsMost <= 3, `${outcome.flapsMost} flaps`);
   },
@@ -54,17 +53,7 @@ slow(
 slow(
   "by Go's rules alone a deaf member is removed in every cycle, as memberlist does in the paper",
   async () => {
-    const outcome = await playFault({
-      ...{
-        kind: 'fault',
-        fault: 'deaf',
-        nodes: 12,
-        faulty: 1,
-        forMs: 200_000,
-        rules: 'go',
-        seed: 1,
-      },
-    });
+    const outcome = await playFault({ ...ONE_DEAF, rules: 'go' });
     assert.ok(outcome.flapsMost >= 4, `${outcome.flapsMost} flaps`);
   },
 );
