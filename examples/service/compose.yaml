@@ -22,7 +22,7 @@ services:
         ]
       interval: 10s
       start_period: 1m
-    stop_grace_period: 30s
+    stop_grace_period: 60s
     read_only: true
     cap_drop: [ALL]
     security_opt: ['no-new-privileges:true']

@@ -10,6 +10,7 @@ spec:
     metadata: { labels: { app: shop } }
     spec:
       automountServiceAccountToken: false
+      terminationGracePeriodSeconds: 60 # the longest stop, with preStop
       securityContext:
         runAsNonRoot: true
         seccompProfile: { type: RuntimeDefault }
