@@ -10,7 +10,12 @@ import type * as Today from '../src/index.ts';
  */
 
 /** The commit of each earlier release. */
-export const RELEASE_COMMITS = { '0.1': 'd798d48', '0.2': '550eecf', '0.3': '0006b36' } as const;
+export const RELEASE_COMMITS = {
+  '0.1': 'd798d48',
+  '0.2': '550eecf',
+  '0.3': '0006b36',
+  '0.4': '1e01fa7',
+} as const;
 
 export type Release = keyof typeof RELEASE_COMMITS;
 

@@ -13,7 +13,7 @@ import { UsageError } from '../../testkit/report/command.ts';
 const HELP = `  --seeds N       seeds to run (default 300)
   --seed S        first seed (default 1); a seed always gives the same run
   --jobs N        worker processes, at most one per seed (default 1)
-  --mixed         run some processes on 0.1, 0.2 and 0.3, built from the git history
+  --mixed         run some processes on 0.1 to 0.4, built from the git history
   --release 0.2   run all processes on 0.2, and hold them to today's promises
   --skip LIST     do not check these promises: later,reported
   --history       run one seed, and print all that happened and that callers were told

@@ -17,7 +17,12 @@ import { readFiles } from '../support/repo/source-files.ts';
 const NAMES = 'test/golden/public-names.json';
 const TYPE_TEST = 'test/repo/released-types.test.ts';
 /** Type tests, and what examples import from outside their folder. */
-const EXTRAS = { '0.1': [], '0.2': [TYPE_TEST], '0.3': [TYPE_TEST, 'testkit/child.ts'] };
+const EXTRAS = {
+  '0.1': [],
+  '0.2': [TYPE_TEST],
+  '0.3': [TYPE_TEST, 'testkit/child.ts'],
+  '0.4': [TYPE_TEST, 'testkit/child.ts'],
+};
 /** Exports that no release has declared in its types. */
 const UNTYPED = ['StreamCodec'];
 const COMPILER_OPTIONS = {

@@ -1,6 +1,5 @@
 import type { NetworkDBOptions } from '../../../src/networkdb/index.ts';
 import type { Release } from '../history/events.ts';
-import { TODAY } from '../history/events.ts';
 import type { Workload } from '../service/caller.ts';
 import { FEATURES } from '../service/caller.ts';
 import { KEY_FILE, TABLES_FILE } from './disk.ts';
@@ -43,7 +42,7 @@ export function optionsOf(
     pushPull: { intervalMs: pushPullMs },
     tables: {
       ...{ bulkSyncIntervalMs: bulkSyncMs, bulkSyncTimeoutMs: 10_000, reapEntryMs },
-      ...(release === TODAY ? { route: settings.route, batchMs: settings.batchMs } : {}),
+      ...(release >= '0.4' ? { route: settings.route, batchMs: settings.batchMs } : {}),
       ...(hasFile ? { file: TABLES_FILE } : {}),
     },
     rejoin: { bootstrapIntervalMs: bootstrapMs, ...(hasDisk ? { peersFile: '/peers' } : {}) },

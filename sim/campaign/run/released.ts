@@ -30,11 +30,13 @@ type ReleasedHooks = Omit<Inspector, 'isOpen' | 'watchState'> & {
 };
 
 const MIXES: readonly (readonly Release[])[] = [
-  ['0.3', TODAY],
+  ['0.4', TODAY],
   ['0.1', TODAY],
   ['0.2', TODAY],
   ['0.3', TODAY],
-  ['0.1', TODAY, '0.2', '0.3'],
+  ['0.1', TODAY, '0.2', '0.3', '0.4'],
+  ['0.4', TODAY],
+  [TODAY, '0.4'],
 ];
 
 /** Every release that some run of a campaign uses. */
@@ -59,13 +61,10 @@ export async function programOf(release: Release): Promise<Program> {
   const cron = release === '0.1' ? null : await loadRelease<typeof Cron>(release, 'cron/index.js');
   const limits =
     release < '0.3' ? null : await loadRelease<typeof RateLimit>(release, 'rate-limit/index.js');
-  const inspect =
-    release < '0.3'
-      ? inspectorOfHooks
-      : (await loadRelease<typeof Inspectors>(release, 'networkdb/inspector.js')).inspect;
+  const inspect = await inspectOf(release);
   const create: CreateDb = async (options) => {
     const db = await released.NetworkDB.create(options);
-    setInspector(db, withSpaces(inspect(db)));
+    setInspector(db, inspect(db));
     return db;
   };
   return {
@@ -76,7 +75,17 @@ export async function programOf(release: Release): Promise<Program> {
   };
 }
 
-/** The stores of earlier releases say `network` where today's says `space`. */
+/** Returns the function that gives today's checkers a look into a node of an earlier release. */
+async function inspectOf(
+  release: Exclude<Release, typeof TODAY>,
+): Promise<(db: NetworkDB) => Inspector> {
+  if (release < '0.3') return (db) => withSpaces(inspectorOfHooks(db));
+  const path = release === '0.3' ? 'networkdb/inspector.js' : 'networkdb/node/inspector.js';
+  const { inspect } = await loadRelease<typeof Inspectors>(release, path);
+  return release === '0.3' ? (db) => withSpaces(inspect(db)) : inspect;
+}
+
+/** The stores of 0.3 and before say `network` where today's says `space`. */
 function withSpaces(inspector: Inspector): Inspector {
   const nameSpace = (holder: object): void => {
     if ('space' in holder) return;

@@ -35,7 +35,7 @@ class Story {
   }
 
   start(life: string, disk = life === 'a' ? 'disk' : null): void {
-    this.tell(life, { kind: 'start', name: life, release: '0.4', disk });
+    this.tell(life, { kind: 'start', name: life, release: '0.5', disk });
     this.tell(life, { kind: 'member' });
     this.enter(life);
   }
