@@ -1,0 +1,194 @@
+import type { RingKey } from '../../src/codec/index.ts';
+import { Keyring, ringKeyOf } from '../../src/codec/index.ts';
+import type { KeyMessage } from '../../src/memberlist/key-state/key-state.ts';
+import { FIRST_REQUEST_TOKEN } from '../../src/memberlist/key-state/key-state.ts';
+import { KeyFileEdits } from '../../src/memberlist/keys/key-file-edits.ts';
+import type { StoredKeys } from '../../src/memberlist/keys/key-file-text.ts';
+import { parseKeyFile } from '../../src/memberlist/keys/key-file-text.ts';
+import { KeyListener } from '../../src/memberlist/keys/key-listener.ts';
+import { RingKeys } from '../../src/memberlist/keys/ring-keys.ts';
+import { SharedKeys } from '../../src/memberlist/keys/shared-keys.ts';
+import { randomBelow, SeededRandom } from '../../src/runtime/index.ts';
+
+/*
+ * Applies random key events to three members, in any order and without a network or timers, and describes the keys of
+ * the affected member after each. Operators' keys are called A, B and C, and random keys r0, r1 and so on.
+ */
+
+const KEYS = Array.from({ length: 64 }, (_, at) => ringKeyOf(new Uint8Array(32).fill(at + 1)));
+const [A, B, C] = KEYS as [RingKey, RingKey, RingKey];
+const LISTS = [[A], [A], [A, B], [A, B], [B, A], [B, A], [B], [B, C], [C]];
+const NAMES = new Map(KEYS.map(({ fingerprint }, at) => [fingerprint, 'ABC'[at] ?? `r${at - 3}`]));
+
+const nameOf = (key: RingKey | string): string =>
+  NAMES.get(typeof key === 'string' ? key : key.fingerprint) ?? '-';
+const listOf = (keys: readonly (RingKey | string)[]): string => keys.map(nameOf).join();
+
+function handWritten(keys: readonly RingKey[]): StoredKeys {
+  const text = keys.map(({ bytes }) => Buffer.from(bytes).toString('hex')).join();
+  return parseKeyFile(text, { label: '', lengths: [32] });
+}
+
+class Member {
+  readonly shared: SharedKeys;
+  readonly calls: RingKeys;
+  memberCount = 3;
+  /** What the member did besides changing its keys. */
+  readonly #reactions: string[] = [];
+  readonly #keyring: Keyring;
+  readonly #listener: KeyListener;
+  readonly #edits: KeyFileEdits;
+  #file: StoredKeys | undefined;
+
+  constructor(configured: readonly RingKey[], saved: StoredKeys | null) {
+    const bytesOf = (keys: readonly RingKey[]) => keys.map(({ bytes }) => bytes);
+    const note = (what: string) => () => this.#reactions.push(what);
+    const ignore = (): void => undefined;
+    this.#keyring = new Keyring(bytesOf(saved?.ring ?? configured), [32]);
+    const context = {
+      config: { wire: 'protobuf', encryption: { keys: bytesOf(configured), keyFile: null } },
+      keyring: this.#keyring,
+      ports: { clock: { now: () => 0 }, logger: { info: ignore } },
+      table: { memberCount: () => this.memberCount },
+    };
+    const observer = { onChange: ignore, onStep: ignore, onNews: ignore, onOlder: ignore };
+    const shared = new SharedKeys(context as never, saved, observer);
+    const parts = {
+      shared,
+      driver: { overtaken: note('adopts'), confirmed: note('confirms'), sawDriver: note('waits') },
+      requests: { answered: () => true, ask: note('asks'), end: note('shares') },
+      retirement: { heard: ignore },
+      post: { send: note('answers') },
+    };
+    this.shared = shared;
+    this.calls = new RingKeys({ ...context, clusterKeys: { shared } } as never, ignore);
+    this.#listener = new KeyListener(context as never, parts as never);
+    this.#edits = new KeyFileEdits(shared, saved ?? undefined);
+    this.#file = saved ?? undefined;
+  }
+
+  /** Every key with which the member can seal or open a key message. */
+  get sealingKeys(): readonly RingKey[] {
+    const { all, spare } = this.shared.held;
+    return [...all, ...spare].sort((a, b) => a.bytes[0]! - b.bytes[0]!);
+  }
+
+  edit(read: StoredKeys, wasSaved: boolean): void {
+    this.#edits.follow(read, wasSaved ? this.shared.stored : this.#file);
+    this.#file = read;
+  }
+
+  send(kind: KeyMessage['kind'], token: number, seal: RingKey): KeyMessage {
+    if (kind !== 'ask') this.shared.sendingUnder(seal);
+    const { view } = this.shared;
+    const primary = { fingerprint: view.primary.fingerprint, bytes: null };
+    return { ...view, ...(kind === 'ask' && { primary, other: null, admitting: [] }), kind, token };
+  }
+
+  hear(message: KeyMessage, seal: RingKey): void {
+    // Sending notes the size of the cluster, which decides whose keys prevail.
+    this.send('ask', 0, seal);
+    const key = this.sealingKeys.find(({ fingerprint }) => fingerprint === seal.fingerprint);
+    if (key !== undefined) this.#listener.hear(message, { key, version: 2 }, { host: '', port: 0 });
+  }
+
+  describe(): string {
+    const { awaited, held, mayReturnToFile, stored } = this.shared;
+    const { isByFile, isGiven, isRevoking, newKey, rotation, step } = stored.state;
+    const sorted = (keys: readonly (RingKey | string)[]): string => keys.map(nameOf).sort().join();
+    const revocations = [...stored.revocations].map(([key, count]) => `${nameOf(key)}:${count}`);
+    const lists = {
+      ring: listOf(stored.ring),
+      opens: sorted(this.#keyring.openers()),
+      admits: sorted(stored.admitting),
+      own: listOf(stored.own),
+      added: sorted(stored.added),
+      spare: sorted(held.spare),
+      sendable: sorted(stored.sendable),
+      exposed: sorted(stored.exposedTo),
+      revoked: revocations.sort().join(),
+      awaits: listOf(awaited === null ? [] : [awaited]),
+      rotation: rotation === 0 ? '' : `${rotation},${step},${nameOf(newKey)}`,
+    };
+    const flags = { isByFile, isGiven, isRevoking, isUrgent: stored.isUrgent, mayReturnToFile };
+    return [
+      ...Object.entries(lists).flatMap(([name, list]) => (list === '' ? [] : `${name}=${list}`)),
+      ...Object.entries(flags).flatMap(([name, isSet]) => (isSet ? name : [])),
+      ...this.#reactions.splice(0).sort(),
+    ].join(' ');
+  }
+}
+
+/** Returns one line for each event. */
+export function walkKeys(seed: number, events: number): string[] {
+  const random = new SeededRandom(seed);
+  const pick = <Item>(items: readonly Item[]): Item => items[randomBelow(random, items.length)]!;
+  const members = [0, 1, 2].map(() => new Member([A], pick([null, handWritten([A])])));
+  const unused = KEYS.slice(3);
+
+  const call = ({ calls }: Member): string => {
+    const [name, key] = [pick(['add', 'use', 'remove', 'replace'] as const), pick([A, B, B, C])];
+    const keys = [...pick(LISTS), key];
+    const bytes = keys.map((each) => each.bytes);
+    const text = name === 'replace' ? `replace ${listOf(keys)}` : `${name} ${nameOf(key)}`;
+    try {
+      if (name === 'replace') calls.replaceKeys(bytes, key.bytes);
+      else calls[name](key.bytes);
+      return text;
+    } catch (error) {
+      return `${text} throws ${(error as { code: string }).code}`;
+    }
+  };
+  const rotate = ({ shared }: Member): string => {
+    if (shared.isRotating) {
+      const name = pick(['advance', 'advance', 'advance', 'hurry', 'stop'] as const);
+      if (name !== 'stop' || shared.state.step === 'added') shared[name]();
+      return name;
+    }
+    const source = pick(['random', 'random', 'random', 'user', 'retirement'] as const);
+    const given = source === 'user' ? pick([B, C]) : shared.held.own[0];
+    const key = (source === 'random' ? unused.shift() : given) ?? C;
+    const isRevoking = source !== 'retirement' && pick([false, false, true]);
+    shared.begin({ key: key.bytes, source, isRevoking });
+    return `begin ${source} ${nameOf(key)}`;
+  };
+  const edit = (member: Member): string => {
+    const keys = pick(LISTS);
+    member.edit(handWritten(keys), pick([false, true]));
+    return `edit ${listOf(keys)}`;
+  };
+  const restart = (member: Member, at: number): string => {
+    const keys = pick(LISTS);
+    const saved = pick([null, member.shared.stored, member.shared.stored, handWritten([A, B])]);
+    members[at] = new Member(keys, saved);
+    return `start ${listOf(keys)} file=${saved?.version ?? 'none'}`;
+  };
+  const hear = (member: Member): string => {
+    const sender = pick(members.filter((each) => each !== member));
+    const kind = pick(['ask', 'step', 'step', 'answer', 'answer', 'tell'] as const);
+    const token = kind === 'ask' || (kind === 'answer' && pick([true, true, false]));
+    const seal = pick(sender.sealingKeys);
+    member.memberCount = pick([1, 3, 3]);
+    member.hear(sender.send(kind, token ? FIRST_REQUEST_TOKEN : 0, seal), seal);
+    return `${kind} of m${members.indexOf(sender)} under ${nameOf(seal)}`;
+  };
+
+  return Array.from({ length: events }, () => {
+    const at = pick([0, 1, 2]);
+    const act = pick([
+      call,
+      call,
+      rotate,
+      rotate,
+      rotate,
+      edit,
+      restart,
+      hear,
+      hear,
+      hear,
+      hear,
+      hear,
+    ]);
+    return `m${at} ${act(members[at]!, at)}: ${members[at]!.describe()}`;
+  });
+}
