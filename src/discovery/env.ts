@@ -1,4 +1,4 @@
-import type { Seeds, Seeker } from '../memberlist/index.ts';
+import type { JoinTarget, Seeds, Seeker } from '../memberlist/index.ts';
 import { ConfigError, StateError, withheld } from '../runtime/index.ts';
 import { nodeEnvironment } from '../runtime/node/index.ts';
 import { etcdSeeds } from './etcd-urls.ts';
@@ -57,7 +57,7 @@ export async function sourcesIn(
 }
 
 /** One list that does not change. */
-function always(targets: readonly string[]): Seeds {
+export function always(targets: readonly JoinTarget[]): Seeds {
   return async function* () {
     yield await Promise.resolve(targets);
   };

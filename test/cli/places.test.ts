@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import { test } from 'node:test';
 
+import type { JoinClusterOptions } from '../../src/index.ts';
 import { joinCluster } from '../../src/index.ts';
 import { keyDatagramReader } from '../../src/memberlist/keys/key-stream.ts';
 import type { Address, StreamConnection } from '../../src/runtime/index.ts';
@@ -172,6 +173,21 @@ test('a key variable does not keep the command from a cluster without a key', as
     assert.equal(/CLUSTER_KEY is ignored/.test(told.join()), value !== KEY);
     assert.doesNotMatch(told.join(), /no key'|0707/);
   }
+});
+
+test('a missing key is no problem on loopback, but letting other machines join without one is', async () => {
+  const statusAt = async (host: string, options: JoinClusterOptions): Promise<string> => {
+    const key = options.encryption === undefined ? [] : ['--key-file', '-'];
+    const shop = new Shop();
+    const runtime = createMemoryRuntime({ network: shop.network, host, seed: 3 });
+    Object.assign(runtime.transport, { isSimulated: false });
+    await settleFully(shop, joinCluster('shop', { ...options, runtime }));
+    return (await runCommand(shop, ['status', '--seed', host, ...key], { host, piped: KEY }))
+      .output;
+  };
+  assert.match(await statusAt('127.0.0.1', {}), /^shop: OK, 1 member\n/);
+  const open = await statusAt('10.3.0.1', { encryption: { keys: [KEY], verifyIncoming: false } });
+  assert.match(open, /DEGRADED[^]*WARN_UNENCRYPTED/);
 });
 
 test('the command finds workers on the later ports of a host, and in a range that it is given', async () => {

@@ -26,6 +26,8 @@ export interface CommandOptions {
   readonly columns?: number;
   /** How far the clock of the operator's machine is ahead. */
   readonly aheadMs?: number;
+  /** The address of the operator's machine. By default each run has a new one. */
+  readonly host?: string;
   /** The disk of the operator's machine, for `--key-file`. */
   readonly files?: MemoryFiles;
 }
@@ -82,7 +84,7 @@ export function startCommand(
   options: CommandOptions = {},
 ): Omit<RecordingTerminal, 'terminal'> & { readonly ended: Promise<number> } {
   const { terminal, output, told } = recordingTerminal(args, options);
-  const host = `10.9.${(visits + 1) >> 8}.${(visits + 1) & 255}`;
+  const host = options.host ?? `10.9.${(visits + 1) >> 8}.${(visits + 1) & 255}`;
   const makeRuntime = (): ReturnType<typeof createMemoryRuntime> => {
     visits += 1;
     const runtime = createMemoryRuntime({

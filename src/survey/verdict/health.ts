@@ -117,7 +117,7 @@ export function findWarnings(members: readonly Answered[]): Finding[] {
   }));
 }
 
-/** Files that other users can read. That is worth knowing, but the cluster works. */
+/** Files that other users can read, and members without a key on loopback. Both are worth knowing, but the cluster works. */
 export function exposureNotes(members: readonly Answered[]): string[] {
   const exposures = members.flatMap(({ name, status }) =>
     status.warnings.filter(isExposure).map(({ message }) => ({ name, message })),
@@ -127,8 +127,10 @@ export function exposureNotes(members: readonly Answered[]): string[] {
     .map(([message, some]) => `${named(some.map(({ name }) => name))}: ${message}`);
 }
 
-function isExposure({ message }: PastWarning): boolean {
-  return message.startsWith(EXPOSED_FILE);
+function isExposure({ warning, message, host }: PastWarning): boolean {
+  // The warning names a host only if other machines can reach the member.
+  const isKeylessOnLoopback = warning === 'WARN_UNENCRYPTED' && host === null;
+  return isKeylessOnLoopback || message.startsWith(EXPOSED_FILE);
 }
 
 function isOver(past: PastWarning, { status }: Answered, members: readonly Answered[]): boolean {

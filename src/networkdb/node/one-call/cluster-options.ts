@@ -1,14 +1,23 @@
 import { readKey, wireKeyLengths } from '../../../codec/index.ts';
+import { always, env } from '../../../discovery/index.ts';
+import type { JoinTarget, Seeds } from '../../../memberlist/index.ts';
+import { parseJoinTarget } from '../../../memberlist/index.ts';
 import { ConfigError, rule, Validator } from '../../../runtime/index.ts';
 import type { NetworkDBOptions } from '../../config.ts';
 import type { ClusterEnvironment } from './environment.ts';
-import { DEFAULT_PORTS } from './environment.ts';
+import { DEFAULT_PORTS, SEEDS_VARIABLE } from './environment.ts';
 
 const MAKE_KEY = `node -p "crypto.randomBytes(32).toString('hex')"`;
+
+/** The options of `joinCluster()` that describe its node. */
+export interface ClusterOptions extends NetworkDBOptions {
+  readonly seeds?: readonly JoinTarget[] | Seeds | undefined;
+}
 
 /** How `joinCluster()` creates its node. */
 export interface ClusterPlan {
   readonly options: NetworkDBOptions;
+  readonly seeds: Seeds | null;
   /** What to say about a missing key; null if there is nothing to say. */
   readonly notice: string | null;
 }
@@ -16,16 +25,23 @@ export interface ClusterPlan {
 /**
  * Fills in the options that the caller has left out from the environment.
  *
+ * @throws StateError with `ERR_ARGUMENT_INVALID` for a seed that is no address
  * @throws ConfigError with `ERR_CONFIG_INVALID` for a key that is wrong, or missing where one is needed
  */
-export function planCluster(given: NetworkDBOptions, environment: ClusterEnvironment): ClusterPlan {
-  const { hasSeeds, isProduction, label, tablesFile } = environment;
+export function planCluster(
+  { seeds, ...given }: ClusterOptions,
+  environment: ClusterEnvironment,
+): ClusterPlan {
+  const { isProduction, label, tablesFile } = environment;
+  const source = seeds === undefined ? seedsOfEnvironment(environment) : seedsOfOption(seeds);
+  const hasSeeds = source !== null;
   const encryption = encryptionOf(given, environment);
   const lacksKey = encryption === undefined && given.allowUnencrypted !== true;
   if (lacksKey && (hasSeeds || isProduction)) {
-    const where = hasSeeds ? 'with NETWORKDB_SEEDS' : 'with NODE_ENV=production';
+    const seedsName = seeds === undefined ? SEEDS_VARIABLE : 'the option seeds';
+    const where = hasSeeds ? `with ${seedsName}` : 'with NODE_ENV=production';
     const text = `set ${where}, to the same key on all members; this command makes one: ${MAKE_KEY}`;
-    throw new ConfigError([{ path: 'CLUSTER_KEY', value: undefined, rule: text }]);
+    throw new ConfigError([{ path: 'CLUSTER_KEYS', value: undefined, rule: text }]);
   }
   const hasAddress = given.bindAddress !== undefined || given.advertiseAddress !== undefined;
   const isLoopback = encryption === undefined && !hasSeeds && !hasAddress;
@@ -39,8 +55,24 @@ export function planCluster(given: NetworkDBOptions, environment: ClusterEnviron
     ...(label !== null && given.label === undefined && { label }),
     ...(takesFile && { tables: { ...given.tables, file: tablesFile } }),
   };
-  const notice = `there is no CLUSTER_KEY, so only processes on this machine can join; this command makes one: ${MAKE_KEY}`;
-  return { options, notice: lacksKey && isLoopback ? notice : null };
+  const notice = `CLUSTER_KEYS is not set, so only processes on this machine can join; this command makes a key: ${MAKE_KEY}`;
+  return { options, seeds: source, notice: lacksKey && isLoopback ? notice : null };
+}
+
+function seedsOfEnvironment({ hasSeeds }: ClusterEnvironment): Seeds | null {
+  return hasSeeds ? env(SEEDS_VARIABLE) : null;
+}
+
+/** A list becomes a source, because the first member of a cluster must start although no seed answers. */
+function seedsOfOption(seeds: readonly JoinTarget[] | Seeds): Seeds | null {
+  if (typeof seeds === 'function') return seeds;
+  const validator = new Validator();
+  const expected = "a list such as ['shop.internal'], or a source from networkdb/discovery";
+  validator.checkSecret(Array.isArray(seeds), 'seeds', seeds, expected);
+  validator.throwIfAny();
+  for (const target of seeds) parseJoinTarget(target, DEFAULT_PORTS.from);
+  const copies = seeds.map((target) => (typeof target === 'string' ? target : { ...target }));
+  return copies.length === 0 ? null : always(copies);
 }
 
 /** Keys in the options replace all of the environment's. */

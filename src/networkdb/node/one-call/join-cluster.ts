@@ -1,4 +1,4 @@
-import { env } from '../../../discovery/index.ts';
+import type { JoinTarget, Seeds } from '../../../memberlist/index.ts';
 import type { Clock, WaitOptions } from '../../../runtime/index.ts';
 import {
   checkWait,
@@ -12,14 +12,24 @@ import {
 import { nodeClock } from '../../../runtime/node/index.ts';
 import type { NetworkDBOptions } from '../../config.ts';
 import { checkName } from '../../store/names.ts';
+import type { NetworkStats } from '../engine/stats.ts';
 import type { Network } from '../network.ts';
 import { NetworkDB } from '../networkdb.ts';
+import type { ClusterOptions } from './cluster-options.ts';
 import { planCluster } from './cluster-options.ts';
-import { readClusterEnvironment, SEEDS_VARIABLE } from './environment.ts';
+import { readClusterEnvironment } from './environment.ts';
 import { describeOptions, differingOptions } from './same-options.ts';
 
-/** Options of {@link joinCluster}: those of `NetworkDB.create()`, and limits on the wait. */
-export interface JoinClusterOptions extends NetworkDBOptions, WaitOptions {}
+/** Options of {@link joinCluster}: those of `NetworkDB.create()`, the seeds, and limits on the wait. */
+export interface JoinClusterOptions extends NetworkDBOptions, WaitOptions {
+  /**
+   * Where to look for other members: a list of host names and addresses, or a source from `networkdb/discovery`.
+   * The first member of a cluster starts although no seed answers. An empty list means no seeds.
+   *
+   * @defaultValue the seeds in `NETWORKDB_SEEDS`
+   */
+  readonly seeds?: readonly JoinTarget[] | Seeds | undefined;
+}
 
 /** The result of {@link joinCluster}. */
 export interface JoinedCluster {
@@ -40,6 +50,8 @@ interface SharedNode {
 const FIRST_CONTACT_MS = 2_000;
 /** A member that is still joining after this long says why. */
 const EXPLAIN_AFTER_MS = 10_000;
+const REFUSAL_CURE =
+  'if that is your cluster, give this member the same CLUSTER_KEYS and NETWORKDB_LABEL; if it belongs to another service, give yours its own ports with the option bindPorts: { from: 8000, to: 8031 }';
 
 /**
  * Creates a node, joins its cluster and a network, and resolves when the member is ready. End it with `db.stop()`.
@@ -53,7 +65,8 @@ const EXPLAIN_AFTER_MS = 10_000;
  * @param name - the network
  * @param options - by default there is no timeout
  * @throws ConfigError with `ERR_CONFIG_INVALID`, also if a key is missing with seeds or with `NODE_ENV=production`
- * @throws StateError with `ERR_ARGUMENT_INVALID` if the options differ from those of the running node
+ * @throws StateError with `ERR_ARGUMENT_INVALID` if a seed is no address, or if the options differ from those of the
+ * running node
  * @throws TimeoutError with `ERR_TIMEOUT`, which says why the member is not ready; the signal's reason; any error of
  * `NetworkDB.create()`. The node is then stopped, unless another call uses it
  */
@@ -86,7 +99,7 @@ export async function joinCluster(
 }
 
 /** Returns the process's node, and starts one if there is none that runs. */
-function nodeFor(given: NetworkDBOptions): SharedNode {
+function nodeFor(given: ClusterOptions): SharedNode {
   const nodes = sharedState('joinCluster 1', () => new WeakMap<object, SharedNode>());
   // Each simulated process has a transport of its own.
   const host = given.runtime?.transport ?? nodes;
@@ -107,13 +120,12 @@ function nodeFor(given: NetworkDBOptions): SharedNode {
 }
 
 /** Reads the environment now. @returns the function that creates the node */
-function starter(given: NetworkDBOptions): () => Promise<NetworkDB> {
-  const environment = readClusterEnvironment();
-  const { notice, options } = planCluster(given, environment);
+function starter(given: ClusterOptions): () => Promise<NetworkDB> {
+  const { notice, options, seeds } = planCluster(given, readClusterEnvironment());
   return async () => {
     const db = await NetworkDB.start(options, async (created) => {
-      if (!environment.hasSeeds) return;
-      await created.join(env(SEEDS_VARIABLE), { timeoutMs: FIRST_CONTACT_MS }).catch(unlessTimeout);
+      if (seeds === null) return;
+      await created.join(seeds, { timeoutMs: FIRST_CONTACT_MS }).catch(unlessTimeout);
     });
     if (notice !== null) db.warn('WARN_UNENCRYPTED', notice);
     return db;
@@ -127,7 +139,9 @@ async function enter(db: NetworkDB, name: string, clock: Clock): Promise<Network
   joining.catch(() => undefined);
   const network = db.network(name) ?? (await joining);
   const timer = clock.schedule(EXPLAIN_AFTER_MS, () => {
-    db.warn('WARN_JOINING', `this member is still joining ${name}, because ${reasonOf(db, name)}`);
+    const isRefused = progressOf(db, name)?.joiningCause === 'refused';
+    const text = `this member is still joining ${name}, because ${reasonOf(db, name)}`;
+    db.warn('WARN_JOINING', isRefused ? `${text}; ${REFUSAL_CURE}` : text);
   });
   await network.ready().finally(() => timer.cancel());
   await network.synced;
@@ -135,8 +149,11 @@ async function enter(db: NetworkDB, name: string, clock: Clock): Promise<Network
 }
 
 function reasonOf(db: NetworkDB | null, name: string): string {
-  const reason = db?.node.isOpen === true ? db.stats().tables.networks[name]?.joiningReason : null;
-  return reason ?? 'its seeds have not answered';
+  return progressOf(db, name)?.joiningReason ?? 'its seeds have not answered';
+}
+
+function progressOf(db: NetworkDB | null, name: string): NetworkStats | undefined {
+  return db?.node.isOpen === true ? db.stats().tables.networks[name] : undefined;
 }
 
 /** Resolves when a node is closed, or has failed to start. */

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import { test } from 'node:test';
 
+import { every } from '../../../../src/discovery/index.ts';
 import type { JoinClusterOptions } from '../../../../src/index.ts';
 import { joinCluster } from '../../../../src/index.ts';
 import { planCluster } from '../../../../src/networkdb/node/one-call/cluster-options.ts';
@@ -43,14 +44,14 @@ test('without a key and seeds it listens on loopback, and says so', (t) => {
   useEnvironment(t, {});
   const { notice, options } = planCluster({}, readClusterEnvironment());
   assert.equal(options.bindAddress, '127.0.0.1');
-  assert.match(notice ?? '', /no CLUSTER_KEY/);
+  assert.match(notice ?? '', /CLUSTER_KEYS is not set/);
 });
 
 for (const [variables, message] of [
   [{ CLUSTER_KEY: ' ', NETWORKDB_KEY: KEY }, /CLUSTER_KEY: must be filled in/],
   [{ NETWORKDB_KEY: 'my-secret' }, /^(?![^]*my-secret)[^]*NETWORKDB_KEY: must be/],
-  [{ NETWORKDB_SEEDS: 'members' }, /CLUSTER_KEY: must be set with NETWORKDB_SEEDS.*randomBytes/],
-  [{ NODE_ENV: 'production' }, /CLUSTER_KEY: must be set with NODE_ENV=production/],
+  [{ NETWORKDB_SEEDS: 'members' }, /CLUSTER_KEYS: must be set with NETWORKDB_SEEDS.*randomBytes/],
+  [{ NODE_ENV: 'production' }, /CLUSTER_KEYS: must be set with NODE_ENV=production/],
 ] as const) {
   test(`the environment ${Object.keys(variables).join(' and ')} without a good key is refused`, async (t) => {
     useEnvironment(t, variables);
@@ -79,6 +80,49 @@ test('calls in one process share a node until it is stopped, and other options a
     await first.db.stop();
     const next = await joinCluster('shop', await optionsAt(world, 1));
     assert.ok(next.db !== first.db && next.network.peers().includes(other.db.name));
+  });
+});
+
+test('the option seeds wins over the variable, and the first member starts although no seed answers', async (t) => {
+  useEnvironment(t, { CLUSTER_KEYS: KEY, NETWORKDB_SEEDS: 'elsewhere' });
+  await simulate({ seed: 1 }, async (world) => {
+    const join = async (at: number, seeds: JoinClusterOptions['seeds']): Promise<number> => {
+      const options = { ...(await optionsAt(world, at)), seeds, timeoutMs: 20_000 };
+      return (await joinCluster('shop', options)).network.peers().length;
+    };
+    const source = every(30_000, () => [hostOf(1)]);
+    assert.equal(await join(1, [hostOf(2)]), 1);
+    assert.equal(await join(2, [{ host: hostOf(1) }]), 2);
+    assert.equal(await join(3, source), 3);
+    assert.equal(await join(4, []), 1);
+  });
+});
+
+test('the option seeds is refused if it is no list of addresses, or if there is no key', async (t) => {
+  useEnvironment(t, {});
+  for (const [seeds, code, message] of [
+    ['shop.internal', 'ERR_CONFIG_INVALID', /seeds: must be a list/],
+    [['shop.internal:port'], 'ERR_ARGUMENT_INVALID', /shop.internal:port/],
+    [['shop.internal'], 'ERR_CONFIG_INVALID', /CLUSTER_KEYS: must be set with the option seeds/],
+  ] as const) {
+    await assert.rejects(joinCluster('shop', { seeds: seeds as never }), { code, message });
+  }
+});
+
+test("a member that another service's cluster on its host refuses names the cure, which works", async (t) => {
+  useEnvironment(t, { CLUSTER_KEYS: KEY });
+  await simulate({ seed: 1 }, async (world) => {
+    await joinCluster('blog', { ...(await optionsAt(world, 1)), label: 'blog' });
+    const warnings: string[] = [];
+    const quiet = (): void => undefined;
+    const warn = (_: unknown, message: string): void => void warnings.push(message);
+    const logger = { debug: quiet, info: quiet, warn, error: quiet };
+    const own = await optionsAt(world, 1);
+    const options = { ...own, runtime: { ...own.runtime, logger }, timeoutMs: 15_000 };
+    await assert.rejects(joinCluster('shop', options), { code: 'ERR_TIMEOUT' });
+    assert.match(warnings.join('\n'), /still joining shop.*bindPorts: { from: 8000, to: 8031 }/);
+    const bindPorts = { from: 8000, to: 8031 };
+    await joinCluster('shop', { ...(await optionsAt(world, 1)), bindPorts, timeoutMs: 5_000 });
   });
 });
 
