@@ -13,12 +13,19 @@ export interface Write extends EntryPlace {
   readonly message: Uint8Array;
   /** When it was queued. */
   readonly at: number;
+  /** Its number among this node's writes to the network, if it is one of them. See `evidence.ts`. */
+  readonly number?: number | undefined;
   /** Whether this node is the third member that takes it around a broken path. */
   readonly isLastLeg?: boolean;
 }
 
-export function writeOf({ space, table, key }: EntryPlace, message: Uint8Array, at: number): Write {
-  return { space, table, key, message, at };
+export function writeOf(
+  { space, table, key }: EntryPlace,
+  message: Uint8Array,
+  at: number,
+  number?: number,
+): Write {
+  return { space, table, key, message, at, number };
 }
 
 /** Returns the message that carries these events. A single event needs no compound. */

@@ -8,7 +8,6 @@ import type { Uses } from '../replica/context.ts';
 import type { Write } from '../replica/write.ts';
 import { currentWrite, writeOf } from '../replica/write.ts';
 import type { EntryPlace } from '../store/entry.ts';
-import { networkOf } from '../store/spaces.ts';
 import { BusySpaces } from './busy-spaces.ts';
 import type { Circle } from './circles.ts';
 import { Circles } from './circles.ts';
@@ -18,6 +17,7 @@ import type { Group } from './groups.ts';
 import { groupsOf, isOneMember, membersAmong, oneMember } from './groups.ts';
 import { Outboxes } from './outboxes/outboxes.ts';
 import type { Errand } from './outboxes/table-lane.ts';
+import { WriteNumbers } from './outboxes/write-numbers.ts';
 
 /*
  * Chooses the road and the recipients of every write. There are two roads: gossip in packets (`gossip/`) and links
@@ -44,8 +44,8 @@ import type { Errand } from './outboxes/table-lane.ts';
  * write takes no road. Whatever is still missed, such as the writes that a member should have passed on when it
  * crashed, is left to comparison (`repair/`).
  *
- * A flush (`flush/`) trusts a link only for the writes that went through it. So the outboxes are told of all others:
- * `noteElsewhere` for one that a flush can send again, `noteBypassed` for one that it must find by an audit.
+ * A flush (`flush/`) counts only the writes that a member's own link has carried, and audits the member for all
+ * others (`outboxes/evidence.ts`). To spare it that audit, the router keeps the small writes that went another way.
  *
  * Go and earlier releases change three things, all served by `older/`. A member without a usable link gets one-way
  * streams in its place, and small writes stay in packets along the circle for its sake. A backlog is relayed along the
@@ -98,6 +98,7 @@ export class Router {
   readonly gossip: GossipRoad;
   readonly outboxes: Outboxes;
   readonly streams: OneWayStreams;
+  readonly numbers: WriteNumbers = new WriteNumbers();
   readonly #state: Context;
   readonly #links: Links;
   readonly #lateJoiners: LateJoiners;
@@ -128,8 +129,8 @@ export class Router {
   /** Sends a local write. */
   publish(place: EntryPlace, message: Uint8Array): void {
     const { clock, counters, options } = this.#state;
-    const write = writeOf(place, message, clock.now());
     const circle = this.#circles.of(place.space);
+    const write = writeOf(place, message, clock.now(), this.numbers.next(circle.network));
     if (this.#isSmall(write)) {
       const isBusy = this.#busy.count(place.space);
       const wantsLinks = options.route === 'auto' ? isBusy : options.route === 'links';
@@ -139,10 +140,7 @@ export class Router {
       if (circle.peers.length > 0) counters.add('tables.oversize.events');
       this.#lateJoiners.noteLargeWrite();
       this.#byLinks(write, circle);
-    } else {
-      counters.add('tables.oversize.bulkOnly');
-      this.outboxes.noteBypassed(circle.network);
-    }
+    } else counters.add('tables.oversize.bulkOnly');
   }
 
   /**
@@ -191,12 +189,15 @@ export class Router {
   beforeFlush(network: string, members: readonly string[]): readonly Write[] {
     const { clock } = this.#state;
     const linked = members.filter((name) => this.#links.isUsable(name));
-    const places = this.outboxes.takeElsewhere(network, linked);
-    const writes = places.flatMap((place) => currentWrite(this.#state, place, clock.now()) ?? []);
+    const writes = this.numbers.takeKept(network).flatMap(({ number, ...place }) => {
+      const write = currentWrite(this.#state, place, clock.now());
+      return write === null ? [] : writeOf(place, write.message, write.at, number);
+    });
     for (const write of writes) {
       const circle = this.#circles.of(write.space);
       for (const member of linked) this.outboxes.send(member, write, 'keep');
-      // These may now get the write before its packet, and would then not gossip it on.
+      // A linked member will drop the later packet as a duplicate, and not relay it. So send a detour to the
+      // members without a working link.
       for (const member of members) {
         if (!this.#linkWorks(member, circle)) this.#detour(member, write, circle);
       }
@@ -223,7 +224,7 @@ export class Router {
   }
 
   closeNetwork(network: string): void {
-    for (const part of [this.gossip, this.outboxes, this.#circles, this.#busy]) {
+    for (const part of [this.gossip, this.outboxes, this.numbers, this.#circles, this.#busy]) {
       part.closeNetwork(network);
     }
   }
@@ -241,7 +242,7 @@ export class Router {
     else
       for (const member of this.gossip.unanswering(circle)) this.#toMember(member, write, circle);
     this.gossip.add(isDirect ? 'direct' : 'own', write);
-    this.outboxes.noteElsewhere(write);
+    this.numbers.keep(write);
   }
 
   /**
@@ -254,9 +255,7 @@ export class Router {
     this.gossip.forget(write);
     for (const member of mates) if (member !== except) this.#toMember(member, write, circle);
     for (const group of others) this.#toGroup(group, write, circle);
-    if (others.length === 0) return;
-    if (this.#isSmall(write)) this.outboxes.noteElsewhere(write);
-    else this.outboxes.noteBypassed(circle.network);
+    if (others.length > 0 && this.#isSmall(write)) this.numbers.keep(write);
   }
 
   /** Asks one member to serve a group. If none can, serves each of them. */
@@ -273,7 +272,6 @@ export class Router {
 
   #byLinkOrStream(member: string, write: Write, errand: 'keep' | 'relay'): void {
     if (this.#links.isUsable(member)) return this.outboxes.send(member, write, errand);
-    this.outboxes.find(networkOf(write.space), member)?.noteGap();
     this.streams.send(member, write, errand === 'relay');
   }
 
@@ -281,7 +279,7 @@ export class Router {
   #detour(member: string, write: Write, circle: Circle): void {
     if (write.isLastLeg === true || !this.#links.supports(member)) return;
     const third = this.#thirdFor(member, circle);
-    // Nobody reaches a suspect.
+    // Skip the detour for a suspect: a third member probably cannot reach it either.
     if (third === undefined || this.#state.membership.isSuspect(member)) return;
     this.#state.counters.add('tables.sent.detours');
     this.outboxes.send(third, write, oneMember(member));

@@ -8,7 +8,8 @@ import type { Router } from '../router.ts';
 import { summarizeOwners } from '../repair/compare/ranges.ts';
 import type { ComparisonClient } from '../repair/compare/client.ts';
 import { Audit } from '../outboxes/audit.ts';
-import type { Outbox, Verdict } from '../outboxes/outbox.ts';
+import type { AuditRecord, Verdict } from '../outboxes/evidence.ts';
+import type { Outbox } from '../outboxes/outbox.ts';
 import type { Outboxes } from '../outboxes/outboxes.ts';
 import type { OnReceipt } from '../outboxes/table-lane.ts';
 
@@ -16,9 +17,10 @@ import type { OnReceipt } from '../outboxes/table-lane.ts';
  * Finds out which members hold our writes, and sends them what they lack. A member holds a write if it has
  * that write or one that beats it.
  *
- * Over a link, that takes one round trip: a mark behind the writes in each lane. After a gap in the lanes
- * (`outbox.ts`), an audit follows. Members without a link are polled, except that Go and 0.1 cannot confirm and
- * are never asked. Whatever fails is tried again, at growing intervals, until the caller stops the confirmation.
+ * Over a link, that takes one round trip: a mark behind the writes in each lane. If the lanes have not carried every
+ * write since the last audit (`outboxes/evidence.ts`), a new audit follows. Members without a link are polled, except
+ * that Go and 0.1 cannot confirm and are never asked. Whatever fails is tried again, at growing intervals, until the
+ * caller stops the confirmation.
  *
  * Lanes, audits and polls all take the writes from the store. Once this node has left the network and dropped
  * them, every member would seem to hold them. So leaving ends the network's confirmations.
@@ -85,8 +87,8 @@ export class Confirmations {
   readonly #client: ComparisonClient;
   readonly #polls = new Set<Poll>();
   readonly #running = new Map<Confirmation, Task>();
-  /** Other members' entries that stand where a write of ours stood. */
-  readonly #heirs = new WeakSet<StoredEntry>();
+  /** Other members' entries that have overwritten a write of ours. A holder must have these in its place. */
+  readonly #overwrites = new WeakSet<StoredEntry>();
 
   constructor(state: Context, router: Router, client: ComparisonClient) {
     this.#state = state;
@@ -94,7 +96,7 @@ export class Confirmations {
     this.#outboxes = router.outboxes;
     this.#client = client;
     state.store.onReplace = (replaced, entry) => {
-      if (entry.owner !== state.localName && this.#isOurs(replaced)) this.#heirs.add(entry);
+      if (entry.owner !== state.localName && this.#isOurs(replaced)) this.#overwrites.add(entry);
       for (const poll of this.#polls) poll.overwritten(replaced);
     };
   }
@@ -118,6 +120,7 @@ export class Confirmations {
       isOver: false,
     };
     let reportedSize = 0;
+    let upTo = 0;
     const hear = (member: string, verdict: Verdict): void => {
       if (run.isOver || verdict === 'unknown') return;
       verdicts.set(member, verdict);
@@ -135,7 +138,7 @@ export class Confirmations {
         if (isLinked && !asking.has(member)) {
           asking.add(member);
           const outbox = this.#outboxes.of(network, member);
-          this.#confirm(outbox, task, (verdict) => {
+          this.#confirm(outbox, task, upTo, (verdict) => {
             asking.delete(member);
             if (verdict === 'holds') reportedSize = Math.max(reportedSize, outbox.fullSize);
             hear(member, verdict);
@@ -150,6 +153,7 @@ export class Confirmations {
       run.timer = life.after(backoffMs, () => round(Math.min(2 * backoffMs, MAX_BACKOFF_MS)));
     };
     const start = (): void => {
+      upTo = this.#router.numbers.latest(network);
       this.#running.set(confirmation, task);
       round(MIN_BACKOFF_MS);
     };
@@ -178,8 +182,16 @@ export class Confirmations {
     }
   }
 
-  /** Makes one attempt over a link. */
-  #confirm(outbox: Outbox, { scope, canDoWithout }: Task, done: (verdict: Verdict) => void): void {
+  /** Makes one attempt over a link. @param upTo - the number of the latest write to confirm */
+  #confirm(
+    outbox: Outbox,
+    { scope, canDoWithout }: Task,
+    upTo: number,
+    done: (verdict: Verdict) => void,
+  ): void {
+    // The marks vouch only for what is queued ahead of them, so read the evidence now.
+    const { evidence } = outbox;
+    const lastHole = evidence.lastHole(upTo);
     const tables = scope === 'lasting' ? undefined : scope.tables;
     const lanes = [...outbox.lanes.values()].filter(({ kind, isIdle }) => {
       if (kind.errand !== 'keep' || isIdle) return false;
@@ -193,7 +205,8 @@ export class Confirmations {
         return;
       }
       const audited = collectVerdicts(tables?.length ?? 1, done);
-      for (const table of tables ?? [undefined]) this.#closeGaps(outbox, table, audited);
+      const unproven = outbox.evidence === evidence ? lastHole : upTo;
+      for (const table of tables ?? [undefined]) this.#audit(outbox, table, unproven, audited);
     });
     const onReceipt: OnReceipt = (receipt) => {
       if (receipt === null || receipt.lacking.length > 0) marked('unknown');
@@ -204,27 +217,35 @@ export class Confirmations {
     if (lanes.length === 0) outbox.ping(onReceipt);
   }
 
-  /** Audits our writes to a table or to all, unless an audit since the last gap covers them. */
-  #closeGaps(outbox: Outbox, table: string | undefined, done: (verdict: Verdict) => void): void {
-    const { audits } = outbox;
+  /** Audits our writes to a table or to all, unless an earlier or running audit covers those up to number `upTo`. */
+  #audit(
+    outbox: Outbox,
+    table: string | undefined,
+    upTo: number,
+    done: (verdict: Verdict) => void,
+  ): void {
+    const { audits } = outbox.evidence;
     const name = table ?? '';
-    const known = audits.get('') === 'passed' ? 'passed' : audits.get(name);
-    if (known === 'passed') return done('holds');
-    if (known !== undefined) return void known.push(done);
+    const [ofAll, known] = [audits.get(''), audits.get(name)];
+    if (ofAll?.waiting === null && ofAll.upTo >= upTo) return done('holds');
+    if (known !== undefined && known.upTo >= upTo) {
+      return known.waiting === null ? done('holds') : void known.waiting.push(done);
+    }
     const waiting = [done];
-    audits.set(name, waiting);
+    const record: AuditRecord = { upTo: this.#router.numbers.latest(outbox.network), waiting };
+    audits.set(name, record);
     const includes = (entry: StoredEntry): boolean => this.#isOurs(entry);
     new Audit(this.#state, outbox, { isLastingOnly: false, table, includes }, (verdict) => {
-      if (audits.get(name) === waiting) {
-        if (verdict === 'holds' && audits.size <= MAX_PASSED_AUDITS) audits.set(name, 'passed');
-        else audits.delete(name);
-      }
+      if (verdict === 'holds' && audits.size <= MAX_PASSED_AUDITS) record.waiting = null;
+      else if (audits.get(name) === record) audits.delete(name);
       for (const each of waiting) each(verdict);
     });
   }
 
   #isOurs(entry: StoredEntry): boolean {
-    return entry.owner === this.#state.localName || entry.isTouchedHere || this.#heirs.has(entry);
+    return (
+      entry.owner === this.#state.localName || entry.isTouchedHere || this.#overwrites.has(entry)
+    );
   }
 
   #startPoll(network: string, scope: Scope, latest: Polled['latest']): Poll {

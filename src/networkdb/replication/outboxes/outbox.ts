@@ -3,8 +3,10 @@ import { encodeWritesItem, LANE, laneId, NO_BYTES, WRITES_KIND } from '../../../
 import { LATE_STATUS_MS } from '../../links/link.ts';
 import type { Links } from '../../links/links.ts';
 import type { Uses } from '../../replica/context.ts';
+import type { OwnAttachment } from '../../replica/peers/attachments.ts';
 import type { Write } from '../../replica/write.ts';
 import type { EntryPlace } from '../../store/entry.ts';
+import { Evidence } from './evidence.ts';
 import type { LaneKeys } from './silence.ts';
 import { SilenceWatch } from './silence.ts';
 import type { Errand, LaneOwner, OnReceipt } from './table-lane.ts';
@@ -13,9 +15,9 @@ import { TableLane } from './table-lane.ts';
 /*
  * What this node sends to one member on one network: a lane per table and errand, so that no table waits for another.
  *
- * A receipt for every lane proves that the member holds all our writes, unless one has bypassed the lanes.
- * That is a gap: the write is older than the outbox, went another way, found no room, or was lost or refused.
- * An audit (`audit.ts`) closes the gaps before it, and stays valid until the next one.
+ * The outbox also collects the evidence on which a flush names the member as a holder (`evidence.ts`). It starts
+ * again without any when the link reports a loss, when the member says that it lacks something, and when this node
+ * joins the network anew.
  */
 
 type Context = Uses<
@@ -49,12 +51,6 @@ export interface OutboxOwner {
   schedule(outbox: Outbox, lane: TableLane, delayMs?: number): void;
 }
 
-/** How a confirmation ended: the member holds the writes, is leaving, or may lack some and can be asked again. */
-export type Verdict = 'holds' | 'leaving' | 'unknown';
-
-/** An audit that is running, with those who wait for it, or one that has succeeded. */
-export type AuditState = ((verdict: Verdict) => void)[] | 'passed';
-
 /** A member that has not applied a write after this long is reported. */
 const BEHIND_MS = 5_000;
 
@@ -71,20 +67,22 @@ export class Outbox implements LaneOwner {
   readonly member: string;
   readonly network: string;
   readonly lanes: Map<string, TableLane> = new Map();
-  /** The audits since the last gap, by table. The empty name stands for all tables. */
-  readonly audits: Map<string, AuditState> = new Map();
   /** The `fullSize` of the member's latest receipt. */
   fullSize: number = 0;
   readonly #state: Context;
   readonly #owner: OutboxOwner;
   readonly #silence: SilenceWatch;
   readonly #awaited = new Map<number, OnReceipt>();
+  #evidence = new Evidence();
+  /** The attachment of this node under which the evidence was collected. Each `joinNetwork()` makes a new one. */
+  #joined: OwnAttachment | undefined;
 
   constructor(state: Context, owner: OutboxOwner, member: string, network: string) {
     this.#state = state;
     this.#owner = owner;
     this.member = member;
     this.network = network;
+    this.#joined = state.attachments.own(network);
     this.#silence = new SilenceWatch(state, owner.links, member, (keys) => this.#handBack(keys));
   }
 
@@ -95,6 +93,14 @@ export class Outbox implements LaneOwner {
       this.ping(() => undefined);
     }
     return true;
+  }
+
+  /** What shows which of our writes the member holds. A new object means that the earlier evidence is void. */
+  get evidence(): Evidence {
+    const joined = this.#state.attachments.own(this.network);
+    if (joined !== this.#joined) this.discardEvidence();
+    this.#joined = joined;
+    return this.#evidence;
   }
 
   /** Queues a write. @param name - the same for all writes with this space, table and errand */
@@ -109,12 +115,12 @@ export class Outbox implements LaneOwner {
       this.lanes.set(name, lane);
     }
     if (lane.queue.add(write)) {
+      if (errand === 'keep' && write.number !== undefined) this.#evidence.queued(write.number);
       if (write.isLastLeg !== true) this.#silence.note(lane, write.key);
       return this.#owner.schedule(this, lane);
     }
     this.#state.counters.add('tables.oversize.dropped');
     this.#state.limits.reached('maxQueuedEvents', { network: this.network });
-    this.noteGap();
   }
 
   /** Has the link take a lane's writes, or hands them back if it cannot be opened. */
@@ -143,13 +149,14 @@ export class Outbox implements LaneOwner {
     }
   }
 
-  noteGap(): void {
-    if (this.audits.size > 0) this.audits.clear();
+  /** Makes the next flush audit the member. */
+  discardEvidence(): void {
+    this.#evidence = new Evidence();
   }
 
   /** Gives up all receipts, because the link has failed or is bypassed. */
   breakOff(): void {
-    this.noteGap();
+    this.discardEvidence();
     const awaited = [...this.#awaited.values()];
     this.#awaited.clear();
     for (const onReceipt of awaited) onReceipt(null);
@@ -185,7 +192,8 @@ export class Outbox implements LaneOwner {
 
   received(receipt: Receipt): void {
     this.fullSize = receipt.fullSize;
-    if (receipt.number === 0) return this.noteGap();
+    // Nobody asked for this receipt: the member has refused a write, or may have dropped earlier ones.
+    if (receipt.number === 0) return this.discardEvidence();
     const onReceipt = this.#awaited.get(receipt.number);
     this.#awaited.delete(receipt.number);
     onReceipt?.(receipt);
@@ -211,8 +219,9 @@ export class Outbox implements LaneOwner {
         lane.watchedSince = now;
         this.#mark(lane, () => (lane.watchedSince = null));
       } else if (lane.queue.length === 0) {
+        // No mark can be sent, so the writes that this lane has carried stay unconfirmed.
         this.lanes.delete(name);
-        this.noteGap();
+        this.discardEvidence();
       }
     }
   }

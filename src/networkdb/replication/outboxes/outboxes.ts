@@ -4,18 +4,12 @@ import type { Timer } from '../../../runtime/index.ts';
 import type { Links } from '../../links/links.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { Write } from '../../replica/write.ts';
-import type { EntryPlace } from '../../store/entry.ts';
 import { networkOf, spacesOf } from '../../store/spaces.ts';
 import type { LinkHandBack, OutboxOwner } from './outbox.ts';
 import { Outbox } from './outbox.ts';
 import type { Errand, TableLane } from './table-lane.ts';
 
-/*
- * The link road: one copy of a write for each member that it is sent to, at that member's pace.
- *
- * The latest local writes that went another way are remembered by key. A flush has them put into the lanes, so that
- * it needs no audit.
- */
+/* The link road: one copy of a write for each member that it is sent to, at that member's pace. */
 
 type Context = Uses<
   | 'attachments'
@@ -46,9 +40,6 @@ const WATCH_MS = 1_000;
 /** A lane without a backlog is marked in only one of so many rounds, because each mark costs a receipt. */
 const ROUNDS_PER_MARK = 5;
 
-/** Maximum number of writes that are remembered per network. */
-const MAX_ELSEWHERE = 256;
-
 /** Dials that keep failing for this long are reported. By then a member that has crashed counts as failed. */
 const NO_LINK_MS = 15_000;
 
@@ -59,8 +50,6 @@ export class Outboxes implements OutboxOwner {
   readonly #state: Context;
   /** By network, then by member. */
   readonly #outboxes = new Map<string, Map<string, Outbox>>();
-  /** By network. */
-  readonly #elsewhere = new Map<string, EntryPlace[]>();
   /** The lanes with new writes. */
   readonly #due = new Map<TableLane, Outbox>();
   /** The outboxes that have lanes. */
@@ -105,33 +94,6 @@ export class Outboxes implements OutboxOwner {
     return this.find(network, member)?.isSilent ?? false;
   }
 
-  /** Records a small local write that is not in every member's lanes. */
-  noteElsewhere({ space, table, key }: EntryPlace): void {
-    const network = networkOf(space);
-    const places = this.#elsewhere.get(network) ?? [];
-    if (places.length === 0) this.#elsewhere.set(network, places);
-    if (places.length === MAX_ELSEWHERE) this.noteBypassed(network);
-    else places.push({ space, table, key });
-  }
-
-  /** Records that a local write is not in every member's lanes, and will not be put there. */
-  noteBypassed(network: string): void {
-    this.#elsewhere.delete(network);
-    for (const outbox of this.#outboxes.get(network)?.values() ?? []) outbox.noteGap();
-  }
-
-  /** Returns the remembered writes, which the caller must send to `members`. The others have a gap. */
-  takeElsewhere(network: string, members: readonly string[]): readonly EntryPlace[] {
-    const places = this.#elsewhere.get(network);
-    if (places === undefined) return [];
-    this.#elsewhere.delete(network);
-    const served = new Set(members);
-    for (const [member, outbox] of this.#outboxes.get(network) ?? []) {
-      if (!served.has(member)) outbox.noteGap();
-    }
-    return places;
-  }
-
   /** Returns the outbox for a member, which is created if needed. */
   of(network: string, member: string): Outbox {
     const known = this.find(network, member);
@@ -172,10 +134,9 @@ export class Outboxes implements OutboxOwner {
     }
   }
 
-  /** Forgets what a member was known to hold, because it or this node has joined the network anew. */
+  /** Discards the evidence about a member that has joined a network anew. Only earlier releases do not say so themselves. */
   participantAdded(network: string, member: string): void {
-    if (member === this.#state.localName) this.noteBypassed(network);
-    else this.find(network, member)?.noteGap();
+    this.find(network, member)?.discardEvidence();
   }
 
   /** Drops the outboxes for a member that has failed or left. */
@@ -188,12 +149,11 @@ export class Outboxes implements OutboxOwner {
   }
 
   closeNetwork(network: string): void {
-    this.#elsewhere.delete(network);
     for (const outbox of [...(this.#outboxes.get(network)?.values() ?? [])]) this.#drop(outbox);
   }
 
   stop(): void {
-    for (const each of [this.#outboxes, this.#elsewhere, this.#due, this.#busy]) each.clear();
+    for (const each of [this.#outboxes, this.#due, this.#busy]) each.clear();
   }
 
   nextNumber(): number {

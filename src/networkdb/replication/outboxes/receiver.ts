@@ -16,6 +16,7 @@ import {
 } from '../../../codec/index.ts';
 import { CodecError } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
+import type { OwnAttachment } from '../../replica/peers/attachments.ts';
 import type { Links } from '../../links/links.ts';
 import type { EntryVersion } from '../../store/entry.ts';
 import { tupleKey } from '../../store/map-keys.ts';
@@ -28,6 +29,10 @@ import type { Outboxes } from './outboxes.ts';
  * Applies the writes that arrive over links, and answers with receipts. Items are applied at once, up to a
  * budget per turn. The rest is applied in slices, in the order of its lane, and the sender gets no new credit
  * for that lane meanwhile.
+ *
+ * A writer remembers which of its writes we have confirmed. We drop them if we leave the network or restart, and the
+ * writer may not have heard of that. So after each join, our first answer to a writer is an unrequested receipt, which
+ * makes it discard what it remembers.
  */
 
 type Context = Uses<
@@ -72,6 +77,8 @@ export class WriteReceiver {
   readonly #hooks: ReceiverHooks;
   /** The items that wait to be applied, by sender and lane. */
   readonly #backlogs = new Map<string, WritesItem[]>();
+  /** For each join of a network, the writers that have had their first answer. */
+  readonly #answered = new WeakMap<OwnAttachment, Set<string>>();
   /** Charged since the budget was last renewed. */
   #turnBytes = 0;
   /** The current event. Safe to reuse because handlers never overlap. */
@@ -167,7 +174,21 @@ export class WriteReceiver {
     }
     this.#event.releaseInput();
     if (lacking.length === 0 && state.attachments.joined(network) === undefined) lacking.push(0);
+    if (number !== 0 && this.#isFirstAnswer(from, network)) this.#answer(from, network, 0, [0]);
     if (number !== 0 || lacking.length > 0) this.#answer(from, network, number, lacking);
+  }
+
+  /** Returns true once for each writer after each join of a network. */
+  #isFirstAnswer(writer: string, network: string): boolean {
+    const { attachments } = this.#state;
+    const own = attachments.joined(network);
+    if (own === undefined) return false;
+    const answered = this.#answered.get(own) ?? new Set<string>();
+    if (answered.has(writer)) return false;
+    for (const name of answered)
+      if (!attachments.isParticipant(network, name)) answered.delete(name);
+    this.#answered.set(own, answered.add(writer));
+    return true;
   }
 
   #answer(from: string, network: string, number: number, lacking: readonly number[]): void {

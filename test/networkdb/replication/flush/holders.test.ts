@@ -3,8 +3,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { programOf } from '../../../../sim/campaign/run/released.ts';
 import type { FlushOptions } from '../../../../src/networkdb/index.ts';
 import type { World } from '../../../../src/simulator/index.ts';
+import { needs } from '../../../support/releases.ts';
 import { slow } from '../../../support/slow.ts';
 import type { Member } from '../outboxes/members.ts';
 import { counted, fill, memberOf, withMembers } from '../outboxes/members.ts';
@@ -139,7 +141,7 @@ for (const when of ['before', 'after'] as const) {
   });
 }
 
-for (const isHeard of [true]) {
+for (const isHeard of [true, false]) {
   test(`a member that left the network ${isHeard ? 'openly' : 'unnoticed'} and joins again is confirmed anew`, async () => {
     const run: Parameters<typeof withMembers>[1] = async (world, [a, b]) => {
       fill(a.lasting, 100, LARGE);
@@ -155,6 +157,27 @@ for (const isHeard of [true]) {
     await withMembers(2, run, { tables: NO_REPAIR });
   });
 }
+
+slow(
+  'a member of 0.4 that left the network and joins again is confirmed anew',
+  needs('0.4'),
+  async () => {
+    const { create } = await programOf('0.4');
+    const run: Parameters<typeof withMembers>[1] = async (world, [a]) => {
+      world.createDb = create;
+      const old = await memberOf(await world.spawn());
+      fill(a.lasting, 100, LARGE);
+      await a.network.flush({ members: 1 });
+      world.setLinks({ latencyMs: 10 });
+      old.network.leave();
+      const joining = old.node.db.joinNetwork('prod');
+      await a.network.flush({ members: 1 });
+      assert.equal(old.node.db.stats().tables.entries, 100);
+      await joining;
+    };
+    await withMembers(1, run, { tables: NO_REPAIR });
+  },
+);
 
 test('a writer that has left the network and joined again relies on no earlier flush', async () => {
   const run: Parameters<typeof withMembers>[1] = async (world, [a, b]) => {

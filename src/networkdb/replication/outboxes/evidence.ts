@@ -1,0 +1,63 @@
+import { MAX_KEPT_WRITES } from './write-numbers.ts';
+
+/*
+ * What this node can show about the local writes that one member holds. Each local write has a number
+ * (`write-numbers.ts`), and only two things count as evidence:
+ *
+ *   - An audit (`audit.ts`) covers all writes up to the number that was the latest when it began.
+ *   - A write that was queued on the member's own link is covered once the member answers a mark behind it.
+ *
+ * A member holds the writes up to a number if an audit covers the older ones, and its link took all the others.
+ * A write that went any other way leaves a hole in the numbers, and a hole leads to an audit. So new ways to send a
+ * write need not know about flushes: they can make one slower, but not wrong.
+ */
+
+/** How a confirmation ended: the member holds the writes, is leaving, or may lack some and can be asked again. */
+export type Verdict = 'holds' | 'leaving' | 'unknown';
+
+/** An audit that is running, or has found that the member holds the writes. */
+export interface AuditRecord {
+  /** The number of the latest local write when it began. */
+  readonly upTo: number;
+  /** The callbacks that wait for its verdict, or null once it has passed. */
+  waiting: ((verdict: Verdict) => void)[] | null;
+}
+
+/** Consecutive numbers, from `first` to `last`. */
+interface Run {
+  first: number;
+  last: number;
+}
+
+/** A flush can fill only the holes of writes that are kept, so runs before that many holes are of no use. */
+const MAX_RUNS = MAX_KEPT_WRITES + 1;
+
+/** The evidence about one member on one network. Its outbox replaces it when the member may have lost writes. */
+export class Evidence {
+  /** The latest audit of each table. The empty name stands for all tables. */
+  readonly audits: Map<string, AuditRecord> = new Map();
+  /** The numbers of the writes that were queued on the link, in rising order. */
+  readonly #runs: Run[] = [];
+
+  /** Records that the write with this number is queued on the member's link. */
+  queued(number: number): void {
+    const runs = this.#runs;
+    let at = runs.length;
+    while (at > 0 && (runs[at - 1] as Run).first > number) at -= 1;
+    let run = runs[at - 1];
+    if (run !== undefined && number <= run.last + 1) run.last = Math.max(run.last, number);
+    else runs.splice(at++, 0, (run = { first: number, last: number }));
+    const next = runs[at];
+    if (next?.first === run.last + 1) {
+      run.last = next.last;
+      runs.splice(at, 1);
+    }
+    if (runs.length > MAX_RUNS) runs.shift();
+  }
+
+  /** Returns the highest number up to `upTo` whose write was not queued on the link, or 0 if all were. */
+  lastHole(upTo: number): number {
+    const run = this.#runs.findLast(({ first }) => first <= upTo);
+    return run === undefined || run.last < upTo ? upTo : run.first - 1;
+  }
+}

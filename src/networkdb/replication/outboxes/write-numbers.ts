@@ -1,0 +1,57 @@
+import type { Write } from '../../replica/write.ts';
+import type { EntryPlace } from '../../store/entry.ts';
+import { networkOf } from '../../store/spaces.ts';
+
+/*
+ * Numbers the local writes of each network: 1, 2, 3 and so on. The numbers never leave this node. A flush uses them to
+ * tell which writes a member's link has carried (`evidence.ts`).
+ *
+ * The keys of the latest small writes that did not go over every link are kept. A flush sends those writes again over
+ * the links, which is much cheaper than an audit.
+ */
+
+/** The key of a write that a flush can send again. */
+export interface KeptWrite extends EntryPlace {
+  readonly number: number | undefined;
+}
+
+/** At most this many writes are kept per network. Beyond that, a flush audits the members. */
+export const MAX_KEPT_WRITES = 256;
+
+/** The numbers of a node's writes. */
+export class WriteNumbers {
+  readonly #networks = new Map<string, { latest: number; kept: KeptWrite[] }>();
+
+  /** Returns the number for a new local write. */
+  next(network: string): number {
+    return (this.#of(network).latest += 1);
+  }
+
+  /** The number of the latest local write, or 0 if there is none. */
+  latest(network: string): number {
+    return this.#networks.get(network)?.latest ?? 0;
+  }
+
+  /** Keeps a small write for the next flush. */
+  keep({ space, table, key, number }: Write): void {
+    const { kept } = this.#of(networkOf(space));
+    // One write that is not kept forces an audit, which then covers the older ones too.
+    if (kept.length === MAX_KEPT_WRITES) kept.length = 0;
+    else kept.push({ space, table, key, number });
+  }
+
+  /** Removes and returns the kept writes. */
+  takeKept(network: string): readonly KeptWrite[] {
+    return this.#networks.get(network)?.kept.splice(0) ?? [];
+  }
+
+  closeNetwork(network: string): void {
+    this.#networks.delete(network);
+  }
+
+  #of(network: string): { latest: number; kept: KeptWrite[] } {
+    let numbers = this.#networks.get(network);
+    if (numbers === undefined) this.#networks.set(network, (numbers = { latest: 0, kept: [] }));
+    return numbers;
+  }
+}
