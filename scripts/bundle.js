@@ -1,8 +1,8 @@
 // Replaces the hundreds of compiled modules in dist/ with a few files, because Node spends more time finding and
 // reading a module than running it. Every entry point keeps its path. What several of them share, and what is loaded
-// on demand, goes into dist/chunks/.
-import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { isAbsolute, join } from 'node:path';
+// on demand, goes into dist/chunks/. Source maps lead back to src/, and contain its text.
+import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, isAbsolute, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 import { build, transform } from 'esbuild';
@@ -35,6 +35,14 @@ async function asModule(name) {
   return outputFiles[0].text;
 }
 
+/** Loads a compiled module with the compiler's source map, so that the bundle's map ends at the TypeScript. */
+function withSourceMap(path) {
+  if (!existsSync(`${path}.map`)) return null;
+  const map = JSON.parse(readFileSync(`${path}.map`, 'utf8'));
+  map.sourcesContent = map.sources.map((name) => readFileSync(join(dirname(path), name), 'utf8'));
+  return { code: readFileSync(path, 'utf8'), map };
+}
+
 const bundle = await rollup({
   input,
   external: (id) => !id.startsWith('.') && !isAbsolute(id) && !INLINED.includes(id),
@@ -46,12 +54,15 @@ const bundle = await rollup({
       resolveId: (id) => (INLINED.includes(id) ? id : null),
       load: (id) => (INLINED.includes(id) ? asModule(id) : null),
     },
+    { name: 'source-maps', load: withSourceMap },
     {
       name: 'without-comments',
       renderChunk: async (code, { name }) => {
         // Browsers download the agent, which must stay under 3 KB compressed. The rest keeps its names for stack traces.
         const minify = name === 'agent/index' ? { minify: true } : { minifyWhitespace: true };
-        return (await transform(code, { target: 'es2023', lineLimit: 160, ...minify })).code;
+        const options = { target: 'es2023', lineLimit: 160, sourcemap: 'external', ...minify };
+        const squeezed = await transform(code, options);
+        return { code: squeezed.code, map: squeezed.map };
       },
     },
   ],
@@ -65,6 +76,7 @@ for (const path of readdirSync('dist', { recursive: true })) {
 await bundle.write({
   dir: 'dist',
   chunkFileNames: 'chunks/[name].js',
+  sourcemap: true,
   minifyInternalExports: false,
   generatedCode: 'es2015',
 });

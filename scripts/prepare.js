@@ -1,12 +1,17 @@
-// npm runs this after an install in this folder, and before it packs the folder as a dependency, as for
-// `npm install git+…`. Only then is dist/ needed: the scripts of package.json compile what they use. Without the
-// compiler, as after `npm ci --omit=dev`, dist/ stays as it is.
+// Builds dist/ when npm needs it: before it packs this folder, and after a plain `npm install` here. npm runs such an
+// install in its clone when a user installs from a git URL. After `npm ci` nothing is built, because the scripts of
+// package.json compile what they use.
+//
+// The hook is `postprepare`, because npm warns every user who installs a tarball that has a `prepare` script.
 import { execSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { isAbsolute, relative } from 'node:path';
 
-const startedIn = relative('.', process.env.INIT_CWD ?? '.');
-const isForOthers = startedIn.startsWith('..') || isAbsolute(startedIn);
-if (isForOthers && existsSync('node_modules/typescript-native')) {
+const { npm_command: command, npm_lifecycle_event: hook, NETWORKDB_CI_BUILT } = process.env;
+// `npm install --omit=dev` installs no compiler.
+const isFullInstall = command === 'install' && existsSync('node_modules/typescript-native');
+// .ci/run builds once, and several of its steps then read dist/ at the same time.
+const isBuilt = Boolean(NETWORKDB_CI_BUILT) && existsSync('dist');
+
+if ((hook === 'prepack' || isFullInstall) && !isBuilt) {
   execSync('npm run build', { stdio: 'inherit' });
 }

@@ -9,15 +9,15 @@ import { slow } from '../support/slow.ts';
 
 const BUILD = `node -e "fs.writeFileSync('built', '')"`;
 
-/** Whether the script builds when npm starts in `startedIn`, relative to the package. */
-function builds(startedIn: string, hasTools: boolean): boolean {
+/** Whether the script builds when an npm command runs it as a hook. */
+function builds(command: string, hook: string, hasTools: boolean): boolean {
   const folder = mkdtempSync(join(tmpdir(), 'prepare-'));
   try {
     cpSync('scripts/prepare.js', join(folder, 'scripts/prepare.js'));
     const manifest = { type: 'module', scripts: { build: BUILD } };
     writeFileSync(join(folder, 'package.json'), JSON.stringify(manifest));
     if (hasTools) mkdirSync(join(folder, 'node_modules/typescript-native'), { recursive: true });
-    const env = { ...process.env, INIT_CWD: join(folder, startedIn) };
+    const env = { ...process.env, npm_command: command, npm_lifecycle_event: hook };
     execFileSync(process.execPath, ['scripts/prepare.js'], { cwd: folder, env });
     return existsSync(join(folder, 'built'));
   } finally {
@@ -25,13 +25,12 @@ function builds(startedIn: string, hasTools: boolean): boolean {
   }
 }
 
-slow('the package builds when installed as a dependency, but not in its own checkout', () => {
-  assert.equal(builds('../elsewhere', true), true);
-  assert.equal(builds('.', true), false);
-  assert.equal(builds('docs', true), false);
+slow('the package builds when it is packed or installed from git, but not after npm ci', () => {
+  assert.equal(builds('install', 'postprepare', true), true);
+  assert.equal(builds('pack', 'prepack', true), true);
+  assert.equal(builds('ci', 'postprepare', true), false);
 });
 
 test('an install without development tools does not fail', () => {
-  assert.equal(builds('../elsewhere', false), false);
-  assert.equal(builds('.', false), false);
+  assert.equal(builds('install', 'postprepare', false), false);
 });
