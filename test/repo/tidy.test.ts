@@ -31,7 +31,7 @@ const written = [
     ['.ts', '.js', '.md'],
   ),
   ...readFiles(['README.md', 'CHANGELOG.md', 'CONTRIBUTING.md', 'SECURITY.md'], ['.md']),
-  ...readFiles(['eslint.config.js', 'package.json', '.ci/run'], ['']),
+  ...readFiles(['eslint.config.js', 'package.json', '.ci', '.github'], ['']),
 ];
 
 function sample(path: string, ...lines: string[]): SourceFile {
