@@ -263,9 +263,9 @@ export const BREAKAGES: readonly Breakage[] = [
   },
   {
     name: 'keys of operators may be sent',
-    file: 'memberlist/key-state/held-keys.js',
-    find: 'isSendable({ bytes }) {',
-    replace: 'isSendable({ bytes }) { return true;',
+    file: 'memberlist/key-state/member-keys.js',
+    find: 'function isSendable(keys, key) {',
+    replace: 'function isSendable(keys, key) { return true;',
     noticedBy: 182,
   },
 ];

@@ -2,10 +2,15 @@ import type { RingKey } from '../../src/codec/index.ts';
 import { Keyring, ringKeyOf } from '../../src/codec/index.ts';
 import type { KeyMessage } from '../../src/memberlist/key-state/key-state.ts';
 import { FIRST_REQUEST_TOKEN } from '../../src/memberlist/key-state/key-state.ts';
-import { KeyFileEdits } from '../../src/memberlist/keys/key-file-edits.ts';
-import type { StoredKeys } from '../../src/memberlist/keys/key-file-text.ts';
+import {
+  awaitedKey,
+  keysWith,
+  operatorKeys,
+  usableKeys,
+} from '../../src/memberlist/key-state/member-keys.ts';
+import type { StoredKeys } from '../../src/memberlist/key-state/stored-keys.ts';
 import { parseKeyFile } from '../../src/memberlist/keys/key-file-text.ts';
-import { KeyListener } from '../../src/memberlist/keys/key-listener.ts';
+import { hearKeyMessage } from '../../src/memberlist/keys/key-listener.ts';
 import { RingKeys } from '../../src/memberlist/keys/ring-keys.ts';
 import { SharedKeys } from '../../src/memberlist/keys/shared-keys.ts';
 import { randomBelow, SeededRandom } from '../../src/runtime/index.ts';
@@ -36,8 +41,7 @@ class Member {
   /** What the member did besides changing its keys. */
   readonly #reactions: string[] = [];
   readonly #keyring: Keyring;
-  readonly #listener: KeyListener;
-  readonly #edits: KeyFileEdits;
+  readonly #parts: Parameters<typeof hearKeyMessage>[0];
   #file: StoredKeys | undefined;
 
   constructor(configured: readonly RingKey[], saved: StoredKeys | null) {
@@ -52,7 +56,7 @@ class Member {
       table: { memberCount: () => this.memberCount },
     };
     const observer = { onChange: ignore, onStep: ignore, onNews: ignore, onOlder: ignore };
-    const shared = new SharedKeys(context as never, saved, observer);
+    const shared = new SharedKeys(context as never, { configured, saved }, observer);
     const parts = {
       shared,
       driver: { overtaken: note('adopts'), confirmed: note('confirms'), sawDriver: note('waits') },
@@ -62,40 +66,40 @@ class Member {
     };
     this.shared = shared;
     this.calls = new RingKeys({ ...context, clusterKeys: { shared } } as never, ignore);
-    this.#listener = new KeyListener(context as never, parts as never);
-    this.#edits = new KeyFileEdits(shared, saved ?? undefined);
+    this.#parts = parts as never;
     this.#file = saved ?? undefined;
   }
 
   /** Every key with which the member can seal or open a key message. */
   get sealingKeys(): readonly RingKey[] {
-    const { all, spare } = this.shared.held;
-    return [...all, ...spare].sort((a, b) => a.bytes[0]! - b.bytes[0]!);
+    const { keys } = this.shared;
+    return [...usableKeys(keys), ...keysWith(keys, 'spare')].sort(
+      (a, b) => a.bytes[0]! - b.bytes[0]!,
+    );
   }
 
   edit(read: StoredKeys, wasSaved: boolean): void {
-    this.#edits.follow(read, wasSaved ? this.shared.stored : this.#file);
+    this.shared.apply({ type: 'file', read, known: wasSaved ? this.shared.stored : this.#file });
     this.#file = read;
   }
 
   send(kind: KeyMessage['kind'], token: number, seal: RingKey): KeyMessage {
-    if (kind !== 'ask') this.shared.sendingUnder(seal);
-    const { view } = this.shared;
-    const primary = { fingerprint: view.primary.fingerprint, bytes: null };
-    return { ...view, ...(kind === 'ask' && { primary, other: null, admitting: [] }), kind, token };
+    return this.shared.message(kind, token, seal);
   }
 
   hear(message: KeyMessage, seal: RingKey): void {
     // Sending notes the size of the cluster, which decides whose keys prevail.
     this.send('ask', 0, seal);
     const key = this.sealingKeys.find(({ fingerprint }) => fingerprint === seal.fingerprint);
-    if (key !== undefined) this.#listener.hear(message, { key, version: 2 }, { host: '', port: 0 });
+    if (key !== undefined)
+      hearKeyMessage(this.#parts, message, { key, version: 2 }, { host: '', port: 0 });
   }
 
   describe(): string {
-    const { awaited, held, mayReturnToFile, stored } = this.shared;
+    const { keys, stored } = this.shared;
+    const [awaited, mayReturnToFile] = [awaitedKey(keys), keys.setAside !== null];
     const { isByFile, isGiven, isRevoking, newKey, rotation, step } = stored.state;
-    const sorted = (keys: readonly (RingKey | string)[]): string => keys.map(nameOf).sort().join();
+    const sorted = (some: readonly (RingKey | string)[]): string => some.map(nameOf).sort().join();
     const revocations = [...stored.revocations].map(([key, count]) => `${nameOf(key)}:${count}`);
     const lists = {
       ring: listOf(stored.ring),
@@ -103,11 +107,11 @@ class Member {
       admits: sorted(stored.admitting),
       own: listOf(stored.own),
       added: sorted(stored.added),
-      spare: sorted(held.spare),
+      spare: sorted(keysWith(keys, 'spare')),
       sendable: sorted(stored.sendable),
       exposed: sorted(stored.exposedTo),
       revoked: revocations.sort().join(),
-      awaits: listOf(awaited === null ? [] : [awaited]),
+      awaits: listOf(awaited === undefined ? [] : [awaited]),
       rotation: rotation === 0 ? '' : `${rotation},${step},${nameOf(newKey)}`,
     };
     const flags = { isByFile, isGiven, isRevoking, isUrgent: stored.isUrgent, mayReturnToFile };
@@ -141,15 +145,15 @@ export function walkKeys(seed: number, events: number): string[] {
   };
   const rotate = ({ shared }: Member): string => {
     if (shared.isRotating) {
-      const name = pick(['advance', 'advance', 'advance', 'hurry', 'stop'] as const);
-      if (name !== 'stop' || shared.state.step === 'added') shared[name]();
+      const name = pick(['advance', 'advance', 'advance', 'retire', 'stop'] as const);
+      if (name !== 'stop' || shared.keys.state.step === 'added') shared.apply({ type: name });
       return name;
     }
     const source = pick(['random', 'random', 'random', 'user', 'retirement'] as const);
-    const given = source === 'user' ? pick([B, C]) : shared.held.own[0];
+    const given = source === 'user' ? pick([B, C]) : operatorKeys(shared.keys)[0];
     const key = (source === 'random' ? unused.shift() : given) ?? C;
     const isRevoking = source !== 'retirement' && pick([false, false, true]);
-    shared.begin({ key: key.bytes, source, isRevoking });
+    shared.apply({ type: 'begin', key, source, isRevoking });
     return `begin ${source} ${nameOf(key)}`;
   };
   const edit = (member: Member): string => {

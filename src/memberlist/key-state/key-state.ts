@@ -13,7 +13,7 @@ import type { RingKey } from '../../codec/index.ts';
 export const KEY_STEPS = ['added', 'stopped', 'used', 'removed'] as const;
 
 /** The latest rotation. */
-export interface KeyState {
+export interface RotationState {
   /** The number of rotations ever started in this cluster. */
   readonly rotation: number;
   readonly step: (typeof KEY_STEPS)[number];
@@ -28,7 +28,7 @@ export interface KeyState {
 }
 
 /** Before the first rotation. */
-export const NO_ROTATION: KeyState = Object.freeze({
+export const NO_ROTATION: RotationState = Object.freeze({
   rotation: 0,
   step: 'removed',
   newKey: '',
@@ -48,7 +48,7 @@ export type Revocations = ReadonlyMap<string, number>;
 
 /** What decides whose keys prevail when two sides meet. */
 export interface Side {
-  readonly state: KeyState;
+  readonly state: RotationState;
   /** The keys that rotations put into use, oldest first, by {@link lineageName}. Null from a member of 0.2. */
   readonly lineage: readonly string[] | null;
   /** The most members that this side has had since its last step. */
@@ -104,12 +104,12 @@ export const MAX_LINEAGE = 16;
 export const MAX_ROTATION: number = 2 ** 48 - 1;
 
 /** Whether a rotation has begun and not ended. */
-export function isUnderWay({ step }: Pick<KeyState, 'step'>): boolean {
+export function isUnderWay({ step }: Pick<RotationState, 'step'>): boolean {
   return step === 'added' || step === 'used';
 }
 
 /** Whether members are going back to their operator's key, to be rid of keys that a removed one could have fetched. */
-export function isRetiring(state: KeyState): boolean {
+export function isRetiring(state: RotationState): boolean {
   return isUnderWay(state) && state.isByFile && !state.isRevoking;
 }
 
@@ -119,7 +119,7 @@ export function isRetiring(state: KeyState): boolean {
  *
  * @returns a positive number if `a` is newer
  */
-export function compareKeyStates(a: KeyState, b: KeyState): number {
+export function compareRotations(a: RotationState, b: RotationState): number {
   const byNumber = a.rotation - b.rotation || KEY_STEPS.indexOf(a.step) - KEY_STEPS.indexOf(b.step);
   return byNumber || compareText(a.newKey, b.newKey);
 }
@@ -131,7 +131,7 @@ export function compareKeyStates(a: KeyState, b: KeyState): number {
  * @returns a positive number if the keys of `a` prevail
  */
 export function compareSides(a: Side, b: Side): number {
-  const byNumber = compareKeyStates(a.state, b.state);
+  const byNumber = compareRotations(a.state, b.state);
   if (a.lineage === null || b.lineage === null) return byNumber;
   const [aFollows, bFollows] = [follows(a.lineage, b.lineage), follows(b.lineage, a.lineage)];
   if (aFollows !== bFollows) return aFollows ? 1 : -1;

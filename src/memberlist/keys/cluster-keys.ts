@@ -2,19 +2,20 @@ import type { Refusal } from '../../codec/index.ts';
 import { ringKeyOf } from '../../codec/index.ts';
 import type { Address, GossipError, Timer } from '../../runtime/index.ts';
 import { CryptoError, randomFraction, sample, StateError, Ticker } from '../../runtime/index.ts';
-import { includesKey } from '../key-state/held-keys.ts';
+import { awaitedKey, includesKey, isRevoked, operatorKeys } from '../key-state/member-keys.ts';
 import type { Uses } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { isMember } from '../members/member.ts';
 import { KeyCheck } from './key-check.ts';
 import type { SavedKeys } from './key-file.ts';
 import { KeyFile } from './key-file.ts';
-import { KeyListener } from './key-listener.ts';
+import { hearKeyMessage } from './key-listener.ts';
 import { keyLog } from './key-log.ts';
 import type { Envelope } from './key-post.ts';
 import { KeyPost } from './key-post.ts';
 import { KeyRequests } from './key-requests.ts';
 import { Retirement } from './retirement.ts';
+import { randomKey } from './random-key.ts';
 import { RotationDriver } from './rotation-driver.ts';
 import { SharedKeys } from './shared-keys.ts';
 
@@ -36,13 +37,14 @@ export interface KeysContext {
 }
 
 /**
- * Keeps keys in sync across the cluster, as `docs/keys.md` describes. This is the entry point to the rotation code.
+ * Keeps keys in sync across the cluster, as `docs/keys.md` describes. The rules are in `key-state/`, starting at
+ * `key-table.ts`. This folder adds the timers, the sockets and the file:
  *
  * ```
- *   datagram ─▶ post ─▶ listener ─▶ shared-keys ─▶ held-keys
+ *   datagram ─▶ post ─▶ listener ─▶ shared-keys ─▶ nextKeys()
  *                ▲                    ▲    ▲
- *                ├──── driver ────────┘    └── key-file
- *                ├──── retirement
+ *                ├──── driver ────────┤    ├── key-file
+ *                ├──── retirement ────┘    └── ring-keys
  *                └──── requests
  * ```
  */
@@ -54,7 +56,6 @@ export class ClusterKeys {
   readonly post: KeyPost;
   readonly check: KeyCheck;
   readonly #context: Context;
-  readonly #listener: KeyListener;
   readonly #file: KeyFile | null;
   readonly #logKeys: (() => void) | null;
   readonly #schedule: Ticker | null = null;
@@ -63,14 +64,18 @@ export class ClusterKeys {
   #hasReportedFirstKey = false;
   /** Hosts whose traffic we could not decrypt, each with its warning and the timer for it. */
   readonly #pendingWarnings = new Map<string, { readonly timer: Timer; warn(): void }>();
-  /** Hosts that we warned about before joining. If the cluster turns out to have rotated, they were members that knew our address. */
+  /**
+   * Hosts that we warned about before we had joined. If the cluster turns out to have rotated, they were members that
+   * knew our address, and the warnings are withdrawn.
+   */
   readonly #refusedAlone = new Set<string>();
 
   constructor(context: Context, saved: SavedKeys | null) {
     this.#context = context;
-    const { keyFile, keyLogFile, rotateEveryMs } = context.config.encryption;
+    const { keyFile, keyLogFile, keys, rotateEveryMs } = context.config.encryption;
     this.#logKeys = keyLogFile === null ? null : keyLog(context, keyLogFile);
-    this.shared = new SharedKeys(context, saved?.keys ?? null, {
+    const start = { configured: keys.map(ringKeyOf), saved: saved?.keys ?? null };
+    this.shared = new SharedKeys(context, start, {
       onStep: () => {
         this.driver.changed();
         for (const host of this.#refusedAlone) context.journal.excuse(host);
@@ -83,15 +88,15 @@ export class ClusterKeys {
         this.#checkFirstKey();
         if (this.#isRunning) this.retirement.review();
       },
-      // At once, because this member may be the only one that knows, and about to stop.
+      // Tell at once, because this member may be the only one that knows, and may be about to stop.
       onNews: () => this.#tellSome(TELLERS),
+      onOlder: () => undefined,
     });
     this.post = new KeyPost(context, this.shared);
     this.driver = new RotationDriver(context, this.shared, this.post);
     this.requests = new KeyRequests(context, this.shared, this.post);
     this.retirement = new Retirement(context, this);
-    this.check = new KeyCheck(context, this.shared.held);
-    this.#listener = new KeyListener(context, this);
+    this.check = new KeyCheck(context, this.shared);
     this.#file = keyFile === null ? null : new KeyFile(context, this.shared, keyFile, saved);
     if (rotateEveryMs === false) return;
     this.#schedule = new Ticker(context.ports, {
@@ -104,9 +109,9 @@ export class ClusterKeys {
     this.#isRunning = true;
     this.#file?.start();
     const { events, table } = this.#context;
-    if (this.shared.mayReturnToFile) {
+    if (this.shared.keys.setAside !== null) {
       events.listeners.on('join', () => {
-        if (table.memberCount() > 1) this.shared.leaveFile();
+        if (table.memberCount() > 1) this.shared.apply({ type: 'joined' });
       });
     }
     this.#schedule?.start();
@@ -137,18 +142,18 @@ export class ClusterKeys {
     if (opened.message === null) return;
     this.#pendingWarnings.get(from.host)?.timer.cancel();
     this.#pendingWarnings.delete(from.host);
-    this.#listener.hear(opened.message, { ...opened, carry }, from);
+    hearKeyMessage(this, opened.message, { ...opened, carry }, from);
   }
 
-  /** Decrypts again with the key that a peer's refusal names, if it is one of ours that a rotation has set aside. */
+  /** Decrypts again with the key that a peer's refusal names, if it is an operator's key that has left our keyring. */
   openLacking({ fields }: GossipError): void {
-    const key = this.shared.held.own.find(
+    const lacking = operatorKeys(this.shared.keys).find(
       ({ fingerprint }) => fingerprint === fields['lackingKey'],
     );
-    if (key !== undefined) this.shared.decryptWith(key);
+    if (lacking !== undefined) this.shared.apply({ type: 'refused', lacking });
   }
 
-  /** Adds to a peer's refusal of our keys where they came from, if that is more than one place. */
+  /** Extends the error for a peer's refusal of our keys, so that it names the key file as well as the option. */
   explain(error: GossipError): GossipError {
     const { keyFile, keys } = this.#context.config.encryption;
     if (keyFile === null || 'lackingKey' in error.fields) return error;
@@ -173,7 +178,7 @@ export class ClusterKeys {
     if (refusal.code !== 'ERR_KEY_MISMATCH') return warn();
     const isMember = this.#context.endpoints.find(from) !== undefined;
     if (isMember) this.requests.ask(from);
-    else if (this.shared.state.rotation === 0) {
+    else if (this.shared.keys.state.rotation === 0) {
       const isAlone = this.#context.table.memberCount() <= 1;
       if (isAlone && this.#refusedAlone.size < MAX_PENDING_WARNINGS)
         this.#refusedAlone.add(from.host);
@@ -200,8 +205,9 @@ export class ClusterKeys {
    * joins with the current key would otherwise never learn which of its other keys are revoked.
    */
   #keepTelling(): void {
-    const { held, state } = this.shared;
-    const hasNews = state.rotation > 0 || held.revocations.size > 0 || held.added.length > 0;
+    const { held, revocations, state } = this.shared.keys;
+    const hasNews =
+      state.rotation > 0 || revocations.size > 0 || held.some(({ role }) => role === 'added');
     if (!this.#isRunning || this.#telling !== null || !hasNews) return;
     const { events, ports, table } = this.#context;
     const tellOne = (): void => {
@@ -222,11 +228,12 @@ export class ClusterKeys {
    */
   #checkFirstKey(): void {
     const { config, warn } = this.#context;
-    const { held, isChosenAtRunTime } = this.shared;
-    if (this.#hasReportedFirstKey || isChosenAtRunTime || held.revocations.size === 0) return;
+    const { keys } = this.shared;
+    const isConfigurationOutdated = keys.isChosenAtRunTime || keys.state.isRevoking;
+    if (this.#hasReportedFirstKey || isConfigurationOutdated || keys.revocations.size === 0) return;
     const [first, ...others] = config.encryption.keys.map(ringKeyOf);
-    if (first === undefined || !held.isRevoked(first.fingerprint)) return;
-    if (!others.some((key) => includesKey(held.own, key))) return;
+    if (first === undefined || !isRevoked(keys, first.fingerprint)) return;
+    if (!others.some((key) => includesKey(operatorKeys(keys), key))) return;
     this.#hasReportedFirstKey = true;
     const text = `the first key in encryption.keys, ${first.fingerprint}, is revoked and not used: if it is meant to be the new key, keep the other one and start the change again with a fresh key`;
     warn.rotationFailed(new StateError('ERR_ROTATION_BLOCKED', text, { members: [] }));
@@ -242,7 +249,10 @@ export class ClusterKeys {
   }
 
   #tell({ address, metadata }: MemberRecord): void {
-    const { isRotating, ring, state } = this.shared;
+    const {
+      isRotating,
+      keys: { ring, state },
+    } = this.shared;
     const [key] = ring;
     const follows =
       this.#context.delegates.user?.followsKeyRotation?.(metadata) ?? state.rotation > 0;
@@ -251,14 +261,15 @@ export class ClusterKeys {
   }
 
   #rotateIfDue(everyMs: number): void {
-    const { ageMs, awaited, isRotating } = this.shared;
+    const { ageMs, isRotating, keys } = this.shared;
     const { warn } = this.#context;
     if (isRotating || ageMs < everyMs) return;
-    if (awaited !== null) {
+    const awaited = awaitedKey(keys);
+    if (awaited !== undefined) {
       const text = `the scheduled rotation waits until the keys other than ${awaited.fingerprint} are removed (keyring.remove)`;
       return warn.rotationFailed(new StateError('ERR_ROTATION_BLOCKED', text, { members: [] }));
     }
-    const key = this.shared.randomKey();
+    const key = randomKey(this.#context.ports.entropy, keys);
     this.driver.order({ key, source: 'schedule', isRevoking: false }, (error) => {
       if (error !== null) warn.rotationFailed(error);
     });

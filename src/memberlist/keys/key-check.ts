@@ -3,9 +3,9 @@ import { toHex } from '../../codec/index.ts';
 import type { Address } from '../../runtime/index.ts';
 import type { Uses } from '../member-context.ts';
 import type { MemberFacts } from '../members/member.ts';
-import type { HeldKeys } from '../key-state/held-keys.ts';
-import { namesOf } from '../key-state/held-keys.ts';
+import { isSendable, namesOf, operatorKeys, without } from '../key-state/member-keys.ts';
 import { listsKeys } from '../older/index.ts';
+import type { SharedKeys } from './shared-keys.ts';
 
 type Context = Uses<'config' | 'endpoints' | 'keyring'>;
 
@@ -17,13 +17,13 @@ type Context = Uses<'config' | 'endpoints' | 'keyring'>;
  */
 export class KeyCheck {
   readonly #context: Context;
-  readonly #held: HeldKeys;
-  /** By key, the last member that used it to acknowledge a probe under `primary`. So it has both keys. */
+  readonly #shared: SharedKeys;
+  /** By fingerprint, the last member that answered our probe with that key. It read `primary`, so it has both keys. */
   readonly #users = new Map<string, { readonly facts: MemberFacts; readonly primary: string }>();
 
-  constructor(context: Context, held: HeldKeys) {
+  constructor(context: Context, shared: SharedKeys) {
     this.#context = context;
-    this.#held = held;
+    this.#shared = shared;
   }
 
   /** Adds our keys to a request. */
@@ -49,10 +49,11 @@ export class KeyCheck {
     if (seal === null || !config.encryption.verifyOutgoing) return null;
     const { primary } = keyring;
     if (keys === undefined) {
-      // A command or an earlier release. If it comes with a key from before a rotation, it has yet to fetch the current one.
-      // Where members list no keys either, it may be one that has returned to a key which its operator is changing.
+      // Commands and earlier releases list no keys. If the request is sealed with a key from before a rotation, its
+      // sender has yet to fetch the rotated key. On a wire where no member lists its keys, the sender may also be a
+      // member that has gone back to one of the operator's keys, so every key that decrypts is accepted there.
       const inUse = listsKeys(config) ? keyring.entries() : keyring.openers();
-      const isBehind = this.#held.isSendable(primary) && !namesOf(inUse).includes(seal);
+      const isBehind = isSendable(this.#shared.keys, primary) && !namesOf(inUse).includes(seal);
       return isBehind ? refusal(primary.fingerprint) : null;
     }
     const offered: readonly string[] =
@@ -62,11 +63,11 @@ export class KeyCheck {
     return lacking === undefined ? null : refusal(lacking);
   }
 
-  /** The operator's keys that other members encrypt with, while the operator makes another one the first. */
+  /** The operator's keys with which other live members encrypt. They differ from ours in the middle of step 2. */
   #usedByOthers(): readonly string[] {
     const { endpoints, keyring } = this.#context;
-    const unsent = this.#held.own.filter((key) => !this.#held.isSendable(key));
-    return namesOf(unsent).filter((name) => {
+    const { keys } = this.#shared;
+    return namesOf(without(operatorKeys(keys), keys.sendable)).filter((name) => {
       const user = this.#users.get(name);
       if (user?.primary !== keyring.primary.fingerprint) return false;
       const { address } = user.facts;

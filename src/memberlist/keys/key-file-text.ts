@@ -1,6 +1,5 @@
 import type { RingKey } from '../../codec/index.ts';
 import { readKey, ringKeyOf, toHex } from '../../codec/index.ts';
-import type { KeyState, Revocations } from '../key-state/key-state.ts';
 import {
   KEY_STEPS,
   lineageName,
@@ -8,6 +7,7 @@ import {
   MAX_RING_KEYS,
   NO_ROTATION,
 } from '../key-state/key-state.ts';
+import type { StoredKeys } from '../key-state/stored-keys.ts';
 
 /*
  * The key file format. A hand-written file has one key per line, primary first; `#` starts a comment, and the line
@@ -32,30 +32,6 @@ import {
  * Sendable keys are listed apart, so that a key which an operator pastes over another is not among them.
  * Errors give the line number, never its content.
  */
-
-/** The contents of a key file. */
-export interface StoredKeys {
-  /** A hand-written file counts as version 1. */
-  readonly version: 1 | 2;
-  /** `NO_ROTATION` for a hand-written file. */
-  readonly state: KeyState;
-  /** One or more keys, primary first. */
-  readonly ring: readonly RingKey[];
-  readonly admitting: readonly RingKey[];
-  /** Fingerprints of the keys that may be sent. */
-  readonly sendable: readonly string[];
-  readonly revocations: Revocations;
-  readonly lineage: readonly string[];
-  /** When the first key became primary, in milliseconds since 1970; null if unknown. */
-  readonly usedAt: number | null;
-  readonly isByHand: boolean;
-  readonly isUrgent: boolean;
-  /** Four lists of fingerprints, as described above. */
-  readonly own: readonly string[];
-  readonly added: readonly string[];
-  readonly exposedTo: readonly string[];
-  readonly configured: readonly string[];
-}
 
 /** The settings that a key file must match. */
 export interface KeyFileRules {

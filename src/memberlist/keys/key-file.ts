@@ -1,13 +1,16 @@
-import type { RingKey } from '../../codec/index.ts';
 import { ringKeyOf, wireKeyLengths } from '../../codec/index.ts';
 import { GossipError, Ticker } from '../../runtime/index.ts';
 import { messageOf } from '../warner.ts';
 import type { Uses } from '../member-context.ts';
-import { includesKey, isSameKey } from '../key-state/held-keys.ts';
-import { KeyFileEdits } from './key-file-edits.ts';
-import type { StoredKeys } from './key-file-text.ts';
+import {
+  awaitedKey,
+  includesKey,
+  isSameKey,
+  primaryKey,
+  usableKeys,
+} from '../key-state/member-keys.ts';
+import type { StoredKeys } from '../key-state/stored-keys.ts';
 import { keyFileText, parseKeyFile } from './key-file-text.ts';
-import { compareKeyStates } from '../key-state/key-state.ts';
 import type { SharedKeys } from './shared-keys.ts';
 
 type Context = Uses<'config' | 'delegates' | 'ports' | 'warn'>;
@@ -49,8 +52,7 @@ export async function openKeyFile(path: string, member: Owner): Promise<SavedKey
  */
 export class KeyFile {
   readonly #context: Context;
-  readonly #keys: SharedKeys;
-  readonly #edits: KeyFileEdits;
+  readonly #shared: SharedKeys;
   readonly #path: string;
   readonly #ticker: Ticker;
   /** What the file held when it was last read or written. */
@@ -63,13 +65,12 @@ export class KeyFile {
   #onIdle: () => void = () => undefined;
   #isOpen = true;
 
-  constructor(context: Context, keys: SharedKeys, path: string, saved: SavedKeys | null) {
+  constructor(context: Context, shared: SharedKeys, path: string, saved: SavedKeys | null) {
     this.#context = context;
-    this.#keys = keys;
+    this.#shared = shared;
     this.#path = path;
     this.#known = saved && { text: saved.text, keys: saved.keys };
-    this.#edits = new KeyFileEdits(keys, saved?.keys);
-    const isReconfigured = saved?.keys.configured.join() !== keys.stored.configured.join();
+    const isReconfigured = saved?.keys.configured.join() !== shared.keys.configured.join();
     this.#isUnsaved = saved === null || (saved.keys.version === 2 && isReconfigured);
     this.#hasNewConfiguration = isReconfigured && (saved?.keys.configured.length ?? 0) > 0;
     this.#startupWarning = saved?.warning ?? null;
@@ -79,7 +80,7 @@ export class KeyFile {
         // Deferred from startup, when no listener is attached yet.
         if (this.#startupWarning !== null) context.warn.keyFile(path, this.#startupWarning);
         this.#startupWarning = null;
-        if (this.#hasNewConfiguration && !keys.mayReturnToFile) this.#warnIfIgnored();
+        if (this.#hasNewConfiguration && shared.keys.setAside === null) this.#warnIfIgnored();
         this.#sync();
       },
     });
@@ -108,12 +109,15 @@ export class KeyFile {
     this.#sync();
   }
 
-  /** An operator who has replaced all configured keys expects the old ones to be gone. */
+  /** Warns if the operator has replaced all configured keys, and may wrongly believe that the old ones are gone. */
   #warnIfIgnored(): void {
     const { config, warn } = this.#context;
     const configured = config.encryption.keys.map(ringKeyOf);
     this.#hasNewConfiguration = false;
-    if (configured.length === 0 || configured.some((key) => includesKey(this.#keys.held.all, key)))
+    if (
+      configured.length === 0 ||
+      configured.some((key) => includesKey(usableKeys(this.#shared.keys), key))
+    )
       return;
     warn.keyFile(
       this.#path,
@@ -129,7 +133,8 @@ export class KeyFile {
       if (error !== null) this.#context.warn.keyFile(this.#path, error.message);
       else if (text === null) this.#isUnsaved = true;
       const isKnown = text === null || text === this.#known?.text || this.#follow(text);
-      const mayWrite = error === null && isKnown && !this.#keys.mayReturnToFile;
+      // While we may still go back to the keys in the file, it must stay as it is.
+      const mayWrite = error === null && isKnown && this.#shared.keys.setAside === null;
       if (mayWrite && this.#isUnsaved) this.#write();
       else this.#rest();
     });
@@ -137,7 +142,7 @@ export class KeyFile {
 
   #write(): void {
     const { config, delegates, ports, warn } = this.#context;
-    const { stored } = this.#keys;
+    const { stored } = this.#shared;
     const text = keyFileText(stored, new TextDecoder().decode(config.label));
     this.#isUnsaved = false;
     ports.files.write(this.#path, text, (error) => {
@@ -157,10 +162,12 @@ export class KeyFile {
 
   /** Whether nothing is lost by a failed write. A read-only secret need only hold a key that fetches the current one. */
   #isEnoughToRestart({ message }: GossipError): boolean {
-    const { awaited, held, ring } = this.#keys;
+    const { keys } = this.#shared;
     const inFile = this.#known?.keys.ring ?? [];
-    if (isSameKey(awaited ?? (ring[0] as RingKey), inFile[0])) return true;
-    return /EROFS|read-only/.test(message) && inFile.some((key) => includesKey(held.all, key));
+    if (isSameKey(awaitedKey(keys) ?? primaryKey(keys), inFile[0])) return true;
+    return (
+      /EROFS|read-only/.test(message) && inFile.some((key) => includesKey(usableKeys(keys), key))
+    );
   }
 
   #rest(): void {
@@ -168,7 +175,7 @@ export class KeyFile {
     this.#onIdle();
   }
 
-  /** @returns whether the file may be overwritten; an edit that we could not follow stays for its author or the next start */
+  /** Applies an edit. @returns whether the file may be overwritten, which it may not if we could not apply the edit */
   #follow(text: string): boolean {
     if (!this.#isOpen) return false;
     let read: StoredKeys;
@@ -179,14 +186,9 @@ export class KeyFile {
       return false;
     }
     const known = this.#known?.keys;
-    const before = known?.ring ?? [];
     this.#known = { text, keys: read };
-    const first = read.ring[0] as RingKey;
-    const lead = compareKeyStates(read.state, this.#keys.state);
-    const isOurs = read.sendable.includes(first.fingerprint);
-    if (lead > 0) this.#keys.restore(read);
-    else if (lead < 0 && isOurs && !isSameKey(first, before[0])) this.#isUnsaved = true;
-    else this.#edits.follow(read, known);
+    if (this.#shared.apply({ type: 'file', read, known }).isFileOutdated === true)
+      this.#isUnsaved = true;
     return true;
   }
 }

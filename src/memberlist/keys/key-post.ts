@@ -4,6 +4,7 @@ import type { Address } from '../../runtime/index.ts';
 import type { Uses } from '../member-context.ts';
 import { decodeKeyBody, encodeKeyBody, isKeyBody } from '../key-state/key-body.ts';
 import type { KeyMessage } from '../key-state/key-state.ts';
+import { openingKeys } from '../key-state/outgoing.ts';
 import { readVersion1, writeVersion1 } from '../older/index.ts';
 import type { SharedKeys } from './shared-keys.ts';
 
@@ -17,24 +18,25 @@ export interface Envelope {
   readonly carry?: ((datagram: Uint8Array) => void) | undefined;
 }
 
-/** Sends and opens key datagrams. It sends only what `SharedKeys.view` shows. */
+/** Sends and opens key datagrams. It sends only what `messageOf()` returns. */
 export class KeyPost {
   readonly #context: Context;
-  readonly #keys: SharedKeys;
+  readonly #shared: SharedKeys;
   readonly #codec: KeyMessageCodec;
 
-  constructor(context: Context, keys: SharedKeys) {
+  constructor(context: Context, shared: SharedKeys) {
     const { config, ports } = context;
     this.#context = context;
-    this.#keys = keys;
+    this.#shared = shared;
     this.#codec = new KeyMessageCodec({ label: config.label, entropy: ports.entropy });
   }
 
-  /** Opens a datagram with any key that we have. Returns null if it is invalid; a copy has no message. */
+  /**
+   * Opens a datagram with any key that we have. Returns null if it is invalid. The message is null if the datagram
+   * only repeats, for older members, one that was also sent in today's format.
+   */
   open(datagram: Uint8Array): (Envelope & { readonly message: KeyMessage | null }) | null {
-    const { awaited, held } = this.#keys;
-    const keys = [...(awaited === null ? [] : [awaited]), ...held.all, ...held.spare];
-    const opened = this.#codec.open(datagram, keys);
+    const opened = this.#codec.open(datagram, openingKeys(this.#shared.keys));
     if (opened === null) return null;
     const { body, key } = opened;
     const lengths = wireKeyLengths(this.#context.config.wire);
@@ -52,13 +54,9 @@ export class KeyPost {
     kind: KeyMessage['kind'],
     token: number,
   ): void {
-    if (kind !== 'ask') this.#keys.sendingUnder(key);
-    const { held, view } = this.#keys;
-    // A request goes out under keys that may have been revoked meanwhile, so it holds no key.
-    const primary = { fingerprint: view.primary.fingerprint, bytes: null };
-    const shown = kind === 'ask' ? { ...view, primary, other: null, admitting: [] } : view;
-    const message = { ...shown, kind, token };
-    const body = version === 2 ? encodeKeyBody(message) : writeVersion1(message, key, held);
+    const message = this.#shared.message(kind, token, key);
+    const body =
+      version === 2 ? encodeKeyBody(message) : writeVersion1(message, key, this.#shared.keys);
     if (body === null) return;
     const datagram = this.#codec.seal(body, key);
     if (carry === undefined) this.#context.ports.transport.sendPacket(to, datagram);

@@ -5,6 +5,7 @@ import type { Uses } from '../member-context.ts';
 import type { KeyPost } from './key-post.ts';
 import { sendOverStream } from './key-stream.ts';
 import { FIRST_REQUEST_TOKEN } from '../key-state/key-state.ts';
+import { requestSeals } from '../key-state/outgoing.ts';
 import type { SharedKeys } from './shared-keys.ts';
 
 type Context = Uses<'counters' | 'ports' | 'table'>;
@@ -29,15 +30,15 @@ interface KeyRequest {
  */
 export class KeyRequests {
   readonly #context: Context;
-  readonly #keys: SharedKeys;
+  readonly #shared: SharedKeys;
   readonly #post: KeyPost;
   /** By token. */
   readonly #open = new Map<number, KeyRequest>();
   #onStreamAnswer: ((datagram: Uint8Array, from: Address) => void) | null = null;
 
-  constructor(context: Context, keys: SharedKeys, post: KeyPost) {
+  constructor(context: Context, shared: SharedKeys, post: KeyPost) {
     this.#context = context;
-    this.#keys = keys;
+    this.#shared = shared;
     this.#post = post;
   }
 
@@ -107,16 +108,8 @@ export class KeyRequests {
     this.#post.send(to, { key, version: 2, carry }, 'ask', token);
   }
 
-  /**
-   * A configured key that the key file lacks may be a leaked one. So once we have a peer, it is tried only on the
-   * seeds that the operator named, and never on a lost member, which may be the thief.
-   */
   #candidates(isJoin: boolean): readonly RingKey[] {
-    const { awaited, held, isRotating } = this.#keys;
-    if (awaited !== null) return isRotating ? [awaited] : [];
-    return isJoin || this.#context.table.memberCount() <= 1
-      ? [...held.all, ...held.spare]
-      : held.all;
+    return requestSeals(this.#shared.keys, isJoin || this.#context.table.memberCount() <= 1);
   }
 }
 
@@ -137,6 +130,6 @@ export function newToken(entropy: Entropy, taken: ReadonlyMap<number, unknown>):
 /** Maximum concurrent requests. */
 const MAX_OPEN = 64;
 const MAX_ATTEMPTS = 8;
-/** A stream loses nothing. The second one is for a peer that was between two keys. */
+/** The attempts that also use a stream. One would do, but the peer may be between two keys at that moment. */
 const STREAM_ATTEMPTS = [1, 4];
 const RETRY_MS = 200;

@@ -4,11 +4,11 @@ import { randomFraction } from '../../runtime/index.ts';
 import type { Uses } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { isMember } from '../members/member.ts';
-import { isSameKey, namesOf } from '../key-state/held-keys.ts';
+import { isSameKey } from '../key-state/member-keys.ts';
 import type { KeyPost } from './key-post.ts';
 import { newToken } from './key-requests.ts';
 import type { KeyMessage } from '../key-state/key-state.ts';
-import { isRetiring } from '../key-state/key-state.ts';
+import { holdsUpRetirement, retirementKey } from '../key-state/on-rotation.ts';
 import type { RotationDriver } from './rotation-driver.ts';
 import type { SharedKeys } from './shared-keys.ts';
 
@@ -68,24 +68,14 @@ export class Retirement {
     const member = search?.asked.get(token);
     if (search === null || member === undefined || !isSameKey(seal, search.key)) return;
     search.triesLeft.set(member, 0);
-    const ours = namesOf(this.#parts.shared.held.own);
-    const [first = ours[0], ...others] = inventory?.own ?? [];
-    if (first === ours[0] && others.every((name) => ours.includes(name))) return;
+    if (!holdsUpRetirement(this.#parts.shared.keys, inventory?.own ?? [])) return;
     this.#behind = member;
     this.#pause();
   }
 
-  /** The key to go back to, or null if nothing is due. */
+  /** The key to go back to, or null if no retirement is due. */
   #target(): RingKey | null {
-    const { awaited, held, isRotating, isUrgent, state } = this.#parts.shared;
-    const [first] = held.own;
-    const own = namesOf(held.own);
-    if (first === undefined || held.exposedTo.every((name) => own.includes(name))) return null;
-    // A retirement revokes the keys that rotations were given, and the operator still relies on one.
-    if (held.own.some((key) => held.isSendable(key))) return null;
-    const isMoving = awaited !== null && isRotating;
-    if (isMoving && (!isSameKey(first, awaited) || isUrgent || isRetiring(state))) return null;
-    return first;
+    return retirementKey(this.#parts.shared.keys) ?? null;
   }
 
   #pause(): void {
@@ -107,7 +97,7 @@ export class Retirement {
     });
     const left = (record: MemberRecord): number => search.triesLeft.get(record) ?? TRIES;
     const open = table.all().filter((each) => isMember(each) && !each.isLocal && left(each) > 0);
-    // The minimum also lets a member that has just started find its peers.
+    // Even with nobody to ask, wait a few rounds: a member that has just started may not know its peers yet.
     if (open.length === 0 && search.rounds >= TRIES) return this.#retire(key);
     open.sort(
       (a, b) => left(b) - left(a) || Number(b === this.#behind) - Number(a === this.#behind),
@@ -122,16 +112,15 @@ export class Retirement {
     this.#timer = ports.clock.schedule(ROUND_MS, () => this.#round());
   }
 
-  #retire({ bytes, fingerprint }: RingKey): void {
+  #retire({ fingerprint }: RingKey): void {
     const { driver, shared } = this.#parts;
-    const fields = { key: fingerprint, exposedTo: shared.held.exposedTo };
+    const fields = { key: fingerprint, exposedTo: shared.keys.exposedTo };
     this.#context.ports.logger.info(
       fields,
       'retiring the keys that a removed key could have fetched',
     );
     this.stop();
-    if (shared.isRotating && shared.state.isByFile) shared.hurry();
-    else shared.begin({ key: bytes, source: 'retirement', isRevoking: false });
+    shared.apply({ type: 'retire' });
     driver.takeOver();
   }
 }

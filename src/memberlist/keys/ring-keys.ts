@@ -1,13 +1,19 @@
-import type { Keyring, RingKey } from '../../codec/index.ts';
-import { readKey, ringKeyOf, wireKeyLengths } from '../../codec/index.ts';
+import type { RingKey } from '../../codec/index.ts';
+import { Keyring, readKey, ringKeyOf, wireKeyLengths } from '../../codec/index.ts';
 import { CryptoError } from '../../runtime/index.ts';
-import { isSameKey } from '../key-state/held-keys.ts';
+import {
+  admittingKeys,
+  includesKey,
+  isSameKey,
+  isSameList,
+  namesOf,
+} from '../key-state/member-keys.ts';
+import type { KeyringCall } from '../key-state/on-call.ts';
 import type { Uses } from '../member-context.ts';
 import { isMember } from '../members/member.ts';
 import type { KeysContext } from './cluster-keys.ts';
-import type { ManualChange } from './shared-keys.ts';
 
-type Context = Uses<'config' | 'endpoints' | 'keyring' | 'table'> & KeysContext;
+type Context = Uses<'config' | 'endpoints' | 'keyring' | 'ports' | 'table'> & KeysContext;
 
 /** Describes a key without exposing the key itself. */
 export interface RingKeyInfo {
@@ -51,7 +57,7 @@ export class RingKeys {
    * @throws CryptoError with `ERR_KEY_INVALID`
    */
   add(key: Uint8Array | string): void {
-    this.#change('add', (keyring) => keyring.add(key));
+    this.#call('add', key);
   }
 
   /**
@@ -61,7 +67,7 @@ export class RingKeys {
    * @throws CryptoError with `ERR_KEY_UNKNOWN` when it was not added
    */
   use(key: Uint8Array | string): void {
-    this.#change('use', (keyring) => keyring.use(key), key);
+    this.#call('use', key);
   }
 
   /**
@@ -75,7 +81,7 @@ export class RingKeys {
    * join, unless a key file keeps the rotated one
    */
   remove(key: Uint8Array | string): void {
-    this.#change('remove', (keyring) => keyring.remove(key), key);
+    this.#call('remove', key);
   }
 
   /**
@@ -88,7 +94,10 @@ export class RingKeys {
    * primary key is not among the keys
    */
   replaceKeys(keys: readonly (Uint8Array | string)[], primary: Uint8Array | string): void {
-    this.#change('replace', (keyring) => keyring.replace(keys, primary));
+    this.#assertOpen();
+    const copy = this.#copy();
+    copy.replace(keys, primary);
+    this.#apply({ type: 'replace', keys: copy.entries() });
   }
 
   /** Lists the keys, primary first. */
@@ -103,19 +112,45 @@ export class RingKeys {
     });
   }
 
-  #change(what: ManualChange, change: (keyring: Keyring) => void, key?: Uint8Array | string): void {
+  #call(type: 'add' | 'use' | 'remove', given: Uint8Array | string): void {
     this.#assertOpen();
     const { clusterKeys, config } = this.#context;
-    const bytes = key === undefined ? null : readKey(key, wireKeyLengths(config.wire)).bytes;
-    const named = bytes === null ? undefined : ringKeyOf(bytes);
-    if (what === 'remove' && named !== undefined) this.#assertNotLast(named);
-    clusterKeys.shared.changeManually(what, change, named);
+    const { bytes } = readKey(given, wireKeyLengths(config.wire));
+    const key = bytes === null ? null : ringKeyOf(bytes);
+    const copy = this.#copy();
+    // A key that admits can be used and removed, even if a rotation has taken it out of the keyring.
+    if (key !== null && includesKey(admittingKeys(clusterKeys.shared.keys), key))
+      copy.add(key.bytes);
+    copy[type](given);
+    if (key === null) return;
+    if (type === 'remove') this.#assertNotLast(key);
+    this.#apply({ type, key });
+  }
+
+  /** A copy of the keyring. Each call is tried on it first, so that an invalid call throws before anything changes. */
+  #copy(): Keyring {
+    const { config, keyring } = this.#context;
+    const keys = keyring.entries().map(({ bytes }) => bytes);
+    return new Keyring(keys, wireKeyLengths(config.wire));
+  }
+
+  #apply(call: KeyringCall): void {
+    const { clusterKeys, ports } = this.#context;
+    const before = clusterKeys.shared.keys;
+    const { keys } = clusterKeys.shared.apply(call);
+    const isSame =
+      isSameList(before.ring, keys.ring) && isSameList(admittingKeys(before), admittingKeys(keys));
+    if (isSame) return;
+    const names = namesOf(keys.ring);
+    const fields = { change: call.type, primary: names[0], keys: names };
+    ports.logger.info(fields, 'the keyring was changed by hand');
   }
 
   /** After a rotation the operator's key no longer encrypts, but every start still needs it. */
   #assertNotLast(key: RingKey): void {
     const { clusterKeys, config } = this.#context;
-    const { admitting, ring } = clusterKeys.shared.held;
+    const { ring } = clusterKeys.shared.keys;
+    const admitting = admittingKeys(clusterKeys.shared.keys);
     const isLast = admitting.length === 1 && isSameKey(key, admitting[0]);
     if (!isLast || isSameKey(key, ring[0]) || config.encryption.keyFile !== null) return;
     const text = 'cannot remove the only key with which a process can join: add another first';

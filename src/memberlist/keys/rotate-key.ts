@@ -1,4 +1,4 @@
-import { readKey, wireKeyLengths } from '../../codec/index.ts';
+import { readKey, ringKeyOf, wireKeyLengths } from '../../codec/index.ts';
 import type { Waiters, WaitOptions } from '../../runtime/index.ts';
 import {
   checkFields,
@@ -7,9 +7,11 @@ import {
   StateError,
   TimeoutError,
 } from '../../runtime/index.ts';
+import type { NewRotation } from '../key-state/on-rotation.ts';
+import type { Uses } from '../member-context.ts';
 import type { KeysContext } from './cluster-keys.ts';
 import type { KeyRotationResult } from './rotation-driver.ts';
-import type { NewRotation } from './shared-keys.ts';
+import { randomKey } from './random-key.ts';
 import { listed } from '../warner.ts';
 
 /** Options for rotating the cluster's key. */
@@ -65,10 +67,10 @@ export async function rotateKey(
 
 /** Validates the options and chooses the key. @throws StateError, CryptoError */
 export function newRotation(
-  { clusterKeys: { shared }, config }: Uses<'config'> & KeysContext,
+  { clusterKeys: { shared }, config, ports }: Uses<'config' | 'ports'> & KeysContext,
   { key, revoke = false }: RotateKeyOptions,
 ): NewRotation {
-  if (shared.ring.length === 0 || !config.encryption.verifyOutgoing) {
+  if (shared.keys.ring.length === 0 || !config.encryption.verifyOutgoing) {
     const text =
       'there is no key to rotate, since this member does not encrypt: see encryption.keys';
     throw new StateError('ERR_ROTATION_BLOCKED', text, { members: [] });
@@ -81,12 +83,12 @@ export function newRotation(
     const text = 'rotateKey: revoke needs a key, or new members would have no key to join with';
     throw new StateError('ERR_ARGUMENT_INVALID', text, { argument: 'key' });
   }
-  if (key === undefined) return { key: shared.randomKey(), source: 'random', isRevoking: revoke };
+  if (key === undefined)
+    return { key: randomKey(ports.entropy, shared.keys), source: 'random', isRevoking: revoke };
   const { bytes, rule } = readKey(key, wireKeyLengths(config.wire));
-  if (bytes !== null) return { key: bytes, source: 'user', isRevoking: revoke };
+  if (bytes !== null) return { key: ringKeyOf(bytes), source: 'user', isRevoking: revoke };
   throw new CryptoError('ERR_KEY_INVALID', `the key must be ${rule}`);
 }
 
 /** Allows for a dead member, which delays a rotation by several seconds until it is detected. */
 const DEFAULT_TIMEOUT_MS = 60_000;
-import type { Uses } from '../member-context.ts';

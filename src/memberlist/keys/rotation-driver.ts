@@ -1,16 +1,15 @@
-import type { RingKey } from '../../codec/index.ts';
-import { keyFingerprint } from '../../codec/index.ts';
 import type { GossipError, Timer } from '../../runtime/index.ts';
 import { randomFraction, StateError } from '../../runtime/index.ts';
 import { listed } from '../warner.ts';
 import type { Uses } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { isMember } from '../members/member.ts';
-import { isSameKey } from '../key-state/held-keys.ts';
 import type { KeyPost } from './key-post.ts';
 import { isRetiring, MAX_ROTATION } from '../key-state/key-state.ts';
+import type { NewRotation } from '../key-state/on-rotation.ts';
+import { otherStepSeals, stepSeal } from '../key-state/outgoing.ts';
 import { sealForVersion1 } from '../older/index.ts';
-import type { NewRotation, SharedKeys } from './shared-keys.ts';
+import type { SharedKeys } from './shared-keys.ts';
 
 type Context = Uses<'delegates' | 'ports' | 'table' | 'warn'>;
 
@@ -48,7 +47,7 @@ interface Order extends NewRotation {
  */
 export class RotationDriver {
   readonly #context: Context;
-  readonly #keys: SharedKeys;
+  readonly #shared: SharedKeys;
   readonly #post: KeyPost;
   readonly #orders = new Set<Order>();
   /** Every member seen while driving, with the token that identifies its replies. */
@@ -68,15 +67,15 @@ export class RotationDriver {
   #takeoverJitter = 1;
   #timer: Timer | null = null;
 
-  constructor(context: Context, keys: SharedKeys, post: KeyPost) {
+  constructor(context: Context, shared: SharedKeys, post: KeyPost) {
     this.#context = context;
     this.#post = post;
-    this.#keys = keys;
+    this.#shared = shared;
   }
 
   /** Queues a rotation behind any that are in progress. */
   order(rotation: NewRotation, done: Order['done']): Order {
-    const newKey = keyFingerprint(rotation.key);
+    const newKey = rotation.key.fingerprint;
     const order: Order = { ...rotation, newKey, done, rotation: null, isUsed: false };
     this.#orders.add(order);
     this.#scheduleTurn(0);
@@ -104,7 +103,7 @@ export class RotationDriver {
     this.#takeoverJitter = 1 + randomFraction(random);
     this.#round = [];
     this.#rounds = 0;
-    const { step } = this.#keys.state;
+    const { step } = this.#shared.keys.state;
     for (const order of this.#orders) {
       const isGoingOn = this.#isOurs(order) && step !== 'stopped';
       if (isGoingOn) order.isUsed = step !== 'added';
@@ -144,7 +143,7 @@ export class RotationDriver {
   /** Schedules a turn if there is work to do. */
   #scheduleTurn(delayMs: number): void {
     this.#timer?.cancel();
-    if (this.#orders.size === 0 && !this.#keys.isRotating && !this.#hasTakenOver) return;
+    if (this.#orders.size === 0 && !this.#shared.isRotating && !this.#hasTakenOver) return;
     this.#timer = this.#context.ports.clock.schedule(delayMs, () => this.#turn());
   }
 
@@ -152,20 +151,20 @@ export class RotationDriver {
     // Schedule first, so that a state change below can bring the next turn forward.
     this.#scheduleTurn(this.#scaled(TURN_MS));
     const [order] = this.#orders;
-    if (order?.rotation === null && !this.#keys.isRotating) this.#begin(order);
+    if (order?.rotation === null && !this.#shared.isRotating) this.#begin(order);
     else if (this.#isDriving()) this.#drive();
     if (this.#round.length > 0) this.#scheduleTurn(NEXT_BATCH_MS);
   }
 
   /** We drive rotations requested here, and those whose driver has gone silent. */
   #isDriving(): boolean {
-    if (this.#keys.isUrgent) this.#hasTakenOver = true;
+    if (this.#shared.keys.isUrgent) this.#hasTakenOver = true;
     if ([...this.#orders].some((order) => this.#isOurs(order))) return true;
-    // A request that waits here takes over a step that is stuck, also from a driver that is not silent.
+    // If a rotation is queued here, we take over a step that makes no progress, even if its driver still sends.
     const since = this.#orders.size > 0 ? this.#changedAt : this.#driverSeenAt;
     const silenceMs = this.#context.ports.clock.now() - since;
     const isAbandoned = silenceMs > 3 * this.#takeoverJitter * this.#scaled(FULL_ROUND_MS);
-    if (isAbandoned && this.#keys.isRotating) this.#hasTakenOver = true;
+    if (isAbandoned && this.#shared.isRotating) this.#hasTakenOver = true;
     return this.#hasTakenOver;
   }
 
@@ -173,12 +172,13 @@ export class RotationDriver {
     const unable = this.#unable();
     if (unable.length > 0) return this.#refuse(unable);
     this.#tokens.clear();
-    order.rotation = Math.min(MAX_ROTATION, this.#keys.state.rotation + 1);
-    this.#keys.begin(order);
+    order.rotation = Math.min(MAX_ROTATION, this.#shared.keys.state.rotation + 1);
+    const { isRevoking, key, source } = order;
+    this.#shared.apply({ type: 'begin', key, source, isRevoking });
   }
 
   #drive(): void {
-    const { isByFile, step } = this.#keys.state;
+    const { isByFile, step } = this.#shared.keys.state;
     const members = this.#peers();
     for (const record of members) {
       if (!this.#tokens.has(record)) this.#tokens.set(record, this.#tokens.size);
@@ -190,7 +190,10 @@ export class RotationDriver {
     const late = able.filter((record) => this.#isLate(record));
     const isOverdue = this.#stepAgeMs() >= this.#patienceMs();
     if ((late.length > 0 || isBlocked) && !isOverdue) return this.#sendState(able, late);
-    if (this.#keys.isRotating) return this.#keys.advance();
+    if (this.#shared.isRotating) {
+      this.#shared.apply({ type: 'advance' });
+      return;
+    }
     this.#hasTakenOver = false;
     for (const order of this.#orders) if (this.#isOurs(order)) this.#finish(order);
     this.#tokens.clear();
@@ -198,8 +201,8 @@ export class RotationDriver {
 
   /** How long a step waits for a member that is alive. */
   #patienceMs(): number {
-    if (isRetiring(this.#keys.state)) return RETIRING_MS;
-    return this.#keys.isUrgent ? URGENT_MS : Infinity;
+    if (isRetiring(this.#shared.keys.state)) return RETIRING_MS;
+    return this.#shared.keys.isUrgent ? URGENT_MS : Infinity;
   }
 
   /** Sends our state to lagging members, and periodically to all so that none of them takes over. */
@@ -214,41 +217,26 @@ export class RotationDriver {
       if (isForAll) this.#sentToAllAt = now;
     }
     if (now - this.#changedAt >= LATE_MS) {
-      const { newKey, isByFile } = this.#keys.state;
+      const { newKey, isByFile } = this.#shared.keys.state;
       this.#context.warn.rotationWaits(newKey, isByFile, () =>
         namesOf(this.#late().filter(isMember)),
       );
     }
-    const key = this.#commonKey();
-    const keyFor1 = sealForVersion1(this.#keys.held, this.#keys.state, this.#stepAgeMs()) ?? key;
+    const { keys } = this.#shared;
+    const key = stepSeal(keys, this.#rounds % 3 === 0);
+    const keyFor1 = sealForVersion1(keys, this.#stepAgeMs()) ?? key;
+    // Sealing a step with the operator's new key vouches for the rotation, which a thief of the old key may have
+    // begun. So we do that only if a rotation was requested here.
+    const otherKeys = this.#orders.size === 0 ? [] : otherStepSeals(keys, key);
     for (const record of this.#round.splice(0, BATCH_MEMBERS)) {
       const token = this.#tokens.get(record) ?? 0;
       this.#post.send(record.address, { key, version: 2 }, 'step', token);
       if (this.#rounds === 1 || !this.#isLate(record)) continue;
       // A member that stays silent may read only version 1, or heed only the key that it was told to use.
       this.#post.send(record.address, { key: keyFor1, version: 1 }, 'step', token);
-      for (const own of this.#otherKeys(key))
+      for (const own of otherKeys)
         this.#post.send(record.address, { key: own, version: 2 }, 'step', token);
     }
-  }
-
-  /**
-   * The keys to which an operator may have moved other members by hand. Using them vouches for the rotation, which a
-   * thief of the old key may have begun, so we do that only if a rotation was requested here.
-   */
-  #otherKeys(used: RingKey): readonly RingKey[] {
-    const { held, state } = this.#keys;
-    if (this.#orders.size === 0 || state.isByFile || held.own.length < 2) return [];
-    return held.own.filter((key) => !isSameKey(key, used));
-  }
-
-  /** Picks the old key, which lagging members have. Every third round picks the new key, in case they are ahead. */
-  #commonKey(): RingKey {
-    const { awaited, ring, state } = this.#keys;
-    const old = state.step === 'used' ? ring[1] : ring[0];
-    const isNew = this.#rounds % 3 === 0;
-    const next = ring.find(({ fingerprint }) => fingerprint === state.newKey);
-    return awaited ?? (isNew ? next : old) ?? (ring[0] as RingKey);
   }
 
   /** Aborts the rotation and keeps the current key. */
@@ -262,9 +250,9 @@ export class RotationDriver {
 
   /** Aborts the rotation and notifies all members, so that none of them resumes it. */
   #stopRotation(): void {
-    if (this.#keys.state.step !== 'added') return;
+    if (this.#shared.keys.state.step !== 'added') return;
     this.#hasTakenOver = true;
-    this.#keys.stop();
+    this.#shared.apply({ type: 'stop' });
   }
 
   #finish(order: Order, error: GossipError | null = null): void {
@@ -293,7 +281,7 @@ export class RotationDriver {
   }
 
   #isOurs(order: Order): boolean {
-    const { newKey, rotation } = this.#keys.state;
+    const { newKey, rotation } = this.#shared.keys.state;
     return order.rotation === rotation && order.newKey === newKey;
   }
 

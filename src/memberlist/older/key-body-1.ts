@@ -1,7 +1,7 @@
 import type { RingKey } from '../../codec/index.ts';
 import { equalBytes, KEY_BODY_BYTES, ringKeyOf, toHex } from '../../codec/index.ts';
 import { setUint48, uint48 } from '../key-state/key-body.ts';
-import type { KeyMessage, KeyState, NamedKey } from '../key-state/key-state.ts';
+import type { KeyMessage, RotationState, NamedKey } from '../key-state/key-state.ts';
 import {
   FIRST_REQUEST_TOKEN,
   isUnderWay,
@@ -22,7 +22,7 @@ import {
 
 /** The fields of a body. Null stands for a new key that is distributed by file. */
 export interface Body1 {
-  readonly state: Omit<KeyState, 'isGiven'>;
+  readonly state: Omit<RotationState, 'isGiven'>;
   /** Primary first. */
   readonly ring: readonly (RingKey | null)[];
   readonly admitting: readonly (RingKey | null)[];

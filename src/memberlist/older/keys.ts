@@ -1,7 +1,7 @@
 import type { RingKey } from '../../codec/index.ts';
-import type { HeldKeys } from '../key-state/held-keys.ts';
-import { includesKey } from '../key-state/held-keys.ts';
-import type { KeyMessage, KeyState, KeyView } from '../key-state/key-state.ts';
+import type { KeyMessage, KeyView } from '../key-state/key-state.ts';
+import type { MemberKeys } from '../key-state/member-keys.ts';
+import { admittingKeys, includesKey, isSendable } from '../key-state/member-keys.ts';
 import { decodeKeys, encodeKeys, fromBody1, toBody1 } from './key-body-1.ts';
 
 /*
@@ -21,9 +21,9 @@ export function readVersion1(
 export function writeVersion1(
   message: KeyMessage,
   seal: RingKey,
-  held: HeldKeys,
+  keys: MemberKeys,
 ): Uint8Array | null {
-  const fields = toBody1(message, seal, includesKey(held.admitting, seal));
+  const fields = toBody1(message, seal, includesKey(admittingKeys(keys), seal));
   return fields && encodeKeys(fields);
 }
 
@@ -34,19 +34,16 @@ export function sendsOnlyRotatedKeys({ lineage }: KeyView): boolean {
 
 /**
  * A member of 0.2 keeps only the keys that a step lists, and we list an operator's key only if it seals the
- * step. So this picks the one that such a member needs most: the old key, or else the original one.
+ * step. So this picks the one that such a member needs most: the old key, or else the operator's first one.
  *
  * @returns undefined if any key will do
  */
-export function sealForVersion1(
-  held: HeldKeys,
-  state: KeyState,
-  stepAgeMs: number,
-): RingKey | undefined {
-  const old = (state.step === 'used' ? held.ring[1] : undefined) ?? held.ring[0];
-  if (old === undefined || state.isByFile || !held.isSendable(old)) return old;
+export function sealForVersion1(keys: MemberKeys, stepAgeMs: number): RingKey | undefined {
+  const { ring, state } = keys;
+  const old = (state.step === 'used' ? ring[1] : undefined) ?? ring[0];
+  if (old === undefined || state.isByFile || !isSendable(keys, old)) return old;
   return stepAgeMs < FORMER_KEY_MS
-    ? held.admitting.find((key) => !held.isSendable(key))
+    ? admittingKeys(keys).find((key) => !isSendable(keys, key))
     : undefined;
 }
 

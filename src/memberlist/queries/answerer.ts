@@ -1,4 +1,3 @@
-import { keyFingerprint } from '../../codec/index.ts';
 import { sleep } from '../../runtime/index.ts';
 import type { Uses } from '../member-context.ts';
 import type { KeysContext } from '../keys/cluster-keys.ts';
@@ -67,7 +66,7 @@ async function* rotate(
   context: Uses<'config' | 'ports'> & KeysContext,
 ): AsyncGenerator<RotationLine, void> {
   const rotation = newRotation(context, {});
-  yield { fingerprint: keyFingerprint(rotation.key) };
+  yield { fingerprint: rotation.key.fingerprint };
   await sleep(context.ports.clock, READ_GRACE_MS);
   await new Promise<void>((resolve, reject) => {
     context.clusterKeys.driver.order(rotation, (error) => {

@@ -40,7 +40,7 @@ import type { StreamClient } from './stream-client.ts';
  */
 
 interface Context extends Uses<'config' | 'counters' | 'delegates' | 'keyring' | 'ports' | 'warn'> {
-  readonly clusterKeys: { readonly shared: { readonly held: { readonly withdrawals: number } } };
+  readonly clusterKeys: { readonly shared: { readonly withdrawals: number } };
   readonly client: StreamClient;
   readonly queries: {
     accept(greeting: Uint8Array, stream: LongLivedStream, asker: Asker): AcceptedStream;
@@ -167,7 +167,7 @@ export class LongLivedStreams {
     const opener = new RecordOpener(openKey);
     // Each change to the keyring makes a new list.
     const keysNow = (): unknown =>
-      isForQuery ? clusterKeys.shared.held.withdrawals : keyring.openers();
+      isForQuery ? clusterKeys.shared.withdrawals : keyring.openers();
     const keysAtStart = keysNow();
     const mayCarry = (): boolean => {
       if (!this.#open.has(end)) return false;

@@ -81,7 +81,7 @@ export class StreamClient {
           clusterKeys.openLacking(error);
           this.disclaimers?.refused(to);
           const retry = (isShared: boolean): void => {
-            this.disclaimers?.settle(to, isShared && clusterKeys.shared.state.rotation > 0);
+            this.disclaimers?.settle(to, isShared && clusterKeys.shared.keys.state.rotation > 0);
             if (isCancelled) return;
             if (isShared) abandon = attempt();
             else done(clusterKeys.explain(error), null);

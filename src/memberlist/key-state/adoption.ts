@@ -1,0 +1,229 @@
+import type { RingKey } from '../../codec/index.ts';
+import { equalBytes } from '../../codec/index.ts';
+import type { KeyView, NamedKey } from './key-state.ts';
+import { compareRotations, isRetiring, isUnderWay } from './key-state.ts';
+import type { MemberKeys, Moment } from './member-keys.ts';
+import {
+  awaitedKey,
+  decryptingKeys,
+  findKey,
+  includesKey,
+  isRevoked,
+  isSameKey,
+  isSendable,
+  keysWith,
+  namesOf,
+  operatorKeys,
+  primaryKey,
+  roleOf,
+  usableKeys,
+  without,
+} from './member-keys.ts';
+import {
+  allowSending,
+  expose,
+  markAdded,
+  move,
+  setRing,
+  settle,
+  takeRevocations,
+} from './moves.ts';
+import { extendLineage } from './on-rotation.ts';
+
+/*
+ * What a member takes from a peer whose message it heeds (`on-message.ts`). `merge()` takes what the peer knows about
+ * keys. `adopt()` also takes its step of the rotation, and the keyring that belongs to that step.
+ */
+
+/** A peer's keys, as one of its messages shows them. */
+export interface PeerView {
+  readonly message: KeyView;
+  /** The key that sealed the message. It is the only proof that the peer has a secret key. */
+  readonly seal: RingKey;
+  /** Whether every key in the message came from a rotation. `older/` says for which releases that is not so. */
+  readonly hasOnlyRotatedKeys: boolean;
+}
+
+/** A keyring, primary key first, and the keys that the message has shown to be sendable. */
+interface NextRing {
+  readonly ring: readonly RingKey[];
+  readonly sent: readonly RingKey[];
+}
+
+/** Takes a peer's revocations, learnt keys and exposure, and the age of the key if the peer has known it for longer. */
+export function merge(before: MemberKeys, peer: PeerView, moment: Moment): MemberKeys {
+  const keys = learn(before, peer);
+  if (compareRotations(peer.message.state, keys.state) !== 0) return settle(before, keys);
+  const members = Math.max(keys.members, peer.message.members);
+  return settle(before, takeAge({ ...keys, members }, peer.message, moment));
+}
+
+/** Enters a peer's step of the rotation. Returns null if we cannot or must not. */
+export function adopt(before: MemberKeys, peer: PeerView, moment: Moment): MemberKeys | null {
+  const { message, seal } = peer;
+  const { lineage, members, state } = message;
+  // A rotation to a given key installs that key, even if it was revoked.
+  const isInstalling = isUnderWay(state) && state.isGiven;
+  const usesInstalledKey = isInstalling && message.primary.fingerprint === state.newKey;
+  if (!usesInstalledKey && isRevoked(before, message.primary.fingerprint, message.revocations))
+    return null;
+  const isByFile = state.isByFile && isUnderWay(state);
+  const next = isByFile ? ringInRotationByFile(before, peer) : ringOf(before, peer);
+  if (next === null) return null;
+  const { ring } = next;
+  const primary = ring[0] as RingKey;
+  let keys = allowSending(before, next.sent);
+  if (goesAgainstOperator(keys, message, primary, moment)) return null;
+
+  keys = finishOurRotation(keys, peer, ring);
+  const spare = ring.filter((key) => roleOf(keys, key) === 'spare');
+  keys = setRing(move(keys, 'admit', spare), ring, moment);
+  // The exposure belonged to our former sendable keys. It passes to the new ones only if one of those sealed them.
+  const staysUsable = (key: RingKey): boolean =>
+    includesKey(usableKeys(keys), key) && !isRevoked(keys, key.fingerprint, message.revocations);
+  if (!isSendable(keys, seal) && !before.sendable.some(staysUsable))
+    keys = { ...keys, exposedTo: [] };
+  keys = learn(keys, peer);
+  const newKey = ring.filter(({ fingerprint }) => fingerprint === state.newKey);
+  if (isInstalling) keys = move(keys, 'reinstate', newKey);
+  if (state.isGiven && includesKey(newKey, primary)) keys = move(keys, 'admit', [primary]);
+  if (lineage !== null) keys = { ...keys, lineage };
+  else if (state.rotation > 0) keys = extendLineage(keys);
+  return settle(before, takeAge({ ...keys, state: { ...state }, members }, message, moment));
+}
+
+/** Does what the last step of our own rotation would have done, if the peer shows that the others have taken it. */
+function finishOurRotation(
+  before: MemberKeys,
+  { message: { state: theirs }, seal }: PeerView,
+  ring: readonly RingKey[],
+): MemberKeys {
+  const { state: ours } = before;
+  const hasRotatedAgain = theirs.newKey !== ours.newKey;
+  const hasEnded = hasRotatedAgain ? ours.step === 'used' : theirs.step === 'removed';
+  let keys = before;
+  if (ours.isRevoking && isUnderWay(ours) && hasEnded) {
+    const old = without([...usableKeys(keys), ...keysWith(keys, 'spare')], ring);
+    const revoked = old.filter(({ fingerprint }) => fingerprint !== ours.newKey);
+    keys = move(keys, 'revoke', revoked);
+  }
+  // The key from our file must go on admitting, although we never got to encrypt with it.
+  const isSkipped = ours.isByFile && hasRotatedAgain && isSameKey(seal, awaitedKey(keys));
+  return isSkipped ? move(keys, 'configure', [seal]) : keys;
+}
+
+/** The new key of a rotation by file is never sent, so we follow only if that key sealed the message. */
+function ringInRotationByFile(keys: MemberKeys, { message, seal }: PeerView): NextRing | null {
+  const { other, primary, state } = message;
+  if (seal.fingerprint !== state.newKey) return null;
+  // A member that starts now also needs the rotated key that the others are leaving.
+  const leaving = sentKey(keys, state.step === 'used' ? other : primary);
+  const hasRotated = isSendable(keys, primaryKey(keys));
+  const old = hasRotated ? [...keys.ring, ...leaving] : [...leaving, ...keys.ring];
+  const ring = state.step === 'used' ? [seal, ...old] : [...old, seal];
+  return { ring, sent: unknownOf(keys, leaving) };
+}
+
+/** Our keyring at the peer's step. We switch to a key that the message only names if that key sealed the message. */
+function ringOf(keys: MemberKeys, { message, seal }: PeerView): NextRing | null {
+  const { other, primary: named, state } = message;
+  const namedSeal = named.bytes === null && named.fingerprint === seal.fingerprint;
+  const [theirs] = namedSeal ? [findKey(keys, seal.fingerprint)] : sentKey(keys, named);
+  const keepsOurs = keepsPrimary(keys, message);
+  const primary = keepsOurs ? primaryKey(keys) : theirs;
+  if (primary === undefined || (!keepsOurs && namedSeal && !isSameKey(primary, seal))) return null;
+  const second = sentKey(keys, other);
+
+  // A rotation that is under way must have sent its key, which thereby becomes sendable.
+  const [newKey, shown] = state.step === 'added' ? [second[0], other] : [primary, named];
+  const isSent = newKey?.fingerprint === state.newKey && shown?.bytes !== null && !state.isByFile;
+  if (!isSent && isUnderWay(state)) return null;
+  const sent = [...unknownOf(keys, [primary, ...second]), ...(isSent ? [newKey] : [])];
+  return { ring: ringAround(keys, message, primary, second), sent };
+}
+
+/** The keys that decrypt beside `primary`. @param second - the other key of the peer's rotation, if it was sent */
+function ringAround(
+  keys: MemberKeys,
+  { other, state }: KeyView,
+  primary: RingKey,
+  second: readonly RingKey[],
+): readonly RingKey[] {
+  const { ring, state: ours } = keys;
+  if (!isUnderWay(ours) && !isUnderWay(state) && isSameKey(primary, ring[0])) return ring;
+  if (state.step === 'removed') return [primary];
+  // Members may have begun this rotation with different primary keys, so all of ours decrypt until it ends.
+  if (isUnderWay(ours) && state.step === 'used' && state.newKey === ours.newKey)
+    return [primary, ...ring];
+  // Secret keys stay until a rotation ends, unless we have missed the rotation that took them out.
+  const secret = includesKey(ring, primary) ? without(ring, keys.sendable) : [];
+  const namedOld = ring.slice(0, 1).filter(({ fingerprint }) => fingerprint === other?.fingerprint);
+  return [primary, ...(second.length > 0 ? second : namedOld), ...secret];
+}
+
+/** Two members may encrypt with different keys of their operator, as long as each can read the other. */
+function keepsPrimary(keys: MemberKeys, { inventory, primary, state }: KeyView): boolean {
+  const theirs = decryptingKeys(keys).find((key) => key.fingerprint === primary.fingerprint);
+  const ours = primaryKey(keys);
+  if (theirs === undefined || isSendable(keys, theirs) || isRevoked(keys, ours.fingerprint))
+    return false;
+  const isNewKeyUnused = state.step === 'added' || state.step === 'stopped';
+  // The peer has left the rotated key through `keyring.use()`, and the operator has yet to make that call here.
+  if (isSendable(keys, ours))
+    return isNewKeyUnused && includesKey(operatorKeys(keys).slice(1), theirs);
+  return isNewKeyUnused || inventory?.own.includes(ours.fingerprint) === true;
+}
+
+/**
+ * Whether following the peer would take us to one of the operator's keys that is not the first. That may be the old
+ * key, and the peer may be a process that is being shut out. A member without other peers has no choice but to follow.
+ */
+function goesAgainstOperator(
+  keys: MemberKeys,
+  { revocations, state }: KeyView,
+  primary: RingKey,
+  { memberCount }: Moment,
+): boolean {
+  const ours = primaryKey(keys);
+  const next = isRetiring(state) ? findKey(keys, state.newKey) : primary;
+  if (next === undefined || isSameKey(next, ours) || isSendable(keys, next)) return false;
+  if (state.isRevoking || isRevoked(keys, ours.fingerprint, revocations)) return false;
+  return includesKey(operatorKeys(keys).slice(1), next) && memberCount > 1;
+}
+
+/** Takes what a peer knows: which keys are revoked, which admit, which were added, and which could fetch rotated ones. */
+function learn(before: MemberKeys, { hasOnlyRotatedKeys, message }: PeerView): MemberKeys {
+  const { admitting, inventory, other, primary, revocations } = message;
+  let keys = takeRevocations(before, revocations);
+  for (const named of admitting) {
+    const sent = sentKey(keys, named);
+    keys = move(allowSending(keys, unknownOf(keys, sent)), 'admit', sent);
+  }
+  // A member that started in the middle of a change cannot tell by itself which of its keys is the new one.
+  const hasOurKeys = inventory?.own.toSorted().join() === namesOf(operatorKeys(keys)).sort().join();
+  if (hasOurKeys && keysWith(keys, 'added').length === 0) keys = markAdded(keys, inventory.added);
+  const inMessage = usableKeys(keys).filter((key) =>
+    [primary, other, ...admitting].some((each) => each?.bytes && equalBytes(each.bytes, key.bytes)),
+  );
+  if (hasOnlyRotatedKeys) keys = allowSending(keys, inMessage);
+  return inMessage.length > 0 ? expose(keys, inventory?.exposedTo ?? []) : keys;
+}
+
+/** The age of a key belongs to the cluster, so of two members with the same primary key, the earlier start counts. */
+function takeAge(keys: MemberKeys, { ageMs, primary }: KeyView, { now }: Moment): MemberKeys {
+  if (primary.fingerprint !== primaryKey(keys).fingerprint) return keys;
+  return { ...keys, usedSince: Math.min(keys.usedSince, now - ageMs) };
+}
+
+/** The key that a message holds, as a list of one. It is empty if we have another key with the same fingerprint. */
+function sentKey(keys: MemberKeys, named: NamedKey | null): readonly RingKey[] {
+  if (named === null || named.bytes === null) return [];
+  const key = { bytes: named.bytes, fingerprint: named.fingerprint };
+  const held = findKey(keys, key.fingerprint) ?? key;
+  return isSameKey(held, key) ? [held] : [];
+}
+
+/** The keys that we did not have. They came in a message, so they are sendable. */
+function unknownOf(keys: MemberKeys, some: readonly RingKey[]): RingKey[] {
+  return some.filter(({ fingerprint }) => findKey(keys, fingerprint) === undefined);
+}

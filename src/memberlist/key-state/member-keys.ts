@@ -1,0 +1,179 @@
+import type { RingKey } from '../../codec/index.ts';
+import { equalBytes } from '../../codec/index.ts';
+import type { Revocations, RotationState } from './key-state.ts';
+import { isUnderWay, NO_ROTATION } from './key-state.ts';
+import type { KeyRole } from './key-table.ts';
+import type { StoredKeys } from './stored-keys.ts';
+
+/** A key that a member has, with its role in `key-table.ts`. */
+export interface HeldKey {
+  readonly key: RingKey;
+  readonly role: Exclude<KeyRole, 'absent' | 'revoked'>;
+}
+
+/** All that one member knows about keys. The value never changes: `nextKeys()` returns a new one. */
+export interface MemberKeys {
+  /** The keyring. Its first key, the primary one, encrypts. It is empty on a member without encryption. */
+  readonly ring: readonly RingKey[];
+  /** The keys with a role other than absent or revoked. The operator's keys stand in the operator's order. */
+  readonly held: readonly HeldKey[];
+  readonly revocations: Revocations;
+  /** The keys that may be sent. They are compared by their bytes, so nobody who lacks a key can make it sendable. */
+  readonly sendable: readonly RingKey[];
+  /**
+   * Fingerprints of the secret keys that could have fetched a sendable key. One list serves all sendable keys,
+   * because each of them was sent under an earlier one.
+   */
+  readonly exposedTo: readonly string[];
+
+  /** The latest rotation. */
+  readonly state: RotationState;
+  /** With `members`, this decides whose keys prevail after a partition. See `Side`. */
+  readonly lineage: readonly string[];
+  readonly members: number;
+  /** The clock time at which the first member that we know of began to encrypt with our primary key. */
+  readonly usedSince: number;
+  /** Whether the rotation by file goes on without the members that lack its key. */
+  readonly isUrgent: boolean;
+
+  /** Whether a call has made a secret key the primary one, and the operator has yet to remove the other keys. */
+  readonly isByHand: boolean;
+  /** Whether a call or an edit has chosen or removed a key since the start, which outdates the configuration. */
+  readonly isChosenAtRunTime: boolean;
+  /** Fingerprints of `encryption.keys`. The key file keeps them, so that the next start can tell what has changed. */
+  readonly configured: readonly string[];
+  /** The keys that the operator last wrote into the key file. The member may have overwritten the file since. */
+  readonly listed: readonly RingKey[];
+  /** Saved keys that the configuration overrides. They are restored if a seed accepts only these. */
+  readonly setAside: StoredKeys | null;
+}
+
+/** The facts outside a member's keys on which a change may depend. */
+export interface Moment {
+  /** The clock time in milliseconds. */
+  readonly now: number;
+  /** Milliseconds since 1970; undefined if the clock has no date. */
+  readonly date: number | undefined;
+  /** The number of members that this one lists, including itself. */
+  readonly memberCount: number;
+}
+
+/** A member before it has read its configuration. */
+export const NO_KEYS: MemberKeys = Object.freeze({
+  ring: [],
+  held: [],
+  revocations: new Map(),
+  sendable: [],
+  exposedTo: [],
+  state: NO_ROTATION,
+  lineage: [],
+  members: 0,
+  usedSince: 0,
+  isUrgent: false,
+  isByHand: false,
+  isChosenAtRunTime: false,
+  configured: [],
+  listed: [],
+  setAside: null,
+});
+
+/** The column of `key-table.ts` in which a key stands. */
+export function roleOf(keys: MemberKeys, key: RingKey): KeyRole {
+  if (isRevoked(keys, key.fingerprint)) return 'revoked';
+  return keys.held.find((each) => isSameKey(each.key, key))?.role ?? 'absent';
+}
+
+/** The keys that have one of these roles. */
+export function keysWith({ held }: MemberKeys, ...roles: HeldKey['role'][]): RingKey[] {
+  return held.filter(({ role }) => roles.includes(role)).map(({ key }) => key);
+}
+
+/** The keys that the operator gave this member, the operator's first key first. */
+export function operatorKeys(keys: MemberKeys): RingKey[] {
+  return keysWith(keys, 'own', 'added');
+}
+
+/** The keys whose role lets a process fetch the current key. */
+export function admittingKeys(keys: MemberKeys): RingKey[] {
+  return keysWith(keys, 'learnt', 'own', 'added');
+}
+
+/** The keyring and the admitting keys, each key once. */
+export function usableKeys(keys: MemberKeys): RingKey[] {
+  return [...keys.ring, ...without(admittingKeys(keys), keys.ring)];
+}
+
+/**
+ * The keys that decrypt packets and streams. While the operator has several keys, a change is under way and members
+ * may differ in which one is first. So all of them decrypt, even after a rotation has taken them out of the keyring.
+ */
+export function decryptingKeys(keys: MemberKeys): readonly RingKey[] {
+  const given = operatorKeys(keys);
+  return given.length > 1 ? [...keys.ring, ...without(given, keys.ring)] : keys.ring;
+}
+
+/** The key that encrypts. Call it only for a member that has a key. */
+export function primaryKey({ ring }: MemberKeys): RingKey {
+  return ring[0] as RingKey;
+}
+
+/**
+ * The key to which an operator is moving this member, by file or by call; undefined if there is none. The other keys
+ * may have leaked, so until the move is complete no message that they seal changes our keys.
+ */
+export function awaitedKey(keys: MemberKeys): RingKey | undefined {
+  const { isByHand, ring, state } = keys;
+  if (state.isByFile && isUnderWay(state)) return findKey(keys, state.newKey);
+  return isByHand ? ring[0] : undefined;
+}
+
+/** Finds a key by its fingerprint. A peer could craft a key with the same fingerprint, so a secret key wins. */
+export function findKey(keys: MemberKeys, fingerprint: string): RingKey | undefined {
+  const all = [...keys.ring, ...keys.held.map(({ key }) => key)];
+  const found = all.filter((key) => key.fingerprint === fingerprint);
+  return found.find((key) => !isSendable(keys, key)) ?? found[0];
+}
+
+/** Whether a key came from a rotation, so that it may be sent to other members. */
+export function isSendable(keys: MemberKeys, key: RingKey): boolean {
+  return includesKey(keys.sendable, key);
+}
+
+/** Whether a key is revoked. @param theirs - a peer's revocations, which count too */
+export function isRevoked(keys: MemberKeys, fingerprint: string, theirs?: Revocations): boolean {
+  const ours = keys.revocations.get(fingerprint) ?? 0;
+  return Math.max(ours, credibleCount(theirs?.get(fingerprint))) % 2 === 1;
+}
+
+/** Ignores a peer's revocation with the highest count, because no operator could lift it again. */
+export function credibleCount(count = 0): number {
+  return count < MAX_COUNT ? count : 0;
+}
+
+/** A revocation's count has one byte in a datagram. */
+export const MAX_COUNT = 255;
+
+/** Whether two keys have the same bytes. */
+export function isSameKey(a: RingKey, b: RingKey | undefined): boolean {
+  return a.fingerprint === b?.fingerprint && equalBytes(a.bytes, b.bytes);
+}
+
+/** Whether a list has a key with the same bytes. */
+export function includesKey(keys: readonly RingKey[], key: RingKey): boolean {
+  return keys.some((each) => isSameKey(each, key));
+}
+
+/** Whether two lists have the same keys in the same order. */
+export function isSameList(a: readonly RingKey[], b: readonly RingKey[]): boolean {
+  return a.length === b.length && a.every((key, at) => isSameKey(key, b[at]));
+}
+
+/** The keys of a list that another list lacks. */
+export function without(keys: readonly RingKey[], others: readonly RingKey[]): RingKey[] {
+  return keys.filter((key) => !includesKey(others, key));
+}
+
+/** The fingerprints of keys. */
+export function namesOf(keys: readonly RingKey[]): string[] {
+  return keys.map(({ fingerprint }) => fingerprint);
+}

@@ -1,0 +1,171 @@
+import type { RingKey } from '../../codec/index.ts';
+import type { Revocations } from './key-state.ts';
+import { isUnderWay, newest } from './key-state.ts';
+import type { KeyCause, KeyRole } from './key-table.ts';
+import { nextRole } from './key-table.ts';
+import type { HeldKey, MemberKeys, Moment } from './member-keys.ts';
+import {
+  awaitedKey,
+  credibleCount,
+  includesKey,
+  isRevoked,
+  isSameKey,
+  isSameList,
+  isSendable,
+  keysWith,
+  MAX_COUNT,
+  namesOf,
+  operatorKeys,
+  roleOf,
+  usableKeys,
+  without,
+} from './member-keys.ts';
+
+/*
+ * The small changes of which every event is made. Only this file writes `held`, `revocations` and `ring`.
+ */
+
+/** Applies one row of `key-table.ts` to each of some keys. */
+export function move(keys: MemberKeys, cause: KeyCause, moved: readonly RingKey[]): MemberKeys {
+  return moved.reduce((before, key) => {
+    const role = roleOf(before, key);
+    const next = nextRole(role, cause, isSendable(before, key));
+    if (next === role) return before;
+    const count = before.revocations.get(key.fingerprint) ?? 0;
+    if (next === 'revoked') return withCount(before, key.fingerprint, count + 1);
+    const lifted = Math.min(count + 1, MAX_COUNT - 1);
+    const freed = role === 'revoked' ? withCount(before, key.fingerprint, lifted) : before;
+    return withHeld(freed, placed(freed.held, key, role, next));
+  }, keys);
+}
+
+/** Applies the rows `revoke` and `reinstate` for a peer or a key file, which name keys only by fingerprint. */
+export function takeRevocations(keys: MemberKeys, theirs: Revocations): MemberKeys {
+  return [...theirs].reduce((before, [fingerprint, count]) => {
+    const isNews = credibleCount(count) > (before.revocations.get(fingerprint) ?? 0);
+    return isNews ? withCount(before, fingerprint, count) : before;
+  }, keys);
+}
+
+/** Applies the row `markAdded`, unless that would mark all of the operator's keys: one of them was there first. */
+export function markAdded(keys: MemberKeys, fingerprints: readonly string[]): MemberKeys {
+  const own = keysWith(keys, 'own');
+  const marked = own.filter(({ fingerprint }) => fingerprints.includes(fingerprint));
+  return marked.length === own.length ? keys : move(keys, 'markAdded', marked);
+}
+
+/** Makes one of the operator's keys the first of them. */
+export function putFirst(keys: MemberKeys, key: RingKey): MemberKeys {
+  const first = keys.held.filter((each) => isSameKey(each.key, key));
+  return { ...keys, held: [...first, ...keys.held.filter((each) => !first.includes(each))] };
+}
+
+/** Appends a key to the keyring, unless it is there already. */
+export function addToRing(keys: MemberKeys, key: RingKey): MemberKeys {
+  return includesKey(keys.ring, key) ? keys : { ...keys, ring: [...keys.ring, key] };
+}
+
+/**
+ * Replaces the keyring. The first wanted key becomes the primary one. The keys that stay keep their order, so the
+ * second key is always the one that encrypted before.
+ */
+export function setRing(keys: MemberKeys, wanted: readonly RingKey[], { now }: Moment): MemberKeys {
+  const kept = keys.ring.filter((key) => includesKey(wanted, key));
+  const all = [...wanted.slice(0, 1), ...kept, ...wanted];
+  const ring = all.filter((key, at) => !includesKey(all.slice(0, at), key));
+  const isSwitch = ring[0] !== undefined && !isSameKey(ring[0], keys.ring[0]);
+  return isSwitch ? { ...keys, ring, usedSince: now, isByHand: false } : { ...keys, ring };
+}
+
+/** Makes keys sendable. Call it only for a key that a rotation made or was given, or that a peer has sent. */
+export function allowSending(keys: MemberKeys, some: readonly RingKey[]): MemberKeys {
+  const fresh = without(some, keys.sendable);
+  return fresh.length === 0 ? keys : { ...keys, sendable: [...keys.sendable, ...fresh] };
+}
+
+/** Notes that the keys with these fingerprints could have fetched our sendable keys, if we have any. */
+export function expose(keys: MemberKeys, fingerprints: readonly string[]): MemberKeys {
+  if (keys.sendable.length === 0) return keys;
+  const exposedTo = [...new Set([...keys.exposedTo, ...fingerprints])].slice(0, MAX_EXPOSED);
+  return { ...keys, exposedTo };
+}
+
+/** Gives up the key file that was set aside, because the configured keys have proved right. */
+export function leaveFile(keys: MemberKeys): MemberKeys {
+  if (keys.setAside === null) return keys;
+  return { ...move(keys, 'forget', keysWith(keys, 'spare')), setAside: null };
+}
+
+/** Ends every change of a running member: draws the consequences that do not depend on the kind of change. */
+export function settle(before: MemberKeys, changed: MemberKeys): MemberKeys {
+  const tidied = tidy(before, changed);
+  const keys = {
+    ...tidied,
+    isUrgent: tidied.isUrgent && isUnderWay(tidied.state),
+    isByHand: tidied.isByHand && usableKeys(tidied).length > 1,
+  };
+  const hasMovedOn = keys.state !== before.state || !isSameList(keys.ring, before.ring);
+  return hasMovedOn ? leaveFile(keys) : keys;
+}
+
+/** Takes revoked keys out of the keyring, forgets sendable keys that are gone, and notes who can fetch new ones. */
+export function tidy(before: MemberKeys, changed: MemberKeys): MemberKeys {
+  const awaited = awaitedKey(changed);
+  // The primary key stays even if it is revoked, because a member must encrypt with something.
+  const ring = changed.ring.filter(
+    (key, at) => at === 0 || isSameKey(key, awaited) || !isRevoked(changed, key.fingerprint),
+  );
+  const usable = usableKeys({ ...changed, ring });
+  const sendable = changed.sendable.filter((key) => includesKey(usable, key));
+  const exposedTo = sendable.length === 0 ? [] : changed.exposedTo;
+  const keys = { ...changed, ring, sendable, exposedTo };
+  if (without(changed.sendable, before.sendable).length === 0) return keys;
+  return expose(keys, namesOf(without(operatorKeys(keys), sendable)));
+}
+
+/** An operator's key keeps its place when it changes between own and added. Any other key goes to the end. */
+function placed(
+  held: readonly HeldKey[],
+  key: RingKey,
+  before: KeyRole,
+  role: Exclude<KeyRole, 'revoked'>,
+): readonly HeldKey[] {
+  const others = held.filter((each) => !isSameKey(each.key, key));
+  if (role === 'absent') return others;
+  if (isOperators(before))
+    return held.map((each) => (others.includes(each) ? each : { key, role }));
+  const all = [...others, { key, role }];
+  const learnt = all.filter((each) => each.role === 'learnt');
+  const kept = newest(learnt, MAX_LEARNT_KEYS);
+  return all.filter((each) => each.role !== 'learnt' || kept.includes(each));
+}
+
+/** Applies the row `confirm` once the operator's first key has replaced another, or has none to replace. */
+function withHeld(before: MemberKeys, held: readonly HeldKey[]): MemberKeys {
+  const keys = { ...before, held };
+  const given = operatorKeys(keys);
+  const isFinal = given.length < operatorKeys(before).length || given.length === 1;
+  return isFinal ? move(keys, 'confirm', given.slice(0, 1)) : keys;
+}
+
+/** Sets how often a key was revoked or installed again. An odd count revokes it. */
+function withCount(keys: MemberKeys, fingerprint: string, count: number): MemberKeys {
+  // A message holds only the first and the newest revocations, so a changed one moves to the end.
+  const counts = new Map(keys.revocations);
+  const [first] = counts.keys();
+  if (fingerprint !== first) counts.delete(fingerprint);
+  counts.set(fingerprint, count);
+  const counted = { ...keys, revocations: new Map(newest([...counts], MAX_REVOCATIONS)) };
+  const held = keys.held.filter(({ key }) => !isRevoked(counted, key.fingerprint));
+  return withHeld(counted, held);
+}
+
+function isOperators(role: KeyRole): boolean {
+  return role === 'own' || role === 'added';
+}
+
+/** The most revocations that a member remembers. */
+const MAX_REVOCATIONS = 64;
+const MAX_EXPOSED = 32;
+/** The most learnt keys. The limit keeps peers from displacing an operator's key or filling the memory. */
+const MAX_LEARNT_KEYS = 16;

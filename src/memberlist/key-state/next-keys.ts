@@ -1,0 +1,92 @@
+import type { RingKey } from '../../codec/index.ts';
+import type { MemberKeys, Moment } from './member-keys.ts';
+import { isSendable } from './member-keys.ts';
+import { addToRing, expose, leaveFile, settle } from './moves.ts';
+import type { KeyringCall } from './on-call.ts';
+import { onCall } from './on-call.ts';
+import type { FileChange } from './on-file.ts';
+import { isOutdatedFile, onFile } from './on-file.ts';
+import type { Heard, Reaction } from './on-message.ts';
+import { onAnswer, onMessage } from './on-message.ts';
+import type { NewRotation } from './on-rotation.ts';
+import { advance, begin, retire, stop } from './on-rotation.ts';
+import type { Start } from './on-start.ts';
+import { onStart, startOver } from './on-start.ts';
+import type { KeyMessage } from './key-state.ts';
+
+/** Everything that can change a member's keys. */
+export type KeyEvent =
+  /** The process starts, with its configuration and its key file. */
+  | ({ readonly type: 'start' } & Start)
+  /** A command's key file has changed, so the command forgets all other keys. */
+  | { readonly type: 'startOver'; readonly keys: readonly RingKey[] }
+  /** The member has met another one. */
+  | { readonly type: 'joined' }
+  /** The application calls a method of `keyring`. */
+  | KeyringCall
+  /** Somebody else has changed the key file. */
+  | ({ readonly type: 'file' } & FileChange)
+  /** This member begins a rotation. */
+  | ({ readonly type: 'begin' } & NewRotation)
+  /** The rotation that this member drives takes its next step, or is aborted. */
+  | { readonly type: 'advance' | 'stop' }
+  /** A retirement is due, and no member holds it up. */
+  | { readonly type: 'retire' }
+  /** A peer's request, step or news arrives. */
+  | ({ readonly type: 'message' } & Heard)
+  /** The answer to one of our open requests for the current key arrives. */
+  | ({ readonly type: 'answer' } & Heard)
+  /** We are about to send a message under `seal`. */
+  | { readonly type: 'send'; readonly kind: KeyMessage['kind']; readonly seal: RingKey }
+  /** A peer has refused us, because it encrypts with one of the operator's keys that we no longer decrypt with. */
+  | { readonly type: 'refused'; readonly lacking: RingKey };
+
+/** A member's keys after an event, and what the member must do about the event. */
+export interface Outcome extends Reaction {
+  readonly keys: MemberKeys;
+  /** The key file holds an earlier state of the rotation, and must be written again. */
+  readonly isFileOutdated?: boolean;
+}
+
+/**
+ * Returns a member's keys after an event. It changes no argument and reads nothing else, so the member and the
+ * exhaustive search in `sim/key-orders/` run the same rules. `key-table.ts` has the roles and the invariants.
+ */
+export function nextKeys(keys: MemberKeys, event: KeyEvent, moment: Moment): Outcome {
+  switch (event.type) {
+    case 'start':
+      return { keys: onStart(event, moment) };
+    case 'startOver':
+      return { keys: startOver(keys, event.keys, moment) };
+    case 'joined':
+      return { keys: leaveFile(keys) };
+    case 'add':
+    case 'use':
+    case 'remove':
+    case 'replace':
+      return { keys: onCall(keys, event, moment) };
+    case 'file':
+      if (isOutdatedFile(keys, event)) return { keys, isFileOutdated: true };
+      return { keys: onFile(keys, event, moment) };
+    case 'begin':
+      return { keys: begin(keys, event) };
+    case 'advance':
+      return { keys: advance(keys, moment) };
+    case 'stop':
+      return { keys: stop(keys, moment) };
+    case 'retire':
+      return { keys: retire(keys, moment) };
+    case 'message':
+      return onMessage(keys, event, moment);
+    case 'answer':
+      return onAnswer(keys, event, moment);
+    case 'send': {
+      const counted = { ...keys, members: Math.max(keys.members, moment.memberCount) };
+      // Every message but a request holds our sendable keys, so whoever has the seal can read them.
+      if (event.kind === 'ask' || isSendable(keys, event.seal)) return { keys: counted };
+      return { keys: settle(keys, expose(counted, [event.seal.fingerprint])) };
+    }
+    case 'refused':
+      return { keys: settle(keys, addToRing(keys, event.lacking)) };
+  }
+}

@@ -1,0 +1,74 @@
+import type { RingKey } from '../../codec/index.ts';
+import { isUnderWay } from './key-state.ts';
+import type { MemberKeys, Moment } from './member-keys.ts';
+import {
+  includesKey,
+  isSameKey,
+  isSendable,
+  primaryKey,
+  usableKeys,
+  without,
+} from './member-keys.ts';
+import { leaveFile, move, putFirst, setRing, settle } from './moves.ts';
+import { abandon, enter, revokeOutsideRing } from './on-rotation.ts';
+
+/** A call of `keyring`. `replace` lists the whole keyring, with the primary key first. */
+export type KeyringCall =
+  | { readonly type: 'add' | 'use' | 'remove'; readonly key: RingKey }
+  | { readonly type: 'replace'; readonly keys: readonly RingKey[] };
+
+/** Applies a call. A call that `keyring` refuses, such as removing the primary key, changes nothing here. */
+export function onCall(keys: MemberKeys, call: KeyringCall, moment: Moment): MemberKeys {
+  switch (call.type) {
+    case 'add':
+      return settle(keys, add(keys, call.key, moment));
+    case 'use':
+      if (!includesKey(usableKeys(keys), call.key)) return keys;
+      return settle(keys, use(keys, [call.key, ...keys.ring], moment));
+    case 'remove':
+      return settle(keys, remove(keys, call.key, moment));
+    case 'replace':
+      return settle(keys, replace(keys, call.keys, moment));
+  }
+}
+
+function add(keys: MemberKeys, key: RingKey, moment: Moment): MemberKeys {
+  if (includesKey(keys.ring, key)) return keys;
+  return move(setRing(keys, [...keys.ring, key], moment), 'add', [key]);
+}
+
+/** Encrypts with the first key of `ring`. The operator's choice ends a rotation to any other key. */
+function use(before: MemberKeys, ring: readonly RingKey[], moment: Moment): MemberKeys {
+  const primary = ring[0] as RingKey;
+  let keys = leaveFile(setRing(before, ring, moment));
+  keys = move(keys, 'choose', [primary, ...without(ring, before.ring)]);
+  keys = putFirst(keys, primary);
+  keys = { ...keys, isByHand: !isSendable(keys, primary), isChosenAtRunTime: true };
+  if (primary.fingerprint !== keys.state.newKey) return abandon(keys);
+  const isComplete = isUnderWay(keys.state) && keys.ring.length === 1;
+  return isComplete ? enter(keys, { step: 'removed' }) : keys;
+}
+
+/**
+ * While a rotated key encrypts, only the named key goes: new members still need the other keys to fetch the rotated one.
+ * While a secret key encrypts, every key that the named one could have fetched goes too, and every key outside the keyring.
+ */
+function remove(before: MemberKeys, key: RingKey, moment: Moment): MemberKeys {
+  if (!includesKey(usableKeys(before), key) || isSameKey(key, before.ring[0])) return before;
+  let keys = move(setRing(before, without(before.ring, [key]), moment), 'remove', [key]);
+  keys = { ...keys, isChosenAtRunTime: true };
+  if (isSendable(keys, primaryKey(keys))) return leaveFile(keys);
+  keys = leaveFile(revokeOutsideRing(keys));
+  // A rotation that is under way needs its key. `retirement.ts` gives that key up afterwards.
+  if (isUnderWay(keys.state)) return keys;
+  const rotated = keys.ring.filter((each) => isSendable(keys, each));
+  return move(keys, 'revoke', rotated);
+}
+
+/** Revokes the keys that leave the keyring. If the new primary key is secret, it revokes all unlisted keys. */
+function replace(before: MemberKeys, ring: readonly RingKey[], moment: Moment): MemberKeys {
+  const known = isSendable(before, ring[0] as RingKey)
+    ? before.ring
+    : [...before.ring, ...before.held.map(({ key }) => key)];
+  return move(use(before, ring, moment), 'revoke', without(known, ring));
+}

@@ -1,0 +1,121 @@
+import type { RingKey } from '../../codec/index.ts';
+import { compareRotations, isUnderWay } from './key-state.ts';
+import type { MemberKeys, Moment } from './member-keys.ts';
+import {
+  awaitedKey,
+  includesKey,
+  isRevoked,
+  isSameKey,
+  operatorKeys,
+  primaryKey,
+  without,
+} from './member-keys.ts';
+import { settle } from './moves.ts';
+import { onCall } from './on-call.ts';
+import { begin, hurry, stop } from './on-rotation.ts';
+import { loadFile } from './on-start.ts';
+import type { StoredKeys } from './stored-keys.ts';
+
+/*
+ * What a change of the key file means. The file need not show our keys: it may be a read-only secret while the cluster
+ * rotates. So an edit means its difference from what the file held before:
+ *
+ *   the file has                              the member
+ *   a later step of a rotation                takes the whole file, which another member has written
+ *   another first key                         begins a rotation to that key, which revokes all other keys at its end
+ *   no longer the awaited key in first place  aborts that rotation, if the key is not in use yet
+ *   a new key after the first                 acts as on `keyring.add()`
+ *   lost a key                                acts as on `keyring.remove()`, or hurries the rotation that will revoke it
+ */
+
+/** A change of the key file that this member did not make. */
+export interface FileChange {
+  readonly read: StoredKeys;
+  /** What the file held when the member last read or wrote it. */
+  readonly known: StoredKeys | undefined;
+}
+
+/** One edit, with the lists that it is compared to. */
+interface Edit {
+  /** The keyring that the file holds now, and its first key. */
+  readonly ring: readonly RingKey[];
+  readonly first: RingKey;
+  /** Whether the operator replaced the file by a plain list, rather than changing lines that a member wrote. */
+  readonly isPlain: boolean;
+  /** The keyring that the file held before. */
+  readonly before: readonly RingKey[];
+  /** The keys that the operator had in mind when making the edit. */
+  readonly earlier: readonly RingKey[];
+  /** The operator's keys that this edit takes away as step 3: they are gone, and the first key was there already. */
+  readonly dropped: readonly RingKey[];
+}
+
+/** Whether a member that shares the file has written an earlier rotated key into it. That is no operator's edit. */
+export function isOutdatedFile(keys: MemberKeys, { known, read }: FileChange): boolean {
+  const first = read.ring[0] as RingKey;
+  const isRotated = read.sendable.includes(first.fingerprint) && !isSameKey(first, known?.ring[0]);
+  return isRotated && compareRotations(read.state, keys.state) < 0;
+}
+
+/** Follows a change of the key file. */
+export function onFile(before: MemberKeys, change: FileChange, moment: Moment): MemberKeys {
+  const { read } = change;
+  if (compareRotations(read.state, before.state) > 0)
+    return settle(before, loadFile(before, read, moment));
+  const edit = editOf(before, change);
+  let keys = edit.isPlain ? { ...before, listed: edit.ring } : before;
+  if (hasNewFirst(keys, edit))
+    keys = begin(keys, { key: edit.first, source: 'file', isRevoking: true });
+  else if (callsOff(keys, edit)) keys = stop(keys, moment);
+  if (read.isUrgent || edit.dropped.length > 0) keys = hurry(keys, moment);
+  for (const key of addedBy(keys, edit)) keys = onCall(keys, { type: 'add', key }, moment);
+  for (const key of removedBy(keys, edit)) keys = onCall(keys, { type: 'remove', key }, moment);
+  return keys;
+}
+
+function editOf(keys: MemberKeys, { known, read }: FileChange): Edit {
+  const { admitting, ring } = read;
+  const [first, before, isPlain] = [ring[0] as RingKey, known?.ring ?? [], read.version === 1];
+  const earlier = isPlain ? keys.listed : [...before, ...(known?.admitting ?? [])];
+  const gone = without(earlier, [...ring, ...admitting]);
+  const dropped = includesKey(earlier, first)
+    ? operatorKeys(keys).filter((key) => includesKey(gone, key))
+    : [];
+  return { first, ring, isPlain, before, earlier, dropped };
+}
+
+/** The key to which a rotation by file is going. */
+function rotationTarget(keys: MemberKeys): RingKey | undefined {
+  return isUnderWay(keys.state) && keys.state.isByFile ? awaitedKey(keys) : undefined;
+}
+
+function hasNewFirst(keys: MemberKeys, { before, dropped, first, isPlain, ring }: Edit): boolean {
+  const [primary, target] = [primaryKey(keys), rotationTarget(keys)];
+  if (target === undefined && includesKey(dropped, primary)) return true;
+  // Steps 1 and 3 keep the operator's first key. They may overwrite a rotated key that the member saved in first place.
+  const isStep1Or3 = isPlain && (ring.length > 1 || dropped.length > 0);
+  if (isStep1Or3 && isSameKey(first, operatorKeys(keys)[0])) return false;
+  return ![before[0], primary, target].some((key) => isSameKey(first, key));
+}
+
+/** Whether the edit takes out, or moves back, the key for which a rotation by file still waits. */
+function callsOff(keys: MemberKeys, { earlier, first, isPlain, ring }: Edit): boolean {
+  const target = rotationTarget(keys);
+  if (target === undefined || keys.state.step !== 'added' || !keys.state.isRevoking) return false;
+  const isMovedBack = isPlain && isSameKey(target, earlier[0]) && !isSameKey(target, first);
+  return isMovedBack || !includesKey(ring, target);
+}
+
+/** Step 2 in another member's file may have revoked the old key. Our step 2 still lists it, and must not bring it back. */
+function addedBy(keys: MemberKeys, { before, earlier, ring }: Edit): readonly RingKey[] {
+  const revoked = earlier.filter(({ fingerprint }) => isRevoked(keys, fingerprint));
+  return without(ring.slice(1), [...before, ...revoked]);
+}
+
+/** A rotation needs its keyring until it ends. A rotation by file then revokes all old keys by itself. */
+function removedBy(keys: MemberKeys, { before, dropped, ring }: Edit): readonly RingKey[] {
+  if (rotationTarget(keys) !== undefined) return [];
+  if (isUnderWay(keys.state)) return dropped;
+  const unlisted = without(before, ring);
+  return [...dropped, ...keys.ring.filter((key) => includesKey(unlisted, key))];
+}

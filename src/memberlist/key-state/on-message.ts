@@ -1,0 +1,171 @@
+import type { PeerView } from './adoption.ts';
+import { adopt, merge } from './adoption.ts';
+import type { KeyMessage } from './key-state.ts';
+import {
+  compareRotations,
+  compareSides,
+  FIRST_REQUEST_TOKEN,
+  isUnderWay,
+  lineageName,
+} from './key-state.ts';
+import type { MemberKeys, Moment } from './member-keys.ts';
+import {
+  admittingKeys,
+  awaitedKey,
+  decryptingKeys,
+  includesKey,
+  isRevoked,
+  isSameKey,
+  isSendable,
+  namesOf,
+  operatorKeys,
+  primaryKey,
+  roleOf,
+} from './member-keys.ts';
+import { addToRing, settle } from './moves.ts';
+import { hurry, outbid } from './on-rotation.ts';
+import { returnToFile } from './on-start.ts';
+
+/*
+ * What a key message may do depends on the key that sealed it:
+ *
+ *   the seal        a request or step gets an answer   the message changes our keys
+ *   decrypts        yes                                yes: a newer rotation, revocations and learnt keys
+ *   only admits     yes                                only as the answer to our own request
+ *   is spare        no                                 only as the answer to our own request
+ *   is anything else: the message cannot be opened
+ *
+ * While a key is awaited, only the keys in the keyring get an answer, and only the awaited key changes our keys.
+ */
+
+/** A message that has been opened. */
+export interface Heard extends PeerView {
+  readonly message: KeyMessage;
+}
+
+/** What the member must do about a message, apart from changing its keys. */
+export interface Reaction {
+  /** Send an answer under the same seal. */
+  readonly answers?: boolean;
+  /** Ask the sender for its key, because its side prevails over ours. */
+  readonly asks?: boolean;
+  /** We have taken the sender's state, so we stop driving a rotation that we had taken over. */
+  readonly hasAdopted?: boolean;
+  /** The sender confirms that it has reached our step of the rotation. */
+  readonly isConfirmed?: boolean;
+  /** The sender drives our step of the rotation, so we need not take it over. */
+  readonly hasDriver?: boolean;
+  /** We now share a key with the member that we asked, which ends the request. */
+  readonly isShared?: boolean;
+}
+
+type Result = Reaction & { readonly keys: MemberKeys };
+
+/** Handles every message but the answer to one of our requests. */
+export function onMessage(before: MemberKeys, heard: Heard, moment: Moment): Result {
+  const { message, seal } = heard;
+  const { kind } = message;
+  const isCurrent = isCurrentSeal(before, heard);
+  const admits = awaitedKey(before) === undefined && includesKey(admittingKeys(before), seal);
+  if (!isCurrent && !admits) return { keys: before };
+  if (kind === 'ask') return onRequest(before, heard, moment);
+
+  let result: Result = { keys: before };
+  if (isCurrent && heeds(before, heard)) result = follow(before, heard, moment);
+  else if (isSameKey(seal, awaitedKey(before))) result = { keys: outbid(before, message.state) };
+  const isAtOurStep = compareRotations(message.state, result.keys.state) === 0;
+  return {
+    ...result,
+    answers: kind === 'step',
+    isConfirmed: isAtOurStep && kind === 'answer',
+    hasDriver: isAtOurStep && kind === 'step' && heeds(result.keys, heard),
+  };
+}
+
+/** Handles the answer to our request for the current key. */
+export function onAnswer(before: MemberKeys, heard: Heard, moment: Moment): Result {
+  const { message, seal } = heard;
+  let keys = roleOf(before, seal) === 'spare' ? returnToFile(before, moment) : before;
+  if (!heeds(keys, heard)) return { keys };
+  const adopted = takesAnswer(keys, heard, moment) ? adopt(keys, heard, moment) : null;
+  const hasAdopted = adopted !== null;
+  keys = adopted ?? keys;
+  // The operator has told the peer to encrypt with another of our keys, so we must decrypt with that one too.
+  const usesGivenKey =
+    message.primary.fingerprint === seal.fingerprint && includesKey(operatorKeys(keys), seal);
+  if (usesGivenKey && compareRotations(message.state, keys.state) === 0)
+    keys = settle(keys, addToRing(keys, seal));
+  const ours = primaryKey(keys).fingerprint;
+  const isShared = message.primary.fingerprint === ours || message.other?.fingerprint === ours;
+  return { keys: isShared ? merge(keys, heard, moment) : keys, hasAdopted, isShared };
+}
+
+/** A request holds no key, so it teaches us none. It can show that we are the side that must ask. */
+function onRequest(keys: MemberKeys, heard: Heard, moment: Moment): Result {
+  const isApart = !namesOf(keys.ring).includes(heard.message.primary.fingerprint);
+  return {
+    keys: showsLastStep(keys, heard) ? hurry(keys, moment) : keys,
+    asks: isApart && heeds(keys, heard) && yieldsTo(keys, heard.message, moment),
+    answers: true,
+  };
+}
+
+/** Handles a message from a member with which we share a current key. */
+function follow(keys: MemberKeys, heard: Heard, moment: Moment): Result {
+  const { inventory, kind, primary, state } = heard.message;
+  const ours = primaryKey(keys).fingerprint;
+  const readsUs = primary.fingerprint === ours || inventory?.own.includes(ours) === true;
+  // Unasked news must not undo the operator's choice among the configured keys.
+  const mayAdopt = compareRotations(state, keys.state) > 0 && (kind !== 'tell' || readsUs);
+  const adopted = mayAdopt ? adopt(keys, heard, moment) : null;
+  return { keys: adopted ?? merge(keys, heard, moment), hasAdopted: adopted !== null };
+}
+
+/** Whether the seal decrypts our traffic, or is the operator's first key and a rotation by file is going to it. */
+function isCurrentSeal(keys: MemberKeys, { message: { state }, seal }: Heard): boolean {
+  if (awaitedKey(keys) !== undefined) return includesKey(keys.ring, seal);
+  const isReturn = state.isByFile && isUnderWay(state) && isSameKey(seal, operatorKeys(keys)[0]);
+  return isReturn || includesKey(decryptingKeys(keys), seal);
+}
+
+/** Whether a message may change our keys. That is in doubt only while a key is awaited. */
+function heeds(keys: MemberKeys, { message, seal }: Heard): boolean {
+  const awaited = awaitedKey(keys);
+  if (awaited === undefined) return true;
+  if (!isSameKey(awaited, seal)) return false;
+  const { kind, lineage, primary, state, token } = message;
+  const isRotating = isUnderWay(keys.state);
+  // The sender has moved to the awaited key, or is in the same rotation as we are.
+  if (primary.fingerprint === awaited.fingerprint) return true;
+  if (isRotating && state.newKey === keys.state.newKey && isUnderWay(state)) return true;
+  // The sender has finished our rotation by file, and rotated again since.
+  if (isRotating && keys.state.isByFile)
+    return lineage?.includes(lineageName(awaited.fingerprint)) === true;
+  // A call chose the key. We still take part in the steps of a rotation that revokes nothing.
+  return kind !== 'tell' && token < FIRST_REQUEST_TOKEN && !state.isRevoking;
+}
+
+/**
+ * Whether a member has started without the old key while step 2 in our key file still waits for somebody. That member
+ * cannot read us, and shows that the operator has gone on to step 3.
+ */
+function showsLastStep(keys: MemberKeys, { message, seal }: Heard): boolean {
+  if (!isSameKey(seal, awaitedKey(keys)) || !includesKey(operatorKeys(keys), seal)) return false;
+  const old = primaryKey(keys);
+  return !isSendable(keys, old) && message.inventory?.own.includes(old.fingerprint) === false;
+}
+
+/** Whether we give up our primary key for that of a side with which we share none. */
+function yieldsTo(keys: MemberKeys, theirs: KeyMessage, { memberCount }: Moment): boolean {
+  if (isRevoked(keys, primaryKey(keys).fingerprint, theirs.revocations)) return true;
+  return compareSides(theirs, { ...keys, members: Math.max(keys.members, memberCount) }) > 0;
+}
+
+/** Whether we take the keys of the member that has answered our request. */
+function takesAnswer(keys: MemberKeys, { message, seal }: Heard, moment: Moment): boolean {
+  if (yieldsTo(keys, message, moment) || roleOf(keys, seal) === 'spare') return true;
+  if (compareRotations(message.state, keys.state) !== 0) return false;
+  // Both have seen the same rotations. We follow if only the peer has the rotated key, or if we have no other peer.
+  const lacksRotated = message.primary.bytes !== null && !isSendable(keys, primaryKey(keys));
+  return lacksRotated || moment.memberCount <= 1;
+}

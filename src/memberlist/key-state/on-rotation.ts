@@ -1,0 +1,163 @@
+import type { RingKey } from '../../codec/index.ts';
+import type { RotationState } from './key-state.ts';
+import {
+  compareRotations,
+  isRetiring,
+  isUnderWay,
+  lineageName,
+  MAX_LINEAGE,
+  MAX_ROTATION,
+  newest,
+} from './key-state.ts';
+import type { MemberKeys, Moment } from './member-keys.ts';
+import {
+  admittingKeys,
+  awaitedKey,
+  findKey,
+  includesKey,
+  isSameKey,
+  isSendable,
+  namesOf,
+  operatorKeys,
+  primaryKey,
+  without,
+} from './member-keys.ts';
+import { addToRing, allowSending, move, setRing, settle } from './moves.ts';
+
+/*
+ * The steps of a rotation at the member that drives it. The other members copy each step in `adoption.ts`.
+ */
+
+/** The parameters of a new rotation. */
+export interface NewRotation {
+  readonly key: RingKey;
+  /**
+   *     source      key                          is sent  admits afterwards
+   *     random      made for `rotateKey()`       yes      only with `isRevoking`
+   *     schedule    made for `rotateEveryMs`     yes      no
+   *     user        passed to `rotateKey()`      yes      yes
+   *     file        put first in the key file    no       yes
+   *     retirement  the operator's first key     no       yes
+   */
+  readonly source: 'user' | 'file' | 'random' | 'schedule' | 'retirement';
+  /** Whether all other keys are revoked at the end. */
+  readonly isRevoking: boolean;
+}
+
+/** Takes the first step: the new key decrypts. A rotation by file replaces a rotation that is under way. */
+export function begin(before: MemberKeys, { isRevoking, key, source }: NewRotation): MemberKeys {
+  const isByFile = source === 'file' || source === 'retirement';
+  const isGiven = isRevoking || isByFile || source === 'user';
+  const rotation = Math.min(MAX_ROTATION, before.state.rotation + 1);
+  let keys = move(addToRing(before, key), 'reinstate', [key]);
+  if (!isByFile) keys = allowSending(keys, [key]);
+  const newKey = key.fingerprint;
+  keys = enter(keys, { rotation, step: 'added', newKey, isByFile, isRevoking, isGiven });
+  return settle(before, { ...keys, isUrgent: false });
+}
+
+/** Takes the next step. The driver calls it once every member has taken the current one. */
+export function advance(keys: MemberKeys, moment: Moment): MemberKeys {
+  const next = findKey(keys, keys.state.newKey);
+  if (next === undefined || !includesKey(keys.ring, next)) return settle(keys, abandon(keys));
+  const step = keys.state.step === 'added' ? useNewKey : removeOldKeys;
+  return settle(keys, step(keys, next, moment));
+}
+
+function useNewKey(before: MemberKeys, next: RingKey, moment: Moment): MemberKeys {
+  let keys = setRing(before, [next, ...before.ring], moment);
+  if (keys.state.isGiven) keys = move(keys, 'admit', [next]);
+  return enter(extendLineage(keys), { step: 'used' });
+}
+
+function removeOldKeys(before: MemberKeys, next: RingKey, moment: Moment): MemberKeys {
+  const keys = enter(setRing(before, [next], moment), { step: 'removed' });
+  if (keys.state.isRevoking)
+    return revokeOutsideRing(move(keys, 'revoke', without(before.ring, [next])));
+  if (!keys.state.isByFile) return keys;
+  // A retirement also ends the keys that rotations were given, because a removed key could have fetched them.
+  const fetched = admittingKeys(keys).filter((key) => isSendable(keys, key));
+  return move(keys, 'revoke', fetched);
+}
+
+/** Aborts a rotation whose key is not in use yet. */
+export function stop(keys: MemberKeys, moment: Moment): MemberKeys {
+  const ring = keys.ring.filter((key, at) => at === 0 || key.fingerprint !== keys.state.newKey);
+  return settle(keys, abandon(setRing(keys, ring, moment)));
+}
+
+/** Lets a rotation by file go on without the members that lack its key. */
+export function hurry(before: MemberKeys, moment: Moment): MemberKeys {
+  const { isUrgent, state } = before;
+  if (!isUnderWay(state) || !state.isByFile || isUrgent) return before;
+  const keys = { ...before, isUrgent: true };
+  // If the operator added the key in a step of its own, the members decrypt with it already.
+  const given = namesOf(operatorKeys(keys));
+  const isEverywhere = given.length > 1 && given.includes(state.newKey);
+  return isEverywhere && state.step === 'added' ? advance(keys, moment) : keys;
+}
+
+/** Numbers our rotation by file above a `rotateKey()` that began beside it. Otherwise each would wait for the other. */
+export function outbid(keys: MemberKeys, theirs: RotationState): MemberKeys {
+  const isWaiting = keys.state.isByFile && keys.state.step === 'added';
+  if (!isWaiting || theirs.isByFile || theirs.rotation >= MAX_ROTATION) return keys;
+  if (compareRotations(theirs, keys.state) <= 0) return keys;
+  return settle(keys, enter(keys, { rotation: theirs.rotation + 1 }));
+}
+
+/**
+ * Returns the operator's first key if a retirement to it is due. That is so when a key which the operator has taken
+ * away could have fetched our sendable keys.
+ */
+export function retirementKey(keys: MemberKeys): RingKey | undefined {
+  const given = operatorKeys(keys);
+  const [first] = given;
+  if (first === undefined || keys.exposedTo.every((name) => namesOf(given).includes(name)))
+    return undefined;
+  // A retirement would revoke a key that a rotation was given, and the operator still relies on it.
+  if (given.some((key) => isSendable(keys, key))) return undefined;
+  const awaited = awaitedKey(keys);
+  if (awaited === undefined || !isUnderWay(keys.state)) return first;
+  // A rotation by file to the same key does the job, once it is told to stop waiting.
+  return isSameKey(first, awaited) && !keys.isUrgent && !isRetiring(keys.state) ? first : undefined;
+}
+
+/** Whether a peer with these operator's keys has yet to take our step, so that a retirement must wait for it. */
+export function holdsUpRetirement(keys: MemberKeys, theirs: readonly string[]): boolean {
+  const ours = namesOf(operatorKeys(keys));
+  const [first = ours[0], ...others] = theirs;
+  return first !== ours[0] || others.some((name) => !ours.includes(name));
+}
+
+/** Begins the retirement that is due, or hurries the rotation by file that does the same. */
+export function retire(keys: MemberKeys, moment: Moment): MemberKeys {
+  const key = retirementKey(keys);
+  if (key === undefined) return keys;
+  if (isUnderWay(keys.state) && keys.state.isByFile) return hurry(keys, moment);
+  return begin(keys, { key, source: 'retirement', isRevoking: false });
+}
+
+/** Revokes every admitting or spare key that is not in the keyring. */
+export function revokeOutsideRing(keys: MemberKeys): MemberKeys {
+  const held = keys.held.map(({ key }) => key);
+  return move(keys, 'revoke', without(held, keys.ring));
+}
+
+/** Ends a rotation that is under way, and leaves the keys as they are. */
+export function abandon(keys: MemberKeys): MemberKeys {
+  if (!isUnderWay(keys.state)) return keys;
+  const step = keys.state.step === 'added' ? 'stopped' : 'removed';
+  return enter(keys, { step, isRevoking: false });
+}
+
+/** Changes the state of the rotation. The count of members starts again with each step. */
+export function enter(keys: MemberKeys, change: Partial<RotationState>): MemberKeys {
+  return { ...keys, state: { ...keys.state, ...change }, members: 0 };
+}
+
+/** Records in the lineage that a rotation has put the primary key into use. */
+export function extendLineage(keys: MemberKeys): MemberKeys {
+  const name = lineageName(primaryKey(keys).fingerprint);
+  if (keys.lineage.at(-1) === name) return keys;
+  return { ...keys, lineage: newest([...keys.lineage, name], MAX_LINEAGE) };
+}

@@ -1,0 +1,158 @@
+import type { RingKey } from '../../codec/index.ts';
+import { isUnderWay, NO_ROTATION } from './key-state.ts';
+import type { MemberKeys, Moment } from './member-keys.ts';
+import {
+  admittingKeys,
+  includesKey,
+  isSendable,
+  keysWith,
+  namesOf,
+  NO_KEYS,
+  operatorKeys,
+  primaryKey,
+  without,
+} from './member-keys.ts';
+import {
+  allowSending,
+  expose,
+  markAdded,
+  move,
+  putFirst,
+  setRing,
+  settle,
+  takeRevocations,
+  tidy,
+} from './moves.ts';
+import { enter } from './on-rotation.ts';
+import type { StoredKeys } from './stored-keys.ts';
+
+/*
+ * Which keys a process starts with. Without a key file, it remembers nothing, not even revocations.
+ *
+ *   key file                                          starts with                                    spare
+ *   none                                              the configured keys                            none
+ *   written by hand                                   the file's keys                                the configured keys
+ *   written by a member                               the file's keys, and then the changes that     the configured keys
+ *                                                     the configuration has had since                that it does not get
+ *   written by a member, but every configured key     the configured keys, until a seed accepts      the file's keys
+ *   is unknown to the file                            only the file's
+ */
+
+/** What a process finds when it starts. */
+export interface Start {
+  /** `encryption.keys`. */
+  readonly configured: readonly RingKey[];
+  /** The key file; null if there is none yet. */
+  readonly saved: StoredKeys | null;
+}
+
+/** Returns the keys of a process that starts. */
+export function onStart({ configured, saved }: Start, moment: Moment): MemberKeys {
+  let keys: MemberKeys = { ...NO_KEYS, configured: namesOf(configured) };
+  if (saved === null) keys = admitRing(setRing(keys, configured, moment));
+  else if (replacesFile(configured, saved)) {
+    keys = takeRevocations(setRing(keys, configured, moment), saved.revocations);
+    keys = setAside(admitRing({ ...keys, setAside: saved }), [...saved.ring, ...saved.admitting]);
+  } else {
+    keys = setAside(startFromFile(keys, saved, moment), configured);
+    keys = followConfiguration(keys, saved.configured, configured, moment);
+  }
+  return tidy(NO_KEYS, { ...keys, listed: saved?.version === 1 ? saved.ring : operatorKeys(keys) });
+}
+
+/** Goes back to the key file that was set aside, because a seed has its keys and not the configured ones. */
+export function returnToFile(before: MemberKeys, moment: Moment): MemberKeys {
+  const { setAside: saved } = before;
+  if (saved === null) return before;
+  const configured = operatorKeys(before);
+  let keys = move(before, 'unconfigure', configured);
+  keys = startFromFile({ ...keys, setAside: null, configured: saved.configured }, saved, moment);
+  return settle(before, setAside(keys, configured));
+}
+
+/** Forgets all keys and rotations, as if the process had started with these keys. It revokes nothing. */
+export function startOver(
+  before: MemberKeys,
+  ring: readonly RingKey[],
+  moment: Moment,
+): MemberKeys {
+  let keys = move(before, 'unconfigure', admittingKeys(before));
+  keys = move(setRing(keys, ring, moment), 'configure', ring);
+  return settle(before, enter({ ...keys, lineage: [] }, NO_ROTATION));
+}
+
+/** Takes the keyring, the roles and the rotation from a key file. */
+export function loadFile(before: MemberKeys, saved: StoredKeys, moment: Moment): MemberKeys {
+  const { admitting, isByHand, lineage, own, ring, state, usedAt } = saved;
+  const sendable = [...ring, ...admitting].filter((key) =>
+    saved.sendable.includes(key.fingerprint),
+  );
+  const given = own.flatMap((name) => admitting.find((key) => key.fingerprint === name) ?? []);
+  let keys = allowSending(setRing(before, ring, moment), sendable);
+  keys = takeRevocations(keys, saved.revocations);
+  keys = move(move(keys, 'configure', given), 'admit', admitting);
+  keys = expose(markAdded(keys, saved.added), saved.exposedTo);
+  const ageMs = usedAt === null ? 0 : Math.max(0, (moment.date ?? 0) - usedAt);
+  const isUrgent = saved.isUrgent && isUnderWay(state);
+  return { ...keys, state, lineage, isByHand, isUrgent, usedSince: moment.now - ageMs };
+}
+
+function startFromFile(before: MemberKeys, saved: StoredKeys, moment: Moment): MemberKeys {
+  const keys = loadFile(before, saved, moment);
+  const { newKey, rotation } = saved.state;
+  if (rotation === 0) return admitRing(keys);
+  // Version 1 does not say which keys came from rotations, so none of its keys is taken for the operator's.
+  const ring = saved.version === 1 ? [] : keys.ring.filter((key) => key.fingerprint !== newKey);
+  return admitRing(keys, ring);
+}
+
+/** Takes the secret keys of the keyring for the operator's, with the primary key as the first of them. */
+function admitRing(before: MemberKeys, ring: readonly RingKey[] = before.ring): MemberKeys {
+  const keys = move(before, 'admit', without(ring, before.sendable));
+  const [primary] = keys.ring;
+  return primary === undefined || isSendable(keys, primary) ? keys : putFirst(keys, primary);
+}
+
+/** Makes these the spare keys, as far as the member does not run on them. */
+function setAside(keys: MemberKeys, spare: readonly RingKey[]): MemberKeys {
+  const cleared = move(keys, 'forget', keysWith(keys, 'spare'));
+  return move(cleared, 'setAside', without(spare, keys.ring));
+}
+
+/** Whether the operator has replaced all configured keys by keys of which the key file knows nothing. */
+function replacesFile(configured: readonly RingKey[], saved: StoredKeys): boolean {
+  if (saved.configured.length === 0 || configured.length === 0) return false;
+  const held = namesOf([...saved.ring, ...saved.admitting]);
+  const known = [...held, ...saved.configured, ...saved.revocations.keys()];
+  return namesOf(configured).every((name) => !known.includes(name));
+}
+
+/**
+ * Repeats on the keys of a key file what the operator has changed in `encryption.keys` since the member wrote it.
+ * Every step of the procedure keeps one key. A list that keeps none is outdated, and is ignored.
+ *
+ * @param before - fingerprints of the keys that were configured then; empty if the file does not say
+ */
+function followConfiguration(
+  saved: MemberKeys,
+  before: readonly string[],
+  now: readonly RingKey[],
+  moment: Moment,
+): MemberKeys {
+  const [first] = now;
+  const wasThere = ({ fingerprint }: RingKey): boolean => before.includes(fingerprint);
+  const isChanged = before.length > 0 && namesOf(now).join() !== before.join();
+  const keepsOne = now.some((key) => wasThere(key) || includesKey(operatorKeys(saved), key));
+  if (first === undefined || !isChanged || !keepsOne) return saved;
+
+  const gained = now.filter((key) => !wasThere(key));
+  let keys = move(saved, 'configure', gained);
+  if (first.fingerprint !== before[0]) keys = putFirst(move(keys, 'configure', [first]), first);
+  const lost = now.some(wasThere) ? without(operatorKeys(keys).filter(wasThere), now) : [];
+  if (lost.length === operatorKeys(keys).length) return keys;
+  keys = move(keys, 'unconfigure', lost);
+  // A rotated key stays in use until it is retired.
+  const primary = primaryKey(keys);
+  const front = isSendable(keys, primary) ? [primary] : operatorKeys(keys);
+  return setRing(keys, [...front, ...without(keys.ring, lost)], moment);
+}

@@ -1,0 +1,115 @@
+import type { RingKey } from '../../codec/index.ts';
+import type { KeyMessage, NamedKey } from './key-state.ts';
+import { isUnderWay, MAX_SENT_KEYS, MAX_SENT_REVOCATIONS, newest } from './key-state.ts';
+import type { MemberKeys, Moment } from './member-keys.ts';
+import {
+  admittingKeys,
+  awaitedKey,
+  findKey,
+  isSendable,
+  keysWith,
+  namesOf,
+  operatorKeys,
+  primaryKey,
+  usableKeys,
+  without,
+} from './member-keys.ts';
+import type { StoredKeys } from './stored-keys.ts';
+
+/*
+ * What leaves a member: its messages, the keys that seal them, and its key file. Nothing here changes a key.
+ */
+
+/** Returns a message. It names secret keys by fingerprint only. Call it only for a member that has a key. */
+export function messageOf(
+  keys: MemberKeys,
+  { kind, token }: Pick<KeyMessage, 'kind' | 'token'>,
+  { now }: Moment,
+): KeyMessage {
+  const { exposedTo, lineage, members, ring, state } = keys;
+  // A request goes out under keys that may have been revoked meanwhile, so it holds no key at all.
+  const isShown = (key: RingKey): boolean =>
+    kind !== 'ask' &&
+    isSendable(keys, key) &&
+    !(state.isByFile && key.fingerprint === state.newKey);
+  const named = (key: RingKey): NamedKey =>
+    isShown(key) ? key : { fingerprint: key.fingerprint, bytes: null };
+  const other = state.step === 'added' ? findKey(keys, state.newKey) : ring[1];
+  // While a key is awaited, a thief of the old key may have put its own key among the learnt ones.
+  const admitting = awaitedKey(keys) === undefined ? admittingKeys(keys).filter(isShown) : [];
+  const added = namesOf(keysWith(keys, 'added'));
+  return {
+    kind,
+    token,
+    state,
+    primary: named(primaryKey(keys)),
+    other: other === undefined || !isUnderWay(state) || kind === 'ask' ? null : named(other),
+    admitting: newest(admitting, MAX_SENT_KEYS - 1),
+    inventory: { own: namesOf(operatorKeys(keys)), added, exposedTo },
+    revocations: new Map(newest([...keys.revocations], MAX_SENT_REVOCATIONS)),
+    lineage,
+    members,
+    ageMs: now - keys.usedSince,
+  };
+}
+
+/** The keys with which we open key messages. The awaited key is first, so that it wins if fingerprints collide. */
+export function openingKeys(keys: MemberKeys): readonly RingKey[] {
+  const awaited = awaitedKey(keys);
+  const all = [...usableKeys(keys), ...keysWith(keys, 'spare')];
+  return awaited === undefined ? all : [awaited, ...all];
+}
+
+/**
+ * The keys under which we ask a peer for the current key.
+ *
+ * @param trustsPeer - whether the peer is a seed, or we have no other. A spare key may be one that has leaked, so we
+ * never try it on a lost member, which may be the thief.
+ */
+export function requestSeals(keys: MemberKeys, trustsPeer: boolean): readonly RingKey[] {
+  const awaited = awaitedKey(keys);
+  if (awaited !== undefined) return isUnderWay(keys.state) ? [awaited] : [];
+  return trustsPeer ? [...usableKeys(keys), ...keysWith(keys, 'spare')] : usableKeys(keys);
+}
+
+/**
+ * The key under which the driver sends a step: the old key, which late members have.
+ *
+ * @param triesNewKey - picks the new key instead, for members that are ahead
+ */
+export function stepSeal(keys: MemberKeys, triesNewKey: boolean): RingKey {
+  const { ring, state } = keys;
+  const old = state.step === 'used' ? ring[1] : ring[0];
+  const next = ring.find(({ fingerprint }) => fingerprint === state.newKey);
+  return awaitedKey(keys) ?? (triesNewKey ? next : old) ?? primaryKey(keys);
+}
+
+/** Further seals for a step: the keys to which the operator may have moved other members with `keyring.use()`. */
+export function otherStepSeals(keys: MemberKeys, used: RingKey): readonly RingKey[] {
+  const given = operatorKeys(keys);
+  return keys.state.isByFile || given.length < 2 ? [] : without(given, [used]);
+}
+
+/** Returns what the key file keeps. */
+export function storedOf(keys: MemberKeys, { date, now }: Moment): StoredKeys {
+  const { configured, exposedTo, isByHand, isUrgent, lineage, revocations, ring, state } = keys;
+  const usable = usableKeys(keys);
+  const secret = namesOf(without(usable, keys.sendable));
+  return {
+    version: 2,
+    state,
+    ring,
+    admitting: admittingKeys(keys),
+    // The file lists fingerprints. If a secret key shares one with a sendable key, neither may be sent after a restart.
+    sendable: namesOf(usable).filter((name) => !secret.includes(name)),
+    revocations,
+    lineage,
+    usedAt: date === undefined ? null : Math.max(0, Math.round(date - (now - keys.usedSince))),
+    isByHand,
+    isUrgent,
+    own: namesOf(operatorKeys(keys)),
+    added: namesOf(keysWith(keys, 'added')),
+    exposedTo,
+    configured,
+  };
+}

@@ -1,0 +1,29 @@
+import type { RingKey } from '../../codec/index.ts';
+import type { Revocations, RotationState } from './key-state.ts';
+
+/** The contents of a key file. `keys/key-file-text.ts` has the format. */
+export interface StoredKeys {
+  /** A hand-written file counts as version 1. */
+  readonly version: 1 | 2;
+  /** `NO_ROTATION` for a hand-written file. */
+  readonly state: RotationState;
+  /** One or more keys, primary first. */
+  readonly ring: readonly RingKey[];
+  readonly admitting: readonly RingKey[];
+  /** Fingerprints of the keys that may be sent. */
+  readonly sendable: readonly string[];
+  readonly revocations: Revocations;
+  readonly lineage: readonly string[];
+  /** When the cluster began to encrypt with the first key, in milliseconds since 1970; null if unknown. */
+  readonly usedAt: number | null;
+  readonly isByHand: boolean;
+  readonly isUrgent: boolean;
+  /** Fingerprints of the operator's keys, in the operator's order. */
+  readonly own: readonly string[];
+  /** Those of them that have the role added. */
+  readonly added: readonly string[];
+  /** Fingerprints of the keys that could have fetched the sendable ones. */
+  readonly exposedTo: readonly string[];
+  /** Fingerprints of `encryption.keys` of the member that wrote the file. */
+  readonly configured: readonly string[];
+}

@@ -1,0 +1,12 @@
+import type { RingKey } from '../../codec/index.ts';
+import { ringKeyOf } from '../../codec/index.ts';
+import type { Entropy } from '../../runtime/index.ts';
+import type { MemberKeys } from '../key-state/member-keys.ts';
+import { primaryKey } from '../key-state/member-keys.ts';
+
+/** Returns a random key that is as long as the member's primary key. */
+export function randomKey(entropy: Entropy, keys: MemberKeys): RingKey {
+  const bytes = new Uint8Array(primaryKey(keys).bytes.length);
+  entropy.fill(bytes);
+  return ringKeyOf(bytes);
+}
