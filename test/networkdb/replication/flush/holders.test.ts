@@ -65,6 +65,7 @@ test('more lost packets than a node remembers are found by an audit', async () =
     cutPackets(world, c);
     fill(a.lasting, 300, 'x');
     await assertHeld(a, [b, c]);
+    assert.equal(counted([a], 'tables.audits'), 4);
   };
   await withMembers(3, run, { tables: { ...NO_REPAIR, route: 'gossip' } });
 });
