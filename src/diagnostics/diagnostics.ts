@@ -100,7 +100,11 @@ export function diagnostics(db: NetworkDB, options: DiagnosticsOptions = {}): Di
       return missing === null ? plain(200, 'ready\n') : plain(503, `${missing}\n`);
     }
     if (!db.node.isOpen) return plain(503, 'the node is closed\n');
-    if (name === 'metrics') return { ...plain(200, metricsText(db)), 'content-type': METRICS_TYPE };
+    if (name === 'metrics') {
+      // This route is open to all, and the name of a table may be that of a customer.
+      const namesTables = options.authorize === undefined && refusedHost(request, hosts) === null;
+      return { ...plain(200, metricsText(db, namesTables)), 'content-type': METRICS_TYPE };
+    }
     if (name !== 'cluster.json' && !PAGE_FILES.includes(name)) {
       return plain(404, 'not found: try /, cluster.json, ready or metrics\n');
     }

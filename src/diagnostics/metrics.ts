@@ -5,7 +5,7 @@ import { limitsOf } from './report.ts';
 
 /*
  * The names of metrics are stable even if internal counters are renamed. Every metric without labels
- * starts at 0, so the first event shows up as a change. No label names a network, a table or a key.
+ * starts at 0, so the first event shows up as a change. No label names a key, and only the largest tables are named.
  */
 
 /** One value of a metric. */
@@ -93,25 +93,44 @@ export function metrics(db: NetworkDB): readonly Metric[] {
       'Warnings for operators, by code.',
       warnings,
     ),
+    tableBytes(stats),
     ...backlogMetrics(stats),
     ...taskMetrics(tasks),
     single('networkdb_agents', 'Agents connected to the gateways of this node.', agents ?? 0),
   ];
 }
 
-/** All metrics of a node in the Prometheus text format. */
-export function metricsText(db: NetworkDB): string {
+/**
+ * All metrics of a node in the Prometheus text format.
+ *
+ * @param namesTables - false leaves out the series that name a table
+ */
+export function metricsText(db: NetworkDB, namesTables = true): string {
   const quoted = (text: string): string =>
     `"${text.replace(/["\\]/g, '\\$&').replaceAll('\n', '\\n')}"`;
   const lines = metrics(db).flatMap(({ name, help, type, samples }) => [
     `# HELP ${name} ${help}`,
     `# TYPE ${name} ${type}`,
-    ...samples.map(({ labels, value }) => {
-      const pairs = Object.entries(labels).map(([label, text]) => `${label}=${quoted(text)}`);
-      return `${name}${pairs.length === 0 ? '' : `{${pairs.join(',')}}`} ${value}`;
-    }),
+    ...samples
+      .filter(({ labels }) => namesTables || !('table' in labels))
+      .map(({ labels, value }) => {
+        const pairs = Object.entries(labels).map(([label, text]) => `${label}=${quoted(text)}`);
+        return `${name}${pairs.length === 0 ? '' : `{${pairs.join(',')}}`} ${value}`;
+      }),
   ]);
   return `${lines.join('\n')}\n`;
+}
+
+function tableBytes({ tables }: NetworkDBStats): Metric {
+  return {
+    name: 'networkdb_table_bytes',
+    help: `Keys and values in each of the ${MAX_NAMED_TABLES} largest tables.`,
+    type: 'gauge',
+    labelNames: ['network', 'table'],
+    samples: tables.largestTables
+      .slice(0, MAX_NAMED_TABLES)
+      .map(({ bytes, ...labels }) => ({ labels, value: bytes })),
+  };
 }
 
 function backlogMetrics({ tables }: NetworkDBStats): Metric[] {
@@ -215,6 +234,9 @@ function sumOf(counters: Readonly<Record<string, number>>, counted: string): num
   return sum(parts.map(([, count]) => count));
 }
 
+/** Each name is a time series, and a program may have a table for every tenant. */
+const MAX_NAMED_TABLES = 20;
+
 const JOINING_CAUSES = ['name', 'tables', 'refused', 'seeds'] as const;
 
 const GAUGES: readonly (readonly [string, string, (stats: NetworkDBStats) => number])[] = [
@@ -238,6 +260,7 @@ const GAUGES: readonly (readonly [string, string, (stats: NetworkDBStats) => num
     'Table entries that readers see.',
     ({ tables }) => tables.entries - tables.tombstones - tables.hidden,
   ],
+  ['networkdb_entries_bytes', 'Keys and values in all tables.', ({ tables }) => tables.bytes],
   [
     'networkdb_hidden_entries',
     'Entries of failed members, which readers do not see.',

@@ -57,6 +57,8 @@ export type {
   ListenOptions,
   LogFields,
   Logger,
+  Memory,
+  MemoryUse,
   Random,
   Resolver,
   StreamConnection,

@@ -14,11 +14,19 @@ export type TableRoute = 'auto' | 'gossip' | 'links';
 /** Caps on everything that a peer can grow. At a cap, new items are rejected and counted. */
 export interface TableLimits {
   /**
-   * Stored entries, excluding tombstones. Local writes are never rejected.
+   * Stored entries, excluding tombstones. It never rejects local writes.
    *
    * @defaultValue 1000000
    */
   readonly maxEntries: number;
+  /**
+   * Bytes of keys and values in all tables, including peers' entries. A local write that would exceed it throws
+   * `ERR_TABLES_FULL`. Deletes, logouts and writes that do not grow an entry always pass. Peers' writes are never
+   * rejected, so give every member the same value.
+   *
+   * @defaultValue null: no limit
+   */
+  readonly maxBytes?: number | null;
   /**
    * Stored tombstones, including local ones. At the cap, the next one to expire is evicted. Set it to the
    * number of deletes in the whole cluster within `tables.reapEntryMs`, or deleted entries may come back.
@@ -82,8 +90,9 @@ export interface TableLimits {
   readonly maxWaitingAnswers: number;
 }
 
-const LIMIT_RULES: rule.Rules<TableLimits> = {
+const LIMIT_RULES: rule.Rules<Required<TableLimits>> = {
   maxEntries: rule.integer(1_000_000, 1),
+  maxBytes: rule.nullable(rule.integer(null, 1)),
   maxTombstones: rule.integer(1_000_000, 1),
   maxNetworks: rule.integer(16_384, 1),
   maxNetworksPerNode: rule.integer(4_096, 1),

@@ -99,3 +99,4 @@ export type { Inspector } from './node/inspector.ts';
 export { inspect } from './node/inspector.ts';
 export { endOf, hashIn, isRemnant } from './store/remnants.ts';
 export type * from './node/queries/lines.ts';
+export { entryLimit } from './store/room.ts';

@@ -1,7 +1,7 @@
 import type { Raise } from '../memberlist/index.ts';
 import { listed, messageOf, Warner } from '../memberlist/index.ts';
 import type { Clock, LogFields } from '../runtime/index.ts';
-import { TokenBucket } from '../runtime/index.ts';
+import { byteSize, TokenBucket } from '../runtime/index.ts';
 
 /** The warnings of the table layer. */
 export class TableWarnings extends Warner {
@@ -47,6 +47,18 @@ export class TableWarnings extends Warner {
   tablesDiverge(name: keyof typeof AT_TABLE_LIMIT, limit: number, node: string): void {
     const text = `tables will differ from those of ${node} until the limit is raised or entries are deleted`;
     this.limit(name, text, { limit, node }, 'diverged');
+  }
+
+  writesRefused(limit: number, fields: LogFields): void {
+    const text = `the limit of ${limit} is reached: local writes fail until entries are deleted or expire`;
+    this.limit('maxBytes', text, { limit, ...fields });
+  }
+
+  memoryLow(usedBytes: number, limit: number): void {
+    const text =
+      `the tables take about ${byteSize(usedBytes)}, and the process runs out of memory before they have doubled: ` +
+      'delete entries, give every replica more memory, or set limits.maxBytes';
+    this.throttled('WARN_LIMIT', text, { option: 'memoryBytes', limit, usedBytes }, 'memoryBytes');
   }
 
   /** Passes on a limit in the words of a feature built on networks. */

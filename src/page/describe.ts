@@ -167,11 +167,11 @@ function reachOf({ survey, tests }: Observation): ViewReach {
 function tablesOf({ tables, tests }: Observation): readonly ViewTable[] {
   // Lasting tables hold the settings, which operators look for most.
   const inOrder = tables.toSorted((a, b) => Number(b.isLasting) - Number(a.isLasting));
-  return inOrder.slice(0, MAX_TABLES).flatMap(({ network, table, entries, isLasting }) => {
+  return inOrder.slice(0, MAX_TABLES).flatMap(({ network, table, entries, bytes, isLasting }) => {
     if (table === null) return [];
     const differs = tests.differences.some((one) => one.network === network && one.table === table);
     const query = new URLSearchParams({ network, table }).toString();
-    return [{ network, table, entries, isLasting, differs, query }];
+    return [{ network, table, entries, bytes, isLasting, differs, query }];
   });
 }
 

@@ -59,6 +59,8 @@ export interface ViewTable {
   readonly network: string;
   readonly table: string;
   readonly entries: number;
+  /** Its keys and values; null if its members do not report them. */
+  readonly bytes: number | null;
   readonly isLasting: boolean | null;
   readonly differs: boolean;
   /** The query of `entries.json` that names it. */

@@ -74,6 +74,7 @@ export const ERROR_CODES = [
   'ERR_CALL_REFUSED',
   'ERR_CALL_FAILED',
   'ERR_CALL_LOST',
+  'ERR_TABLES_FULL',
 ] as const;
 
 /** One of the stable error codes; match on these, not on messages. */

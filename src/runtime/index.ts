@@ -33,6 +33,8 @@ export { decodePieces, linesOf } from './lines.ts';
 export type { TextSocket, TextSocketHandlers } from './network/text-socket.ts';
 export type { LogFields, Logger } from './logger.ts';
 export { quietLogger, silentLogger, WarningThrottle } from './logger.ts';
+export type { Memory, MemoryUse } from './memory.ts';
+export { SIMULATED_MEMORY } from './memory.ts';
 export { Counters } from './metrics.ts';
 export type { Entropy, Random } from './random.ts';
 export { randomBelow, randomFraction, sample, SeededRandom, shuffle } from './random.ts';
@@ -65,6 +67,7 @@ export type {
   TransportHandlers,
 } from './network/transport.ts';
 export {
+  byteSize,
   duration,
   isWellFormed,
   namesChecksum,

@@ -54,6 +54,13 @@ export function namesChecksum(named: Iterable<{ readonly name: string }>): numbe
   return sum;
 }
 
+/** Formats a size for display: `512 B`, `1.5 kB`, `2.0 GB`. */
+export function byteSize(bytes: number): string {
+  if (bytes < 1_000) return `${Math.round(bytes)} B`;
+  const [unit, unitBytes] = bytes < 1e6 ? ['kB', 1e3] : bytes < 1e9 ? ['MB', 1e6] : ['GB', 1e9];
+  return `${(bytes / unitBytes).toFixed(1)} ${unit}`;
+}
+
 /** Formats a duration for display: `250 ms`, `12 s`, `3 h`. */
 export function duration(ms: number): string {
   if (ms < 1_000) return `${Math.round(ms)} ms`;

@@ -26,6 +26,7 @@ export {
 export type { Pair } from './paths.ts';
 export { chooseForPaths, faultOf, testable, tryPaths } from './paths.ts';
 export { entriesOf, ratesOf } from './rates.ts';
+export { describeSize, tablesSizeOf } from './sizes.ts';
 export type { Status } from './status.ts';
 export { readReports, readStatus } from './status.ts';
 export { Surveyor } from './surveyor.ts';

@@ -75,6 +75,8 @@ export interface Status extends Head {
   readonly lags: readonly Lag[];
   readonly failed: readonly FailedMember[];
   readonly files: readonly FileTrouble[];
+  /** Null for a member before 0.5. */
+  readonly size: StatusRows['size'] | null;
   readonly backlogs: readonly Backlog[];
   readonly tasks: readonly TaskReport[];
   /** Agents connected to its gateways; null if it has no gateway. */
@@ -107,6 +109,7 @@ export function readStatus([head, ...lines]: readonly AnswerLine[]): Status {
     lags: under('lag', shape({ name: text, missingEntries: number, behindMs: number })),
     failed: under('gone', readFailed),
     files: under('file', shape({ path: text, error: optional(text), sinceMs: number })),
+    size: under('size', readSize)[0] ?? null,
     backlogs: under('backlog', readBacklog),
     ...readReports(under('report', (report) => (report ?? {}) as AddOnReport)),
   };
@@ -121,6 +124,11 @@ export function readReports(reports: readonly AddOnReport[]): Pick<Status, 'task
     agents: gateways.length === 0 ? null : agents,
   };
 }
+
+const readSize = shape<StatusRows['size']>({
+  bytes: number,
+  largest: listOf(shape({ network: text, table: text, bytes: number })),
+});
 
 const readHead = shape<Head>({
   member: text,

@@ -12,6 +12,8 @@ export interface TableCount {
   /** Null for a network without entries. */
   readonly table: string | null;
   readonly entries: number;
+  /** Its keys and values, in the largest copy; null if only members before 0.5 hold it. */
+  readonly bytes: number | null;
   /** Members that are on the network and answered. */
   readonly members: number;
   /** How many entries the member furthest behind lacks, and its name. */
@@ -21,7 +23,7 @@ export interface TableCount {
   readonly isLasting: boolean | null;
 }
 
-type Line = Read<TableLine, 'network' | 'entries' | 'expires', 'table' | 'isLasting'>;
+type Line = Read<TableLine, 'network' | 'entries' | 'expires', 'table' | 'bytes' | 'isLasting'>;
 
 /** Asks members for the sizes of their tables. The rows are in the order of networks and tables. */
 export async function countTables(
@@ -65,7 +67,9 @@ export async function countTables(
       const { missing } = worst;
       const missingAt = missing === 0 ? null : worst.name;
       const isLasting = lines.find((line) => line.isLasting !== null)?.isLasting ?? null;
-      return { network, table, entries, members: due.length, missing, missingAt, isLasting };
+      const sizes = lines.flatMap((line) => line.bytes ?? []);
+      const bytes = sizes.length === 0 ? null : Math.max(...sizes);
+      return { network, table, entries, bytes, members: due.length, missing, missingAt, isLasting };
     });
   });
   return { rows, failures };
@@ -79,6 +83,7 @@ const readLine = shape<Line>({
   network: text,
   table: optional(text),
   entries: number,
+  bytes: optional(number),
   isLasting: optional(flag),
   expires: flag,
 });

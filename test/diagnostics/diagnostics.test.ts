@@ -118,6 +118,7 @@ test('page and JSON are for this machine and the listed hosts, metrics and readi
       assert.equal(answered.status, 200);
       assert.doesNotMatch(answered.body, /services|secret|shop/);
     }
+    assert.match(get(handler, '/metrics').body, /^networkdb_table_bytes.*services/m);
   });
 });
 

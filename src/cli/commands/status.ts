@@ -1,3 +1,5 @@
+import { printable } from '../../runtime/index.ts';
+import { describeSize, tablesSizeOf } from '../../survey/index.ts';
 import type { Command } from '../command.ts';
 import { examine } from '../examine.ts';
 import { EXIT } from '../failure.ts';
@@ -11,11 +13,15 @@ export const status: Command = {
   run: async (context) => {
     const { survey, ...diagnosis } = await examine(context);
     const { name, summary, findings, keys } = diagnosis;
-    await printResult(context, { ...diagnosis, groups: survey.groups }, [
+    const size = tablesSizeOf(survey);
+    await printResult(context, { ...diagnosis, groups: survey.groups, size }, [
       `${name}: ${summary}`,
       ...findings.map(({ problem }) => `  ${problem}`),
       ...keys.map((line) => `keys: ${line}`),
     ]);
+    // Not on standard output, because scripts compare that with the verdict.
+    if (size !== null && size.bytes > 0 && !context.options.isJson)
+      context.terminal.tell(printable(`tables: ${describeSize(size)}`));
     return findings.length === 0 ? EXIT.fine : EXIT.problem;
   },
 };

@@ -5,6 +5,7 @@ import type {
   Entropy,
   FileStore,
   Logger,
+  Memory,
   Random,
   Resolver,
   Rule,
@@ -439,6 +440,12 @@ export interface RuntimeOptions {
   readonly resolver?: Resolver;
   /** Holds the key file, the peers file and the tables file. @defaultValue the file system */
   readonly files?: FileStore;
+  /**
+   * How much memory the process has. The node warns before the tables use it up.
+   *
+   * @defaultValue the limits of the heap, the container and the machine; 4 GiB if `clock` and `transport` are given
+   */
+  readonly memory?: Memory;
   /** Receives log lines. @defaultValue the option `logger` */
   readonly logger?: Logger;
   /** Receives errors thrown by listeners, which are also logged. Used to fail a simulation. @internal */
@@ -455,6 +462,7 @@ function checkRuntime(given: unknown, path: string, validator: Validator): void 
     transport: port,
     resolver: port,
     files: port,
+    memory: rule.where(null, 'an object with read()', isMemory),
     logger: checkLogger,
     onListenerThrow: rule.where(null, 'a function', (value) => typeof value === 'function'),
   };
@@ -465,6 +473,10 @@ function checkRuntime(given: unknown, path: string, validator: Validator): void 
 function checkLogger(given: unknown, path: string, validator: Validator): null {
   rule.where(null, `an object with ${LOG_LEVELS.join(', ')}`, isLogger)(given, path, validator);
   return null;
+}
+
+function isMemory(value: unknown): boolean {
+  return rule.isGroup(value) && typeof value['read'] === 'function';
 }
 
 function isLogger(value: unknown): boolean {

@@ -1,10 +1,11 @@
 import type { Logger, Resolver } from '../../runtime/index.ts';
-import { hostLogger, quietLogger, silentLogger } from '../../runtime/index.ts';
+import { hostLogger, quietLogger, silentLogger, SIMULATED_MEMORY } from '../../runtime/index.ts';
 import {
   emitProcessWarning,
   nodeClock,
   nodeEntropy,
   nodeFiles,
+  nodeMemory,
   nodeRandom,
   nodeResolver,
   NodeTransport,
@@ -38,6 +39,7 @@ export function resolvePorts(options: RuntimeOptions = {}, dns?: DnsConfig): Por
   const logger =
     options.logger === undefined ? silentLogger : hostLogger(options.logger, emitProcessWarning);
   const clock = options.clock ?? nodeClock();
+  const isSimulated = options.clock !== undefined && options.transport !== undefined;
   return {
     clock,
     random: options.random ?? nodeRandom(),
@@ -45,6 +47,7 @@ export function resolvePorts(options: RuntimeOptions = {}, dns?: DnsConfig): Por
     transport: options.transport ?? new NodeTransport({ logger: quietLogger(logger, clock) }),
     resolver: resolverOf(options.resolver, logger, dns),
     files: options.files ?? nodeFiles(),
+    memory: options.memory ?? (isSimulated ? SIMULATED_MEMORY : nodeMemory()),
     logger,
     hasLogger: options.logger !== undefined,
     printWarning: emitProcessWarning,

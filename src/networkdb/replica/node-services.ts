@@ -1,4 +1,4 @@
-import type { Clock, Logger, Random } from '../../runtime/index.ts';
+import type { Clock, Logger, Memory, Random } from '../../runtime/index.ts';
 import { Counters, silentLogger, SliceScheduler, Waiters } from '../../runtime/index.ts';
 import type { TablesOptions } from '../config.ts';
 import { Lifecycle } from './lifecycle.ts';
@@ -28,6 +28,7 @@ export interface EnginePorts {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger?: Logger;
+  readonly memory?: Memory;
   /** Receives errors thrown by listeners. */
   readonly onListenerThrow?: ((error: unknown) => void) | undefined;
 }

@@ -3,6 +3,7 @@ import { equalBytes, NO_BYTES, readFeatures } from '../../codec/index.ts';
 import type { Timer } from '../../runtime/index.ts';
 import { sameAddress } from '../../runtime/index.ts';
 import { attachmentRetentionMs, NODE_RETENTION_MS } from '../config.ts';
+import { tombstoneValue } from './tombstone-values.ts';
 import { Expiry, outlastsOf } from './expiry.ts';
 import type { NodeServices } from './node-services.ts';
 import { Attachments } from './peers/attachments.ts';
@@ -322,7 +323,8 @@ export class Replica {
 
   *#writeTombstones(entries: readonly StoredEntry[], expiresAt: number): Generator<number, void> {
     for (const entry of entries) {
-      const { space, table, key, value, owner } = entry;
+      const { space, table, key, owner } = entry;
+      const value = tombstoneValue(this.#services.options, entry.value);
       if (this.store.get(space, table, key) === undefined) {
         const group = this.store.group(space, owner, 'present');
         const time = this.tableClock.increment();

@@ -8,7 +8,7 @@ import { isExpiring } from './spaces.ts';
 import type { Sum } from './sums.ts';
 import { hashOf, hashStartOf } from './sums.ts';
 import { compareText } from './text-order.ts';
-import { fitsPage, lastPage, pageText, putInPage } from './value-pages.ts';
+import { fitsPage, lastPage, lengthAt, pageText, putInPage } from './value-pages.ts';
 
 /*
  * An entry is the newest known write to (network, table, key). Writes are totally ordered, so nodes that
@@ -23,7 +23,7 @@ export interface EntryVersion {
   readonly time: number;
   /** The writer. Its entries disappear when it leaves or fails. */
   readonly owner: string;
-  /** True for a tombstone, which keeps the last value. */
+  /** True for a tombstone, which may keep the last value. */
   readonly isDeleted: boolean;
   readonly value: KeptBytes;
   /** Above 0 for a blind write: it was made knowing only the key's writes before this time. See `blind-writes.ts`. */
@@ -125,6 +125,11 @@ export class StoredEntry implements EntryVersion, EntryPlace, Paged {
   get value(): KeptBytes {
     const bytes = this.#bytes;
     return this.#pagePlace === NO_PAGE ? bytes : pageText(bytes as Uint8Array, this.#pagePlace);
+  }
+
+  /** The length of the value, without copying it. */
+  get valueBytes(): number {
+    return this.#pagePlace === NO_PAGE ? this.#bytes.length : lengthAt(this.#pagePlace);
   }
 
   get space(): Space {

@@ -1,12 +1,15 @@
 import type { TableLimits } from '../config.ts';
 import type { TableWarnings } from '../warnings.ts';
 
+/** The limits on what peers send. */
+type PeerLimit = Exclude<keyof TableLimits, 'maxBytes'>;
+
 /** Reports limits that are reached. */
 export class LimitWarnings {
   readonly #limits: TableLimits;
   readonly #warn: TableWarnings;
   /** The limit that most recently refused an entry. */
-  #refusing: keyof TableLimits | null = null;
+  #refusing: PeerLimit | null = null;
 
   constructor(limits: TableLimits, warn: TableWarnings) {
     this.#limits = limits;
@@ -14,7 +17,7 @@ export class LimitWarnings {
   }
 
   /** @param fields - context, such as the affected node or network */
-  reached(name: keyof TableLimits, fields: Readonly<Record<string, unknown>> = {}): void {
+  reached(name: PeerLimit, fields: Readonly<Record<string, unknown>> = {}): void {
     if (name === 'maxEntries' || name === 'maxTombstones' || name === 'maxValueBytes')
       this.#refusing = name;
     this.#warn.tableLimit(name, this.#limits[name], fields);

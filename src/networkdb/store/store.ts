@@ -20,6 +20,7 @@ import { RadixTree } from './radix.ts';
 import { isExpiring, isLasting, spacesOf } from './spaces.ts';
 import type { Sum } from './sums.ts';
 import { addSum, noSum } from './sums.ts';
+import { TableBytes } from './table-bytes.ts';
 import { compareText, sortedTexts } from './text-order.ts';
 import { LastingTombstones, Tombstones } from './tombstones.ts';
 
@@ -85,6 +86,7 @@ export class EntryStore {
   putCount = 0;
   /** The live entries of expiring tables. */
   readonly deadlines: DeadlineQueue<TimedEntry> = new DeadlineQueue();
+  readonly bytes: TableBytes = new TableBytes();
   readonly #spaces = new Map<Space, SpaceContents>();
   readonly #retired = new Set<OwnerGroup>();
   readonly #tombstones = new Tombstones();
@@ -370,6 +372,7 @@ export class EntryStore {
   /** Updates the counts and the tombstone index for an entry that enters or leaves its group. */
   #count(entry: StoredEntry, change: 1 | -1): void {
     const { group, table } = entry;
+    this.bytes.count(entry, change);
     if (change < 0 && entry.isLive) for (const watcher of this.watchers) watcher.freed?.(entry);
     if (entry instanceof Tombstone) {
       const isPermanent = entry.isDeleted && isLasting(group.space);

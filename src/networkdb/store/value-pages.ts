@@ -45,5 +45,10 @@ export function putInPage({ bytes, start, end }: BytePlace): number {
 /** Reads a value from a page as a string with one character per byte. */
 export function pageText(of: Uint8Array, place: number): string {
   const at = Math.floor(place / PLACE_UNIT);
-  return textAt(of, at, at + (place % PLACE_UNIT));
+  return textAt(of, at, at + lengthAt(place));
+}
+
+/** The length of the value at a location in a page. */
+export function lengthAt(place: number): number {
+  return place % PLACE_UNIT;
 }

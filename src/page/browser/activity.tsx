@@ -1,9 +1,10 @@
 import type { JSX } from 'preact';
 
 import { duration } from '../../runtime/text.ts';
+import { byteSize } from '../../runtime/text.ts';
 import type { View, ViewBacklog, ViewEvent, ViewTask } from '../view.ts';
 import type { Column, Tone } from './parts.tsx';
-import { Badge, Rows, Section, size, time } from './parts.tsx';
+import { Badge, Rows, Section, time } from './parts.tsx';
 
 /** Channels, tasks and the timeline. */
 export function Activity({ view }: { view: View }): JSX.Element {
@@ -49,7 +50,7 @@ const BACKLOGS: readonly Column<ViewBacklog>[] = [
     ),
   },
   { title: 'Sender', cell: ({ from }) => from },
-  { title: 'Waiting', cell: ({ queuedBytes }) => size(queuedBytes), kind: 'number' },
+  { title: 'Waiting', cell: ({ queuedBytes }) => byteSize(queuedBytes), kind: 'number' },
   { title: 'Oldest', cell: ({ waitedMs }) => duration(waitedMs), kind: 'number' },
 ];
 

@@ -1,8 +1,9 @@
 import type { JSX } from 'preact';
 
 import { duration } from '../../runtime/text.ts';
+import { byteSize } from '../../runtime/text.ts';
 import type { ViewSample } from '../view.ts';
-import { count, Section, size } from './parts.tsx';
+import { count, Section } from './parts.tsx';
 
 interface Series {
   readonly title: string;
@@ -65,7 +66,12 @@ function Chart({
 }
 
 const SERIES: readonly Series[] = [
-  { title: 'Sent', field: 'bytesPerSecond', shown: (bytes) => `${size(bytes)}/s`, least: 1_000 },
+  {
+    title: 'Sent',
+    field: 'bytesPerSecond',
+    shown: (bytes) => `${byteSize(bytes)}/s`,
+    least: 1_000,
+  },
   {
     title: 'Packets',
     field: 'packetsPerSecond',

@@ -120,8 +120,3 @@ export function time(ms: number | null): string | null {
 export function count(value: number): string {
   return Math.round(value).toLocaleString('en');
 }
-
-export function size(bytes: number): string {
-  if (bytes < 1_000) return `${Math.round(bytes)} B`;
-  return bytes < 1e6 ? `${(bytes / 1e3).toFixed(1)} kB` : `${(bytes / 1e6).toFixed(1)} MB`;
-}

@@ -1,6 +1,7 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 
+import { byteSize } from '../../runtime/text.ts';
 import type { EntriesAnswer, View, ViewTable } from '../view.ts';
 import type { Column } from './parts.tsx';
 import { Badge, count, Pager, Rows, Search, Section } from './parts.tsx';
@@ -12,10 +13,11 @@ export function Tables({ tables, showsValues }: Pick<View, 'tables' | 'showsValu
   const [query, setQuery] = useState<string | null>(null);
   const found = tables.filter((one) => nameOf(one).toLowerCase().includes(filter.toLowerCase()));
   const chosen = tables.find((one) => one.query === query) ?? found[0];
+  const bytes = tables.reduce((sum, one) => sum + (one.bytes ?? 0), 0);
   return (
     <Section
       id="tables"
-      title="Tables"
+      title={bytes === 0 ? 'Tables' : `Tables · ${byteSize(bytes)}`}
       aside={<Search label="Filter tables" value={filter} onChange={setFilter} />}
     >
       {chosen === undefined ? (
@@ -32,7 +34,10 @@ export function Tables({ tables, showsValues }: Pick<View, 'tables' | 'showsValu
                 >
                   <span>{nameOf(one)}</span>
                   {one.differs && <Badge tone="bad">differs</Badge>}
-                  <span class="dim">{count(one.entries)}</span>
+                  <span class="dim">
+                    {count(one.entries)}
+                    {one.bytes !== null && ` · ${byteSize(one.bytes)}`}
+                  </span>
                 </button>
               </li>
             ))}

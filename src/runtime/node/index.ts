@@ -6,6 +6,7 @@ export { nodeDate, nodeWallClock } from './wall-clock.ts';
 export { nodeFiles } from './files.ts';
 export type { RunningHash } from './hash.ts';
 export { nodeSha256 } from './hash.ts';
+export { nodeMemory } from './memory.ts';
 export { nodeEntropy, nodeRandom } from './random.ts';
 export type { NodeResolverOptions } from './names/resolver.ts';
 export { nodeResolver } from './names/resolver.ts';

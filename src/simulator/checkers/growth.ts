@@ -1,4 +1,5 @@
 import type { NetworkDBConfig, StoredEntry } from '../../networkdb/index.ts';
+import { entryLimit } from '../../networkdb/index.ts';
 import type { AttachmentFact, SizeFact } from './facts.ts';
 
 /*
@@ -33,7 +34,8 @@ export class Growth {
     const facts = [kept(at, 'bytes of one value', entry.value.length, maxValueBytes)];
     // Local writes are never rejected, and replacing an entry does not add one.
     if (isNew && !entry.isDeleted && entry.owner !== this.#localName) {
-      facts.push(kept(at, 'entries after accepting one from a peer', occupied, maxEntries));
+      const most = entryLimit(maxEntries, entry);
+      facts.push(kept(at, 'entries after accepting one from a peer', occupied, most));
     }
     return facts;
   }

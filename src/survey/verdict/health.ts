@@ -1,4 +1,4 @@
-import { duration, EXPOSED_FILE } from '../../runtime/index.ts';
+import { byteSize, duration, EXPOSED_FILE } from '../../runtime/index.ts';
 import { groupBy, MAX_NAMED, named } from '../asking.ts';
 import type { PastWarning, Status } from '../status.ts';
 import type { Answered } from '../surveyed.ts';
@@ -65,6 +65,21 @@ function outliers(members: readonly Answered[], valueOf: (status: Status) => str
   });
 }
 
+const LIMIT_FIXES = new Map([
+  [
+    'tablesFileBytes',
+    'delete lasting entries, or remove runtime.files: the file system has no such limit',
+  ],
+  [
+    'maxBytes',
+    'delete entries, or raise limits.maxBytes on all members; networkdb status names the largest tables',
+  ],
+  [
+    'memoryBytes',
+    'delete entries, give every replica more memory, or set limits.maxBytes; networkdb status names the largest tables',
+  ],
+]);
+
 /** Limits that are nearly reached. */
 export function findFullLimits(members: readonly Answered[]): Finding[] {
   return members.flatMap(({ name, status }) =>
@@ -73,11 +88,13 @@ export function findFullLimits(members: readonly Answered[]): Finding[] {
       .map(({ limit, used, allowed }) => ({
         code: 'limit',
         member: name,
-        problem: `${name} has used ${used} of ${allowed} of limits.${limit}`,
+        problem:
+          limit === 'memoryBytes'
+            ? `the tables of ${name} take about ${byteSize(used)}, and its process runs out of memory at about ${byteSize(2 * allowed)}`
+            : `${name} has used ${used} of ${allowed} of limits.${limit}`,
         fix:
-          limit === 'tablesFileBytes'
-            ? 'delete lasting entries, or remove runtime.files: the file system has no such limit'
-            : `raise limits.${limit} on all members, or find the member that causes the load; docs/limits.md says what happens at the limit`,
+          LIMIT_FIXES.get(limit) ??
+          `raise limits.${limit} on all members, or find the member that causes the load; docs/limits.md says what happens at the limit`,
       })),
   );
 }

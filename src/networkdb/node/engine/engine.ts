@@ -18,6 +18,7 @@ import { Inbound } from '../../replication/inbound/inbound.ts';
 import { Links } from '../../links/links.ts';
 import type { LocalNode } from '../local-node.ts';
 import { localNode } from '../local-node.ts';
+import { MemoryWatch } from '../../replica/memory-watch.ts';
 import type { EnginePorts } from '../../replica/node-services.ts';
 import { nodeServices } from '../../replica/node-services.ts';
 import type { NetworkStanding } from '../standing/network-standing.ts';
@@ -83,6 +84,7 @@ export class TableEngine {
   readonly channels: Channels;
   readonly services: Services;
   readonly kinds: TableKinds;
+  readonly memory: MemoryWatch;
   /** Handlers that the membership layer calls. */
   readonly events: MembershipHandler;
 
@@ -138,8 +140,12 @@ export class TableEngine {
       this.standings.of(network)?.reviewSoon();
     };
     this.kinds = new TableKinds(state);
+    this.memory = new MemoryWatch(state, ports.memory);
     this.reaper = new Reaper(state, this.router, {
-      onTick: () => this.kinds.check(),
+      onTick: () => {
+        this.kinds.check();
+        this.memory.check();
+      },
       onReinstated: (name) => {
         this.rounds.nodeReturned(name);
         replay(this, name);
@@ -161,6 +167,7 @@ export class TableEngine {
     this.router.start();
     this.rounds.start();
     this.reaper.start();
+    this.memory.start();
   }
 
   /** Stops immediately without announcing a leave. Idempotent. */

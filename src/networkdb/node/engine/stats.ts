@@ -2,6 +2,7 @@ import type { LimitUse } from '../../../memberlist/index.ts';
 import type { SliceCounts } from '../../../runtime/index.ts';
 import type { TableLimits } from '../../config.ts';
 import type { LinkStats } from '../../links/link-stats.ts';
+import type { MemoryWatch } from '../../replica/memory-watch.ts';
 import { spaceOf, spacesOf } from '../../store/spaces.ts';
 import type { MemberLag } from '../../replication/repair/compare/lag.ts';
 import type { PeerSyncStats } from '../../replication/repair/sync-stats.ts';
@@ -15,11 +16,22 @@ export interface TableStats {
   readonly tombstones: number;
   /** Entries of failed nodes, and those that `tables.file` keeps for networks that this node is not on. */
   readonly hidden: number;
+  /** Bytes in the keys and values of live and hidden entries. `limits.maxBytes` limits this figure. */
+  readonly bytes: number;
+  /** The 100 tables of the joined networks with the most bytes, largest first. */
+  readonly largestTables: readonly {
+    readonly network: string;
+    readonly table: string;
+    readonly bytes: number;
+  }[];
   /**
-   * Usage of each of the `limits` except `maxValueBytes`. Raise a limit before it is reached. A node whose
-   * `tables.file` is in a store given as `runtime.files` also lists `tablesFileBytes`.
+   * Usage of each of the `limits` except `maxValueBytes`. Raise a limit before it is reached. `maxBytes` is listed if
+   * it is set. `memoryBytes` compares the estimated memory of the tables with half of what the rest of the process
+   * leaves them. A node whose `tables.file` is in a store given as `runtime.files` also lists `tablesFileBytes`.
    */
-  readonly limits: Readonly<Record<CountedLimit, LimitUse>>;
+  readonly limits: Readonly<
+    Record<CountedLimit, LimitUse> & Partial<Record<'maxBytes' | 'memoryBytes', LimitUse>>
+  >;
   /** Entry counts and queue lengths for each joined network. */
   readonly networks: Readonly<Record<string, NetworkStats>>;
   readonly nodes: Readonly<Record<'active' | 'failed' | 'left', number>>;
@@ -56,7 +68,7 @@ export interface TableStats {
 }
 
 /** The limits that apply to a running total. */
-export type CountedLimit = Exclude<keyof TableLimits, 'maxValueBytes'>;
+export type CountedLimit = Exclude<keyof TableLimits, 'maxValueBytes' | 'maxBytes'>;
 
 /** One network in {@link TableStats}. */
 export interface NetworkStats {
@@ -75,7 +87,7 @@ export interface NetworkStats {
 }
 
 /** Reads all figures at once. */
-export function collectStats(parts: EngineParts): TableStats {
+export function collectStats(parts: EngineParts & { readonly memory: MemoryWatch }): TableStats {
   const { state, bulkSync, clusterGossip, early, inbound, router } = parts;
   const { attachments, nodes, store } = state;
   const lengths = [...router.outboxes.lengths, ...router.streams.lengths];
@@ -107,13 +119,21 @@ export function collectStats(parts: EngineParts): TableStats {
   for (const name of Object.keys(used) as CountedLimit[]) {
     limits[name] = { used: used[name], allowed: state.options.limits[name] };
   }
+  const maxBytes = state.options.limits.maxBytes ?? null;
+  const bytes = store.bytes.live;
   const { entries, tombstones, hidden } = store.counts();
   const { activeCount: active, failedCount: failed } = nodes;
   return {
     entries,
     tombstones,
     hidden,
-    limits,
+    bytes,
+    largestTables: largestTables(state),
+    limits: {
+      ...limits,
+      ...(maxBytes === null ? {} : { maxBytes: { used: bytes, allowed: maxBytes } }),
+      memoryBytes: parts.memory.use,
+    },
     networks: Object.fromEntries(attachments.joinedNetworks().map((name) => [name, statsOf(name)])),
     nodes: { active, failed, left: nodes.size - active - failed },
     queued,
@@ -130,3 +150,14 @@ export function collectStats(parts: EngineParts): TableStats {
     counters: state.counters.snapshot(),
   };
 }
+
+function largestTables({ attachments, store }: EngineParts['state']): TableStats['largestTables'] {
+  const tables = attachments
+    .joinedNetworks()
+    .flatMap((network) =>
+      [...store.bytes.byTable(network)].map(([table, bytes]) => ({ network, table, bytes })),
+    );
+  return tables.sort((a, b) => b.bytes - a.bytes).slice(0, MAX_LISTED_TABLES);
+}
+
+const MAX_LISTED_TABLES = 100;

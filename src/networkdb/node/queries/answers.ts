@@ -90,6 +90,7 @@ function* statusLines(engine: TableEngine, node: Node): Generator<TableStatusLin
     yield { backlog: { channel: name, ...lane } };
   }
   for (const gone of failed.slice(0, MAX_ROWS)) yield { gone };
+  yield { size: { bytes: tables.bytes, largest: tables.largestTables.slice(0, MAX_LARGEST) } };
   for (const file of files) yield { file };
   for (const report of engine.node.reports().slice(0, MAX_REPORTS)) yield { report };
 }
@@ -98,6 +99,7 @@ function* tableLines(engine: TableEngine): Generator<TableLine, void> {
   const { store } = engine.state;
   for (const network of engine.networks()) {
     yield { network, members: engine.peers(network).length };
+    const sizes = store.bytes.byTable(network);
     for (const [table, entries] of store.visibleCounts(network)) {
       const isLasting = spacesFor(network, 'network').some(
         (space) => store.visibleCount(space, table) > 0,
@@ -105,7 +107,7 @@ function* tableLines(engine: TableEngine): Generator<TableLine, void> {
       const expires = spacesOf(network).some(
         (space) => isExpiring(space) && store.visibleCount(space, table) > 0,
       );
-      yield { network, table, entries, isLasting, expires };
+      yield { network, table, entries, bytes: sizes.get(table) ?? 0, isLasting, expires };
     }
   }
 }
@@ -204,5 +206,6 @@ const MAX_ENTRIES = 100_000;
 const PAGE_ENTRIES = 50;
 const SHOWN_LENGTH = 2_000;
 /** Limits of the lists in a status. */
+const MAX_LARGEST = 5;
 const MAX_ROWS = 100;
 const MAX_REPORTS = 1_000;

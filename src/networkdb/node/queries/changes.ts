@@ -114,6 +114,7 @@ function apply(
   if (after !== undefined) {
     state.life.assertWritable();
     state.attachments.requireJoined(networkOf(address.space));
+    if (value !== null) writer.checkRoom(address, value, stored);
     const kept = value === null ? '' : keepBytes(value);
     writer.rewrite(address, { isDeleted: value === null, value: kept, after }, stored);
   } else if (value === null) writer.delete(address);

@@ -2,6 +2,7 @@ import type { LimitLine } from '../../../memberlist/index.ts';
 import type { LaneStats } from '../../links/link-stats.ts';
 import type { MemberLag } from '../../replication/repair/compare/lag.ts';
 import type { AddOnReport } from '../local-node.ts';
+import type { TableStats } from '../engine/stats.ts';
 import type { FailedMember } from './failed-members.ts';
 import type { FileTrouble } from './file-health.ts';
 
@@ -33,6 +34,8 @@ export type StatusRows = Readonly<{
   /** Messages of one channel that wait here for one receiver. */
   backlog: Omit<LaneStats, 'name'> & Readonly<{ to: string; channel: string }>;
   gone: FailedMember;
+  /** The bytes in all tables, and in the largest ones. */
+  size: Readonly<{ bytes: number; largest: TableStats['largestTables'] }>;
   file: FileTrouble;
   report: AddOnReport;
 }>;
@@ -46,7 +49,14 @@ export type TableStatusLine = LimitLine | NetworkLine | Partial<StatusRows>;
 /** A line of `tables`: a network, and then each of its tables. */
 export type TableLine = Readonly<
   | { network: string; members: number }
-  | { network: string; table: string; entries: number; isLasting: boolean; expires: boolean }
+  | {
+      network: string;
+      table: string;
+      entries: number;
+      bytes: number;
+      isLasting: boolean;
+      expires: boolean;
+    }
 >;
 
 /** The first line of `entries`: whether the member is on the network, and the size of its copy. */

@@ -19,6 +19,7 @@ import type { LamportClock } from '../../store/clocks.ts';
 import { DEADLINE_BYTES } from '../../store/deadlines.ts';
 import type { EntryVersion, StoredEntry } from '../../store/entry.ts';
 import { compareVersions, isSameWrite } from '../../store/entry.ts';
+import { entryLimit } from '../../store/room.ts';
 import { isValidName } from '../../store/names.ts';
 import { isExpiring, isLasting, lastingExpiry, networkOf } from '../../store/spaces.ts';
 import type { BulkSync } from '../repair/bulk-sync.ts';
@@ -249,7 +250,7 @@ function mergeOwned(parts: HandlerParts, write: Write, source: Source): boolean 
     return refuse(state, 'stale');
   }
   const expiresAt = residualMs === 0 ? 0 : state.countdown.after(residualMs);
-  if (!hasRoomForEntry(state, held, isDeleted, expiresAt)) return refuseAtLimit(parts);
+  if (!hasRoomForEntry(state, held, write, expiresAt)) return refuseAtLimit(parts);
   // Only values from a bulk sync share pages: see `value-pages.ts`.
   const version =
     source.path === 'bulk-sync' ? write : { time, owner, isDeleted, value: write.value, outlasts };
@@ -286,7 +287,7 @@ function mergeLasting(parts: HandlerParts, write: Write, source: Source): boolea
     }
   }
   const expiresAt = isDeleted ? lastingExpiry(time) : 0;
-  if (!hasRoomForEntry(state, held, isDeleted, expiresAt)) {
+  if (!hasRoomForEntry(state, held, write, expiresAt)) {
     state.forgotten.drop(space);
     return refuseAtLimit(parts);
   }
@@ -382,12 +383,12 @@ function hasRoomForAttachment(state: Context, node: string, network: string): bo
 function hasRoomForEntry(
   { limits, options, store }: Context,
   held: StoredEntry | undefined,
-  isDeleted: boolean,
+  write: Write,
   expiresAt: number,
 ): boolean {
   const { maxEntries, maxTombstones } = options.limits;
-  if (!isDeleted) {
-    if (held?.isLive === true || store.occupied < maxEntries) return true;
+  if (!write.isDeleted) {
+    if (held?.isLive === true || store.occupied < entryLimit(maxEntries, write)) return true;
     limits.reached('maxEntries');
     return false;
   }

@@ -3,6 +3,7 @@ import type { ErrorCode } from '../../../runtime/index.ts';
 import { StateError } from '../../../runtime/index.ts';
 import type { EntryAddress } from '../../replica/watch/change.ts';
 import { knowsTouches } from '../../older/index.ts';
+import { tombstoneValue } from '../../replica/tombstone-values.ts';
 import { outlastsOf } from '../../replica/expiry.ts';
 import { payloadOf, withDeadline } from '../../store/deadlines.ts';
 import type { Uses } from '../../replica/context.ts';
@@ -11,6 +12,8 @@ import { blindnessOf, SIGHTED, stampOf } from './stamps.ts';
 import type { EntryPlace, EntryVersion, StoredEntry } from '../../store/entry.ts';
 import { isVisible } from '../../store/entry.ts';
 import { checkName } from '../../store/names.ts';
+import { isMarker, isSchedule } from '../../store/room.ts';
+import { entryBytes } from '../../store/table-bytes.ts';
 import { isExpiring, isLasting, lastingExpiry, networkOf } from '../../store/spaces.ts';
 
 /*
@@ -31,6 +34,7 @@ type Context = Uses<
   | 'replica'
   | 'store'
   | 'tableClock'
+  | 'warn'
 >;
 
 /** Which nodes may change an existing key: any node, or only its owner. */
@@ -98,14 +102,15 @@ export class Writer {
   }
 
   /**
-   * Replaces a visible entry with a tombstone. Go expects that to keep the value, in the tables that it knows.
+   * Replaces a visible entry with a tombstone.
    *
    * @returns false if there is no such entry and `ifPresent` is set
    */
   delete(address: EntryPlace, writers: WritersPolicy = 'any', ifPresent = false): boolean {
     const held = ifPresent ? this.#lookUp(address, writers) : this.#existing(address, writers);
     if (!isVisible(held)) return false;
-    const value = isLasting(address.space) || isExpiring(address.space) ? '' : held.value;
+    const isPlain = !isLasting(address.space) && !isExpiring(address.space);
+    const value = isPlain ? tombstoneValue(this.#state.options, held.value) : '';
     this.rewrite(address, { isDeleted: true, value }, held);
     return true;
   }
@@ -146,6 +151,27 @@ export class Writer {
     const version = { time: tableClock.time, owner, isDeleted: false, value: keepBytes(value) };
     const { length } = this.encode('update', address, version);
     checkSize(address, length + RESIDUAL_BYTES, this.#router.gossip.eventRoomBytes);
+  }
+
+  /**
+   * @param held - the entry that the value would replace
+   * @throws StateError `ERR_TABLES_FULL` if the value would grow the tables past `limits.maxBytes`
+   */
+  checkRoom(address: EntryPlace, value: Uint8Array, held: StoredEntry | undefined): void {
+    const { options, store, warn } = this.#state;
+    const limitBytes = options.limits.maxBytes ?? null;
+    if (limitBytes === null) return;
+    const { space, table, key } = address;
+    const usedBytes = store.bytes.live;
+    const growth =
+      held?.isLive === true ? value.length - held.valueBytes : entryBytes(key, value.length);
+    if (growth <= 0 || usedBytes + growth <= limitBytes) return;
+    if (isMarker(space, value.length) || isSchedule(space, table)) return;
+    warn.writesRefused(limitBytes, { network: networkOf(space), table, usedBytes });
+    const problem =
+      `needs ${growth} more bytes, but the tables hold ${usedBytes} and limits.maxBytes is ${limitBytes}: ` +
+      'delete entries, or raise the limit';
+    throw refusal('ERR_TABLES_FULL', address, problem, { usedBytes, limitBytes });
   }
 
   /** Encodes a new write. A tombstone gets the full retention time. */
@@ -202,6 +228,7 @@ export class Writer {
     const kept = keepBytes(value);
     if (exists && held.owner === owner && compareKept(held.value, kept) === 0) return;
     checkSize(address, value.length, options.limits.maxValueBytes);
+    this.checkRoom(address, value, held);
     const time = stampOf(this.#state, address.space, held);
     const { seenBefore, blindSince } = blindnessOf(this.#state, address.space, held);
     const isDeleted = false;

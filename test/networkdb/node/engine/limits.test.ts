@@ -12,6 +12,7 @@ import {
 } from '../../../../src/codec/index.ts';
 import type { TableLimits, TableStats } from '../../../../src/networkdb/index.ts';
 import { DEFAULT_TABLES_OPTIONS } from '../../../../src/networkdb/index.ts';
+import type { CountedLimit } from '../../../../src/networkdb/node/engine/stats.ts';
 import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
 import { encode, FakeCluster, view } from '../../../../testkit/peers/fake-membership.ts';
 import { slow } from '../../../support/slow.ts';
@@ -177,7 +178,9 @@ const join = (node: string, network: string): Uint8Array =>
   );
 
 /** How each limit is reached at `self`, which is on `prod` with `peer`. */
-const WAYS: Readonly<Record<keyof TableLimits, (self: FakeNode, cluster: FakeCluster) => void>> = {
+const WAYS: Readonly<
+  Record<Exclude<keyof TableLimits, 'maxBytes'>, (self: FakeNode, cluster: FakeCluster) => void>
+> = {
   maxEntries: (self) =>
     writes('peer', 3).forEach((event) => self.engine.events.onUserMessage(event)),
   maxTombstones: (self) => {
@@ -228,7 +231,7 @@ for (const [name, reach] of Object.entries(WAYS)) {
     reach(self, cluster);
     assert.deepEqual(warnedOf(self), [`limits.${name}`]);
     if (name !== 'maxValueBytes') {
-      const use = uses(self)[name as keyof TableStats['limits']];
+      const use = uses(self)[name as CountedLimit];
       assert.equal(use.allowed, 2);
       assert.ok(use.used <= 2, `${use.used}`);
     }

@@ -1,0 +1,29 @@
+import type { Space } from '../../codec/index.ts';
+import { DEADLINE_BYTES } from './deadlines.ts';
+import { isExpiring, isLasting } from './spaces.ts';
+
+/*
+ * A full store must still take the writes that lead back out of it. Deletes and writes that do not grow an entry
+ * need no room. This file names the writes that need a little, and get it.
+ */
+
+/**
+ * Whether a value is a marker: empty, in a table whose entries expire. A marker says that something has ended, as a
+ * logout does, and goes away by itself.
+ */
+export function isMarker(space: Space, valueBytes: number): boolean {
+  return valueBytes === DEADLINE_BYTES && isExpiring(space);
+}
+
+/** Up to how many entries a node accepts this one from a peer. Markers have a reserve. */
+export function entryLimit(
+  maxEntries: number,
+  { space, valueBytes }: { readonly space: Space; readonly valueBytes: number },
+): number {
+  return isMarker(space, valueBytes) ? 2 * maxEntries : maxEntries;
+}
+
+/** Whether a table coordinates scheduled tasks. Its size is bounded, and a task may be what cleans up. */
+export function isSchedule(space: Space, table: string): boolean {
+  return (table === 'cron' || table === 'cron:schedulers') && !isLasting(space);
+}
