@@ -17,6 +17,10 @@ interface Context extends Uses<'config' | 'keyring' | 'local' | 'ports' | 'warn'
  * probes and acks to a dead address. So the address is checked whenever a direct probe times out, and
  * before each reconnect, since a long-isolated node has no one to probe. A healthy cluster never checks.
  *
+ * Where the system names no default route, as on macOS and Windows, the address that is left may be a bridge that no
+ * other machine reaches. After a move to such an address, the node checks every few seconds what a new start would
+ * choose, and so returns to Wi-Fi when Wi-Fi does.
+ *
  * Peers see the node as a new process at the new address. As after a restart, they ping the old address
  * and move the name when it does not answer. This works with members of every version.
  *
@@ -26,6 +30,8 @@ interface Context extends Uses<'config' | 'keyring' | 'local' | 'ports' | 'warn'
 export class OwnAddress {
   readonly #context: Context;
   #warning: Timer | null = null;
+  /** Runs while the advertised address may only stand in for a better one. */
+  #recheck: Timer | null = null;
   #bound: Address | null = null;
   /** The interface that has the advertised address, or null if none does. */
   #found: InterfaceAddress | null = null;
@@ -53,23 +59,24 @@ export class OwnAddress {
 
   stop(): void {
     this.#warning?.cancel();
+    this.#recheck?.cancel();
   }
 
-  /** Checks that the machine still has the address. */
+  /** Checks that the machine still has the address, or after a move to a stand-in, that it has no better one. */
   review(): void {
     const { local, ports } = this.#context;
     if (this.#bound === null || this.#found === null || !isMember(local)) return;
     const { host: former } = local.address;
     const interfaces = ports.transport.interfaceAddresses();
     const hosts = interfaces.map(({ host }) => host);
-    if (hosts.length === 0 || hosts.includes(former)) return;
+    if (hosts.length === 0 || (hosts.includes(former) && this.#recheck === null)) return;
     if (this.#isFixed) return this.#context.warn.addressLost(former, hosts);
     const host = chooseAdvertiseHost(this.#bound, interfaces);
     const next = interfaces.find((each) => each.host === host);
     // While switching networks, a machine has only loopback and perhaps a container bridge.
     const isRoutable = next?.hasDefaultRoute === true || this.#found.hasDefaultRoute !== true;
     const isReal = next !== undefined && !isLocalScope(host) && !isOnBridge(next);
-    if (isReal && isRoutable) this.#move(former, host, interfaces);
+    if (isReal && isRoutable && host !== former) this.#move(former, host, interfaces);
   }
 
   /** Returns a member's current address. A member at one of our old addresses shares this machine and moved too. */
@@ -80,10 +87,20 @@ export class OwnAddress {
   #move(former: string, host: string, interfaces: Interfaces): void {
     this.#formerHosts.add(former).delete(host);
     this.#take(host, interfaces);
+    this.#recheck?.cancel();
+    this.#recheck = null;
+    if (this.#found?.hasDefaultRoute !== true) this.#recheckLater();
     this.#context.claims.announceNewStart();
     this.#warnIfExposed();
     this.#context.warn.addressChanged(former, host);
     this.#warnIfGuessed(interfaces);
+  }
+
+  #recheckLater(): void {
+    this.#recheck = this.#context.ports.clock.schedule(RECHECK_MS, () => {
+      this.#recheckLater();
+      this.review();
+    });
   }
 
   #warnIfGuessed(interfaces: Interfaces): void {
@@ -97,7 +114,7 @@ export class OwnAddress {
    * and `verifyOutgoing` are easily left off after a migration, and the keys then make the cluster look secure.
    */
   #warnIfExposed(): void {
-    this.stop();
+    this.#warning?.cancel();
     const { config, keyring, local, ports, warn } = this.#context;
     const { host } = local.address;
     const off = (['verifyOutgoing', 'verifyIncoming'] as const).find(
@@ -134,4 +151,5 @@ export class OwnAddress {
   }
 }
 
+const RECHECK_MS = 5_000;
 const HOUR_MS = 3_600_000;

@@ -157,6 +157,32 @@ describe('a machine whose address changes', () => {
     await cluster.close();
   });
 
+  for (const later of ['192.168.1.23', '10.7.0.5']) {
+    it(`returns from a bridge to Wi-Fi at ${later}, if the system names no default route`, async () => {
+      const cluster = new MemberCluster();
+      const [wifi, machines, back] = ['192.168.1.23', '192.168.56.1', later].map((host) => {
+        return { host, prefixBits: 24, isInternal: false };
+      });
+      const { host } = wifi!;
+      const runtime = createMemoryRuntime({ network: cluster.network, host, seed: 9 });
+      const transport = cluster.network.transport({ host });
+      let interfaces = [wifi!, machines!];
+      transport.interfaceAddresses = () => interfaces;
+      const { member } = await cluster.spawn({
+        bindAddress: '0.0.0.0',
+        runtime: { ...runtime, transport },
+      });
+      interfaces = [machines!];
+      await cluster.settle(member.join([]));
+      cluster.runFor(60_000);
+      assert.equal(member.localMember.host, machines!.host);
+      interfaces = [back!, machines!];
+      cluster.runFor(5_000);
+      assert.equal(member.localMember.host, later);
+      await cluster.close();
+    });
+  }
+
   it('warns that it needs a restart if the address was configured', async () => {
     const { cluster, moving, member, warnings } = await start({ advertiseAddress: '10.0.1.1' });
     moving.unplug([{ ...bridge, host: '10.0.2.2' }]);
