@@ -52,6 +52,16 @@ export class Surveyor {
     return this.#hearsay.complete(await this.survey());
   }
 
+  /** Whether a member that a survey lists as present has left since. False if nobody answers. */
+  async hasAnyLeft({ members }: Survey): Promise<boolean> {
+    const present = new Set(members.filter(isPresent).map(({ name }) => name));
+    const stayers = members.filter(({ status }) => status?.hasLeft === false);
+    const { lists } = await this.#fetch(stayers.slice(0, MAX_FORMER).map(({ via }) => via));
+    return lists.some(({ nodes }) =>
+      nodes.some(({ name, state }) => state === 'left' && present.has(name)),
+    );
+  }
+
   /** Asks only the seeds and the members that they have lost, which is enough to find a split. @throws as {@link survey} */
   async glance(): Promise<Survey> {
     const { lists } = await this.lists();

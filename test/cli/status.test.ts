@@ -24,6 +24,41 @@ async function assertFine(shop: Shop): Promise<void> {
   assert.equal(exitCode, 0);
 }
 
+test('one stall of 700 ms is a note, and one of 2.5 s is a problem', async () => {
+  const shop = await Shop.of(3);
+  shop.node(2).runtime.pause(700);
+  await shop.sleep(2_000);
+  await assertFine(shop);
+  const { notes } = JSON.parse((await shop.run(['status', '--json'])).output) as {
+    notes: string[];
+  };
+  assert.match(notes.join(), /^the event loop of d2 stalled for \d+ ms/);
+  shop.node(3).runtime.pause(2_500);
+  await shop.sleep(5_000);
+  assert.match((await shop.run(['status'])).output, /DEGRADED.*\n +the event loop of d3 stalls/);
+  await shop.close();
+});
+
+for (const leavesAfterMs of [0, 500]) {
+  test(`a rollout is OK if DNS lists a stopped member, and the last old one leaves after ${leavesAfterMs} ms`, async () => {
+    const shop = await Shop.of(4);
+    const operator = '10.9.9.9';
+    const stop = async (number: number): Promise<void> => {
+      const { db, host } = shop.node(number);
+      await db.stop();
+      // The address of a removed pod does not even refuse.
+      for (const other of [operator, ...shop.dbs.map((node) => node.host)])
+        if (other !== host) shop.network.cut(host, other);
+    };
+    await shop.settle(stop(1));
+    shop.clock.schedule(leavesAfterMs, () => void stop(2));
+    const seeds = shop.dbs.flatMap(({ host }) => ['--seed', host]);
+    const { output, exitCode } = await shop.run(['status', ...seeds], { host: operator });
+    assert.deepEqual([output, exitCode], ['shop: OK, 2 members\n', 0]);
+    await shop.close();
+  });
+}
+
 slow('an even split is found from one seed, with its cause and the keys that differ', async () => {
   const shop = await Shop.of(4);
   shop.flags(1).set('checkout', 'old');

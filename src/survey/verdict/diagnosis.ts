@@ -37,7 +37,7 @@ export interface Diagnosis {
   readonly lastKnown: readonly (Finding & { readonly ageMs: number })[];
   /** Which keys admit members, unless that is only the key in use. It is no problem by itself. */
   readonly keys: readonly string[];
-  /** What could not be checked, and the members that are joining. */
+  /** What could not be checked, the members that are joining, and short stalls. */
   readonly notes: readonly string[];
 }
 
@@ -111,6 +111,7 @@ export function diagnose(
       ...sightNotes(survey),
       ...queryNotes(survey.members.filter(reach.isUnasked)),
       ...joiningNotes(survey),
+      ...health.stallNotes(members),
       ...versionNotes(survey),
       ...health.exposureNotes(members),
     ],

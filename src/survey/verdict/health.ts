@@ -9,17 +9,15 @@ import { RECENT_MS } from './finding.ts';
  * Findings about single members: their event loops, settings, limits, files and warnings.
  */
 
-/** Event loops that stall. One that has been quiet for a minute is cured. */
+/** Event loops that stall for long or often. One that has been quiet for a minute is cured. */
 export function findStalls(members: readonly Answered[]): Finding[] {
   const fix =
     'find long synchronous work in that process (node --cpu-prof) and move it into a worker thread';
   return members.flatMap(({ name, status }): Finding | [] => {
-    const { loopDelayMs, stalls, lastMinute, lastLong } = status;
-    const recentMs = lastMinute?.longestMs ?? (stalls.agoMs < MINUTE_MS ? stalls.longestMs : 0);
-    const longestMs = Math.max(recentMs, loopDelayMs);
-    const share = lastMinute?.share ?? 0;
+    const { lastMinute, lastLong } = status;
+    const { isProblem, longestMs, share } = stallsOf(status);
     const loop = `the event loop of ${name}`;
-    if (longestMs >= LONG_STALL_MS || share >= STALLED_SHARE) {
+    if (isProblem) {
       const part = lastMinute === null ? '' : `, ${Math.ceil(100 * share)} % of the last minute`;
       return {
         code: 'stall',
@@ -32,6 +30,28 @@ export function findStalls(members: readonly Answered[]): Finding[] {
     const problem = `${loop} stalled for ${duration(lastLong.stallMs)}, ${duration(lastLong.agoMs)} ago`;
     return { code: 'stall', problem, fix, isCured: true };
   });
+}
+
+/** Stalls that are too short and too rare to be a problem, as a garbage collection or a busy host causes them. */
+export function stallNotes(members: readonly Answered[]): string[] {
+  const notes = members.flatMap(({ name, status }) => {
+    const { isProblem, longestMs } = stallsOf(status);
+    if (isProblem || longestMs < NOTED_STALL_MS) return [];
+    return `the event loop of ${name} stalled for ${duration(longestMs)} within the last minute`;
+  });
+  return notes.slice(0, MAX_NAMED);
+}
+
+/** The longest stall of the last minute, and the share of that minute that was lost. */
+function stallsOf({ loopDelayMs, stalls, lastMinute }: Status): {
+  isProblem: boolean;
+  longestMs: number;
+  share: number;
+} {
+  const recentMs = lastMinute?.longestMs ?? (stalls.agoMs < MINUTE_MS ? stalls.longestMs : 0);
+  const longestMs = Math.max(recentMs, loopDelayMs);
+  const share = lastMinute?.share ?? 0;
+  return { isProblem: longestMs >= LONG_STALL_MS || share >= STALLED_SHARE, longestMs, share };
 }
 
 /** Keys and timings that differ between members. */
@@ -154,6 +174,8 @@ function isOver(past: PastWarning, { status }: Answered, members: readonly Answe
   const { warning, agoMs, host } = past;
   // A member that is still joining says so in its status.
   if (warning === 'WARN_JOINING') return true;
+  // If the member has missed a cluster, the survey finds the split.
+  if (warning === 'WARN_READY_ALONE') return true;
   if (warning === 'WARN_ALONE') return status.members > 1;
   const isRestarted = (sender: Answered): boolean =>
     sender.address.host === host && sender.status.uptimeMs < agoMs;
@@ -195,6 +217,8 @@ const REPEATED = new Set([
 /** A cause that recurs once a minute can just miss the end of the throttle's minute. */
 const REPEAT_MS = 150_000;
 const MINUTE_MS = 60_000;
-const LONG_STALL_MS = 500;
+const NOTED_STALL_MS = 500;
+/** With the default timings, a member that stalls this long misses a probe, and is suspected. */
+const LONG_STALL_MS = 2_000;
 const STALLED_SHARE = 0.05;
 const NEAR_LIMIT = 0.8;
