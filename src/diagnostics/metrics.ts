@@ -85,6 +85,11 @@ export function metrics(db: NetworkDB): readonly Metric[] {
         Object.values(tables.networks).filter(({ joiningCause }) => joiningCause === cause).length,
       ]),
     ),
+    single(
+      'networkdb_ready_alone_total',
+      "Times that this node became ready without anybody's tables, because its seeds were silent.",
+      sumOf(counters, 'warnings.WARN_READY_ALONE'),
+    ),
     ...COUNTERS.map(([name, help, counted]) => single(name, help, sumOf(counters, counted))),
     single('networkdb_loop_stalled_seconds_total', stalled, membership.stalledMs / 1_000),
     labelled(

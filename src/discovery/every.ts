@@ -1,6 +1,6 @@
 import type { JoinTarget, Seeds } from '../memberlist/index.ts';
 import { withOrigin } from '../memberlist/index.ts';
-import { StateError, Validator, within } from '../runtime/index.ts';
+import { isOutage, StateError, Validator, within } from '../runtime/index.ts';
 
 /**
  * Polls your function for seed addresses.
@@ -32,12 +32,17 @@ export function every(
         if (signal.aborted) return;
         const reason = error instanceof Error ? error.message : String(error);
         node.warn(`seed discovery failed: ${reason}`, { error });
-        latest ??= withOrigin([], { missing: 'seed discovery has failed so far' });
+        const missing = `seed discovery has failed: ${reason}`;
+        if (!hasSeeds(latest)) latest = withOrigin([], { missing, isOutage: isOutage(error) });
       }
       yield latest ?? [];
       await node.pause(ms);
     }
   };
+}
+
+function hasSeeds(list: readonly JoinTarget[] | null): boolean {
+  return list !== null && list.length > 0;
 }
 
 /** @throws ConfigError with `ERR_CONFIG_INVALID` */

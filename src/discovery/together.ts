@@ -55,6 +55,7 @@ function merged(lists: readonly (readonly JoinTarget[])[]): readonly JoinTarget[
   const origins = lists.map(originOf);
   return withOrigin(lists.flat(), {
     missing: origins.find(({ missing }) => missing !== undefined)?.missing,
+    isOutage: origins.some(({ isOutage }) => isOutage === true),
     services: origins.flatMap(({ services = [] }) => services),
   });
 }

@@ -79,7 +79,7 @@ export class Memberlist implements AsyncDisposable {
     this.longLived = parts.longLived;
     this.queries = QueryClient.of(parts);
     this.bearings = {
-      seedDoubt: () => parts.seeds.doubt(parts.rejoin.guesses()),
+      seedDoubts: () => parts.seeds.doubts(parts.rejoin.guesses()),
       isOnlySeed: () => parts.seeds.listsOnlyUs(),
       searchedMs: () => parts.seeds.searchedMs,
       askSeedsAgain: () => parts.rejoin.askAgain(),

@@ -46,7 +46,8 @@ export type WarningCode =
   | 'WARN_TABLE_LIFETIME'
   | 'WARN_SYNC_INCOMPLETE'
   | 'WARN_ADVERTISE_GUESSED'
-  | 'WARN_JOINING';
+  | 'WARN_JOINING'
+  | 'WARN_READY_ALONE';
 
 export type Raise = (code: WarningCode, message: string, fields: LogFields) => void;
 
@@ -83,9 +84,20 @@ export class Warner {
     this.raise('WARN_LIMIT', `${option}: ${text}`, { option, ...fields });
   }
 
-  protected throttled(code: WarningCode, text: string, fields: LogFields, subject = ''): void {
+  /** @param subject - by default the meaning of the text, so that another problem with the same code is raised too */
+  protected throttled(
+    code: WarningCode,
+    text: string,
+    fields: LogFields,
+    subject: string = meaningOf(text),
+  ): void {
     if (this.throttle.isDue(code, subject)) this.raise(code, text, fields);
   }
+}
+
+/** A message without its numbers, addresses and random ids, which change while the problem stays the same. */
+export function meaningOf(message: string): string {
+  return message.replace(/[\da-f]+/gi, (digits) => (/\d/.test(digits) ? '#' : digits));
 }
 
 export function messageOf(error: unknown): string {

@@ -213,6 +213,12 @@ const hostnameRule = rule.where<string | null>(
   (given) =>
     typeof given === 'string' && given.isWellFormed() && utf8Length(given) <= MAX_HOSTNAME_BYTES,
 );
+/** Also checks the environment variable. */
+export const silentSeedsRule: rule.Rule<SilentSeeds | null> = rule.where<SilentSeeds | null>(
+  null,
+  "'wait' or 'ignore'",
+  (given) => given === 'wait' || given === 'ignore',
+);
 const tagsRule = rule.where<Tags>({}, TAGS[1], TAGS[0]);
 
 /** Options of a {@link NetworkDB}: the membership options plus the table options. */
@@ -231,6 +237,15 @@ export interface NetworkDBOptions extends Omit<MemberlistOptions, 'limits'> {
    * @defaultValue none
    */
   readonly tags?: Tags;
+  /**
+   * What a new member does if no ready member has sent it the tables, and a seed does not answer. With `wait` it stays
+   * joining until that seed answers or is no longer listed, so a deploy stalls and loses nothing. With `ignore` it is
+   * ready alone after `dns.cacheMs` at the latest, as an offline laptop may need.
+   *
+   * @defaultValue `NETWORKDB_SILENT_SEEDS`, or else unset: it stays joining only while every lookup of its seeds fails
+   * and no tables file has given it entries
+   */
+  readonly silentSeeds?: 'wait' | 'ignore';
   /** Periodic log lines. They need a `logger`. */
   readonly logging?: Partial<LoggingOptions>;
   /** Replication and retention of tables. */
@@ -238,6 +253,8 @@ export interface NetworkDBOptions extends Omit<MemberlistOptions, 'limits'> {
   /** Caps on what peers can make this node hold or do. */
   readonly limits?: Partial<MemberlistLimits & TableLimits>;
 }
+
+export type SilentSeeds = NonNullable<NetworkDBOptions['silentSeeds']>;
 
 /** Options of the table engine. */
 export interface TablesOptions extends Required<TableTimings> {
@@ -255,6 +272,8 @@ export interface TablesOptions extends Required<TableTimings> {
   readonly allowSlash: boolean;
   /** How long a member looks for its cluster before it is ready alone. */
   readonly dnsCacheMs: number;
+  /** Null if the option is unset. */
+  readonly silentSeeds: SilentSeeds | null;
   readonly limits: TableLimits;
 }
 
@@ -276,7 +295,7 @@ export interface NetworkDBConfig {
 export function resolveNetworkDBConfig(options: NetworkDBOptions): NetworkDBConfig {
   const validator = new Validator();
   rule.requireGroup(options, validator);
-  const { tables: timings, limits, hostname, tags, logging, ...others } = options;
+  const { tables: timings, limits, hostname, tags, logging, silentSeeds, ...others } = options;
   const [tableLimits, memberLimits] = splitLimits(limits ?? {});
   const memberlist = readMemberlistOptions({ ...others, limits: memberLimits }, validator);
   const { intervalMs, nodes, retransmitMult, maxBytesPerSecond } = memberlist.gossip;
@@ -295,6 +314,7 @@ export function resolveNetworkDBConfig(options: NetworkDBOptions): NetworkDBConf
     pacesLinks: others.gossip?.maxBytesPerSecond !== undefined,
     allowSlash: memberlist.wire !== 'memberlist',
     dnsCacheMs: memberlist.dns.cacheMs as number,
+    silentSeeds: silentSeedsRule(silentSeeds, 'silentSeeds', validator),
     limits: rule.group(LIMIT_RULES)(tableLimits, 'limits', validator),
   });
   const own = {

@@ -5,12 +5,15 @@ import { byteSize, TokenBucket } from '../runtime/index.ts';
 
 /** The warnings of the table layer. */
 export class TableWarnings extends Warner {
-  /** For warnings without a subject that are worth a few at once. */
-  readonly #burst: TokenBucket;
+  /** These warnings are worth a few at once. Each has a budget of its own, so that neither hides the other. */
+  readonly #featureLimits: TokenBucket;
+  readonly #hostileTimes: TokenBucket;
 
   constructor(clock: Clock, raise: Raise) {
     super(clock, raise);
-    this.#burst = new TokenBucket(clock, { perSecond: 1 / 60, burst: 5 });
+    const pace = { perSecond: 1 / 60, burst: 5 };
+    this.#featureLimits = new TokenBucket(clock, pace);
+    this.#hostileTimes = new TokenBucket(clock, pace);
   }
 
   // Seeds
@@ -20,11 +23,16 @@ export class TableWarnings extends Warner {
     this.raise('WARN_ALONE', text, { seeds, error });
   }
 
+  stillJoining(network: string, reason: string): void {
+    const text = `this member is still joining ${network}, because ${reason}`;
+    this.throttled('WARN_JOINING', text, { network }, network);
+  }
+
   readyAlone(network: string, afterMs: number, doubt: string): void {
     const text =
-      `no ready member of ${network} answered within ${afterMs / 1_000} s, so this one is ready without ` +
-      `anybody's tables; it waited because ${doubt}`;
-    this.raise('WARN_JOINING', text, { network, afterMs });
+      `this member is ready on ${network} without anybody's tables, although ${doubt}: ` +
+      'if older members run, do not stop them before this one has met them';
+    this.raise('WARN_READY_ALONE', text, { network, afterMs });
   }
 
   /** Passes on a problem in the words of a seed source. */
@@ -46,7 +54,7 @@ export class TableWarnings extends Warner {
 
   tablesDiverge(name: keyof typeof AT_TABLE_LIMIT, limit: number, node: string): void {
     const text = `tables will differ from those of ${node} until the limit is raised or entries are deleted`;
-    this.limit(name, text, { limit, node }, 'diverged');
+    this.limit(name, text, { limit, node }, `${name} diverged`);
   }
 
   writesRefused(limit: number, fields: LogFields): void {
@@ -63,7 +71,7 @@ export class TableWarnings extends Warner {
 
   /** Passes on a limit in the words of a feature built on networks. */
   featureLimit(message: string, fields: LogFields): void {
-    if (this.throttle.isDue('featureLimit', message) && this.#burst.tryTake())
+    if (this.throttle.isDue('featureLimit', message) && this.#featureLimits.tryTake())
       this.raise('WARN_LIMIT', message, fields);
   }
 
@@ -90,7 +98,7 @@ export class TableWarnings extends Warner {
     const text =
       `the handler of the service ${service} has not finished ${calls} call(s), ${graceMs / 1_000} s after ` +
       'their callers stopped waiting: let it end when the signal of its call aborts';
-    this.throttled('WARN_LISTENER', text, { hook: 'serve', service, calls }, service);
+    this.throttled('WARN_LISTENER', text, { hook: 'serve', service, calls }, `serve ${service}`);
   }
 
   // Writes
@@ -98,7 +106,7 @@ export class TableWarnings extends Warner {
   hostileTime(fields: LogFields): void {
     const text =
       "tables: an event was refused because its Lamport time is far ahead of the cluster's; it may be forged";
-    if (this.#burst.tryTake()) this.raise('WARN_HOSTILE_TIME', text, fields);
+    if (this.#hostileTimes.tryTake()) this.raise('WARN_HOSTILE_TIME', text, fields);
   }
 
   blindOverwrite(

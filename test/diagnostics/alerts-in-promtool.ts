@@ -243,6 +243,22 @@ void test('a node with the wrong key fires', async () => {
   assert.equal(status, 0, String(stderr));
 });
 
+for (const [silentSeeds, alert] of [
+  ['wait', 'ClusterMemberStillJoining'],
+  ['ignore', 'ClusterMemberReadyAlone'],
+] as const) {
+  void test(`a node whose seed is silent fires ${alert} with silentSeeds ${silentSeeds}`, async () => {
+    const scraped = new Scraped(await Shop.of(1));
+    const { shop } = scraped;
+    const { db, host } = await shop.spawnDb({ encryption: { keys: [KEY] }, silentSeeds });
+    shop.network.cut(host, '10.1.0.1');
+    await assert.rejects(shop.settle(db.join(['10.1.0.1'])));
+    await shop.settle(db.joinNetwork('shop'));
+    await scraped.pass(180);
+    scraped.expect([alert], /^networkdb_(joining|ready)/);
+  });
+}
+
 void test('every alert has fired', () => {
   const names = readFileSync(RULES, 'utf8').match(/(?<=alert: )\w+/g) ?? [];
   assert.deepEqual([...covered].sort(), [...names].sort());

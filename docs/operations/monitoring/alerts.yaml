@@ -47,6 +47,24 @@ groups:
         annotations:
           summary: The seeds of {{ $labels.instance }} refuse it.
           description: If it is yours, restart it with your current key and label.
+      # The counter has often risen before the first scrape, so increase() would not see it.
+      - alert: ClusterMemberReadyAlone
+        expr: >
+          max_over_time(networkdb_ready_alone_total[15m]) > 0
+          unless max_over_time(networkdb_ready_alone_total[15m] offset 15m) > 0
+        labels:
+          severity: page
+        annotations:
+          summary: "{{ $labels.instance }} became ready without anybody's tables, because its seeds were silent."
+          description: If a deploy is running, pause it before it stops the members that have the tables. WARN_READY_ALONE in the log names the seed.
+      - alert: ClusterMemberStillJoining
+        expr: networkdb_joining_by_reason{reason!="refused"} > 0
+        for: 2m
+        labels:
+          severity: page
+        annotations:
+          summary: '{{ $labels.instance }} has been joining for minutes, and waits for its {{ $labels.reason }}.'
+          description: It is not ready, so a deploy stalls. Its ready route and networkdb status name the cause and the way out.
       - alert: ClusterTablesDiffer
         expr: max by (job) (networkdb_member_lag_seconds) > 60
         for: 2m

@@ -7,15 +7,22 @@ import type { Address } from '../../runtime/index.ts';
 
 /** Why the seeds do not show that this node is among the first. */
 export interface SeedDoubt {
+  /**
+   * - `refused`: a seed has refused this node, so there is a cluster, and waiting does not help.
+   * - `outage`: every lookup has failed, so this node has nobody to ask.
+   * - `silent`: a host or a seed source has not answered, or some of the lookups have failed.
+   * - `stale`: a DNS answer does not list this node, so it may lack others too.
+   * - `timedOut`: a host that is given by its address has let a connection time out.
+   * - `recheck`: a host had answered before a member failed, and has not been asked since.
+   */
+  readonly kind: 'refused' | 'outage' | 'silent' | 'stale' | 'timedOut' | 'recheck';
   readonly text: string;
-  /** A seed has refused this node, so there is a cluster, and waiting does not help. */
-  readonly isRefusal: boolean;
 }
 
 /** What the layer above can ask. */
 export interface Bearings {
-  /** Null if the seeds are current and all have been asked. */
-  seedDoubt(): SeedDoubt | null;
+  /** Empty if the seeds are current and all have replied. Failures come before their consequences. */
+  seedDoubts(): readonly SeedDoubt[];
   /** Whether the seeds are DNS names that list this node's address and no other. */
   isOnlySeed(): boolean;
   /** Milliseconds since the node was first given seeds. */
@@ -36,7 +43,7 @@ export interface Bearings {
 
 /** What the layer above is told. */
 export interface BearingsDelegate {
-  /** `seedDoubt()` may have changed. */
+  /** `seedDoubts()` may have changed. */
   onSeeds(): void;
   /** `nameHolder()` has changed. */
   onNameHolder(): void;

@@ -4,6 +4,7 @@ import type { Ports } from '../config/ports.ts';
 import type { Member, MemberRecord } from '../members/member.ts';
 import { toMember } from '../members/member.ts';
 import type { Warner, Warning, WarningCode } from '../warner.ts';
+import { meaningOf } from '../warner.ts';
 import type { MemberlistDelegates, MemberObserver } from '../delegates/delegates.ts';
 import type { EventItem, EventTap } from './event-stream.ts';
 
@@ -164,16 +165,16 @@ export class MemberEvents {
     const message = printable(text);
     this.#context.counters.add(`warnings.${code}`);
     this.#warnings.warn({ code, ...fields }, message);
-    if (this.#isUnheard(code)) this.#context.ports.printWarning(code, message);
+    if (this.#isUnheard(code, message)) this.#context.ports.printWarning(code, message);
     this.listeners.emit('warning', Object.freeze({ code, message, fields: Object.freeze(fields) }));
   }
 
   /** Whether a warning would go unseen, and is due to be printed. */
-  #isUnheard(code: WarningCode): boolean {
+  #isUnheard(code: WarningCode, message: string): boolean {
     const { delegates, ports, throttle } = this.#context;
     if (ports.hasLogger || (delegates.hearsWarnings?.() ?? this.listeners.isHeard('warning')))
       return false;
-    return throttle.isDue('printed', code);
+    return throttle.isDue(`printed ${code}`, meaningOf(message));
   }
 
   #report(record: MemberRecord, hook: keyof MemberObserver, event: MemberChange): void {

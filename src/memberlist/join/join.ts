@@ -153,7 +153,7 @@ export class Joiner {
     const endpoint = parseJoinTarget(step.target, commonPort(this.#context));
     resolveJoinTarget(this.#context.ports.resolver, endpoint, (error, endpoints) => {
       if (this.#isOver) return;
-      this.#context.seeds.resolved(endpoint.host, endpoints);
+      this.#context.seeds.resolved(endpoint.host, endpoints, error);
       const chosen = this.#hooks.choose?.(endpoints) ?? endpoints;
       const { bindPorts } = this.#context.config;
       const ports = bindPorts === null || hasPort(step.target) ? [] : portsOf(bindPorts).slice(1);

@@ -83,6 +83,7 @@ export class Rejoin {
     listeners.on('fail', ({ name, host, port }) => {
       this.lost.add({ name, address: { host, port } }, this.#context.ports.clock.now());
       reconnect?.wake();
+      this.#context.seeds.memberFailed();
     });
     listeners.on('join', ({ name, isLocal }) => {
       this.lost.delete(name);

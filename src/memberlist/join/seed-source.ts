@@ -33,6 +33,8 @@ export type Seeds = (node: Seeker, signal: AbortSignal) => AsyncIterable<readonl
 export interface ListOrigin {
   /** Why the list may lack seeds, such as a source that has not answered. */
   readonly missing?: string | undefined;
+  /** Whether they are missing because a server is known to be down or out of reach. */
+  readonly isOutage?: boolean;
   /** The parts of the list that are answers of DNS. */
   readonly services?: readonly { readonly name: string; readonly targets: readonly JoinTarget[] }[];
 }

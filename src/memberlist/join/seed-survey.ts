@@ -1,5 +1,5 @@
 import type { Address, GossipError } from '../../runtime/index.ts';
-import { canonicalHost, formatAddress, isLocalScope } from '../../runtime/index.ts';
+import { canonicalHost, formatAddress, isLocalScope, isOutage } from '../../runtime/index.ts';
 import { portsOf } from '../config/port-range.ts';
 import type { SeedDoubt } from '../delegates/bearings.ts';
 import { isClosedPort, isRefusal } from '../health/refusals.ts';
@@ -18,8 +18,12 @@ import type { ListOrigin } from './seed-source.ts';
 
 type Context = Uses<'config' | 'delegates' | 'local' | 'ports'>;
 
-/** How the latest contact with an address ended. `unclear` is something that listens, but gave no member list. */
-type Outcome = 'answered' | 'closed' | 'silent' | 'unclear' | { readonly refusal: string };
+/**
+ * How the latest contact with an address ended. `unclear` is something that listens, but gave no member list.
+ * `outdated` is an answer from before a member failed.
+ */
+type Outcome =
+  'answered' | 'outdated' | 'closed' | 'silent' | 'unclear' | { readonly refusal: string };
 
 /** The oldest outcomes are forgotten beyond this. They would be asked again. */
 const MAX_OUTCOMES = 8_192;
@@ -32,6 +36,8 @@ export class SeedSurvey {
   #beganAt: number | null = null;
   /** The hosts in the latest answer for each DNS name among the targets; null before the first. */
   #answers = new Map<string, readonly string[] | null>();
+  /** Why the latest lookup of a name got no answer. A name that does not exist is not listed. */
+  readonly #failures = new Map<string, string>();
   readonly #outcomes = new Map<string, Outcome>();
   readonly #contacting = new Set<string>();
 
@@ -52,6 +58,8 @@ export class SeedSurvey {
     this.#targets = [...targets];
     const names = targets.map((target) => this.#endpointOf(target).host).filter(isDnsName);
     this.#answers = new Map(names.map((name) => [name, this.#answers.get(name) ?? null]));
+    for (const name of this.#failures.keys())
+      if (!this.#answers.has(name)) this.#failures.delete(name);
     if (targets.length > 0) this.#beganAt ??= this.#context.ports.clock.now();
     this.#changed();
   }
@@ -64,8 +72,10 @@ export class SeedSurvey {
   }
 
   /** @param endpoints - none if the lookup failed */
-  resolved(name: string, endpoints: readonly Address[]): void {
+  resolved(name: string, endpoints: readonly Address[], error: GossipError | null): void {
     if (!this.#answers.has(name)) return;
+    if (error !== null && isOutage(error)) this.#failures.set(name, error.message);
+    else this.#failures.delete(name);
     this.#answers.set(
       name,
       endpoints.map(({ host }) => host),
@@ -92,6 +102,12 @@ export class SeedSurvey {
     this.#changed();
   }
 
+  /** The failed member may be any seed that has answered, because a seed need not advertise the address that we dial. */
+  memberFailed(): void {
+    for (const [address, outcome] of this.#outcomes)
+      if (outcome === 'answered') this.#outcomes.set(address, 'outdated');
+  }
+
   /** Whether another contact with an address could show anything new. */
   isWorthAsking(address: Address): boolean {
     const key = formatAddress(address);
@@ -100,22 +116,19 @@ export class SeedSurvey {
   }
 
   /**
-   * See `Bearings.seedDoubt`.
+   * See `Bearings.seedDoubts`.
    *
    * @param others - addresses that are searched beside the seeds. Their silence means nothing, but a refusal counts
    */
-  doubt(others: readonly Address[]): SeedDoubt | null {
-    for (const address of others.map(formatAddress)) {
+  doubts(others: readonly Address[]): SeedDoubt[] {
+    const refusals = others.map(formatAddress).flatMap((address) => {
       const outcome = this.#outcomes.get(address);
-      if (typeof outcome === 'object') return refusedBy(address, outcome.refusal);
-    }
-    const doubts = this.#targets.flatMap((target) =>
+      return typeof outcome === 'object' ? refusedBy(address, outcome.refusal) : [];
+    });
+    const ofHosts = this.#targets.flatMap((target) =>
       this.#hostsOf(target).flatMap((host) => this.#doubtAboutHost(target, host) ?? []),
     );
-    const refusal = doubts.find(({ isRefusal }) => isRefusal);
-    if (refusal !== undefined) return refusal;
-    const text = this.#origin.missing ?? this.#doubtAboutNames();
-    return text === undefined ? (doubts[0] ?? null) : { text, isRefusal: false };
+    return [...refusals, ...this.#failedLookups(), ...this.#staleNames(), ...ofHosts];
   }
 
   /** See `Bearings.isOnlySeed`. */
@@ -128,8 +141,23 @@ export class SeedSurvey {
     return this.#targets.length > 0 && this.#targets.every(isOurs);
   }
 
+  /** The seed source and the names that have given no answer. */
+  #failedLookups(): SeedDoubt[] {
+    const { missing, isOutage: isSourceDown = false } = this.#origin;
+    const failures = new Map<string, string>();
+    for (const [name, hosts] of this.#answers) {
+      const failure = this.#failures.get(name);
+      if (failure !== undefined) failures.set(name, `the lookup of ${name} failed (${failure})`);
+      else if (hosts === null) failures.set(name, `the lookup of ${name} has not ended yet`);
+    }
+    const hasFailed = (target: JoinTarget): boolean => failures.has(this.#endpointOf(target).host);
+    const hasNobody = (isSourceDown || failures.size > 0) && this.#targets.every(hasFailed);
+    const texts = [...(missing === undefined ? [] : [missing]), ...failures.values()];
+    return texts.map((text) => ({ kind: hasNobody ? 'outage' : 'silent', text }));
+  }
+
   /** The host names of an SRV answer count as one name. */
-  #doubtAboutNames(): string | undefined {
+  #staleNames(): SeedDoubt[] {
     const services = this.#origin.services ?? [];
     const hostOf = (target: JoinTarget): string => this.#endpointOf(target).host;
     const ofServices = new Set(services.flatMap(({ targets }) => targets.map(hostOf)));
@@ -137,12 +165,12 @@ export class SeedSurvey {
     const names = [...services, ...plain.map((name) => ({ name, targets: [{ host: name }] }))];
     const listsUs = (target: JoinTarget): boolean =>
       this.#hostsOf(target).some((host) => isOwnHost(this.#context, host));
-    const stale = names.find(({ targets }) => !targets.some(listsUs));
-    if (stale !== undefined) {
-      return `DNS does not list this member under ${stale.name}, so its answer may be out of date`;
-    }
-    const unresolved = [...this.#answers].find(([, hosts]) => hosts === null);
-    return unresolved && `${unresolved[0]} has not been looked up yet`;
+    return names
+      .filter(({ targets }) => !targets.some(listsUs))
+      .map(({ name }) => ({
+        kind: 'stale',
+        text: `DNS does not list this member under ${name}, so its answer may be out of date`,
+      }));
   }
 
   #doubtAboutHost(target: JoinTarget, host: string): SeedDoubt | null {
@@ -158,12 +186,14 @@ export class SeedSurvey {
     if (outcomes.includes('answered')) return null;
     const refused = outcomes.find((outcome) => typeof outcome === 'object');
     if (refused !== undefined) return refusedBy(host, refused.refusal);
+    if (outcomes.includes('outdated'))
+      return { kind: 'recheck', text: `the seed ${host} has not answered since a member failed` };
     // A sidecar accepts connections to empty ports. The workers on this host were looked for on loopback, which it leaves alone.
     const isSearched = ports.length > 1 && host === this.#context.local.address.host;
     const isOpen = outcomes.includes(undefined) || (outcomes.includes('unclear') && !isSearched);
-    const isSilent = isDnsName(written) && !outcomes.includes('closed');
-    if (!isOpen && !isSilent) return null;
-    return { text: `the seed ${host} has not answered`, isRefusal: false };
+    if (!isOpen && outcomes.includes('closed')) return null;
+    const kind = isOpen || isDnsName(written) ? 'silent' : 'timedOut';
+    return { kind, text: `the seed ${host} has not answered` };
   }
 
   #hostsOf(target: JoinTarget): readonly string[] {
@@ -210,5 +240,5 @@ function outcomeOf(error: GossipError | null): Outcome {
 }
 
 function refusedBy(seed: string, message: string): SeedDoubt {
-  return { text: `the seed ${seed} refuses this member: ${message}`, isRefusal: true };
+  return { kind: 'refused', text: `the seed ${seed} refuses this member: ${message}` };
 }

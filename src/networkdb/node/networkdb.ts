@@ -51,7 +51,7 @@ import { FailedMembers } from './queries/failed-members.ts';
 import type { FileTrouble } from './queries/file-health.ts';
 import { FileHealth } from './queries/file-health.ts';
 import { SeedFollower } from './seeds/seed-follower.ts';
-import { seedsFromEnvironment } from './seeds/seeds-variable.ts';
+import { seedsFromEnvironment, withVariables } from './seeds/seeds-variable.ts';
 import { takeLastItems } from './last-items.ts';
 import { Stop } from './stop.ts';
 import type { Tags } from '../tags.ts';
@@ -160,13 +160,14 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
    * Starts a node and binds its sockets. It is a single-node cluster until it joins.
    *
    * If the environment variable `NETWORKDB_SEEDS` is set, the node joins automatically, like
-   * `join(env('NETWORKDB_SEEDS'))` with `networkdb/discovery`. Any `runtime` override except a logger disables this.
+   * `join(env('NETWORKDB_SEEDS'))` with `networkdb/discovery`. It also reads `NETWORKDB_SILENT_SEEDS`. Any `runtime`
+   * override except a logger disables both.
    *
    * @throws ConfigError with `ERR_CONFIG_INVALID`, listing every problem
    * @throws TransportError with `ERR_ADDRESS_IN_USE` or `ERR_ADDRESS_UNAVAILABLE`; `ERR_FILE` for `tables.file`
    */
   static async create(options: NetworkDBOptions = {}): Promise<NetworkDB> {
-    return NetworkDB.start(options, async (db) => {
+    return NetworkDB.start(withVariables(options), async (db) => {
       const seeds = await seedsFromEnvironment(options.runtime);
       if (seeds !== null) await db.join(seeds);
     });

@@ -122,7 +122,11 @@ export interface Transport {
 
 /** Turns host names into IP addresses. */
 export interface Resolver {
-  /** Every address of `host`, canonical, without duplicates; an error when there is none. */
+  /**
+   * Every address of `host`, canonical, without duplicates; an error when there is none. If the name server gave no
+   * answer, the error or its `cause` should have a code that says so, such as `ERR_TIMEOUT` or `EAI_AGAIN`. Any other
+   * error counts as the answer that the name does not exist.
+   */
   lookup(host: string, done: (error: GossipError | null, hosts: readonly string[]) => void): void;
   /**
    * Returns a resolver for a node's `dns.timeoutMs`, after which lookups fail with `ERR_NAME_LOOKUP`.

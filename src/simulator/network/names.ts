@@ -139,9 +139,10 @@ export class MemoryResolver implements Resolver {
       const found = literal === null ? this.#names.answer(host, isLate) : [literal];
       const hosts = [...new Set(found)];
       if (hosts.length > 0) return done(null, hosts);
-      const cause = isLate ? new Error(`no answer within ${timeoutMs} ms`) : undefined;
-      const hint = isLate || this.#names.isFailing ? '' : ': define it with names.set()';
-      const text = `no address found for ${host}${hint}`;
+      const why = isLate ? `no answer within ${timeoutMs} ms` : 'the name server has failed';
+      const isDown = isLate || this.#names.isFailing;
+      const cause = isDown ? Object.assign(new Error(why), { code: 'EAI_AGAIN' }) : undefined;
+      const text = `no address found for ${host}: ${isDown ? why : 'define it with names.set()'}`;
       done(new TransportError('ERR_NAME_LOOKUP', text, { host, cause }), []);
     });
   }

@@ -15,6 +15,7 @@ import { checkName } from '../../store/names.ts';
 import type { NetworkStats } from '../engine/stats.ts';
 import type { Network } from '../network.ts';
 import { NetworkDB } from '../networkdb.ts';
+import { withSilentSeedsVariable } from '../seeds/seeds-variable.ts';
 import type { ClusterOptions } from './cluster-options.ts';
 import { planCluster } from './cluster-options.ts';
 import { readClusterEnvironment } from './environment.ts';
@@ -29,6 +30,13 @@ export interface JoinClusterOptions extends NetworkDBOptions, WaitOptions {
    * @defaultValue the seeds in `NETWORKDB_SEEDS`
    */
   readonly seeds?: readonly JoinTarget[] | Seeds | undefined;
+  /**
+   * With `false`, the call resolves while the member may still be joining, so that a service can answer probes and
+   * Prometheus meanwhile. Await `network.ready()` before you serve requests.
+   *
+   * @defaultValue true
+   */
+  readonly waitForReady?: boolean | undefined;
 }
 
 /** The result of {@link joinCluster}. */
@@ -57,8 +65,9 @@ const REFUSAL_CURE =
  * Creates a node, joins its cluster and a network, and resolves when the member is ready. End it with `db.stop()`.
  *
  * It reads `CLUSTER_KEY` (or `CLUSTER_KEYS`, `NETWORKDB_KEY`), `NETWORKDB_KEY_FILE`, `NETWORKDB_SEEDS`,
- * `NETWORKDB_LABEL` and `NETWORKDB_TABLES_FILE`; an option wins over its variable. It takes the first free port from
- * 7946 to 7977, unless `bindPort` or `advertisePort` is given. Without a key and seeds it listens on loopback only.
+ * `NETWORKDB_SILENT_SEEDS`, `NETWORKDB_LABEL` and `NETWORKDB_TABLES_FILE`; an option wins over its variable.
+ * It takes the first free port from 7946 to 7977, unless `bindPort` or `advertisePort` is given. Without a key and
+ * seeds it listens on loopback only.
  *
  * Later calls in the process share the node, until it is stopped.
  *
@@ -74,8 +83,16 @@ export async function joinCluster(
   name: string,
   options: JoinClusterOptions = {},
 ): Promise<JoinedCluster> {
-  rule.requireGroup(options, new Validator());
-  const { signal, timeoutMs, ...given } = options;
+  const validator = new Validator();
+  rule.requireGroup(options, validator);
+  const { signal, timeoutMs, waitForReady = true, ...given } = options;
+  validator.check(
+    typeof (waitForReady as unknown) === 'boolean',
+    'waitForReady',
+    waitForReady,
+    'true or false',
+  );
+  validator.throwIfAny();
   checkWait({ signal, timeoutMs });
   checkName('network', name, given.wire !== 'memberlist');
   signal?.throwIfAborted();
@@ -86,7 +103,13 @@ export async function joinCluster(
   shared.users += 1;
   shared.started
     .then(async (db) => {
-      if (outcome.isOpen) outcome.resolve({ db, network: await enter(db, name, clock) });
+      if (!outcome.isOpen) return;
+      const network = await enter(db, name);
+      const ready = untilReady(db, network, name, clock);
+      if (waitForReady) await ready;
+      // The caller learns of a failure from `network.ready()`.
+      else ready.catch(() => undefined);
+      outcome.resolve({ db, network });
     })
     .catch((error: unknown) => outcome.reject(error));
   try {
@@ -121,7 +144,10 @@ function nodeFor(given: ClusterOptions): SharedNode {
 
 /** Reads the environment now. @returns the function that creates the node */
 function starter(given: ClusterOptions): () => Promise<NetworkDB> {
-  const { notice, options, seeds } = planCluster(given, readClusterEnvironment());
+  const { notice, options, seeds } = planCluster(
+    withSilentSeedsVariable(given),
+    readClusterEnvironment(),
+  );
   return async () => {
     const db = await NetworkDB.start(options, async (created) => {
       if (seeds === null) return;
@@ -132,12 +158,21 @@ function starter(given: ClusterOptions): () => Promise<NetworkDB> {
   };
 }
 
-/** Joins a network, unless another call has, and waits until the member is ready there. */
-async function enter(db: NetworkDB, name: string, clock: Clock): Promise<Network> {
+/** Joins a network, unless another call has. */
+async function enter(db: NetworkDB, name: string): Promise<Network> {
   // While that call waits, other members' flushes do not wait for this one. Its handle exists at once.
   const joining = Promise.resolve(db.network(name) ?? db.joinNetwork(name));
   joining.catch(() => undefined);
-  const network = db.network(name) ?? (await joining);
+  return db.network(name) ?? joining;
+}
+
+/** Waits until the member is ready, and says why if that takes long. */
+async function untilReady(
+  db: NetworkDB,
+  network: Network,
+  name: string,
+  clock: Clock,
+): Promise<void> {
   const timer = clock.schedule(EXPLAIN_AFTER_MS, () => {
     const isRefused = progressOf(db, name)?.joiningCause === 'refused';
     const text = `this member is still joining ${name}, because ${reasonOf(db, name)}`;
@@ -145,7 +180,6 @@ async function enter(db: NetworkDB, name: string, clock: Clock): Promise<Network
   });
   await network.ready().finally(() => timer.cancel());
   await network.synced;
-  return network;
 }
 
 function reasonOf(db: NetworkDB | null, name: string): string {

@@ -1,6 +1,13 @@
 import type { JoinTarget, Memberlist, Seeds, Seeker } from '../../../memberlist/index.ts';
-import { originOf, parseJoinTarget } from '../../../memberlist/index.ts';
-import { GossipError, randomFraction, sample, sleep, StateError } from '../../../runtime/index.ts';
+import { messageOf, originOf, parseJoinTarget } from '../../../memberlist/index.ts';
+import {
+  GossipError,
+  isOutage,
+  randomFraction,
+  sample,
+  sleep,
+  StateError,
+} from '../../../runtime/index.ts';
 import type { Clock, Random, Waiter } from '../../../runtime/index.ts';
 import { TableWarnings } from '../../warnings.ts';
 
@@ -180,6 +187,12 @@ export class SeedFollower {
       },
       warn: (message: string, fields: Readonly<Record<string, unknown>> = {}) => {
         this.#warn.seeds(message, fields);
+        // A source such as etcd retries by itself, and yields nothing until its server answers.
+        if (this.#latest === null && !this.#stop.signal.aborted && isOutage(fields['error']))
+          memberlist.setSeedOrigin({
+            missing: `seed discovery has failed: ${messageOf(fields['error'])}`,
+            isOutage: true,
+          });
       },
     });
   }

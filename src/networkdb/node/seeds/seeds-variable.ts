@@ -1,5 +1,8 @@
 import type { RuntimeOptions, Seeds } from '../../../memberlist/index.ts';
+import { rule, Validator } from '../../../runtime/index.ts';
 import { nodeEnvironment } from '../../../runtime/node/index.ts';
+import type { NetworkDBOptions } from '../../config.ts';
+import { silentSeedsRule } from '../../config.ts';
 import { SEEDS_VARIABLE } from '../one-call/environment.ts';
 
 /**
@@ -8,8 +11,36 @@ import { SEEDS_VARIABLE } from '../one-call/environment.ts';
  * Any runtime override except a logger disables it: a simulated node must not look for real ones.
  */
 export async function seedsFromEnvironment(runtime: RuntimeOptions = {}): Promise<Seeds | null> {
-  const hasPorts = Object.keys(runtime).some((name) => name !== 'logger');
-  if (hasPorts || nodeEnvironment(SEEDS_VARIABLE) === null) return null;
+  if (hasPorts(runtime) || nodeEnvironment(SEEDS_VARIABLE) === null) return null;
   const { env } = await import('../../../discovery/index.ts');
   return env(SEEDS_VARIABLE);
 }
+
+/**
+ * Fills in the option `silentSeeds` from `NETWORKDB_SILENT_SEEDS`.
+ *
+ * @throws ConfigError with `ERR_CONFIG_INVALID`, which names the variable
+ */
+export function withSilentSeedsVariable<Options extends NetworkDBOptions>(
+  options: Options,
+): Options {
+  if (options.silentSeeds !== undefined) return options;
+  const validator = new Validator();
+  const text = nodeEnvironment(SILENT_SEEDS_VARIABLE)?.trim().toLowerCase();
+  const silentSeeds = silentSeedsRule(text, SILENT_SEEDS_VARIABLE, validator);
+  validator.throwIfAny();
+  return silentSeeds === null ? options : { ...options, silentSeeds };
+}
+
+/** The options of `create()`, with `NETWORKDB_SILENT_SEEDS` wherever `NETWORKDB_SEEDS` counts. */
+export function withVariables(options: NetworkDBOptions): NetworkDBOptions {
+  const isReal = rule.isGroup(options) && !hasPorts((options as NetworkDBOptions).runtime);
+  return isReal ? withSilentSeedsVariable(options) : options;
+}
+
+/** Whether a node has a runtime override other than a logger, as a simulated one does. */
+function hasPorts(runtime: RuntimeOptions | null | undefined): boolean {
+  return Object.keys(runtime ?? {}).some((name) => name !== 'logger');
+}
+
+const SILENT_SEEDS_VARIABLE = 'NETWORKDB_SILENT_SEEDS';

@@ -8,6 +8,9 @@ import type { BulkSync } from '../../replication/repair/bulk-sync.ts';
 import type { JoinResult } from '../../replication/repair/join-sync.ts';
 import { isPortClosed, MAX_OTHERS } from '../../replication/repair/join-sync.ts';
 import { othersOn } from '../../replication/repair/peers.ts';
+import { spacesFor } from '../../store/spaces.ts';
+import type { Silence } from './silence.ts';
+import { longestSilence } from './silence.ts';
 
 /*
  * Decides whether this node may act for a network:
@@ -16,7 +19,7 @@ import { othersOn } from '../../replication/repair/peers.ts';
  *      ▲──────────┘ it started alone, and now meets an older cluster
  *
  * Ready needs evidence: the tables of a ready member, or current seeds with nobody ready behind them, or a long
- * silence. `#obstacle` is that rule. The others read the result from the node's attachment.
+ * silence where `silence.ts` allows that. `#obstacle` is that rule. The others read the result from the node's attachment.
  */
 
 /**
@@ -38,6 +41,7 @@ export type StandingContext = Uses<
   | 'nodes'
   | 'options'
   | 'random'
+  | 'store'
   | 'waiters'
   | 'warn'
 >;
@@ -55,9 +59,11 @@ export interface StandingParts {
 
 /** What keeps a member from being ready. */
 interface Obstacle {
-  /** Only `seeds` is mere silence, which a long wait overrides. A refusal is an answer, so the wait starts over. */
+  /** Only `seeds` is mere silence. A refusal is an answer, so the wait starts over. */
   readonly cause: JoiningCause;
   readonly text: string;
+  /** For a silence: how long it holds the member. */
+  readonly wait?: Silence['wait'];
   /** The tables of any of these members would help. */
   readonly sources?: readonly string[];
 }
@@ -71,6 +77,8 @@ const MAX_SEEN = 64;
 export class NetworkStanding {
   readonly #parts: StandingParts;
   readonly #own: OwnAttachment;
+  /** Whether the tables file had entries of this network. A file that an earlier, waiting process made has none. */
+  readonly #hasSavedEntries: boolean;
   readonly #waiting = new Set<Waiter<undefined>>();
   /** The members that have sent their tables since this node began to join, or were asked in vain. */
   #asked = new Set<string>();
@@ -92,12 +100,13 @@ export class NetworkStanding {
   #review: Timer | null = null;
 
   constructor(parts: StandingParts, own: OwnAttachment) {
-    const { clock, membership, options } = parts.state;
+    const { clock, membership, options, store } = parts.state;
     this.#parts = parts;
     this.#own = own;
     this.#joiningSince = clock.now();
-    const searchedMs = membership.bearings?.searchedMs() ?? 0;
-    this.#silentMs = Math.min(searchedMs, options.dnsCacheMs - MIN_RETRIES * RETRY_MS);
+    this.#silentMs = this.#leavingRetries(membership.bearings?.searchedMs() ?? 0);
+    this.#hasSavedEntries =
+      options.file !== null && store.sizeOf(spacesFor(own.network, 'network')) > 0;
   }
 
   get value(): Standing {
@@ -189,7 +198,8 @@ export class NetworkStanding {
     if (this.value === 'joining') this.#noteReadyMembers();
     const obstacle = this.value === 'joining' ? this.#obstacle() : null;
     const hasWaited = this.#silentMs >= this.#parts.state.options.dnsCacheMs;
-    if (obstacle !== null && !(obstacle.cause === 'seeds' && hasWaited)) {
+    const isOverridden = obstacle?.wait === 'over' || (obstacle?.wait === 'cache' && hasWaited);
+    if (obstacle !== null && !isOverridden) {
       if (obstacle.sources !== undefined) this.#fetch(obstacle.sources);
       this.#retry ??= this.#parts.state.life.after(RETRY_MS, () => this.#tryAgain());
       return;
@@ -218,13 +228,21 @@ export class NetworkStanding {
     const unasked = othersOn(state, network).filter((member) => !this.#asked.has(member));
     // In a mass start, each would otherwise fetch from every other. Comparisons bring the rest.
     if (unasked.length > 0 && this.#asked.size < MAX_OTHERS) return waitingFor(unasked);
-    const doubt = this.#knowsReadyCluster() ? null : (bearings?.seedDoubt() ?? null);
-    if (doubt?.isRefusal === true) return { cause: 'refused', text: doubt.text };
+    const doubts = this.#knowsReadyCluster() ? [] : (bearings?.seedDoubts() ?? []);
+    const refusal = doubts.find(({ kind }) => kind === 'refused');
+    if (refusal !== undefined) return { cause: 'refused', text: refusal.text };
+    const silence = longestSilence(doubts, state.options.silentSeeds, this.#hasSavedEntries);
     const [lost] =
       [...this.#seen].find(([it, hasEnded]) => !hasEnded && state.nodes.isFailed(it)) ?? [];
-    const text =
-      lost === undefined ? doubt?.text : `${lost} fell silent before it had sent the tables`;
-    return text === undefined ? null : { cause: 'seeds', text };
+    if (lost === undefined || silence?.wait === 'always')
+      return silence && { cause: 'seeds', ...silence };
+    const text = `${lost} fell silent before it had sent the tables`;
+    return { cause: 'seeds', wait: 'cache', text };
+  }
+
+  /** Caps the time that counts as waited, so that the seeds are still asked a few times before the wait is over. */
+  #leavingRetries(silentMs: number): number {
+    return Math.min(silentMs, this.#parts.state.options.dnsCacheMs - MIN_RETRIES * RETRY_MS);
   }
 
   #noteReadyMembers(): void {
@@ -283,9 +301,14 @@ export class NetworkStanding {
     this.#retry = null;
     this.#mayFetch = true;
     if (this.value !== 'joining') return this.review();
-    const { cause } = this;
-    const isAnswered = cause === 'refused' || this.#readyMembers().length > 0;
-    this.#silentMs = isAnswered ? 0 : this.#silentMs + RETRY_MS;
+    const { options, warn } = this.#parts.state;
+    const { cause, text = '', wait } = this.#obstacle() ?? {};
+    if (cause === 'refused' || this.#readyMembers().length > 0) this.#silentMs = 0;
+    // The time of an outage does not count, or the first answer after it would end the wait before any host is asked.
+    else if (wait === 'always') this.#silentMs = this.#leavingRetries(this.#silentMs);
+    else this.#silentMs += RETRY_MS;
+    if (wait === 'always' && this.joiningMs >= options.dnsCacheMs)
+      warn.stillJoining(this.#own.network, text);
     this.review();
     const isAboutSeeds = cause === 'seeds' || cause === 'refused';
     if (isAboutSeeds && this.#own.readyAt === null) this.#parts.askSeedsAgain();
@@ -293,14 +316,15 @@ export class NetworkStanding {
 
   /** @param silence - what the wait has overridden, if anything */
   #becomeReady(silence: Obstacle | null): void {
-    const { clock, options, warn } = this.#parts.state;
+    const { clock, warn } = this.#parts.state;
+    const afterMs = this.joiningMs;
     this.#isFounder = !this.#hasReadyTables && !this.#hasBeenReady;
     this.#hasBeenReady = true;
     this.#asked = new Set();
     this.#seen.clear();
     this.#elder = null;
     this.#change(clock.now());
-    if (silence !== null) warn.readyAlone(this.#own.network, options.dnsCacheMs, silence.text);
+    if (silence !== null) warn.readyAlone(this.#own.network, afterMs, silence.text);
   }
 
   #change(readyAt: number | null): void {

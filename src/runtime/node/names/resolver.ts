@@ -86,9 +86,11 @@ export function nodeResolver(options: NodeResolverOptions = {}): Resolver {
       askSystem(system, host, systemMs, (cause, addresses) => {
         const found = usableHosts(addresses);
         const isOpen = found.length === 0 && (hasOwnServer || cause instanceof TimeoutError);
-        const answer = (hosts: readonly string[]): void => {
+        const answer = (hosts: readonly string[], tcpError?: unknown): void => {
+          // The system does not know the names of a custom server, so that server's failure says more.
+          const why = (hasOwnServer ? tcpError : null) ?? cause ?? new Error(LINK_LOCAL_PROBLEM);
           if (hosts.length > 0) done(null, hosts);
-          else done(lookupFailed(host, cause ?? new Error(LINK_LOCAL_PROBLEM)), []);
+          else done(lookupFailed(host, why), []);
         };
         const records = RECORDS.filter((record) => {
           const count = found.filter((each) => recordOf(each) === record).length;
@@ -112,8 +114,8 @@ interface Completion {
   readonly logger: Logger;
 }
 
-/** @param done - receives the system's addresses plus any that the name server adds */
-function complete(o: Completion, done: (hosts: readonly string[]) => void): void {
+/** @param done - receives the system's addresses plus any that the name server adds, and a query's error */
+function complete(o: Completion, done: (hosts: readonly string[], error?: unknown) => void): void {
   const { host, records, found, dnsConfigPath, timeoutMs, logger } = o;
   readFile(dnsConfigPath, 'utf8', (readError, text) => {
     const server = readError === null ? firstNameServer(text) : null;
@@ -130,7 +132,7 @@ function complete(o: Completion, done: (hosts: readonly string[]) => void): void
         const known = found.filter((each) => recordOf(each) === record);
         if (known.every((each) => hosts.includes(each))) for (const each of hosts) all.add(each);
         openCount -= 1;
-        if (openCount === 0) done([...all]);
+        if (openCount === 0) done([...all], error);
       });
     }
   });

@@ -15,14 +15,28 @@ export type SystemLookup = (
   done: (cause: unknown, addresses: readonly string[]) => void,
 ) => void;
 
-/** Runs `getaddrinfo` in the thread pool. It cannot be cancelled. */
+/** The callers of each lookup that is still running. */
+const running = new Map<string, Parameters<SystemLookup>[2][]>();
+
+/**
+ * Runs `getaddrinfo` in the thread pool. It cannot be cancelled, and takes many seconds while the name server is
+ * down. So callers share a running lookup of the same name: a node that asks every second would fill the pool's queue.
+ */
 export const systemLookup: SystemLookup = (host, family, done) => {
+  const key = `${family} ${host}`;
+  const callers = running.get(key) ?? [];
+  if (callers.push(done) > 1) return;
+  running.set(key, callers);
+  const answer: typeof done = (cause, addresses) => {
+    running.delete(key);
+    for (const caller of callers) caller(cause, addresses);
+  };
   try {
     lookup(host, { family, all: true, verbatim: true }, (cause, found) => {
-      done(cause, cause === null ? found.map(({ address }) => address) : []);
+      answer(cause, cause === null ? found.map(({ address }) => address) : []);
     });
   } catch (cause) {
-    soon(() => done(cause, []));
+    soon(() => answer(cause, []));
   }
 };
 

@@ -139,3 +139,27 @@ test('a call that times out says why, and leaves no node behind', async (t) => {
     assert.equal(world.network.isBound({ host: hostOf(1), port: 7946 }), false);
   });
 });
+
+test('without waitForReady, the call returns a member that is joining, and still says why', async (t) => {
+  useEnvironment(t, {
+    CLUSTER_KEYS: KEY,
+    NETWORKDB_SEEDS: 'members',
+    NETWORKDB_SILENT_SEEDS: 'wait',
+  });
+  await simulate({ seed: 1 }, async (world) => {
+    world.names.set('members', [hostOf(1), hostOf(2)]);
+    world.network.cut(hostOf(1), hostOf(2));
+    const options = await optionsAt(world, 1);
+    const { db, network } = await joinCluster('shop', { ...options, waitForReady: false });
+    const messages: string[] = [];
+    db.on('warning', ({ message }) => messages.push(message));
+    await world.sleep(12_000);
+    assert.equal(network.standing, 'joining');
+    assert.match(
+      messages.join(),
+      /still joining shop, because the seed 10.1.0.2 .*silentSeeds is 'wait'/,
+    );
+    await Promise.all([assert.rejects(network.ready(), { code: 'ERR_LEFT' }), db.stop()]);
+    await assert.rejects(joinCluster('shop', { waitForReady: 0 as never }), /waitForReady/);
+  });
+});

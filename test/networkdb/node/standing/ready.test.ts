@@ -51,7 +51,7 @@ test('a listed host that is silent, or a source that fails, costs the whole wait
       const { network, warnings } = await startReplica(world, 1, seeds);
       await network.ready();
       assert.ok(world.now >= 40_000 && world.now < 42_000, `${world.now} ms`);
-      assert.ok(warnings.includes('WARN_JOINING'));
+      assert.ok(warnings.includes('WARN_READY_ALONE'));
     });
   }
 });

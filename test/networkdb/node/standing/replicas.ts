@@ -21,6 +21,7 @@ export async function startReplica(
   at: number,
   seeds: readonly string[] | Seeds,
   options: NetworkDBOptions = {},
+  disk: Pick<Partial<SimProcess>, 'files'> = {},
 ): Promise<Replica> {
   return new Promise((resolve) => {
     const main = async (process: SimProcess): Promise<void> => {
@@ -33,7 +34,7 @@ export async function startReplica(
       const settings = network.table('settings', utf8(), { lifetime: 'network' });
       resolve({ process, db, network, settings, warnings });
     };
-    world.start(`process ${at}`, main, { host: hostOf(at) });
+    world.start(`process ${at}`, main, { host: hostOf(at), ...disk });
   });
 }
 

@@ -1,0 +1,59 @@
+import type { SeedDoubt } from '../../../memberlist/index.ts';
+import type { SilentSeeds } from '../../config.ts';
+
+/*
+ * How long a member without anybody's tables waits for seeds that do not answer. A deploy that stalls is safe, and
+ * an empty replica that says ready is not. But a program with a switched-off machine among its seeds must still start,
+ * so only `silentSeeds: 'wait'` waits for every seed.
+ */
+
+/**
+ * - `always`: it stays joining while the doubt lasts.
+ * - `cache`: it is ready alone after `dns.cacheMs`.
+ * - `over`: it has waited for a connection's timeout already, and is ready alone.
+ * - `none`: the doubt does not count.
+ */
+export type Wait = 'always' | 'cache' | 'over' | 'none';
+
+/** The doubt that holds a member longest. */
+export interface Silence {
+  readonly wait: Exclude<Wait, 'none'>;
+  readonly text: string;
+}
+
+type Kind = Exclude<SeedDoubt['kind'], 'refused'>;
+
+const WAITS: Readonly<Record<Kind, Readonly<Record<SilentSeeds | 'unset', Wait>>>> = {
+  outage: { ignore: 'cache', unset: 'always', wait: 'always' },
+  silent: { ignore: 'cache', unset: 'cache', wait: 'always' },
+  stale: { ignore: 'cache', unset: 'cache', wait: 'cache' },
+  timedOut: { ignore: 'over', unset: 'over', wait: 'always' },
+  recheck: { ignore: 'none', unset: 'none', wait: 'always' },
+};
+
+/**
+ * Picks the doubt with the longest wait, and adds the way out if that wait has no end.
+ *
+ * @param doubts - refusals are left to the caller
+ * @param hasSavedEntries - whether a tables file gave the member entries, so that it would not be ready with nothing
+ */
+export function longestSilence(
+  doubts: readonly SeedDoubt[],
+  silentSeeds: SilentSeeds | null,
+  hasSavedEntries: boolean,
+): Silence | null {
+  const column = silentSeeds ?? (hasSavedEntries ? 'ignore' : 'unset');
+  for (const wait of ['always', 'cache', 'over'] as const) {
+    const doubt = doubts.find(({ kind }) => kind !== 'refused' && WAITS[kind][column] === wait);
+    if (doubt === undefined) continue;
+    if (wait !== 'always') return { wait, text: doubt.text };
+    const wayOut = doubt.kind === 'outage' ? AFTER_OUTAGE : AFTER_SILENCE;
+    return { wait, text: `${doubt.text}; ${wayOut}` };
+  }
+  return null;
+}
+
+const AFTER_OUTAGE =
+  "it waits until a lookup works (repair that, or set silentSeeds to 'ignore' to start without the cluster's tables)";
+const AFTER_SILENCE =
+  "silentSeeds is 'wait', so it waits until that seed answers or a ready member does (if the seed is gone for good, delete its pod or take it off the seeds)";
