@@ -7,8 +7,10 @@ module.exports = {
       instances: 3,
       // A reload stops an old worker only when the new one has joined the cluster and listens.
       wait_ready: true,
-      listen_timeout: 30_000,
-      kill_timeout: 10_000,
+      // After this time pm2 stops the old worker anyway. A first member may wait 40 s for its seeds.
+      listen_timeout: 120_000,
+      // The longest stop: 10 s for running requests, and 41 s for the node.
+      kill_timeout: 60_000,
     },
   ],
 };

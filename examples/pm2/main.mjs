@@ -35,6 +35,7 @@ await once(server.listen(Number(env.PORT ?? 3000), env.HOST), 'listening');
 process.send?.('ready');
 
 await Promise.race([once(process, 'SIGINT'), once(process, 'SIGTERM')]);
-// The node closes last, because requests read from it.
+// The node closes last, because requests read from it. A client that stalls gets 10 s.
+setTimeout(() => server.closeAllConnections(), 10_000).unref();
 await db.stop(() => once(server.close(), 'close')).catch(console.error);
 process.exit(); // pm2's channel would keep the process alive

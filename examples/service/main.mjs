@@ -1,11 +1,12 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
-import { text } from 'node:stream/consumers';
 
 import { joinCluster, utf8 } from 'networkdb';
 import { cronCoordinator } from 'networkdb/cron';
 import { diagnostics } from 'networkdb/diagnostics';
 import cron from 'node-cron';
+
+const MAX_VALUE_BYTES = 64 * 1024;
 
 // The first process of a container ignores SIGTERM unless it listens, so listen before joining.
 const stopping = new AbortController();
@@ -14,41 +15,74 @@ const { signal } = stopping;
 
 // The key, the seeds, the label and the tables file come from the environment.
 const { POD_NAME, PORT = 3000, OPS_PORT = 9100 } = process.env;
-const { db, network } = await joinCluster('shop', { nodeName: POD_NAME, signal }).catch((error) => {
-  if (signal.aborted) process.exit(); // stopped while it was joining
-  throw error;
+const { db, network } = await joinCluster('shop', {
+  nodeName: POD_NAME,
+  waitForReady: false,
+  limits: { maxBytes: 8_000_000 }, // every replica holds all settings in memory
 });
 const settings = network.table('settings', utf8(), { lifetime: 'network' });
 
+// /ready for probes, /metrics for Prometheus, and the operators' page. They also say why a replica is still joining.
+const ops = createServer(diagnostics(db)).listen(OPS_PORT);
+
 // PUT /NAME stores a setting, and GET /NAME reads it. A real service checks who asks.
 async function answer(request) {
+  const [name] = request.url.split('?');
+  if (!/^\/[\w.-]{1,200}$/.test(name)) return [400, 'a name has 1 to 200 of a-z A-Z 0-9 _ . -'];
   if (request.method === 'PUT') {
-    settings.set(request.url, await text(request));
-    await network.flush(); // the other replicas have it before the client is told so
+    const value = await readBody(request);
+    if (value === null) return [413, `a value has at most ${MAX_VALUE_BYTES} bytes`];
+    settings.set(name, value);
+    // All replicas in reach must have it, since the next request may go to any. They must also be a majority,
+    // or a replica that is cut off would confirm alone. After a 503, the setting may or may not take effect.
+    await Promise.all(
+      ['all', 'majority'].map((members) => network.flush({ members, timeoutMs: 10_000 })),
+    );
   }
-  return settings.get(request.url);
+  const value = settings.get(name);
+  return value === undefined ? [404, 'no such setting'] : [200, value];
 }
-const app = createServer((request, response) => {
-  if (!app.listening) response.setHeader('connection', 'close'); // or close() waits for a busy client
+
+// Returns null for a body that is too large. The rest of it is read and dropped, so that the client gets the answer.
+async function readBody(request) {
+  const chunks = [];
+  let size = 0;
+  for await (const chunk of request) {
+    size += chunk.length;
+    if (size <= MAX_VALUE_BYTES) chunks.push(chunk);
+  }
+  return size > MAX_VALUE_BYTES ? null : Buffer.concat(chunks).toString();
+}
+
+const app = createServer(async (request, response) => {
   if (!['GET', 'PUT'].includes(request.method))
     return response.writeHead(405, { allow: 'GET, PUT' }).end();
-  answer(request).then(
-    (value) => response.writeHead(value === undefined ? 404 : 200).end(value),
-    (error) =>
-      response.writeHead(error.code === 'ERR_VALUE_TOO_LARGE' ? 413 : 503).end(error.message),
-  );
-}).listen(PORT);
+  const [status, body] = await answer(request).catch((error) => [
+    error.code === 'ERR_TABLES_FULL' ? 507 : 503,
+    error.message,
+  ]);
+  if (!app.listening) response.setHeader('connection', 'close'); // or close() waits for a busy client
+  // Without these headers, a browser would run a script in a stored value.
+  response.setHeader('content-type', 'text/plain; charset=utf-8');
+  response.setHeader('x-content-type-options', 'nosniff');
+  response.writeHead(status).end(body);
+});
 
 // Every replica schedules the task, and one of them runs it.
 cron.setRunCoordinator(cronCoordinator(network));
 const report = ({ date }) => console.log(`report for ${date.toISOString()}`);
-const task = cron.schedule('*/5 * * * * *', report, { name: 'report', distributed: true });
+let task;
 
-// /ready for probes, /metrics for Prometheus, and the operators' page.
-const ops = createServer(diagnostics(db)).listen(OPS_PORT);
+try {
+  await network.ready({ signal }); // until this replica has the tables
+  app.listen(PORT);
+  task = cron.schedule('*/5 * * * * *', report, { name: 'report', distributed: true });
+  if (!signal.aborted) await once(signal, 'abort');
+} catch (error) {
+  if (!signal.aborted) throw error;
+}
 
-if (!signal.aborted) await once(signal, 'abort');
-await task.stop();
+await task?.stop();
 // Running requests end before the node leaves. A client that stalls gets 10 s.
 setTimeout(() => app.closeAllConnections(), 10_000).unref();
 await db

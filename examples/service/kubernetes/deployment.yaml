@@ -7,13 +7,22 @@ spec:
     rollingUpdate: { maxUnavailable: 0, maxSurge: 1 }
   selector: { matchLabels: { app: shop } }
   template:
-    metadata: { labels: { app: shop } }
+    metadata:
+      labels: { app: shop }
+      annotations: { prometheus.io/scrape: 'true', prometheus.io/port: '9100' }
     spec:
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: 60 # the longest stop, with preStop
       securityContext:
         runAsNonRoot: true
         seccompProfile: { type: RuntimeDefault }
+      topologySpreadConstraints: # one lost node should not take a majority with it
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector: { matchLabels: { app: shop } }
+          matchLabelKeys: [pod-template-hash] # the old pods of a rollout do not count
+      volumes: [{ name: tmp, emptyDir: {} }] # `networkdb import` keeps its input there
       containers:
         - name: shop
           image: shop:1
@@ -22,13 +31,16 @@ spec:
             - { name: POD_NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
             - { name: CLUSTER_KEYS, valueFrom: { secretKeyRef: { name: shop, key: keys } } }
             - { name: NETWORKDB_SEEDS, value: shop-members }
+            - { name: NETWORKDB_SILENT_SEEDS, value: wait } # never ready with empty tables
             - { name: NETWORKDB_LABEL, value: shop.$(POD_NAMESPACE) } # keeps namespaces apart
+          volumeMounts: [{ name: tmp, mountPath: /tmp }]
           ports:
             - { name: http, containerPort: 3000 }
             - { name: ops, containerPort: 9100 }
-          startupProbe: # the first pod may wait 40 s for DNS
-            { httpGet: { path: /ready, port: ops }, periodSeconds: 1, failureThreshold: 180 }
-          readinessProbe: { httpGet: { path: /ready, port: ops }, periodSeconds: 2 }
+          startupProbe: # not /ready: a restart does not help a pod that waits for the tables
+            { httpGet: { path: /metrics, port: ops }, periodSeconds: 1, failureThreshold: 180 }
+          readinessProbe:
+            { httpGet: { path: /ready, port: ops }, periodSeconds: 2, timeoutSeconds: 2 }
           livenessProbe: { httpGet: { path: /metrics, port: ops }, timeoutSeconds: 5 }
           lifecycle:
             preStop: { sleep: { seconds: 5 } } # requests keep coming for a moment

@@ -15,10 +15,10 @@ spec:
   selector: { app: shop }
   ports: [{ name: http, port: 80, targetPort: http }]
 ---
-# Draining nodes takes one pod at a time, so the others keep the tables.
+# A drain leaves at least half of the pods, rounded up, so it never takes the last one with the tables.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata: { name: shop }
 spec:
-  maxUnavailable: 1
+  minAvailable: 50%
   selector: { matchLabels: { app: shop } }

@@ -7,7 +7,9 @@ spec:
   podManagementPolicy: Parallel # pods start together and merge their files
   selector: { matchLabels: { app: shop } }
   template:
-    metadata: { labels: { app: shop } }
+    metadata:
+      labels: { app: shop }
+      annotations: { prometheus.io/scrape: 'true', prometheus.io/port: '9100' }
     spec:
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: 60 # the longest stop, with preStop
@@ -16,6 +18,12 @@ spec:
         fsGroup: 1000 # lets the service write to its volume
         fsGroupChangePolicy: OnRootMismatch # and leaves its file private
         seccompProfile: { type: RuntimeDefault }
+      topologySpreadConstraints: # one lost node should not take a majority with it
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector: { matchLabels: { app: shop } }
+      volumes: [{ name: tmp, emptyDir: {} }] # `networkdb import` keeps its input there
       containers:
         - name: shop
           image: shop:1
@@ -24,15 +32,17 @@ spec:
             - { name: POD_NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
             - { name: CLUSTER_KEYS, valueFrom: { secretKeyRef: { name: shop, key: keys } } }
             - { name: NETWORKDB_SEEDS, value: shop-members }
+            - { name: NETWORKDB_SILENT_SEEDS, value: wait } # never ready with empty tables
             - { name: NETWORKDB_LABEL, value: shop.$(POD_NAMESPACE) } # keeps namespaces apart
             - { name: NETWORKDB_TABLES_FILE, value: /data/tables }
-          volumeMounts: [{ name: data, mountPath: /data }]
+          volumeMounts: [{ name: data, mountPath: /data }, { name: tmp, mountPath: /tmp }]
           ports:
             - { name: http, containerPort: 3000 }
             - { name: ops, containerPort: 9100 }
-          startupProbe: # the first pod may wait 40 s for DNS
-            { httpGet: { path: /ready, port: ops }, periodSeconds: 1, failureThreshold: 180 }
-          readinessProbe: { httpGet: { path: /ready, port: ops }, periodSeconds: 2 }
+          startupProbe: # not /ready: a restart does not help a pod that waits for the tables
+            { httpGet: { path: /metrics, port: ops }, periodSeconds: 1, failureThreshold: 180 }
+          readinessProbe:
+            { httpGet: { path: /ready, port: ops }, periodSeconds: 2, timeoutSeconds: 2 }
           livenessProbe: { httpGet: { path: /metrics, port: ops }, timeoutSeconds: 5 }
           lifecycle:
             preStop: { sleep: { seconds: 5 } } # requests keep coming for a moment
