@@ -4,6 +4,7 @@ import {
   checkName,
   DEFAULT_TTL_MS,
   MIN_TTL_MS,
+  runLocked,
   Tasks,
 } from '../leadership/index.ts';
 import type { Seeds } from '../memberlist/index.ts';
@@ -15,7 +16,13 @@ import {
   silentLogger,
   utf8,
 } from '../runtime/index.ts';
-import { emitProcessWarning, nodeClock, nodeRandom, nodeWallClock } from '../runtime/node/index.ts';
+import {
+  emitProcessWarning,
+  nodeClock,
+  nodeHostname,
+  nodeRandom,
+  nodeWallClock,
+} from '../runtime/node/index.ts';
 import type { RecordedAgent } from './agents.ts';
 import { AgentRecords } from './agents.ts';
 import { COMPARE } from './grpc/api.ts';
@@ -38,12 +45,13 @@ export interface EndOptions {
   readonly signal?: AbortSignal;
 }
 
-/** Options of {@link Etcd.lead}. */
+/** Options of {@link Etcd.lead} and {@link Etcd.withLock}. */
 export interface LeadOptions extends EndOptions {
   /**
    * Name of the candidate, as `nodes()` shows it.
    *
-   * @defaultValue the node that joined with `seeds()` of this store; the campaign then ends when that node stops
+   * @defaultValue the node that joined with `seeds()` of this store; the campaign then ends when that node stops.
+   * Without such a node, `withLock()` uses the host name
    */
   readonly as?: string;
   /**
@@ -131,6 +139,27 @@ export class Etcd implements AsyncDisposable {
     return this.#tasks.iterate(options.signal, (signal) =>
       lead(this.#parts, { office, as, ttlMs }, AbortSignal.any([signal, ...ends])),
     );
+  }
+
+  /**
+   * Waits until this process is elected, runs `work`, and releases the office. The work runs at most once.
+   *
+   * @param name - an office, as for {@link Etcd.lead}
+   * @param work - should stop when the term's signal aborts
+   * @returns what `work` returns, if the term lasted until it ended
+   * @throws StateError with `ERR_LOCK_LOST` if it did not, or `ERR_CLOSED` if the store closed before the work began;
+   * the reason of `options.signal`; what `work` or {@link Etcd.lead} throws
+   */
+  async withLock<T>(
+    name: string,
+    work: (term: Term) => T | PromiseLike<T>,
+    options: LeadOptions = {},
+  ): Promise<T> {
+    checkFields('withLock', options, ['as', 'ttlMs', 'signal']);
+    // A script that only takes a lock has no node to be named after.
+    const isNameless = options.as === undefined && this.#node === null;
+    const terms = this.lead(name, isNameless ? { ...options, as: nodeHostname() } : options);
+    return runLocked(name, terms, work, options.signal);
   }
 
   /**

@@ -1,5 +1,5 @@
 import type { Term } from '../leadership/index.ts';
-import { isAborted } from '../leadership/index.ts';
+import { isAborted, TermControl } from '../leadership/index.ts';
 import { sleep, utf8 } from '../runtime/index.ts';
 import { COMPARE, DELETED } from './grpc/api.ts';
 import type { StoreParts } from './follow.ts';
@@ -8,23 +8,22 @@ import { Lease } from './lease.ts';
 
 /** Campaigns until aborted, and yields each term that it wins. */
 export async function* lead(
-  parts: StoreParts,
+  parts: StoreParts & { readonly today: () => number },
   { office, as, ttlMs }: { readonly office: string; readonly as: string; readonly ttlMs: number },
   signal: AbortSignal,
 ): AsyncGenerator<Term, void, undefined> {
   const key = `${parts.prefix}leader/${office}`;
   for (let tries = 0; !signal.aborted; tries += 1) {
     let lease: Lease | null = null;
-    const term = new AbortController();
-    const end = (): void => {
-      term.abort(signal.reason);
-    };
     try {
       await vacancy(parts, key, signal);
+      const term = new TermControl(parts);
       lease = await Lease.grant(parts, ttlMs, signal);
       const revision = await take(parts, { key, as, lease }, signal);
       if (revision === null) continue;
       tries = 0;
+      signal.throwIfAborted();
+      const end = (): void => term.end(signal.reason);
       signal.addEventListener('abort', end, { once: true });
       const kept = Promise.all([
         keep(parts, { lease, ttlMs, key, revision }, term),
@@ -33,7 +32,8 @@ export async function* lead(
       try {
         yield { revision, signal: term.signal };
       } finally {
-        term.abort(new Error('the leader resigned'));
+        signal.removeEventListener('abort', end);
+        term.end(new Error('the leader resigned'));
         await kept;
       }
     } catch (error) {
@@ -42,7 +42,6 @@ export async function* lead(
       parts.onProblem(error);
       await sleep(parts.clock, retryMs(parts.random, tries), signal).catch(() => undefined);
     } finally {
-      signal.removeEventListener('abort', end);
       await lease?.revoke();
     }
   }
@@ -78,14 +77,14 @@ interface Claim {
 }
 
 /** Ends the term unless the key is still ours. The lease outlives a deleted key. @returns etcd's revision */
-async function checkKey({ rpc }: StoreParts, claim: Claim, term: AbortController): Promise<bigint> {
+async function checkKey({ rpc }: StoreParts, claim: Claim, term: TermControl): Promise<bigint> {
   const { header, kvs } = await rpc.call('range', { key: utf8(claim.key) }, term.signal);
-  if (kvs[0]?.createRevision !== claim.revision) term.abort(new Error('the key was deleted'));
+  if (kvs[0]?.createRevision !== claim.revision) term.end(new Error('the key was deleted'));
   return header?.revision ?? 0n;
 }
 
 /** Ends the term as soon as its key is deleted. */
-async function watchKey(parts: StoreParts, claim: Claim, term: AbortController): Promise<void> {
+async function watchKey(parts: StoreParts, claim: Claim, term: TermControl): Promise<void> {
   const { signal } = term;
   for (let tries = 0; !signal.aborted; tries += 1) {
     try {
@@ -94,8 +93,7 @@ async function watchKey(parts: StoreParts, claim: Claim, term: AbortController):
       for await (const { canceled, events } of parts.rpc.watch({ create }, signal)) {
         if (canceled) break;
         tries = 0;
-        if (events.some(({ type }) => type === DELETED))
-          term.abort(new Error('the key was deleted'));
+        if (events.some(({ type }) => type === DELETED)) term.end(new Error('the key was deleted'));
       }
     } catch {
       // The renewals report outages, and check the key too.
@@ -108,32 +106,25 @@ async function watchKey(parts: StoreParts, claim: Claim, term: AbortController):
 async function keep(
   parts: StoreParts,
   o: Claim & { readonly lease: Lease; readonly ttlMs: number },
-  term: AbortController,
+  term: TermControl,
 ): Promise<void> {
   const { signal } = term;
   const { clock, onProblem } = parts;
   const { lease, ttlMs } = o;
-  let timer = clock.schedule(0, () => undefined);
-  const arm = (): void => {
-    timer.cancel();
-    timer = clock.schedule(lease.expiresAt - ttlMs * MARGIN - clock.now(), () => {
-      term.abort(new Error('the lease could not be renewed in time'));
-    });
-  };
+  const arm = (): void => term.lastUntil(lease.expiresAt - ttlMs * MARGIN);
   arm();
   let renewedAt = clock.now();
   while (!signal.aborted) {
     try {
       await sleep(clock, Math.max(0, renewedAt + ttlMs / 5 - clock.now()), signal);
       renewedAt = clock.now();
-      if (!(await lease.renew(signal))) term.abort(new Error('the lease has expired'));
+      if (!(await lease.renew(signal))) term.end(new Error('the lease has expired'));
       await checkKey(parts, o, term);
       arm();
     } catch (error) {
       if (!isAborted(signal)) onProblem(error);
     }
   }
-  timer.cancel();
 }
 
 /** Fraction of the TTL reserved for the leader to stop its work. */

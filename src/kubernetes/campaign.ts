@@ -1,5 +1,5 @@
 import type { Term } from '../leadership/index.ts';
-import { isAborted } from '../leadership/index.ts';
+import { isAborted, TermControl } from '../leadership/index.ts';
 import type { Clock, Random } from '../runtime/index.ts';
 import { GossipError, randomFraction, sleep } from '../runtime/index.ts';
 import type { Claim, Lease, Leases, Limit } from './leases.ts';
@@ -64,7 +64,7 @@ export class Campaign {
         if (won !== null && !isAborted(signal)) {
           yield* this.#serve(won, signal);
           await this.#release();
-        }
+        } else won?.term.end(signal.reason);
         const pauseMs = this.#retryMs * (1 + JITTER * randomFraction(random));
         await sleep(clock, Math.min(pauseMs, this.#observer.leftMs || pauseMs), signal).catch(
           () => undefined,
@@ -86,38 +86,34 @@ export class Campaign {
     const now = Math.floor(today());
     const transitions = lease === null ? 0 : lease.transitions + 1;
     this.#claim = { holder, durationMs, acquiredAt: now, renewedAt: now, transitions };
-    const since = clock.now();
+    const [since, term] = [clock.now(), new TermControl(this.#parts)];
     // The signal does not end this wait, so that a Lease which was just won is also released.
     const written = await leases.write(office, lease, this.#claim, { timeoutMs });
     this.#refusedSince = null;
     if (written === null) return (this.#claim = null);
+    term.lastUntil(since + this.#renewDeadlineMs);
     // A process that was frozen reads its answer too late.
-    return clock.now() - since < this.#renewDeadlineMs ? { lease: written, since } : null;
+    return term.signal.aborted ? null : { lease: written, since, term };
   }
 
   async *#serve(won: Held, signal: AbortSignal): AsyncGenerator<Term, void, undefined> {
-    const term = new AbortController();
-    const end = (): void => term.abort(signal.reason);
+    const { term } = won;
+    const end = (): void => term.end(signal.reason);
     signal.addEventListener('abort', end, { once: true });
-    const kept = this.#keep(won, term);
+    const kept = this.#keep(won);
     try {
       yield { revision: won.lease.revision, signal: term.signal };
     } finally {
       signal.removeEventListener('abort', end);
-      term.abort(new Error('the leader resigned'));
+      term.end(new Error('the leader resigned'));
       await kept;
     }
   }
 
   /** Renews the Lease, and ends the term before others can find it expired. */
-  async #keep({ lease: first, since }: Held, term: AbortController): Promise<void> {
+  async #keep({ lease: first, since, term }: Held): Promise<void> {
     const { clock, onProblem } = this.#parts;
     const { signal } = term;
-    const endAfter = (renewedAt: number) =>
-      clock.schedule(Math.max(0, renewedAt + this.#renewDeadlineMs - clock.now()), () => {
-        term.abort(new Error('the lease could not be renewed in time'));
-      });
-    let deadline = endAfter(since);
     let lease: Lease | null = first;
     let triedAt = since;
     while (lease !== null && !signal.aborted) {
@@ -125,14 +121,12 @@ export class Campaign {
         await sleep(clock, Math.max(0, triedAt + this.#retryMs - clock.now()), signal);
         triedAt = clock.now();
         lease = await this.#renew(lease, { timeoutMs: this.#renewDeadlineMs / 2, signal });
-        deadline.cancel();
-        deadline = endAfter(triedAt);
+        term.lastUntil(triedAt + this.#renewDeadlineMs);
       } catch (error) {
         if (!isAborted(signal)) onProblem(error);
       }
     }
-    deadline.cancel();
-    term.abort(new Error('the lease was deleted or taken'));
+    term.end(new Error('the lease was deleted or taken'));
   }
 
   /** @returns null if the Lease is no longer ours */
@@ -205,6 +199,7 @@ interface Held {
   readonly lease: Lease;
   /** Clock time at which the request that won it was sent. */
   readonly since: number;
+  readonly term: TermControl;
 }
 
 const JITTER = 1.2;

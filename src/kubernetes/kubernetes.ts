@@ -5,6 +5,7 @@ import {
   DEFAULT_TTL_MS,
   isAborted,
   MIN_TTL_MS,
+  runLocked,
   Tasks,
 } from '../leadership/index.ts';
 import type { Logger } from '../runtime/index.ts';
@@ -28,7 +29,7 @@ import {
 import type { CampaignParts, Candidacy } from './campaign.ts';
 import { Campaign } from './campaign.ts';
 import type { LeaseApi } from './leases.ts';
-import { Leases } from './leases.ts';
+import { Leases, OLD_CLIENT } from './leases.ts';
 import { Observer } from './observer.ts';
 
 /** Options of {@link kubernetes}. */
@@ -43,7 +44,7 @@ export interface KubernetesOptions {
   readonly logger?: Logger;
 }
 
-/** Options of {@link Kubernetes.lead}. */
+/** Options of {@link Kubernetes.lead} and {@link Kubernetes.withLock}. */
 export interface LeadOptions {
   /**
    * Name of the candidate, as `kubectl get lease` shows it.
@@ -94,6 +95,24 @@ export class Kubernetes implements AsyncDisposable {
     return this.#tasks.iterate(options.signal, (signal) =>
       this.#campaign({ office, as, ttlMs }, signal),
     );
+  }
+
+  /**
+   * Waits until this process is elected, runs `work`, and releases the office. The work runs at most once.
+   *
+   * @param name - an office, as for {@link Kubernetes.lead}
+   * @param work - should stop when the term's signal aborts
+   * @returns what `work` returns, if the term lasted until it ended
+   * @throws StateError with `ERR_LOCK_LOST` if it did not, or `ERR_CLOSED` if the store closed before the work began;
+   * the reason of `options.signal`; what `work` or {@link Kubernetes.lead} throws
+   */
+  async withLock<T>(
+    name: string,
+    work: (term: Term) => T | PromiseLike<T>,
+    options: LeadOptions = {},
+  ): Promise<T> {
+    checkFields('withLock', options, ['as', 'ttlMs', 'signal']);
+    return runLocked(name, this.lead(name, options), work, options.signal);
   }
 
   /**
@@ -175,6 +194,9 @@ export function kubernetes(api: LeaseApi, options: KubernetesOptions): Kubernete
     const text = 'the first argument must be a CoordinationV1Api of @kubernetes/client-node';
     throw new StateError('ERR_ARGUMENT_INVALID', text, { argument: 'api' });
   }
+  // Before version 1.0, the methods took the name, the namespace and more by position.
+  if (api.readNamespacedLease.length > 2)
+    throw new StateError('ERR_ARGUMENT_INVALID', OLD_CLIENT, { argument: 'api' });
   checkObjectName('namespace', (options as KubernetesOptions | undefined)?.namespace);
   checkFields('kubernetes', options, ['namespace', 'logger']);
   const clock = nodeClock();

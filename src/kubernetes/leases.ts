@@ -3,6 +3,7 @@ import {
   addAbortListener,
   inContext,
   removeAbortListener,
+  sleep,
   TransportError,
 } from '../runtime/index.ts';
 import { nodeDate } from '../runtime/node/index.ts';
@@ -31,6 +32,9 @@ export interface LeaseApi {
     options?: object,
   ): Promise<object>;
 }
+
+export const OLD_CLIENT =
+  '@kubernetes/client-node is too old: this store needs version 1.0 or later, and 1.4 is recommended';
 
 /** Who holds a Lease. Dates are milliseconds since 1970, on the holder's clock. */
 export interface Claim {
@@ -67,6 +71,8 @@ export class Leases {
   readonly #call = inContext(cancellable);
   /** The kinds of request that the API server has accepted before. */
   readonly #accepted = new Set<string>();
+  /** No request is sent before this time, because an answer had a `Retry-After` header. */
+  #quietUntil = -Infinity;
 
   constructor(api: LeaseApi, namespace: string, clock: Clock) {
     this.#api = api;
@@ -111,6 +117,8 @@ export class Leases {
 
   async #request({ verb, name, nullOn, call }: Request, limit: Limit): Promise<Lease | null> {
     const kind = `${verb} ${verb === 'create' ? '' : name}`;
+    const what = `${verb} the Lease ${this.#namespace}/${name}`;
+    while (this.#clock.now() < this.#quietUntil) await this.#obeyRetryAfter(what, limit);
     let stored: object | null = null;
     try {
       stored = await this.#within(limit, call);
@@ -118,12 +126,20 @@ export class Leases {
       limit.signal?.throwIfAborted();
       const status = statusOf(cause);
       if (status === null || !nullOn.includes(status)) {
-        const what = `${verb} the Lease ${this.#namespace}/${name}`;
+        this.#quietUntil = Math.max(this.#quietUntil, this.#clock.now() + retryAfterMs(cause));
         throw failure(what, status, this.#accepted.has(kind), cause);
       }
     }
     this.#accepted.add(kind);
     return stored === null ? null : leaseOf(stored);
+  }
+
+  /** A request without a signal could not be called off, so it fails if the wait is longer than its timeout. */
+  async #obeyRetryAfter(what: string, { timeoutMs, signal }: Limit): Promise<void> {
+    const waitMs = this.#quietUntil - this.#clock.now();
+    if (signal !== undefined || waitMs < timeoutMs) return sleep(this.#clock, waitMs, signal);
+    const text = `cannot ${what}: the API server has asked for no requests for ${Math.ceil(waitMs)} ms`;
+    throw new TransportError('ERR_STORE_FAILED', text);
   }
 
   async #within({ timeoutMs, signal }: Limit, call: Call): Promise<object> {
@@ -199,6 +215,19 @@ function statusOf(error: unknown): number | null {
   return typeof code === 'number' && code >= 400 ? code : null;
 }
 
+/** The API server gives whole seconds, with status 429 or 5xx. @returns 0 without that header */
+function retryAfterMs(error: unknown): number {
+  const { headers } = (error ?? {}) as { headers?: Fields | null };
+  const seconds = Number(headers?.['retry-after']);
+  return seconds > 0 ? Math.min(1_000 * seconds, MAX_RETRY_AFTER_MS) : 0;
+}
+
+/** Recognises a client before 1.0 by its error, in case a wrapper has hidden the parameters of its methods. */
+function isFromOldClient(error: unknown): boolean {
+  const { statusCode, response } = (error ?? {}) as Fields;
+  return typeof statusCode === 'number' && response !== undefined;
+}
+
 /** The client's own error text holds the whole response, so only the cause has it. */
 function failure(
   what: string,
@@ -206,6 +235,8 @@ function failure(
   wasAccepted: boolean,
   cause: unknown,
 ): TransportError {
+  if (status === null && isFromOldClient(cause))
+    return new TransportError('ERR_STORE_REFUSED', OLD_CLIENT, { wasAccepted, cause });
   if (status === null) {
     // Node's fetch says only that it failed, and has the reason as its cause.
     const reason = cause instanceof Error && cause.cause instanceof Error ? cause.cause : cause;
@@ -222,6 +253,8 @@ function failure(
 
 /** Node's codes for a certificate that has expired, is for another name, or has an unknown authority. */
 const UNTRUSTED = /CERT|UNABLE_TO_VERIFY/;
+/** A wrong header from a proxy must not stop elections for hours. */
+const MAX_RETRY_AFTER_MS = 300_000;
 const NOT_FOUND = 404;
 const CONFLICT = 409;
 const REFUSALS = new Map([

@@ -13,7 +13,7 @@ import { KEY } from './stage.ts';
 /* The fake timers of `node:test`. `npm run test:apps` tries those of Vitest and Jest. */
 
 const EXCEPTIONS = {
-  'it waits for a server, on the same timers as a node': 'Etcd.*',
+  'it waits for a server, on the same timers as a node': 'Etcd.* Kubernetes.withLock',
   "it waits for a gateway, and an agent uses its platform's timers": 'Agent.request',
 };
 

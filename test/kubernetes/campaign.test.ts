@@ -276,3 +276,44 @@ test('wrong arguments are refused at the call', () => {
   assert.throws(() => store.lead('jobs', { ttlMs: 15 }), /2000 or more/);
   assert.throws(() => store.lead('jobs', { ttl: 15 } as never), /no option 'ttl'/);
 });
+
+test('after an answer with Retry-After, nothing is sent for that long', async () => {
+  const clock = new VirtualClock();
+  const sentAt: number[] = [];
+  const busy = Object.assign(new Error('busy'), { code: 429, headers: { 'retry-after': '30' } });
+  const leases = new Leases(
+    reading(() => {
+      sentAt.push(clock.now());
+      return Promise.reject(busy);
+    }),
+    'shop',
+    clock,
+  );
+  const random = new SeededRandom(1);
+  const store = new Kubernetes({ leases, clock, random, today: () => 0, onProblem: () => 0 });
+  const locked = store.withLock('jobs', () => assert.fail('it leads'));
+  do await turn();
+  while (sentAt.length < 3 && clock.runNext());
+  assert.deepEqual(
+    sentAt.map((at) => Math.round(at - sentAt[0]!)),
+    [0, 30_000, 60_000],
+  );
+  await assert.rejects(leases.read('jobs', { timeoutMs: 2_000 }), /asked for no requests/);
+  await Promise.all([assert.rejects(locked, { code: 'ERR_CLOSED' }), store.close()]);
+});
+
+test('a client before version 1.0 is refused by name, also behind a wrapper', async () => {
+  const notFound = Object.assign(new Error('failed'), { statusCode: 404, response: {} });
+  const read = (_name: unknown, _namespace?: unknown, _pretty?: unknown) =>
+    Promise.reject(notFound);
+  const message = /@kubernetes\/client-node is too old/;
+  assert.throws(() => kubernetes(reading(read), { namespace: 'shop' }), { message });
+  const wrapped = kubernetes(
+    reading((...given) => read(...given)),
+    { namespace: 'shop' },
+  );
+  await assert.rejects(
+    wrapped.withLock('jobs', () => 1),
+    { code: 'ERR_STORE_REFUSED', message },
+  );
+});

@@ -21,9 +21,3 @@ test('the manual shows every file of the example service, exactly as it is', () 
     files.map((name) => posix.join(EXAMPLE, name)).sort(),
   );
 });
-
-test('the lock in the manual is the one that runs against both stores', () => {
-  const source = readFileSync('test/kubernetes/leaders/with-lock.ts', 'utf8');
-  const code = source.slice(source.indexOf('interface')).replace('export ', '');
-  assert.ok(readFileSync('docs/leaders.md', 'utf8').includes(code));
-});

@@ -192,3 +192,20 @@ withEtcd('leader() follows an office from one candidate to the next', async (t) 
   observer.close();
   assert.throws(() => observer.leader('jobs'), { code: 'ERR_CLOSED' });
 });
+
+withEtcd('locks take turns, and work that blocks past its lease is told so', async (t) => {
+  const server = await EtcdServer.start(t);
+  const [a, b] = [storeAt(t, server.url), storeAt(t, server.url)];
+  let running = 0;
+  const work = async (): Promise<number> => {
+    const atOnce = (running += 1);
+    await a.nodes();
+    running -= 1;
+    return atOnce;
+  };
+  const turns = [a, b, a].map((store) => store.withLock('migration', work));
+  assert.deepEqual(await Promise.all(turns), [1, 1, 1]);
+  const block = (): unknown => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2_100);
+  await assert.rejects(a.withLock('migration', block, { ttlMs: 2_000 }), { code: 'ERR_LOCK_LOST' });
+  assert.equal(await b.withLock('migration', work), 1);
+});

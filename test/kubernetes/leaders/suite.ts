@@ -21,7 +21,6 @@ import { EXAMPLE } from '../service/image.ts';
 import type { Stage } from '../stage.ts';
 import type { Setup, Told } from './candidate.ts';
 import { leaseApi } from './client.ts';
-import { withLock } from './with-lock.ts';
 
 /* One set of faults for both stores: a real etcd, and a real API server with only the example's Role. */
 
@@ -68,7 +67,7 @@ export async function leaders({ shared, step, isShort }: Stage): Promise<void> {
   ];
 
   await step('Kubernetes refuses an account without the Role, and the error says so', async () => {
-    const work = withLock(await openAs(asStranger), 'refused', () => assert.fail('it leads'));
+    const work = (await openAs(asStranger)).withLock('refused', () => assert.fail('it leads'));
     await assert.rejects(work, { code: 'ERR_STORE_REFUSED', message: /needs a Role/ });
   });
   const play = (store: Store, [name, fault]: [string, Fault]) =>
@@ -143,9 +142,9 @@ async function takeTurns({ open }: Store): Promise<void> {
     running -= 1;
     return atOnce;
   };
-  const named = { lead: (office: string) => store.lead(office, { as: 'worker', ttlMs: TTL_MS }) };
+  const named = { as: 'worker', ttlMs: TTL_MS };
   assert.deepEqual(
-    await Promise.all([1, 2, 3].map(() => withLock(named, 'turns', work))),
+    await Promise.all([1, 2, 3].map(() => store.withLock('turns', work, named))),
     [1, 1, 1],
   );
   assert.ok(tokens[0]! < tokens[1]! && tokens[1]! < tokens[2]!);
