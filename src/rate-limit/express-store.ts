@@ -1,17 +1,26 @@
 import type { Network } from '../networkdb/index.ts';
-import { checkFields, StateError } from '../runtime/index.ts';
+import { checkFields, refusePromise, StateError } from '../runtime/index.ts';
 import { nodeDate } from '../runtime/node/index.ts';
 import type { RateLimitOptions } from './limiter.ts';
 import { RateLimiter } from './limiter.ts';
+import { Refusals } from './refusals.ts';
 
 /** Options of {@link expressStore}. The window comes from express-rate-limit. */
-export type ExpressStoreOptions = Omit<RateLimitOptions, 'windowMs'>;
+export interface ExpressStoreOptions extends Omit<RateLimitOptions, 'windowMs'> {
+  /**
+   * Returns a key's limit. A sliding store needs it if the `limit` of `rateLimit()` is a function, whose result
+   * express-rate-limit does not tell its store. Both must give the same number.
+   *
+   * @defaultValue the `limit` of `rateLimit()`
+   */
+  readonly limit?: ((key: string) => number) | undefined;
+}
 
 /** A key's count, as express-rate-limit reads it. */
 export interface StoreCount {
   /** The hits in this window. */
   totalHits: number;
-  /** When the window ends. */
+  /** When the window ends. With `sliding`, for a key at its limit: when it may try again. */
   resetTime: Date;
 }
 
@@ -22,10 +31,15 @@ export interface ExpressStore {
   /** The limiter's name, by which express-rate-limit tells stores apart. */
   readonly prefix: string;
   /** Starts the limiter. */
-  init(options: { readonly windowMs: number }): void;
+  init(options: {
+    readonly windowMs: number;
+    readonly limit?: unknown;
+    readonly skipFailedRequests?: boolean;
+    readonly skipSuccessfulRequests?: boolean;
+  }): void;
   /** Returns a key's count. */
   get(key: string): StoreCount;
-  /** Counts a hit. */
+  /** Counts a hit. With `sliding`, one above the limit is in the result, but is not kept. */
   increment(key: string): StoreCount;
   /** Takes back a hit. */
   decrement(key: string): void;
@@ -37,8 +51,14 @@ export interface ExpressStore {
 
 /** Creates a store for express-rate-limit: `rateLimit({ store: expressStore(network, { name: 'api' }) })`. */
 export function expressStore(network: Network, options: ExpressStoreOptions): ExpressStore {
-  checkFields('expressStore', options, ['name', 'maxKeys', 'sliding']);
-  const settings = { ...options };
+  checkFields('expressStore', options, ['name', 'maxKeys', 'sliding', 'limit']);
+  const { limit: ownLimit, ...settings } = options;
+  if (ownLimit !== undefined && (typeof ownLimit !== 'function' || settings.sliding !== true)) {
+    const text = 'expressStore: limit must be a function of the key, and needs sliding: true';
+    throw new StateError('ERR_ARGUMENT_INVALID', text, { argument: 'limit' });
+  }
+  let limitOf = ownLimit;
+  let refusals: Refusals | null = null;
   let started: RateLimiter | null = null;
   /** express-rate-limit only logs what `init` throws, so every later call throws it again. */
   let failure: Error | null = null;
@@ -49,14 +69,20 @@ export function expressStore(network: Network, options: ExpressStoreOptions): Ex
       new StateError('ERR_ARGUMENT_INVALID', 'pass this store to rateLimit() before using it')
     );
   };
-  const countOf = (totalHits: number): StoreCount => {
+  const countOf = (totalHits: number, resetMs = limiter().remainingMs): StoreCount => {
     const now = network.node.clock.wallTime?.() ?? 0;
-    return { totalHits, resetTime: nodeDate(now + limiter().remainingMs) as Date };
+    return { totalHits, resetTime: nodeDate(now + resetMs) as Date };
+  };
+  const consume = (key: string, limit: number): StoreCount => {
+    const { isAllowed, hits, retryAfterMs } = limiter().consume(key, limit);
+    if (isAllowed) return countOf(hits, Math.max(retryAfterMs, limiter().remainingMs));
+    refusals?.add(key);
+    return countOf(hits, retryAfterMs);
   };
   return {
     localKeys: false,
     prefix: options.name,
-    init({ windowMs }) {
+    init({ windowMs, limit, skipFailedRequests, skipSuccessfulRequests }) {
       if (started !== null) {
         throw new StateError('ERR_ARGUMENT_INVALID', 'each rateLimit() needs a store of its own');
       }
@@ -65,10 +91,22 @@ export function expressStore(network: Network, options: ExpressStoreOptions): Ex
       } catch (error) {
         throw (failure = error as Error);
       }
+      if (settings.sliding !== true) return;
+      if (skipFailedRequests === true || skipSuccessfulRequests === true)
+        refusals = new Refusals(network.node.clock);
+      if (typeof limit === 'number') limitOf ??= () => limit;
+      if (limitOf !== undefined || limit === undefined) return;
+      const text = `rate limit ${settings.name}: the limit is a function, so refused hits count and can keep a client out; give expressStore() the option limit too`;
+      network.node.warnOfUsage(text, { name: settings.name });
     },
     get: (key) => countOf(limiter().get(key)),
-    increment: (key) => countOf(limiter().hit(key)),
-    decrement: (key) => void limiter().refund(key),
+    increment: (key) =>
+      limitOf === undefined
+        ? countOf(limiter().hit(key))
+        : consume(key, refusePromise('limit', limitOf(key))),
+    decrement(key) {
+      if (refusals?.take(key) !== true) limiter().refund(key);
+    },
     resetKey: (key) => limiter().reset(key),
     shutdown: async () => started?.close(),
   };

@@ -4,5 +4,5 @@
 
 export type { ExpressStore, ExpressStoreOptions, StoreCount } from './express-store.ts';
 export { expressStore } from './express-store.ts';
-export type { RateLimitOptions } from './limiter.ts';
+export type { RateLimitDecision, RateLimitOptions } from './limiter.ts';
 export { RateLimiter, rateLimiter } from './limiter.ts';

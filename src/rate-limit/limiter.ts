@@ -22,12 +22,30 @@ export interface RateLimitOptions {
   readonly maxKeys?: number;
   /**
    * Adds the hits of the previous window, weighted by how much of it lies within the last `windowMs`. A burst across a
-   * window's end then does not pass twice the limit. It doubles the memory.
+   * window's end then does not pass twice the limit. It doubles the memory. Count with {@link RateLimiter.consume},
+   * so that refused hits do not weigh on the next window.
    *
    * @defaultValue false
    */
   readonly sliding?: boolean;
 }
+
+/** The result of {@link RateLimiter.consume}. */
+export interface RateLimitDecision {
+  /** Whether the hit was within the limit, and so was counted. */
+  readonly isAllowed: boolean;
+  /** The key's hits with this one. It is above the limit if the hit was refused. */
+  readonly hits: number;
+  /**
+   * Milliseconds until a further hit of this cost is allowed, unless others use the limit meanwhile; 0 if it is
+   * allowed now. A cost above the limit is never allowed, and gets the length of a window.
+   */
+  readonly retryAfterMs: number;
+}
+
+/** Members end a window up to a message's delay apart, and a client may retry at another one. */
+const RETRY_MARGIN_MS = 100;
+const RETRY_MARGIN_SHARE = 0.01;
 
 const MAX_COST = 2 ** 24;
 
@@ -43,6 +61,7 @@ export class RateLimiter implements AsyncDisposable {
   readonly ready: Promise<void>;
   readonly #network: Network;
   readonly #name: string;
+  readonly #windowMs: number;
   readonly #isSliding: boolean;
   readonly #windows: Windows;
   readonly #exchange: Exchange;
@@ -54,6 +73,7 @@ export class RateLimiter implements AsyncDisposable {
     const { windows, exchange, release } = share(this, network, settings);
     this.#network = network;
     this.#name = settings.name;
+    this.#windowMs = settings.windowMs;
     this.#isSliding = settings.sliding;
     windows.keepsPrevious ||= settings.sliding;
     this.#windows = windows;
@@ -69,7 +89,7 @@ export class RateLimiter implements AsyncDisposable {
   }
 
   /**
-   * Counts a hit. After the node has left or closed, it still counts, but only here.
+   * Counts a hit, whether or not the caller then serves it. After the node has left or closed, it still counts, but only here.
    *
    * @param key - of any length. What is not text is counted by its text, so `42` and `'42'` are one key
    * @param cost - how many hits it counts as
@@ -78,13 +98,24 @@ export class RateLimiter implements AsyncDisposable {
    */
   hit(key: string | number, cost: number = 1): number {
     const [name, { counts }] = [nameOfKey(key), this.#windows.current()];
-    if (!counts.hasRoomFor(name) && counts.total(name) === 0) {
-      const text = `rate limit ${this.#name}: the window has more keys than maxKeys, so new keys share counters`;
-      this.#network.node.warnOfLimit(text, { limit: 'maxKeys', name: this.#name });
-    }
-    counts.hit(name, this.#exchange.sender.process, checkCost(cost));
-    this.#exchange.sender.sendSoon();
+    this.#count(name, counts, checkCost(cost));
     return this.#total(name, counts);
+  }
+
+  /**
+   * Counts a hit only if the key stays within a limit, and says when to try again. A client that is refused is
+   * therefore not kept out by its own retries.
+   *
+   * @param limit - the most hits in a window; it may differ from call to call
+   * @throws as {@link RateLimiter.hit}
+   */
+  consume(key: string | number, limit: number, cost: number = 1): RateLimitDecision {
+    const [name, { counts }] = [nameOfKey(key), this.#windows.current()];
+    const most = Math.floor(checkLimit(limit)) - checkCost(cost);
+    const before = this.#total(name, counts);
+    const isAllowed = before <= most;
+    if (isAllowed) this.#count(name, counts, cost);
+    return { isAllowed, hits: before + cost, retryAfterMs: this.#msUntil(name, counts, most) };
   }
 
   /** Takes back hits of this window. @returns the key's hits @throws as {@link RateLimiter.hit} */
@@ -122,10 +153,35 @@ export class RateLimiter implements AsyncDisposable {
     return this.close();
   }
 
+  #count(name: string, counts: Counts, cost: number): void {
+    if (!counts.hasRoomFor(name) && counts.total(name) === 0) {
+      const text = `rate limit ${this.#name}: the window has more keys than maxKeys, so new keys share counters`;
+      this.#network.node.warnOfLimit(text, { limit: 'maxKeys', name: this.#name });
+    }
+    counts.hit(name, this.#exchange.sender.process, cost);
+    this.#exchange.sender.sendSoon();
+  }
+
   #total(name: string, counts: Counts): number {
-    const { previous, previousWeight } = this.#windows;
-    const earlier = this.#isSliding ? (previous?.counts.total(name) ?? 0) : 0;
-    return counts.total(name) + Math.round(earlier * previousWeight);
+    return counts.total(name) + Math.round(this.#earlier(name) * this.#windows.previousWeight);
+  }
+
+  /** The hits of the previous window, if they count. */
+  #earlier(name: string): number {
+    return this.#isSliding ? (this.#windows.previous?.counts.total(name) ?? 0) : 0;
+  }
+
+  /** The time until a key's total has fallen to `most`, if it gets no further hits. */
+  #msUntil(name: string, counts: Counts, most: number): number {
+    if (this.#total(name, counts) <= most) return 0;
+    if (most < 0) return this.#windowMs;
+    const [current, { remainingMs }] = [counts.total(name), this.#windows];
+    // How long before the end of the window in which `hits` fade, their weight is rounded to `room`.
+    const leadMs = (hits: number, room: number): number => (this.#windowMs * (room + 0.5)) / hits;
+    let waitMs = remainingMs;
+    if (current <= most) waitMs -= leadMs(this.#earlier(name), most - current);
+    else if (this.#isSliding) waitMs += this.#windowMs - leadMs(current, most);
+    return Math.floor(waitMs + Math.min(RETRY_MARGIN_MS, RETRY_MARGIN_SHARE * this.#windowMs)) + 1;
   }
 }
 
@@ -155,6 +211,11 @@ function readOptions(options: RateLimitOptions): Required<RateLimitOptions> {
   })(options, '', validator);
   validator.throwIfAny();
   return read;
+}
+
+function checkLimit(limit: number): number {
+  if (typeof limit === 'number' && limit >= 0) return limit;
+  throw new StateError('ERR_ARGUMENT_INVALID', 'limit must be a number, 0 or more', { limit });
 }
 
 function checkCost(cost: number): number {

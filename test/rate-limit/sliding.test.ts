@@ -1,0 +1,137 @@
+// Clients that retry, or send too much, at three members. The fixed window is the yardstick.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import type { ExpressStore, ExpressStoreOptions } from '../../src/rate-limit/index.ts';
+import { expressStore } from '../../src/rate-limit/index.ts';
+import type { World } from '../../src/simulator/index.ts';
+import { simulate } from '../../src/simulator/index.ts';
+import { limiterOn, limitersOf } from './limiters.ts';
+
+const WINDOW_MS = 5_000;
+const WINDOWS = 12;
+const SLIDING = { name: 'api', windowMs: WINDOW_MS, sliding: true };
+
+async function storeOf(
+  world: World,
+  init: Omit<Parameters<ExpressStore['init']>[0], 'windowMs'>,
+  options: Partial<ExpressStoreOptions> = {},
+): Promise<ExpressStore> {
+  const network = await world.node('n1').db.joinNetwork('web');
+  const store = expressStore(network, { name: 'api', sliding: true, ...options });
+  store.init({ windowMs: WINDOW_MS, ...init });
+  return store;
+}
+
+for (const sliding of [false, true]) {
+  const kind = sliding ? 'sliding' : 'fixed';
+
+  test(`in a ${kind} window, a client that waits as long as it is told is served at any member`, async () => {
+    await simulate({ seed: 1, nodes: 3 }, async (world) => {
+      const limiters = await limitersOf(world, { ...SLIDING, sliding });
+      const client = async ([limit, cost]: readonly [number, number]): Promise<void> => {
+        const endsAt = world.now + 5 * WINDOW_MS;
+        let refusals = 0;
+        for (let turn = 0, hasWaited = false; world.now < endsAt; turn += 1) {
+          const { isAllowed, retryAfterMs } = limiters[turn % 3]!.consume(limit, limit, cost);
+          assert.ok(isAllowed || !hasWaited, `refused again at a limit of ${limit}`);
+          hasWaited = !isAllowed;
+          refusals += Number(hasWaited);
+          await world.sleep(isAllowed ? 40 : retryAfterMs);
+        }
+        assert.ok(refusals >= 4);
+      };
+      const clients = [
+        [1, 1],
+        [2, 1],
+        [7, 3],
+        [20, 1],
+      ] as const;
+      await Promise.all(clients.map(client));
+    });
+  });
+
+  test(`in a ${kind} window, steady overload is served 90 % of the limit or more, and no more than the limit`, async () => {
+    await simulate({ seed: 2, nodes: 3 }, async (world) => {
+      const limiters = await limitersOf(world, { ...SLIDING, sliding });
+      await world.sleep(limiters[0].remainingMs);
+      const client = async ([limit, load]: readonly [number, number]): Promise<void> => {
+        let served = 0;
+        for (let turn = 0; turn < WINDOWS * limit * load; turn += 1) {
+          served += Number(limiters[turn % 3]!.consume(`${limit} ${load}`, limit).isAllowed);
+          await world.sleep(WINDOW_MS / limit / load);
+        }
+        const share = served / WINDOWS / limit;
+        assert.ok(share >= 0.9 && share <= 1, `${share} of ${limit}, at ${load} times that`);
+      };
+      const clients = [
+        [50, 1.02],
+        [10, 2],
+        [1, 3],
+        [3, 20],
+      ] as const;
+      await Promise.all(clients.map(client));
+    });
+  });
+}
+
+test('consume() counts no hit that is too large, and refuses a limit that is no number', async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const limiter = await limiterOn(world.node('n1').db, SLIDING);
+    const never = { isAllowed: false, hits: 3, retryAfterMs: WINDOW_MS };
+    assert.deepEqual(limiter.consume('ann', 2, 3), never);
+    assert.deepEqual(limiter.consume('ann', Infinity), {
+      isAllowed: true,
+      hits: 1,
+      retryAfterMs: 0,
+    });
+    for (const limit of [undefined, '5', NaN, -1])
+      assert.throws(() => limiter.consume('ann', limit as never), { code: 'ERR_ARGUMENT_INVALID' });
+  });
+});
+
+test('a sliding store of express-rate-limit serves a client at the time that it names', async () => {
+  for (const isFunction of [false, true]) {
+    await simulate({ nodes: 1 }, async (world) => {
+      const limit = (): number => 1;
+      const store = await (isFunction
+        ? storeOf(world, { limit }, { limit })
+        : storeOf(world, { limit: 1 }));
+      assert.equal(store.increment('ann').totalHits, 1);
+      for (let round = 0; round < 3; round += 1) {
+        const { totalHits, resetTime } = store.increment('ann');
+        assert.equal(totalHits, 2);
+        await world.sleep(resetTime.getTime() - world.date);
+        assert.equal(store.increment('ann').totalHits, 1);
+      }
+    });
+  }
+});
+
+test('a sliding store warns if it cannot know the limit', async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const warnings: string[] = [];
+    world.node('n1').db.on('warning', ({ message }) => warnings.push(message));
+    await storeOf(world, { limit: () => 1 });
+    await world.sleep(1);
+    assert.match(warnings.join(), /give expressStore\(\) the option limit/);
+  });
+});
+
+test('taking back a refused request frees no place, and taking back a served one does', async () => {
+  for (const skip of ['skipFailedRequests', 'skipSuccessfulRequests']) {
+    await simulate({ nodes: 1 }, async (world) => {
+      const store = await storeOf(world, { limit: 1, [skip]: true });
+      store.increment('ann');
+      for (let round = 0; round < 3; round += 1) {
+        assert.equal(store.increment('ann').totalHits, 2);
+        store.decrement('ann');
+      }
+      store.increment('ann');
+      await world.sleep(2 * WINDOW_MS);
+      store.increment('ann');
+      store.decrement('ann');
+      assert.equal(store.get('ann').totalHits, 0);
+    });
+  }
+});
