@@ -83,6 +83,7 @@ export type {
   ServiceCodec,
   ServiceHandler,
   Standing,
+  Subscription,
   TableCodec,
   TableEntry,
   TableLifetime,

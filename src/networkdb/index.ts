@@ -80,6 +80,7 @@ export type {
   WatchFilter,
   WatchOptions,
 } from './replica/watch/watch-options.ts';
+export type { Subscription } from './replica/watch/subscription.ts';
 export { Watch } from './replica/watch/watch.ts';
 export type { WritersPolicy } from './replication/local-writes/writer.ts';
 export type { TableLifetime } from './store/spaces.ts';

@@ -15,11 +15,12 @@ import { Kubernetes } from '../../src/kubernetes/index.ts';
 import { Leases } from '../../src/kubernetes/leases.ts';
 import type { MemberlistDelegates } from '../../src/memberlist/public.ts';
 import { BroadcastQueue } from '../../src/memberlist/public.ts';
+import { expressStore } from '../../src/rate-limit/index.ts';
 import { createAdapter } from '../../src/socket.io/index.ts';
 import { TestSocket } from '../gateway/test-socket.ts';
 import { slow } from '../support/slow.ts';
 import { assertComplete } from './public-api.ts';
-import { addressOf, Stage } from './stage.ts';
+import { addressOf, NO_API, Stage } from './stage.ts';
 
 /*
  * Every callback of the public API is registered in one request and set off by another. It returns, throws, rejects
@@ -192,6 +193,42 @@ const ROWS: Record<string, Row> = {
     register({ db }, callback) {
       db.node.report(callback);
       return () => db.node.reports();
+    },
+  },
+  'Kubernetes.withLock(work) Etcd.withLock(work)': {
+    isPartOfCall: true,
+    // Its caller awaits it.
+    isNotice: true,
+    register({ db, world }, work) {
+      const { clock, random } = db.node;
+      const answer = () => Promise.resolve({ metadata: { resourceVersion: '1' } });
+      const api = { ...NO_API, readNamespacedLease: answer, replaceNamespacedLease: answer };
+      const leases = new Leases(api, 'default', clock);
+      const parts = { leases, clock, random, today: () => world.date, onProblem: assert.ifError };
+      return () => Promise.race([new Kubernetes(parts).withLock('job', work), world.sleep(1)]);
+    },
+  },
+  'Channel.subscribe(listener)': {
+    isNotice: true,
+    register({ here }, callback) {
+      here.channel('c').subscribe(callback, { local: true });
+      return () => here.channel('c').publish(ONE);
+    },
+  },
+  'Table.subscribe(listener)': {
+    isNotice: true,
+    register({ here }, callback) {
+      here.table('t').subscribe(callback, { local: true });
+      return () => here.table('t').set('key', ONE);
+    },
+  },
+  'ExpressStoreOptions.limit': {
+    answer: 1,
+    isPartOfCall: true,
+    register({ here }, limit) {
+      const store = expressStore(here, { name: 'r', sliding: true, limit });
+      store.init({ windowMs: 1_000 });
+      return () => store.increment('key');
     },
   },
   'TableOptions.onUnreadable': {

@@ -1,5 +1,5 @@
 import type { Space } from '../../codec/index.ts';
-import { guarded, StateError, tolerateFields } from '../../runtime/index.ts';
+import { checkWait, guarded, StateError, tolerateFields } from '../../runtime/index.ts';
 import {
   ANY,
   checkArgument,
@@ -17,7 +17,7 @@ import { isVisible } from '../store/entry.ts';
 import { checkName } from '../store/names.ts';
 import { RadixTree } from '../store/radix.ts';
 import type { TableLifetime } from '../store/spaces.ts';
-import { spaceOf } from '../store/spaces.ts';
+import { networkOf, spaceOf } from '../store/spaces.ts';
 import type { EntryStore } from '../store/store.ts';
 import type { TableCodec } from '../replica/values/codecs.ts';
 import { encodeMessage } from '../replica/values/codecs.ts';
@@ -28,6 +28,8 @@ import type {
   BatchWatchOptions,
   WatchOptions,
 } from '../replica/watch/watch-options.ts';
+import type { Subscription } from '../replica/watch/subscription.ts';
+import { subscribe } from '../replica/watch/subscription.ts';
 import type { Watch } from '../replica/watch/watch.ts';
 import type { Writer, WritersPolicy } from '../replication/local-writes/writer.ts';
 import { cached } from './table-cache.ts';
@@ -356,6 +358,38 @@ export class Table<T> {
   watch(options: AnyWatchOptions = {}): Watch<Change<T>> | Watch<readonly Change<T>[]> {
     const scope = { spaces: [this.#space], table: this.name };
     return this.#parts.state.watches.open(options, this.#read, scope);
+  }
+
+  /**
+   * Calls a listener with each change that {@link Table.watch} would yield, beginning with the existing entries. The
+   * next call does not wait for a promise that the listener returns. If it throws or rejects, the node raises
+   * `WARN_LISTENER`, and the subscription goes on. An overflow raises `WARN_LIMIT` and ends it, unless `overflow` is
+   * `'resync'`.
+   *
+   * @throws StateError `ERR_ARGUMENT_INVALID`, `ERR_CLOSED`
+   */
+  subscribe(
+    listener: (change: Exclude<Change<T>, { kind: 'resync' }>) => unknown,
+    options?: TableWatchOptions & { readonly overflow?: 'end' | undefined; readonly batch?: never },
+  ): Subscription;
+  /** With `overflow: 'resync'`, the listener also gets `{ kind: 'resync' }`. */
+  subscribe(
+    listener: (change: Change<T>) => unknown,
+    options: TableWatchOptions & { readonly batch?: never },
+  ): Subscription;
+  /** With `batch`, the listener gets arrays of changes. */
+  subscribe(
+    listener: (changes: readonly Change<T>[]) => unknown,
+    options: BatchTableWatchOptions,
+  ): Subscription;
+  subscribe(listener: (change: never) => unknown, options: TableWatchOptions = {}): Subscription {
+    checkWait(options);
+    const overflow = () => ({
+      text: `a subscription to the table ${this.name} has ended, because more changes came at once than its buffer holds; raise buffer, or pass overflow: 'resync'`,
+      fields: { network: networkOf(this.#space), table: this.name },
+    });
+    const source = { watch: () => this.watch(options) as Watch<never>, resumes: false, overflow };
+    return subscribe(this.#parts.state, source, listener, options.signal);
   }
 
   /** Whether both handles read the same entries in the same way, so that one watch can serve both. */

@@ -13,6 +13,8 @@ import type { Uses } from '../../replica/context.ts';
 import { checkName } from '../../store/names.ts';
 import type { TableCodec } from '../../replica/values/codecs.ts';
 import { decodeMessage, encodeMessage } from '../../replica/values/codecs.ts';
+import type { Subscription } from '../../replica/watch/subscription.ts';
+import { subscribe } from '../../replica/watch/subscription.ts';
 import type { Arrival, ChannelMessage } from './channel-feed.ts';
 import { ChannelWatch, TOPICS } from './channel-watch.ts';
 import type { Channels } from './channels.ts';
@@ -36,6 +38,14 @@ export interface ChannelOptions {
    * @defaultValue 'all'
    */
   readonly route?: 'all' | 'watchers' | undefined;
+  /**
+   * What `publish()` and `send()` of this handle do about a receiver that has fallen behind. `'wait'` waits for it.
+   * `'drop'` never waits for a receiver or fails because of one, as in Redis and NATS. A receiver that is 32 MiB
+   * behind then loses messages, and both members emit `messagesLost`.
+   *
+   * @defaultValue 'wait'
+   */
+  readonly onSlow?: 'wait' | 'drop' | undefined;
 }
 
 /** How to read a channel. */
@@ -92,16 +102,21 @@ export class Channel<T> {
   ) {
     checkName('channel', name);
     checkArgument('channel', 'codec', codec, CODEC);
-    checkOptions('channel', options, { route: either('all', 'watchers') });
+    checkOptions('channel', options, {
+      route: either('all', 'watchers'),
+      onSlow: either('wait', 'drop'),
+    });
     this.name = name;
     this.#parts = parts;
     this.#codec = codec;
     this.#lane = laneId(LANE.channel, network, name);
-    this.#toAll = { to: null, isForWatchers: options.route === 'watchers', topics: [] };
+    const [isForWatchers, mayDrop] = [options.route === 'watchers', options.onSlow === 'drop'];
+    this.#toAll = { to: null, isForWatchers, mayDrop, topics: [] };
   }
 
   /**
-   * Sends a message to the other members of the network, and to this node's watches with `local`.
+   * Sends a message to the other members of the network, and to this node's watches with `local`. With
+   * `onSlow: 'drop'`, it neither waits for a receiver nor throws the two errors that name members.
    *
    * @param options - `signal` and `timeoutMs` limit the wait for queue space; the message is sent even if they end it
    * @returns immediately if all members keep up, otherwise when the slowest has queue space again. The message
@@ -138,7 +153,7 @@ export class Channel<T> {
    */
   watch(options: ChannelWatchOptions = {}): ChannelWatch<T> {
     checkWait(options);
-    checkOptions('channel', options, { signal: ANY, local: FLAG, topics: TOPICS });
+    checkOptions('channel', options, WATCH_RULES);
     this.#assertJoined();
     const { state, channels } = this.#parts;
     const lane = this.#lane;
@@ -160,6 +175,27 @@ export class Channel<T> {
     const feed = channels.readers.subscribe(lane, this.#decode, filter, onEnd);
     const parts = { feed, lane, list, readers: channels.readers, clock: state.clock };
     return new ChannelWatch(parts, options.signal);
+  }
+
+  /**
+   * Calls a listener with each message that {@link Channel.watch} would yield. The next call does not wait for a promise
+   * that the listener returns. If it throws or rejects, the node raises `WARN_LISTENER`, and the subscription goes on.
+   *
+   * @throws StateError `ERR_ARGUMENT_INVALID`, `ERR_NETWORK_NOT_JOINED`, `ERR_CLOSED`
+   */
+  subscribe(
+    listener: (message: Required<ChannelMessage<T>>) => unknown,
+    options: ChannelWatchOptions = {},
+  ): Subscription {
+    checkWait(options);
+    checkOptions('subscribe', options, WATCH_RULES);
+    const kept = { ...options, topics: options.topics && [...options.topics] };
+    const overflow = () => ({
+      text: `a subscription to the channel ${this.name} fell too far behind, and has lost messages`,
+      fields: { network: this.#lane.network, channel: this.name },
+    });
+    const source = { watch: () => this.watch(kept), resumes: true, overflow };
+    return subscribe(this.#parts.state, source, listener, options.signal);
   }
 
   readonly #decode = (
@@ -187,18 +223,25 @@ export class Channel<T> {
     const bytes = encodeMessage(this.#codec, message);
     if (to === null && options.topics?.length === 0) return;
     const sent = senders.send(this.#lane, destination, bytes);
-    if (sent.crowded.length > 0) await senders.untilRoom(this.#lane, sent, options);
+    if (destination.mayDrop) {
+      if (senders.isTurnOver(bytes)) await this.#nextTurn();
+    } else if (sent.crowded.length > 0) await senders.untilRoom(this.#lane, sent, options);
     const members = sent.route.without;
     if (members.length === 0) return;
     const text = `these members do not support channels: ${members.join(', ')}; all others get the message`;
+    if (destination.mayDrop && to === null) return this.#parts.state.warn.usage(text, { members });
     throw new StateError('ERR_CHANNEL_UNSUPPORTED', text, { members });
   }
 
+  #nextTurn(): Promise<void> {
+    return new Promise((resolve) => this.#parts.state.clock.afterPendingInput(resolve));
+  }
+
   #destination(to: string | null, { topics }: PublishOptions): Destination {
-    if (to !== null) return { to, isForWatchers: false, topics: [] };
+    if (to !== null) return { ...this.#toAll, to, isForWatchers: false };
     if (topics === undefined) return this.#toAll;
     checkArgument('publish', 'topics', topics, TOPICS);
-    return { to, isForWatchers: this.#toAll.isForWatchers, topics: [...topics] };
+    return { ...this.#toAll, topics: [...topics] };
   }
 
   #assertJoined(): void {
@@ -206,6 +249,8 @@ export class Channel<T> {
     this.#parts.state.attachments.requireJoined(this.#lane.network);
   }
 }
+
+const WATCH_RULES = { signal: ANY, local: FLAG, topics: TOPICS };
 
 const SEND_FIELDS: ToleratedFields = {
   what: 'send',

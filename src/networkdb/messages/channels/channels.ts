@@ -87,6 +87,7 @@ export class Channels {
    */
   async drained(): Promise<void> {
     this.senders.closeAll();
+    this.#losses.flushDrops();
     this.readers.early.end();
     const wait = { timeoutMs: DRAIN_MS };
     await Promise.all([this.#links.drained(wait), this.older.drained(wait)]);

@@ -19,7 +19,7 @@ export interface MessagesLost {
   readonly to: string;
   /**
    * On the sender: `silent` (no acknowledgement for 10 s), `gone` (the receiver failed, left or restarted), `full`
-   * (64 MiB were queued for it), `closed` (this node closed first) or `unread` (they arrived, but no watch read
+   * (64 MiB were queued for it, or 32 MiB with `onSlow: 'drop'`), `closed` (this node closed first) or `unread` (they arrived, but no watch read
    * or could decode them). On the receiver: `missed`.
    */
   readonly reason: 'silent' | 'gone' | 'full' | 'closed' | 'unread' | 'missed';
@@ -33,6 +33,8 @@ export class Losses {
   readonly #unread: Notices;
   /** Failed members for which something was published. Most never return, so nobody is told before they do. */
   readonly #absent = new Set<string>();
+  /** Receivers with a drop reported in the last second, and whether more was dropped since. */
+  readonly #dropping = new Map<string, boolean>();
 
   constructor(state: Context, links: Links, emit: (loss: MessagesLost) => void) {
     this.#state = state;
@@ -45,6 +47,30 @@ export class Losses {
   notDelivered(to: string, reason: MessagesLost['reason']): void {
     this.#missed.owe(to);
     this.#emit({ from: this.#state.localName, to, reason });
+  }
+
+  /**
+   * A receiver was left out because it is far behind. That is reported once a second at most, and always once after
+   * the last drop, so that a receiver which repairs its state on the event misses nothing.
+   */
+  dropped(to: string): void {
+    const isReported = this.#dropping.has(to);
+    this.#dropping.set(to, isReported);
+    if (isReported) return;
+    this.#state.life.after(DROP_REPORT_MS, () => {
+      const hasMore = this.#dropping.get(to) === true;
+      this.#dropping.delete(to);
+      if (hasMore) this.dropped(to);
+    });
+    this.#reportDrop(to);
+  }
+
+  /** Reports the drops that wait for their second, because this node is about to stop. */
+  flushDrops(): void {
+    for (const [to, hasMore] of this.#dropping) {
+      this.#dropping.set(to, false);
+      if (hasMore) this.#reportDrop(to);
+    }
   }
 
   /** A message was published without these members, because they count as failed. */
@@ -88,6 +114,11 @@ export class Losses {
     this.#missed.memberBack(member, isRestart);
     this.#unread.memberBack(member, isRestart);
   }
+
+  #reportDrop(to: string): void {
+    if (to === this.#state.localName) this.#emit({ from: to, to, reason: 'full' });
+    else this.notDelivered(to, 'full');
+  }
 }
 
 /** The notices of one kind that this node owes. */
@@ -128,5 +159,6 @@ class Notices {
   }
 }
 
+const DROP_REPORT_MS = 1_000;
 const MISSED = laneId(LANE.notices, '', 'missed');
 const UNREAD = laneId(LANE.notices, '', 'unread');

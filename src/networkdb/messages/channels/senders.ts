@@ -39,6 +39,8 @@ export interface Destination {
   /** One member, or null to publish. */
   readonly to: string | null;
   readonly isForWatchers: boolean;
+  /** Whether a receiver that is far behind is left out. The caller then does not wait for room. */
+  readonly mayDrop: boolean;
   readonly topics: readonly string[];
 }
 
@@ -69,6 +71,7 @@ export class Senders {
   /** By the key of the lane. */
   readonly #open = new Map<string, Batch>();
   readonly #spareWriters: ByteWriter[] = [];
+  #turnBytes = 0;
 
   constructor(state: Context, parts: SenderParts) {
     this.#state = state;
@@ -123,6 +126,17 @@ export class Senders {
     if (members.length === 0) return;
     const text = `messages to ${members.join(', ')} were lost: they were not acknowledged in time`;
     throw new StateError('ERR_SESSION_LOST', text, { members });
+  }
+
+  /**
+   * Counts a message whose caller waits for no receiver. A loop of such calls would never let the links write, and
+   * healthy receivers would lose messages. @returns whether the caller should yield to the event loop
+   */
+  isTurnOver(message: Uint8Array): boolean {
+    this.#turnBytes += message.length + MAX_LENGTH_BYTES;
+    if (this.#turnBytes < TURN_BYTES) return false;
+    this.#turnBytes = 0;
+    return true;
   }
 
   /** Ends a channel's batch, so that its next message is routed afresh. */
@@ -194,7 +208,7 @@ export class Senders {
 
   /** @param large - the batch's only message, which has not been copied into it */
   #close(
-    { lane, route, isLocal, out, headBytes, sizeBytes }: Batch,
+    { lane, destination, route, isLocal, out, headBytes, sizeBytes }: Batch,
     large: Uint8Array | null,
   ): void {
     const { links, losses, older, readers } = this.#parts;
@@ -206,29 +220,46 @@ export class Senders {
     const item = large === null ? [bytes] : [bytes, large];
     const isActive = (member: string): boolean => nodes.isActive(member);
     const gone: string[] = [];
+    const dropped: string[] = [];
     for (const member of route.linked) {
       // One that has left since the batch began still reads for a moment.
-      if (isActive(member) || nodes.get(member)?.state === 'left') links.send(member, lane, item);
-      else gone.push(member);
+      if (!isActive(member) && nodes.get(member)?.state !== 'left') gone.push(member);
+      else if (destination.mayDrop && this.#isFarBehind(member, lane)) dropped.push(member);
+      else links.send(member, lane, item);
     }
     if (route.older.length > 0) {
       older.send(route.older.filter(isActive), lane, bytes.subarray(headBytes), large);
       gone.push(...route.older.filter((member) => !isActive(member)));
     }
-    // A copy, because a reader may modify its messages.
-    if (isLocal) readers.deliver(localName, lane, decodeMessageBatch(concatBytes(item)));
+    if (isLocal && destination.mayDrop && readers.queuedBytes(lane) >= DROP_BYTES) {
+      dropped.push(localName);
+    } else if (isLocal) {
+      // A copy, because a reader may modify its messages.
+      readers.deliver(localName, lane, decodeMessageBatch(concatBytes(item)));
+    }
     for (const member of gone) losses.notDelivered(member, 'gone');
+    for (const member of dropped) losses.dropped(member);
+  }
+
+  /** A channel that the member keeps up with loses nothing, however much waits on the others. */
+  #isFarBehind(member: string, lane: LaneId): boolean {
+    const { links } = this.#parts;
+    return !links.hasRoom(member, lane) && links.queuedBytes(member) >= DROP_BYTES;
   }
 }
 
 function isSameDestination(a: Destination, b: Destination): boolean {
   if (a === b) return true;
-  if (a.to !== b.to || a.isForWatchers !== b.isForWatchers) return false;
+  if (a.to !== b.to || a.isForWatchers !== b.isForWatchers || a.mayDrop !== b.mayDrop) return false;
   return a.topics.length === b.topics.length && a.topics.every((topic, i) => topic === b.topics[i]);
 }
 
 /** With this much queued, even a reader waits. It stays well below the size at which queues are dropped. */
 const MAX_PASS_BYTES = 33_554_432;
+/** Half of what a link queues at most, so that calls, writes and other channels still find room. */
+const DROP_BYTES = 33_554_432;
+/** A quarter of a link's credit, so that acknowledgements can keep up. */
+const TURN_BYTES = 262_144;
 const MAX_LENGTH_BYTES = 5;
 const WRITER_BYTES = 4_096;
 const MAX_SPARE_WRITERS = 64;

@@ -1,0 +1,104 @@
+// subscribe() of channels and tables. test/host/callbacks.test.ts has listeners that throw, reject and hang.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { bytes, json } from '../../../src/index.ts';
+import type { World } from '../../../src/simulator/index.ts';
+import { simulate } from '../../../src/simulator/index.ts';
+
+async function setUp(world: World) {
+  const [a, b] = await Promise.all(world.nodes.map(({ db }) => db.joinNetwork('n')));
+  await world.sleep(1_000);
+  const warnings: string[] = [];
+  world.node('n1').db.on('warning', ({ code, message }) => warnings.push(`${code} ${message}`));
+  return { a: a!, b: b!, warnings };
+}
+
+test('a subscription gets its topics in order from when it is ready, whatever its listener returns', async () => {
+  await simulate({ nodes: 2 }, async (world) => {
+    const { a, b } = await setUp(world);
+    const [here, there] = [a, b].map((each) => each.channel('c', json(), { route: 'watchers' }));
+    const heard: unknown[] = [];
+    const hanging = (item: unknown): Promise<never> => new Promise(() => heard.push(item));
+    await here!.subscribe(hanging, { topics: ['x'] }).ready;
+    for (const [message, topic] of ['x', 'y', 'x'].entries())
+      await there!.publish(message, { topics: [topic] });
+    await world.sleep(100);
+    assert.deepEqual(
+      heard,
+      [0, 2].map((message) => ({ from: 'n2', message, topics: ['x'] })),
+    );
+  });
+});
+
+test('closing, disposing and aborting stop the calls at once, and nothing throws', async () => {
+  await simulate({ nodes: 2 }, async (world) => {
+    const { a, warnings } = await setUp(world);
+    for (const how of ['close', Symbol.dispose, Symbol.asyncDispose, 'abort'] as const) {
+      const stop = new AbortController();
+      const table = a.table('t', json());
+      let calls = 0;
+      const subscription = table.subscribe(() => (calls += 1), {
+        local: true,
+        signal: stop.signal,
+      });
+      await world.sleep(1);
+      calls = 0;
+      table.set(String(how), 1);
+      if (how === 'abort') stop.abort();
+      else await Promise.all([subscription[how](), subscription[how]()]);
+      await world.sleep(1);
+      assert.equal(calls, 0);
+    }
+    a.channel('c').subscribe(() => undefined);
+    await world.node('n1').db.close();
+    assert.deepEqual(warnings, []);
+  });
+});
+
+test("a table's listener gets the existing entries and then the changes, singly or in batches", async () => {
+  await simulate({ nodes: 2 }, async (world) => {
+    const { a, b } = await setUp(world);
+    const [here, there] = [a.table('t', json()), b.table('t', json())];
+    there.set('old', 1);
+    await b.flush();
+    const seen: string[] = [];
+    const sizes: number[] = [];
+    here.subscribe(({ kind, key }) => seen.push(`${kind} ${key}`));
+    here.subscribe((changes) => sizes.push(changes.length), { batch: { ms: 5_000 } });
+    there.delete('old');
+    await world.sleep(6_000);
+    assert.deepEqual([seen, sizes], [['create old', 'delete old'], [2]]);
+    assert.throws(() => here.subscribe({} as never), { code: 'ERR_ARGUMENT_INVALID' });
+  });
+});
+
+test("an overflow ends a table's subscription with a warning, unless it resyncs", async () => {
+  await simulate({ nodes: 2 }, async (world) => {
+    const { a, warnings } = await setUp(world);
+    const table = a.table('t', json());
+    const kinds: string[] = [];
+    table.subscribe(() => undefined, { local: true, buffer: 2 });
+    table.subscribe(({ kind }) => kinds.push(kind), { local: true, buffer: 2, overflow: 'resync' });
+    for (let key = 0; key < 9; key += 1) table.set(`${key}`, key);
+    await world.sleep(1);
+    assert.match(warnings.join('\n'), /^WARN_LIMIT a subscription to the table t has ended.*$/);
+    assert.ok(kinds.includes('resync'));
+  });
+});
+
+test("a channel's subscription goes on after an overflow, with a warning", async () => {
+  await simulate({ nodes: 2 }, async (world) => {
+    const { a, warnings } = await setUp(world);
+    const channel = a.channel('c', bytes);
+    let lastLength = 0;
+    channel.subscribe(({ message }) => (lastLength = message.length), { local: true });
+    const large = new Uint8Array(2 ** 24);
+    await Promise.all([1, 2, 3, 4, 5, 6].map(() => channel.send('n1', large)));
+    await world.sleep(1);
+    await channel.send('n1', Uint8Array.of(1));
+    await world.sleep(100);
+    assert.match(warnings.join(), /WARN_LIMIT a subscription to the channel c fell too far behind/);
+    assert.equal(lastLength, 1);
+  });
+});
