@@ -165,6 +165,13 @@ export interface TableTimings {
    * @defaultValue null: the entries last as long as any member of the network runs
    */
   readonly file?: string | null;
+  /**
+   * Accepts a volume that cannot keep `tables.file` private or cannot append to it, such as an SMB share with fixed
+   * modes or NFS with another owner. The node then does not warn, and reads the file even if every user can write to it.
+   *
+   * @defaultValue false
+   */
+  readonly trustVolume?: boolean;
 }
 
 /** The intervals are those of Go's NetworkDB. */
@@ -178,6 +185,7 @@ function timingsRule({ pushPull }: MemberlistConfig): rule.Rule<Required<TableTi
     reapEntryMs: rule.duration(1_800_000),
     oversize: rule.oneOf('reliable', ['reliable', 'bulk-only', 'reject']),
     file: rule.optionalFile(),
+    trustVolume: rule.boolean(false),
   };
   return rule.group<Required<TableTimings>>(rules, ({ reapEntryMs, reapPeriodMs }, validator) => {
     if (!validator.passed('tables.reapEntryMs', 'tables.reapPeriodMs')) return;

@@ -1,6 +1,6 @@
 import type { Raise } from '../memberlist/index.ts';
 import { listed, messageOf, Warner } from '../memberlist/index.ts';
-import type { Clock, LogFields } from '../runtime/index.ts';
+import type { Clock, Exposure, LogFields } from '../runtime/index.ts';
 import { byteSize, TokenBucket } from '../runtime/index.ts';
 
 /** The warnings of the table layer. */
@@ -173,6 +173,32 @@ export class TableWarnings extends Warner {
     const text =
       `the tables file ${path}: line ${String(lines[0])}${others} is damaged and was skipped; ` +
       `all other lines were loaded${copy === null ? '' : `. The original is in ${copy}`}`;
+    this.raise('WARN_TABLES_FILE', text, { path });
+  }
+
+  tablesFileZeros(path: string, copy: string | null): void {
+    const text =
+      `the tables file ${path} has only zero bytes, as after a power cut: this node starts without its entries, ` +
+      `and gets what other members hold${copy === null ? '' : `. The original is in ${copy}`}`;
+    this.raise('WARN_TABLES_FILE', text, { path });
+  }
+
+  tablesFileCopyRemoved(path: string, copy: string): void {
+    const text = `${copy} was removed, because the volume is full and the tables file needs the room`;
+    this.raise('WARN_TABLES_FILE', text, { path });
+  }
+
+  tablesFileExposed(path: string, { problem, isWritableByAll }: Exposure): void {
+    const text =
+      `the volume cannot keep the tables file ${path} private: a new file ${problem}` +
+      (isWritableByAll ? ', so the next start will refuse to read it' : '') +
+      '. Mount it with the uid of this process and file_mode=0600 (SMB), run as the user that owns its files (NFS), ' +
+      'or accept it with tables.trustVolume';
+    this.raise('WARN_TABLES_FILE', text, { path });
+  }
+
+  tablesFileNotAppended(path: string, { message }: Error): void {
+    const text = `${message}; the volume refuses appends, so each change rewrites the whole file: choose another volume, or accept it with tables.trustVolume`;
     this.raise('WARN_TABLES_FILE', text, { path });
   }
 

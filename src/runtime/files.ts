@@ -53,10 +53,58 @@ export const FILE_STREAMS: unique symbol = Symbol('file streams');
 
 /** Reads and replaces files of any size, with the checks of {@link FileStore}. */
 export interface FileStreams {
-  /** The text of a log, in pieces. A missing file has none. */
-  read(path: string): AsyncIterable<string>;
+  /**
+   * The text of a log, in pieces. A missing file has none.
+   *
+   * @param mayBeExposed - also read a file that every user can write to
+   */
+  read(path: string, mayBeExposed?: boolean): AsyncIterable<string>;
   /** Replaces a file atomically. If `pieces` throws, the old file stays and this rejects with that error. */
   replace(path: string, pieces: AsyncIterable<string>): Promise<void>;
+  /** What only a real file system offers. */
+  readonly volume?: Volume;
+}
+
+/** Calls for a volume that is full, or that cannot keep a file private. */
+export interface Volume {
+  /** Says why a file is not private to this user, or gives null if it is. */
+  exposure(path: string): Promise<Exposure | null>;
+  /** Like {@link FileStore.append}, but also to a file that is not private. */
+  appendExposed(path: string, text: string): Promise<void>;
+  /** Opens a file for changes in place, and closes it when `work` has ended. */
+  edit(path: string, work: (file: EditedFile) => Promise<void>): Promise<void>;
+  /** @returns whether there was such a file */
+  remove(path: string): Promise<boolean>;
+}
+
+/** Why a file is not private. */
+export interface Exposure {
+  /** Completes "the file …". */
+  readonly problem: string;
+  /** Whether every user can write to it, so that reading it is refused. */
+  readonly isWritableByAll: boolean;
+}
+
+/** An open file. */
+export interface EditedFile {
+  /** When it was opened. */
+  readonly size: number;
+  /** Fills the buffer, unless the file ends first. @returns how many bytes it read */
+  read(at: number, buffer: Uint8Array): Promise<number>;
+  write(at: number, bytes: Uint8Array): Promise<void>;
+  truncate(size: number): Promise<void>;
+  /** Waits until the disk has all earlier writes. */
+  sync(): Promise<void>;
+}
+
+/** Whether a write failed because the volume or the user's quota is full. */
+export function isOutOfSpace(error: unknown): boolean {
+  const { code, errno, cause } = (error ?? {}) as Partial<Record<string, unknown>>;
+  // Node has no name for EDQUOT, which is 122 on Linux and 69 on macOS.
+  const isQuota = code === 'EDQUOT' || errno === -122 || errno === -69;
+  return (
+    code === 'ENOSPC' || code === 'EFBIG' || isQuota || (cause !== undefined && isOutOfSpace(cause))
+  );
 }
 
 /** What tells one state of a file from another. Both numbers are 0 if it does not exist. */

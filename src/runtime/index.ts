@@ -28,8 +28,17 @@ export {
   TransportError,
   withheld,
 } from './errors.ts';
-export type { FileLock, FileState, FileStore, FileStreams, ReadingRules } from './files.ts';
-export { EXPOSED_FILE, FILE_STREAMS, fileText, parseJson } from './files.ts';
+export type {
+  EditedFile,
+  Exposure,
+  FileLock,
+  FileState,
+  FileStore,
+  FileStreams,
+  ReadingRules,
+  Volume,
+} from './files.ts';
+export { EXPOSED_FILE, FILE_STREAMS, fileText, isOutOfSpace, parseJson } from './files.ts';
 export { decodePieces, linesOf } from './lines.ts';
 export type { TextSocket, TextSocketHandlers } from './network/text-socket.ts';
 export type { LogFields, Logger } from './logger.ts';

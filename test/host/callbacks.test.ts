@@ -421,7 +421,7 @@ const EXCEPTIONS = {
     'NodeEmitter.off(listener) NodeEmitter.removeListener(listener) Memberlist.off(listener)',
   'they run inside TableCodec.encode and TableCodec.decode': 'ProtobufType.*',
   'it is read at once, and a failure is thrown to the caller': 'nodes(db).members',
-  'ports stand in for the platform, and their callbacks behave as its do': `Clock.* Random.* Entropy.* Transport.* Resolver.* FileStore.* FileLock.* TransportHandlers.* StreamHandlers.*
+  'ports stand in for the platform, and their callbacks behave as its do': `Clock.* Random.* Entropy.* Transport.* Resolver.* FileStore.* FileLock.* Memory.* TransportHandlers.* StreamHandlers.*
     ClockView.* VirtualClock.* MemoryResolver.* MemoryTransport.*`,
   'a failure must fail the simulation':
     'simulate(scenario) World.start(main) World.until(condition) SimProcess.every(run)',

@@ -1,8 +1,10 @@
 import { randomUUID } from 'node:crypto';
-import { open, readlink, unlink, utimes } from 'node:fs/promises';
+import type { Stats } from 'node:fs';
+import { open, readlink, unlink, utimes, writeFile } from 'node:fs/promises';
 import { hostname } from 'node:os';
 
 import type { FileLock } from '../files.ts';
+import { isOutOfSpace } from '../files.ts';
 import { finalPath } from './final-path.ts';
 import { systemCode } from './transport/sockets.ts';
 import type { Timer } from '../time/clock.ts';
@@ -18,6 +20,7 @@ import { realInterval, realNow } from './timers.ts';
  * in the same place can see, or after ten seconds without a touch, which also works between containers and
  * machines. A frozen holder can thus lose its lock, and must confirm it before each write.
  *
+ * On a full volume the file stays empty until there is room, and its holder knows it by its inode.
  * Where no lock file can be created, as in a read-only folder, every process counts as the holder.
  */
 
@@ -30,6 +33,7 @@ type Outcome = Parameters<Parameters<FileLock['acquire']>[0]>;
 interface Claim {
   readonly line: string;
   readonly touchedAt: number;
+  readonly inode: string;
 }
 
 /** A lock between the processes that share a file system. */
@@ -38,6 +42,8 @@ export class NodeFileLock implements FileLock {
   readonly #name: string;
   readonly #token = randomUUID();
   #held: { readonly path: string; readonly timer: Timer } | null = null;
+  /** Of our lock file, if the volume had no room for its lines. */
+  #inode = '';
   /** Another holder's latest touch, and when we first saw it. Its clock may be ahead of ours. */
   #seen = { touchedAt: 0, at: 0 };
 
@@ -69,9 +75,14 @@ export class NodeFileLock implements FileLock {
         if (systemCode(error) !== 'ENOENT') throw error;
       });
     }
-    const lines = `${process.pid} ${this.#token} ${place}\n${this.#name}`;
-    if (!(await createClaim(path, lines))) return ['busy'];
-    const timer = realInterval(TOUCH_MS, () => void this.#touch(path).catch(() => undefined));
+    const lines = `${process.pid} ${this.#token} ${place}\n${this.#name}\n`;
+    const inode = await createClaim(path, lines);
+    if (inode === null) return ['busy'];
+    this.#inode = inode;
+    const timer = realInterval(
+      TOUCH_MS,
+      () => void this.#touch(path, lines).catch(() => undefined),
+    );
     this.#held = { path, timer };
     return ['taken'];
   }
@@ -84,12 +95,16 @@ export class NodeFileLock implements FileLock {
     if (this.#isOurs(await readClaim(path))) await unlink(path);
   }
 
-  async #touch(path: string): Promise<void> {
-    if (this.#isOurs(await readClaim(path))) await utimes(path, new Date(), new Date());
+  async #touch(path: string, lines: string): Promise<void> {
+    const claim = await readClaim(path);
+    if (!this.#isOurs(claim)) return;
+    await utimes(path, new Date(), new Date());
+    if (claim?.line === '') await writeFile(path, lines, { flag: 'r+' });
   }
 
   #isOurs(claim: Claim | null): boolean {
-    return claim?.line.includes(this.#token) === true;
+    if (claim === null) return false;
+    return claim.line === '' ? claim.inode === this.#inode : claim.line.includes(this.#token);
   }
 
   #isAbandoned({ line, touchedAt }: Claim, place: string): boolean {
@@ -108,22 +123,35 @@ async function readClaim(path: string): Promise<Claim | null> {
   if (file === null) return null;
   try {
     const { buffer, bytesRead } = await file.read(Buffer.alloc(MAX_CLAIM_BYTES));
-    return { line: buffer.toString('utf8', 0, bytesRead), touchedAt: (await file.stat()).mtimeMs };
+    const stats = await file.stat();
+    return {
+      line: buffer.toString('utf8', 0, bytesRead),
+      touchedAt: stats.mtimeMs,
+      inode: inodeOf(stats),
+    };
   } finally {
     await file.close();
   }
 }
 
-/** @returns false if another process was faster */
-async function createClaim(path: string, line: string): Promise<boolean> {
+/** The date of birth tells a file from an earlier one with the same number. */
+function inodeOf({ ino, birthtimeMs }: Stats): string {
+  return `${ino} ${birthtimeMs}`;
+}
+
+/** @returns the new file's inode if it stays empty, '' if it is written, or null if another process was faster */
+async function createClaim(path: string, lines: string): Promise<string | null> {
   const file = await open(path, 'wx', 0o644).catch((error: unknown) => {
     if (systemCode(error) === 'EEXIST') return null;
     throw error;
   });
-  if (file === null) return false;
+  if (file === null) return null;
   try {
-    await file.writeFile(`${line}\n`);
-    return true;
+    await file.writeFile(lines).catch((error: unknown) => {
+      if (!isOutOfSpace(error)) throw error;
+    });
+    const stats = await file.stat();
+    return stats.size === 0 ? inodeOf(stats) : '';
   } catch (error) {
     await unlink(path);
     throw error;

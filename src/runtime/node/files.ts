@@ -5,9 +5,10 @@ import { dirname, isAbsolute, resolve, sep } from 'node:path';
 
 import type { GossipError } from '../errors.ts';
 import { TransportError } from '../errors.ts';
-import type { FileStore, ReadingRules } from '../files.ts';
+import type { Exposure, FileStore, ReadingRules } from '../files.ts';
 import { encodingOf, EXPOSED_FILE, FILE_STREAMS, fileText } from '../files.ts';
 import { decodePieces } from '../lines.ts';
+import { editFile } from './edited-file.ts';
 import { NodeFileLock } from './file-lock.ts';
 import { finalPath } from './final-path.ts';
 import { systemCode } from './transport/sockets.ts';
@@ -42,14 +43,27 @@ export function nodeFiles(): FileStore {
       );
     },
     append: (path, text, done) => {
-      settle(appendPrivately(full(path), text), path, done);
+      settle(append(full(path), text), path, done);
     },
     write: (path, text, done) => {
       settle(replace(full(path), [text]), path, done);
     },
     [FILE_STREAMS]: {
-      read: (path) => readLog(full(path), path),
+      read: (path, mayBeExposed = false) => readLog(full(path), path, mayBeExposed),
       replace: (path, pieces) => replaceWith(full(path), path, pieces),
+      volume: {
+        exposure: async (path) => exposureOf(await stat(full(path))),
+        appendExposed: (path, text) =>
+          append(full(path), text, true).catch((error: unknown) => {
+            throw fileError('write', path, error);
+          }),
+        edit: (path, work) => editFile(full(path), work),
+        remove: (path) =>
+          unlink(full(path)).then(
+            () => true,
+            () => false,
+          ),
+      },
     },
     lock: (path, name) => new NodeFileLock(full(path), name),
     stat: (path, done) => {
@@ -100,11 +114,15 @@ async function readShared(
   }
 }
 
-async function* readLog(path: string, named: string): AsyncGenerator<string, void> {
+async function* readLog(
+  path: string,
+  named: string,
+  mayBeExposed: boolean,
+): AsyncGenerator<string, void> {
   let file: FileHandle | undefined;
   try {
     file = await open(path);
-    refuseIfOpen(await file.stat());
+    if (!mayBeExposed) refuseIfOpen(await file.stat(), FIXED_MODES);
     yield* decodePieces(
       file.createReadStream({ autoClose: false, highWaterMark: PIECE_BYTES }),
       true,
@@ -116,18 +134,30 @@ async function* readLog(path: string, named: string): AsyncGenerator<string, voi
   }
 }
 
-function refuseIfOpen(stats: Stats): void {
-  if (isOpenFor(stats, WRITE_BY_ALL)) throw new Error('every user can write to it: chmod o-w');
+function refuseIfOpen(stats: Stats, advice = ''): void {
+  if (isOpenFor(stats, WRITE_BY_ALL))
+    throw new Error(`every user can write to it: chmod o-w${advice}`);
+}
+
+function exposureOf(stats: Stats): Exposure | null {
+  const isWritableByAll = isOpenFor(stats, WRITE_BY_ALL);
+  const mode = (stats.mode & 0o777).toString(8).padStart(4, '0');
+  if (isOpenFor(stats, ANY_BY_OTHERS)) return { problem: `has the mode ${mode}`, isWritableByAll };
+  return isForeign(stats) ? { problem: `belongs to user ${stats.uid}`, isWritableByAll } : null;
+}
+
+function isForeign({ uid }: Stats): boolean {
+  return process.getuid !== undefined && uid !== process.getuid();
 }
 
 /** Checks the open handle, so that the file cannot be swapped between the check and the write. */
-async function appendPrivately(path: string, text: string): Promise<void> {
+async function append(path: string, text: string, mayBeExposed = false): Promise<void> {
   const file = await open(path, 'a+', PRIVATE);
   try {
     const stats = await file.stat();
-    if (isOpenFor(stats, ANY_BY_OTHERS)) throw new Error('other users can read it: chmod 600');
-    if (process.getuid !== undefined && stats.uid !== process.getuid()) {
-      throw new Error('it belongs to another user');
+    if (!mayBeExposed) {
+      if (isOpenFor(stats, ANY_BY_OTHERS)) throw new Error('other users can read it: chmod 600');
+      if (isForeign(stats)) throw new Error('it belongs to another user');
     }
     if (stats.size >= 2) {
       const { buffer } = await file.read(new Uint8Array(2), 0, 2, 0);
@@ -230,6 +260,8 @@ function fileError(what: 'read' | 'write', path: string, cause: unknown): Transp
 const warnedPaths = new Set<string>();
 /** Docker's folder for secrets, and the dated folder that the links of a Kubernetes volume lead to. */
 const MOUNTED_SECRET = /^\/run\/secrets\/|\/\.\.\d{4}_[\d_.]+\//;
+const FIXED_MODES =
+  '. If its volume has fixed modes, as SMB does, mount that with file_mode=0600, or set tables.trustVolume';
 const MAX_FILE_BYTES = 1024 * 1024;
 const PIECE_BYTES = 262_144;
 const PRIVATE = 0o600;

@@ -3,9 +3,12 @@ import type { Uses } from '../../replica/context.ts';
 import type { StoredEntry } from '../../store/entry.ts';
 import type { Change } from './changes.ts';
 import { Changes } from './changes.ts';
+import { LineSorter } from './line-sorter.ts';
 import type { LogFile } from './log-file.ts';
 import type { SpaceCutoff } from './saved-cutoffs.ts';
 import { SavedCutoffs } from './saved-cutoffs.ts';
+import type { Span } from './shrink.ts';
+import { shrink, spansOf } from './shrink.ts';
 import { logHead, LogReader, LogWriter } from './tables-file-text.ts';
 
 /*
@@ -17,6 +20,9 @@ type Context = Uses<'attachments' | 'clock' | 'forgotten' | 'options' | 'replica
 
 /** Asked between two pieces of a new file: whether to go on, to append the latest changes first, or to give up. */
 export type Pace = () => 'write' | 'append' | 'stop';
+
+/** The numbers of a file's first damaged lines, or that it has only zero bytes. */
+export type Damage = readonly number[] | 'zeros';
 
 /** Ends a rewrite that `Pace` has given up. */
 class Stopped extends Error {}
@@ -31,6 +37,8 @@ export class LogContents {
   readonly #slices: SliceScheduler;
   #changed = new Changes();
   #hasHead = false;
+  /** Whether the file may end in a line that was cut short. */
+  #mayBeCut = false;
 
   constructor(state: Context, file: LogFile, label: string) {
     this.#state = state;
@@ -56,10 +64,10 @@ export class LogContents {
   /**
    * Merges the file into the store.
    *
-   * @returns the numbers of the first damaged lines
+   * @returns its damage, if it has any
    * @throws GossipError with `ERR_FILE`
    */
-  async read(): Promise<readonly number[]> {
+  async read(): Promise<Damage | null> {
     const [reader, head] = [new LogReader(this.#label), logHead(this.#label)];
     this.#hasHead = false;
     try {
@@ -73,14 +81,16 @@ export class LogContents {
       const { path } = this.#file;
       throw new TransportError('ERR_FILE', `the tables file ${path}: ${error.message}`, { path });
     }
-    if (reader.damaged.length > 0) this.cutoffs.doubt();
-    return reader.damaged;
+    this.#mayBeCut = reader.isCutShort;
+    if (reader.damaged.length === 0 && !reader.isZeros) return null;
+    this.cutoffs.doubt();
+    return reader.isZeros ? 'zeros' : reader.damaged;
   }
 
   /** Appends the changes noted so far, then the cutoffs that cover them. Later changes wait for the next call. */
   async append(): Promise<void> {
     const cutoffs = this.cutoffs.unsaved();
-    await this.#appendChanges(cutoffs);
+    await this.#appendChanges(this.#changed.pending(), cutoffs);
     this.cutoffs.written(cutoffs, 'appended');
   }
 
@@ -105,8 +115,37 @@ export class LogContents {
       throw error;
     }
     this.#hasHead = true;
+    this.#mayBeCut = false;
     this.cutoffs.written(cutoffs, 'replaced');
     return true;
+  }
+
+  /**
+   * Removes the lines that the file no longer needs, without using free space.
+   *
+   * @param confirm - runs before each write, and throws if that is no longer allowed
+   */
+  async shrinkInPlace(confirm: () => Promise<void>): Promise<void> {
+    for (let left = Infinity; ;) {
+      const sorter = new LineSorter(this.#state);
+      await this.#file.edit(async (file) => {
+        for await (const lines of spansOf(file, MAX_LINE_LENGTH))
+          await this.#inSlices(sort(sorter, lines));
+        const sorting = sorter.result();
+        if (sorting === null) return;
+        for (const { space, table, key } of sorter.endings) {
+          const entry = this.#state.store.get(space, table, key);
+          if (entry !== undefined) this.note(entry);
+        }
+        await shrink(file, sorting, confirm);
+      });
+      const { smaller } = sorter;
+      if (smaller.length === 0 || smaller.length >= left) return;
+      left = smaller.length;
+      // Each line that fits frees a longer one in the next round.
+      await confirm();
+      await this.#appendChanges(followed(smaller, []), []).catch(() => null);
+    }
   }
 
   /** A large file takes seconds. Changes of that time go to the old file, and to the end of the new one. */
@@ -127,17 +166,24 @@ export class LogContents {
       if (next === 'write') continue;
       await confirm();
       // What the old file refuses stays a change, which the next pass appends to the new one.
-      await this.#appendChanges([], meanwhile).catch(() => null);
+      await this.#appendChanges(this.#changed.pending(), [], meanwhile).catch(() => null);
     }
     await confirm();
   }
 
   /** @param saved - gets the changes of each append */
-  async #appendChanges(cutoffs: readonly SpaceCutoff[], saved?: Change[][]): Promise<void> {
-    for await (const { writer, changes, isLast } of this.#pieces(this.#changed.pending())) {
+  async #appendChanges(
+    pending: Iterable<Change>,
+    cutoffs: readonly SpaceCutoff[],
+    saved?: Change[][],
+  ): Promise<void> {
+    for await (const { writer, changes, isLast } of this.#pieces(pending)) {
       if (isLast) for (const cutoff of cutoffs) writer.addCutoff(cutoff);
       if (writer.bytes === 0) return;
-      await this.#file.append((this.#hasHead ? '' : logHead(this.#label)) + writer.asAppendix());
+      const text = (this.#hasHead ? '' : logHead(this.#label)) + writer.asAppendix(this.#mayBeCut);
+      this.#mayBeCut = true;
+      await this.#file.append(text);
+      this.#mayBeCut = false;
       this.#hasHead = true;
       saved?.push(changes);
       for (const { settle } of changes) settle?.();
@@ -193,6 +239,16 @@ function* fill(piece: Piece, all: Iterator<Change>): Generator<number, void> {
     }
     piece.changes.push(next.value);
     yield piece.writer.addEntry(next.value.entry);
+  }
+}
+
+function* sort(
+  sorter: LineSorter,
+  lines: readonly (Span & { readonly text: string })[],
+): Generator<number, void> {
+  for (const line of lines) {
+    sorter.add(line, line.text);
+    yield line.text.length;
   }
 }
 

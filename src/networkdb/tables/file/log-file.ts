@@ -1,4 +1,11 @@
-import type { FileLock, FileState, FileStore, FileStreams } from '../../../runtime/index.ts';
+import type {
+  EditedFile,
+  Exposure,
+  FileLock,
+  FileState,
+  FileStore,
+  FileStreams,
+} from '../../../runtime/index.ts';
 import { FILE_STREAMS, utf8Length } from '../../../runtime/index.ts';
 import { FileFullError, MAX_WHOLE_BYTES, settled, wholeTexts } from './whole-texts.ts';
 
@@ -7,6 +14,8 @@ export class LogFile {
   readonly path: string;
   /** The largest size that the store can read back. */
   readonly maxBytes: number;
+  /** Whether the user accepts a volume that cannot keep the file private. */
+  readonly isTrusted: boolean;
   /** The size, as of the last read or write. */
   bytes = 0;
   /** The name of the node that had the lock when it was last found busy, if the lock tells it. */
@@ -16,11 +25,13 @@ export class LogFile {
   readonly #lock: FileLock | undefined;
   /** How our last write left the file. Null before the first, and after one that failed. */
   #left: FileState | null = null;
+  #mayBeExposed: boolean;
 
   /** @param name - of this node, for others that find the file locked */
-  constructor(files: FileStore, path: string, name: string) {
+  constructor(files: FileStore, path: string, name: string, isTrusted = false) {
     const streams = files[FILE_STREAMS];
     this.path = path;
+    this.isTrusted = this.#mayBeExposed = isTrusted;
     this.maxBytes = streams === undefined ? MAX_WHOLE_BYTES : Infinity;
     this.#files = files;
     this.#streams = streams ?? wholeTexts(files);
@@ -54,10 +65,15 @@ export class LogFile {
     return bytes !== left.bytes || changedAt !== left.changedAt;
   }
 
+  /** The size now, including what a failed append has left. Never rejects. */
+  async measure(): Promise<number> {
+    return (await this.#stat())?.bytes ?? this.bytes;
+  }
+
   /** The text in pieces. A missing file has none. */
   async *read(): AsyncGenerator<string, void> {
     const size = { bytes: 0 };
-    yield* measured(this.#streams.read(this.path), size);
+    yield* measured(this.#streams.read(this.path, this.#mayBeExposed), size);
     this.bytes = size.bytes;
   }
 
@@ -65,13 +81,15 @@ export class LogFile {
     const [before, bytes] = [this.#left, utf8Length(text)];
     if (this.bytes + bytes > this.maxBytes) throw new FileFullError(this.path);
     this.#left = null;
-    await settled((done) => this.#files.append(this.path, text, done));
+    const { volume } = this.#streams;
+    if (this.#mayBeExposed && volume !== undefined) await volume.appendExposed(this.path, text);
+    else await settled((done) => this.#files.append(this.path, text, done));
     this.bytes += bytes;
     if (text !== '') await this.#noteState(before === null ? undefined : before.bytes + bytes);
   }
 
   /** Puts a new file in place once it is complete. If `pieces` throws, the old one stays. */
-  async replace(pieces: AsyncIterable<string>): Promise<void> {
+  async replace(pieces: AsyncIterable<string> | Iterable<string>): Promise<void> {
     const size = { bytes: 0 };
     await this.#streams.replace(this.path, measured(pieces, size));
     this.bytes = size.bytes;
@@ -79,7 +97,48 @@ export class LogFile {
   }
 
   async copyTo(path: string): Promise<void> {
-    await this.#streams.replace(path, this.#streams.read(this.path));
+    await this.#streams.replace(path, this.#streams.read(this.path, this.#mayBeExposed));
+  }
+
+  /** Removes a copy, if the store can. @returns whether there was one */
+  async removeCopy(path: string): Promise<boolean> {
+    return (await this.#streams.volume?.remove(path)) ?? false;
+  }
+
+  /** Changes the file in place, if the store can. */
+  async edit(work: (file: EditedFile) => Promise<void>): Promise<void> {
+    const { volume } = this.#streams;
+    if (volume === undefined) return;
+    this.#left = null;
+    await volume.edit(this.path, work);
+    await this.#noteState(undefined);
+  }
+
+  /**
+   * Runs a read, and repeats it if the holder of the lock may have shrunk the file in place meanwhile. That moves
+   * lines to where the reader has already been.
+   */
+  async undisturbed(read: () => Promise<void>): Promise<void> {
+    for (let tries = 0; tries < MAX_READS; tries += 1) {
+      const before = await this.#stat();
+      await read();
+      const after = await this.#stat();
+      if (before === null || after === null) return;
+      if (after.changedAt === before.changedAt || after.bytes > before.bytes) return;
+    }
+  }
+
+  /**
+   * Call this for a file that we have just created. If even that is not private, no file on its volume is, and
+   * appending exposes nothing more than a rewrite does.
+   *
+   * @returns why the file is not private, the first time that this is found
+   */
+  async acceptExposure(): Promise<Exposure | null> {
+    if (this.#mayBeExposed) return null;
+    const exposure = (await this.#streams.volume?.exposure(this.path).catch(() => null)) ?? null;
+    this.#mayBeExposed = exposure !== null;
+    return exposure;
   }
 
   async #stat(): Promise<FileState | null> {
@@ -97,8 +156,10 @@ export class LogFile {
   }
 }
 
+const MAX_READS = 10;
+
 async function* measured(
-  pieces: AsyncIterable<string>,
+  pieces: AsyncIterable<string> | Iterable<string>,
   size: { bytes: number },
 ): AsyncGenerator<string, void> {
   for await (const piece of pieces) {

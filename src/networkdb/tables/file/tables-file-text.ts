@@ -8,6 +8,7 @@ import type { Cutoff } from '../../store/forgotten-deletes.ts';
 import { isValidName } from '../../store/names.ts';
 import { isExpiring, networkOf, spaceOf } from '../../store/spaces.ts';
 import type { SpaceCutoff } from './saved-cutoffs.ts';
+import { SPARE_MARK } from './shrink.ts';
 
 /*
  * The format of the tables file:
@@ -23,6 +24,9 @@ import type { SpaceCutoff } from './saved-cutoffs.ts';
  * key's newest write, regardless of line order. Incomplete lines and lines with a bad checksum are
  * skipped, so truncation or corruption loses only the affected lines. A record follows all the entries
  * that it covers, and is ignored in a damaged file. So is the sure part of a cutoff. Of both, the last counts.
+ *
+ * A line that a crash or a full disk cut short is no damage. It is the last line, without a line feed, or the next
+ * append has put the comment `##cut` below it. Other lines that start with `##` are left over from `shrink.ts`.
  *
  * A blind write ends with the item [seenBefore, blindSince]. 0.2 ignores that, and takes a cutoff for a comment.
  *
@@ -85,9 +89,9 @@ export class LogWriter {
     return logHead(label, this.#version) + this.#lines.join('');
   }
 
-  /** The leading newline ends any partial line left by a power cut or a full disk. */
-  asAppendix(): string {
-    return `\n${this.asLines()}`;
+  /** @param mayFollowCut - whether the file may end in a line that was cut short. The leading newline ends that line */
+  asAppendix(mayFollowCut = false): string {
+    return `\n${mayFollowCut ? `${CUT_MARK}\n` : ''}${this.asLines()}`;
   }
 
   /** For a later piece of a new file. */
@@ -117,9 +121,22 @@ export class LogReader {
   #entries = 0;
   #hasVersion = false;
   #hasLabel = false;
+  /** The number of the latest line that is not blank, if it was unreadable. */
+  #unreadable: number | null = null;
+  #hasOnlyZeros = true;
 
   constructor(label: string) {
     this.#label = label;
+  }
+
+  /** Whether the last line is unreadable and has no line feed. */
+  get isCutShort(): boolean {
+    return this.#unreadable === this.#lines;
+  }
+
+  /** Whether the file has nothing but zero bytes, as some file systems leave it after a power cut. */
+  get isZeros(): boolean {
+    return this.#hasOnlyZeros && this.#unreadable !== null;
   }
 
   /**
@@ -131,8 +148,12 @@ export class LogReader {
   read(written: string): SavedEntry | null {
     this.#lines += 1;
     const line = written.trim();
+    if (line === '') return null;
+    this.#hasOnlyZeros &&= !/[^\0]/.test(line);
+    if (isCutMark(line)) this.#unreadable = null;
+    else this.#countDamage();
     if (line.startsWith(CUTOFF_MARK)) this.#readCutoff(line.slice(CUTOFF_MARK.length));
-    if (line === '' || line.startsWith('#')) return null;
+    if (line.startsWith('#')) return null;
     const [, word = '', rest = ''] = /^(\S+) (.*)$/s.exec(line) ?? [];
     if (word === VERSION_WORD) {
       this.#hasVersion = true;
@@ -150,7 +171,7 @@ export class LogReader {
     const entry = parseEntry(list);
     if (entry !== null) this.#entries += 1;
     else if (isRecord(list)) this.#records.set(spaceOf(list[0], 'network', list[2] === 0), list[1]);
-    else if (this.damaged.length < MAX_DAMAGED) this.damaged.push(this.#lines);
+    else this.#unreadable = this.#lines;
     return entry;
   }
 
@@ -161,11 +182,11 @@ export class LogReader {
    * @throws SyntaxError if this is not a tables file, or it lacks this cluster's label
    */
   end(): ReadonlyMap<Space, number> {
-    if (!this.#hasVersion && this.#entries === 0 && this.damaged.length > 0) {
-      throw new SyntaxError(
-        `line ${this.damaged[0]} is not in the tables file format: choose another file`,
-      );
-    }
+    if (this.isZeros) return new Map();
+    const first = this.damaged[0] ?? this.#unreadable;
+    if (!this.#hasVersion && this.#entries === 0 && first !== null)
+      throw new SyntaxError(`line ${first} is not in the tables file format: choose another file`);
+    if (!this.isCutShort) this.#countDamage();
     if (this.#hasVersion && !this.#hasLabel) this.#checkLabel('', 'it');
     if (this.damaged.length === 0) return this.#records;
     for (const [space, { forgotten }] of this.cutoffs)
@@ -178,7 +199,13 @@ export class LogReader {
     const [network, forgotten, sure, mark] = checksumOf(text) === checksum ? parseList(text) : [];
     if (typeof network === 'string' && isTime(forgotten) && isTime(sure))
       this.cutoffs.set(spaceOf(network, 'network', mark === 0), { forgotten, sure });
-    else if (this.damaged.length < MAX_DAMAGED) this.damaged.push(this.#lines);
+    else this.#unreadable = this.#lines;
+  }
+
+  #countDamage(): void {
+    if (this.#unreadable !== null && this.damaged.length < MAX_DAMAGED)
+      this.damaged.push(this.#unreadable);
+    this.#unreadable = null;
   }
 
   #checkLabel(label: string, place: string): void {
@@ -188,6 +215,35 @@ export class LogReader {
     );
     throw new SyntaxError(`${place} is from a cluster with ${theirs}, but this one has ${ours}`);
   }
+}
+
+/** What a line is for. Of the notes with one subject, the last counts. */
+export type LineRole =
+  | { readonly kind: 'entry'; readonly entry: SavedEntry }
+  | { readonly kind: 'note'; readonly subject: string }
+  | { readonly kind: 'version' | 'head' | 'cut' | 'spare' | 'unreadable' };
+
+/** Tells what a line that is not blank is for, without reading it into anything. */
+export function roleOf(written: string): LineRole {
+  const line = written.trim();
+  if (isCutMark(line)) return { kind: 'cut' };
+  if (line.startsWith(SPARE_MARK)) return { kind: 'spare' };
+  if (line.startsWith(`${VERSION_WORD} `)) return { kind: 'version' };
+  const mark = line.startsWith(CUTOFF_MARK) ? CUTOFF_MARK : '';
+  if (mark === '' && (line.startsWith('#') || line.startsWith(`${LABEL_WORD} `)))
+    return { kind: 'head' };
+  const [, checksum, text = ''] = /^(\S+) (.*)$/s.exec(line.slice(mark.length)) ?? [];
+  if (checksumOf(text) !== checksum) return { kind: 'unreadable' };
+  const list = parseList(text);
+  const entry = mark === '' ? parseEntry(list) : null;
+  if (entry !== null) return { kind: 'entry', entry };
+  // The length tells the lists of a network's two lasting spaces apart.
+  return { kind: 'note', subject: JSON.stringify([mark, list[0], list.length]) };
+}
+
+/** The mark may itself have been cut short. */
+function isCutMark(line: string): boolean {
+  return CUT_MARK.startsWith(line);
 }
 
 function isRecord(list: readonly unknown[]): list is [string, number, 0?] {
@@ -258,6 +314,7 @@ function checksumOf(text: string): string {
 const VERSION_WORD = 'networkdb-tables';
 const LABEL_WORD = 'cluster';
 const CUTOFF_MARK = '#cutoff ';
+const CUT_MARK = `${SPARE_MARK}cut`;
 const MAX_DAMAGED = 16;
 const encoder = new TextEncoder();
 /** Saves an allocation for each line. */

@@ -1,13 +1,17 @@
 import type { LimitUse } from '../../../memberlist/index.ts';
 import type { FileStore, Timer, Waiters, WaitOptions } from '../../../runtime/index.ts';
-import { sleep, TimeoutError } from '../../../runtime/index.ts';
+import { isOutOfSpace, sleep, TimeoutError } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { StoredEntry } from '../../store/entry.ts';
 import { isLasting, networkOf } from '../../store/spaces.ts';
+import type { TableWarnings } from '../../warnings.ts';
+import { DamagedCopy } from './damage.ts';
 import type { Pace } from './log-contents.ts';
 import { LogContents } from './log-contents.ts';
 import { LogFile } from './log-file.ts';
+import { Room } from './room.ts';
 import { Sharing } from './sharing.ts';
+import { VolumeTrial } from './volume.ts';
 import { FileFullError } from './whole-texts.ts';
 
 /*
@@ -27,6 +31,8 @@ import { FileFullError } from './whole-texts.ts';
  *
  * So during a deploy the second process waits, then takes over with everything that the first has saved.
  * A file that was removed, replaced or edited shows by its size or time. Appending to it would lose entries.
+ *
+ * If the volume is full, the pass makes room (`room.ts`) and tries again.
  *
  * A failure at startup is an error, because a service that configures a file relies on it. Later
  * failures are warnings: every member still has the entries in memory, and the pass is repeated.
@@ -48,9 +54,10 @@ export class TablesFile {
   readonly #contents: LogContents;
   readonly #sharing: Sharing;
   /** Warnings that wait for the end of a pass. During `open`, nobody listens yet. */
-  readonly #reports: (() => void)[] = [];
-  /** The damaged lines of the file, until it has been backed up. */
-  #damaged: readonly number[] = [];
+  readonly #reports: ((warn: TableWarnings) => void)[] = [];
+  readonly #damage: DamagedCopy;
+  readonly #room: Room;
+  readonly #trial: VolumeTrial;
   /** Negative until this process has written the whole file. */
   #compactAbove = -1;
   /** The size of the values that were replaced, deleted or have expired since the last rewrite began. */
@@ -72,9 +79,14 @@ export class TablesFile {
   /** @param label - the label of the cluster; empty for none */
   constructor(state: Context, files: FileStore, path: string, label: Uint8Array) {
     this.#state = state;
-    this.#file = new LogFile(files, path, state.localName);
+    this.#file = new LogFile(files, path, state.localName, state.options.trustVolume);
     this.#contents = new LogContents(state, this.#file, new TextDecoder().decode(label));
     this.#sharing = new Sharing(state);
+    const report = (warning: (warn: TableWarnings) => void): void =>
+      void this.#reports.push(warning);
+    this.#damage = new DamagedCopy(this.#file, report);
+    this.#room = new Room(this.#file, this.#contents, this.#damage, () => this.#confirmLock());
+    this.#trial = new VolumeTrial(this.#file, report);
   }
 
   /** The limit on the file's size, if the store has one. */
@@ -92,7 +104,7 @@ export class TablesFile {
   async open(): Promise<void> {
     const { cutoffs } = this.#contents;
     const isOurs = await this.#acquire();
-    await this.#read();
+    await (isOurs ? this.#read() : this.#file.undisturbed(() => this.#read()));
     this.#isUnread = !isOurs;
     this.#state.store.watchers.push({
       stored: (entry) => this.#note(entry),
@@ -106,7 +118,10 @@ export class TablesFile {
       onTick();
     };
     this.#state.forgotten.watcher = { onTick, onVoid };
-    if (isOurs) await this.#file.append('').catch(() => this.#rewrite());
+    // Twice, because it takes a second refusal to blame the volume.
+    const probe = (): Promise<void> => this.#file.append('');
+    if (isOurs && !(await this.#room.makeFor(() => this.#appendOrRewrite(probe))))
+      await this.#appendOrRewrite(probe);
   }
 
   /** Starts writing, and reports the problems found while opening. */
@@ -206,9 +221,10 @@ export class TablesFile {
     this.#saveAfter(DELAY_MS);
   }
 
-  #noteDead({ space, value }: StoredEntry): void {
+  #noteDead({ space, valueBytes }: StoredEntry): void {
     if (!isLasting(space)) return;
-    this.#deadBytes += value.length;
+    this.#deadBytes += valueBytes;
+    this.#room.mayHaveSpareLines();
     if (this.#isCompactionDue) this.#saveAfter(DELAY_MS);
   }
 
@@ -244,7 +260,7 @@ export class TablesFile {
   }
 
   #report(): void {
-    for (const report of this.#reports.splice(0)) report();
+    for (const report of this.#reports.splice(0)) report(this.#state.warn);
   }
 
   /** One pass. Never rejects. */
@@ -259,9 +275,11 @@ export class TablesFile {
       if (this.#isUnread) await this.#read();
       this.#obstacle = null;
       this.#sharing.taken();
-      // A rewrite needs the folder and an append needs the file, so one may work where the other fails.
-      if (this.#isIncomplete || !(await this.#tryAppend())) await this.#rewrite();
-      else if (this.#isCompactionDue) await this.#compact();
+      await this.#room.makeFor(async () => {
+        if (this.#isIncomplete) return this.#rewrite();
+        const hasAppended = await this.#appendOrRewrite(() => this.#contents.append());
+        if (hasAppended && this.#isCompactionDue) await this.#compact();
+      });
       return null;
     } catch (error) {
       return (this.#obstacle = error instanceof Error ? error : new Error(String(error)));
@@ -276,45 +294,60 @@ export class TablesFile {
   }
 
   async #read(): Promise<void> {
-    this.#damaged = await this.#contents.read();
+    this.#damage.found = await this.#contents.read();
+    if (this.#damage.found === 'zeros') this.#isIncomplete = true;
+    this.#room.mayHaveSpareLines();
     this.#isUnread = false;
     this.#compactAbove = -1;
   }
 
-  async #tryAppend(): Promise<boolean> {
-    return this.#contents.append().then(
-      () => true,
-      () => false,
-    );
+  /** A rewrite needs the folder and an append needs the file, so one may work where the other fails. @returns whether it appended */
+  async #appendOrRewrite(append: () => Promise<void>): Promise<boolean> {
+    const hasChanges = this.#contents.changeCount > 0;
+    try {
+      await append();
+      if (hasChanges) this.#trial.appended();
+      return true;
+    } catch (refusal) {
+      await this.#rewrite();
+      const isFull = isOutOfSpace(refusal) || refusal instanceof FileFullError;
+      if (!isFull) await this.#trial.rewroteAfter(refusal as Error);
+      return false;
+    }
+  }
+
+  /** A process that froze in the middle of a pass may have lost the lock. */
+  async #confirmLock(): Promise<void> {
+    if (!(await this.#acquire()) || this.#isUnread) throw new Error(reasonOf('locked'));
   }
 
   /** A rewrite that only saves space. It makes way for a node that stops, and appending goes on if it fails. */
   async #compact(): Promise<void> {
-    const { clock, warn } = this.#state;
+    const { clock } = this.#state;
+    const { path, bytes } = this.#file;
     let appendedAt = clock.now();
+    const isWanted = (): boolean => this.#flushes === 0 && this.#phase !== 'closing';
     const pace: Pace = () => {
-      if (this.#flushes > 0 || this.#phase === 'closing') return 'stop';
+      if (!isWanted()) return 'stop';
       if (clock.now() - appendedAt < DELAY_MS) return 'write';
       appendedAt = clock.now();
       return 'append';
     };
-    await this.#rewrite(pace).catch((error: unknown) => {
-      this.#reports.push(() => warn.tablesFileNotCompacted(this.#file.path, error as Error));
+    await this.#rewrite(pace).catch(async (error: unknown) => {
+      if (isOutOfSpace(error)) await this.#room.shrink(isWanted);
+      if (this.#file.bytes >= bytes)
+        this.#reports.push((warn) => warn.tablesFileNotCompacted(path, error as Error));
       this.#postponeCompaction();
     });
   }
 
   async #rewrite(pace: Pace | null = null): Promise<void> {
     const wasIncomplete = this.#isIncomplete;
-    const confirm = async (): Promise<void> => {
-      // A process that froze in the middle may have lost the lock.
-      if (!(await this.#acquire()) || this.#isUnread) throw new Error(reasonOf('locked'));
-    };
     this.#deadBytes = 0;
-    await this.#backUpDamaged();
+    await this.#damage.setAside();
     this.#isIncomplete = false;
     try {
-      if (await this.#contents.rewrite(pace, confirm)) this.#postponeCompaction();
+      if (await this.#contents.rewrite(pace, () => this.#confirmLock())) this.#postponeCompaction();
     } catch (error) {
       this.#isIncomplete ||= wasIncomplete;
       throw error;
@@ -326,30 +359,12 @@ export class TablesFile {
     const { bytes, maxBytes } = this.#file;
     this.#compactAbove = Math.min(2 * bytes + SPARE_BYTES, (bytes + maxBytes) / 2);
   }
-
-  async #backUpDamaged(): Promise<void> {
-    const [lines, { path }] = [this.#damaged, this.#file];
-    if (lines.length === 0) return;
-    const report = (copy: string | null): void => {
-      this.#reports.push(() => this.#state.warn.tablesFileDamaged(path, lines, copy));
-    };
-    try {
-      await this.#file.copyTo(path + COPY);
-    } catch (error) {
-      report(null);
-      throw error;
-    }
-    report(path + COPY);
-    this.#damaged = [];
-  }
 }
 
 function reasonOf(obstacle: Obstacle | null): string {
   return obstacle instanceof Error ? obstacle.message : 'another process is using it';
 }
 
-/** Suffix for the backup of a damaged file. */
-const COPY = '.damaged';
 /** How long changes are batched. */
 const DELAY_MS = 500;
 /** Pauses before the next pass, by obstacle. */

@@ -215,7 +215,7 @@ test('a blind write is still reported after a restart from the file', async () =
 test('the warning of a damaged file names no copy that could not be written', async () => {
   await simulate({ nodes: 0 }, async (world) => {
     const files = new Disk();
-    files.set(PATH, 'networkdb-tables 1\nhalf a li');
+    files.set(PATH, 'networkdb-tables 1\nhalf a li\n');
     files.fault = 'noCopy';
     const { warnings } = await start(world, files);
     await world.sleep(20_000);

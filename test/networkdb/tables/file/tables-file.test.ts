@@ -172,7 +172,7 @@ test('an old file cannot bring back an entry that a newer file has dropped', asy
       }
     });
   }
-  const damaged = `${logHead('')}${newer.join('\n')}\nhalf a li`;
+  const damaged = `${logHead('')}${newer.join('\n')}\nhalf a li\n`;
   assert.equal(read(damaged).records.size, 0, 'a damaged file may lack entries');
 });
 

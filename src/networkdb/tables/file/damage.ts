@@ -1,0 +1,44 @@
+import type { TableWarnings } from '../../warnings.ts';
+import type { Damage } from './log-contents.ts';
+import type { LogFile } from './log-file.ts';
+
+/** Suffix for the copy of a damaged file. */
+const COPY = '.damaged';
+
+/** Keeps a copy of a damaged tables file for an operator, as long as that does not stand in the way of saving. */
+export class DamagedCopy {
+  /** What the latest read found, until it has been reported. */
+  found: Damage | null = null;
+  readonly #file: LogFile;
+  readonly #report: (warning: (warn: TableWarnings) => void) => void;
+
+  /** @param report - raises a warning as soon as somebody can hear it */
+  constructor(file: LogFile, report: (warning: (warn: TableWarnings) => void) => void) {
+    this.#file = file;
+    this.#report = report;
+  }
+
+  /** Reports the damage, and copies the file if there is room. Call this before the file is replaced or shrunk. */
+  async setAside(): Promise<void> {
+    const [damage, { path }] = [this.found, this.#file];
+    if (damage === null) return;
+    const copy = await this.#file.copyTo(path + COPY).then(
+      () => path + COPY,
+      () => null,
+    );
+    this.found = null;
+    if (damage !== 'zeros')
+      return this.#report((warn) => warn.tablesFileDamaged(path, damage, copy));
+    this.#report((warn) => warn.tablesFileZeros(path, copy));
+    // The zeros may fill the volume, and an empty file needs no room.
+    await this.#file.replace([]);
+  }
+
+  /** Removes the copy to make room, also one from an earlier process. @returns whether there was one */
+  async giveWay(): Promise<boolean> {
+    const { path } = this.#file;
+    const wasThere = await this.#file.removeCopy(path + COPY);
+    if (wasThere) this.#report((warn) => warn.tablesFileCopyRemoved(path, path + COPY));
+    return wasThere;
+  }
+}

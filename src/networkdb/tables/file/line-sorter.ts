@@ -1,0 +1,109 @@
+import type { Uses } from '../../replica/context.ts';
+import type { SavedEntry, StoredEntry } from '../../store/entry.ts';
+import { placeKey } from '../../store/map-keys.ts';
+import { endOf, isRemnant } from '../../store/remnants.ts';
+import { isExpiring } from '../../store/spaces.ts';
+import { compareText } from '../../store/text-order.ts';
+import type { Sorting, Span } from './shrink.ts';
+import { roleOf } from './tables-file-text.ts';
+
+/*
+ * Decides which lines a full tables file can lose without losing a saved entry. A line can go if a newer line of its
+ * key is in the file, or if its entry has since been deleted or has expired. A line whose successor is only in
+ * memory must stay until that has been appended.
+ */
+
+type Context = Uses<'store'>;
+
+interface Line extends Span {
+  fate: 'kept' | 'struck' | 'dropped';
+}
+
+/** The newest line of a key so far. */
+interface Newest {
+  readonly line: Line;
+  readonly time: number;
+  readonly owner: string;
+  readonly deadline: number;
+}
+
+/** Sorts the lines of a file whose entries have been merged into the store. */
+export class LineSorter {
+  /** Tombstones and remnants that the file needs in place of the entries that it loses. */
+  readonly endings: StoredEntry[] = [];
+  readonly #state: Context;
+  readonly #lines: Line[] = [];
+  readonly #entries = new Map<string, Newest>();
+  readonly #notes = new Map<string, Line>();
+  readonly #versions = new Set<string>();
+  readonly #smaller = new Map<string, StoredEntry>();
+  /** The latest unreadable line, until the next one shows whether it was only cut short. */
+  #unreadable: Line | null = null;
+
+  constructor(state: Context) {
+    this.#state = state;
+  }
+
+  /** Unsaved values that are smaller than the saved ones. Once they are appended, more lines can go. */
+  get smaller(): readonly StoredEntry[] {
+    return [...this.#smaller.values()];
+  }
+
+  /** Takes the next line. @param text - with its line feed, if it has one */
+  add({ start, end }: Span, text: string): void {
+    if (text.trim() === '') return;
+    const role = roleOf(text);
+    const line: Line = { start, end, fate: 'kept' };
+    if (role.kind === 'cut' && this.#unreadable !== null) this.#unreadable.fate = 'struck';
+    this.#unreadable = role.kind === 'unreadable' ? line : null;
+    if (role.kind === 'cut' || role.kind === 'spare') return;
+    if (role.kind === 'version') {
+      if (this.#versions.has(text)) return;
+      this.#versions.add(text);
+    }
+    this.#lines.push(line);
+    // A damaged line stays, because it tells readers that the file may lack entries.
+    if (role.kind === 'unreadable' && !text.endsWith('\n')) line.fate = 'struck';
+    if (role.kind === 'entry') this.#addEntry(line, role.entry);
+    if (role.kind !== 'note') return;
+    const earlier = this.#notes.get(role.subject);
+    if (earlier !== undefined) earlier.fate = 'struck';
+    this.#notes.set(role.subject, line);
+  }
+
+  /** Null if this is not the text of a tables file, as in another encoding. */
+  result(): Sorting | null {
+    if (this.#versions.size === 0) return null;
+    return {
+      kept: this.#lines.filter(({ fate }) => fate === 'kept'),
+      struck: this.#lines.filter(({ fate }) => fate === 'struck'),
+    };
+  }
+
+  #addEntry(line: Line, { address, version }: SavedEntry): void {
+    const { space, table, key } = address;
+    const { time, owner, isDeleted, value } = version;
+    const place = placeKey(address);
+    const isTimed = isExpiring(space) && !isDeleted;
+    const found = { line, time, owner, deadline: isTimed ? endOf(value) : 0 };
+    const earlier = this.#entries.get(place);
+    if (earlier !== undefined) {
+      const order =
+        time - earlier.time ||
+        compareText(owner, earlier.owner) ||
+        found.deadline - earlier.deadline;
+      // Struck, or the older value would return if a crash left it without the newer line.
+      (order < 0 ? line : earlier.line).fate = 'struck';
+      if (order < 0) return;
+    }
+    this.#entries.set(place, found);
+    this.#smaller.delete(place);
+    const held = this.#state.store.get(space, table, key);
+    const hasValue = !isDeleted && !(isTimed && isRemnant(value));
+    if (held === undefined) line.fate = 'dropped';
+    else if (hasValue && !held.isLive) {
+      line.fate = 'dropped';
+      this.endings.push(held);
+    } else if (hasValue && held.valueBytes < value.length) this.#smaller.set(place, held);
+  }
+}
