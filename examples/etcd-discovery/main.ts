@@ -24,7 +24,7 @@ const url = await freeUrl();
 const peerUrl = await freeUrl();
 const folder = mkdtempSync(join(tmpdir(), 'etcd-discovery-'));
 // The processes inherit this key.
-process.env['CLUSTER_KEY'] = randomBytes(32).toString('hex');
+process.env['CLUSTER_KEYS'] = randomBytes(32).toString('hex');
 
 async function freeUrl(): Promise<string> {
   const server = createServer().listen(0, '127.0.0.1');

@@ -12,7 +12,7 @@ const db = await NetworkDB.create({
   bindAddress: '127.0.0.1', // real services leave this and the port out
   bindPort: 0,
   profile: 'local',
-  encryption: { keys: [process.env['CLUSTER_KEY'] ?? ''] },
+  encryption: { keys: process.env['CLUSTER_KEYS']?.split(',') ?? [] },
 });
 
 const tell = (): void => console.log(`members ${db.members().length}`);

@@ -19,7 +19,7 @@ const LIMIT_MS = 30_000;
 const WRITTEN_MS = 1_500;
 const folder = mkdtempSync(join(tmpdir(), 'feature-flags-'));
 // The processes inherit this key.
-process.env['CLUSTER_KEY'] = randomBytes(32).toString('hex');
+process.env['CLUSTER_KEYS'] = randomBytes(32).toString('hex');
 
 /** A `service.ts` process and its output. */
 class Service {

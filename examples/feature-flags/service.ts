@@ -21,7 +21,7 @@ const db = await NetworkDB.create({
   bindAddress: '127.0.0.1', // real services leave this and the port out
   bindPort: 0,
   profile: 'local',
-  encryption: { keys: [process.env['CLUSTER_KEY'] ?? ''] },
+  encryption: { keys: process.env['CLUSTER_KEYS']?.split(',') ?? [] },
   tables: { file: values.file ?? null },
 });
 db.on('warning', ({ message }) => {

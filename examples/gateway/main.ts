@@ -11,7 +11,7 @@ const db = await NetworkDB.create({
   bindAddress: '127.0.0.1',
   bindPort: 0,
   profile: 'local',
-  encryption: { keys: [process.env['CLUSTER_KEY'] ?? ''] },
+  encryption: { keys: process.env['CLUSTER_KEYS']?.split(',') ?? [] },
 });
 await db.join(process.argv.slice(2));
 const prod = await db.joinNetwork('prod');

@@ -30,7 +30,7 @@ const db = await NetworkDB.create({
   bindAddress: '127.0.0.1',
   bindPort: Number(values.port),
   profile: 'local',
-  encryption: { keys: [process.env['CLUSTER_KEY'] ?? ''] },
+  encryption: { keys: process.env['CLUSTER_KEYS']?.split(',') ?? [] },
 });
 for (const event of ['join', 'leave', 'fail'] as const) {
   db.on(event, (member) => {

@@ -27,7 +27,7 @@ class Member {
 
   constructor(name: string, seed?: Member, key = configured) {
     const args = [name, join(folder, name), ...(seed ? [`127.0.0.1:${seed.told.port}`] : [])];
-    this.child = fork(MEMBER, args, { env: { ...process.env, CLUSTER_KEY: key } });
+    this.child = fork(MEMBER, args, { env: { ...process.env, CLUSTER_KEYS: key } });
     this.child.on('message', (told: Told) => (this.told = told));
   }
 

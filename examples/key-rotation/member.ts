@@ -2,7 +2,7 @@ import { NetworkDB } from 'networkdb';
 import type { RotateKeyOptions } from 'networkdb';
 
 /*
- * A member of the cluster: `member.ts NAME KEY_FILE [SEED]`, with the configured key in CLUSTER_KEY. It rotates the key
+ * A member of the cluster: `member.ts NAME KEY_FILE [SEED]`, with the configured key in CLUSTER_KEYS. It rotates the key
  * when its parent process asks, and reports its state.
  */
 
@@ -22,7 +22,7 @@ const db = await NetworkDB.create({
   bindAddress: '127.0.0.1',
   bindPort: 0,
   profile: 'local',
-  encryption: { keys: [process.env['CLUSTER_KEY'] ?? ''], keyFile },
+  encryption: { keys: process.env['CLUSTER_KEYS']?.split(',') ?? [], keyFile },
 });
 let result = '';
 

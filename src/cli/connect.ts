@@ -204,7 +204,7 @@ function explain(seed: Address, errors: readonly GossipError[], { keys, label }:
   const isSealed = errors.some(({ message }) => /encrypt/i.test(message));
   if (has('ERR_KEY_MISMATCH', 'ERR_NOT_SEALED', 'ERR_SEALED') || isSealed) {
     return keys.length === 0
-      ? `${where}: the cluster is encrypted: set CLUSTER_KEY, or give --key-file PATH`
+      ? `${where}: the cluster is encrypted: set CLUSTER_KEYS, or give --key-file PATH`
       : `${where}: the members do not use this key, or use none`;
   }
   if (has('ERR_TIMEOUT')) {

@@ -25,7 +25,7 @@ export function commandHelp(name: string, command: Command): string {
 const COMMON = `  -s, --seed HOST:PORT     members to ask, separated by commas (NETWORKDB_SEEDS; else this machine);
                            HOST:FROM-TO is a range of ports
   -k, --key-file PATH      file with the cluster's key; - for standard input (NETWORKDB_KEY_FILE;
-                           else the key in CLUSTER_KEY, CLUSTER_KEYS or NETWORKDB_KEY)
+                           else the keys in CLUSTER_KEYS)
       --key-variable NAME  the variable that holds the key, if that file is an environment file
   -l, --label TEXT         label of the cluster (NETWORKDB_LABEL)
       --wire NAME          protobuf or memberlist (Serf, Consul, Docker); by default both are tried

@@ -5,7 +5,7 @@ import type { FileStore, Terminal } from '../runtime/index.ts';
 import { fileText, printable } from '../runtime/index.ts';
 import { nodeEnvironment } from '../runtime/node/index.ts';
 import { parseKeyFile } from '../memberlist/index.ts';
-import { KEY_VARIABLES, splitKeys } from '../networkdb/index.ts';
+import { KEY_VARIABLES, keyConflict, splitKeys } from '../networkdb/index.ts';
 import { EXIT, Failure } from './failure.ts';
 import type { Options } from './options.ts';
 
@@ -40,7 +40,10 @@ export async function readSecrets(
     const cluster = label ?? (told === undefined ? '' : String(JSON.parse(told)));
     const isEnvironment = lines.some((line) => ASSIGNMENT.test(line));
     if (keyVariable !== null || isEnvironment) {
-      return keysOfVariables(lines, keyVariable).map((keys) => ({ keys, label: cluster }));
+      return keysOfVariables(lines, keyVariable, terminal).map((keys) => ({
+        keys,
+        label: cluster,
+      }));
     }
     const { admitting, ring } = parseKeyFile(text, { label: cluster, lengths: KEY_LENGTHS });
     return [{ keys: [...ring, ...admitting].map(({ bytes }) => bytes), label: cluster }];
@@ -63,6 +66,8 @@ async function read(path: string, terminal: Terminal, files: FileStore): Promise
 
 /** Returns the keys of each variable that `joinCluster()` reads. */
 function keysInEnvironment(terminal: Terminal): Uint8Array[][] {
+  const conflict = keyConflict(nodeEnvironment);
+  if (conflict !== null) terminal.tell(`warning: ${conflict}`);
   return KEY_VARIABLES.flatMap((name) => {
     const value = nodeEnvironment(name);
     if (value === null) return [];
@@ -74,12 +79,20 @@ function keysInEnvironment(terminal: Terminal): Uint8Array[][] {
 }
 
 /** Returns the keys of each variable that may hold the cluster's. */
-function keysOfVariables(lines: readonly string[], chosen: string | null): Uint8Array[][] {
+function keysOfVariables(
+  lines: readonly string[],
+  chosen: string | null,
+  terminal: Terminal,
+): Uint8Array[][] {
   const variables = variablesOf(lines);
   const named = (chosen === null ? KEY_VARIABLES : [chosen]).flatMap((wanted) =>
     variables.filter(({ name }) => (chosen === null ? name.toUpperCase() : name) === wanted),
   );
   if (named.length > 0) {
+    const conflict = keyConflict(
+      (wanted) => named.find(({ name }) => name.toUpperCase() === wanted)?.value ?? null,
+    );
+    if (conflict !== null) terminal.tell(`warning: ${conflict}`);
     return named.map(({ name, value }) => {
       const keys = keysOf(value);
       if (typeof keys === 'string') throw new Error(`${name} is not a key: it must be ${keys}`);
@@ -91,7 +104,7 @@ function keysOfVariables(lines: readonly string[], chosen: string | null): Uint8
   const bare = lines.some(isArmour) ? [] : lines.filter((line) => !ASSIGNMENT.test(line));
   const found = [...guesses, ...bare].map(keysOf).filter((keys) => typeof keys !== 'string');
   if (found.length > 0) return found;
-  throw new Error('no variable holds a key: set CLUSTER_KEY, or name one with --key-variable');
+  throw new Error('no variable holds a key: set CLUSTER_KEYS, or name one with --key-variable');
 }
 
 /** Returns the variables that have a value. */

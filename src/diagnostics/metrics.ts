@@ -288,6 +288,16 @@ const GAUGES: readonly (readonly [string, string, (stats: NetworkDBStats) => num
     ({ failed }) => failed.filter(({ isReplaced }) => !isReplaced).length,
   ],
   [
+    'networkdb_key_age_seconds',
+    'How long the cluster has encrypted with its current key; 0 without a key.',
+    ({ membership }) => membership.keyAgeMs / 1000,
+  ],
+  [
+    'networkdb_key_rotation_period_seconds',
+    'The age at which this node rotates the key; 0 without a schedule.',
+    ({ membership }) => membership.keyPeriodMs / 1000,
+  ],
+  [
     'networkdb_refused',
     '1 while this node is alone because its seeds refuse it.',
     ({ membership }) => Number(membership.refusedBy.length > 0),

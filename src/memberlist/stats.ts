@@ -26,6 +26,10 @@ export interface MemberlistStats {
   readonly stalledShare: number;
   /** The longest of those stalls in milliseconds; 0 when there was none. */
   readonly longestStallMs: number;
+  /** Milliseconds since the cluster began to encrypt with this member's current key; 0 without a key. */
+  readonly keyAgeMs: number;
+  /** The key's age at which this member rotates it, `encryption.rotateEveryMs`; 0 without a schedule. */
+  readonly keyPeriodMs: number;
   /** Current usage of each cumulative limit in `limits`. */
   readonly limits: Readonly<Record<CountedMemberLimit, LimitUse>>;
   /** Every counter by its dotted name. */
@@ -56,6 +60,7 @@ export interface StatsContext extends Uses<
   | 'userQueue'
 > {
   readonly claims: { accusersOf(name: string): readonly string[] };
+  readonly clusterKeys: { readonly shared: { readonly ageMs: number } };
   readonly server: { readonly openCount: number };
   readonly longLived: { readonly inboundLinkCount: number };
   readonly pushPull: { readonly servedCount: number };
@@ -86,6 +91,8 @@ export function collectStats(context: StatsContext): MemberlistStats {
     stalledMs: loopHealth.lostMs,
     stalledShare: loopHealth.lastMinute(ports.clock.now()).share,
     longestStallMs: loopHealth.stalls.longestMs,
+    keyAgeMs: Math.round(context.clusterKeys.shared.ageMs),
+    keyPeriodMs: config.encryption.rotateEveryMs || 0,
     limits: {
       maxMembers: use('maxMembers', table.size),
       maxQueuedBroadcasts: use('maxQueuedBroadcasts', Math.max(queuedBroadcasts, userQueue.length)),

@@ -29,8 +29,9 @@ type Head = Read<
   | 'traffic'
   | 'timings'
   | 'keys'
+  | 'added'
   | 'exposedTo',
-  'lastMinute' | 'lastLong' | 'membersChecksum' | 'admits'
+  'lastMinute' | 'lastLong' | 'membersChecksum' | 'admits' | 'given'
 >;
 
 /** A warning that a member remembers. */
@@ -146,6 +147,8 @@ const readHead = shape<Head>({
   timings: recordOf(number),
   keys: listOf(shape({ fingerprint: text, isPrimary: flag })),
   admits: optional(listOf(text)),
+  given: optional(listOf(text)),
+  added: listOf(text),
   exposedTo: listOf(text),
 });
 

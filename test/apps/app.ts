@@ -48,7 +48,7 @@ export class App {
   static async install(t: TestContext, source: string, tarball: string): Promise<App> {
     const app = new App(mkdtempSync(join(tmpdir(), `networkdb-${basename(source)}-`)), {
       ...QUIET,
-      CLUSTER_KEY: randomBytes(32).toString('hex'),
+      CLUSTER_KEYS: randomBytes(32).toString('hex'),
       GOSSIP_HOST: HOST,
       GOSSIP_PORT: `${await freeRange()}`,
       HOST,

@@ -58,8 +58,52 @@ test('keys and status say what admits until the old key is worthless', async () 
     new RegExp(`${OLD_NAME} no longer admits, but could have fetched`),
   );
   await shop.sleep(10_000);
-  assert.match(await ask('keys'), new RegExp(`^d3 +${NEW_NAME} +-\\n$`, 'm'));
+  assert.match(
+    await ask('keys'),
+    new RegExp(`^d3 +${NEW_NAME} +-\\na process can join with ${NEW_NAME}\\nnext: nothing`, 'm'),
+  );
   assert.doesNotMatch(await ask('status'), /keys:/);
+});
+
+test('rotate-key says that the old key still admits, and what cures a leak', async () => {
+  const shop = await Shop.of(1);
+  const { output } = await shop.run(['rotate-key']);
+  assert.match(output, new RegExp(`^a process can join with ${OLD_NAME}\\nnext: .*leaked`, 'm'));
+});
+
+test('keys shows the step of each member, and the members that must take the next one', async () => {
+  const shop = await Shop.of(2);
+  await shop.settle(shop.node(1).db.rotateKey());
+  const [one, two] = [shop.node(1).db.keyring, shop.node(2).db.keyring];
+  for (const [act, steps, next] of [
+    [() => one.add(NEW), '10', `finish step 1, add ${NEW_NAME}, on d2`],
+    [() => two.add(NEW), '11', `take step 2, make ${NEW_NAME} the first key, on all members`],
+    [() => two.use(NEW), '12', `finish step 2, make ${NEW_NAME} the first key, on d1`],
+    [() => one.use(NEW), '22', `take step 3, remove ${OLD_NAME}, on all members`],
+  ] as const) {
+    act();
+    const { exitCode, output } = await shop.run(['keys']);
+    assert.equal(output.match(/(?<=^d\d .* )\d$/gm)?.join(''), steps, output);
+    assert.ok(output.endsWith(`next: ${next}\n`), output);
+    assert.equal(exitCode, steps[0] === steps[1] ? 0 : 1, output);
+  }
+});
+
+test('keys shows both readings if restarted members cannot know which key is new', async () => {
+  const shop = await Shop.of(1, { encryption: { keys: [KEY, NEW] } });
+  await shop.settle(shop.node(1).db.rotateKey());
+  await shop.add({ encryption: { keys: [NEW, KEY] } });
+  const half = await shop.run(['keys', '--json']);
+  const { members } = JSON.parse(half.output) as { members: { steps: object }[] };
+  assert.deepEqual(
+    [half.exitCode, ...members.map(({ steps }) => steps)],
+    [1, { [NEW_NAME]: 1, [OLD_NAME]: 2 }, { [NEW_NAME]: 2, [OLD_NAME]: 1 }],
+  );
+  await shop.settle(shop.node(1).db.stop());
+  const whole = await shop.run(['keys', '--seed', shop.node(2).host]);
+  assert.equal(whole.exitCode, 0);
+  assert.match(whole.output, new RegExp(`STEP IF ${NEW_NAME} IS NEW`));
+  assert.match(whole.output, new RegExp(`^next, if ${NEW_NAME} is the new key: take step 3`, 'm'));
 });
 
 slow('doctor gives no key to a process that was shut out', async () => {

@@ -39,7 +39,7 @@ test('an environment file without a key is refused with the cause and without it
   const cluster = new Cluster();
   const cases = [
     [`CLUSTER_KEY=hunter2\nOTHER_KEY=${KEY}`, [], /CLUSTER_KEY is not a key: it must be 16, 24/],
-    ['PORT=1\nAPI_KEY=hunter2', [], /set CLUSTER_KEY, or name one with --key-variable/],
+    ['PORT=1\nAPI_KEY=hunter2', [], /set CLUSTER_KEYS, or name one with --key-variable/],
     [`CLUSTER_KEY=${KEY}`, ['--key-variable', 'MINE'], /it does not set MINE/],
   ] as const;
   for (const [input, words, message] of cases) {

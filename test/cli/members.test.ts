@@ -111,7 +111,7 @@ test('a usage or configuration error prints its cause on one line and sets the e
   await cluster.spawnDb({ encryption });
   await cluster.spawnDb({ label: 'prod' });
   const cases: readonly [args: string[], input: string, exitCode: number, told: RegExp][] = [
-    [['members', '-s', '10.1.0.1'], '', 3, /encrypted: set CLUSTER_KEY, or give --key-file/],
+    [['members', '-s', '10.1.0.1'], '', 3, /encrypted: set CLUSTER_KEYS, or give --key-file/],
     [['members', ...withKey], '08'.repeat(32), 3, /do not use this key/],
     [['members', ...withKey], 'abc', 2, /no key from standard input: line 1 is not a key/],
     [['members', ...withKey], '', 2, /no key from standard input: it holds no key/],

@@ -113,7 +113,7 @@ test('keys shows fingerprints and reports differences between members', async ()
   cluster.dbs[1]?.db.keyring.add('08'.repeat(32));
   const other = await runCommand(cluster, ['keys', ...withKey], typed);
   assert.equal(other.exitCode, 1);
-  assert.match(other.output, /^d2 +[0-9a-f]{8} +[0-9a-f]{8}$/m);
+  assert.match(other.output, /^d2 +[0-9a-f]{8} +[0-9a-f]{8} +1$/m);
   assert.ok(!other.output.includes('0808'));
   await cluster.close();
 });
@@ -146,8 +146,7 @@ test('table commands fail against Go members', async () => {
 test('rotate-key installs a new key, and the command still works with the old one', async () => {
   const cluster = await shop();
   const { output, exitCode, told } = await runCommand(cluster, ['rotate-key', ...withKey], typed);
-  const [, fingerprint = ''] =
-    /^all members use ([0-9a-f]{8}), and no other key$/m.exec(output) ?? [];
+  const [, fingerprint = ''] = /^all members use ([0-9a-f]{8}) to encrypt$/m.exec(output) ?? [];
   assert.deepEqual([exitCode, told], [0, [`the members are switching to the key ${fingerprint}`]]);
   for (const { db } of cluster.dbs) {
     assert.deepEqual(

@@ -259,6 +259,19 @@ for (const [silentSeeds, alert] of [
   });
 }
 
+void test('a scheduled rotation fires only if it is held up', async () => {
+  const scraped = new Scraped(
+    await Shop.of(2, { encryption: { keys: [KEY], rotateEveryMs: 60_000 } }),
+  );
+  await scraped.pass(840);
+  scraped.expect([], /^networkdb_key_/);
+  const next = '08'.repeat(32);
+  for (const { db } of scraped.shop.dbs) db.keyring.add(next);
+  for (const { db } of scraped.shop.dbs) db.keyring.use(next);
+  await scraped.pass(840);
+  scraped.expect(['ClusterKeyRotationOverdue'], /^networkdb_key_/);
+});
+
 void test('every alert has fired', () => {
   const names = readFileSync(RULES, 'utf8').match(/(?<=alert: )\w+/g) ?? [];
   assert.deepEqual([...covered].sort(), [...names].sort());

@@ -12,7 +12,7 @@ import { NEEDS_UNIX } from '../support/systems.ts';
  */
 
 const LIMIT_MS = 60_000;
-const CLUSTER_KEY = randomBytes(32).toString('hex');
+const CLUSTER_KEYS = randomBytes(32).toString('hex');
 
 /** A running example and its output so far. */
 class Program {
@@ -25,7 +25,7 @@ class Program {
     const stdio = ['ignore', 'pipe', 'pipe'] as const;
     const child = spawn(process.execPath, [path, ...args], {
       stdio: [...stdio],
-      env: { ...process.env, CLUSTER_KEY },
+      env: { ...process.env, CLUSTER_KEYS },
       timeout: LIMIT_MS,
     });
     for (const stream of [child.stdout, child.stderr]) {

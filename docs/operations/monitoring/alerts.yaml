@@ -81,6 +81,14 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} cannot write a file.'
           description: It would restart with old tables, peers or keys. networkdb status names the file and the error.
+      - alert: ClusterKeyRotationOverdue
+        expr: max by (job) (networkdb_key_age_seconds - (networkdb_key_rotation_period_seconds > 0)) > 600
+        for: 2m
+        labels:
+          severity: ticket
+        annotations:
+          summary: The scheduled key rotation of {{ $labels.job }} is more than ten minutes late.
+          description: WARN_KEY_ROTATION says what it waits for. networkdb keys shows a change of key that was not finished.
       - alert: ClusterSlowReader
         expr: max by (job, receiver) (networkdb_channel_backlog_seconds) > 5
         for: 2m

@@ -12,7 +12,7 @@ const bind = { bindAddress: '127.0.0.1', bindPort: 0, profile: 'local' } as cons
 const db = await NetworkDB.create({
   nodeName,
   ...bind,
-  encryption: { keys: [process.env['CLUSTER_KEY'] ?? ''] },
+  encryption: { keys: process.env['CLUSTER_KEYS']?.split(',') ?? [] },
 });
 await db.join(seeds);
 const demo = await db.joinNetwork('demo');

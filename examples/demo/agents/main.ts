@@ -18,7 +18,7 @@ const NAMES = ['gateway-1', 'gateway-2', 'gateway-3'];
 const GATEWAY = fileURLToPath(new URL('gateway.js', import.meta.url));
 const AGENT = new URL('../../../src/agent/', import.meta.url);
 // The processes inherit this key.
-process.env['CLUSTER_KEY'] = randomBytes(32).toString('hex');
+process.env['CLUSTER_KEYS'] = randomBytes(32).toString('hex');
 
 interface Running {
   readonly child: ChildProcess;

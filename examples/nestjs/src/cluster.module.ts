@@ -14,7 +14,7 @@ function createNode(): Promise<NetworkDB> {
   return NetworkDB.create({
     bindAddress: process.env.GOSSIP_HOST ?? '0.0.0.0',
     bindPorts: { from: port, to: port + 7 },
-    encryption: { keys: [process.env.CLUSTER_KEY ?? ''] },
+    encryption: { keys: process.env.CLUSTER_KEYS?.split(',') ?? [] },
   });
 }
 

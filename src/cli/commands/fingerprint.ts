@@ -6,7 +6,8 @@ import { printResult } from '../output.ts';
 /** `networkdb fingerprint`: names the keys that the command line was given. It contacts nobody. */
 export const fingerprint: Command = {
   summary: 'prints the fingerprint of each key in --key-file',
-  details: 'It needs no cluster. With --key-file -, it reads the keys from standard input.',
+  details:
+    'It needs no cluster. With --key-file -, it reads the keys from standard input.\nnetworkdb keys then shows which of these keys admit a process.',
   run: async (context) => {
     const keys = (await context.secrets()).flatMap((secrets) => secrets.keys);
     const fingerprints = [...new Set(keys.map((key) => keyFingerprint(key)))];

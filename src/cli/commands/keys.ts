@@ -1,41 +1,51 @@
 import { printable } from '../../runtime/index.ts';
 import type { Answered } from '../../survey/index.ts';
-import { answeredOf, describeKeys, queryNotes } from '../../survey/index.ts';
+import { answeredOf, describeAdmitting, describeRemoved, queryNotes } from '../../survey/index.ts';
 import type { Command } from '../command.ts';
 import { EXIT, Failure } from '../failure.ts';
+import type { Reading } from '../key-change.ts';
+import { readKeyChange } from '../key-change.ts';
 import { printJson, tellNotes } from '../output.ts';
 import type { Column } from '../columns.ts';
 import { tableText } from '../columns.ts';
 
-/** `networkdb keys`: which keys each member has, by fingerprint. */
+/** `networkdb keys`: which keys each member has, which keys admit, and how far a change of key has come. */
 export const keys: Command = {
   summary: 'lists the key fingerprints of each member',
   details:
-    'It also says which other keys admit a process.\nnetworkdb fingerprint tells which of your keys has which fingerprint.',
+    'It also says with which keys a process can join, which step of a change of key\neach member has reached, and what to do next.\nnetworkdb fingerprint tells which of your keys has which fingerprint.',
   run: async (context) => {
     const { options, terminal } = context;
     const survey = await context.sight.survey();
-    const rows = answeredOf(survey).map(describe);
+    const members = answeredOf(survey);
+    const silent = survey.members.flatMap(({ name, queryError }) =>
+      queryError === null ? [] : name,
+    );
+    const { isHalfDone, next, readings } = readKeyChange(members, silent);
+    const rows = members.map((member) => describe(member, readings));
     tellNotes(terminal, queryNotes(survey.members));
     if (rows.length === 0)
       throw new Failure(
         EXIT.noAnswer,
         'no member reports its keys: only members that run networkdb can',
       );
-    const notes = describeKeys(answeredOf(survey));
-    if (options.isJson) await printJson(context, { members: rows, notes });
+    const notes = [describeAdmitting(members), ...describeRemoved(members)];
+    if (options.isJson) await printJson(context, { members: rows, notes, next });
     else {
-      const below = notes.map((note) => `${printable(note)}\n`).join('');
-      await terminal.write(tableText(COLUMNS, rows, terminal) + below);
+      const below = [...notes, ...next].map((note) => `${printable(note)}\n`).join('');
+      await terminal.write(
+        tableText([...COLUMNS, ...stepColumns(readings)], rows, terminal) + below,
+      );
     }
     const isSame =
       new Set(rows.map(({ encrypts, decrypts }) => `${encrypts ?? ''} ${decrypts.join()}`)).size ===
       1;
-    if (!isSame)
+    if (isHalfDone) terminal.tell('the members were not given the same keys: a step is half done');
+    else if (!isSame)
       terminal.tell(
         'the members do not have the same keys: a key rotation is in progress or was interrupted',
       );
-    return isSame ? EXIT.fine : EXIT.problem;
+    return isSame && !isHalfDone ? EXIT.fine : EXIT.problem;
   },
 };
 
@@ -49,9 +59,16 @@ interface Row {
   readonly admits: readonly string[] | null;
   /** The keys that could have fetched the member's rotated keys. */
   readonly exposedTo: readonly string[];
+  /** The keys that the operator gave the member, in order; null if the member's release does not tell. */
+  readonly given: readonly string[] | null;
+  /** During a change of key, the step that the member has reached, for each key that may be the new one. */
+  readonly steps: Readonly<Record<string, number | null>>;
 }
 
-function describe({ name, status: { admits, exposedTo, keys: held } }: Answered): Row {
+function describe(
+  { name, status: { admits, exposedTo, given, keys: held } }: Answered,
+  readings: readonly Reading[],
+): Row {
   return {
     name,
     encrypts: held.find(({ isPrimary }) => isPrimary)?.fingerprint ?? null,
@@ -61,7 +78,18 @@ function describe({ name, status: { admits, exposedTo, keys: held } }: Answered)
       .sort(),
     admits,
     exposedTo,
+    given,
+    steps: Object.fromEntries(
+      readings.map(({ newKey, steps }) => [newKey, steps.get(name) ?? null]),
+    ),
   };
+}
+
+function stepColumns(readings: readonly Reading[]): Column<Row>[] {
+  return readings.map(({ newKey }) => ({
+    title: readings.length === 1 ? 'STEP' : `STEP IF ${printable(newKey)} IS NEW`,
+    cell: ({ steps }) => steps[newKey] ?? null,
+  }));
 }
 
 const COLUMNS: readonly Column<Row>[] = [

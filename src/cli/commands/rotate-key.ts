@@ -1,21 +1,23 @@
 import type { RotationLine } from '../../memberlist/index.ts';
 import { printable } from '../../runtime/index.ts';
 import type { Surveyed } from '../../survey/index.ts';
-import { isAiling, linesOf } from '../../survey/index.ts';
+import { answeredOf, describeAdmitting, isAiling, linesOf } from '../../survey/index.ts';
 import type { Command } from '../command.ts';
 import type { Session } from '../connect.ts';
 import { EXIT, Failure } from '../failure.ts';
 import { holdersOf } from '../holders.ts';
+import { AFTER_A_LEAK } from '../key-change.ts';
 import { printResult } from '../output.ts';
 
 /** `networkdb rotate-key`: has a member rotate the key, and waits for all others. */
 export const rotateKey: Command = {
   summary: 'gives the cluster a new random key',
+  details: 'Your own key still lets a process join afterwards, so this is no cure for a leak.',
   run: async (context) => {
     const { sight, terminal } = context;
     const session = await context.session();
     const before = await sight.survey();
-    let { members } = before;
+    let latest = before;
     if (sight.isDivided) {
       const text =
         before.groups.length > 1
@@ -32,21 +34,31 @@ export const rotateKey: Command = {
       // A seed may be between two keys.
       const survey = await session.surveyor.inquire().catch(() => null);
       if (survey === null) continue;
-      members = survey.members;
-      missing = members.filter((member) => !hasOnly(member, fingerprint)).map(({ name }) => name);
+      latest = survey;
+      missing = survey.members
+        .filter((member) => !hasOnly(member, fingerprint))
+        .map(({ name }) => name);
       if (missing.length === 0) break;
     }
-    const failed = members
+    const failed = latest.members
       .filter((one) => one.state === 'dead' && isAiling(one))
       .map(({ name }) => name);
     const who = failed.length === 0 ? 'all members' : 'the running members';
-    await printResult(context, { fingerprint, missing, failed }, [
+    const answered = answeredOf(latest);
+    const admits = [...new Set(answered.flatMap(({ status }) => status.admits ?? []))].sort();
+    const advice =
       missing.length === 0
-        ? `${who} use ${fingerprint}, and no other key`
+        ? `rotating shuts nobody out; ${AFTER_A_LEAK}`
+        : 'see with networkdb status why those members do not answer';
+    await printResult(context, { fingerprint, missing, failed, admits }, [
+      missing.length === 0
+        ? `${who} use ${fingerprint} to encrypt`
         : `these members have not confirmed the new key: ${missing.join(', ')}`,
       ...(failed.length === 0
         ? []
         : [`these members have failed and did not get it: ${failed.join(', ')}`]),
+      ...(answered.length === 0 ? [] : [describeAdmitting(answered)]),
+      `next: ${advice}`,
     ]);
     return missing.length === 0 ? EXIT.fine : EXIT.problem;
   },

@@ -357,8 +357,9 @@ export interface EncryptionInput {
    */
   readonly keyFile?: string | null;
   /**
-   * Milliseconds between automatic key rotations (see `rotateKey()`); at least a minute. Any member with
-   * this option may start a rotation. `false` for never.
+   * The key's age in milliseconds at which the cluster rotates it (see `rotateKey()`), from a minute to 30 days.
+   * Members pass the age on, so a deploy does not reset it. Any member with this option may start a rotation.
+   * `false` for never.
    *
    * @defaultValue false
    */

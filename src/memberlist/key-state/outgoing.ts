@@ -17,7 +17,7 @@ import {
 import type { StoredKeys } from './stored-keys.ts';
 
 /*
- * What leaves a member: its messages, the keys that seal them, and its key file. Nothing here changes a key.
+ * What leaves a member: its messages, the keys that seal them, its report and its key file. Nothing here changes a key.
  */
 
 /** Returns a message. It names secret keys by fingerprint only. Call it only for a member that has a key. */
@@ -88,6 +88,21 @@ export function stepSeal(keys: MemberKeys, triesNewKey: boolean): RingKey {
 export function otherStepSeals(keys: MemberKeys, used: RingKey): readonly RingKey[] {
   const given = operatorKeys(keys);
   return keys.state.isByFile || given.length < 2 ? [] : without(given, [used]);
+}
+
+/** What `networkdb keys` learns about a member, by fingerprint. `queries/lines.ts` describes the fields. */
+export function reportOf(
+  keys: MemberKeys,
+): Record<'admits' | 'given' | 'added' | 'exposedTo', readonly string[]> {
+  const { exposedTo, ring, sendable, state } = keys;
+  // After step 2 in a key file, the operator's first key is the one for which the rotation still waits.
+  const awaited = isUnderWay(state) && state.isByFile && state.isRevoking ? [state.newKey] : [];
+  return {
+    admits: [...new Set(namesOf([...admittingKeys(keys), ...without(ring, sendable)]))],
+    given: [...new Set([...awaited, ...namesOf(operatorKeys(keys))])],
+    added: [...new Set([...awaited, ...namesOf(keysWith(keys, 'added'))])],
+    exposedTo,
+  };
 }
 
 /** Returns what the key file keeps. */

@@ -90,7 +90,7 @@ export class ClusterKeys {
       },
       // Tell at once, because this member may be the only one that knows, and may be about to stop.
       onNews: () => this.#tellSome(TELLERS),
-      onOlder: () => undefined,
+      onOlder: () => this.#file?.saveAge(),
     });
     this.post = new KeyPost(context, this.shared);
     this.driver = new RotationDriver(context, this.shared, this.post);
@@ -201,14 +201,11 @@ export class ClusterKeys {
   }
 
   /**
-   * Once there is something to tell, tells a random member now and then, and each new member at once. A member that
-   * joins with the current key would otherwise never learn which of its other keys are revoked.
+   * Tells a random member about our keys now and then, and each new member at once. A member that joins with the
+   * current key would otherwise learn neither how old that key is, nor which of its other keys are revoked.
    */
   #keepTelling(): void {
-    const { held, revocations, state } = this.shared.keys;
-    const hasNews =
-      state.rotation > 0 || revocations.size > 0 || held.some(({ role }) => role === 'added');
-    if (!this.#isRunning || this.#telling !== null || !hasNews) return;
+    if (!this.#isRunning || this.#telling !== null || this.shared.keys.ring.length === 0) return;
     const { events, ports, table } = this.#context;
     const tellOne = (): void => {
       this.#telling = ports.clock.schedule(TELL_MS, tellOne);
@@ -254,8 +251,10 @@ export class ClusterKeys {
       keys: { ring, state },
     } = this.shared;
     const [key] = ring;
-    const follows =
-      this.#context.delegates.user?.followsKeyRotation?.(metadata) ?? state.rotation > 0;
+    const { config, delegates } = this.#context;
+    // Without a delegate that knows the peer, only a rotation or a schedule shows that all members read key messages.
+    const isRotated = state.rotation > 0 || config.encryption.rotateEveryMs !== false;
+    const follows = delegates.user?.followsKeyRotation?.(metadata) ?? isRotated;
     if (!this.#isRunning || key === undefined || isRotating || !follows) return;
     this.post.send(address, { key, version: 2 }, 'tell', 0);
   }
@@ -276,7 +275,7 @@ export class ClusterKeys {
   }
 }
 
-/** Interval at which a member tells another of its revocations. */
+/** Interval at which a member tells another about its keys. */
 const TELL_MS = 30_000;
 /** About this many members tell a new one. */
 const TELLERS = 4;

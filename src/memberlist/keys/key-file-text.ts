@@ -26,8 +26,11 @@ import type { StoredKeys } from '../key-state/stored-keys.ts';
  *   #: added 0badcafe                             those that came at run time, in a change that is not final yet
  *   #: exposed 9be01d77                           the keys that could have fetched the sendable ones
  *   #: configured 9be01d77                        `encryption.keys` of the member that wrote the file
+ *   #: version 2.1                                version 2 with the next line
+ *   #: since 9be01d77 1766293200000               before the first rotation: the first key, and when it became primary
  *
- * The last four lines are comments to release 0.3, so that a deploy can be rolled back.
+ * Earlier releases take the lines that start with `#:` for comments if they do not know them, so a deploy can be
+ * rolled back. That is why version 2.1 still says `networkdb-keys 2`.
  * A rotation line may end with `by-file`, `revoking` and `given`. Version 1 lacks `given` and the lines from `sendable` on.
  * Sendable keys are listed apart, so that a key which an operator pastes over another is not among them.
  * Errors give the line number, never its content.
@@ -66,6 +69,9 @@ export function keyFileText(keys: StoredKeys, label: string): string {
     ...list('#: added', keys.added),
     ...list('#: exposed', keys.exposedTo),
     ...list('#: configured', keys.configured),
+    ...(rotation > 0 || keys.usedAt === null
+      ? []
+      : ['#: version 2.1', `#: since ${keys.ring[0]?.fingerprint ?? ''} ${keys.usedAt}`]),
   ];
   return `${lines.join('\n')}\n`;
 }
@@ -96,7 +102,7 @@ export function parseKeyFile(text: string, rules: KeyFileRules): StoredKeys {
   };
   for (const [index, written] of text.split(/\r\n?|\n/).entries()) {
     const line = (BEFORE_COMMENT.exec(written)?.[0] ?? '').trim();
-    Object.assign(found, readNote(written.trim()));
+    Object.assign(found, readNote(written.trim()), readSince(written.trim(), found));
     try {
       if (line !== '') Object.assign(found, readLine(line, found, rules));
       const limit = found.version === 1 ? MAX_RING_KEYS : MAX_STORED_KEYS;
@@ -117,6 +123,12 @@ function readNote(line: string): Partial<StoredKeys> {
   return word === undefined
     ? {}
     : { [word === 'exposed' ? 'exposedTo' : word]: rest.trim().split(' ') };
+}
+
+/** The date counts only for the key that the line names, because an operator may have put another key first. */
+function readSince(line: string, { ring }: StoredKeys): Partial<StoredKeys> {
+  const [, name, usedAt] = /^#: since ([0-9a-f]{8}) (\d{1,15})$/.exec(line) ?? [];
+  return name !== undefined && name === ring[0]?.fingerprint ? { usedAt: Number(usedAt) } : {};
 }
 
 function readLine(line: string, found: StoredKeys, rules: KeyFileRules): Partial<StoredKeys> {

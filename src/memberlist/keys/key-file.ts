@@ -89,6 +89,7 @@ export class KeyFile {
   start(): void {
     this.#ticker.start();
     if (this.#isUnsaved) this.#sync();
+    else if (this.#known?.keys.usedAt === null) this.saveAge();
   }
 
   /** Stops polling. @param done - called when any pending write finishes, or after a second */
@@ -107,6 +108,15 @@ export class KeyFile {
   save(): void {
     this.#isUnsaved = true;
     this.#sync();
+  }
+
+  /**
+   * Saves the age of the key, so that it outlasts a restart of all members. A hand-written file is overwritten for
+   * that only on a member with a schedule, whose first rotation would overwrite it anyway.
+   */
+  saveAge(): void {
+    const hasSchedule = this.#context.config.encryption.rotateEveryMs !== false;
+    if (hasSchedule || this.#known?.keys.version !== 1) this.save();
   }
 
   /** Warns if the operator has replaced all configured keys, and may wrongly believe that the old ones are gone. */

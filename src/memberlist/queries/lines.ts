@@ -29,6 +29,10 @@ export type StatusHead = Readonly<{
   keys: readonly Readonly<{ fingerprint: string; isPrimary: boolean }>[];
   /** The keys with which a process can fetch the current one from this member. */
   admits: readonly string[];
+  /** The keys that the operator gave this member, in the operator's order. */
+  given: readonly string[];
+  /** Those of them that the member knows to be new in a change of key. */
+  added: readonly string[];
   /** The keys that could have fetched the member's rotated keys. */
   exposedTo: readonly string[];
 }>;

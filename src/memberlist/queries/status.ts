@@ -1,7 +1,7 @@
 import type { Clock } from '../../runtime/index.ts';
 import { namesChecksum, sleep, VERSION } from '../../runtime/index.ts';
 import type { KeysContext } from '../keys/cluster-keys.ts';
-import { admittingKeys, namesOf } from '../key-state/member-keys.ts';
+import { reportOf } from '../key-state/outgoing.ts';
 import type { Uses } from '../member-context.ts';
 import type { StatsContext } from '../stats.ts';
 import { collectStats } from '../stats.ts';
@@ -31,7 +31,6 @@ export function statusReporter(
   function* lines(loopDelayMs: number): Generator<AnswerLine, void> {
     const { healthScore, limits, members, refusedBy, suspects } = collectStats(context);
     const { lastLong } = loopHealth;
-    const { keys } = context.clusterKeys.shared;
     const now = clock.now();
     const { probe, gossip, suspicion } = config;
     const head: StatusHead = {
@@ -61,8 +60,7 @@ export function statusReporter(
         'suspicion.mult': suspicion.mult,
       },
       keys: keyring.list().map(({ fingerprint, isPrimary }) => ({ fingerprint, isPrimary })),
-      admits: namesOf(admittingKeys(keys)),
-      exposedTo: keys.exposedTo,
+      ...reportOf(context.clusterKeys.shared.keys),
     };
     yield head;
     for (const [limit, use] of Object.entries(limits)) yield { limit, ...use } satisfies LimitLine;

@@ -1,30 +1,40 @@
 import { named } from '../asking.ts';
 import type { Answered } from '../surveyed.ts';
 
-/**
- * Says which keys let a process in, and which removed keys are not worthless yet. It says nothing if
- * the key in use is the only one.
- */
+/** The notes on keys in a verdict. There are none if the key in use is the only one that admits. */
 export function describeKeys(members: readonly Answered[]): string[] {
-  const admitting = [...new Set(members.flatMap(({ status }) => status.admits ?? []))].sort();
+  const isPlain = admittingOf(members).every((key) =>
+    members.every(({ status }) => status.keys[0]?.fingerprint === key),
+  );
+  return [...(isPlain ? [] : [describeAdmitting(members)]), ...describeRemoved(members)];
+}
+
+/** Says with which keys a process can join now. */
+export function describeAdmitting(members: readonly Answered[]): string {
+  if (members.every(({ status }) => status.keys.length === 0))
+    return 'any process can join, because the members have no key';
+  const telling = members.filter(({ status }) => status.admits !== null);
+  if (telling.length === 0)
+    return 'members of this release do not report with which keys a process can join';
   const at = (key: string): string => {
     const names = members.flatMap(({ name, status }) => (status.admits?.includes(key) ? name : []));
     return names.length === members.length ? key : `${key} (at ${named(names)})`;
   };
-  const isPlain = admitting.every((key) =>
-    members.every(({ status }) => status.keys[0]?.fingerprint === key),
-  );
-  const removed = [...new Set(members.flatMap(({ status }) => status.exposedTo))]
-    .filter((key) => !admitting.includes(key))
-    .sort();
-  return [
-    ...(isPlain
-      ? []
-      : [`a process can join with ${admitting.slice(0, MAX_KEYS).map(at).join(' or ')}`]),
-    ...(removed.length === 0
-      ? []
-      : [`${named(removed)} no longer admits, but could have fetched a key that is still valid`]),
-  ];
+  const admitting = admittingOf(members).slice(0, MAX_KEYS).map(at);
+  return `a process can join with ${admitting.join(' or ') || 'the key in use'}`;
+}
+
+/** Names the removed keys that are not worthless yet, if there are any. */
+export function describeRemoved(members: readonly Answered[]): string[] {
+  const admitting = admittingOf(members);
+  const exposedTo = new Set(members.flatMap(({ status }) => status.exposedTo));
+  const removed = [...exposedTo].filter((key) => !admitting.includes(key)).sort();
+  if (removed.length === 0) return [];
+  return [`${named(removed)} no longer admits, but could have fetched a key that is still valid`];
+}
+
+function admittingOf(members: readonly Answered[]): string[] {
+  return [...new Set(members.flatMap(({ status }) => status.admits ?? []))].sort();
 }
 
 const MAX_KEYS = 32;

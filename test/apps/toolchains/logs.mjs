@@ -12,7 +12,7 @@ const loggers = {
 const db = await NetworkDB.create({
   bindAddress: '127.0.0.1',
   bindPort: 0,
-  encryption: { keys: [process.env.CLUSTER_KEY] },
+  encryption: { keys: process.env.CLUSTER_KEYS?.split(',') ?? [] },
   logger: loggers[process.argv[2]](),
 });
 const network = await db.joinNetwork('app');

@@ -3,7 +3,7 @@ exports.talk = async ({ json, NetworkDB }) => {
   const options = {
     bindAddress: '127.0.0.1',
     bindPort: 0,
-    encryption: { keys: [process.env.CLUSTER_KEY] },
+    encryption: { keys: process.env.CLUSTER_KEYS?.split(',') ?? [] },
   };
   const [a, b] = [await NetworkDB.create(options), await NetworkDB.create(options)];
   await b.join([`127.0.0.1:${a.localMember.port}`]);

@@ -20,6 +20,8 @@ export interface ClusterPlan {
   readonly seeds: Seeds | null;
   /** What to say about a missing key; null if there is nothing to say. */
   readonly notice: string | null;
+  /** What to say about key variables that disagree; null if they agree or the options have their own keys. */
+  readonly keyConflict: string | null;
 }
 
 /**
@@ -56,7 +58,8 @@ export function planCluster(
     ...(takesFile && { tables: { ...given.tables, file: tablesFile } }),
   };
   const notice = `CLUSTER_KEYS is not set, so only processes on this machine can join; this command makes a key: ${MAKE_KEY}`;
-  return { options, seeds: source, notice: lacksKey && isLoopback ? notice : null };
+  const keyConflict = encryption === given.encryption ? null : environment.keyConflict;
+  return { options, seeds: source, keyConflict, notice: lacksKey && isLoopback ? notice : null };
 }
 
 function seedsOfEnvironment({ hasSeeds }: ClusterEnvironment): Seeds | null {

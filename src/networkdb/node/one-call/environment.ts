@@ -1,3 +1,4 @@
+import { readKey, toHex } from '../../../codec/index.ts';
 import type { PortRange } from '../../../memberlist/index.ts';
 import type { ConfigProblem } from '../../../runtime/index.ts';
 import { ConfigError } from '../../../runtime/index.ts';
@@ -7,7 +8,10 @@ import { isBlankVariable, nodeEnvironment } from '../../../runtime/node/index.ts
  * The settings that `joinCluster()` and the command line take from the environment.
  */
 
-/** The variables that may hold the cluster's keys. The first that is set counts. */
+/**
+ * The variables that may hold the cluster's keys. The first that is set counts. Messages and pages name only
+ * `CLUSTER_KEYS`, but the order stays as released programs know it.
+ */
 export const KEY_VARIABLES: readonly string[] = ['CLUSTER_KEY', 'CLUSTER_KEYS', 'NETWORKDB_KEY'];
 export const SEEDS_VARIABLE = 'NETWORKDB_SEEDS';
 const KEY_FILE_VARIABLE = 'NETWORKDB_KEY_FILE';
@@ -19,6 +23,8 @@ export const DEFAULT_PORTS: PortRange = { from: 7946, to: 7977 };
 export interface ClusterEnvironment {
   /** The variable that holds keys, and each key as it is written there. */
   readonly keys: { readonly variable: string; readonly texts: readonly string[] } | null;
+  /** A warning about key variables that disagree. */
+  readonly keyConflict: string | null;
   readonly keyFile: string | null;
   readonly hasSeeds: boolean;
   readonly label: string | null;
@@ -42,12 +48,29 @@ export function readClusterEnvironment(): ClusterEnvironment {
       variable === undefined
         ? null
         : { variable, texts: splitKeys(nodeEnvironment(variable) ?? '') },
+    keyConflict: keyConflict(nodeEnvironment),
     keyFile: nodeEnvironment(KEY_FILE_VARIABLE),
     hasSeeds: nodeEnvironment(SEEDS_VARIABLE) !== null,
     label: nodeEnvironment('NETWORKDB_LABEL'),
     tablesFile: nodeEnvironment('NETWORKDB_TABLES_FILE'),
     isProduction: nodeEnvironment('NODE_ENV') === 'production',
   };
+}
+
+/** Says which variable wins if several hold different keys, or the same keys in another order. Null if all agree. */
+export function keyConflict(valueOf: (name: string) => string | null): string | null {
+  const keysIn = (name: string): string =>
+    splitKeys(valueOf(name) ?? '')
+      .map((text) => {
+        const { bytes } = readKey(text, [16, 24, 32]);
+        return bytes === null ? text : toHex(bytes);
+      })
+      .join();
+  const [winner, ...others] = KEY_VARIABLES.filter((name) => valueOf(name) !== null);
+  if (winner === undefined) return null;
+  const losers = others.filter((name) => keysIn(name) !== keysIn(winner)).join(' and ');
+  if (losers === '') return null;
+  return `the key variables disagree, and ${winner} wins over ${losers}: put the keys into CLUSTER_KEYS, and unset the other variables`;
 }
 
 /** Splits a variable's value into keys. Commas or spaces part them, and quotes and brackets are dropped. */

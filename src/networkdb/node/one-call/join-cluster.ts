@@ -64,7 +64,7 @@ const REFUSAL_CURE =
 /**
  * Creates a node, joins its cluster and a network, and resolves when the member is ready. End it with `db.stop()`.
  *
- * It reads `CLUSTER_KEY` (or `CLUSTER_KEYS`, `NETWORKDB_KEY`), `NETWORKDB_KEY_FILE`, `NETWORKDB_SEEDS`,
+ * It reads `CLUSTER_KEYS`, `NETWORKDB_KEY_FILE`, `NETWORKDB_SEEDS`,
  * `NETWORKDB_SILENT_SEEDS`, `NETWORKDB_LABEL` and `NETWORKDB_TABLES_FILE`; an option wins over its variable.
  * It takes the first free port from 7946 to 7977, unless `bindPort` or `advertisePort` is given. Without a key and
  * seeds it listens on loopback only.
@@ -144,7 +144,7 @@ function nodeFor(given: ClusterOptions): SharedNode {
 
 /** Reads the environment now. @returns the function that creates the node */
 function starter(given: ClusterOptions): () => Promise<NetworkDB> {
-  const { notice, options, seeds } = planCluster(
+  const { keyConflict, notice, options, seeds } = planCluster(
     withSilentSeedsVariable(given),
     readClusterEnvironment(),
   );
@@ -154,6 +154,7 @@ function starter(given: ClusterOptions): () => Promise<NetworkDB> {
       await created.join(seeds, { timeoutMs: FIRST_CONTACT_MS }).catch(unlessTimeout);
     });
     if (notice !== null) db.warn('WARN_UNENCRYPTED', notice);
+    if (keyConflict !== null) db.warn('WARN_USAGE', keyConflict);
     return db;
   };
 }

@@ -40,6 +40,28 @@ test('the environment fills in what the options leave out', (t) => {
   assert.deepEqual(planCluster(own, readClusterEnvironment()).options, own);
 });
 
+test('key variables that disagree raise a warning that names the winner and no key', async (t) => {
+  const other = '08'.repeat(32);
+  const conflictOf = (given: JoinClusterOptions = {}): string | null =>
+    planCluster(given, readClusterEnvironment()).keyConflict;
+  useEnvironment(t, {
+    CLUSTER_KEYS: KEY,
+    NETWORKDB_KEY: Buffer.from(KEY, 'hex').toString('base64'),
+  });
+  assert.equal(conflictOf(), null);
+  process.env['CLUSTER_KEY'] = other;
+  assert.equal(conflictOf({ encryption: { keys: [KEY] } }), null);
+  await simulate({ seed: 1 }, async (world) => {
+    const { db } = await joinCluster('shop', await optionsAt(world, 1));
+    assert.equal(db.stats().membership.counters['warnings.WARN_USAGE'], 1);
+    await db.stop();
+  });
+  assert.match(
+    conflictOf() ?? '',
+    /^[^\d]*CLUSTER_KEY wins over CLUSTER_KEYS and NETWORKDB_KEY[^\d]*$/,
+  );
+});
+
 test('without a key and seeds it listens on loopback, and says so', (t) => {
   useEnvironment(t, {});
   const { notice, options } = planCluster({}, readClusterEnvironment());

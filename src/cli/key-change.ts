@@ -1,0 +1,95 @@
+import type { Answered } from '../survey/index.ts';
+
+/*
+ * How far a change of key has come ("Change the key" in `docs/keys.md`). Each member reports the keys that its operator
+ * gave it, in order, and each step has its own list:
+ *
+ *   step 0: old      step 1: old,new      step 2: new,old      step 3: new
+ *
+ * The lists do not say which key is the new one. Members know that if it came through `keyring.add()` or a key file,
+ * but a member that was restarted with `a,b` cannot tell step 1 towards b from step 2 towards a. We then show both
+ * readings and do not guess, because a wrong guess would advise the operator to keep a key that has leaked.
+ */
+
+/** The steps that the members have reached if `newKey` is the new key. */
+export interface Reading {
+  readonly newKey: string;
+  /** By name: 0 to 3, or null for a member whose release does not report its keys. */
+  readonly steps: ReadonlyMap<string, number | null>;
+}
+
+/** A change of key, as far as the members show it. */
+export interface KeyChange {
+  /** Empty unless the members have exactly two keys from their operator. Two if they do not know which is new. */
+  readonly readings: readonly Reading[];
+  /** Whether the members have several keys from their operator, and not all have the same list. */
+  readonly isHalfDone: boolean;
+  /** What the operator should do next, in one line for each reading. */
+  readonly next: readonly string[];
+}
+
+/** @param silent - the names of running members that did not answer */
+export function readKeyChange(members: readonly Answered[], silent: readonly string[]): KeyChange {
+  const lists = members.flatMap(({ status }) => (status.given === null ? [] : [status.given]));
+  const keys = [...new Set(lists.flat())].sort();
+  const added = keys.filter((key) => members.some(({ status }) => status.added.includes(key)));
+  const candidates = keys.length !== 2 ? [] : added.length === 1 ? added : keys;
+  const readings = candidates.map((newKey) => ({
+    newKey,
+    steps: new Map(members.map(({ name, status }) => [name, stepOf(status.given, newKey)])),
+  }));
+  const isHalfDone = keys.length > 1 && new Set(lists.map((list) => list.join())).size > 1;
+  const unknown = [...silent, ...members.flatMap(({ name, status }) => (status.given ? [] : name))];
+  const next =
+    readings.length === 0
+      ? [`next: ${adviceOutsideChange(members, keys, unknown)}`]
+      : readings.map((reading) => {
+          const condition = readings.length === 1 ? '' : `, if ${reading.newKey} is the new key`;
+          const oldKey = keys.find((key) => key !== reading.newKey) ?? '';
+          return `next${condition}: ${adviceFor(reading, oldKey, unknown)}`;
+        });
+  return { readings, isHalfDone, next };
+}
+
+/** The advice for an operator who may believe that the keys which admit are out of use. */
+export const AFTER_A_LEAK =
+  'if a key that admits has leaked, change it in the three steps of docs/keys.md';
+
+function stepOf(given: readonly string[] | null, newKey: string): number | null {
+  if (given === null) return null;
+  if (given[0] === newKey) return given.length === 1 ? 3 : 2;
+  return given.includes(newKey) ? 1 : 0;
+}
+
+function adviceFor({ newKey, steps }: Reading, oldKey: string, unknown: readonly string[]): string {
+  const reached = Math.min(...[...steps.values()].map((step) => step ?? 3));
+  const late = [...steps].flatMap(([name, step]) => (step === reached ? name : []));
+  const actions = [`add ${newKey}`, `make ${newKey} the first key`, `remove ${oldKey}`];
+  const action = `step ${reached + 1}, ${actions[reached] ?? ''}`;
+  if (late.length + unknown.length < steps.size) return `finish ${action}, on ${listed(late)}`;
+  if (unknown.length === 0) return `take ${action}, on all members`;
+  return `make sure that step ${reached} is done on ${listed(unknown)}; then take ${action}`;
+}
+
+function adviceOutsideChange(
+  members: readonly Answered[],
+  keys: readonly string[],
+  unknown: readonly string[],
+): string {
+  if (members.every(({ status }) => status.keys.length === 0))
+    return 'turn on encryption, as docs/keys.md describes';
+  if (keys.length > 2)
+    return `the members were given ${keys.length} keys; put the one to keep first on all members, and then remove the others`;
+  if (unknown.length > 0) return `check the keys of ${listed(unknown)}, which did not report them`;
+  const admitting = members.flatMap(({ status }) => status.admits ?? []);
+  if (members.some(({ status }) => status.exposedTo.some((key) => !admitting.includes(key))))
+    return 'wait half a minute, in which the members give up that key, and check again';
+  return `nothing, no change of key is under way; ${AFTER_A_LEAK}`;
+}
+
+function listed(names: readonly string[]): string {
+  const more = names.length - MAX_NAMES;
+  return `${names.slice(0, MAX_NAMES).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
+}
+
+const MAX_NAMES = 5;
