@@ -208,8 +208,8 @@ export const BREAKAGES: readonly Breakage[] = [
   {
     name: 'tombstones are forgotten with the next tick',
     file: 'networkdb/replication/reaper.js',
-    find: '#isExpired(entry) {',
-    replace: '#isExpired(entry) { if (entry.isDeleted) return true;',
+    find: 'expiringBy(countdown.after(LAST_SECOND_MS))',
+    replace: 'expiringBy(Infinity)',
     noticedBy: 199,
   },
   {

@@ -28,8 +28,8 @@ export interface TableLimits {
    */
   readonly maxBytes?: number | null;
   /**
-   * Stored tombstones, including local ones. At the cap, the next one to expire is evicted. Set it to the
-   * number of deletes in the whole cluster within `tables.reapEntryMs`, or deleted entries may come back.
+   * Stored tombstones, including local ones. At the cap, the table with the most loses its oldest. Set it to
+   * the number of deletes in the whole cluster within `tables.reapEntryMs`, or deleted entries may come back.
    *
    * @defaultValue 1000000
    */

@@ -119,6 +119,14 @@ export class TableWarnings extends Warner {
     this.throttled('WARN_BLIND_OVERWRITE', text, write, `${network}/${table}`);
   }
 
+  entryMayHaveReturned(entry: Readonly<Record<'network' | 'table' | 'key', string>>): void {
+    const { network, table, key } = entry;
+    const text =
+      `${network}/${table}/${key} was written or touched while this member was away, and the table's deletes ` +
+      'of that time are no longer all on record: the entry is kept, so delete it again if it was deleted';
+    this.throttled('WARN_ENTRY_RETURNED', text, entry, `${network}/${table}`);
+  }
+
   joinedWithoutTables(network: string, members: readonly string[]): void {
     const text =
       `${listed(members)} did not send the tables of network ${network}, so this member goes on without ` +

@@ -457,6 +457,9 @@ export namespace networkdb {
         /** TableEvent outlasts. */
         outlasts: (number|Long);
 
+        /** TableEvent serial. */
+        serial: (number|Long);
+
         /**
          * Encodes the specified TableEvent message. Does not implicitly {@link networkdb.TableEvent.verify|verify} messages.
          * @param message TableEvent message or plain object to encode
@@ -513,6 +516,9 @@ export namespace networkdb {
 
             /** TableEvent outlasts */
             outlasts?: (number|Long|null);
+
+            /** TableEvent serial */
+            serial?: (number|Long|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -910,6 +916,12 @@ export namespace networkdb {
         /** Comparison hasEntries. */
         hasEntries: boolean;
 
+        /** Comparison wantsMemory. */
+        wantsMemory: boolean;
+
+        /** Comparison memories. */
+        memories: networkdb.SpaceMemory.$Properties[];
+
         /**
          * Encodes the specified Comparison message. Does not implicitly {@link networkdb.Comparison.verify|verify} messages.
          * @param message Comparison message or plain object to encode
@@ -952,12 +964,162 @@ export namespace networkdb {
             /** Comparison hasEntries */
             hasEntries?: (boolean|null);
 
+            /** Comparison wantsMemory */
+            wantsMemory?: (boolean|null);
+
+            /** Comparison memories */
+            memories?: (networkdb.SpaceMemory.$Properties[]|null);
+
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
         }
 
         /** Shape of a Comparison. */
         type $Shape = networkdb.Comparison.$Properties;
+    }
+
+    /**
+     * Properties of a SpaceMemory.
+     * @deprecated Use networkdb.SpaceMemory.$Properties instead.
+     */
+    interface ISpaceMemory extends networkdb.SpaceMemory.$Properties {
+    }
+
+    /** Represents a SpaceMemory. */
+    class SpaceMemory {
+
+        /**
+         * Constructs a new SpaceMemory.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: networkdb.SpaceMemory.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** SpaceMemory name. */
+        name: string;
+
+        /** SpaceMemory entries. */
+        entries: number;
+
+        /** SpaceMemory tables. */
+        tables: networkdb.TableMemory.$Properties[];
+
+        /**
+         * Encodes the specified SpaceMemory message. Does not implicitly {@link networkdb.SpaceMemory.verify|verify} messages.
+         * @param message SpaceMemory message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: networkdb.SpaceMemory.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a SpaceMemory message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {networkdb.SpaceMemory & networkdb.SpaceMemory.$Shape} SpaceMemory
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): networkdb.SpaceMemory & networkdb.SpaceMemory.$Shape;
+    }
+
+    namespace SpaceMemory {
+
+        /** Properties of a SpaceMemory. */
+        interface $Properties {
+
+            /** SpaceMemory name */
+            name?: (string|null);
+
+            /** SpaceMemory entries */
+            entries?: (number|null);
+
+            /** SpaceMemory tables */
+            tables?: (networkdb.TableMemory.$Properties[]|null);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a SpaceMemory. */
+        type $Shape = networkdb.SpaceMemory.$Properties;
+    }
+
+    /**
+     * Properties of a TableMemory.
+     * @deprecated Use networkdb.TableMemory.$Properties instead.
+     */
+    interface ITableMemory extends networkdb.TableMemory.$Properties {
+    }
+
+    /** Represents a TableMemory. */
+    class TableMemory {
+
+        /**
+         * Constructs a new TableMemory.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: networkdb.TableMemory.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** TableMemory table. */
+        table: string;
+
+        /** TableMemory cutoff. */
+        cutoff: number;
+
+        /** TableMemory seen. */
+        seen: number[];
+
+        /** TableMemory date. */
+        date: number;
+
+        /**
+         * Encodes the specified TableMemory message. Does not implicitly {@link networkdb.TableMemory.verify|verify} messages.
+         * @param message TableMemory message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: networkdb.TableMemory.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a TableMemory message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {networkdb.TableMemory & networkdb.TableMemory.$Shape} TableMemory
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): networkdb.TableMemory & networkdb.TableMemory.$Shape;
+    }
+
+    namespace TableMemory {
+
+        /** Properties of a TableMemory. */
+        interface $Properties {
+
+            /** TableMemory table */
+            table?: (string|null);
+
+            /** TableMemory cutoff */
+            cutoff?: (number|null);
+
+            /** TableMemory seen */
+            seen?: (number[]|null);
+
+            /** TableMemory date */
+            date?: (number|null);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a TableMemory. */
+        type $Shape = networkdb.TableMemory.$Properties;
     }
 
     /**

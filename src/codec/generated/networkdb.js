@@ -662,6 +662,8 @@ export const networkdb = $root.networkdb = (() => {
 
         TableEvent.prototype.outlasts = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 
+        TableEvent.prototype.serial = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+
         TableEvent.encode = function (message, writer, _depth) {
             if (!writer)
                 writer = $Writer.create();
@@ -691,6 +693,8 @@ export const networkdb = $root.networkdb = (() => {
                 writer.uint32(/* id 17, wireType 0 =*/136).uint64(message.blindSince);
             if (message.outlasts != null && $Object.hasOwnProperty.call(message, "outlasts") && (typeof message.outlasts === "object" ? message.outlasts.low || message.outlasts.high : message.outlasts !== 0))
                 writer.uint32(/* id 18, wireType 0 =*/144).uint64(message.outlasts);
+            if (message.serial != null && $Object.hasOwnProperty.call(message, "serial") && (typeof message.serial === "object" ? message.serial.low || message.serial.high : message.serial !== 0))
+                writer.uint32(/* id 19, wireType 0 =*/152).uint64(message.serial);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -821,6 +825,15 @@ export const networkdb = $root.networkdb = (() => {
                             message.outlasts = value;
                         else
                             delete message.outlasts;
+                        continue;
+                    }
+                case 19: {
+                        if (wireType !== 0)
+                            break;
+                        if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+                            message.serial = value;
+                        else
+                            delete message.serial;
                         continue;
                     }
                 }
@@ -1409,6 +1422,7 @@ export const networkdb = $root.networkdb = (() => {
 
         const Comparison = function (properties) {
             this.spaces = [];
+            this.memories = [];
             if (properties)
                 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
                     if (properties[keys[i]] != null && keys[i] !== "__proto__")
@@ -1426,6 +1440,10 @@ export const networkdb = $root.networkdb = (() => {
         Comparison.prototype.spaces = $util.emptyArray;
 
         Comparison.prototype.hasEntries = false;
+
+        Comparison.prototype.wantsMemory = false;
+
+        Comparison.prototype.memories = $util.emptyArray;
 
         Comparison.encode = function (message, writer, _depth) {
             if (!writer)
@@ -1447,6 +1465,11 @@ export const networkdb = $root.networkdb = (() => {
                 writer.uint32(/* id 5, wireType 0 =*/40).uint32(message.number);
             if (message.hasEntries != null && $Object.hasOwnProperty.call(message, "hasEntries") && message.hasEntries !== false)
                 writer.uint32(/* id 6, wireType 0 =*/48).bool(message.hasEntries);
+            if (message.wantsMemory != null && $Object.hasOwnProperty.call(message, "wantsMemory") && message.wantsMemory !== false)
+                writer.uint32(/* id 7, wireType 0 =*/56).bool(message.wantsMemory);
+            if (message.memories != null && message.memories.length)
+                for (let i = 0; i < message.memories.length; ++i)
+                    $root.networkdb.SpaceMemory.encode(message.memories[i], writer.uint32(/* id 8, wireType 2 =*/66).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -1533,6 +1556,23 @@ export const networkdb = $root.networkdb = (() => {
                             delete message.hasEntries;
                         continue;
                     }
+                case 7: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.bool())
+                            message.wantsMemory = value;
+                        else
+                            delete message.wantsMemory;
+                        continue;
+                    }
+                case 8: {
+                        if (wireType !== 2)
+                            break;
+                        if (!(message.memories && message.memories.length))
+                            message.memories = [];
+                        message.memories.push($root.networkdb.SpaceMemory.decode(reader, reader.size(), $undefined, _depth + 1));
+                        continue;
+                    }
                 }
                 reader.skipType(wireType, _depth, tag);
                 if (!reader.discardUnknown) {
@@ -1551,6 +1591,242 @@ export const networkdb = $root.networkdb = (() => {
         };
 
         return Comparison;
+    })();
+
+    networkdb.SpaceMemory = (function() {
+
+        const SpaceMemory = function (properties) {
+            this.tables = [];
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        SpaceMemory.prototype.name = "";
+
+        SpaceMemory.prototype.entries = 0;
+
+        SpaceMemory.prototype.tables = $util.emptyArray;
+
+        SpaceMemory.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.name != null && $Object.hasOwnProperty.call(message, "name") && message.name !== "")
+                writer.uint32(/* id 1, wireType 2 =*/10).string(message.name);
+            if (message.entries != null && $Object.hasOwnProperty.call(message, "entries") && message.entries !== 0)
+                writer.uint32(/* id 2, wireType 0 =*/16).uint32(message.entries);
+            if (message.tables != null && message.tables.length)
+                for (let i = 0; i < message.tables.length; ++i)
+                    $root.networkdb.TableMemory.encode(message.tables[i], writer.uint32(/* id 3, wireType 2 =*/26).fork(), _depth + 1).ldelim();
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        SpaceMemory.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message, value;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.networkdb.SpaceMemory();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.name = value;
+                        else
+                            delete message.name;
+                        continue;
+                    }
+                case 2: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.uint32())
+                            message.entries = value;
+                        else
+                            delete message.entries;
+                        continue;
+                    }
+                case 3: {
+                        if (wireType !== 2)
+                            break;
+                        if (!(message.tables && message.tables.length))
+                            message.tables = [];
+                        message.tables.push($root.networkdb.TableMemory.decode(reader, reader.size(), $undefined, _depth + 1));
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        return SpaceMemory;
+    })();
+
+    networkdb.TableMemory = (function() {
+
+        const TableMemory = function (properties) {
+            this.seen = [];
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        TableMemory.prototype.table = "";
+
+        TableMemory.prototype.cutoff = 0;
+
+        TableMemory.prototype.seen = $util.emptyArray;
+
+        TableMemory.prototype.date = 0;
+
+        TableMemory.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.table != null && $Object.hasOwnProperty.call(message, "table") && message.table !== "")
+                writer.uint32(/* id 1, wireType 2 =*/10).string(message.table);
+            if (message.cutoff != null && $Object.hasOwnProperty.call(message, "cutoff") && !$Object.is(message.cutoff, 0))
+                writer.uint32(/* id 2, wireType 1 =*/17).double(message.cutoff);
+            if (message.seen != null && message.seen.length)
+                writer.uint32(/* id 3, wireType 2 =*/26).doubles(message.seen);
+            if (message.date != null && $Object.hasOwnProperty.call(message, "date") && !$Object.is(message.date, 0))
+                writer.uint32(/* id 4, wireType 1 =*/33).double(message.date);
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        TableMemory.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message, value;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.networkdb.TableMemory();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.table = value;
+                        else
+                            delete message.table;
+                        continue;
+                    }
+                case 2: {
+                        if (wireType !== 1)
+                            break;
+                        if (!$Object.is(value = reader.double(), 0))
+                            message.cutoff = value;
+                        else
+                            delete message.cutoff;
+                        continue;
+                    }
+                case 3: {
+                        if (wireType === 2) {
+                            if (!(message.seen && message.seen.length))
+                                message.seen = [];
+                            reader.doubles(message.seen);
+                            continue;
+                        }
+                        if (wireType !== 1)
+                            break;
+                        if (!(message.seen && message.seen.length))
+                            message.seen = [];
+                        message.seen.push(reader.double());
+                        continue;
+                    }
+                case 4: {
+                        if (wireType !== 1)
+                            break;
+                        if (!$Object.is(value = reader.double(), 0))
+                            message.date = value;
+                        else
+                            delete message.date;
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        return TableMemory;
     })();
 
     networkdb.ComparedSpace = (function() {

@@ -7,6 +7,8 @@ import { requireName } from '../field-checks.ts';
 import { malformedError, requireWithin } from '../errors.ts';
 import { MAX_COMPARED_IDS, MAX_COMPARED_RANGES } from '../limits.ts';
 import { networkdb as schema } from '../generated/networkdb.js';
+import type { SpaceMemory } from './memory.ts';
+import { memoriesOf, memoryFields } from './memory.ts';
 
 /*
  * The requests and replies that members use to compare tables. Each space of entries has a list of
@@ -49,6 +51,10 @@ export interface Comparison {
   readonly spaces: readonly ComparedSpace[];
   /** In a reply: missing entries were sent by stream just before it. Absent for false. */
   readonly hasEntries?: boolean;
+  /** In a request: asks for the memory of each space whose sum matches. Absent for false. */
+  readonly wantsMemory?: boolean;
+  /** In the reply to that, and at the end of a bulk sync. Absent for none. */
+  readonly memories?: readonly SpaceMemory[];
 }
 
 const KINDS = ['same', 'sum', 'ids', 'differs'] as const;
@@ -57,6 +63,7 @@ const KINDS = ['same', 'sum', 'ids', 'differs'] as const;
 export function encodeComparison({ settled, spaces, ...message }: Comparison): Uint8Array {
   return encodeBody(schema.Comparison, {
     ...message,
+    memories: (message.memories ?? []).map(memoryFields),
     settled: toWireTime(settled),
     spaces: spaces.map(({ ranges, ...space }) => ({
       ...space,
@@ -85,8 +92,13 @@ export function decodeComparison(data: Uint8Array): Comparison {
     };
   });
   const [node, settled] = [requireName(m.node), fromWireTime(m.settled)];
-  const { isAnswer, number, hasEntries } = m;
-  return { node, isAnswer, number, settled, spaces, ...(hasEntries && { hasEntries }) };
+  const { isAnswer, number, hasEntries, wantsMemory } = m;
+  return {
+    ...{ node, isAnswer, number, settled, spaces },
+    ...(hasEntries && { hasEntries }),
+    ...(wantsMemory && { wantsMemory }),
+    ...(m.memories.length > 0 && { memories: memoriesOf(m.memories) }),
+  };
 }
 
 /** Decoding fills in every field, which the generated types do not say. */

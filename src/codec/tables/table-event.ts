@@ -20,7 +20,7 @@ import { beginGossip, fieldBytes, GOSSIP_TYPE, numberBytes, varintAt } from './e
  * The message in which a write travels:
  *
  *   TableEvent  08 kind  10 time  1a owner  22 network  2a table  32 key  3a value  40 residual time
- *               80 01 seen before  88 01 blind since  90 01 outlasts
+ *               80 01 seen before  88 01 blind since  90 01 outlasts  98 01 serial
  *
  * A bulk sync can hold 100,000 events, so this file avoids the generated code, which allocates for each.
  * `test/codec/tables/table-event.test.ts` checks that the results match those of the generated code.
@@ -44,6 +44,8 @@ export interface TableEvent {
   readonly blindSince?: number;
   /** Our extension for expiring tables: a later deadline of a write that this one replaced. Otherwise 0 or absent. */
   readonly outlasts?: number;
+  /** Our extension for lasting tables: the number of this write or touch. Otherwise 0 or absent. */
+  readonly serial?: number;
 }
 
 /** A table event as the tables use it: its `network` is known as a space, and its value is in the stored form. */
@@ -70,6 +72,7 @@ const RESIDUAL_TAG = 0x40;
 const SEEN_TAG = 0x80;
 const BLIND_SINCE_TAG = 0x88;
 const OUTLASTS_TAG = 0x90;
+const SERIAL_TAG = 0x98;
 const TABLE_KINDS = ['invalid', 'create', 'update', 'delete'] as const;
 
 /**
@@ -123,15 +126,19 @@ export function writeTableEvent(
     namesWriter.begin().textField(OWNER_TAG, owner).textField(NETWORK_TAG, space);
     names = { owner, space, table, fields: namesWriter.textField(TABLE_TAG, table).finish() };
   }
-  const numbersBytes = numberBytes(kind) + numberBytes(time) + numberBytes(seconds);
+  const { serial = 0 } = event;
+  // The serial number's tag has two bytes.
+  const serialBytes = serial === 0 ? 0 : 1 + numberBytes(serial);
+  const numbersBytes = numberBytes(kind) + numberBytes(time) + numberBytes(seconds) + serialBytes;
   const entryBytes = names.fields.length + fieldBytes(key.length) + fieldBytes(value.length);
-  return begin(numbersBytes + entryBytes)
+  const out = begin(numbersBytes + entryBytes)
     .numberField(KIND_TAG, kind)
     .numberField(TIME_TAG, time)
     .put(names.fields)
     .bytesField(KEY_TAG, key)
     .bytesField(VALUE_TAG, value)
     .numberField(RESIDUAL_TAG, seconds);
+  return serial === 0 ? out : out.varint(SERIAL_TAG).varint(serial);
 }
 
 /** Uses the generated code, for 64-bit numbers, keys beyond ASCII and the extensions. */
@@ -143,10 +150,10 @@ function encodeGeneral(event: KeptTableEvent): Uint8Array {
   const head = { type: TABLE_KINDS.indexOf(event.kind), lTime: toWireTime(event.time) };
   const place = { nodeName: owner, networkId: space, tableName: table, key };
   const content = { value: arrayOf(event.value), residualReapTime: residualReapSeconds };
-  const { seenBefore = 0, blindSince = 0, outlasts = 0 } = event;
+  const { seenBefore = 0, blindSince = 0, outlasts = 0, serial = 0 } = event;
   const seen = { seenBefore: toWireTime(seenBefore), blindSince: toWireTime(blindSince) };
-  const replaced = { outlasts: toWireTime(outlasts) };
-  return encodeBody(schema.TableEvent, Object.assign(head, place, content, seen, replaced));
+  const lasting = { outlasts: toWireTime(outlasts), serial: toWireTime(serial) };
+  return encodeBody(schema.TableEvent, Object.assign(head, place, content, seen, lasting));
 }
 
 /**
@@ -162,8 +169,9 @@ export function decodeTableEvent(data: Uint8Array): TableEvent {
     const { bytes, start, end } = reader.valuePlace;
     const value = slabCopy(bytes, start, end);
     const plain = { kind, time, owner, network: space, table, key, value, residualReapSeconds };
-    const { seenBefore, blindSince, outlasts } = reader;
-    const event = outlasts === 0 ? plain : { ...plain, outlasts };
+    const { seenBefore, blindSince, outlasts, serial } = reader;
+    const numbered = serial === 0 ? plain : { ...plain, serial };
+    const event = outlasts === 0 ? numbered : { ...numbered, outlasts };
     if (seenBefore === 0) return event;
     return blindSince === 0 ? { ...event, seenBefore } : { ...event, seenBefore, blindSince };
   } finally {
@@ -183,6 +191,7 @@ export class TableEventReader implements ReadTableEvent {
   seenBefore = 0;
   blindSince = 0;
   outlasts = 0;
+  serial = 0;
   readonly #value = { bytes: NO_BYTES, start: 0, end: 0 };
   readonly #reader = new FieldReader(NO_BYTES);
   #start = 0;
@@ -233,6 +242,7 @@ export class TableEventReader implements ReadTableEvent {
     reader.len = this.#value.start = this.#value.end = end;
     this.kind = 'invalid';
     this.time = this.residualReapSeconds = this.seenBefore = this.blindSince = this.outlasts = 0;
+    this.serial = 0;
     this.owner = this.table = this.key = '';
     this.space = NO_SPACE;
     try {
@@ -248,6 +258,7 @@ export class TableEventReader implements ReadTableEvent {
         else if (tag === SEEN_TAG) this.seenBefore = readSafeTime(reader);
         else if (tag === BLIND_SINCE_TAG) this.blindSince = readSafeTime(reader);
         else if (tag === OUTLASTS_TAG) this.outlasts = readSafeTime(reader);
+        else if (tag === SERIAL_TAG) this.serial = readSerial(reader);
         else if (tag === VALUE_TAG) {
           this.#value.start = reader.pass();
           this.#value.end = reader.pos;
@@ -272,6 +283,13 @@ function readTime(reader: FieldReader): WireTime {
 
 function readSafeTime(reader: FieldReader): number {
   return Math.min(Number(readTime(reader)), Number.MAX_SAFE_INTEGER);
+}
+
+/** A number that has lost precision identifies nothing, so it is read as 0. */
+function readSerial(reader: FieldReader): number {
+  const start = reader.pos;
+  const serial = varintAt(reader.buf, start, reader.skip().pos);
+  return Number.isSafeInteger(serial) ? serial : 0;
 }
 
 /** A name is usually that of the last event, and comparing with it is cheaper than the cache. */

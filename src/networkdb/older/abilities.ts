@@ -91,6 +91,21 @@ export function knowsStanding(state: Context, peer: string): boolean {
   return has(state, peer, FEATURE.standing);
 }
 
+/** Whether it remembers the serial numbers of lasting writes, and exchanges that memory. Since 0.5. */
+export function remembersSerials(state: Context, peer: string): boolean {
+  return has(state, peer, FEATURE.serials);
+}
+
+/**
+ * Whether all members with lasting tables evict tombstones by table. Before 0.5 they evict the oldest of all
+ * tables, and our sums match theirs only if we do the same.
+ */
+export function evictsByTable(state: Context): boolean {
+  return state.nodes
+    .names('active')
+    .every((peer) => remembersSerials(state, peer) || !has(state, peer, FEATURE.lastingEntries));
+}
+
 /**
  * How long a member has been ready at least. Before 0.4 a member is ready from its join, and does not say since when.
  *

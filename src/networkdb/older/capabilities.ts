@@ -54,6 +54,8 @@ export const FEATURE = {
   forwarding: 32768,
   /** Says in its attachments whether it is joining, and is told when it counted as failed. */
   standing: 4096,
+  /** Remembers the serial numbers of lasting writes, and evicts tombstones by table: see `forgotten-deletes.ts`. */
+  serials: 131072,
 } as const;
 
 /** The bits that this version announces. */

@@ -23,14 +23,7 @@ import { isVisible } from '../store/entry.ts';
 import { ForgottenDeletes } from '../store/forgotten-deletes.ts';
 import { tally } from '../store/map-keys.ts';
 import type { TableLifetime } from '../store/spaces.ts';
-import {
-  isExpiring,
-  isLasting,
-  lastingExpiry,
-  networkOf,
-  spacesFor,
-  spacesOf,
-} from '../store/spaces.ts';
+import { isExpiring, isLasting, networkOf, NEVER, spacesFor, spacesOf } from '../store/spaces.ts';
 import type { FrozenTable } from '../store/store.ts';
 import { EntryStore } from '../store/store.ts';
 import type { Origin } from './watch/watch.ts';
@@ -163,12 +156,13 @@ export class Replica {
     if (isKnown) return;
     const isJoined = this.attachments.joined(networkOf(space)) !== undefined;
     // A running node may have deleted the entry long ago. It then knows better than the file.
-    if (held === undefined && isJoined && version.time <= this.forgotten.recordOf(space)) return;
+    const isMissed = held === undefined && isJoined && !version.isDeleted;
+    if (isMissed && this.forgotten.judge(address, version) === 'deleted') return;
     this.tableClock.witness(version.time);
-    const expiresAt = version.isDeleted ? lastingExpiry(version.time) : 0;
+    const expiresAt = version.isDeleted ? NEVER : 0;
     if (isJoined) return this.write(address, version, expiresAt, 'remote', held ?? null);
     const group = this.store.group(space, version.owner, 'hidden');
-    group.hiddenUntil = lastingExpiry(0);
+    group.hiddenUntil = NEVER;
     this.#put(group, address, version, expiresAt, held);
   }
 
@@ -316,7 +310,7 @@ export class Replica {
       for (const space of spacesFor(network, 'network')) this.forgotten.drop(space);
     for (const group of this.#groupsFor(network, 'network')) {
       if (this.#services.options.file === null) this.#setGroup(group, 'gone');
-      else this.#setGroup(group, 'hidden', lastingExpiry(0));
+      else this.#setGroup(group, 'hidden', NEVER);
     }
     return this.#writeTombstones(entries, this.countdown.after(this.#services.options.reapEntryMs));
   }
@@ -349,6 +343,7 @@ export class Replica {
     const entry = isExpiring(group.space)
       ? this.#putTimed(group, at, version, expiresAt, replaced)
       : this.store.put(group, at, version, expiresAt);
+    if (replaced?.isLive === true && isLasting(group.space)) this.forgotten.seeReplaced(replaced);
     if (!entry.isLive) this.#limitTombstones();
     return entry;
   }
@@ -362,9 +357,10 @@ export class Replica {
     replaced: StoredEntry | undefined,
   ): StoredEntry {
     const { expiry, store } = this;
-    const { time, isDeleted, value, isTouchedHere = false } = given;
+    const { time, isDeleted, value, serial = 0, isTouchedHere = false } = given;
     const outlasts = outlastsOf({ isDeleted, value, outlasts: given.outlasts ?? 0 }, replaced);
-    const version = { time, isDeleted, value: isDeleted ? '' : value, outlasts, isTouchedHere };
+    const kept = isDeleted ? '' : value;
+    const version = { time, isDeleted, value: kept, outlasts, serial, isTouchedHere };
     if (expiry.hasEnded(version)) {
       const times = { expiresAt: expiry.reapTimeOf(version), now: expiry.now() };
       return store.putLapsed(group, at, version, times);
@@ -385,15 +381,17 @@ export class Replica {
     if (wasVisible) this.watches.notifyExpiry(entry, isOwn ? 'local' : 'remote');
   }
 
-  /** If there are too many tombstones, evicts the next one to expire. */
+  /** If there are too many tombstones, evicts one of the table that has the most. */
   #limitTombstones(): void {
     const { store } = this;
-    const isFull = store.tombstoneCount > this.#services.options.limits.maxTombstones;
-    if (isFull) this.#services.limits.reached('maxTombstones');
-    const next = isFull ? store.firstTombstone : store.surplusTombstone;
+    const { maxTombstones } = this.#services.options.limits;
+    if (store.tombstoneCount > maxTombstones) this.#services.limits.reached('maxTombstones');
+    const next = store.tombstones.surplus(maxTombstones);
     if (next === undefined) return;
     store.remove(next);
-    if (next.isDeleted && isLasting(next.space)) this.forgotten.forget(next.space, next.time);
+    // A remnant with `outlasts` has ended an older write before that one's deadline, as a delete does.
+    const hasEndedOthers = next.isDeleted || next.outlasts > 0;
+    if (hasEndedOthers && isLasting(next.space)) this.forgotten.forget(next, next.time);
   }
 
   #isGone(owner: string): boolean {

@@ -64,5 +64,6 @@ export function eventOf(
     seenBefore: entry.seenBefore,
     blindSince: entry.blindSince,
     outlasts: entry.outlasts,
+    serial: entry.serial,
   };
 }

@@ -1,8 +1,8 @@
 import { Ticker } from '../../runtime/index.ts';
+import { evictsByTable } from '../older/index.ts';
 import { NODE_RETENTION_MS } from '../config.ts';
 import type { Uses } from '../replica/context.ts';
 import type { NodeRecord } from '../replica/peers/nodes.ts';
-import { startOfClocks } from '../store/clocks.ts';
 import type { StoredEntry } from '../store/entry.ts';
 import { spacesFor } from '../store/spaces.ts';
 import { REMOVAL_BYTES } from '../store/store.ts';
@@ -27,7 +27,6 @@ type Context = Uses<
   | 'replica'
   | 'slices'
   | 'store'
-  | 'tableClock'
 >;
 
 /** Entries expire a second early: remaining retention is sent in whole seconds and must not round to 0. */
@@ -53,8 +52,6 @@ export class Reaper {
   readonly #router: Router;
   readonly #hooks: ReaperHooks;
   readonly #ticker: Ticker;
-  /** Reaper time of the next `ForgottenDeletes.settle`. */
-  #settlesAt = 0;
   #isReaping = false;
 
   constructor(state: Context, router: Router, hooks: ReaperHooks) {
@@ -80,7 +77,8 @@ export class Reaper {
     const state = this.#state;
     state.countdown.advance(state.options.reapPeriodMs);
     this.#reapOwn();
-    this.#settleForgotten();
+    state.forgotten.noteDate(state.expiry.now());
+    state.store.tombstones.ignoresTables = !evictsByTable(state);
     state.expiry.checkDate();
     this.#hooks.onTick();
     for (const record of [...state.nodes.inactive()]) {
@@ -103,9 +101,9 @@ export class Reaper {
       counters.add('tables.reaped');
       return REMOVAL_BYTES;
     };
-    while (store.firstTombstone !== undefined && this.#isExpired(store.firstTombstone))
-      yield reap(store.firstTombstone);
-    for (const tombstone of store.nearExpiry(countdown.after(options.reapEntryMs / 6))) {
+    for (const tombstone of store.tombstones.expiringBy(countdown.after(LAST_SECOND_MS)))
+      yield reap(tombstone);
+    for (const tombstone of store.tombstones.nearExpiry(countdown.after(options.reapEntryMs / 6))) {
       tombstone.group.entries.uncount(tombstone);
       yield REMOVAL_BYTES;
     }
@@ -136,19 +134,6 @@ export class Reaper {
       this.#router.closeNetwork(own.network);
       for (const space of spacesFor(own.network, 'owner'))
         for (const group of state.store.groupsOf(space)) state.store.setState(group, 'gone');
-    }
-  }
-
-  #settleForgotten(): void {
-    const { attachments, clock, countdown, forgotten, options, tableClock } = this.#state;
-    forgotten.ripen(startOfClocks(clock) - options.reapEntryMs);
-    forgotten.watcher?.onTick();
-    if (countdown.leftMs(this.#settlesAt) > 0) return;
-    this.#settlesAt = countdown.after(options.reapEntryMs);
-    // Lasting writes follow the date, however far the table clock is ahead of it.
-    const time = startOfClocks(clock) || tableClock.time;
-    for (const network of attachments.joinedNetworks()) {
-      for (const space of spacesFor(network, 'network')) forgotten.settle(space, time);
     }
   }
 

@@ -32,6 +32,8 @@ export interface EntryVersion {
   readonly blindSince?: number;
   /** Above 0 if a write that it replaced has a later deadline: the latest. See `expiry.ts`. */
   readonly outlasts?: number;
+  /** Above 0 for a live, lasting entry: the number of its latest write or touch. See `forgotten-deletes.ts`. */
+  readonly serial?: number;
 }
 
 /** A write to be stored. */
@@ -170,6 +172,10 @@ export class StoredEntry implements EntryVersion, EntryPlace, Paged {
     return 0;
   }
 
+  get serial(): number {
+    return 0;
+  }
+
   /** Whether its deadline comes from a touch on this node. A flush covers it then, whoever wrote it. */
   get isTouchedHere(): boolean {
     return false;
@@ -210,11 +216,13 @@ export class TimedEntry extends OrphanEntry {
   index = -1;
   readonly #deadline = deadlineOf(this.value);
   readonly #outlasts: number;
+  readonly #serial: number;
   readonly #isTouchedHere: boolean;
 
   constructor(expiresAt: number, ...entry: EntryArguments) {
     super(expiresAt, ...entry);
     this.#outlasts = entry[2].outlasts ?? 0;
+    this.#serial = entry[2].serial ?? 0;
     this.#isTouchedHere = entry[2].isTouchedHere ?? false;
   }
 
@@ -226,13 +234,31 @@ export class TimedEntry extends OrphanEntry {
     return this.#outlasts;
   }
 
+  override get serial(): number {
+    return this.#serial;
+  }
+
   override get isTouchedHere(): boolean {
     return this.#isTouchedHere;
   }
 }
 
+/** A live entry of a lasting table that does not expire. */
+export class LastingEntry extends StoredEntry {
+  readonly #serial: number;
+
+  constructor(...entry: EntryArguments) {
+    super(...entry);
+    this.#serial = entry[2].serial ?? 0;
+  }
+
+  override get serial(): number {
+    return this.#serial;
+  }
+}
+
 /** A live entry from a blind write. */
-export class BlindEntry extends StoredEntry {
+export class BlindEntry extends LastingEntry {
   readonly #seenBefore: number;
   readonly #blindSince: number;
 
@@ -253,7 +279,7 @@ export class BlindEntry extends StoredEntry {
 
 /** A deleted entry. */
 export class Tombstone extends StoredEntry {
-  /** Its position among the tombstones that expire with it: see `tombstones.ts`. */
+  /** Its position among the tombstones of its table: see `tombstones.ts`. */
   index = -1;
   readonly #expiresAt: number;
   #isCounted = true;

@@ -1,109 +1,223 @@
-import type { Space } from '../../codec/index.ts';
-import { isLasting } from './spaces.ts';
+import type { Space, TableMemory } from '../../codec/index.ts';
+import { MAX_SERIAL_RANGES } from '../../codec/index.ts';
+import { deadlineOf } from './deadlines.ts';
+import type { EntryPlace, EntryVersion } from './entry.ts';
+import type { TablePlace } from './map-keys.ts';
+import { TableMap } from './map-keys.ts';
+import { SerialRanges } from './serial-ranges.ts';
+import { isExpiring } from './spaces.ts';
+import type { Sum } from './sums.ts';
+import { hashOf } from './sums.ts';
 
 /*
- * Deletes of network-owned entries must be remembered forever, because a member or file that was offline
- * for a year may still have the entry. Only the newest tombstones fit. The older ones are replaced by a
- * record, a Lamport time that means:
+ * Keeps lasting entries deleted after their tombstones have been evicted. A member or file that was away for
+ * a year may still have such an entry. It may also have entries that we never received, and those must stay.
  *
- *   up to this time we had every entry that our peers had, and we have evicted tombstones
+ * So every write and every touch of a lasting entry has a serial number, and we remember which numbers we have
+ * seen. A process counts up from a random start in each table, so its writes take one range.
  *
- * So an older entry that only a peer has must have been deleted. We assume that we had every entry once
- * syncs have run for one tombstone retention (half an hour), the interval at which `settle` is called.
- * Rejecting an entry at a limit voids the record.
+ *   Invariant: if a number is remembered, we hold that version, or it was replaced, was deleted or has expired.
  *
- * A process may stop before that. Its file then keeps the cutoff, and says up to where the process was sure
- * to have every entry (`tables-file/saved-cutoffs.ts`). That part enters the record as it becomes one retention
- * old by the date, so time without a process counts like time in which it ran.
+ * An offered entry that we have seen and no longer hold was therefore deleted. (Or a wrong date has ended it, so
+ * we also remember the latest date that we or our peers have gone by.)
+ * A peer's numbers keep the invariant only once we hold all of its entries (`repair/memory-exchange.ts`).
+ * Forgetting a number is always safe: it can only make us keep an entry.
  */
 
-/** What a file keeps of a space's evicted tombstones, besides the record. */
-export interface Cutoff {
-  /** Time of the newest evicted tombstone. */
-  readonly forgotten: number;
-  /** Up to this time its writer knew of no entry that it lacked. */
-  readonly sure: number;
+/** Stands for every table of a space, in the one cutoff that a file of 0.4 or before has for all of them. */
+export const ALL_TABLES = '';
+
+/** Serial numbers start at or below this, which leaves each process room to count. */
+const SERIAL_STARTS = 2 ** 52;
+
+/** When the ranges exceed their limit, this share of it stays. */
+const KEPT_SHARE = 3 / 4;
+
+/** What lacking an offered entry means. `doubtful`: we never saw it, but an evicted tombstone might have beaten it. */
+export type Absence = 'new' | 'deleted' | 'doubtful';
+
+interface Remembered extends TablePlace {
+  /** Time of the table's newest evicted tombstone, or 0. */
+  cutoff: number;
+  readonly seen: SerialRanges;
+  /** The serial number of this process's latest write to the table, or 0. */
+  lastOwn: number;
 }
 
-interface Cutoffs {
-  /** Time of the newest evicted tombstone. */
-  forgotten: number;
-  /** Up to this time we had every entry that our peers had. */
-  agreed: number;
-  /** The next value of `agreed`. */
-  next: number;
-  /** From the file: see {@link Cutoff}. */
-  sure: number;
-}
-
-/** Summarizes the evicted tombstones of each network-owned space. */
+/** What a member remembers of each lasting table, beyond its entries and tombstones. */
 export class ForgottenDeletes {
-  readonly #spaces = new Map<Space, Cutoffs>();
-  /** Set by the tables file. `onVoid` is called by `drop`, and `onTick` at each reaper tick. */
-  watcher: { onVoid(): void; onTick(): void } | null = null;
+  /** How often a space was dropped. Entries that were held before that may be gone. */
+  dropCount = 0;
+  /** Whether a file has said that tombstones were evicted before this process started. */
+  hasSavedCutoffs = false;
+  readonly #tables = new TableMap<Remembered>();
+  /** The number of ranges. A table without any counts as one. */
+  #size = 0;
+  #latestDate = 0;
+  /** A copy of what was added since `takeNews`. Null without a tables file. */
+  #news: ForgottenDeletes | null = null;
+  #onAdopted: (() => void) | null = null;
 
-  /** The time up to which any entry that we lack was deleted, or 0 if there is no record. */
-  recordOf(space: Space): number {
-    const { forgotten, agreed } = this.#spaces.get(space) ?? { forgotten: 0, agreed: 0 };
-    return Math.min(forgotten, agreed);
+  /** Whether `takeNews` would return anything. */
+  get hasNews(): boolean {
+    return this.#news !== null && this.#news.#size > 0;
   }
 
-  /** All cutoffs, by space. */
-  cutoffs(): ReadonlyMap<Space, Cutoff> {
-    return this.#spaces;
+  /** Notes a date by which entries are ended. If it turns out to be wrong, their absence proves no delete. */
+  noteDate(date: number): void {
+    this.#latestDate = Math.max(this.#latestDate, date);
   }
 
-  /** The time of the newest evicted tombstone, or 0. A new write must be later. */
-  cutoffOf(space: Space): number {
-    return this.#spaces.get(space)?.forgotten ?? 0;
+  /** The time of a table's newest evicted tombstone, or 0. */
+  cutoffOf(place: TablePlace): number {
+    return Math.max(this.#tables.get(place)?.cutoff ?? 0, this.#sharedCutoff(place.space));
   }
 
-  /** Whether tombstones up to this time have been evicted. */
-  isForgotten(space: Space, time: number): boolean {
-    return time <= this.cutoffOf(space);
+  /** Judges a live version of a key for which we hold nothing. */
+  judge(place: EntryPlace, version: EntryVersion): Absence {
+    const { space, table, key } = place;
+    const { time, owner, value, serial = 0 } = version;
+    if (time > this.cutoffOf(place)) return 'new';
+    if (isExpiring(space) && deadlineOf(value) <= this.#latestDate) return 'doubtful';
+    // An earlier release vouched for having had every entry up to its cutoff. It did not account for touches.
+    if (serial === 0 && !isExpiring(space) && time <= this.#sharedCutoff(space)) return 'deleted';
+    const number =
+      serial || serialOfHash(hashOf({ space, table, key, owner, time, isDeleted: false }, value));
+    return this.#tables.get(place)?.seen.has(number) === true ? 'deleted' : 'doubtful';
   }
 
-  /** Restores a record from the file. */
-  restore(space: Space, record: number): void {
-    if (record === 0) return;
-    this.forget(space, record);
-    const known = this.#spaces.get(space) as Cutoffs;
-    known.agreed = Math.max(known.agreed, record);
+  /** Takes the serial number for a local write or touch. @param draw - returns 64 random bits */
+  nextSerial(place: TablePlace, draw: () => Sum): number {
+    const remembered = this.#open(place);
+    const serial = remembered.lastOwn > 0 ? remembered.lastOwn + 1 : serialOfHash(draw());
+    remembered.lastOwn = serial;
+    this.see(place, serial);
+    return serial;
   }
 
-  /** Restores a cutoff from the file. */
-  restoreCutoff(space: Space, { forgotten, sure }: Cutoff): void {
-    if (forgotten === 0) return;
-    this.forget(space, forgotten);
-    const known = this.#spaces.get(space) as Cutoffs;
-    known.sure = Math.max(known.sure, sure);
+  /** Remembers a version that we hold, or that lost to one. @returns whether it began a new range */
+  see(place: TablePlace, serial: number): boolean {
+    const remembered = this.#open(place);
+    const { length } = remembered.seen.ranges;
+    if (!this.#addRange(remembered, serial, serial)) return false;
+    const isApart = remembered.seen.ranges.length > length;
+    this.#news?.see(place, serial);
+    this.#limit();
+    return isApart;
   }
 
-  /** Lets restored cutoffs count for entries up to a time. @param time - the date one retention ago */
-  ripen(time: number): void {
-    for (const known of this.#spaces.values())
-      known.agreed = Math.max(known.agreed, Math.min(known.sure, time));
+  /** Remembers a stored version as it is replaced. One from an earlier release has no number, so its hash stands in. */
+  seeReplaced(entry: TablePlace & Sum & { readonly serial: number }): void {
+    this.see(entry, entry.serial || serialOfHash(entry));
   }
 
-  /** Records the eviction of a tombstone. */
-  forget(space: Space, time: number): void {
-    const known = this.#spaces.get(space);
-    if (known === undefined)
-      this.#spaces.set(space, { forgotten: time, agreed: 0, next: 0, sure: 0 });
-    else known.forgotten = Math.max(known.forgotten, time);
+  /** Records that a tombstone was evicted, or found no room. */
+  forget(place: TablePlace, time: number): void {
+    const remembered = this.#open(place);
+    if (time <= remembered.cutoff) return;
+    remembered.cutoff = time;
+    this.#news?.forget(place, time);
+    this.#limit();
   }
 
-  /** Voids the record after we reject an entry or leave the network. Absence then proves nothing. */
+  /** Adds what a peer or a file remembers. We must hold all of its entries. @returns whether any number was new */
+  adopt(memories: Iterable<TableMemory>): boolean {
+    let hasNews = false;
+    for (const memory of memories) {
+      const remembered = this.#open(memory);
+      const news = memory.seen.filter(([first, last]) => this.#addRange(remembered, first, last));
+      if (news.length > 0) this.#news?.adopt([{ ...memory, seen: news }]);
+      hasNews ||= news.length > 0;
+      this.forget(memory, memory.cutoff);
+      this.noteDate(memory.date);
+    }
+    this.#limit();
+    if (this.hasNews) this.#onAdopted?.();
+    return hasNews;
+  }
+
+  /** A copy of what is remembered of one space, or of all. */
+  list(space?: Space): TableMemory[] {
+    return this.#tables.values(space).map(({ space, table, cutoff, seen }) => {
+      const date = isExpiring(space) ? this.#latestDate : 0;
+      return { space, table, cutoff, seen: [...seen.ranges], date };
+    });
+  }
+
+  /** Starts collecting what is added, for the tables file. @param onAdopted - hears of news that come without a write */
+  collectNews(onAdopted: () => void): void {
+    this.#news = new ForgottenDeletes();
+    this.#onAdopted = onAdopted;
+  }
+
+  /** Returns what was added since the last call. */
+  takeNews(): TableMemory[] {
+    this.#news?.noteDate(this.#latestDate);
+    const news = this.#news?.list() ?? [];
+    this.#news &&= new ForgottenDeletes();
+    return news;
+  }
+
+  /** Takes back news that the file turns out to lack. */
+  returnNews(news: readonly TableMemory[]): void {
+    this.#news?.adopt(news);
+  }
+
+  /** Forgets a space whose entries this node drops without a delete. */
   drop(space: Space): void {
-    this.#spaces.delete(space);
-    if (isLasting(space)) this.watcher?.onVoid();
+    this.dropCount += 1;
+    for (const remembered of this.#tables.values(space)) this.#close(remembered);
   }
 
-  /** Advances `agreed` after a full retention period of syncs. @param time - no later write is stamped below this */
-  settle(space: Space, time: number): void {
-    const known = this.#spaces.get(space);
-    if (known === undefined) return;
-    known.agreed = Math.max(known.agreed, known.next);
-    known.next = time;
+  #sharedCutoff(space: Space): number {
+    return this.#tables.get({ space, table: ALL_TABLES })?.cutoff ?? 0;
   }
+
+  #open({ space, table }: TablePlace): Remembered {
+    let remembered = this.#tables.get({ space, table });
+    if (remembered === undefined) {
+      remembered = { space, table, cutoff: 0, seen: new SerialRanges(), lastOwn: 0 };
+      this.#tables.set(remembered, remembered);
+      this.#size += 1;
+    }
+    return remembered;
+  }
+
+  #close(remembered: Remembered): void {
+    this.#tables.delete(remembered);
+    this.#size -= sizeOf(remembered);
+  }
+
+  #addRange(remembered: Remembered, first: number, last: number): boolean {
+    const before = sizeOf(remembered);
+    const isNew = remembered.seen.add(first, last);
+    this.#size += sizeOf(remembered) - before;
+    return isNew;
+  }
+
+  /** Makes room if there are too many ranges. The tables with the most lose their shortest ones. */
+  #limit(): void {
+    if (this.#size <= MAX_SERIAL_RANGES) return;
+    const tables = this.#tables.values().sort((a, b) => sizeOf(a) - sizeOf(b));
+    let room = KEPT_SHARE * MAX_SERIAL_RANGES;
+    for (const [at, remembered] of tables.entries()) {
+      const share = Math.floor(room / (tables.length - at));
+      if (share === 0) {
+        this.#close(remembered);
+        continue;
+      }
+      this.#size -= sizeOf(remembered);
+      remembered.seen.keepLongest(share);
+      this.#size += sizeOf(remembered);
+      room -= sizeOf(remembered);
+    }
+  }
+}
+
+function sizeOf({ seen }: Remembered): number {
+  return Math.max(1, seen.ranges.length);
+}
+
+function serialOfHash({ hashA, hashB }: Sum): number {
+  return 1 + (((hashA >>> 12) * 2 ** 32 + (hashB >>> 0)) % SERIAL_STARTS);
 }

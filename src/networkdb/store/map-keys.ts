@@ -20,3 +20,34 @@ export function tally(counts: Map<string, number>, name: string, change: number)
   if (count > 0) counts.set(name, count);
   else counts.delete(name);
 }
+
+/** Names a table. */
+export interface TablePlace {
+  readonly space: Space;
+  readonly table: string;
+}
+
+/** A map with tables for keys. */
+export class TableMap<Value> {
+  readonly #spaces = new Map<Space, Map<string, Value>>();
+
+  get({ space, table }: TablePlace): Value | undefined {
+    return this.#spaces.get(space)?.get(table);
+  }
+
+  set({ space, table }: TablePlace, value: Value): void {
+    const tables = this.#spaces.get(space) ?? new Map<string, Value>();
+    this.#spaces.set(space, tables.set(table, value));
+  }
+
+  delete({ space, table }: TablePlace): void {
+    const tables = this.#spaces.get(space);
+    if (tables?.delete(table) === true && tables.size === 0) this.#spaces.delete(space);
+  }
+
+  /** A copy of the values of one space, or of all. */
+  values(space?: Space): Value[] {
+    if (space !== undefined) return [...(this.#spaces.get(space)?.values() ?? [])];
+    return [...this.#spaces.values()].flatMap((tables) => [...tables.values()]);
+  }
+}

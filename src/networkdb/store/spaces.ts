@@ -18,9 +18,11 @@ export type TableLifetime = 'owner' | 'network';
 
 export const SPACES_PER_NETWORK = 4;
 
-/** Base reaper time for permanent tombstones. One is added per 65,536 events, to order them by age. */
-const NEVER = 2 ** 52;
-const EVENTS_PER_STEP = 65_536;
+/**
+ * A reaper time that is never reached. The tombstones of lasting entries have it, because a member or file may
+ * return with the deleted entry at any point. Only a full store evicts them.
+ */
+export const NEVER: number = 2 ** 52;
 
 /** Returns the name of a network's space for a kind of table. */
 export function spaceOf(network: string, lifetime: TableLifetime, expires = false): Space {
@@ -60,19 +62,4 @@ function zerosOf(space: Space): number {
   while (zeros < 3 && zeros < space.length && space.charCodeAt(space.length - 1 - zeros) === 0)
     zeros += 1;
   return zeros;
-}
-
-/** The last Lamport time whose tombstones a member of 0.2 may evict before those of `time`. */
-export function endOfStep(time: number): number {
-  return (Math.floor(time / EVENTS_PER_STEP) + 1) * EVENTS_PER_STEP - 1;
-}
-
-/**
- * Returns the expiry of a network-owned tombstone. This time is never reached, because a member or file
- * may return with the deleted entry at any point. Only a full store evicts these, oldest first.
- *
- * @param time - Lamport time of the delete
- */
-export function lastingExpiry(time: number): number {
-  return NEVER + Math.floor(time / EVENTS_PER_STEP);
 }

@@ -7,6 +7,7 @@ import {
   BlindTombstone,
   isVisible,
   LapsedEntry,
+  LastingEntry,
   OrphanEntry,
   OwnerGroup,
   StoredEntry,
@@ -22,7 +23,7 @@ import type { Sum } from './sums.ts';
 import { addSum, noSum } from './sums.ts';
 import { TableBytes } from './table-bytes.ts';
 import { compareText, sortedTexts } from './text-order.ts';
-import { LastingTombstones, Tombstones } from './tombstones.ts';
+import { Tombstones } from './tombstones.ts';
 
 /*
  * Stores the entries of each space in two indexes: by table and key (a radix tree per table, for reads
@@ -42,9 +43,6 @@ interface SpaceContents {
 
 /** Slice budget charged per removal. */
 export const REMOVAL_BYTES = 128;
-
-/** Cap on permanent tombstones. `forgotten-deletes.ts` covers older ones. */
-const MAX_LASTING_TOMBSTONES = 100_000;
 
 /** A snapshot of one table, including its invisible entries. */
 export interface FrozenTable {
@@ -87,11 +85,9 @@ export class EntryStore {
   /** The live entries of expiring tables. */
   readonly deadlines: DeadlineQueue<TimedEntry> = new DeadlineQueue();
   readonly bytes: TableBytes = new TableBytes();
+  readonly tombstones: Tombstones = new Tombstones();
   readonly #spaces = new Map<Space, SpaceContents>();
   readonly #retired = new Set<OwnerGroup>();
-  readonly #tombstones = new Tombstones();
-  /** Tombstones of network-owned entries, which never expire. */
-  readonly #lastingTombstones = new LastingTombstones();
   readonly #slices: SliceScheduler | undefined;
   #occupied = 0;
 
@@ -107,24 +103,7 @@ export class EntryStore {
 
   /** Tombstones in memory, including those awaiting the sweep. */
   get tombstoneCount(): number {
-    return this.#tombstones.size + this.#lastingTombstones.size;
-  }
-
-  /** The next tombstone to expire. */
-  get firstTombstone(): StoredEntry | undefined {
-    return this.#tombstones.first ?? this.#lastingTombstones.first;
-  }
-
-  /** The oldest permanent tombstone, if their number exceeds the cap. */
-  get surplusTombstone(): StoredEntry | undefined {
-    const { first, size } = this.#lastingTombstones;
-    return size > MAX_LASTING_TOMBSTONES ? first : undefined;
-  }
-
-  /** The oldest permanent tombstone, if there are so many that peers may have evicted older ones. */
-  oldestOfManyTombstones(maxTombstones: number): StoredEntry | undefined {
-    const { first, size } = this.#lastingTombstones;
-    return 2 * size > Math.min(maxTombstones, MAX_LASTING_TOMBSTONES) ? first : undefined;
+    return this.tombstones.size;
   }
 
   /** Adds a watcher. It receives the entries restored from the file first, then every change. */
@@ -132,11 +111,6 @@ export class EntryStore {
     watcher.attached?.(this);
     for (const entry of this.lastingEntries()) watcher.stored(entry, true, this.occupied);
     this.watchers.push(watcher);
-  }
-
-  /** Yields the tombstones that have just come close to expiry. See {@link Tombstones}. */
-  nearExpiry(lateUntil: number): Iterable<StoredEntry> {
-    return this.#tombstones.nearExpiry(lateUntil);
   }
 
   /** Returns the entry, even if hidden or deleted, or undefined. */
@@ -375,10 +349,8 @@ export class EntryStore {
     this.bytes.count(entry, change);
     if (change < 0 && entry.isLive) for (const watcher of this.watchers) watcher.freed?.(entry);
     if (entry instanceof Tombstone) {
-      const isPermanent = entry.isDeleted && isLasting(group.space);
-      const tombstones = isPermanent ? this.#lastingTombstones : this.#tombstones;
-      if (change > 0) tombstones.add(entry);
-      else tombstones.delete(entry);
+      if (change > 0) this.tombstones.add(entry);
+      else this.tombstones.delete(entry);
       group.tombstoneCount += change;
     } else {
       tally(group.liveCounts, table, change);
@@ -415,5 +387,6 @@ function newEntry(
   if (version.isDeleted)
     return new (isBlind ? BlindTombstone : Tombstone)(expiresAt, group, address, version);
   if (expiresAt > 0) return new OrphanEntry(expiresAt, group, address, version);
-  return new (isBlind ? BlindEntry : StoredEntry)(group, address, version);
+  if (isBlind) return new BlindEntry(group, address, version);
+  return new ((version.serial ?? 0) > 0 ? LastingEntry : StoredEntry)(group, address, version);
 }

@@ -1,119 +1,146 @@
-import { countLeading } from './entry-pages.ts';
+import type { Space } from '../../codec/index.ts';
 import type { Tombstone } from './entry.ts';
+import { ExpiringTombstones } from './expiring-tombstones.ts';
+import { Heap } from './heap.ts';
+import { TableMap } from './map-keys.ts';
+import { isLasting, NEVER } from './spaces.ts';
 
 /*
- * Indexes tombstones by expiry, so that the reaper visits only expired ones and a full store can evict
- * the next one to expire.
+ * Indexes tombstones by table, and decides which one a full store evicts: the oldest of the table that has
+ * the most. So a table with many deletes cannot push out the few of another.
  *
- * Tombstones with one expiry share an unordered list. Each stores its index, and removal moves the last
- * into the gap. A large `Set` would pause for many milliseconds each time it grows.
+ * Tombstones of lasting entries never expire, and have a cap of their own. Their order is the same on every
+ * member, so members that have received the same deletes keep the same ones, in whatever order they came.
  */
 
-/** A store's expiring tombstones. They leave the sums shortly before expiry, since members reap at different times. */
+/** Cap on permanent tombstones. `forgotten-deletes.ts` covers the evicted ones. */
+const MAX_LASTING_TOMBSTONES = 100_000;
+
+/** A tombstone that is stored, or that a peer offers. */
+export type Ranked = Pick<Tombstone, 'space' | 'table' | 'key' | 'time' | 'expiresAt'>;
+
+type Queue = Pick<ExpiringTombstones, 'size' | 'first' | 'add' | 'delete'>;
+
+/** The tombstones of one table. It is never empty. */
+interface Share<Kind extends Queue = Queue> {
+  index: number;
+  readonly queue: Kind;
+}
+
+/** The tombstones of one kind, by table. */
+class Shares<Kind extends Queue> {
+  size = 0;
+  readonly byTable: TableMap<Share<Kind>> = new TableMap();
+  readonly bySize: Heap<Share<Kind>> = new Heap<Share<Kind>>(givesWayBefore);
+  readonly #newQueue: () => Kind;
+
+  constructor(newQueue: () => Kind) {
+    this.#newQueue = newQueue;
+  }
+
+  add(tombstone: Tombstone): void {
+    const known = this.byTable.get(tombstone);
+    const share = known ?? { index: -1, queue: this.#newQueue() };
+    share.queue.add(tombstone);
+    this.size += 1;
+    if (known !== undefined) return this.bySize.update(share);
+    this.byTable.set(tombstone, share);
+    this.bySize.add(share);
+  }
+
+  delete(tombstone: Tombstone): void {
+    const share = this.byTable.get(tombstone) as Share<Kind>;
+    share.queue.delete(tombstone);
+    this.size -= 1;
+    if (share.queue.size > 0) return this.bySize.update(share);
+    this.byTable.delete(tombstone);
+    this.bySize.delete(share);
+  }
+}
+
+/** A store's tombstones, including the remnants of expired entries. */
 export class Tombstones {
-  /** Earliest first. Few, because times are whole seconds, and far ones are rounded further. */
-  readonly #buckets: { readonly expiresAt: number; readonly list: Tombstone[] }[] = [];
-  /** Tombstones that expire by this time are excluded from the sums. */
+  /** Whether the oldest tombstone of all tables is evicted instead, as a member of an earlier release does. */
+  ignoresTables = false;
+  readonly #expiring = new Shares(() => new ExpiringTombstones());
+  readonly #lasting = new Shares(() => new Heap<Tombstone>(isOlder));
+  /** Tombstones that expire by this time are excluded from the sums, since members reap at different times. */
   #lateUntil = 0;
-  #size = 0;
 
   get size(): number {
-    return this.#size;
-  }
-
-  /** The next tombstone to expire. */
-  get first(): Tombstone | undefined {
-    return this.#buckets[0]?.list.at(-1);
+    return this.#expiring.size + this.#lasting.size;
   }
 
   add(tombstone: Tombstone): void {
-    const { expiresAt } = tombstone;
-    if (expiresAt <= this.#lateUntil) tombstone.leaveSums();
-    const at = countLeading(this.#buckets, (bucket) => bucket.expiresAt < expiresAt);
-    let bucket = this.#buckets[at];
-    if (bucket?.expiresAt !== expiresAt) {
-      bucket = { expiresAt, list: [] };
-      this.#buckets.splice(at, 0, bucket);
-    }
-    tombstone.index = bucket.list.push(tombstone) - 1;
-    this.#size += 1;
+    if (tombstone.expiresAt <= this.#lateUntil && !isPermanent(tombstone)) tombstone.leaveSums();
+    (isPermanent(tombstone) ? this.#lasting : this.#expiring).add(tombstone);
   }
 
+  /** Removes a tombstone that was added. */
   delete(tombstone: Tombstone): void {
-    const { expiresAt, index } = tombstone;
-    const at = countLeading(this.#buckets, (bucket) => bucket.expiresAt < expiresAt);
-    const list = this.#buckets[at]?.list;
-    if (list?.[index] !== tombstone) return;
-    const last = list.pop() as Tombstone;
-    if (last !== tombstone) list[index] = last;
-    last.index = index;
-    this.#size -= 1;
-    if (list.length === 0) this.#buckets.splice(at, 1);
+    (isPermanent(tombstone) ? this.#lasting : this.#expiring).delete(tombstone);
   }
 
-  /** Advances the cutoff and yields the tombstones that it newly covers. Others may come and go meanwhile. */
+  /** The tombstone to evict, if there are too many. */
+  surplus(maxTombstones: number): Tombstone | undefined {
+    return this.#givingWay(maxTombstones, 0, true)?.queue.first;
+  }
+
+  /** Whether a new delete's tombstone would stay. One that would not is refused, or peers would pass it around forever. */
+  hasRoomFor(offered: Ranked, maxTombstones: number): boolean {
+    const lasts = isLasting(offered.space);
+    const largest = this.#givingWay(maxTombstones, 1, lasts)?.queue;
+    if (largest === undefined) return true;
+    const own = (lasts ? this.#lasting : this.#expiring).byTable.get(offered)?.queue;
+    const lead = this.ignoresTables ? 0 : (own?.size ?? 0) + 1 - largest.size;
+    if (lead < 0 || isOlder(own?.first, offered)) return true;
+    return lead === 0 && isOlder(largest.first, offered);
+  }
+
+  /** Yields the tombstones that expire by a reaper time. The caller must remove each. */
+  *expiringBy(time: number): Generator<Tombstone, void> {
+    for (const { queue } of [...this.#expiring.bySize.items])
+      while (queue.first !== undefined && queue.first.expiresAt <= time) yield queue.first;
+  }
+
+  /** Advances the time up to which tombstones leave the sums, and yields those that it newly covers. */
   *nearExpiry(lateUntil: number): Generator<Tombstone, void> {
-    const covered = this.#buckets.filter(
-      ({ expiresAt }) => expiresAt > this.#lateUntil && expiresAt <= lateUntil,
+    const before = this.#lateUntil;
+    this.#lateUntil = Math.max(before, lateUntil);
+    for (const { queue } of [...this.#expiring.bySize.items])
+      yield* queue.between(before, lateUntil);
+  }
+
+  /** The table that must give way once `added` more tombstones are stored, which may be lasting ones. */
+  #givingWay(maxTombstones: number, added: number, mayLast: boolean): Share | undefined {
+    const isOverCap = mayLast && this.#lasting.size + added > MAX_LASTING_TOMBSTONES;
+    if (!isOverCap && this.size + added <= maxTombstones) return undefined;
+    const kinds = isOverCap ? [this.#lasting] : [this.#expiring, this.#lasting];
+    const shares = kinds.flatMap(({ bySize }): readonly Share[] =>
+      this.ignoresTables ? bySize.items : bySize.items.slice(0, 1),
     );
-    this.#lateUntil = Math.max(this.#lateUntil, lateUntil);
-    for (const { list } of covered) {
-      // Go backwards, so that a removal moves no tombstone to where we have been.
-      for (let at = list.length - 1; at >= 0; at = Math.min(at, list.length) - 1) {
-        yield list[at] as Tombstone;
-      }
-    }
+    const isBefore = this.ignoresTables ? hasOlder : givesWayBefore;
+    return shares.reduce((first, share) => (isBefore(share, first) ? share : first));
   }
 }
 
-/** A store's permanent tombstones, in an order that all members share, so that they evict the same ones. */
-export class LastingTombstones {
-  /** A binary heap. Each tombstone stores its index. */
-  readonly #heap: Tombstone[] = [];
-
-  get size(): number {
-    return this.#heap.length;
-  }
-
-  /** The oldest. */
-  get first(): Tombstone | undefined {
-    return this.#heap[0];
-  }
-
-  add(tombstone: Tombstone): void {
-    this.#settle(tombstone, this.#heap.length);
-  }
-
-  delete(tombstone: Tombstone): void {
-    if (this.#heap[tombstone.index] !== tombstone) return;
-    const last = this.#heap.pop() as Tombstone;
-    if (last !== tombstone) this.#settle(last, tombstone.index);
-  }
-
-  /** Puts a tombstone into a gap, after moving the gap up or down to where it belongs. */
-  #settle(tombstone: Tombstone, gap: number): void {
-    const heap = this.#heap;
-    let at = gap;
-    const moveGap = (to: number): void => {
-      const moved = heap[to] as Tombstone;
-      heap[at] = moved;
-      moved.index = at;
-      heap[to] = tombstone;
-      at = to;
-    };
-    while (at > 0 && isOlder(tombstone, heap[(at - 1) >> 1])) moveGap((at - 1) >> 1);
-    for (;;) {
-      const child = isOlder(heap[2 * at + 2], heap[2 * at + 1]) ? 2 * at + 2 : 2 * at + 1;
-      if (!isOlder(heap[child], tombstone)) break;
-      moveGap(child);
-    }
-    heap[at] = tombstone;
-    tombstone.index = at;
-  }
+function isPermanent({ isDeleted, space }: { isDeleted: boolean; space: Space }): boolean {
+  return isDeleted && isLasting(space);
 }
 
-function isOlder(a: Tombstone | undefined, b: Tombstone | undefined): boolean {
-  if (a === undefined || b === undefined) return false;
+function givesWayBefore(a: Share, b: Share): boolean {
+  return a.queue.size === b.queue.size ? hasOlder(a, b) : a.queue.size > b.queue.size;
+}
+
+function hasOlder(a: Share, b: Share): boolean {
+  return isOlder(a.queue.first, b.queue.first as Tombstone);
+}
+
+/** Expiring tombstones are ordered by their expiry alone, and come before all permanent ones. */
+function isOlder(a: Ranked | undefined, b: Ranked): boolean {
+  if (a === undefined) return false;
+  if (a.expiresAt !== NEVER || b.expiresAt !== NEVER) return a.expiresAt < b.expiresAt;
   if (a.time !== b.time) return a.time < b.time;
-  return a.key === b.key ? a.table < b.table : a.key < b.key;
+  if (a.key !== b.key) return a.key < b.key;
+  return a.table === b.table ? a.space < b.space : a.table < b.table;
 }

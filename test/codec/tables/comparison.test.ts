@@ -1,13 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import type { ComparedRange, Comparison } from '../../../src/codec/index.ts';
+import type { ComparedRange, Comparison, SerialRange } from '../../../src/codec/index.ts';
 import {
   asSpace,
   decodeComparison,
   encodeComparison,
   MAX_COMPARED_IDS,
   MAX_COMPARED_RANGES,
+  MAX_SERIAL_RANGES,
 } from '../../../src/codec/index.ts';
 import { CodecError } from '../../../src/runtime/errors.ts';
 
@@ -60,4 +61,28 @@ test('ranges over a limit, of unknown kind or with a malformed sum are rejected'
   refuses([{ ...range, kind: 'sum' }], 'ERR_CODEC_MALFORMED');
   refuses([{ ...range, kind: 'other' as 'sum' }], 'ERR_CODEC_MALFORMED');
   assert.throws(() => decodeComparison(new Uint8Array(0)), { code: 'ERR_CODEC_MALFORMED' });
+});
+
+test('a memory of deletes round-trips, unless it has too many ranges or a wrong number', () => {
+  const space = asSpace('prod\0\0');
+  const withMemory = (seen: readonly SerialRange[]): Comparison => ({
+    ...comparisonOf([]),
+    wantsMemory: true,
+    memories: [
+      { space, entries: 3, tables: [{ space, table: 't', cutoff: 9, seen, date: 2 ** 41 }] },
+    ],
+  });
+  const read = (seen: readonly SerialRange[]): Comparison =>
+    decodeComparison(encodeComparison(withMemory(seen)));
+  assert.deepEqual(read([[1, 2 ** 52 + 1]]), withMemory([[1, 2 ** 52 + 1]]));
+  for (const wrong of [
+    [2, 1],
+    [0, 1],
+    [1, 1.5],
+    [1, 2 ** 53],
+    [NaN, 1],
+  ] as const)
+    assert.throws(() => read([wrong]), { code: 'ERR_CODEC_MALFORMED' });
+  const many = new Array<SerialRange>(MAX_SERIAL_RANGES + 1).fill([1, 1]);
+  assert.throws(() => read(many), { code: 'ERR_CODEC_LIMIT' });
 });

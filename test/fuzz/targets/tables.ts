@@ -65,6 +65,7 @@ const tableEvents = [
     residualReapSeconds: 0,
     outlasts: 2 ** 42,
   },
+  { ...lasting, network: 'prod\0', value: utf8('v'), residualReapSeconds: 0, serial: 2 ** 52 },
 ].map(encodeTableEvent);
 const pushPull = encodeNetworkPushPull(NETWORK_PUSH_PULL);
 
@@ -104,6 +105,18 @@ const comparisons = [
   encodeComparison({
     ...{ node: 'ñ'.repeat(100), isAnswer: true, number: 2 ** 32 - 1, settled: 0 },
     spaces: [{ name: asSpace('x'), ranges: [{ ...end, kind: 'differs', hashes: [], late: [] }] }],
+  }),
+  encodeComparison({
+    ...{ node: 'n1', isAnswer: true, number: 1, settled: 0, spaces: [], wantsMemory: true },
+    memories: [
+      {
+        space: asSpace('prod\0'),
+        entries: 2,
+        tables: [
+          { space: asSpace('prod\0'), table: 't', cutoff: 7, seen: [[1, 2 ** 52]], date: 0 },
+        ],
+      },
+    ],
   }),
 ];
 

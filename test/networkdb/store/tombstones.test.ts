@@ -1,92 +1,66 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { asSpace } from '../../../src/codec/index.ts';
 import { OwnerGroup, Tombstone } from '../../../src/networkdb/store/entry.ts';
+import { NEVER, spaceOf } from '../../../src/networkdb/store/spaces.ts';
 import { Tombstones } from '../../../src/networkdb/store/tombstones.ts';
+import { randomBelow, SeededRandom, shuffle } from '../../../src/runtime/index.ts';
 
-const group = new OwnerGroup(asSpace('n'), 'a', 'present');
-const entryOf = (key: string): Tombstone =>
-  new Tombstone(1, group, { table: 't', key }, { time: 1, isDeleted: true, value: '' });
+const LIMIT = 12;
 
-/** Deletes a tombstone. @returns whether it was there */
-function remove(list: Tombstones, entry: Tombstone): boolean {
-  const { size } = list;
-  list.delete(entry);
-  return list.size < size;
+function tombstoneOf(table: string, time: number, lifetime: 'owner' | 'network'): Tombstone {
+  const group = new OwnerGroup(spaceOf('n', lifetime), 'a', 'present');
+  const expiresAt = lifetime === 'network' ? NEVER : 1_000 + time;
+  const version = { time, isDeleted: true, value: '' };
+  return new Tombstone(expiresAt, group, { table, key: `${table}${time}` }, version);
 }
 
-/** Deletes and returns all tombstones. */
-function drain(list: Tombstones): Tombstone[] {
-  const all: Tombstone[] = [];
-  for (let entry = list.first; entry !== undefined; entry = list.first) {
-    assert.ok(remove(list, entry));
-    all.push(entry);
+/** Adds tombstones to a store that holds `LIMIT`. @returns the keys of those that stay */
+function keptOf(offered: readonly Tombstone[], tombstones = new Tombstones()): string[] {
+  const kept = new Set<string>();
+  for (const tombstone of offered) {
+    const hasRoom = tombstones.hasRoomFor(tombstone, LIMIT);
+    tombstones.add(tombstone);
+    kept.add(tombstone.key);
+    const evicted = tombstones.surplus(LIMIT);
+    assert.equal(hasRoom, evicted !== tombstone, 'hasRoomFor() foresees the eviction');
+    if (evicted === undefined) continue;
+    tombstones.delete(evicted);
+    kept.delete(evicted.key);
   }
-  return all;
+  return [...kept].sort();
 }
 
-function listOf(count: number): {
-  readonly list: Tombstones;
-  readonly entries: Tombstone[];
-} {
-  const list = new Tombstones();
-  const entries = Array.from({ length: count }, (_, at) => entryOf(`${at}`));
-  for (const entry of entries) list.add(entry);
-  return { list, entries };
-}
-
-test('deleting an entry at any position succeeds once and keeps the others', () => {
-  for (const at of [0, 2, 4]) {
-    const { list, entries } = listOf(5);
-    const entry = entries[at] as Tombstone;
-    assert.equal(remove(list, entry), true);
-    assert.equal(remove(list, entry), false);
-    assert.equal(list.size, 4);
-    assert.deepEqual(new Set(drain(list)), new Set(entries.toSpliced(at, 1)));
-    assert.equal(list.size, 0);
-  }
-});
-
-test('iteration visits every remaining entry despite concurrent deletes and adds', () => {
-  const { list, entries } = listOf(100);
-  const met = new Set<Tombstone>();
-  for (const entry of list.nearExpiry(1)) {
-    met.add(entry);
-    const at = Number(entry.key);
-    if (at % 3 === 0) list.delete(entry);
-    if (at % 10 === 5) list.delete(entries[(at * 7) % 100] as Tombstone);
-    if (at % 20 === 0) list.add(entryOf('late'));
-  }
-  const stayed = drain(list).filter(({ key }) => key !== 'late');
-  assert.ok(stayed.length > 30 && stayed.length < 70);
-  for (const entry of stayed) assert.ok(met.has(entry), entry.key);
-  assert.equal(list.size, 0);
-});
-
-test('an entry from another list is not deleted', () => {
-  const { list } = listOf(3);
-  const { list: other, entries } = listOf(3);
-  assert.equal(remove(list, entries[1] as Tombstone), false);
-  assert.equal(remove(list, entryOf('1')), false);
-  assert.equal(list.size + other.size, 6);
-});
-
-test('iteration visits every remaining entry for any pattern of deletes and adds', () => {
-  for (let step = 1; step < 7; step += 1) {
-    const { list, entries } = listOf(60);
-    const gone = new Set<Tombstone>();
-    const met = new Set<Tombstone>();
-    let at = 0;
-    for (const entry of list.nearExpiry(1)) {
-      met.add(entry);
-      for (const index of [at * step, 59 - at, at]) {
-        const chosen = entries[index];
-        if (chosen !== undefined && index % step !== 1 && remove(list, chosen)) gone.add(chosen);
-      }
-      if (at % 5 === 0) list.add(entryOf(`new ${at}`));
-      at += 1;
+test('the table with the most tombstones gives way, whatever its lifetime', () => {
+  for (const few of ['owner', 'network'] as const) {
+    for (const many of ['owner', 'network'] as const) {
+      const logouts = Array.from({ length: 50 }, (_, at) => tombstoneOf('logout', 10 + at, many));
+      const newest = logouts.slice(1 - LIMIT).map(({ key }) => key);
+      assert.deepEqual(keptOf([tombstoneOf('flag', 1, few), ...logouts]), ['flag1', ...newest]);
     }
-    for (const entry of entries) assert.ok(gone.has(entry) || met.has(entry), entry.key);
   }
+});
+
+test('members keep the same lasting tombstones, in whatever order they receive them', () => {
+  const random = new SeededRandom(1);
+  for (let round = 0; round < 40; round += 1) {
+    const tables = 1 + randomBelow(random, 15);
+    const offered = Array.from({ length: 40 }, (_, time) =>
+      tombstoneOf(`t${randomBelow(random, tables)}-`, time, 'network'),
+    );
+    assert.deepEqual(keptOf(shuffle(random, [...offered])), keptOf(offered));
+  }
+});
+
+test('beside an earlier release, the oldest tombstone of all tables is evicted', () => {
+  const tombstones = new Tombstones();
+  tombstones.ignoresTables = true;
+  const logouts = Array.from({ length: LIMIT }, (_, at) =>
+    tombstoneOf('logout', 10 + at, 'network'),
+  );
+  const kept = keptOf([tombstoneOf('flag', 1, 'network'), ...logouts], tombstones);
+  assert.deepEqual(
+    kept,
+    logouts.map(({ key }) => key),
+  );
 });

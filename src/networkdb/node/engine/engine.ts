@@ -33,6 +33,7 @@ import { checkName } from '../../store/names.ts';
 import { BulkSync } from '../../replication/repair/bulk-sync.ts';
 import { TableComparison } from '../../replication/repair/compare/comparison.ts';
 import { ConvergenceMonitor } from '../../replication/repair/compare/convergence.ts';
+import { MemoryExchange } from '../../replication/repair/memory-exchange.ts';
 import { SyncRounds } from '../../replication/repair/sync-rounds.ts';
 import { Writer } from '../../replication/local-writes/writer.ts';
 import { Confirmations } from '../../replication/flush/confirmations.ts';
@@ -67,6 +68,7 @@ export class TableEngine {
   readonly bulkSync: BulkSync;
   readonly comparison: TableComparison;
   readonly convergence: ConvergenceMonitor;
+  readonly memoryExchange: MemoryExchange;
   readonly router: Router;
   readonly confirmations: Confirmations;
   readonly joiners: Joiners;
@@ -110,6 +112,7 @@ export class TableEngine {
     this.bulkSync = new BulkSync(state);
     this.comparison = new TableComparison(state, this.bulkSync);
     this.convergence = new ConvergenceMonitor(state, this.comparison.client);
+    this.memoryExchange = new MemoryExchange(state, this.comparison.client);
     this.router = new Router(state, this.links, new LateJoiners(state, this.bulkSync));
     this.confirmations = new Confirmations(state, this.router, this.comparison.client);
     this.joiners = new Joiners(state, this.links, this.confirmations);
@@ -145,6 +148,7 @@ export class TableEngine {
       onTick: () => {
         this.kinds.check();
         this.memory.check();
+        this.memoryExchange.tick();
       },
       onReinstated: (name) => {
         this.rounds.nodeReturned(name);

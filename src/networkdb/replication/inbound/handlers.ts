@@ -20,10 +20,12 @@ import { DEADLINE_BYTES } from '../../store/deadlines.ts';
 import type { EntryVersion, StoredEntry } from '../../store/entry.ts';
 import { compareVersions, isSameWrite } from '../../store/entry.ts';
 import { entryLimit } from '../../store/room.ts';
+import { tally } from '../../store/map-keys.ts';
 import { isValidName } from '../../store/names.ts';
-import { isExpiring, isLasting, lastingExpiry, networkOf } from '../../store/spaces.ts';
+import { isExpiring, isLasting, networkOf, NEVER } from '../../store/spaces.ts';
 import type { BulkSync } from '../repair/bulk-sync.ts';
 import type { TableComparison } from '../repair/compare/comparison.ts';
+import type { MemoryExchange, SyncedChunk } from '../repair/memory-exchange.ts';
 import type { Writer } from '../local-writes/writer.ts';
 import type { EarlyEvents } from './early-events.ts';
 
@@ -65,6 +67,7 @@ export interface HandlerParts {
   readonly notices: OwnerNotices;
   readonly bulkSync: BulkSync;
   readonly comparison: TableComparison;
+  readonly memoryExchange: MemoryExchange;
   readonly links: Links;
   /** Hears that a peer has been ready on a network for at least so long. `isNew` says that it was not known there. */
   heardOfReady(network: string, node: string, readyMs: number, isNew: boolean): void;
@@ -77,6 +80,8 @@ export interface Source {
   readonly from?: Address | undefined;
   /** The sender's name, for a bulk sync. */
   readonly sender?: string;
+  /** For a bulk sync: collects what the message brings. */
+  readonly chunk?: SyncedChunk;
 }
 
 type Write = TableEventReader & EntryVersion;
@@ -185,7 +190,6 @@ export function handleTableEvent(
   const problem = problemOf(event, state.options.limits.maxValueBytes);
   if (problem === 'value') {
     state.limits.reached('maxValueBytes', { node: owner });
-    state.forgotten.drop(space);
     parts.comparison.refused();
   }
   if (problem !== null) return state.drop(problem);
@@ -229,7 +233,7 @@ function mergeOwned(parts: HandlerParts, write: Write, source: Source): boolean 
   const { space, table, key, owner, time, isDeleted, outlasts } = write;
   const attachment = state.attachments.peer(owner, networkOf(space));
   if (attachment === undefined) {
-    const isSynced = source.path === 'bulk-sync' || source.path === 'repair';
+    const isSynced = isCatchingUp(source);
     parts.early.keep({ node: owner, network: networkOf(space), inner: write.encoded(), isSynced });
     handleUnknownOwner(state, parts.rewrites, write);
     return refuse(state, 'ownerUnknown');
@@ -266,34 +270,67 @@ function mergeOwned(parts: HandlerParts, write: Write, source: Source): boolean 
 function mergeLasting(parts: HandlerParts, write: Write, source: Source): boolean {
   const { state } = parts;
   const { space, table, key, owner, time, isDeleted, seenBefore, blindSince, outlasts } = write;
-  const value = isDeleted ? '' : write.value;
-  const version = { time, owner, isDeleted, value, seenBefore, blindSince, outlasts };
+  const [value, serial] = isDeleted ? ['', 0] : [write.value, write.serial];
+  const version = { time, owner, isDeleted, value, seenBefore, blindSince, outlasts, serial };
   const held = state.store.get(space, table, key);
   const order = rank(parts, write, version, held);
+  if (source.chunk !== undefined) tally(source.chunk.counts, space, 1);
   if (order === 0) acknowledge(parts, write, source);
   else if (held !== undefined && order > 0) reportIfBlind(state, write, version, held);
   else if (held !== undefined) reportIfBlind(state, write, held, version);
   if (held !== undefined && order < 0 && source.path === 'repair' && isExpiring(space))
     parts.comparison.standsAbove(held);
-  if (order <= 0) return refuse(state, 'stale');
-  if (held === undefined && state.expiry.isOver(space, version)) return refuse(state, 'stale');
-  if (held === undefined && state.forgotten.isForgotten(space, time)) {
-    if (isDeleted) return refuse(state, 'stale');
-    // The sender was offline when the entry was deleted.
-    const hasEnded = isExpiring(space) && state.expiry.hasEnded(version);
-    if (time <= state.forgotten.recordOf(space) && !hasEnded) {
-      parts.writer.rewrite({ space, table, key }, { isDeleted: true, value: '' }, undefined, true);
-      return refuse(state, 'stale');
-    }
+  if (order <= 0) {
+    noteSeen(parts, write, source);
+    return refuse(state, 'stale');
   }
-  const expiresAt = isDeleted ? lastingExpiry(time) : 0;
-  if (!hasRoomForEntry(state, held, write, expiresAt)) {
-    state.forgotten.drop(space);
+  if (held === undefined && isOutdated(parts, write, version)) return refuse(state, 'stale');
+  if (!isDeleted && !hasRoomForEntry(state, held, write, 0)) {
+    if (source.chunk !== undefined) tally(source.chunk.counts, space, Infinity);
     return refuseAtLimit(parts);
   }
-  state.replica.write(write, version, expiresAt, 'remote', held ?? null);
+  state.replica.write(write, version, isDeleted ? NEVER : 0, 'remote', held ?? null);
+  noteSeen(parts, write, source);
+  // Peers may have seen versions of this key that we have missed.
+  if (isCatchingUp(source) || (isDeleted && held === undefined)) parts.memoryExchange.want(space);
   countAccepted(parts, source);
   return true;
+}
+
+/** Whether a lasting write to a key that we lack must not be stored. Answers an entry that was deleted long ago. */
+function isOutdated({ state, writer }: HandlerParts, write: Write, version: EntryVersion): boolean {
+  const { attachments, expiry, forgotten, options, store, warn } = state;
+  const { space, table, key, time } = write;
+  if (version.isDeleted) {
+    const tombstone = { space, table, key, time, expiresAt: NEVER };
+    if (store.tombstones.hasRoomFor(tombstone, options.limits.maxTombstones)) return false;
+    forgotten.forget(write, time);
+    return true;
+  }
+  if (isExpiring(space) && expiry.hasEnded(version)) return expiry.isOver(space, version);
+  const absence = forgotten.judge(write, version);
+  if (absence === 'deleted') writer.deleteAgain(write, version);
+  else if (absence === 'doubtful') {
+    const network = networkOf(space);
+    // A first sync can evict some of its own tombstones. That casts no doubt on the entries that it brings.
+    const isNewcomer =
+      attachments.joined(network)?.isSynced === false && !forgotten.hasSavedCutoffs;
+    if (!isNewcomer) warn.entryMayHaveReturned({ network, table, key });
+  }
+  return absence === 'deleted';
+}
+
+/**
+ * Remembers the serial number of a lasting write that we hold, or that lost to one. Syncs and repairs skip
+ * numbers, which would take a range each, so we fetch the sender's ranges instead.
+ */
+function noteSeen({ memoryExchange, state }: HandlerParts, write: Write, source: Source): void {
+  if (write.serial === 0 || isCatchingUp(source)) return;
+  if (state.forgotten.see(write, write.serial)) memoryExchange.want(write.space);
+}
+
+function isCatchingUp({ path }: Source): boolean {
+  return path === 'bulk-sync' || path === 'repair';
 }
 
 function refuse(state: Context, reason: DropReason): false {
@@ -393,9 +430,10 @@ function hasRoomForEntry(
     return false;
   }
   // Reject a tombstone that would be evicted immediately. Peers would resend it, and it would circulate forever.
-  const first = store.firstTombstone;
-  if (held !== undefined || store.tombstoneCount < maxTombstones) return true;
-  if (first !== undefined && expiresAt > first.expiresAt) return true;
+  if (held !== undefined) return true;
+  const { space, table, key, time } = write;
+  if (store.tombstones.hasRoomFor({ space, table, key, time, expiresAt }, maxTombstones))
+    return true;
   limits.reached('maxTombstones');
   return false;
 }

@@ -14,6 +14,7 @@ import {
 import type { Address } from '../../../runtime/index.ts';
 import { CodecError, SLICE_BYTES } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
+import type { SyncedChunk } from '../repair/memory-exchange.ts';
 import { mergePushPull } from './attachment-exchange.ts';
 import type { HandlerParts, Source } from './handlers.ts';
 import { handleNetworkEvent, handleNodeEvent, handleTableEvent, isPlausible } from './handlers.ts';
@@ -190,8 +191,10 @@ export class Inbound {
         return;
       }
       case GOSSIP_TYPE.comparison:
-        if (path === 'bulk-sync') {
-          if (data.length <= MAX_SUMMARY_BYTES) source.summary = decodeComparison(data).spaces;
+        if (source.chunk !== undefined) {
+          const { spaces, memories } = decodeComparison(data);
+          if (memories !== undefined) source.chunk.memories = memories;
+          else if (data.length <= MAX_SUMMARY_BYTES) source.summary = spaces;
           return;
         }
         return parts.comparison.message(data, from === undefined ? 'stream' : 'packets');
@@ -200,17 +203,21 @@ export class Inbound {
   }
 
   #bulkSync(data: Uint8Array): void {
-    const { bulkSync, comparison, state } = this.#parts;
+    const { bulkSync, comparison, memoryExchange, state } = this.#parts;
     const message = decodeBulkSync(data);
     const { node, time } = message;
     if (!isPlausible(state, state.tableClock, time, node)) return;
     if (time > 0) state.tableClock.witness(time);
     const isRepair = message.networks.length === 0;
-    const source: MessageSource = { path: isRepair ? 'repair' : 'bulk-sync', sender: node };
+    const chunk: SyncedChunk = { counts: new Map(), memories: [] };
+    const source: MessageSource = isRepair
+      ? { path: 'repair', sender: node }
+      : { path: 'bulk-sync', sender: node, chunk };
     const end = bulkSync.incoming.begin(node);
     this.#readStream(message.payload, source, (isHandled) => {
       end(() => {
         if (isRepair) comparison.applied(node, time > 0);
+        else memoryExchange.synced(node, chunk, time > 0);
         if (isHandled) bulkSync.applied(message, time, source.summary);
         else bulkSync.dropped(node);
       });

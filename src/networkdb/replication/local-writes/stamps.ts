@@ -2,7 +2,9 @@ import type { Space } from '../../../codec/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import { startOfClocks } from '../../store/clocks.ts';
 import type { StoredEntry } from '../../store/entry.ts';
-import { endOfStep, isExpiring, isLasting, networkOf } from '../../store/spaces.ts';
+import type { TablePlace } from '../../store/map-keys.ts';
+import { hashOf } from '../../store/sums.ts';
+import { isExpiring, isLasting, networkOf } from '../../store/spaces.ts';
 
 /*
  * The Lamport time of a local write. An owner's entries take the next time of the table clock. That clock
@@ -11,28 +13,39 @@ import { endOfStep, isExpiring, isLasting, networkOf } from '../../store/spaces.
  *
  *   at least the date                     of two writes that know nothing of each other, the later wins
  *   above the key's held version          a write beats what its writer has seen, whatever the clocks say
- *   above the deletes that are forgotten  or peers would take it for an entry that was deleted long ago
+ *   above the table's evicted tombstones  one of them may be the key's, and a peer may still hold it
  *
  * Lasting times therefore order the writes of one key only. The table clock stays at or above all of them.
  */
 
-type Context = Uses<'clock' | 'forgotten' | 'options' | 'store' | 'tableClock'>;
+type Context = Uses<'clock' | 'forgotten' | 'tableClock'>;
 
 /** Takes the time for a write. @param held - the key's newest known version, even if hidden or deleted */
 export function stampOf(
   state: Context,
-  space: Space,
+  place: TablePlace,
   held: Pick<StoredEntry, 'time'> | undefined,
 ): number {
-  const { clock, forgotten, options, store, tableClock } = state;
-  const date = isLasting(space) ? startOfClocks(clock) : 0;
+  const { clock, forgotten, tableClock } = state;
+  const date = isLasting(place.space) ? startOfClocks(clock) : 0;
   if (date === 0) return tableClock.increment();
-  // A new member has forgotten nothing itself. Its peers' cutoff lies near the oldest tombstone that they sent.
-  const oldest = store.oldestOfManyTombstones(options.limits.maxTombstones)?.time ?? 0;
-  const cutoff = Math.max(forgotten.cutoffOf(space), oldest > date ? endOfStep(oldest) : 0);
-  const time = Math.max(date, (held?.time ?? 0) + 1, cutoff + 1);
+  const time = Math.max(date, (held?.time ?? 0) + 1, forgotten.cutoffOf(place) + 1);
   tableClock.witness(time);
   return time;
+}
+
+/** Takes the serial number for a write or touch. It is 0 unless the table is lasting. */
+export function serialOf(
+  { clock, forgotten, localName, random }: Uses<'clock' | 'forgotten' | 'localName' | 'random'>,
+  place: TablePlace,
+): number {
+  if (!isLasting(place.space)) return 0;
+  return forgotten.nextSerial(place, () => {
+    // The name and the date keep two processes apart even if their generators were given one seed.
+    const [key, time] = [`${random.uint32()} ${random.uint32()}`, startOfClocks(clock)];
+    const { space, table } = place;
+    return hashOf({ space, table, key, owner: localName, time, isDeleted: false }, '');
+  });
 }
 
 /** What a local write says of its writer's knowledge. Both numbers are 0 unless it is blind (`conflicts/blind-writes.ts`). */
@@ -51,4 +64,4 @@ export function blindnessOf(
 
 type Blindness = Pick<StoredEntry, 'seenBefore' | 'blindSince'>;
 
-export const SIGHTED: Blindness = { seenBefore: 0, blindSince: 0 };
+const SIGHTED: Blindness = { seenBefore: 0, blindSince: 0 };

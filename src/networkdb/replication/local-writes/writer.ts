@@ -8,13 +8,13 @@ import { outlastsOf } from '../../replica/expiry.ts';
 import { payloadOf, withDeadline } from '../../store/deadlines.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { Router } from '../router.ts';
-import { blindnessOf, SIGHTED, stampOf } from './stamps.ts';
+import { blindnessOf, serialOf, stampOf } from './stamps.ts';
 import type { EntryPlace, EntryVersion, StoredEntry } from '../../store/entry.ts';
 import { isVisible } from '../../store/entry.ts';
 import { checkName } from '../../store/names.ts';
 import { isMarker, isSchedule } from '../../store/room.ts';
 import { entryBytes } from '../../store/table-bytes.ts';
-import { isExpiring, isLasting, lastingExpiry, networkOf } from '../../store/spaces.ts';
+import { isExpiring, isLasting, networkOf, NEVER } from '../../store/spaces.ts';
 
 /*
  * Local writes. Validating, advancing the clock and storing are one step, then the event is queued.
@@ -31,6 +31,7 @@ type Context = Uses<
   | 'localName'
   | 'nodes'
   | 'options'
+  | 'random'
   | 'replica'
   | 'store'
   | 'tableClock'
@@ -95,7 +96,8 @@ export class Writer {
       return true;
     }
     const touched = { time, owner, isDeleted: false, value: keepBytes(bytes), isTouchedHere: true };
-    const version = { ...touched, outlasts: outlastsOf(touched, held) };
+    const serial = serialOf(state, address);
+    const version = { ...touched, outlasts: outlastsOf(touched, held), serial };
     state.replica.write(address, version, 0, isOwn ? 'local' : 'remote', held);
     this.#router.publish(address, this.encode('update', address, version));
     return true;
@@ -119,28 +121,34 @@ export class Writer {
    * Stores and publishes an entry or tombstone as ours, with a new Lamport time and without checks.
    *
    * @param version - with `after`, the time of a version elsewhere that it must beat too
-   * @param isAnswer - whether it answers a peer's write, and so is never blind
    */
   rewrite(
     address: EntryPlace,
     { isDeleted, value, after }: Pick<EntryVersion, 'isDeleted' | 'value'> & { after?: number },
     held?: StoredEntry,
-    isAnswer = false,
   ): void {
     const { countdown, localName, options } = this.#state;
     const beaten = after !== undefined && after > (held?.time ?? 0) ? { time: after } : held;
     if (after !== undefined) this.#state.tableClock.witness(after);
-    const time = stampOf(this.#state, address.space, beaten);
-    const { seenBefore, blindSince } = isAnswer
-      ? SIGHTED
-      : blindnessOf(this.#state, address.space, held);
+    const time = stampOf(this.#state, address, beaten);
+    const { seenBefore, blindSince } = blindnessOf(this.#state, address.space, held);
     const outlasts = isExpiring(address.space) ? outlastsOf({ isDeleted, value }, held) : 0;
     const version = { time, owner: localName, isDeleted, value, seenBefore, blindSince, outlasts };
-    const expiry = isLasting(address.space)
-      ? lastingExpiry(time)
-      : countdown.after(options.reapEntryMs);
+    const expiry = isLasting(address.space) ? NEVER : countdown.after(options.reapEntryMs);
     this.#state.replica.write(address, version, isDeleted ? expiry : 0, 'local', held);
     this.#router.publish(address, this.encode(isDeleted ? 'delete' : 'update', address, version));
+  }
+
+  /**
+   * Repeats the delete of a lasting version whose tombstone has been evicted. The new tombstone takes the least
+   * time that beats this version, so that it cannot delete a later write that we have not heard of.
+   */
+  deleteAgain({ space, table, key }: EntryPlace, deleted: EntryVersion): void {
+    const { localName: owner, replica } = this.#state;
+    const address = { space, table, key };
+    const version = { time: deleted.time + 1, owner, isDeleted: true, value: '' };
+    replica.write(address, version, NEVER, 'local', null);
+    this.#router.publish(address, this.encode('delete', address, version));
   }
 
   /** @throws StateError `ERR_VALUE_TOO_LARGE` if writing the value would */
@@ -176,7 +184,15 @@ export class Writer {
 
   /** Encodes a new write. A tombstone gets the full retention time. */
   encode(kind: WriteKind, address: EntryPlace, version: EntryVersion): Uint8Array {
-    const { time, owner, value, seenBefore = 0, blindSince = 0, outlasts = 0 } = version;
+    const {
+      time,
+      owner,
+      value,
+      seenBefore = 0,
+      blindSince = 0,
+      outlasts = 0,
+      serial = 0,
+    } = version;
     const { space, table, key } = address;
     const residualReapSeconds =
       kind === 'delete' ? Math.max(1, Math.floor(this.#state.options.reapEntryMs / 1000)) : 0;
@@ -192,6 +208,7 @@ export class Writer {
       seenBefore,
       blindSince,
       outlasts,
+      serial,
     };
     return encodeTableEventMessage(event);
   }
@@ -229,11 +246,21 @@ export class Writer {
     if (exists && held.owner === owner && compareKept(held.value, kept) === 0) return;
     checkSize(address, value.length, options.limits.maxValueBytes);
     this.checkRoom(address, value, held);
-    const time = stampOf(this.#state, address.space, held);
+    const time = stampOf(this.#state, address, held);
     const { seenBefore, blindSince } = blindnessOf(this.#state, address.space, held);
     const isDeleted = false;
     const outlasts = isExpiring(address.space) ? outlastsOf({ isDeleted, value: kept }, held) : 0;
-    const version = { time, owner, isDeleted, value: kept, seenBefore, blindSince, outlasts };
+    const serial = serialOf(this.#state, address);
+    const version = {
+      time,
+      owner,
+      isDeleted,
+      value: kept,
+      seenBefore,
+      blindSince,
+      outlasts,
+      serial,
+    };
     const message = this.encode(exists ? 'update' : 'create', address, version);
     if (options.oversize === 'reject') {
       // A later delete must fit too, and it adds the retention time.

@@ -20,7 +20,7 @@ import type { OwnAttachment } from '../../replica/peers/attachments.ts';
 import type { Links } from '../../links/links.ts';
 import type { EntryVersion } from '../../store/entry.ts';
 import { tupleKey } from '../../store/map-keys.ts';
-import { isLasting, networkOf } from '../../store/spaces.ts';
+import { isLasting, networkOf, NEVER } from '../../store/spaces.ts';
 import { compareText } from '../../store/text-order.ts';
 import { digestOf, sumFor } from './audit.ts';
 import type { Outboxes } from './outboxes.ts';
@@ -36,15 +36,7 @@ import type { Outboxes } from './outboxes.ts';
  */
 
 type Context = Uses<
-  | 'attachments'
-  | 'clock'
-  | 'drop'
-  | 'expiry'
-  | 'forgotten'
-  | 'life'
-  | 'options'
-  | 'slices'
-  | 'store'
+  'attachments' | 'clock' | 'drop' | 'expiry' | 'life' | 'options' | 'slices' | 'store'
 >;
 
 /** Merges a write into the tables. */
@@ -212,7 +204,7 @@ export class WriteReceiver {
   /** Applies an event, unless it is only offered. @returns whether we now have it, or a write that beats it */
   #isHeld(from: string, event: TableEventReader, kind: WritesItem['kind']): boolean {
     const isOffer = kind === WRITES_KIND.offer;
-    const { attachments, expiry, forgotten, options, store } = this.#state;
+    const { attachments, expiry, options, store } = this.#state;
     if (!isOffer) {
       const { putCount } = store;
       this.#hooks.apply(
@@ -233,8 +225,12 @@ export class WriteReceiver {
     }
     // It has ended by our date, and nothing older stands in its place. An offer does not show the deadline.
     if (held === undefined && !isOffer && expiry.isOver(space, event)) return true;
-    if (isLasting(space))
-      return held === undefined && isDeleted && forgotten.isForgotten(space, time);
+    if (isLasting(space)) {
+      // A delete of something that we lack counts as held if we would evict its tombstone at once.
+      if (held !== undefined || !isDeleted) return false;
+      const tombstone = { space, table, key, time, expiresAt: NEVER };
+      return !store.tombstones.hasRoomFor(tombstone, options.limits.maxTombstones);
+    }
     // An entry that beat the sender's write is gone here, together with its owner.
     if (owner !== from && attachments.peer(owner, networkOf(space))?.isLeaving !== false)
       return true;

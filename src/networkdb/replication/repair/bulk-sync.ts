@@ -47,6 +47,7 @@ type Context = Uses<
   | 'clock'
   | 'countdown'
   | 'counters'
+  | 'forgotten'
   | 'life'
   | 'limits'
   | 'localName'
@@ -391,7 +392,9 @@ export class BulkSync {
     const sendChunk = (atMost: number): void => {
       const chunk = new BulkSyncWriter(head, { atMost, isLikely: atMost > FIRST_CHUNK_BYTES });
       state.slices.run(walk.fill(chunk, atMost), () => {
-        if (walk.isDone) return this.#sendLast(content, chunk, done);
+        const { isDone, memories } = walk;
+        if (isDone && memories.length > 0) chunk.add(comparisonBytes(state, { memories }));
+        if (isDone) return this.#sendLast(content, chunk, done);
         const slowAt = state.clock.now() + SLOW_CHUNK_SHARE * state.options.bulkSyncTimeoutMs;
         this.#write(peer, chunk.finish({ time: 0, isRequest: false }), (error) => {
           if (error !== null) return done(error);

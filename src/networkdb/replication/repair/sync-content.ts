@@ -1,6 +1,6 @@
-import type { BulkSyncWriter, ComparedSpace, Space } from '../../../codec/index.ts';
+import type { BulkSyncWriter, ComparedSpace, Space, SpaceMemory } from '../../../codec/index.ts';
 import { encodeNetworkEvent, GOSSIP_TYPE, wrapGossip } from '../../../codec/index.ts';
-import { spacesWith, takesAttachments } from '../../older/index.ts';
+import { remembersSerials, spacesWith, takesAttachments } from '../../older/index.ts';
 import { eventOf } from '../../replica/write.ts';
 import type { Uses } from '../../replica/context.ts';
 import { asSent } from '../../replica/peers/attachments.ts';
@@ -28,13 +28,22 @@ import {
  *
  * Network-owned entries (`spaces.ts`) have no owner to send them. So unless there are many, every answer
  * includes all of them, even with the `own` scope. A joiner then has whatever any responder had.
+ * A sync that leaves the receiver with a whole lasting space ends with our memory of its deletes.
  *
  * A request for a member's own entries may carry a summary: the sums of what the requester already holds.
  * The answer leaves out the ranges with equal sums.
  */
 
 type Context = Uses<
-  'attachments' | 'clock' | 'countdown' | 'localName' | 'nodes' | 'options' | 'store' | 'tableClock'
+  | 'attachments'
+  | 'clock'
+  | 'countdown'
+  | 'forgotten'
+  | 'localName'
+  | 'nodes'
+  | 'options'
+  | 'store'
+  | 'tableClock'
 >;
 
 /** Whether a sync carries all entries or only the sender's. */
@@ -76,6 +85,8 @@ export function summaryFor(state: Context, peer: string, network: string): Compa
 export class SyncWalk {
   /** Whether everything has been put into chunks. */
   isDone = false;
+  /** What we remembered of the whole lasting spaces when their snapshot was taken (`memory-exchange.ts`). */
+  readonly memories: SpaceMemory[] = [];
   readonly #state: Context;
   readonly #networks: readonly string[];
   readonly #hasAttachments: boolean;
@@ -89,7 +100,11 @@ export class SyncWalk {
     this.#networks = networks;
     this.#hasAttachments = owners !== undefined || takesAttachments(state, peer);
     this.#owners = owners ?? [];
-    this.#entries = concat(select(state, content));
+    const onWhole = (space: Space, entries: number): void => {
+      const tables = remembersSerials(state, peer) ? state.forgotten.list(space) : [];
+      if (tables.length > 0) this.memories.push({ space, entries, tables });
+    };
+    this.#entries = concat(select(state, content, onWhole));
   }
 
   /**
@@ -143,7 +158,12 @@ function* concat(parts: readonly Iterable<StoredEntry>[]): Generator<StoredEntry
   for (const part of parts) yield* part;
 }
 
-function select(state: Context, content: SyncContent): Iterable<StoredEntry>[] {
+/** @param onWhole - hears of each lasting space that the receiver will hold completely, and how many entries are sent */
+function select(
+  state: Context,
+  content: SyncContent,
+  onWhole: (space: Space, entries: number) => void,
+): Iterable<StoredEntry>[] {
   const { localName, store } = state;
   const { peer, networks, scope, owners, entries, isRequest = false, summary = [] } = content;
   // Entries are immutable, so a copy of a list is a snapshot.
@@ -164,8 +184,11 @@ function select(state: Context, content: SyncContent): Iterable<StoredEntry>[] {
   const isFew = !isRequest && store.sizeOf(lasting) <= MAX_LASTING_IN_EVERY_ANSWER;
   for (const space of lasting) {
     const theirs = sumsOf(space)?.ranges[0];
-    if (theirs !== undefined && hasSum(theirs, store.sumOf(space))) continue;
-    parts.push(isFew || scope === 'all' ? concat(ofAll(space)) : ofOwner(space, localName));
+    if (theirs !== undefined && hasSum(theirs, store.sumOf(space))) onWhole(space, 0);
+    else if (isFew || scope === 'all') {
+      parts.push(concat(ofAll(space)));
+      onWhole(space, store.sizeOf([space]));
+    } else parts.push(ofOwner(space, localName));
   }
   return parts;
 }

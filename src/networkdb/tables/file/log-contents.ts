@@ -1,12 +1,12 @@
+import type { TableMemory } from '../../../codec/index.ts';
 import { linesOf, SliceScheduler, TransportError } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
+import { startOfClocks } from '../../store/clocks.ts';
 import type { StoredEntry } from '../../store/entry.ts';
 import type { Change } from './changes.ts';
 import { Changes } from './changes.ts';
 import { LineSorter } from './line-sorter.ts';
 import type { LogFile } from './log-file.ts';
-import type { SpaceCutoff } from './saved-cutoffs.ts';
-import { SavedCutoffs } from './saved-cutoffs.ts';
 import type { Span } from './shrink.ts';
 import { shrink, spansOf } from './shrink.ts';
 import { logHead, LogReader, LogWriter } from './tables-file-text.ts';
@@ -16,7 +16,7 @@ import { logHead, LogReader, LogWriter } from './tables-file-text.ts';
  * memory nor a turn of the event loop grows with the tables.
  */
 
-type Context = Uses<'attachments' | 'clock' | 'forgotten' | 'options' | 'replica' | 'store'>;
+type Context = Uses<'clock' | 'expiry' | 'forgotten' | 'options' | 'replica' | 'store'>;
 
 /** Asked between two pieces of a new file: whether to go on, to append the latest changes first, or to give up. */
 export type Pace = () => 'write' | 'append' | 'stop';
@@ -29,7 +29,6 @@ class Stopped extends Error {}
 
 /** What the tables file holds, and what it lacks. */
 export class LogContents {
-  readonly cutoffs: SavedCutoffs;
   readonly #state: Context;
   readonly #file: LogFile;
   readonly #label: string;
@@ -44,7 +43,6 @@ export class LogContents {
     this.#state = state;
     this.#file = file;
     this.#label = label;
-    this.cutoffs = new SavedCutoffs(state);
     this.#slices = new SliceScheduler(state.clock);
   }
 
@@ -68,6 +66,7 @@ export class LogContents {
    * @throws GossipError with `ERR_FILE`
    */
   async read(): Promise<Damage | null> {
+    const { clock, expiry, forgotten, options } = this.#state;
     const [reader, head] = [new LogReader(this.#label), logHead(this.#label)];
     this.#hasHead = false;
     try {
@@ -75,7 +74,10 @@ export class LogContents {
         this.#hasHead ||= lines.some((line) => line !== '');
         await this.#inSlices(this.#restore(reader, lines));
       }
-      this.cutoffs.restore(reader.end(), reader.cutoffs);
+      forgotten.noteDate(expiry.now());
+      const memory = reader.memory(startOfClocks(clock) - options.reapEntryMs);
+      forgotten.hasSavedCutoffs ||= memory.some(({ cutoff }) => cutoff > 0);
+      forgotten.adopt(memory);
     } catch (error) {
       if (!(error instanceof SyntaxError)) throw error;
       const { path } = this.#file;
@@ -83,15 +85,19 @@ export class LogContents {
     }
     this.#mayBeCut = reader.isCutShort;
     if (reader.damaged.length === 0 && !reader.isZeros) return null;
-    this.cutoffs.doubt();
     return reader.isZeros ? 'zeros' : reader.damaged;
   }
 
-  /** Appends the changes noted so far, then the cutoffs that cover them. Later changes wait for the next call. */
+  /** Appends the changes noted so far, then the memory that covers them. Later changes wait for the next call. */
   async append(): Promise<void> {
-    const cutoffs = this.cutoffs.unsaved();
-    await this.#appendChanges(this.#changed.pending(), cutoffs);
-    this.cutoffs.written(cutoffs, 'appended');
+    const { forgotten } = this.#state;
+    const news = forgotten.takeNews();
+    try {
+      await this.#appendChanges(this.#changed.pending(), news);
+    } catch (error) {
+      forgotten.returnNews(news);
+      throw error;
+    }
   }
 
   /**
@@ -104,19 +110,24 @@ export class LogContents {
   async rewrite(pace: Pace | null, confirm: () => Promise<void>): Promise<boolean> {
     const covered = this.#changed;
     if (pace === null) this.#changed = new Changes();
-    // Taken with the entries: a later cutoff would also cover entries that this file lacks.
-    const [cutoffs, entries] = [this.cutoffs.all(), this.#state.store.lastingEntries()];
+    // Taken with the entries: a later memory would also cover entries that this file lacks.
+    const { forgotten, store } = this.#state;
+    const [news, memory, entries] = [
+      forgotten.takeNews(),
+      forgotten.list(),
+      store.lastingEntries(),
+    ];
     try {
-      await this.#file.replace(this.#newFile(entries, cutoffs, pace, confirm));
+      await this.#file.replace(this.#newFile(entries, memory, pace, confirm));
     } catch (error) {
       if (pace === null) for (const { entry } of this.#changed.pending()) covered.note(entry);
       this.#changed = covered;
+      forgotten.returnNews(news);
       if (error instanceof Stopped) return false;
       throw error;
     }
     this.#hasHead = true;
     this.#mayBeCut = false;
-    this.cutoffs.written(cutoffs, 'replaced');
     return true;
   }
 
@@ -137,6 +148,8 @@ export class LogContents {
           const entry = this.#state.store.get(space, table, key);
           if (entry !== undefined) this.note(entry);
         }
+        // The next append sums up the lines of the memory, which all go.
+        this.#state.forgotten.returnNews(this.#state.forgotten.list());
         await shrink(file, sorting, confirm);
       });
       const { smaller } = sorter;
@@ -151,14 +164,14 @@ export class LogContents {
   /** A large file takes seconds. Changes of that time go to the old file, and to the end of the new one. */
   async *#newFile(
     entries: Iterable<StoredEntry>,
-    cutoffs: readonly SpaceCutoff[],
+    memory: readonly TableMemory[],
     pace: Pace | null,
     confirm: () => Promise<void>,
   ): AsyncGenerator<string, void> {
     const meanwhile: Change[][] = [];
     let isFirst = true;
     for await (const { writer, isLast } of this.#pieces(followed(entries, meanwhile))) {
-      if (isLast) for (const cutoff of cutoffs) writer.addCutoff(cutoff);
+      if (isLast) for (const table of memory) writer.addMemory(table);
       yield isFirst ? writer.asFile(this.#label) : writer.asLines();
       isFirst = false;
       const next = isLast || pace === null ? 'write' : pace();
@@ -174,11 +187,11 @@ export class LogContents {
   /** @param saved - gets the changes of each append */
   async #appendChanges(
     pending: Iterable<Change>,
-    cutoffs: readonly SpaceCutoff[],
+    memory: readonly TableMemory[],
     saved?: Change[][],
   ): Promise<void> {
     for await (const { writer, changes, isLast } of this.#pieces(pending)) {
-      if (isLast) for (const cutoff of cutoffs) writer.addCutoff(cutoff);
+      if (isLast) for (const table of memory) writer.addMemory(table);
       if (writer.bytes === 0) return;
       const text = (this.#hasHead ? '' : logHead(this.#label)) + writer.asAppendix(this.#mayBeCut);
       this.#mayBeCut = true;

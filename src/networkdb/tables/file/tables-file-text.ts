@@ -1,13 +1,12 @@
-import type { Space } from '../../../codec/index.ts';
-import { crc32, keepBytes, NO_BYTES, toHex } from '../../../codec/index.ts';
+import type { Space, TableMemory } from '../../../codec/index.ts';
+import { crc32, keepBytes, NO_BYTES, serialRangesOf, toHex } from '../../../codec/index.ts';
 import { isWellFormed, utf8, utf8Length } from '../../../runtime/index.ts';
 import { MAX_ACCEPTED_TIME } from '../../store/clocks.ts';
 import { deadlineOf, MAX_DEADLINE, payloadOf, withDeadline } from '../../store/deadlines.ts';
 import type { EntryPlace, EntryVersion, SavedEntry } from '../../store/entry.ts';
-import type { Cutoff } from '../../store/forgotten-deletes.ts';
+import { ALL_TABLES, ForgottenDeletes } from '../../store/forgotten-deletes.ts';
 import { isValidName } from '../../store/names.ts';
 import { isExpiring, networkOf, spaceOf } from '../../store/spaces.ts';
-import type { SpaceCutoff } from './saved-cutoffs.ts';
 import { SPARE_MARK } from './shrink.ts';
 
 /*
@@ -17,23 +16,30 @@ import { SPARE_MARK } from './shrink.ts';
  *   cluster "prod"                                                 label of the cluster, if it has one
  *   5f3a1c20 ["prod","flags","dark-mode","true","api-1",2012345]   checksum, network, table, key, value, writer, time
  *   9a02bb11 ["prod","flags","old",null,"api-2",2012399]           a deleted entry
- *   0c5e77d2 ["prod",1500000]                                      a record, see `forgotten-deletes.ts`
- *   #cutoff 41d0c3aa ["prod",1700000,1600000]                      a cutoff, and how far it is sure
+ *   #seen 41d0c3aa ["prod","flags",1700000,[8801,8850]]            a table's cutoff, and ranges of serial numbers
  *
  * Binary values are written as {"hex":"00ff"}. `#` starts a comment. The usual version order picks a
  * key's newest write, regardless of line order. Incomplete lines and lines with a bad checksum are
- * skipped, so truncation or corruption loses only the affected lines. A record follows all the entries
- * that it covers, and is ignored in a damaged file. So is the sure part of a cutoff. Of both, the last counts.
+ * skipped, so truncation or corruption loses only the affected lines.
  *
  * A line that a crash or a full disk cut short is no damage. It is the last line, without a line feed, or the next
  * append has put the comment `##cut` below it. Other lines that start with `##` are left over from `shrink.ts`.
  *
- * A blind write ends with the item [seenBefore, blindSince]. 0.2 ignores that, and takes a cutoff for a comment.
+ * The `#seen` lines add up to the memory of deletes (`forgotten-deletes.ts`). A restarted node deletes everywhere
+ * what it has seen and lacks. So each line follows the entries that it covers, and its ranges are ignored in a
+ * damaged file. Releases before 0.5 take these lines for comments. They wrote two others, which hold for all tables
+ * of a space. Of each, the last counts:
+ *
+ *   0c5e77d2 ["prod",1500000]                   a record: any entry up to this time that the file lacks was deleted
+ *   #cutoff 41d0c3aa ["prod",1700000,1600000]   the newest evicted tombstone, and a time that may become the record
+ *
+ * An entry may end with the item [seenBefore, blindSince, serial]. 0.2 ignores that, and 0.3 and 0.4 the serial.
  *
  * Version 2 adds one item to the lines of expiring tables: the entry's deadline in milliseconds since 1970,
- * or 0 for a delete or a record. Only text with such lines is marked as version 2, so a service that uses
- * no expiry can return to 0.2. An expired entry has its remnant for a value (`remnants.ts`), and so the deadline 0.
- * A further item is the entry's `outlasts`, which 0.3 ignores.
+ * or 0 for a delete or a record, or the date in a `#seen` line. Only text with such lines is marked as version 2,
+ * so a service that uses no expiry can return to 0.2. An expired entry has its remnant for a value (`remnants.ts`),
+ * and so the deadline 0. Two further items are the entry's `outlasts`, which 0.3 ignores, and its serial number,
+ * which 0.4 ignores too.
  */
 
 /** Formats the file header. */
@@ -48,13 +54,20 @@ export function logHead(label: string, version: number = 1): string {
 
 /** Formats an entry, without a newline. */
 export function entryLine(entry: EntryPlace & EntryVersion): string {
-  const { space, table, key, value, owner, time, isDeleted } = entry;
+  const { space, table, key, owner, time, isDeleted } = entry;
   const shown = isDeleted ? null : valueText(payloadOf(entry));
-  const { seenBefore = 0, blindSince = 0, outlasts = 0 } = entry;
-  const deadline = isExpiring(space) ? [isDeleted ? 0 : deadlineOf(value)] : [];
-  if (outlasts > 0) deadline.push(outlasts);
-  const blindness = seenBefore > 0 && !isExpiring(space) ? [[seenBefore, blindSince]] : [];
-  return lineOf([networkOf(space), table, key, shown, owner, time, ...deadline, ...blindness]);
+  return lineOf([networkOf(space), table, key, shown, owner, time, ...lastItemsOf(entry)]);
+}
+
+function lastItemsOf(entry: EntryPlace & EntryVersion): readonly unknown[] {
+  const { seenBefore = 0, blindSince = 0, outlasts = 0, serial = 0 } = entry;
+  if (!isExpiring(entry.space)) {
+    if (serial > 0) return [[seenBefore, blindSince, serial]];
+    return seenBefore > 0 ? [[seenBefore, blindSince]] : [];
+  }
+  const deadline = entry.isDeleted ? 0 : deadlineOf(entry.value);
+  if (serial > 0) return [deadline, outlasts, serial];
+  return outlasts > 0 ? [deadline, outlasts] : [deadline];
 }
 
 /** Formats a record, without a newline. */
@@ -79,10 +92,15 @@ export class LogWriter {
     return this.#add(entry.space, entryLine(entry));
   }
 
-  addCutoff({ space, record, forgotten, sure }: SpaceCutoff): void {
-    const line = lineOf([networkOf(space), forgotten, sure, ...(isExpiring(space) ? [0] : [])]);
-    this.#add(space, recordLine(space, record));
-    this.#add(space, CUTOFF_MARK + line);
+  addMemory({ space, table, cutoff, seen, date }: TableMemory): void {
+    const list = [
+      networkOf(space),
+      table,
+      cutoff,
+      seen.flat(),
+      ...(isExpiring(space) ? [date] : []),
+    ];
+    this.#add(space, table === ALL_TABLES ? recordLine(space, cutoff) : SEEN_MARK + lineOf(list));
   }
 
   asFile(label: string): string {
@@ -114,8 +132,9 @@ export class LogReader {
   readonly #label: string;
   /** Line numbers of the first few unreadable lines. */
   readonly damaged: number[] = [];
-  /** By space. Final after `end`. */
-  readonly cutoffs: Map<Space, Cutoff> = new Map();
+  /** The `#cutoff` lines of earlier releases, by space. Final after `end`. */
+  readonly cutoffs: Map<Space, { readonly forgotten: number; readonly sure: number }> = new Map();
+  readonly #memory = new ForgottenDeletes();
   readonly #records = new Map<Space, number>();
   #lines = 0;
   #entries = 0;
@@ -153,6 +172,7 @@ export class LogReader {
     if (isCutMark(line)) this.#unreadable = null;
     else this.#countDamage();
     if (line.startsWith(CUTOFF_MARK)) this.#readCutoff(line.slice(CUTOFF_MARK.length));
+    if (line.startsWith(SEEN_MARK)) this.#readMemory(line.slice(SEEN_MARK.length));
     if (line.startsWith('#')) return null;
     const [, word = '', rest = ''] = /^(\S+) (.*)$/s.exec(line) ?? [];
     if (word === VERSION_WORD) {
@@ -194,9 +214,35 @@ export class LogReader {
     return new Map();
   }
 
+  /**
+   * Finishes reading, like `end`.
+   *
+   * @param ripeTime - the Lamport time of one retention ago. 0.3 and 0.4 let a cutoff count up to that
+   * @returns the file's memory of deletes, which holds together with all its entries
+   */
+  memory(ripeTime: number): TableMemory[] {
+    const records = [...this.end()];
+    for (const [space, { forgotten, sure }] of this.cutoffs)
+      records.push([space, Math.min(forgotten, sure, ripeTime)]);
+    for (const [space, record] of records)
+      if (record > 0) this.#memory.forget({ space, table: ALL_TABLES }, record);
+    const tables = this.#memory.list();
+    return this.damaged.length === 0 ? tables : tables.map((table) => ({ ...table, seen: [] }));
+  }
+
+  #readMemory(line: string): void {
+    const [network, table, cutoff, ends, last] = checkedList(line);
+    const [seen, date] = [Array.isArray(ends) ? serialRangesOf(ends) : null, last ?? 0];
+    const isNamed =
+      typeof network === 'string' && typeof table === 'string' && isValidName('table', table);
+    if (isNamed && isTime(cutoff) && isTime(date) && seen !== null) {
+      const space = spaceOf(network, 'network', last !== undefined);
+      this.#memory.adopt([{ space, table, cutoff, seen, date }]);
+    } else this.#unreadable = this.#lines;
+  }
+
   #readCutoff(line: string): void {
-    const [, checksum, text = ''] = /^(\S+) (.*)$/s.exec(line) ?? [];
-    const [network, forgotten, sure, mark] = checksumOf(text) === checksum ? parseList(text) : [];
+    const [network, forgotten, sure, mark] = checkedList(line);
     if (typeof network === 'string' && isTime(forgotten) && isTime(sure))
       this.cutoffs.set(spaceOf(network, 'network', mark === 0), { forgotten, sure });
     else this.#unreadable = this.#lines;
@@ -221,7 +267,7 @@ export class LogReader {
 export type LineRole =
   | { readonly kind: 'entry'; readonly entry: SavedEntry }
   | { readonly kind: 'note'; readonly subject: string }
-  | { readonly kind: 'version' | 'head' | 'cut' | 'spare' | 'unreadable' };
+  | { readonly kind: 'version' | 'head' | 'memory' | 'cut' | 'spare' | 'unreadable' };
 
 /** Tells what a line that is not blank is for, without reading it into anything. */
 export function roleOf(written: string): LineRole {
@@ -229,6 +275,7 @@ export function roleOf(written: string): LineRole {
   if (isCutMark(line)) return { kind: 'cut' };
   if (line.startsWith(SPARE_MARK)) return { kind: 'spare' };
   if (line.startsWith(`${VERSION_WORD} `)) return { kind: 'version' };
+  if (line.startsWith(SEEN_MARK)) return { kind: 'memory' };
   const mark = line.startsWith(CUTOFF_MARK) ? CUTOFF_MARK : '';
   if (mark === '' && (line.startsWith('#') || line.startsWith(`${LABEL_WORD} `)))
     return { kind: 'head' };
@@ -246,6 +293,12 @@ function isCutMark(line: string): boolean {
   return CUT_MARK.startsWith(line);
 }
 
+/** The list that follows a checksum. Empty if that is wrong. */
+function checkedList(line: string): readonly unknown[] {
+  const [, checksum, text = ''] = /^(\S+) (.*)$/s.exec(line) ?? [];
+  return checksumOf(text) === checksum ? parseList(text) : [];
+}
+
 function isRecord(list: readonly unknown[]): list is [string, number, 0?] {
   const [network, record, mark = 0] = list;
   return list.length <= 3 && typeof network === 'string' && isTime(record) && mark === 0;
@@ -256,7 +309,7 @@ function isTime(time: unknown): time is number {
 }
 
 function parseEntry(list: readonly unknown[]): SavedEntry | null {
-  const [network, table, key, shown, owner, time, last, later] = list;
+  const [network, table, key, shown, owner, time, last, later, latest] = list;
   if (typeof network !== 'string' || typeof table !== 'string' || typeof key !== 'string')
     return null;
   if (typeof owner !== 'string' || !isTime(time)) return null;
@@ -264,16 +317,17 @@ function parseEntry(list: readonly unknown[]): SavedEntry | null {
     isValidName('network', network) && isValidName('table', table) && isValidName('key', key);
   const bytes = shown === null ? NO_BYTES : readValue(shown);
   if (!isNamed || !isWellFormed(owner) || bytes === null) return null;
-  const [seenBefore, blindSince] = Array.isArray(last) ? (last as unknown[]) : [];
+  const [seenBefore, blindSince, serial = latest] = Array.isArray(last) ? (last as unknown[]) : [];
   const blindness = isTime(seenBefore) && isTime(blindSince) ? { seenBefore, blindSince } : null;
   const deadline = blindness === null ? last : undefined;
   const expires = deadline !== undefined;
   if (expires && !(isTime(deadline) && deadline <= MAX_DEADLINE)) return null;
   const value = keepBytes(expires && shown !== null ? withDeadline(bytes, deadline) : bytes);
   const outlasts = expires && isTime(later) ? { outlasts: later } : null;
+  const extras = { ...blindness, ...outlasts, ...(isTime(serial) && { serial }) };
   return {
     address: { space: spaceOf(network, 'network', expires), table, key },
-    version: { time, owner, isDeleted: shown === null, value, ...blindness, ...outlasts },
+    version: { time, owner, isDeleted: shown === null, value, ...extras },
   };
 }
 
@@ -315,6 +369,7 @@ const VERSION_WORD = 'networkdb-tables';
 const LABEL_WORD = 'cluster';
 const CUTOFF_MARK = '#cutoff ';
 const CUT_MARK = `${SPARE_MARK}cut`;
+const SEEN_MARK = '#seen ';
 const MAX_DAMAGED = 16;
 const encoder = new TextEncoder();
 /** Saves an allocation for each line. */

@@ -21,8 +21,8 @@ import { FileFullError } from './whole-texts.ts';
  * encoding or permissions.
  *
  * The newest tombstones are saved too, so files of different ages can return in any order. Each key's
- * newest write or delete wins, and no file can revive an entry that another has deleted. A cutoff covers
- * older deletes (`saved-cutoffs.ts`).
+ * newest write or delete wins, and no file can revive an entry that another has deleted. The serial numbers
+ * of the writes that were seen cover older deletes (`forgotten-deletes.ts`).
  *
  * Every write is one pass of `#save`:
  *
@@ -39,7 +39,15 @@ import { FileFullError } from './whole-texts.ts';
  */
 
 type Context = Uses<
-  'attachments' | 'clock' | 'forgotten' | 'localName' | 'options' | 'replica' | 'store' | 'warn'
+  | 'attachments'
+  | 'clock'
+  | 'expiry'
+  | 'forgotten'
+  | 'localName'
+  | 'options'
+  | 'replica'
+  | 'store'
+  | 'warn'
 >;
 
 /** Why a pass left changes unsaved. */
@@ -102,7 +110,6 @@ export class TablesFile {
    * @throws GossipError with `ERR_FILE`
    */
   async open(): Promise<void> {
-    const { cutoffs } = this.#contents;
     const isOurs = await this.#acquire();
     await (isOurs ? this.#read() : this.#file.undisturbed(() => this.#read()));
     this.#isUnread = !isOurs;
@@ -110,14 +117,7 @@ export class TablesFile {
       stored: (entry) => this.#note(entry),
       freed: (entry) => this.#noteDead(entry),
     });
-    const onTick = (): void => {
-      if (cutoffs.unsaved().length > 0) this.#saveAfter(DELAY_MS);
-    };
-    const onVoid = (): void => {
-      cutoffs.doubt();
-      onTick();
-    };
-    this.#state.forgotten.watcher = { onTick, onVoid };
+    this.#state.forgotten.collectNews(() => this.#saveAfter(DELAY_MS));
     // Twice, because it takes a second refusal to blame the volume.
     const probe = (): Promise<void> => this.#file.append('');
     if (isOurs && !(await this.#room.makeFor(() => this.#appendOrRewrite(probe))))
@@ -180,8 +180,8 @@ export class TablesFile {
   /** A pass after which the process may end. Never rejects. */
   async #saveOrWarn(): Promise<void> {
     if (await this.#file.wasReplaced()) this.#isIncomplete = true;
-    const hasCutoffs = this.#obstacle === null && this.#contents.cutoffs.unsaved().length > 0;
-    const obstacle = this.#hasUnsaved || hasCutoffs ? await this.#saveAsHeir() : null;
+    const hasMemory = this.#obstacle === null && this.#state.forgotten.hasNews;
+    const obstacle = this.#hasUnsaved || hasMemory ? await this.#saveAsHeir() : null;
     this.#report();
     if (obstacle === null || (obstacle === 'locked' && this.#sharing.isSaved)) return;
     this.#state.warn.tablesFileUnsaved(this.#file.path, reasonOf(obstacle));
@@ -212,7 +212,6 @@ export class TablesFile {
   #note(entry: StoredEntry): void {
     if (!isLasting(entry.space)) return;
     const { maxEntries, maxTombstones } = this.#state.options.limits;
-    this.#contents.cutoffs.stored(entry);
     this.#sharing.changed(networkOf(entry.space));
     // Only the holder of the lock collects changes, and no more of them than a rewrite would write.
     if (this.#obstacle === 'locked' || this.#contents.changeCount > maxEntries + maxTombstones)
@@ -248,7 +247,8 @@ export class TablesFile {
     const isFailing = isUnserved || obstacle instanceof Error;
     this.onOutcome?.(this.#file.path, isFailing ? reasonOf(obstacle) : null);
     if (obstacle === null) {
-      if (this.#hasUnsaved || this.#isCompactionDue) this.#saveAfter(DELAY_MS);
+      const { hasNews } = this.#state.forgotten;
+      if (this.#hasUnsaved || hasNews || this.#isCompactionDue) this.#saveAfter(DELAY_MS);
     } else if (obstacle === 'locked') {
       this.#saveAfter(LOCKED_MS);
     } else {

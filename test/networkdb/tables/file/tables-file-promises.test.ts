@@ -152,6 +152,28 @@ test('the golden tables file with a cutoff and a blind write is parsed correctly
   assert.deepEqual([...reader.cutoffs], [['prod\0', { forgotten: 1_600_000, sure: 1_500_000 }]]);
 });
 
+test('the golden tables file with serial numbers is parsed, but proves no delete if it is damaged', () => {
+  const text = readFileSync('test/golden/tables-file-2-seen.txt', 'utf8');
+  const read = (from: string): unknown => {
+    const reader = new LogReader('');
+    const entries = from.split('\n').flatMap((line) => reader.read(line) ?? []);
+    return { serials: entries.map(({ version }) => version.serial), memory: reader.memory(0) };
+  };
+  const flags = { space: 'prod\0', table: 'flags', cutoff: 2_000_000_002, date: 0 };
+  const deny = { space: 'prod\0\0', table: 'deny', cutoff: 0, date: 1_800_000_000_000 };
+  assert.deepEqual(read(text), {
+    serials: [8_850, 4_000_000_000_000_001],
+    memory: [
+      { ...flags, seen: [[8_801, 8_850]] },
+      { ...deny, seen: [[4_000_000_000_000_000, 4_000_000_000_000_001]] },
+    ],
+  });
+  assert.deepEqual(read(text.replace('dark-mode', 'dark-mod')), {
+    serials: [4_000_000_000_000_001],
+    memory: [flags, deny].map((table) => ({ ...table, seen: [] })),
+  });
+});
+
 test('a file whose lines end in a carriage return alone opens whole', async () => {
   await simulate({ nodes: 0 }, async (world) => {
     const files = new Disk();

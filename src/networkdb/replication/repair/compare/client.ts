@@ -22,6 +22,8 @@ export interface Request {
   send(peer: string, spaces: Comparison['spaces'], settled?: number): boolean;
   /** Has sums checked once the peer has applied some table events, which travel in the same message. */
   sendBehind(peer: string, events: readonly Uint8Array[], spaces: Comparison['spaces']): void;
+  /** Asks for the memory of deletes of each space whose sum matches. The peer answers only if one does. */
+  askForMemory(peer: string, spaces: Comparison['spaces']): void;
   cancel(): void;
 }
 
@@ -80,6 +82,10 @@ export class ComparisonClient {
       sendBehind: (peer, events, spaces) => {
         asked.add(peer);
         sendComparison(this.#state, peer, this.route, { number, spaces }, events);
+      },
+      askForMemory: (peer, spaces) => {
+        asked.add(peer);
+        sendComparison(this.#state, peer, this.route, { number, spaces, wantsMemory: true });
       },
       cancel: () => this.#pending.delete(number),
     };

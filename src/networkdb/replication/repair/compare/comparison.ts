@@ -36,6 +36,7 @@ type Context = Uses<
   | 'clock'
   | 'counters'
   | 'expiry'
+  | 'forgotten'
   | 'life'
   | 'limits'
   | 'localName'
@@ -187,6 +188,7 @@ export class TableComparison {
       this.#sample.time = Math.max(this.#sample.time, this.#settled);
     }
     if (isAnswer) this.client.answered(message);
+    else if (message.wantsMemory === true) this.server.shareMemory(message, route);
     else if (spaces.length > 0) this.server.answer(message, route, this.#settled);
     // An invitation. One fruitless comparison does not block it, because the peer may have fetched since.
     else if (this.#backoffMs(node) <= MIN_BACKOFF_MS) this.hurry(node);

@@ -3,7 +3,7 @@ import { knowsTouches } from '../../../older/index.ts';
 import type { Uses } from '../../../replica/context.ts';
 import type { StoredEntry } from '../../../store/entry.ts';
 import { LapsedEntry } from '../../../store/entry.ts';
-import { networkOf } from '../../../store/spaces.ts';
+import { isLasting, networkOf } from '../../../store/spaces.ts';
 import type { BulkSync } from '../bulk-sync.ts';
 import { comparedNetworks, sharedNetworks } from '../peers.ts';
 import type { Route } from './client.ts';
@@ -25,6 +25,7 @@ type Context = Uses<
   | 'clock'
   | 'counters'
   | 'expiry'
+  | 'forgotten'
   | 'life'
   | 'localName'
   | 'membership'
@@ -100,6 +101,18 @@ export class ComparisonServer {
       );
       this.lag.addRound(node, { missing: missing.length, isFirst, isLast: differing.length === 0 });
     });
+  }
+
+  /** Answers with the memory of deletes of the spaces in which the member holds all our entries. */
+  shareMemory({ node, number, spaces }: Comparison, route: Route): void {
+    const { attachments, forgotten, store } = this.#state;
+    const memories = spaces.flatMap(({ name: space, ranges: [whole] }) => {
+      if (!isLasting(space) || attachments.joined(networkOf(space)) === undefined) return [];
+      if (whole === undefined || !hasSum(whole, store.sumOf(space))) return [];
+      return [{ space, entries: 0, tables: forgotten.list(space) }];
+    });
+    if (memories.length > 0)
+      sendComparison(this.#state, node, route, { isAnswer: true, number, memories });
   }
 
   /** Sends entries to a member, unless others are still on their way to it. */

@@ -1,0 +1,72 @@
+import { malformedError, requireWithin } from '../errors.ts';
+import { requireName } from '../field-checks.ts';
+import type { networkdb as schema } from '../generated/networkdb.js';
+import { MAX_SERIAL_RANGES } from '../limits.ts';
+import type { Space } from './space.ts';
+import { asSpace } from './space.ts';
+
+/* What a member remembers of the writes to lasting tables. It travels inside a comparison message. */
+
+/** The serial numbers from the first to the last, inclusive. */
+export type SerialRange = readonly [first: number, last: number];
+
+/** What a member remembers of one lasting table. */
+export interface TableMemory {
+  readonly space: Space;
+  readonly table: string;
+  /** The Lamport time of the newest evicted tombstone, or 0. */
+  readonly cutoff: number;
+  /** The writes and touches that the member has seen. */
+  readonly seen: readonly SerialRange[];
+  /** The latest date by which entries of an expiring table were ended, right or wrong. Otherwise 0. */
+  readonly date: number;
+}
+
+/** What a member remembers of the tables of one space. */
+export interface SpaceMemory {
+  readonly space: Space;
+  /** uint32. In a bulk sync, how many entries of the space the sync has carried. Otherwise 0. */
+  readonly entries: number;
+  readonly tables: readonly TableMemory[];
+}
+
+/** Reads ranges from a flat list of their ends. @returns null unless all are ranges of safe, positive integers */
+export function serialRangesOf(ends: readonly unknown[]): SerialRange[] | null {
+  const ranges: SerialRange[] = [];
+  for (let at = 0; at < ends.length; at += 2) {
+    const [first, last] = [ends[at], ends[at + 1]];
+    if (!isCount(first) || !isCount(last) || first === 0 || last < first) return null;
+    ranges.push([first, last]);
+  }
+  return ranges;
+}
+
+/** Converts a memory for the generated encoder. */
+export function memoryFields({ space, entries, tables }: SpaceMemory): object {
+  const fields = tables.map(({ table, cutoff, seen, date }) => {
+    return { table, cutoff, seen: seen.flat(), date };
+  });
+  return { name: space, entries, tables: fields };
+}
+
+/** Converts decoded memories. @throws CodecError for invalid input, `ERR_CODEC_LIMIT` for too many ranges */
+export function memoriesOf(decoded: readonly unknown[]): SpaceMemory[] {
+  let count = 0;
+  requireWithin('spaces of a memory', decoded.length, MAX_SERIAL_RANGES);
+  return (decoded as readonly schema.SpaceMemory[]).map(({ name, entries, tables }) => {
+    const space = asSpace(requireName(name));
+    const read = (tables as schema.TableMemory[]).map(({ table, cutoff, seen: ends, date }) => {
+      count += Math.max(1, ends.length / 2);
+      requireWithin('ranges of serial numbers', count, MAX_SERIAL_RANGES);
+      const seen = serialRangesOf(ends);
+      if (seen === null || !isCount(cutoff) || !isCount(date))
+        throw malformedError('a memory has a wrong number');
+      return { space, table, cutoff, seen, date };
+    });
+    return { space, entries, tables: read };
+  });
+}
+
+function isCount(value: unknown): value is number {
+  return Number.isSafeInteger(value) && Number(value) >= 0;
+}

@@ -1,0 +1,151 @@
+import type { Comparison, Space, SpaceMemory } from '../../../codec/index.ts';
+import { sample } from '../../../runtime/index.ts';
+import { remembersSerials } from '../../older/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import { ALL_TABLES } from '../../store/forgotten-deletes.ts';
+import { tally } from '../../store/map-keys.ts';
+import { isValidName } from '../../store/names.ts';
+import { isLasting, networkOf } from '../../store/spaces.ts';
+import type { ComparisonClient, Request } from './compare/client.ts';
+import { summarizeSpace } from './compare/ranges.ts';
+import { othersOn } from './peers.ts';
+
+/*
+ * Takes over what peers remember of deletes (`forgotten-deletes.ts`), so that it outlives every process. A
+ * peer's memory is true for us only once we hold all of its entries. There are two ways to know that:
+ *
+ *   a bulk sync carries a whole space   its last chunk has the memory, and the number of entries that were sent
+ *   our sum of a space equals a peer's  we ask with the sum, and the peer answers with the memory if it matches
+ *
+ * We ask only after we may have missed a write, so a cluster in which every write arrives sends nothing.
+ */
+
+type Context = Uses<
+  | 'attachments'
+  | 'clock'
+  | 'expiry'
+  | 'forgotten'
+  | 'localName'
+  | 'nodes'
+  | 'options'
+  | 'random'
+  | 'store'
+  | 'tableClock'
+>;
+
+const PEERS_ASKED = 2;
+
+/** The pause after an answer, which bounds the traffic when writes are missed all the time. */
+const PAUSE_MS = 30_000;
+
+/** The most spaces that one reaper tick asks about. */
+const SPACES_AT_ONCE = 8;
+
+/** What one message of a bulk sync has brought. */
+export interface SyncedChunk {
+  /** By lasting space: how many entries it had. Infinity if a limit refused one. */
+  readonly counts: Map<Space, number>;
+  memories: readonly SpaceMemory[];
+}
+
+/** The chunks so far of a peer's bulk sync. */
+interface Progress {
+  readonly counts: Map<Space, number>;
+  readonly dropCount: number;
+  at: number;
+}
+
+/** Fetches and adopts the peers' memory of deletes. */
+export class MemoryExchange {
+  readonly #state: Context;
+  readonly #client: ComparisonClient;
+  readonly #syncs = new Map<string, Progress>();
+  /** The spaces to ask about, longest waiting first. */
+  readonly #wanted = new Set<Space>();
+  #requests: Request[] = [];
+  #pausedUntil = 0;
+
+  constructor(state: Context, client: ComparisonClient) {
+    this.#state = state;
+    this.#client = client;
+  }
+
+  /** Notes that peers may have seen writes to a lasting space that never reached this node. */
+  want(space: Space): void {
+    this.#wanted.add(space);
+  }
+
+  /** Handles a message of a bulk sync, once it and the earlier ones are applied. */
+  synced(peer: string, { counts, memories }: SyncedChunk, isLast: boolean): void {
+    const { clock, forgotten, nodes } = this.#state;
+    const { dropCount } = forgotten;
+    const progress = this.#syncs.get(peer) ?? {
+      counts: new Map<Space, number>(),
+      dropCount,
+      at: 0,
+    };
+    for (const [space, count] of counts) tally(progress.counts, space, count);
+    progress.at = clock.now();
+    if (!isLast) {
+      if (counts.size > 0 && nodes.get(peer) !== undefined) this.#syncs.set(peer, progress);
+      return;
+    }
+    this.#syncs.delete(peer);
+    for (const memory of memories.filter(({ space }) => this.#isJoined(space))) {
+      const count = progress.counts.get(memory.space) ?? 0;
+      if (count !== memory.entries || progress.dropCount !== dropCount) this.want(memory.space);
+      else {
+        this.#adopt(memory);
+        this.#wanted.delete(memory.space);
+      }
+    }
+  }
+
+  /** Runs at each reaper tick. An answer counts until the next one. */
+  tick(): void {
+    const { clock, options } = this.#state;
+    for (const [peer, { at }] of this.#syncs)
+      if (clock.now() - at > options.bulkSyncTimeoutMs) this.#syncs.delete(peer);
+    for (const request of this.#requests) request.cancel();
+    this.#requests = [];
+    if (clock.now() < this.#pausedUntil) return;
+    for (const space of [...this.#wanted].slice(0, SPACES_AT_ONCE)) this.#ask(space);
+  }
+
+  #ask(space: Space): void {
+    const state = this.#state;
+    this.#wanted.delete(space);
+    if (!this.#isJoined(space)) return;
+    this.want(space);
+    const { dropCount } = state.forgotten;
+    let hasNews = false;
+    const request = this.#client.open(({ memories = [] }: Comparison) => {
+      const memory = memories.find((each) => each.space === space);
+      if (memory === undefined || dropCount !== state.forgotten.dropCount) return;
+      this.#pausedUntil = state.clock.now() + PAUSE_MS;
+      hasNews = this.#adopt(memory) || hasNews;
+      // If these peers knew more than we did, others may too.
+      if (hasNews) this.want(space);
+      else this.#wanted.delete(space);
+    });
+    this.#requests.push(request);
+    const peers = othersOn(state, networkOf(space)).filter((it) => remembersSerials(state, it));
+    for (const peer of sample(state.random, peers, PEERS_ASKED))
+      request.askForMemory(peer, [summarizeSpace(state.store, space)]);
+  }
+
+  #isJoined(space: Space): boolean {
+    return isLasting(space) && this.#state.attachments.joined(networkOf(space)) !== undefined;
+  }
+
+  /** @returns whether it had news */
+  #adopt({ tables }: SpaceMemory): boolean {
+    const { expiry, forgotten, tableClock } = this.#state;
+    forgotten.noteDate(expiry.now());
+    const valid = tables.filter(
+      ({ table, cutoff }) =>
+        (table === ALL_TABLES || isValidName('table', table)) && tableClock.judge(cutoff) === 'ok',
+    );
+    return forgotten.adopt(valid);
+  }
+}

@@ -1,0 +1,59 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { MAX_SERIAL_RANGES } from '../../../src/codec/index.ts';
+import { ForgottenDeletes } from '../../../src/networkdb/store/forgotten-deletes.ts';
+import { SerialRanges } from '../../../src/networkdb/store/serial-ranges.ts';
+import { spaceOf } from '../../../src/networkdb/store/spaces.ts';
+import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
+
+const space = spaceOf('n', 'network');
+
+const rangesIn = (forgotten: ForgottenDeletes): number =>
+  forgotten.list().reduce((sum, { seen }) => sum + Math.max(1, seen.length), 0);
+
+test('ranges hold exactly the numbers that were added, and adjoining ones merge', () => {
+  const random = new SeededRandom(1);
+  for (let round = 0; round < 30; round += 1) {
+    const [ranges, model] = [new SerialRanges(), new Set<number>()];
+    for (let step = 0; step < 20; step += 1) {
+      const first = 1 + randomBelow(random, 80);
+      const last = first + randomBelow(random, 6);
+      const { size } = model;
+      for (let serial = first; serial <= last; serial += 1) model.add(serial);
+      assert.equal(ranges.add(first, last), model.size > size);
+    }
+    for (let serial = 0; serial < 90; serial += 1)
+      assert.equal(ranges.has(serial), model.has(serial));
+    assert.equal(
+      ranges.ranges.length,
+      [...model].filter((serial) => !model.has(serial - 1)).length,
+    );
+  }
+});
+
+test('at the limit of ranges, the table with the most loses its shortest, and doubts their entries', () => {
+  const forgotten = new ForgottenDeletes();
+  const judge = (table: string, serial: number): string =>
+    forgotten.judge(
+      { space, table, key: 'k' },
+      { time: 1, owner: 'a', isDeleted: false, value: '', serial },
+    );
+  forgotten.adopt([
+    { space, table: 'flags', cutoff: 9, seen: [[1, 1]], date: 0 },
+    { space, table: 'busy', cutoff: 9, seen: [[1e6, 2e6]], date: 0 },
+  ]);
+  for (let at = 1; at < MAX_SERIAL_RANGES; at += 1) forgotten.see({ space, table: 'busy' }, 2 * at);
+  assert.ok(rangesIn(forgotten) <= MAX_SERIAL_RANGES);
+  assert.deepEqual(
+    [judge('flags', 1), judge('busy', 1e6), judge('busy', 2 * MAX_SERIAL_RANGES - 2)],
+    ['deleted', 'deleted', 'doubtful'],
+  );
+});
+
+test('ever new table names do not grow the memory past its limit', () => {
+  const forgotten = new ForgottenDeletes();
+  for (let at = 0; at < 2 * MAX_SERIAL_RANGES; at += 1)
+    forgotten.forget({ space, table: `t${at}` }, 1);
+  assert.ok(rangesIn(forgotten) <= MAX_SERIAL_RANGES);
+});
