@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 
 import { expressRateLimit } from './express-rate-limit.ts';
+import { fastify } from './fastify.ts';
 import { nestjs } from './nestjs.ts';
 import { nextjs } from './nextjs.ts';
 import { pm2 } from './pm2.ts';
@@ -25,6 +26,7 @@ const APPS = {
   pm2,
   'sharded-worker': shardedWorker,
   'express-rate-limit': expressRateLimit,
+  fastify,
   toolchains,
   runtimes,
 };
