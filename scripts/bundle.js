@@ -45,7 +45,9 @@ function withSourceMap(path) {
 
 const bundle = await rollup({
   input,
-  external: (id) => !id.startsWith('.') && !isAbsolute(id) && !INLINED.includes(id),
+  // A CommonJS file of ours holds an optional require(), which an ES module cannot express.
+  external: (id) =>
+    id.endsWith('.cjs') || (!id.startsWith('.') && !isAbsolute(id) && !INLINED.includes(id)),
   // An entry point then loads only the modules that it uses, whatever their folder's index.ts lists.
   treeshake: { moduleSideEffects: false },
   plugins: [

@@ -1,8 +1,17 @@
-// The compiler leaves the generated protobuf code alone, since it is JavaScript with its own types:
-// copy it beside the compiled codec.
+// The compiler leaves JavaScript with its own types alone: the generated protobuf code, and the session store's
+// optional import. Copy them beside the compiled code.
 import { cpSync, existsSync } from 'node:fs';
 import { join } from 'node:path';
 
-const source = join('src', 'codec', 'generated');
-const target = join(process.argv[2] ?? 'dist', 'codec', 'generated');
-if (existsSync(source)) cpSync(source, target, { recursive: true });
+const PATHS = [
+  'codec/generated',
+  'express-session/base-store.cjs',
+  'express-session/base-store.d.cts',
+];
+
+for (const path of PATHS) {
+  const source = join('src', path);
+  // Earlier releases are built with this script too, and lack some.
+  if (existsSync(source))
+    cpSync(source, join(process.argv[2] ?? 'dist', path), { recursive: true });
+}

@@ -13,7 +13,7 @@ const manifest = JSON.parse(readFileSync('package.json', 'utf8'));
 const { name, exports, version, peerDependencies } = manifest;
 const subpaths = Object.keys(exports).filter((path) => !path.endsWith('.json'));
 /** Subpaths that need a peer dependency. */
-const guests = ['./socket.io', './express-session'];
+const guests = ['./socket.io'];
 
 /** An empty project of a user. */
 class Project {

@@ -1,5 +1,5 @@
 /*
- * `networkdb/express-session`: keeps the sessions of express-session on every replica.
+ * `networkdb/express-session`: keeps the sessions of express-session or @fastify/session on every replica.
  */
 
 export type { SessionStoreOptions } from './store.ts';

@@ -13,6 +13,8 @@ export interface Copy {
   readonly text?: string;
   /** The entry's Lamport time. */
   readonly time?: number;
+  /** The entry's deadline. Members of release 0.4 do not send it. */
+  readonly expiresAt?: number | undefined;
   readonly isEnded?: boolean;
 }
 
@@ -35,6 +37,7 @@ export class Lookups {
   readonly #waitMs: number;
   #timer: Timer | null = null;
   #ranAt: number;
+  #ranOnDate: number;
   #lagsUntil = -Infinity;
 
   constructor(network: Network, name: string, waitMs: number, copyOf: (key: string) => Copy) {
@@ -43,6 +46,7 @@ export class Lookups {
     this.#service = network.service(name, { request: json<string>(), reply: json<Answer>() });
     this.#service.serve((key) => ({ ...copyOf(key), mayLag: this.mayLag }));
     this.#ranAt = network.node.clock.now();
+    this.#ranOnDate = network.node.clock.wallTime?.() ?? 0;
     this.#beat();
     network.node.onRejoin(() => (this.#lagsUntil = network.node.clock.now() + CATCH_UP_MS));
   }
@@ -57,9 +61,7 @@ export class Lookups {
   /** Collects copies until an up-to-date member has one, all have answered, or time is up. Never rejects. */
   ask(key: string): Promise<Copy[]> {
     const { node } = this.#network;
-    const others = this.#network.peers().filter((name) => name !== node.name);
-    const healthy = others.filter((name) => !node.isSuspect(name));
-    const asked = sample(node.random, healthy.length > 0 ? healthy : others, MEMBERS_ASKED);
+    const asked = sample(node.random, this.likelyMembers(), MEMBERS_ASKED);
     const endsAt = node.clock.now() + this.#waitMs;
     const copies: Copy[] = [];
     return new Promise((resolve) => {
@@ -72,6 +74,21 @@ export class Lookups {
       });
       void Promise.all(answers).then(() => resolve(copies));
     });
+  }
+
+  /** Asks all of some members. Never rejects. @returns those that would serve the session */
+  async askEach(members: readonly string[], key: string, timeoutMs: number): Promise<string[]> {
+    const endsAt = this.#network.node.clock.now() + timeoutMs;
+    const answers = await Promise.all(members.map((member) => this.#askOne(member, key, endsAt)));
+    return members.filter((_, at) => answers[at]?.text !== undefined);
+  }
+
+  /** The other members that are not suspected, or all if there are none. */
+  likelyMembers(): string[] {
+    const { node } = this.#network;
+    const others = this.#network.peers().filter((name) => name !== node.name);
+    const healthy = others.filter((name) => !node.isSuspect(name));
+    return healthy.length > 0 ? healthy : others;
   }
 
   stop(): void {
@@ -99,10 +116,14 @@ export class Lookups {
     this.#timer = this.#network.node.clock.schedule(BEAT_MS, () => this.#beat());
   }
 
+  /** The monotonic clock stands still while a machine is suspended. Only the date shows that. */
   #noteRunning(): void {
-    const now = this.#network.node.clock.now();
-    if (now - this.#ranAt > STALL_SHARE * this.#waitMs) this.#lagsUntil = now + CATCH_UP_MS;
+    const { clock } = this.#network.node;
+    const [now, date] = [clock.now(), clock.wallTime?.() ?? 0];
+    const awayMs = Math.max(now - this.#ranAt, date - this.#ranOnDate);
+    if (awayMs > STALL_SHARE * this.#waitMs) this.#lagsUntil = now + CATCH_UP_MS;
     this.#ranAt = now;
+    this.#ranOnDate = date;
   }
 }
 
@@ -110,9 +131,11 @@ export class Lookups {
 function readAnswer({
   text,
   time,
+  expiresAt,
   isEnded,
   mayLag,
 }: Record<keyof Answer, unknown> | Answer): Answer {
   const session = typeof text === 'string' && typeof time === 'number' ? { text, time } : {};
-  return { ...session, isEnded: isEnded === true, mayLag: mayLag !== false };
+  const deadline = typeof expiresAt === 'number' ? { expiresAt } : {};
+  return { ...session, ...deadline, isEnded: isEnded === true, mayLag: mayLag !== false };
 }

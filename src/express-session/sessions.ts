@@ -1,86 +1,176 @@
-import type { Network, Table, Watch } from '../networkdb/index.ts';
-import { bytes, utf8 } from '../networkdb/index.ts';
+import type { Change, Network, Table } from '../networkdb/index.ts';
+import { bytes } from '../networkdb/index.ts';
 import { StateError } from '../runtime/index.ts';
+import type { SessionTables } from './format.ts';
+import { ENDED_MS, openTables } from './format.ts';
 import type { Copy } from './lookups.ts';
 import { Lookups } from './lookups.ts';
+import { UnseenLogouts } from './unseen-logouts.ts';
 
 /*
- * The sessions of one store, as text by key, in two lasting tables.
+ * The sessions of one store, as text by key, in the lasting tables of `format.ts`.
  *
- * A logout is an entry of its own, in the second table. A delete would not do: it needs the session to have
- * arrived, and it loses to a slower request that saves the session afterwards. Whoever holds a session that would
- * outlive its logout deletes it. A logout ends only by expiring: whoever sees it deleted, as by `import --prune`,
- * writes it again.
+ * A logout is an entry of its own, a marker. A delete would not do: it needs the session to have arrived, and it loses
+ * to a slower request that saves the session afterwards. A marker is empty, so the limits on tables let it pass. It ends
+ * only by expiring: a member that sees it deleted, as by `import --prune`, writes it again.
+ *
+ * The logout of an unknown session gets no marker, only one of a bounded number of slots (`unseen-logouts.ts`). The
+ * first member that meets both the slot and the session writes the marker.
  */
 
-/** A logout is kept at least this long, for its session to meet it. */
-const ENDED_MS = 86_400_000;
+/** The share of `waitMs` that a member which has not confirmed a logout gets to say whether it has the session. */
+const CHECK_SHARE = 0.25;
+const ENDS_PER_TURN = 256;
 
 /** The tables of one store on one member. */
 export class Sessions {
   readonly #network: Network;
-  readonly #live: Table<string>;
-  readonly #ended: Table<string>;
+  readonly #tables: SessionTables;
+  readonly #unseen: UnseenLogouts;
   readonly #lookups: Lookups;
   readonly #waitMs: number;
 
   constructor(network: Network, name: string, waitMs: number) {
-    const options = { lifetime: 'network', ttlMs: ENDED_MS } as const;
+    const { live, ended, unseen } = (this.#tables = openTables(network, name));
     this.#network = network;
     this.#waitMs = waitMs;
-    this.#live = network.table(name, utf8(), options);
-    this.#ended = network.table(`${name}:ended`, utf8(), options);
+    this.#unseen = new UnseenLogouts(network.node, unseen);
     this.#lookups = new Lookups(network, `sessions:${name}`, waitMs, (key) => this.copyOf(key));
-    const watches = [this.#live, this.#ended].map((table) =>
-      this.#follow(table, network.table(table.name, bytes, options).watch({ overflow: 'resync' })),
-    );
-    void Promise.all(watches).finally(() => this.#lookups.stop());
+    // As bytes, so that sessions are not decoded for every change.
+    const rawLive = network.table(live.name, bytes, { lifetime: 'network', ttlMs: ENDED_MS });
+    void Promise.all([
+      follow(rawLive, (change) => change.kind !== 'delete' && this.#enforceLogout(change.key)),
+      follow(ended, (change) => {
+        if (change.kind !== 'delete') this.#enforceLogout(change.key);
+        else if (!change.isExpired) this.#mark(change.key);
+      }),
+      follow(unseen, (change) => {
+        const key = change.kind === 'delete' ? null : this.#unseen.noteSlot(change);
+        if (key !== null) this.#enforceLogout(key);
+      }),
+    ]).finally(() => this.#lookups.stop());
+  }
+
+  /** Milliseconds since 1970, as the tables count them. */
+  get date(): number {
+    const { clock } = this.#network.node;
+    return Math.floor(clock.wallTime?.() ?? clock.now());
   }
 
   /** What this member holds. */
   copyOf(key: string): Copy {
-    if (this.#ended.has(key)) return { isEnded: true };
-    const entry = this.#live.get(key, { detail: true });
-    return entry === undefined ? {} : { text: entry.value, time: entry.time };
+    if (this.#isEnded(key)) return { isEnded: true };
+    const entry = this.#tables.live.get(key, { detail: true });
+    if (entry === undefined) return {};
+    return { text: entry.value, time: entry.time, expiresAt: entry.expiresAt };
   }
 
   /** Reads a session, with the help of other members if it is missing here or may be stale. */
-  async read(key: string): Promise<string | undefined> {
+  async read(key: string): Promise<Copy> {
     const own = this.copyOf(key);
-    if (own.isEnded === true) return undefined;
+    if (own.isEnded === true) return own;
     if (own.text === undefined && this.#network.standing === 'left')
       throw new StateError('ERR_NETWORK_NOT_JOINED', 'sessions: this node has left the network');
-    if (own.text !== undefined && !this.#lookups.mayLag) return own.text;
+    if (own.text !== undefined && !this.#lookups.mayLag) return own;
     const copies = [...(await this.#lookups.ask(key)), this.copyOf(key)];
-    if (copies.some(({ isEnded }) => isEnded === true)) return undefined;
-    return copies.reduce((a, b) => ((a.time ?? 0) > (b.time ?? 0) ? a : b)).text;
+    return copies.find(({ isEnded }) => isEnded === true) ?? copies.reduce(newerOf);
   }
 
   /** The keys of the sessions that this member holds. */
   keys(): string[] {
-    return [...this.#live.keys()].filter((key) => !this.#ended.has(key));
+    return [...this.#tables.live.keys()].filter((key) => !this.#isEnded(key));
   }
 
-  write(key: string, text: string, ttlMs: number): void {
-    if (!this.#ended.has(key)) this.#live.set(key, text, { ttlMs });
+  /** Saves a session, and waits for the other members. Without time left it is deleted, but can be saved again. */
+  async write(key: string, text: string, ttlMs: number): Promise<void> {
+    const { live, ended } = this.#tables;
+    if (ttlMs <= 0) live.delete(key, { ifPresent: true });
+    else if (!this.#isEnded(key)) live.set(key, text, { ttlMs });
+    else if (!ended.has(key)) this.#mark(key);
+    await this.#spread();
   }
 
   /** Extends a session, unless that would gain less than `leastMs`. */
   touch(key: string, ttlMs: number, leastMs: number): void {
-    const expiresAt = this.#deadlineIn(this.#live, key);
-    if (this.#now() + ttlMs - expiresAt >= leastMs) this.#live.touch(key, { ttlMs });
+    const { live } = this.#tables;
+    if (this.date + ttlMs - deadlineIn(live, key) >= leastMs) live.touch(key, { ttlMs });
   }
 
-  end(key: string): void {
-    const held = [this.#live, this.#ended].map((table) => this.#deadlineIn(table, key));
-    this.#ended.set(key, '', { expiresAt: Math.max(this.#now() + ENDED_MS, ...held) });
-    this.#live.delete(key, { ifPresent: true });
+  /** Logs a session out, and waits for the other members. @throws StateError `ERR_TIMEOUT` if one still serves it */
+  async end(key: string): Promise<void> {
+    const { live, ended } = this.#tables;
+    if (!live.has(key) && !ended.has(key)) {
+      // This deletes nothing. It throws for a key that no session can have, and on a node that has left.
+      live.delete(key, { ifPresent: true });
+      this.#unseen.add(key, this.date + ENDED_MS);
+      // A member may hold the session without seeing the slot: one that is full, or one of release 0.4.
+      const asked = this.#lookups.askEach(this.#lookups.likelyMembers(), key, this.#waitMs);
+      const [holders] = await Promise.all([asked, this.#spread()]);
+      if (holders.length === 0 && !ended.has(key)) return;
+    }
+    this.#mark(key);
+    await this.#confirmLogout(key);
   }
 
-  /** Waits for the other members. One that hangs must not fail every login, so a timeout is only logged. */
-  async spread(): Promise<void> {
+  /** Logs out all sessions that this member holds. @throws as {@link Sessions.end} */
+  async endAll(): Promise<void> {
+    const keys = this.keys();
+    for (const [at, key] of keys.entries()) {
+      this.#mark(key);
+      if (at % ENDS_PER_TURN === ENDS_PER_TURN - 1)
+        await new Promise<void>((resolve) => this.#network.node.clock.schedule(0, resolve));
+    }
+    const last = keys.at(-1);
+    await (last === undefined ? this.#spread() : this.#confirmLogout(last));
+  }
+
+  #isEnded(key: string): boolean {
+    return this.#tables.ended.has(key) || this.#unseen.has(key, this.date);
+  }
+
+  /** Writes the marker of a logout, and deletes the session. */
+  #mark(key: string): void {
+    const { live, ended } = this.#tables;
+    const expiresAt = Math.max(this.date + ENDED_MS, deadlineIn(live, key), deadlineIn(ended, key));
+    try {
+      ended.set(key, '', { expiresAt });
+    } finally {
+      live.delete(key, { ifPresent: true });
+    }
+  }
+
+  /** Acts on a session that is here although it has been logged out. */
+  #enforceLogout(key: string): void {
+    const { live, ended } = this.#tables;
+    if (!this.#isEnded(key)) return;
+    const session = live.get(key, { detail: true });
+    if (session === undefined) return;
+    if (!ended.has(key)) return this.#mark(key);
+    // Any member deletes a session that would outlive its marker. Otherwise only room is at stake, and one is enough.
+    const outlives = (session.expiresAt ?? 0) > deadlineIn(ended, key);
+    if (outlives || session.owner === this.#network.node.name) live.delete(key);
+  }
+
+  /**
+   * A member that neither confirms nor answers is frozen or cut off, and asks others before it serves again. One that
+   * answers with the session has refused the marker, or is far behind, and would go on serving it.
+   */
+  async #confirmLogout(key: string): Promise<void> {
+    const missing = await this.#spread();
+    const members = await this.#lookups.askEach(missing, key, CHECK_SHARE * this.#waitMs);
+    if (members.length === 0) return;
+    const text = `sessions: the logout has not reached ${members.join(', ')}, which still have the session; their tables may be full`;
+    throw new StateError('ERR_TIMEOUT', text, { missing: members });
+  }
+
+  /**
+   * Waits for the other members. One that hangs must not fail every login, so a timeout is only logged.
+   *
+   * @returns the members that were waited for in vain
+   */
+  async #spread(): Promise<readonly string[]> {
     const timeoutMs = this.#waitMs;
-    const tables = [this.#live.name, this.#ended.name];
+    const tables = Object.values(this.#tables).map(({ name }) => name);
     const { node } = this.#network;
     const others = this.#network.peers().filter((name) => name !== node.name);
     const healthy = others.filter((name) => !node.isSuspect(name));
@@ -92,40 +182,40 @@ export class Sessions {
           timeoutMs,
           members: healthy.length,
         });
-        if (healthy.every((name) => holders.includes(name))) return;
+        if (healthy.every((name) => holders.includes(name))) return [];
       }
       await this.#network.flush({ tables, timeoutMs });
+      return [];
     } catch (error) {
-      const { code, fields } = error as { code?: string; fields?: { missing?: unknown } };
+      const { code, fields } = error as { code?: string; fields?: { missing?: readonly string[] } };
       if (code !== 'ERR_TIMEOUT') throw error;
       const text = 'sessions: a change was not confirmed in time';
       node.logger.warn({ missing: fields?.missing, timeoutMs }, text);
+      return fields?.missing ?? others;
     }
   }
+}
 
-  async #follow(table: Table<string>, watch: Watch): Promise<void> {
-    for await (const change of watch) {
-      try {
-        if (change.kind === 'create' || change.kind === 'update') this.#deleteIfEnded(change.key);
-        else if (change.kind === 'delete' && table === this.#ended && !change.isExpired)
-          this.end(change.key);
-      } catch {
-        // This node is leaving. Every other member does the same.
-      }
+/** Passes on a table's changes until the node closes. */
+async function follow<T>(
+  table: Table<T>,
+  act: (change: Exclude<Change<T>, { kind: 'resync' }>) => unknown,
+): Promise<void> {
+  for await (const change of table.watch({ overflow: 'resync' })) {
+    try {
+      if (change.kind !== 'resync') act(change);
+    } catch {
+      // This node is leaving. Every other member does the same.
     }
   }
+}
 
-  #deleteIfEnded(key: string): void {
-    const endedUntil = this.#deadlineIn(this.#ended, key);
-    if (endedUntil > 0 && this.#deadlineIn(this.#live, key) > endedUntil) this.#live.delete(key);
-  }
+/** Copies of one write differ in their deadline if a touch has not reached every member. */
+function newerOf(a: Copy, b: Copy): Copy {
+  const order = (a.time ?? 0) - (b.time ?? 0) || (a.expiresAt ?? 0) - (b.expiresAt ?? 0);
+  return order > 0 ? a : b;
+}
 
-  #deadlineIn(table: Table<string>, key: string): number {
-    return table.get(key, { detail: true })?.expiresAt ?? 0;
-  }
-
-  #now(): number {
-    const { clock } = this.#network.node;
-    return Math.floor(clock.wallTime?.() ?? clock.now());
-  }
+function deadlineIn(table: Table<string>, key: string): number {
+  return table.get(key, { detail: true })?.expiresAt ?? 0;
 }

@@ -1,14 +1,19 @@
-import type { SessionData } from 'express-session';
-import session from 'express-session';
+import type { Session, SessionData } from 'express-session';
 
 import type { LocalNode, Network } from '../networkdb/index.ts';
 import { checkFields, guarded, sharedState, StateError } from '../runtime/index.ts';
+import { Store } from './base-store.cjs';
+import type { Cookie, CookieSettings } from './cookies.ts';
+import { areSame, cookieOf, haveSameLife, leftMsOf, settingsOf, withDeadline } from './cookies.ts';
+import { idOf, keyOf, parseSession } from './format.ts';
+import type { Copy } from './lookups.ts';
 import { Sessions } from './sessions.ts';
 
 /** Options of {@link sessionStore}. */
 export interface SessionStoreOptions {
   /**
-   * Stores with the same name on one network share their sessions. They use the tables `name` and `name:ended`.
+   * Stores with the same name on one network share their sessions. They use the tables `name`, `name:ended` and
+   * `name:unseen`.
    *
    * @defaultValue 'sessions'
    */
@@ -30,13 +35,6 @@ export interface SessionStoreOptions {
 
 type Done<T = void> = (error: unknown, result?: T) => void;
 
-/** A cookie as express-session passes it, or as JSON has it. */
-interface CookieTimes {
-  readonly maxAge?: unknown;
-  readonly expires?: unknown;
-  readonly originalMaxAge?: unknown;
-}
-
 /** The limit of tables: a hundred years. */
 const MAX_TTL_MS = 3_155_760_000_000;
 const MIN_WAIT_MS = 250;
@@ -46,19 +44,16 @@ const MAX_WAIT_MS = 600_000;
 const TOUCH_SHARE = 0.01;
 const MAX_TOUCH_STEP_MS = 60_000;
 
-/** express-session lets `originalMaxAge` drift by milliseconds. */
-const DRIFT_MS = 1_000;
-
 /**
- * A store for express-session. Every member holds all sessions, and reads them from memory. A save or a logout
+ * A store for express-session and `@fastify/session`. Every member holds all sessions, and reads them from memory. A save or a logout
  * calls back when the other members have it.
  */
-export class SessionStore extends session.Store {
+export class SessionStore extends Store {
   readonly #network: Network;
   readonly #sessions: Sessions;
   readonly #ttlMs: number;
-  /** The life that each cookie had when it was loaded. It tells an outdated cookie from one that a request changed. */
-  readonly #loadedLives = new WeakMap<CookieTimes, number>();
+  /** What each cookie was when it was loaded. It tells an outdated cookie from one that a request changed. */
+  readonly #loaded = new WeakMap<Cookie, CookieSettings>();
 
   /** Use {@link sessionStore}. */
   constructor(network: Network, options: SessionStoreOptions = {}) {
@@ -74,15 +69,17 @@ export class SessionStore extends session.Store {
   /** Reads a session, or null. Other members are asked if it is missing here, or if this member may lag. */
   get(id: string, done: Done<SessionData | null>): void {
     this.#run(done, async () => {
-      const text = await this.#sessions.read(keyOf(id));
-      return text === undefined ? null : this.#noteLoaded(JSON.parse(text) as SessionData);
+      const data = sessionIn(await this.#sessions.read(keyOf(id)));
+      return data && this.#noteLoaded(data);
     });
   }
 
   /** Called by express-session, which gives a loaded session a new cookie object. */
-  override createSession(
-    ...given: Parameters<session.Store['createSession']>
-  ): session.Session & SessionData {
+  override createSession(...given: Parameters<Store['createSession']>): Session & SessionData {
+    if (!('createSession' in Store.prototype)) {
+      const text = 'sessions: networkdb cannot find express-session; install both in one project';
+      throw new StateError('ERR_ARGUMENT_INVALID', text);
+    }
     return this.#noteLoaded(super.createSession(...given));
   }
 
@@ -91,36 +88,41 @@ export class SessionStore extends session.Store {
     this.#run(done, () => this.#save(keyOf(id), data));
   }
 
-  /** Extends a session to the end of its cookie. That never undoes a save or a logout at another member. */
+  /**
+   * Extends a session to the end of its cookie. That never undoes a save or a logout at another member. If the request
+   * has changed the cookie, the new one is saved.
+   */
   override touch(id: string, data: SessionData, done?: Done): void {
     this.#run(done, async () => {
-      const key = keyOf(id);
-      const { text } = this.#sessions.copyOf(key);
-      if (text === undefined) return;
-      const held = JSON.parse(text) as SessionData;
-      const loadedMs = this.#loadedLives.get(cookieOf(data));
-      // Another request has changed the cookie's life since this one loaded it.
-      if (hasLife(data, loadedMs) && !hasLife(held, loadedMs)) return;
-      const ttlMs = this.#ttlOf(data);
-      // A touch cannot move a deadline back.
-      if (ttlMs <= 0 || maxAgeOf(data) < maxAgeOf(held) - DRIFT_MS)
-        return this.#save(key, { ...held, cookie: data.cookie });
-      this.#sessions.touch(key, ttlMs, Math.min(TOUCH_SHARE * ttlMs, MAX_TOUCH_STEP_MS));
+      const [key, cookie] = [keyOf(id), cookieOf(data)];
+      const [given, loaded] = [settingsOf(cookie), this.#loaded.get(cookie)];
+      const held = sessionIn(this.#sessions.copyOf(key));
+      const stored = held === null ? undefined : settingsOf(cookieOf(held));
+      const ttlMs = this.#ttlOf(cookie);
+      if (!areSame(given, loaded ?? stored ?? given) || (loaded === undefined && ttlMs <= 0)) {
+        const latest = sessionIn(await this.#sessions.read(key));
+        if (latest !== null) await this.#save(key, { ...latest, cookie: cookie as never });
+      } else if (stored !== undefined && haveSameLife(stored, given) && ttlMs > 0) {
+        // Otherwise the session has gone, or another request has changed its life since this one loaded it.
+        this.#sessions.touch(key, ttlMs, Math.min(TOUCH_SHARE * ttlMs, MAX_TOUCH_STEP_MS));
+      }
     });
   }
 
-  /** Ends a session for good, even one that has not arrived at this member. Later saves of its id are ignored. */
+  /**
+   * Ends a session for good, even one that has not arrived at this member. Later saves of its id are ignored. It fails
+   * with `ERR_TIMEOUT` if a member that answers would go on serving the session.
+   */
   destroy(id: string, done?: Done): void {
-    this.#run(done, () => this.#end(keyOf(id)));
+    this.#run(done, () => this.#sessions.end(keyOf(id)));
   }
 
   /** Lists this member's sessions, each with its `id`. Linear in their number. */
   override all(done: Done<(SessionData & { id: string })[]>): void {
     this.#run(done, () =>
       this.#sessions.keys().flatMap((key) => {
-        const { text } = this.#sessions.copyOf(key);
-        if (text === undefined) return [];
-        return { ...(JSON.parse(text) as SessionData), id: decodeURIComponent(key) };
+        const data = sessionIn(this.#sessions.copyOf(key));
+        return data === null ? [] : { ...data, id: idOf(key) };
       }),
     );
   }
@@ -132,41 +134,32 @@ export class SessionStore extends session.Store {
 
   /** Destroys all sessions that this member holds. */
   override clear(done?: Done): void {
-    this.#run(done, async () => {
-      const { clock } = this.#network.node;
-      for (const [at, key] of this.#sessions.keys().entries()) {
-        this.#sessions.end(key);
-        if (at % ENDS_PER_TURN === ENDS_PER_TURN - 1)
-          await new Promise<void>((resolve) => clock.schedule(0, resolve));
-      }
-      await this.#sessions.spread();
-    });
+    this.#run(done, () => this.#sessions.endAll());
   }
 
   #noteLoaded<T extends SessionData>(data: T): T {
-    this.#loadedLives.set(cookieOf(data), maxAgeOf(data));
+    const cookie = cookieOf(data);
+    this.#loaded.set(cookie, settingsOf(cookie));
     return data;
   }
 
-  async #save(key: string, data: SessionData): Promise<void> {
-    const ttlMs = this.#ttlOf(data);
-    if (ttlMs <= 0) return this.#end(key);
-    this.#sessions.write(key, JSON.stringify(data), ttlMs);
-    await this.#sessions.spread();
+  #save(key: string, data: SessionData): Promise<void> {
+    const cookie = cookieOf(data);
+    const [given, loaded] = [settingsOf(cookie), this.#loaded.get(cookie)];
+    let ttlMs = this.#ttlOf(cookie);
+    // Setting `maxAge` to 0, or `expires` to the past, is a way to log out.
+    if (ttlMs <= 0 && given.lifeMs <= 0) return this.#sessions.end(key);
+    // The cookie has the date from the start of its request. Other requests may have extended the session since.
+    if (loaded !== undefined && haveSameLife(loaded, given)) {
+      const { expiresAt = 0 } = this.#sessions.copyOf(key);
+      ttlMs = Math.max(ttlMs, Math.min(expiresAt - this.#sessions.date, Math.ceil(given.lifeMs)));
+    }
+    return this.#sessions.write(key, JSON.stringify(data), ttlMs);
   }
 
-  async #end(key: string): Promise<void> {
-    this.#sessions.end(key);
-    await this.#sessions.spread();
-  }
-
-  /** The time that a session's cookie has left. */
-  #ttlOf(data: SessionData): number {
-    const { maxAge, expires, originalMaxAge } = cookieOf(data);
-    const endsAt = typeof expires === 'string' ? Date.parse(expires) : Number(expires ?? NaN);
-    const leftMs = endsAt - (this.#network.node.clock.wallTime?.() ?? NaN);
-    const given = [maxAge, leftMs, originalMaxAge].find(Number.isFinite) ?? this.#ttlMs;
-    return Math.min(Math.ceil(Number(given)), MAX_TTL_MS);
+  #ttlOf(cookie: Cookie): number {
+    const date = this.#network.node.clock.wallTime?.() ?? NaN;
+    return Math.min(Math.ceil(leftMsOf(cookie, date) ?? this.#ttlMs), MAX_TTL_MS);
   }
 
   /** Starts the work at once, and calls back in a later turn. */
@@ -183,8 +176,6 @@ export class SessionStore extends session.Store {
   }
 }
 
-const ENDS_PER_TURN = 256;
-
 /**
  * Creates a store for express-session: `session({ store: sessionStore(network), ... })`. It works until the node
  * leaves the network or closes.
@@ -198,7 +189,7 @@ export function sessionStore(network: Network, options: SessionStoreOptions = {}
 
 /** A member can serve a name only once, so its stores of one name share their tables. */
 function sessionsOf(network: Network, name: string, waitMs: number): Sessions {
-  const open = sharedState('sessions 1', () => new WeakMap<LocalNode, Map<string, Sessions>>());
+  const open = sharedState('sessions 2', () => new WeakMap<LocalNode, Map<string, Sessions>>());
   const byName = open.get(network.node) ?? new Map<string, Sessions>();
   const id = JSON.stringify([network.name, name]);
   const sessions = byName.get(id) ?? new Sessions(network, name, waitMs);
@@ -206,22 +197,8 @@ function sessionsOf(network: Network, name: string, waitMs: number): Sessions {
   return sessions;
 }
 
-/** An id from `genid` may contain a slash, which keys may not. */
-function keyOf(id: string): string {
-  return encodeURIComponent(id);
-}
-
-function cookieOf(data: SessionData): CookieTimes {
-  return (data as { cookie?: CookieTimes | null }).cookie ?? {};
-}
-
-function maxAgeOf(data: SessionData): number {
-  const { originalMaxAge } = cookieOf(data);
-  return typeof originalMaxAge === 'number' ? originalMaxAge : Infinity;
-}
-
-function hasLife(data: SessionData, ms = NaN): boolean {
-  return maxAgeOf(data) >= ms - DRIFT_MS && maxAgeOf(data) <= ms + DRIFT_MS;
+function sessionIn({ text, expiresAt }: Copy): SessionData | null {
+  return text === undefined ? null : withDeadline(parseSession(text), expiresAt);
 }
 
 function checkMs(name: string, value: number, least: number, most: number): number {

@@ -3,50 +3,13 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
-import { promisify } from 'node:util';
 
-import type { SessionData } from 'express-session';
 import session from 'express-session';
 
-import type { SessionStoreOptions } from '../../src/express-session/index.ts';
 import { sessionStore } from '../../src/express-session/index.ts';
-import type { Network } from '../../src/index.ts';
 import { NetworkDB } from '../../src/index.ts';
-import type { World } from '../../src/simulator/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
-
-const DAY_MS = 86_400_000;
-
-function data(user: string, maxAge: number = 600_000): SessionData {
-  return { cookie: { maxAge, originalMaxAge: maxAge }, user } as unknown as SessionData;
-}
-
-function promised(network: Network, options?: SessionStoreOptions) {
-  const store = sessionStore(network, options);
-  const get = promisify(store.get.bind(store));
-  return {
-    user: async (id: string) => ((await get(id)) as { user: string } | null)?.user,
-    /** What express-session puts into a request. */
-    load: async (id: string) => store.createSession({} as never, (await get(id))!),
-    set: promisify(store.set.bind(store)),
-    touch: promisify(store.touch.bind(store)),
-    destroy: promisify(store.destroy.bind(store)),
-    all: promisify(store.all.bind(store)),
-    length: promisify(store.length.bind(store)),
-    clear: promisify(store.clear.bind(store)),
-  };
-}
-
-type Store = ReturnType<typeof promised>;
-
-async function storesOf(world: World): Promise<[Store, Store, Store]> {
-  const networks = await Promise.all(world.nodes.map(({ db }) => db.joinNetwork('web')));
-  await world.sleep(1_000);
-  return networks.map((network) => promised(network)) as [Store, Store, Store];
-}
-
-const usersAt = (stores: readonly Store[], id: string) =>
-  Promise.all(stores.map((store) => store.user(id)));
+import { data, DAY_MS, promised, storesOf, usersAt } from './stores.ts';
 
 test('every member has a save or a logout when it calls back', async () => {
   await simulate({ nodes: 3, checks: true }, async (world) => {
@@ -170,6 +133,23 @@ test('a slow request keeps the life that another has given the session', async (
   });
 });
 
+test("a slow request's save keeps the time that other requests have added", async (t) => {
+  await simulate({ nodes: 3 }, async (world) => {
+    t.mock.method(Date, 'now', () => Math.floor(world.date));
+    const [a, b, c] = await storesOf(world);
+    const cookie = { originalMaxAge: 10_000, expires: new Date(world.date + 10_000) };
+    await a.set('s', { cookie });
+    const slow = await a.load('s');
+    await world.sleep(8_000);
+    await b.touch('s', (await b.load('s')).touch());
+    await world.sleep(4_000);
+    await a.set('s', Object.assign(slow, { user: 'ada' }));
+    assert.equal(await c.user('s'), 'ada');
+    await world.sleep(7_000);
+    assert.equal(await c.user('s'), undefined);
+  });
+});
+
 test('wrong options throw, and failures reach the callback', async () => {
   await simulate({ nodes: 1 }, async (world) => {
     const { db } = world.node('n1');
@@ -198,6 +178,7 @@ test('express-session logs in and out through the store', async (t) => {
   db.on('warning', () => undefined);
   t.after(() => db.close());
   const store = sessionStore(await db.joinNetwork('web'), { name: 'logins' });
+  assert.ok(store instanceof session.Store);
   const middleware = session({ store, secret: 's', resave: false, saveUninitialized: false });
   const server = createServer((request, response) => {
     middleware(request as never, response as never, () => {

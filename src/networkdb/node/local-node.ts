@@ -25,6 +25,8 @@ export interface LocalNode {
   readonly random: Random;
   /** The logger that the node was given. */
   readonly logger: Logger;
+  /** The node's limits on what tables hold, so that an add-on can keep its own entries well below them. */
+  readonly limits: { readonly maxEntries: number; readonly maxBytes: number | null };
   /** False once `close()` has been called. */
   readonly isOpen: boolean;
   /** Whether `drain()` is in force, so that the add-on should take no new work. */
@@ -70,11 +72,20 @@ export interface LocalNode {
 /** Creates the add-ons' view of a node. */
 export function localNode(
   context: Uses<
-    'clock' | 'life' | 'localName' | 'logger' | 'membership' | 'nodes' | 'random' | 'warn'
+    | 'clock'
+    | 'life'
+    | 'localName'
+    | 'logger'
+    | 'membership'
+    | 'nodes'
+    | 'options'
+    | 'random'
+    | 'warn'
   >,
   lossListeners: Set<(loss: MessagesLost) => void>,
 ): LocalNode {
   const { clock, life, localName, logger, membership, nodes, random, warn } = context;
+  const { maxEntries, maxBytes = null } = context.options.limits;
   const sources = new Map<object, () => AddOnReport[]>();
   const read = (rows: () => AddOnReport[]): AddOnReport[] => {
     try {
@@ -90,6 +101,7 @@ export function localNode(
     clock,
     random,
     logger,
+    limits: Object.freeze({ maxEntries, maxBytes }),
     get isOpen() {
       return !life.isClosing && life.death === null;
     },

@@ -1,0 +1,1 @@
+export { Store } from 'express-session';

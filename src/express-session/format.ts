@@ -1,0 +1,59 @@
+import type { SessionData } from 'express-session';
+
+import type { Network, Table } from '../networkdb/index.ts';
+import { utf8 } from '../networkdb/index.ts';
+import { StateError } from '../runtime/index.ts';
+
+/*
+ * What a store keeps in tables, and so in tables files and exports. `test/golden/sessions-*.txt` are samples.
+ *
+ *   table         key                        value                  since format
+ *   name          session id, URI-encoded    the session as JSON    1
+ *   name:ended    the same                   empty                  1
+ *   name:unseen   number of a slot           `2:` and such a key    2
+ *
+ * A value of format 2 or later starts with that number and a colon. Any other value is of format 1. All entries expire.
+ * The deadline of a session's entry holds, not the `cookie.expires` in it, because a touch moves only the deadline.
+ */
+
+const FORMAT = 2;
+const VERSION_MARK = /^(\d+):/;
+
+/** A logout is kept at least this long, for its session to meet it. */
+export const ENDED_MS = 86_400_000;
+
+/** The tables of one store. */
+export type SessionTables = Readonly<Record<'live' | 'ended' | 'unseen', Table<string>>>;
+
+export function openTables(network: Network, name: string): SessionTables {
+  const open = (table: string): Table<string> =>
+    network.table(table, utf8(), { lifetime: 'network', ttlMs: ENDED_MS });
+  return { live: open(name), ended: open(`${name}:ended`), unseen: open(`${name}:unseen`) };
+}
+
+/** An id from `genid` may contain a slash, which keys may not. */
+export function keyOf(id: string): string {
+  return encodeURIComponent(id);
+}
+
+export function idOf(key: string): string {
+  return decodeURIComponent(key);
+}
+
+/** @throws StateError `ERR_TABLE_CODEC` if a later release wrote it; SyntaxError */
+export function parseSession(text: string): SessionData {
+  const format = VERSION_MARK.exec(text)?.[1];
+  if (format === undefined) return JSON.parse(text) as SessionData;
+  const problem = `sessions: a session has format ${format}, which this release cannot read; upgrade this member`;
+  throw new StateError('ERR_TABLE_CODEC', problem, { format });
+}
+
+export function slotValueOf(key: string): string {
+  return `${FORMAT}:${key}`;
+}
+
+/** @returns null for a value of another format */
+export function keyInSlot(value: string): string | null {
+  const mark = slotValueOf('');
+  return value.startsWith(mark) ? value.slice(mark.length) : null;
+}

@@ -1,0 +1,45 @@
+import { promisify } from 'node:util';
+
+import type { SessionData } from 'express-session';
+
+import type { SessionStore, SessionStoreOptions } from '../../src/express-session/index.ts';
+import { sessionStore } from '../../src/express-session/index.ts';
+import type { Network } from '../../src/index.ts';
+import type { World } from '../../src/simulator/index.ts';
+
+export const DAY_MS = 86_400_000;
+
+export function data(user: string, maxAge: number = 600_000): SessionData {
+  return { cookie: { maxAge, originalMaxAge: maxAge }, user } as unknown as SessionData;
+}
+
+export function withPromises(store: SessionStore) {
+  const get = promisify(store.get.bind(store));
+  return {
+    user: async (id: string) => ((await get(id)) as { user: string } | null)?.user,
+    /** What express-session puts into a request. */
+    load: async (id: string) => store.createSession({} as never, (await get(id))!),
+    set: promisify(store.set.bind(store)),
+    touch: promisify(store.touch.bind(store)),
+    destroy: promisify(store.destroy.bind(store)),
+    all: promisify(store.all.bind(store)),
+    length: promisify(store.length.bind(store)),
+    clear: promisify(store.clear.bind(store)),
+  };
+}
+
+export type Store = ReturnType<typeof withPromises>;
+
+export function promised(network: Network, options?: SessionStoreOptions): Store {
+  return withPromises(sessionStore(network, options));
+}
+
+export async function storesOf(world: World): Promise<[Store, Store, Store]> {
+  const networks = await Promise.all(world.nodes.map(({ db }) => db.joinNetwork('web')));
+  await world.sleep(1_000);
+  return networks.map((network) => promised(network)) as [Store, Store, Store];
+}
+
+export function usersAt(stores: readonly Store[], id: string): Promise<(string | undefined)[]> {
+  return Promise.all(stores.map((store) => store.user(id)));
+}
