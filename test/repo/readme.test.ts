@@ -57,8 +57,13 @@ interface Pasted {
   printed(pattern: RegExp): Promise<string>;
 }
 
-/** Saves a page's program, with ports that no other test uses. @returns a function that starts it */
-async function paste(page: string): Promise<(...args: string[]) => Pasted> {
+/**
+ * Saves a page's program, with ports that no other test uses. test/manual/ runs the programs unchanged.
+ *
+ * @param call - code to run in place of the call of `joinCluster()`
+ * @returns a function that starts the program
+ */
+async function paste(page: string, call?: string): Promise<(...args: string[]) => Pasted> {
   const text = documents.find(({ path }) => path === page)?.text ?? '';
   const from = Math.min(await freePort(), 65_500);
   const options = JSON.stringify({ bindPorts: { from, to: from + 7 }, label: `pasted-${from}` });
@@ -67,7 +72,10 @@ async function paste(page: string): Promise<(...args: string[]) => Pasted> {
   const path = join(FOLDER, `pasted-${from}.mjs`);
   mkdirSync(FOLDER, { recursive: true });
   const module = runnableModule({ where: page, code, isRunnable: true }, '..');
-  writeFileSync(path, module.replace("joinCluster('shop')", `joinCluster('shop', ${options})`));
+  writeFileSync(
+    path,
+    module.replace("joinCluster('shop')", call ?? `joinCluster('shop', ${options})`),
+  );
   return (...args) => {
     const child = spawn(process.execPath, ['--no-warnings', path, ...args], {
       stdio: ['ignore', 'pipe', 'inherit'],
@@ -108,26 +116,51 @@ test(
   },
 );
 
-slow(
-  'the service of the guide runs as pasted: a setting outlives the replica that took it',
-  NEEDS_UNIX,
-  async () => {
-    const start = await paste('docs/guide.md');
-    const urlOf = async (replica: Pasted): Promise<string> =>
-      `http://127.0.0.1:${await replica.printed(/listening on (\d+)/)}/theme`;
-    const first = start('0');
-    await (await fetch(await urlOf(first), { method: 'PUT', body: 'dark' })).text();
-    const second = start('0');
-    const url = await urlOf(second);
-    await interrupt(first);
-    assert.equal(await (await fetch(url)).text(), 'dark\n');
-    await interrupt(second);
-  },
-);
+/** Starts the guide's service, and waits until it is ready. */
+async function startService(): Promise<{ replica: Pasted; port: number }> {
+  const [start, port] = [await paste('docs/guide.md'), await freePort()];
+  const replica = start(`${port}`);
+  await replica.printed(/ready on port/);
+  return { replica, port };
+}
+
+slow('the service of the guide refuses bad requests, and serves no HTML', NEEDS_UNIX, async () => {
+  const { replica, port } = await startService();
+  const ask = (path: string, init?: RequestInit): Promise<Response> =>
+    fetch(`http://127.0.0.1:${port}${path}`, init);
+  const put = (path: string, body: string): Promise<Response> => ask(path, { method: 'PUT', body });
+  assert.match(await (await put('/page', '<script>')).text(), /on 0 other replicas/);
+  assert.match((await ask('/page')).headers.get('content-type') ?? '', /^text\/plain/);
+  const stream = new Blob(['of unknown length']).stream();
+  const answers = [
+    await ask('/ready'),
+    await ask('/absent'),
+    await put(`/${'n'.repeat(2_000)}`, 'v'),
+    await put('/large', 'v'.repeat(65_537)),
+    await ask('/streamed', { method: 'PUT', body: stream, duplex: 'half' }),
+    await ask('/page', { method: 'DELETE' }),
+  ];
+  assert.deepEqual(
+    answers.map(({ status }) => status),
+    [200, 404, 400, 413, 413, 405],
+  );
+  await interrupt(replica);
+});
+
+slow('the service of the guide answers /ready while it is joining', NEEDS_UNIX, async (t) => {
+  const [start, port] = [await paste('docs/guide.md', 'new Promise(() => {})'), await freePort()];
+  const { child } = start(`${port}`);
+  t.after(() => child.kill());
+  let answer: Response | null = null;
+  while (answer === null) {
+    assert.equal(child.exitCode ?? child.signalCode, null);
+    answer = await fetch(`http://127.0.0.1:${port}/ready`).catch(() => wait(20, null));
+  }
+  assert.deepEqual([answer.status, await answer.text()], [503, 'still joining\n']);
+});
 
 slow('the service of the guide stops although a client keeps sending', NEEDS_UNIX, async () => {
-  const replica = (await paste('docs/guide.md'))('0');
-  const port = Number(await replica.printed(/listening on (\d+)/));
+  const { replica, port } = await startService();
   const client = connect(port, '127.0.0.1');
   client.write('PUT /a HTTP/1.1\r\nHost: x\r\nExpect: 100-continue\r\nContent-Length: 1\r\n\r\n');
   await once(client, 'readable');
