@@ -1,0 +1,152 @@
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
+import { join } from 'node:path';
+import { test } from 'node:test';
+
+import type { Child } from '../../testkit/child.ts';
+import { LIMIT_MS } from '../apps/app.ts';
+import { Page } from './page.ts';
+import type { Language } from './reader.ts';
+import { Reader } from './reader.ts';
+
+/*
+ * Follows the README and the guide word for word, against the packed package, and compares what they promise.
+ * It needs root for a network namespace, and `ip` and `curl`:
+ *
+ *   .ci/run manual
+ */
+
+const LANGUAGES: readonly Language[] = ['JavaScript', 'strict TypeScript'];
+
+async function pressCtrlC(terminal: Child): Promise<void> {
+  assert.deepEqual(await terminal.stop('SIGINT', LIMIT_MS), { code: 0, signal: null });
+}
+
+async function followReadme(reader: Reader): Promise<void> {
+  const readme = new Page('README.md');
+  // The steps demo and stranger of .ci/run run these two.
+  assert.deepEqual(readme.nextCommands(), ['npm ci && npm run demo', 'npm ci && npm test']);
+  const program = readme.next('js');
+  const snippets: string[] = [];
+  while (readme.unread[0] === 'ts') snippets.push(readme.next('ts'));
+
+  await reader.install('networkdb', readme.quotes('npm ci && npm pack'));
+  await reader.install('tools', 'npm install --prefix . pnpm@10');
+  process.env['PATH'] += `:${join(reader.home, 'tools', 'node_modules', '.bin')}`;
+  for (const command of readme.nextCommands()) {
+    const project = `with-${command.split(' ')[0]}`;
+    assert.doesNotMatch(await reader.install(project, `npm init -y && ${command}`), /\bwarn\b/i);
+    for (const language of LANGUAGES) {
+      reader.save(project, { [readme.quotes('service.mjs')]: program }, language);
+      await runInTwoTerminals(reader, project, readme.quotes('node service.mjs'));
+    }
+  }
+  for (const language of LANGUAGES) await runSnippets(reader, 'with-npm', snippets, language);
+  assert.deepEqual(readme.unread, []);
+}
+
+async function runInTwoTerminals(reader: Reader, project: string, command: string): Promise<void> {
+  const [first, second] = [reader.start(project, command), reader.start(project, command)];
+  const [, nameOfFirst] = await second.prints(/^create (\w+)$/m, LIMIT_MS);
+  const [, nameOfSecond] = await first.prints(/^create (\w+)$/m, LIMIT_MS);
+  assert.notEqual(nameOfFirst, nameOfSecond);
+  await pressCtrlC(second);
+  await first.prints(new RegExp(`^delete ${nameOfSecond}$`, 'm'), LIMIT_MS);
+  await pressCtrlC(first);
+}
+
+/** Runs each snippet on a replica with a key. One that reads messages must print that of a second replica. */
+async function runSnippets(
+  reader: Reader,
+  project: string,
+  snippets: readonly string[],
+  language: Language,
+): Promise<void> {
+  const env = { CLUSTER_KEYS: randomBytes(32).toString('hex') };
+  const programs = snippets.map((code, at): [string, string] => {
+    const start = code.includes('joinCluster(')
+      ? ''
+      : "const { db, network } = await joinCluster('shop');\nconsole.log('joined');";
+    const imports = "import { joinCluster, json } from 'networkdb';";
+    return [`snippet-${at}.mjs`, [imports, start, code, 'process.exit();'].join('\n')];
+  });
+  reader.save(project, Object.fromEntries(programs), language);
+  for (const [name, code] of programs) {
+    const replica = reader.start(project, `node ${name}`, env);
+    if (code.includes('for await')) {
+      await replica.prints(/^joined$/m, LIMIT_MS);
+      reader.start(project, `node ${name}`, env);
+      await replica.prints(/^\w+ { changed: '\/prices' }$/m, LIMIT_MS);
+    } else assert.equal(await replica.ended(LIMIT_MS), 0, replica.tail());
+    await reader.closeTerminals();
+  }
+}
+
+async function followGuide(reader: Reader, language: Language): Promise<void> {
+  const guide = new Page('docs/guide.md');
+  const project = `guide-${LANGUAGES.indexOf(language)}`;
+  const startReplica = async (command: string): Promise<Child> => {
+    const replica = reader.start(project, command);
+    await replica.prints(/^ready on port/m, LIMIT_MS);
+    return replica;
+  };
+
+  guide.quotes('npm ci && npm pack'); // The README's test has run it.
+  for (const command of guide.nextCommands()) await reader.install(project, command);
+  reader.save(project, { [guide.quotes('main.mjs')]: guide.next('js') }, language);
+
+  const starts = guide.nextCommands();
+  const replicas = await Promise.all(starts.map(startReplica));
+  const warning = new RegExp(guide.quotes('CLUSTER_KEYS is not set'));
+  for (const replica of replicas) await replica.prints(warning, LIMIT_MS);
+  let printed = '';
+  for (const command of guide.nextCommands()) printed += await reader.run(project, command);
+  const promised = guide.next('text');
+  // On a busy machine, notes may follow the verdict.
+  assert.equal(printed.slice(0, promised.length), promised, printed);
+
+  await pressCtrlC(replicas[0]!);
+  replicas[0] = await startReplica(starts[0]!);
+  assert.equal(await reader.run(project, 'curl localhost:3001/theme'), 'dark\n');
+  for (const replica of replicas) await pressCtrlC(replica);
+
+  for (const command of guide.nextCommands()) await reader.run(project, command);
+  const withKey = guide.quotes('node --env-file=.env main.mjs 3001');
+  const keyed = await Promise.all(
+    ['3001', '3002', '3003'].map((port) => startReplica(withKey.replace('3001', port))),
+  );
+  assert.equal(await reader.run(project, 'curl localhost:3001/theme'), 'not set\n');
+  const status = await reader.run(project, guide.quotes('npx networkdb status --key-file .env'));
+  assert.match(status, /^shop: OK, 3 members\n/);
+  for (const replica of keyed) assert.doesNotMatch(replica.output, /WARN_UNENCRYPTED/);
+  for (const replica of keyed) await pressCtrlC(replica);
+
+  // The Compose suite of `npm run test:kubernetes` plays the last step.
+  assert.match(guide.next('sh'), /^docker compose up/m);
+  assert.deepEqual(guide.unread, []);
+}
+
+if (spawnSync('unshare', ['--net', 'true']).status !== 0) {
+  console.log('NOT RUN: the README and the guide, which need root for a network namespace');
+  process.exit();
+}
+// The reader has set no variable, and npm only tells what concerns this package.
+for (const name of Object.keys(process.env)) {
+  if (/^(NETWORKDB_|CLUSTER_KEY|NODE_ENV$)/.test(name)) Reflect.deleteProperty(process.env, name);
+}
+for (const name of ['audit', 'fund', 'update_notifier'])
+  process.env[`npm_config_${name}`] = 'false';
+process.env['no_proxy'] = `localhost,${process.env['no_proxy'] ?? process.env['NO_PROXY'] ?? ''}`;
+// Without a handler, a signal would end this process and leave the programs running.
+for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(1));
+
+await test('a reader follows the manual', async (t) => {
+  const reader = new Reader();
+  t.after(() => reader.leave());
+  t.afterEach(() => reader.closeTerminals());
+  await reader.sitDown();
+  await t.test('the README', () => followReadme(reader));
+  for (const language of LANGUAGES)
+    await t.test(`the guide, in ${language}`, () => followGuide(reader, language));
+});

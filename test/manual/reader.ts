@@ -1,0 +1,101 @@
+import { execFile, execFileSync } from 'node:child_process';
+import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { promisify } from 'node:util';
+
+import { Child } from '../../testkit/child.ts';
+import { LIMIT_MS } from '../apps/app.ts';
+
+const COMMAND_LIMIT_MS = 300_000;
+/** A machine with loopback and one private address, which leads nowhere. */
+const NETWORK = `ip link set lo up && ip link add eth0 type veth peer name wall &&
+  ip address add 192.168.77.2/24 dev eth0 && ip link set wall up && ip link set eth0 up`;
+const STRICT = '--strict --module nodenext --target es2022 --types node'.split(' ');
+const COMPILER = resolve('node_modules', 'typescript', 'bin', 'tsc');
+const UNCOPIED = /^(\.git|dist|\.test-dist|site)$|(^|\/)node_modules$|\.tgz$/;
+
+export type Language = 'JavaScript' | 'strict TypeScript';
+
+/**
+ * The machine of somebody who follows the manual. The manual's programs use fixed ports, so they run in a network
+ * namespace of their own. Only installs use the real network.
+ */
+export class Reader {
+  /** Holds the clone, in `networkdb`, and the reader's projects beside it. */
+  readonly home = mkdtempSync(join(tmpdir(), 'networkdb-manual-'));
+  readonly #namespace = new Child([
+    'unshare',
+    '--net',
+    'sh',
+    '-c',
+    `${NETWORK} && echo up && exec sleep infinity`,
+  ]);
+  readonly #terminals: Child[] = [];
+
+  /** Copies this repository as a clone has it, and waits for the namespace. */
+  async sitDown(): Promise<void> {
+    cpSync('.', join(this.home, 'networkdb'), {
+      recursive: true,
+      filter: (path) => !UNCOPIED.test(path),
+    });
+    await this.#namespace.prints(/^up$/m, LIMIT_MS);
+  }
+
+  /** Runs a command that needs the registry. @returns all that it printed */
+  async install(folder: string, command: string): Promise<string> {
+    const { stdout, stderr } = await this.#execute(folder, ['sh', '-c', command]);
+    return stdout + stderr;
+  }
+
+  /** Runs a command that must succeed. @returns its standard output */
+  async run(folder: string, command: string): Promise<string> {
+    return (await this.#execute(folder, this.#inNamespace(command))).stdout;
+  }
+
+  /** Starts a command in a terminal of its own. */
+  start(folder: string, command: string, env: Record<string, string> = {}): Child {
+    const cwd = join(this.home, folder);
+    const child = new Child(this.#inNamespace(`exec ${command}`), { cwd, env });
+    this.#terminals.push(child);
+    return child;
+  }
+
+  /** Saves programs under their names, which end in `.mjs`. TypeScript is saved as `.mts`, and compiled to that name. */
+  save(folder: string, programs: Readonly<Record<string, string>>, language: Language): void {
+    const cwd = join(this.home, folder);
+    const names = Object.entries(programs).map(([name, code]) => {
+      rmSync(join(cwd, name), { force: true });
+      const saved = language === 'JavaScript' ? name : name.replace(/\.mjs$/, '.mts');
+      writeFileSync(join(cwd, saved), code);
+      return saved;
+    });
+    if (language === 'JavaScript') return;
+    const types = ['--typeRoots', resolve('node_modules', '@types')];
+    const args = [COMPILER, ...STRICT, ...types, ...names];
+    execFileSync(process.execPath, args, { cwd, stdio: 'inherit' });
+  }
+
+  /** Ends the programs that still run. */
+  async closeTerminals(): Promise<void> {
+    await Promise.all(this.#terminals.splice(0).map((child) => child.stop('SIGKILL')));
+  }
+
+  async leave(): Promise<void> {
+    await Promise.all([this.closeTerminals(), this.#namespace.stop()]);
+    rmSync(this.home, { recursive: true, force: true });
+  }
+
+  #inNamespace(command: string): string[] {
+    return ['nsenter', `--target=${this.#namespace.pid}`, '--net', 'sh', '-c', command];
+  }
+
+  async #execute(
+    folder: string,
+    [program = '', ...args]: readonly string[],
+  ): Promise<{ stdout: string; stderr: string }> {
+    const cwd = join(this.home, folder);
+    mkdirSync(cwd, { recursive: true });
+    return promisify(execFile)(program, args, { cwd, timeout: COMMAND_LIMIT_MS });
+  }
+}
