@@ -32,6 +32,23 @@ const OPTIONS = {
   requiredToBeDocumented: ['Class', 'Interface', 'TypeAlias', 'Function', 'Variable', 'Method'],
 };
 
+/**
+ * Removes each constructor that needs a type which the package does not export. Only the library can call it, and users
+ * get the object from a method. An `@internal` tag would also remove it from the declarations, which must not change.
+ */
+function hideInternalConstructors(project, { Constructor }) {
+  const isInternal = ({ flags, type }) =>
+    !flags.isOptional &&
+    type.type === 'reference' &&
+    type.package === name &&
+    !type.reflection &&
+    !type.refersToTypeParameter;
+  for (const member of project.getReflectionsByKind(Constructor)) {
+    if (member.signatures?.every(({ parameters = [] }) => parameters.some(isInternal)))
+      project.removeReflection(member);
+  }
+}
+
 /** @returns false if an export or an option lacks its description, or a comment has a dead link */
 export async function writeApiReference(folder) {
   const { Application, ReflectionKind, TSConfigReader } = await importTool('typedoc');
@@ -40,6 +57,7 @@ export async function writeApiReference(folder) {
   // Name each module as users import it.
   entries.forEach((entry, at) => (entry.displayName = subpaths[at][0].replace('.', name)));
   const project = app.converter.convert(entries);
+  hideInternalConstructors(project, ReflectionKind);
   app.validate(project);
   for (const type of project.getReflectionsByKind(ReflectionKind.Interface)) {
     if (!type.name.endsWith('Options')) continue;

@@ -18,7 +18,7 @@ import { openPage } from '../support/chromium.ts';
  */
 
 const SCREENSHOTS = process.argv.includes('--screenshots') ? '.test-dist/site-pages' : null;
-const WIDTHS = { laptop: 1_360, phone: 390 };
+const WIDTHS = { laptop: 1_280, phone: 390 };
 const TYPES: Readonly<Record<string, string>> = {
   '.html': 'text/html',
   '.js': 'text/javascript',
@@ -38,7 +38,10 @@ const FAULTS = `(() => {
   const markup = prose.textContent.match(/<!--|-->|<\\/?[a-z]+[ >]|&(lt|gt|amp);|\\]\\(|\\*\\*|\`|\\| -+ \\||\\{@\\w+/g) ?? [];
   const missing = [...page.querySelectorAll('img')].filter((image) => image.naturalWidth === 0);
   const { scrollWidth, clientWidth } = document.documentElement;
+  const mustFit = page.querySelectorAll(clientWidth > 640 ? 'pre' : 'table.sentences');
+  const cutOff = [...mustFit].filter((block) => block.scrollWidth > block.clientWidth + 1);
   return [
+    ...cutOff.map((block) => 'cut off: ' + block.textContent.slice(0, 40)),
     ...markup.map((text) => 'markup shown as text: ' + text),
     ...missing.map((image) => 'a missing picture: ' + image.alt),
     ...(scrollWidth > clientWidth ? ['wider than the screen'] : []),
@@ -91,7 +94,7 @@ async function openSite(t: TestContext) {
   return { call, read, until, visit, resize, photograph };
 }
 
-void test('no page shows markup as text, lacks a picture, or is wider than a phone', async (t) => {
+void test('no page shows markup as text, lacks a picture, or cuts off code or sentences', async (t) => {
   const site = await openSite(t);
   assert.ok(pages.includes('docs/guide.html'));
   const faults: string[] = [];
@@ -109,6 +112,22 @@ void test('no page shows markup as text, lacks a picture, or is wider than a pho
 
   await site.read(`document.querySelector('.vp-doc').append('<!-- given', '<abbr title="x">')`);
   assert.equal((await site.read<string[]>(FAULTS)).length, 2, 'the check finds escaped markup');
+});
+
+void test('a phone shows the default of each common option', async (t) => {
+  const site = await openSite(t);
+  await site.resize(WIDTHS.phone);
+  await site.visit('docs/options.html');
+  const edges = await site.read<number[]>(`[...document.querySelectorAll('.vp-doc td:last-child')]
+    .map((cell) => cell.getBoundingClientRect().right)`);
+  assert.ok(edges.length > 0 && Math.max(...edges) <= WIDTHS.phone);
+});
+
+void test('the reference shows only constructors that a user can call', () => {
+  const hasConstructor = (name: string): boolean =>
+    readFileSync(`site/api/classes/${name}.html`, 'utf8').includes('id="constructor"');
+  assert.equal(hasConstructor('networkdb.Table'), false);
+  assert.equal(hasConstructor('networkdb_simulator.VirtualClock'), true);
 });
 
 void test('the menu is open on a laptop, and the search finds an option', async (t) => {

@@ -11,6 +11,24 @@ const slugify = (heading) =>
     .replace(/[^\p{L}\p{N}_ -]/gu, '')
     .replaceAll(' ', '-');
 
+/** A table with a longer cell than this, beyond its first column, holds sentences. */
+const LONGEST_FIGURE = 40;
+
+/** Marks each table of sentences, and labels its cells with their column, so that a phone can show its rows as blocks. */
+function labelTables({ tokens }) {
+  let table, headings, column;
+  tokens.forEach((token, at) => {
+    const text = tokens[at + 1]?.children?.map(({ content }) => content).join('') ?? '';
+    if (token.type === 'table_open') [table, headings] = [token, []];
+    if (token.type === 'th_open') headings.push(text);
+    if (token.type === 'tr_open') column = 0;
+    if (token.type !== 'td_open') return;
+    if (column > 0 && text.length > LONGEST_FIGURE) table.attrSet('class', 'sentences');
+    if (column > 0 && headings.length > 2) token.attrSet('data-column', headings[column]);
+    column += 1;
+  });
+}
+
 export default {
   title: 'networkdb',
   description:
@@ -25,6 +43,10 @@ export default {
     attrs: { disable: true },
     anchor: { slugify },
     config(markdown) {
+      markdown.core.ruler.push('label-tables', labelTables);
+      // VitePress's own rule drops the attributes of a table.
+      markdown.renderer.rules.table_open = (tokens, at, _options, _env, renderer) =>
+        `<table tabindex="0"${renderer.renderAttrs(tokens[at])}>\n`;
       // Vue would otherwise evaluate double braces in inline code.
       const inline = markdown.renderer.rules.code_inline;
       markdown.renderer.rules.code_inline = (...token) =>
