@@ -4,7 +4,6 @@ import type { Command } from '../testkit/report/command.ts';
 import { InputError, readValues, UsageError } from '../testkit/report/command.ts';
 import { agents } from './commands/agents.ts';
 import { campaignCommand as campaign } from './commands/campaign.ts';
-import { propertyCommand } from './commands/property.ts';
 import { rotations } from './commands/rotations.ts';
 import { speed } from './commands/speed.ts';
 import { trace } from './commands/trace.ts';
@@ -14,7 +13,6 @@ import { writes } from './commands/writes.ts';
 
 const COMMANDS: readonly Command[] = [
   campaign,
-  propertyCommand,
   ...BOARDS.map(boardCommand),
   agents,
   rotations,

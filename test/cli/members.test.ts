@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { json } from '../../src/networkdb/index.ts';
+import { VERSION } from '../../src/runtime/index.ts';
 import { Cluster } from '../../testkit/cluster.ts';
 import { runCommand } from '../support/command.ts';
 import { RawPeer } from '../../testkit/peers/raw-peer.ts';
@@ -37,7 +38,7 @@ test('members report their status, and the command does not join the cluster', a
       return { name, state, entries, missingEntries, version };
     }),
     ['d1', 'd2', 'd3'].map((name) => {
-      return { name, state: 'alive', entries: 3, missingEntries: 0, version: '0.4.0' };
+      return { name, state: 'alive', entries: 3, missingEntries: 0, version: VERSION };
     }),
   );
   assert.ok(members.every(({ upMs }) => Number(upMs) >= 5_000));

@@ -105,15 +105,3 @@ slow('a campaign with a broken rule prints a command that reproduces the failure
   assert.deepEqual([part.code, isNoticed], [0, true]);
   assert.match(String(again), /--keep 1 --break 'a close leaves the tickers running'$/);
 });
-
-slow('npm run test:property runs the campaign with its own option names', async () => {
-  const missing = ['--break', 'next tick', '--no-shrink'];
-  const [whole, broken, refused] = await Promise.all([
-    sim('property', '--runs', '1', '--seed', '9'),
-    sim('property', '--runs', '3', '--seed', '1', ...missing),
-    sim('property', '--runs', 'none'),
-  ]);
-  assert.deepEqual([whole.code, /^1 run, 0 failed/.test(whole.out)], [0, true]);
-  assert.match(broken.out, /^noticed after \d runs: tombstones are forgotten with the next tick/);
-  assert.deepEqual([refused.code, /^--runs must be an integer/.test(refused.err)], [2, true]);
-});

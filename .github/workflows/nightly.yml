@@ -1,0 +1,33 @@
+# Plays campaign seeds that no earlier run has played. A failure prints the command that repeats it.
+name: Nightly campaign
+
+on:
+  schedule:
+    - cron: '17 2 * * *'
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  campaign:
+    name: ${{ matrix.name }}
+    runs-on: ubuntu-latest
+    timeout-minutes: 180
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - name: this release
+            options: --seeds 3000
+          - name: with earlier releases
+            options: --seeds 1000 --mixed
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 20
+      - run: npm ci
+      - run: npm run sim -- campaign --seed "$((GITHUB_RUN_NUMBER * 10000))" --jobs 4 ${{ matrix.options }}

@@ -1,0 +1,63 @@
+// What a release must have. Each check returns a line for each problem.
+import { spawnSync } from 'node:child_process';
+import { readdirSync, readFileSync } from 'node:fs';
+
+const FIGURES = 'docs/performance.md';
+/** Makes a command read its arguments without measuring anything. */
+const DRY_RUN = { bench: '--list', sim: '--help' };
+/** In test/golden/, these are code and reports, which may change. The rest are samples of releases. */
+const NO_SAMPLES = [':!*.ts', ':!test/golden/api', ':!test/golden/public-names.json'];
+
+/** The name of a release in the changelog and in testkit/released.ts: 0.4 for 0.4.0, and 0.4.1 for itself. */
+const nameOf = (version) => version.replace(/\.0$/, '');
+
+/** @returns what the program printed, and whether it succeeded */
+function attempt(program, ...args) {
+  const { status, stdout, stderr } = spawnSync(program, args, { encoding: 'utf8' });
+  return { isFine: status === 0, text: `${stdout}${stderr}`.trim() };
+}
+
+export function changelogProblems(version) {
+  const [, newest = ''] = readFileSync('CHANGELOG.md', 'utf8').split(/^## /m);
+  const [heading] = newest.split('\n', 1);
+  if (heading !== nameOf(version))
+    return [`CHANGELOG.md must begin with "## ${nameOf(version)}", not with "## ${heading}"`];
+  return /^- /m.test(newest) ? [] : [`CHANGELOG.md lists no change under ${heading}`];
+}
+
+/** @param commits - the commit of each earlier release, by its name */
+export function sampleProblems(version, commits) {
+  const untested = readdirSync('test/golden/wire')
+    .map((file) => file.replace(/\.json$/, ''))
+    .filter((other) => other !== version && other.endsWith('.0') && !(nameOf(other) in commits))
+    .map((other) => `testkit/released.ts lacks the commit of ${nameOf(other)}`);
+  const [newest, commit] = Object.entries(commits).at(-1);
+  const diff = ['diff', '--name-only', '--no-renames', '--diff-filter=MD', commit];
+  const changed = attempt('git', ...diff, '--', 'test/golden', ...NO_SAMPLES);
+  const tests = attempt(process.execPath, '.test-dist/test/run.js', 'golden/');
+  return [
+    ...(nameOf(version) in commits ? [`${version} is already released`] : []),
+    ...untested,
+    ...(changed.text === ''
+      ? []
+      : [`the samples of ${newest} must stay as they were: ${changed.text}`]),
+    ...(tests.isFine ? [] : ['the samples do not fit the code: run npm test -- golden/']),
+  ];
+}
+
+/** Finds commands on the page of figures whose script, options or rows no longer exist. */
+export function figureProblems() {
+  const { scripts } = JSON.parse(readFileSync('package.json', 'utf8'));
+  const commands = [
+    ...readFileSync(FIGURES, 'utf8').matchAll(/npm run (\S+?)(?: -- ([^`#\n]*?))?(?= *[`#\n])/g),
+  ];
+  if (commands.length === 0) return [`${FIGURES} has no commands`];
+  return commands.flatMap(([command, script, args = '']) => {
+    if (!(script in scripts)) return `${FIGURES}: ${command}: package.json has no such script`;
+    if (!(script in DRY_RUN)) return [];
+    const [program] = /\.test-dist\S+$/.exec(scripts[script]);
+    const words = args.split(' ').filter((word) => word !== '');
+    const { isFine, text } = attempt(process.execPath, program, ...words, DRY_RUN[script]);
+    return isFine ? [] : `${FIGURES}: ${command}: ${text.split('\n', 1)[0]}`;
+  });
+}

@@ -1,0 +1,63 @@
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { appendFileSync, cpSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import type { TestContext } from 'node:test';
+import { pathToFileURL } from 'node:url';
+
+import { VERSION } from '../../src/runtime/version.ts';
+import { slow } from '../support/slow.ts';
+import { NEEDS_UNIX } from '../support/systems.ts';
+
+/* The checks of `npm run release`, each in a copy of the files that it reads. */
+
+function copyOf(t: TestContext, ...paths: string[]): string {
+  const folder = mkdtempSync(join(tmpdir(), 'release-'));
+  t.after(() => rmSync(folder, { recursive: true }));
+  for (const path of paths) cpSync(path, join(folder, path), { recursive: true });
+  return folder;
+}
+
+/** Calls a function of scripts/release/ in a folder. @returns its problems, one per line */
+function call(folder: string, script: string, expression: string): string {
+  const url = pathToFileURL(resolve('scripts', 'release', script)).href;
+  const code = `import * as script from '${url}'; console.log((script.${expression} ?? []).join('\\n'));`;
+  const options = { cwd: folder, encoding: 'utf8' } as const;
+  return execFileSync(process.execPath, ['--input-type=module', '-e', code], options).trim();
+}
+
+slow('every place names the same version, and a release sets them all', (t) => {
+  const pages = ['README.md', 'docs/guide.md'];
+  const folder = copyOf(t, 'package.json', 'package-lock.json', 'src/runtime/version.ts', ...pages);
+  assert.equal(call(folder, 'version.js', `versionProblems('${VERSION}')`), '');
+  assert.equal(call(folder, 'version.js', "versionProblems('9.1.0')").split('\n').length, 5);
+  call(folder, 'version.js', "setVersion('9.1.0')");
+  assert.equal(call(folder, 'version.js', "versionProblems('9.1.0')"), '');
+});
+
+slow('a release needs the first section of the changelog, with a change in it', (t) => {
+  const folder = copyOf(t);
+  const problems = (text: string): string => {
+    writeFileSync(join(folder, 'CHANGELOG.md'), text);
+    return call(folder, 'checks.js', "changelogProblems('9.1.0')");
+  };
+  assert.equal(problems('## 9.1\n\n- A change.\n'), '');
+  assert.match(problems('## 9.0\n\n- A change.\n'), /must begin with "## 9.1"/);
+  assert.match(problems('## 9.1\n\n## 9.0\n\n- A change.\n'), /lists no change/);
+});
+
+slow("a figure's command is refused if its script, option or row is gone", NEEDS_UNIX, (t) => {
+  const folder = copyOf(t, 'package.json', 'docs/performance.md');
+  symlinkSync(resolve('.test-dist'), join(folder, '.test-dist'));
+  const page = join(folder, 'docs/performance.md');
+  writeFileSync(page, 'npm run bench -- --rows aes-gcm # fine\n');
+  appendFileSync(
+    page,
+    '`npm run gone`\nnpm run bench -- --rows gone\nnpm run sim -- rapid --gone\n',
+  );
+  assert.match(
+    call(folder, 'checks.js', 'figureProblems()'),
+    /^.*no such script\n.*no row matches gone\n.*--gone.*$/,
+  );
+});
