@@ -38,7 +38,7 @@ export class Network {
   readonly name: string;
   /**
    * Resolves when the initial sync ends, or rejects with `ERR_CLOSED` if the node closes first.
-   * Unreachable members do not fail it: later sync rounds fetch their entries.
+   * It also resolves if no member could send the tables. To wait until this member has them, use {@link Network.ready}.
    */
   readonly synced: Promise<void>;
   readonly #engine: TableEngine;
@@ -71,13 +71,16 @@ export class Network {
   /**
    * Whether this member acts for the network. It is `joining` until it has the tables of a ready member, or knows that
    * it is among the first. Until then it reads, writes and sends, but owns no keys and runs no tasks.
+   *
+   * Use this for a health check. To wait, use {@link Network.ready}.
    */
   get standing(): Standing {
     return this.#standing.value;
   }
 
   /**
-   * Waits until this member is no longer joining.
+   * Waits until this member is no longer joining. Use this before you serve requests; `joinCluster()` does it for you.
+   * To look without waiting, use {@link Network.standing}.
    *
    * @param wait - by default there is no timeout
    * @throws TimeoutError `ERR_TIMEOUT`, which says why it is still joining; the signal's reason
@@ -89,12 +92,18 @@ export class Network {
     return this.#standing.ready(wait);
   }
 
-  /** Whether the initial sync with the network's members has ended. */
+  /**
+   * Whether the initial sync with the network's members has ended, with or without the tables. To know whether this
+   * member may serve, use {@link Network.standing}.
+   */
   get isSynced(): boolean {
     return this.#standing.isSynced;
   }
 
-  /** Whether the network has other members, but none could send its tables yet. The node keeps asking them. */
+  /**
+   * Whether the network has other members, but none could send its tables yet. The node keeps asking them. That is only
+   * one of the reasons why a member is not ready: to know whether it may serve, use {@link Network.standing}.
+   */
   get lacksTables(): boolean {
     return this.#standing.lacksTables;
   }
@@ -243,7 +252,9 @@ export class Network {
   }
 
   /**
-   * Leaves the network at once. The last member raises `WARN_LASTING_LOST` if no file keeps the lasting entries.
+   * Leaves this one network at once, while the node keeps running. To end the node, use `db.stop()`.
+   *
+   * The last member raises `WARN_LASTING_LOST` if no file keeps the lasting entries.
    * A `flush()` that still waits rejects with `ERR_NETWORK_NOT_JOINED`.
    *
    * @throws StateError `ERR_NETWORK_NOT_JOINED`, `ERR_CLOSED`

@@ -157,7 +157,8 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
   }
 
   /**
-   * Starts a node and binds its sockets. It is a single-node cluster until it joins.
+   * Starts a node and binds its sockets. It is a single-node cluster until it joins. Most services use
+   * `joinCluster()` instead, which also joins the cluster and a network.
    *
    * If the environment variable `NETWORKDB_SEEDS` is set, the node joins automatically, like
    * `join(env('NETWORKDB_SEEDS'))` with `networkdb/discovery`. It also reads `NETWORKDB_SILENT_SEEDS`. Any `runtime`
@@ -263,7 +264,8 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
   }
 
   /**
-   * Joins a cluster by contacting some of its members.
+   * Joins a cluster by contacting some of its members. Use this to give a node its seeds, and to change them later.
+   * A node from `joinCluster()` has already joined.
    *
    * The targets are remembered, and contacted again if they later go missing. The next `join` or
    * `setBootstrap` replaces them.
@@ -307,8 +309,10 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
   }
 
   /**
-   * Changes the seeds at run time. Seeds that are not members are contacted now, and again every
-   * `rejoin.bootstrapIntervalMs`. They replace the targets of the last `join`.
+   * Replaces the seeds without waiting for an answer. Prefer {@link NetworkDB.join}, which says whether a seed answered,
+   * and can follow a source of seeds.
+   *
+   * Seeds that are not members are contacted now, and again every `rejoin.bootstrapIntervalMs`.
    *
    * @param targets - same format as for `join`; may be empty; the list is copied
    * @throws StateError with `ERR_ARGUMENT_INVALID` (nothing has changed), `ERR_LEFT` or `ERR_CLOSED`
@@ -473,6 +477,8 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
   }
 
   /**
+   * Leaves the cluster, but keeps the sockets open. To end a node, use {@link NetworkDB.stop}, which calls this.
+   *
    * Refuses new calls, and gives the running ones up to half the timeout; their handlers can still write.
    * Makes sure that a member that stays holds all lasting entries. Then announces that this node is leaving,
    * and waits for the message to spread. Peers drop its other entries. The last member of a network raises
@@ -494,7 +500,8 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
   }
 
   /**
-   * Closes all sockets, streams, timers, watches and waits without notifying peers. Idempotent.
+   * Closes all sockets, streams, timers, watches and waits without notifying peers. Idempotent. To end a node, use
+   * {@link NetworkDB.stop}, which first hands the data over and tells the others.
    *
    * Waits for a leave in progress first. Without a leave, peers detect this node as failed.
    * Never rejects: changes that `tables.file` could not take raise `WARN_TABLES_FILE`.
@@ -507,8 +514,8 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
   }
 
   /**
-   * Stops the node in order: drains, awaits the callback and running cron jobs, leaves and closes. Each step runs even
-   * if an earlier one fails. Call it from your signal handler; the library installs none.
+   * Use this to end a node. It drains, awaits the callback and running cron jobs, leaves and closes, in that order.
+   * Each step runs even if an earlier one fails. Call it from your signal handler; the library installs none.
    *
    * Jobs get 10 s. While a member is joining, the leave gets 15 s more to hand over the lasting entries.
    *

@@ -392,7 +392,11 @@ export class Table<T> {
     return subscribe(this.#parts.state, source, listener, options.signal);
   }
 
-  /** Whether both handles read the same entries in the same way, so that one watch can serve both. */
+  /**
+   * Whether both handles read the same entries in the same way, so that the gateway can serve both with one watch.
+   *
+   * @hidden
+   */
   readsLike(other: Table<unknown>): boolean {
     return (
       #codec in other &&
