@@ -66,6 +66,7 @@ export class SimProcess {
   #pausedUntil = -Infinity;
   #ownTimers = 0;
 
+  /** @hidden */
   constructor(parts: ProcessParts) {
     const { name, host, network, names, seed, trace } = parts;
     this.name = name;
@@ -283,6 +284,7 @@ export class SimNode extends SimProcess {
   #db: NetworkDB | null = null;
   #port: number | null = null;
 
+  /** @hidden */
   constructor(parts: ProcessParts, config: NetworkDBOptions) {
     super(parts);
     this.config = config;

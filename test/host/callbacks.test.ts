@@ -10,7 +10,7 @@ import { sessionStore } from '../../src/express-session/index.ts';
 import { Gateway } from '../../src/gateway/gateway.ts';
 import type { GatewayOptions } from '../../src/gateway/index.ts';
 import type { TableCodec } from '../../src/index.ts';
-import { bytes, json, utf8 } from '../../src/index.ts';
+import { bytes, joinCluster, json, utf8 } from '../../src/index.ts';
 import { Kubernetes } from '../../src/kubernetes/index.ts';
 import { Leases } from '../../src/kubernetes/leases.ts';
 import type { MemberlistDelegates } from '../../src/memberlist/public.ts';
@@ -269,6 +269,19 @@ const ROWS: Record<string, Row> = {
         yield [addressOf(stage.db)];
       });
       await stage.world.sleep(31_000);
+      await db.close();
+    },
+  },
+  'JoinClusterOptions.seeds': {
+    answer: [],
+    isPartOfCall: true,
+    register: (stage, find) => async () => {
+      const seeds = async function* (): AsyncGenerator<string[]> {
+        yield await Promise.resolve<never>(find());
+        yield [addressOf(stage.db)];
+      };
+      const options = { ...stage.options(), seeds, timeoutMs: 31_000 };
+      const { db } = await joinCluster('app', options);
       await db.close();
     },
   },

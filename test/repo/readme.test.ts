@@ -22,6 +22,7 @@ import { NEEDS_UNIX } from '../support/systems.ts';
  */
 
 const FOLDER = join('.test-dist', 'readme');
+const CALL = /joinCluster\('shop'(?:, {(.*)})?\)/;
 const TIME_LIMIT_MS = 30_000;
 
 const documents = readFiles(['README.md', 'docs'], ['.md']);
@@ -60,22 +61,19 @@ interface Pasted {
 /**
  * Saves a page's program, with ports that no other test uses. test/manual/ runs the programs unchanged.
  *
- * @param call - code to run in place of the call of `joinCluster()`
+ * @param more - further options for `joinCluster()`, as code
  * @returns a function that starts the program
  */
-async function paste(page: string, call?: string): Promise<(...args: string[]) => Pasted> {
+async function paste(page: string, more = ''): Promise<(...args: string[]) => Pasted> {
   const text = documents.find(({ path }) => path === page)?.text ?? '';
   const from = Math.min(await freePort(), 65_500);
   const options = JSON.stringify({ bindPorts: { from, to: from + 7 }, label: `pasted-${from}` });
   const code = /^```js\n([\s\S]*?)^```$/m.exec(text)?.[1] ?? '';
-  assert.ok(code.includes("joinCluster('shop')"));
+  assert.ok(CALL.test(code));
   const path = join(FOLDER, `pasted-${from}.mjs`);
   mkdirSync(FOLDER, { recursive: true });
   const module = runnableModule({ where: page, code, isRunnable: true }, '..');
-  writeFileSync(
-    path,
-    module.replace("joinCluster('shop')", call ?? `joinCluster('shop', ${options})`),
-  );
+  writeFileSync(path, module.replace(CALL, `joinCluster('shop', { ...${options}, ${more} $1 })`));
   return (...args) => {
     const child = spawn(process.execPath, ['--no-warnings', path, ...args], {
       stdio: ['ignore', 'pipe', 'inherit'],
@@ -148,9 +146,11 @@ slow('the service of the guide refuses bad requests, and serves no HTML', NEEDS_
 });
 
 slow('the service of the guide answers /ready while it is joining', NEEDS_UNIX, async (t) => {
-  const [start, port] = [await paste('docs/guide.md', 'new Promise(() => {})'), await freePort()];
+  const silent =
+    "allowUnencrypted: true, bindAddress: '127.0.0.1', seeds: async function* () { await new Promise(() => {}); },";
+  const [start, port] = [await paste('docs/guide.md', silent), await freePort()];
   const { child } = start(`${port}`);
-  t.after(() => child.kill());
+  t.after(() => child.kill('SIGKILL'));
   let answer: Response | null = null;
   while (answer === null) {
     assert.equal(child.exitCode ?? child.signalCode, null);
