@@ -49,10 +49,14 @@ const MAY_IMPORT_NODE_RUNTIME = [
   'kubernetes',
 ];
 
-/** Files that may too: the simulator needs the real event loop, a hash for its trace, and to print warnings. */
-const NODE_RUNTIME_FILES = ['simulate', 'trace', 'arguments'].map(
-  (name) => `src/simulator/${name}.ts`,
-);
+/**
+ * Files that may too. The simulator needs the real event loop, a hash for its trace, and to print warnings. The session
+ * store formats a cookie's date, and reads no clock there.
+ */
+const NODE_RUNTIME_FILES = [
+  ...['simulate', 'trace', 'arguments'].map((name) => `src/simulator/${name}.ts`),
+  'src/express-session/cookies.ts',
+];
 
 const NODE_RUNTIME = 'src/runtime/node/';
 /** HTTP/2 and WebSockets have separate entry points, so that they load only when needed. */
