@@ -1,6 +1,6 @@
 import type { Member } from '../memberlist/index.ts';
 import type { NetworkDB } from '../networkdb/index.ts';
-import { formatAddress, printable } from '../runtime/index.ts';
+import { asObserver, formatAddress, printable } from '../runtime/index.ts';
 
 /** An event in the cluster. */
 export interface Happening {
@@ -27,7 +27,10 @@ export class Timeline {
     db.on('messagesLost', ({ from, to, reason }) => {
       this.#keep('messagesLost', `from ${from} to ${to}: ${reason}`);
     });
-    db.on('warning', ({ code, message }) => this.#keep(code, message));
+    db.on(
+      'warning',
+      asObserver(({ code, message }) => this.#keep(code, message)),
+    );
   }
 
   /** The newest first. */

@@ -12,6 +12,7 @@ export {
   sharedAddress,
   sharedAddressText,
 } from './network/address.ts';
+export { asObserver, isObserver } from './host/observers.ts';
 export { isOutage } from './network/outage.ts';
 export type { Clock, Timer } from './time/clock.ts';
 export { Validator } from './config.ts';

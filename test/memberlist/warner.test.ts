@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { diagnostics } from '../../src/diagnostics/index.ts';
 import { NetworkDB } from '../../src/index.ts';
 import { Warnings } from '../../src/memberlist/warnings.ts';
 import { createMemoryRuntime } from '../../src/simulator/index.ts';
@@ -18,16 +19,19 @@ test('a warning holds back its own repetition, but not another problem with the 
   ]);
 });
 
-test('without a logger or a listener, each problem is printed once, also if two share a code', async (t) => {
+test('without a logger or a listener of the user, each problem is printed once, also if two share a code', async (t) => {
   const cluster = new MemberCluster();
   const memory = createMemoryRuntime({ network: cluster.network, host: '10.0.0.1', seed: 1 });
   const { clock, entropy, random, transport } = memory;
   const db = await cluster.settle(
     NetworkDB.create({ bindAddress: '10.0.0.1', runtime: { clock, entropy, random, transport } }),
   );
+  diagnostics(db);
   const printed = t.mock.method(process, 'emitWarning', () => undefined);
   for (const text of ['10.0.0.7 is silent', '10.0.0.18 is silent', 'the lookup failed'])
     db.warn('WARN_JOINING', text);
+  db.on('warning', () => undefined);
+  db.warn('WARN_JOINING', 'somebody listens');
   printed.mock.restore();
   assert.equal(printed.mock.callCount(), 2);
   await cluster.settle(db.close());

@@ -47,7 +47,8 @@ type AnyListener = (...args: unknown[]) => void;
 export class Listeners<Events extends { [Name in keyof Events]: unknown[] }> {
   /** Each listener with its guarded form. */
   readonly #byName = new Map<keyof Events, Map<object, AnyListener>>();
-  readonly #observers = new WeakSet<object>();
+  /** The library's own listeners, and whether each passes the event on to a user. */
+  readonly #observers = new WeakMap<object, () => boolean>();
   readonly #taps = new Set<EventTap>();
   readonly #onThrow: (event: keyof Events, error: unknown) => void;
 
@@ -62,9 +63,13 @@ export class Listeners<Events extends { [Name in keyof Events]: unknown[] }> {
     this.#byName.set(name, listeners.set(listener, call));
   }
 
-  /** Adds a listener of the library's own, which shows the user nothing. */
-  observe<Name extends keyof Events>(name: Name, listener: Listener<Events[Name]>): void {
-    this.#observers.add(listener);
+  /** Adds a listener of the library's own. @param isPassedOn - whether it hands the event to a user's listener */
+  observe<Name extends keyof Events>(
+    name: Name,
+    listener: Listener<Events[Name]>,
+    isPassedOn: () => boolean = () => false,
+  ): void {
+    this.#observers.set(listener, isPassedOn);
     this.on(name, listener);
   }
 
@@ -88,7 +93,9 @@ export class Listeners<Events extends { [Name in keyof Events]: unknown[] }> {
   isHeard(name: keyof Events): boolean {
     return (
       this.#taps.size > 0 ||
-      [...(this.#byName.get(name)?.keys() ?? [])].some((each) => !this.#observers.has(each))
+      [...(this.#byName.get(name)?.keys() ?? [])].some(
+        (each) => this.#observers.get(each)?.() ?? true,
+      )
     );
   }
 

@@ -1,7 +1,7 @@
 import { EventEmitter } from 'node:events';
 
 import type { Listener } from '../../../memberlist/index.ts';
-import { closedError, guarded } from '../../../runtime/index.ts';
+import { closedError, guarded, isObserver } from '../../../runtime/index.ts';
 import type { TableEngine } from './engine.ts';
 import type { NetworkDBEventMap } from './event-map.ts';
 import { checkListener } from './event-map.ts';
@@ -20,8 +20,8 @@ interface Subscription {
 export interface EventSource {
   /** Called with each listener that is added. @throws StateError `ERR_CLOSED` */
   assertOpen(): void;
-  /** Starts or stops handing an event to `deliver`. */
-  subscribe(name: Name, deliver: AnyListener): void;
+  /** Starts or stops handing an event to `deliver`. `isHeard` says whether a listener of the user gets it. */
+  subscribe(name: Name, deliver: AnyListener, isHeard: () => boolean): void;
   unsubscribe(name: Name, deliver: AnyListener): void;
   /** Reports an error that a listener threw. */
   threw(name: Name, error: unknown): void;
@@ -35,8 +35,8 @@ export function eventSource(engine: TableEngine): EventSource {
       state.life.assertOpen();
       if (state.life.isClosing) throw closedError();
     },
-    subscribe(name, deliver) {
-      listeners.on(name, deliver);
+    subscribe(name, deliver, isHeard) {
+      listeners.observe(name, deliver, isHeard);
       if (name === 'converged') convergence.start((event) => listeners.emit(name, event));
     },
     unsubscribe(name, deliver) {
@@ -131,7 +131,7 @@ export class NodeEmitter extends EventEmitter {
     };
     const subscription = { deliver, calls };
     this.#subscriptions.set(name, subscription);
-    this.#source.subscribe(name, deliver);
+    this.#source.subscribe(name, deliver, () => !this.rawListeners(name).every(isObserver));
     return subscription;
   }
 
