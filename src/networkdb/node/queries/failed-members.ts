@@ -10,6 +10,10 @@ import type { Uses } from '../../replica/context.ts';
  * - one that arrived up to two minutes earlier and is clearly younger, because an orchestrator starts
  *   the new process first. Members that started together never replace each other.
  *
+ * A newcomer that takes the place of a member that has left replaces no failed one. It takes the place that it
+ * resembles most, by name, address and hostname. If that does not decide, a recent leave comes before a failure,
+ * because a needless alert costs less than a hidden failure.
+ *
  * Majorities use only the first rule, since a mistake there loses writes.
  */
 
@@ -27,13 +31,22 @@ export interface FailedMember {
   readonly isReplaced: boolean;
 }
 
-type Context = Uses<'clock' | 'localName' | 'nodes' | 'replica'>;
+type Context = Uses<'clock' | 'localName' | 'nodes' | 'options' | 'replica'>;
+
+/** The place of a member that has failed or left. */
+interface Place {
+  readonly address: string;
+  readonly hostname: string;
+  readonly at: number;
+  isReplaced: boolean;
+}
 
 /** The failed members that this node remembers. */
 export class FailedMembers {
   readonly #state: Context;
   /** By name, oldest first. */
-  readonly #failures = new Map<string, { address: string; at: number; isReplaced: boolean }>();
+  readonly #failures = new Map<string, Place>();
+  readonly #leaves = new Map<string, Place>();
   /** The latest newcomers that have replaced nobody yet, oldest first. */
   #spare: { readonly name: string; readonly at: number }[];
 
@@ -46,13 +59,9 @@ export class FailedMembers {
     // A member that returns after it was replaced is one more, like a newcomer.
     const own = this.#failures.get(member.name);
     this.#failures.delete(member.name);
-    if (own?.isReplaced === false) return;
-    const open = [...this.#failures].filter(([, { isReplaced }]) => !isReplaced);
-    const [, failure] =
-      open.find(([, { address }]) => address === formatAddress(member)) ??
-      open.findLast(([name]) => this.#state.nodes.isFailed(name)) ??
-      [];
-    if (failure !== undefined) failure.isReplaced = true;
+    if (this.#leaves.delete(member.name) || own?.isReplaced === false) return;
+    const place = this.#placeFor(member);
+    if (place !== undefined) place.isReplaced = true;
     else this.#spare.push({ name: member.name, at: this.#state.clock.now() });
     if (this.#spare.length > MAX_SPARE) this.#spare.shift();
   }
@@ -68,13 +77,17 @@ export class FailedMembers {
       .map(({ name }) => ({ name, start: startOf(nodes.get(name)?.metadata ?? NO_BYTES) ?? 0 }))
       .filter(({ start }) => start > since + GENERATION_MS)
       .sort((a, b) => b.start - a.start);
+    // A short-lived member that has replaced nobody, such as a job, leaves no place to fill.
+    const isVisitor =
+      !hasFailed && this.#spare.some((one) => one.name === member.name && at - one.at < SURGE_MS);
     this.#spare = spare.filter(({ name }) => name !== successor?.name);
-    if (!hasFailed) return;
-    const isReplaced = successor !== undefined;
-    this.#failures.delete(member.name);
-    this.#failures.set(member.name, { address: formatAddress(member), at, isReplaced });
-    const [oldest = ''] = this.#failures.keys();
-    if (this.#failures.size > MAX_FAILURES) this.#failures.delete(oldest);
+    const places = hasFailed ? this.#failures : this.#leaves;
+    const { hostname } = profileOf(member.metadata);
+    const isReplaced = successor !== undefined || isVisitor;
+    places.delete(member.name);
+    places.set(member.name, { address: formatAddress(member), hostname, at, isReplaced });
+    const [oldest = ''] = places.keys();
+    if (places.size > MAX_PLACES) places.delete(oldest);
   }
 
   /** Those that nobody has replaced first, then the latest first. */
@@ -82,9 +95,9 @@ export class FailedMembers {
     const now = this.#state.clock.now();
     return [...this.#failures]
       .filter(([name]) => this.#state.nodes.isFailed(name))
-      .map(([name, { at, ...failure }]) => {
+      .map(([name, { address, at, isReplaced }]) => {
         const { hostname, tags } = profileOf(this.#state.nodes.get(name)?.metadata ?? NO_BYTES);
-        return { name, hostname, tags, ...failure, agoMs: Math.round(now - at) };
+        return { name, hostname, tags, address, isReplaced, agoMs: Math.round(now - at) };
       })
       .sort((a, b) => Number(a.isReplaced) - Number(b.isReplaced) || a.agoMs - b.agoMs);
   }
@@ -97,6 +110,28 @@ export class FailedMembers {
     this.#state.replica.depart(record);
     return true;
   }
+
+  /** The open place that a newcomer fills, if there is any. */
+  #placeFor(member: Member): Place | undefined {
+    const { clock, nodes, options } = this.#state;
+    const [address, { hostname }] = [formatAddress(member), profileOf(member.metadata)];
+    // A failed member counts as left once a new process, probably this one, has taken its address.
+    const failures = [...this.#failures]
+      .filter(([name, place]) => nodes.isFailed(name) || place.address === address)
+      .map(([, place]) => place);
+    const leaves = [...this.#leaves].filter(([name]) => nodes.get(name)).map(([, place]) => place);
+    const isRecent = ({ at }: Place): boolean => clock.now() - at < options.reapEntryMs;
+    const open = [
+      ...leaves.filter((it) => !isRecent(it)),
+      ...failures,
+      ...leaves.filter(isRecent),
+    ].filter(({ isReplaced }) => !isReplaced);
+    return (
+      open.findLast((place) => place.address === address) ??
+      open.findLast((place) => hostname !== '' && place.hostname === hostname) ??
+      open.at(-1)
+    );
+  }
 }
 
 /** How long before a failure its replacement may have arrived. */
@@ -104,4 +139,4 @@ const SURGE_MS = 120_000;
 /** How much later than the failed member such a replacement must have started. */
 const GENERATION_MS = 60_000;
 const MAX_SPARE = 100;
-const MAX_FAILURES = 1_000;
+const MAX_PLACES = 1_000;
