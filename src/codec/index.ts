@@ -16,6 +16,7 @@ export * from './tables/comparison.ts';
 export type { SerialRange, SpaceMemory, TableMemory } from './tables/memory.ts';
 export { serialRangesOf } from './tables/memory.ts';
 export * from './tables/direct-packet.ts';
+export * from './tables/join-note.ts';
 export * from './tables/link-writes.ts';
 export * from './tables/space.ts';
 export * from './bytes/bytes.ts';

@@ -91,6 +91,7 @@ export class Memberlist implements AsyncDisposable {
         if (record === undefined) done();
         else parts.pinger.ping(record, timeoutMs, done);
       },
+      pushPull: (member, done) => parts.pushPull.runNow(member, done),
       silentMembers: () => parts.rollCall.silentMembers(),
     };
   }

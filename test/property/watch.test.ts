@@ -116,7 +116,10 @@ slow('a watch reader always ends up with the contents of the table', () => {
         if (s.op === 'erase' && 'key' in s) write(s.owner, s.key, true);
         if (s.op === 'many') for (let i = 0; i < 200; i += 1) write(record.name, `m${i}`);
         if (s.op === 'fail' && record.state === 'active') state.replica.fail(record);
-        if (s.op === 'return' && record.state !== 'active') state.replica.activate(record);
+        if (s.op === 'return' && record.state !== 'active') {
+          state.replica.activate(record);
+          state.replica.show(record.name);
+        }
         if (s.op === 'depart' && record.state !== 'left') state.replica.depart(record);
         if (s.op === 'detach') state.replica.detach(record.name, 'n', (time += 1));
         if (s.op === 'sweep') Array.from(state.store.sweep());

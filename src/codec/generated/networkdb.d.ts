@@ -406,6 +406,81 @@ export namespace networkdb {
     }
 
     /**
+     * Properties of a JoinNote.
+     * @deprecated Use networkdb.JoinNote.$Properties instead.
+     */
+    interface IJoinNote extends networkdb.JoinNote.$Properties {
+    }
+
+    /** Represents a JoinNote. */
+    class JoinNote {
+
+        /**
+         * Constructs a new JoinNote.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: networkdb.JoinNote.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** JoinNote note. */
+        note: number;
+
+        /** JoinNote lTime. */
+        lTime: (number|Long);
+
+        /** JoinNote nodeName. */
+        nodeName: string;
+
+        /** JoinNote networkId. */
+        networkId: string;
+
+        /**
+         * Encodes the specified JoinNote message. Does not implicitly {@link networkdb.JoinNote.verify|verify} messages.
+         * @param message JoinNote message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: networkdb.JoinNote.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a JoinNote message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {networkdb.JoinNote & networkdb.JoinNote.$Shape} JoinNote
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): networkdb.JoinNote & networkdb.JoinNote.$Shape;
+    }
+
+    namespace JoinNote {
+
+        /** Properties of a JoinNote. */
+        interface $Properties {
+
+            /** JoinNote note */
+            note?: (number|null);
+
+            /** JoinNote lTime */
+            lTime?: (number|Long|null);
+
+            /** JoinNote nodeName */
+            nodeName?: (string|null);
+
+            /** JoinNote networkId */
+            networkId?: (string|null);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a JoinNote. */
+        type $Shape = networkdb.JoinNote.$Properties;
+    }
+
+    /**
      * Properties of a TableEvent.
      * @deprecated Use networkdb.TableEvent.$Properties instead.
      */

@@ -25,6 +25,9 @@ export const GOSSIP_TYPE = {
   /** Sent only to members that advertise support. */
   comparison: 18,
   direct: 19,
+  attachmentsQuestion: 20,
+  attachmentsAnswer: 21,
+  joinNote: 22,
 } as const;
 
 /** A known GossipMessage type. */

@@ -37,6 +37,8 @@ export interface Bearings {
   afterNameCheck(done: () => void): void;
   /** Pings a member. `done` is called when it has answered or the time is up. */
   roundTrip(member: string, timeoutMs: number, done: () => void): void;
+  /** Runs a push/pull with a member now. `done` is told whether the member's state has been handed over. */
+  pushPull(member: string, done: (hasSucceeded: boolean) => void): void;
   /** The members that missed the latest roll call. From the first call on, every suspicion starts one. */
   silentMembers(): ReadonlySet<string>;
 }

@@ -201,6 +201,13 @@ export class PushPull {
     if (this.#ticker !== null && this.#comparing.mayInclude(member.facts)) this.#round(member);
   }
 
+  /** Runs an exchange with a member beside the periodic rounds. */
+  runNow(name: string, done: (hasSucceeded: boolean) => void): void {
+    const member = this.#context.table.get(name);
+    if (member === undefined || !isLivePeer(member)) done(false);
+    else this.#runWith(member, (error) => done(error === null));
+  }
+
   #round(chosen?: MemberRecord): void {
     if (this.#isBusy) return;
     const target = chosen ?? this.#context.table.pick(1, isLivePeer)[0];
@@ -212,9 +219,12 @@ export class PushPull {
       this.#context.counters.add('pushPulls.failed');
       this.#context.ports.logger.warn({ node: target.name, code: error.code }, 'push/pull failed');
     };
-    if (this.#comparing.mayInclude(target.facts)) {
-      this.#compare(target.facts, done);
-    } else this.exchange(target.address, false, done);
+    this.#runWith(target, done);
+  }
+
+  #runWith(target: MemberRecord, done: PushPullCallback): void {
+    if (this.#comparing.mayInclude(target.facts)) this.#compare(target.facts, done);
+    else this.exchange(target.address, false, done);
   }
 
   /** Returns the sums of our records and of the delegate's state. */

@@ -238,7 +238,8 @@ export class Network {
    * The first item has the present share, which may be empty. Each later one has the net change since the last, so a
    * slow reader misses nothing. When the node leaves or closes, it loses all its keys; `close()` then ends the watch.
    *
-   * A joining member owns nothing, and a draining one gains nothing. At the event `rejoin` a member loses all its keys,
+   * A joining member owns nothing, and a draining one gains nothing unless all drain.
+   * At the event `rejoin` a member loses all its keys,
    * and then gains them again.
    *
    * Members learn of a change at slightly different times, so a key can have two owners or none for a moment, and one

@@ -437,10 +437,13 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
       const isReady = (): void => {
         waiter.resolve(network);
       };
-      const release = (): void => this.#engine.joiners.release(name);
+      const release = (): void => this.#engine.joiners.own.release(name);
       waiter.promise.then(release, release);
       if (wait.waitForSync === false) isReady();
-      else network.synced.then(isReady, isReady);
+      else {
+        this.#engine.joiners.own.promise(name);
+        network.synced.then(isReady, isReady);
+      }
     } catch (error) {
       waiter.reject(error);
     }

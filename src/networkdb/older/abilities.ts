@@ -106,6 +106,21 @@ export function evictsByTable(state: Context): boolean {
     .every((peer) => remembersSerials(state, peer) || !has(state, peer, FEATURE.lastingEntries));
 }
 
+/** Whether it answers a question about its networks. Since 0.5. */
+export function tellsNetworks(state: Context, peer: string): boolean {
+  return has(state, peer, FEATURE.returns);
+}
+
+/** Whether it reads the notes of a joining member in packets too. Since 0.5. */
+export function takesJoinNotes(state: Context, peer: string): boolean {
+  return has(state, peer, FEATURE.returns);
+}
+
+/** Whether it takes its share of the keys when all members drain. Since 0.5. */
+export function sharesWhenAllDrain(state: Context, peer: string): boolean {
+  return has(state, peer, FEATURE.returns);
+}
+
 /**
  * How long a member has been ready at least. Before 0.4 a member is ready from its join, and does not say since when.
  *

@@ -56,6 +56,8 @@ export const FEATURE = {
   standing: 4096,
   /** Remembers the serial numbers of lasting writes, and evicts tombstones by table: see `forgotten-deletes.ts`. */
   serials: 131072,
+  /** Answers questions about its networks, takes join notes in packets, and shares keys when all drain. */
+  returns: 65536,
 } as const;
 
 /** The bits that this version announces. */

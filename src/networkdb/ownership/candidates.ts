@@ -1,6 +1,6 @@
 import type { MemberProfile } from '../../codec/index.ts';
 import { NO_PROFILE, profileOf } from '../../codec/index.ts';
-import { knowsDraining, knowsStanding } from '../older/index.ts';
+import { knowsDraining, knowsStanding, sharesWhenAllDrain } from '../older/index.ts';
 import type { Uses } from '../replica/context.ts';
 import type { Tags } from '../tags.ts';
 import { hasTags } from '../tags.ts';
@@ -28,11 +28,14 @@ export interface OwnerOptions {
 /** The members that may own keys, in byte order. */
 export interface Candidates {
   readonly members: readonly string[];
-  /** Whether they all drain, so that keys can only stay where they are. */
-  readonly areKeepers: boolean;
+  /**
+   * Set if they all drain. They then share the keys as if none did. Beside members that would not take their share,
+   * each keeps the keys that it has.
+   */
+  readonly allDrain?: 'share' | 'keep';
 }
 
-export const NO_CANDIDATES: Candidates = { members: [], areKeepers: false };
+const NO_CANDIDATES: Candidates = { members: [] };
 
 /** A network's members, narrowed step by step. */
 interface Tiers {
@@ -62,10 +65,12 @@ export function candidates(context: Context, network: string, options: OwnerOpti
   const fitting = (names: readonly string[]): readonly string[] =>
     tags === undefined ? names : names.filter((name) => hasTags(profile(context, name).tags, tags));
   const working = fitting(tiers.working);
-  if (working.length > 0) return { members: working, areKeepers: false };
+  if (working.length > 0) return { members: working };
   const settled = fitting(tiers.settled);
-  if (settled.length > 0) return { members: settled, areKeepers: tiers.allKnowStanding };
-  return { members: fitting(peers), areKeepers: false };
+  if (settled.length === 0) return { members: fitting(peers) };
+  if (!tiers.allKnowStanding) return { members: settled };
+  const doAllShare = settled.every((name) => sharesWhenAllDrain(context, name));
+  return { members: settled, allDrain: doAllShare ? 'share' : 'keep' };
 }
 
 /** Whether a node has called `drain()`. */

@@ -1,6 +1,4 @@
 import { Feed, SKIPPED } from '../../runtime/index.ts';
-import type { Candidates } from './candidates.ts';
-import { NO_CANDIDATES } from './candidates.ts';
 import { firstFor } from './members-for.ts';
 
 /** How this member's share of the keys has changed since the last item. */
@@ -15,11 +13,14 @@ export interface OwnedChange {
 const SCORES_PER_STEP = 512;
 
 /** Who may own keys now, and whether this member may gain any. */
-export interface Claim extends Candidates {
+export interface Claim {
+  readonly members: readonly string[];
   readonly mayGain: boolean;
+  /** Whether it keeps the keys that it has, whoever ranks first. */
+  readonly keepsAll: boolean;
 }
 
-export const NO_CLAIM: Claim = { ...NO_CANDIDATES, mayGain: false };
+export const NO_CLAIM: Claim = { members: [], mayGain: false, keepsAll: false };
 
 interface Scan {
   readonly claim: Claim;
@@ -79,11 +80,11 @@ export class OwnedFeed extends Feed<OwnedChange> {
     }
     const scan = this.#scan;
     const { claim, gained, lost } = scan;
-    const { areKeepers, mayGain, members } = claim;
+    const { keepsAll, mayGain, members } = claim;
     const end = scan.at + Math.ceil(SCORES_PER_STEP / (1 + members.length));
     for (const key of this.#keys.slice(scan.at, end)) {
       const mayOwn = mayGain || this.#owned.has(key);
-      const isOurs = mayOwn && (areKeepers || firstFor(key, members) === this.#name);
+      const isOurs = mayOwn && (keepsAll || firstFor(key, members) === this.#name);
       if (!isOurs && this.#owned.delete(key)) lost.push(key);
       if (isOurs && !this.#owned.has(key)) gained.push(key);
       if (isOurs) this.#owned.add(key);

@@ -136,15 +136,15 @@ export class Ownership {
     return candidates(this.#context, network, options);
   }
 
-  /** A joining member owns nothing, and a draining one gains nothing. */
+  /** A joining member owns nothing, and a draining one gains nothing unless all drain. */
   #claim(network: string, options: OwnerOptions): Claim {
     const { attachments, life, localName } = this.#context;
     const isJoining = (attachments.joined(network)?.readyAt ?? null) === null;
     if (life.hasLeft || life.isClosed || isJoining || this.#suspensions.has(network))
       return NO_CLAIM;
-    const { areKeepers, members } = this.#candidates(network, options);
-    const mayGain = !isDraining(this.#context, localName);
-    return { members, mayGain, areKeepers: areKeepers && members.includes(localName) };
+    const { allDrain, members } = this.#candidates(network, options);
+    const mayGain = allDrain === 'share' || !isDraining(this.#context, localName);
+    return { members, mayGain, keepsAll: allDrain === 'keep' && members.includes(localName) };
   }
 
   #noteAll(): void {

@@ -35,7 +35,7 @@ import { WatchHub } from './watch/watch.ts';
  * entries and watchers agree before and after.
  *
  *   owner fails     entries hidden, kept for the retention of a tombstone; not a participant
- *   owner returns   entries visible again, participant where it is attached
+ *   owner returns   participant where it is attached; entries visible again once they are compared
  *   owner leaves    entries, tombstones and attachments gone
  *   owner leaves a network   the same for that network, without touching the others
  *
@@ -89,7 +89,7 @@ export class Replica {
   /** Set by the engine. Called when a node has become a participant of a network. */
   onParticipant: ((network: string, node: string) => void) | null = null;
   /** Set by the engine. Called when another participant has left a network, or the cluster. */
-  onParticipantLeft: ((network: string) => void) | null = null;
+  onParticipantLeft: ((network: string, node: string) => void) | null = null;
   readonly #services: Services;
 
   constructor(services: Services) {
@@ -166,6 +166,24 @@ export class Replica {
     this.#put(group, address, version, expiresAt, held);
   }
 
+  /**
+   * Makes room for one more node at `maxNodes`. It forgets the node that left first, or else the one that failed first,
+   * if that one's entries have expired.
+   *
+   * @returns whether there is room
+   */
+  makeRoomForNode(): boolean {
+    const { limits, reapEntryMs } = this.#services.options;
+    if (this.nodes.size < limits.maxNodes) return true;
+    const isLongGone = ({ expiresAt }: NodeRecord): boolean =>
+      NODE_RETENTION_MS - this.countdown.leftMs(expiresAt) > reapEntryMs;
+    const record = this.nodes.longestGone('left') ?? this.nodes.longestGone('failed');
+    if (record === undefined || (record.state === 'failed' && !isLongGone(record))) return false;
+    this.forgetState(record.name);
+    this.nodes.remove(record.name);
+    return true;
+  }
+
   /** Adds a previously unknown node as active. */
   admit(node: Pick<NodeRecord, 'name' | 'address' | 'metadata'>): void {
     const { name, address, metadata } = node;
@@ -197,7 +215,7 @@ export class Replica {
     this.watches.notifyNode('nodeUpdate', record, previous);
   }
 
-  /** Reactivates a node that had failed or left. */
+  /** Reactivates a node that had failed or left. Its entries stay hidden until {@link show} is called. */
   activate(record: NodeRecord): void {
     this.nodes.setState(record, 'active');
     record.expiresAt = 0;
@@ -210,7 +228,16 @@ export class Replica {
       if (group.state !== 'hidden') continue;
       // Drop entries that peers reported while it was away (`unknown-owners.ts`). It will send its current ones.
       const isAttached = this.attachments.peer(record.name, networkOf(group.space)) !== undefined;
-      this.#setGroup(group, isAttached ? 'present' : 'gone');
+      if (!isAttached) this.#setGroup(group, 'gone');
+      // The owner's next writes join this group, and must not expire with the failure's retention.
+      else group.hiddenUntil = this.countdown.after(this.#services.options.reapEntryMs);
+    }
+  }
+
+  /** Makes the hidden entries of an active owner visible. */
+  show(owner: string): void {
+    for (const group of this.store.groupsOfOwner(owner)) {
+      if (group.state === 'hidden') this.#setGroup(group, 'present');
     }
   }
 
@@ -428,6 +455,6 @@ export class Replica {
   #removeParticipant(network: string, node: string, state: 'failed' | 'left'): void {
     const isLeave = state === 'left' && this.attachments.isParticipant(network, node);
     this.attachments.removeParticipant(network, node);
-    if (isLeave) this.onParticipantLeft?.(network);
+    if (isLeave) this.onParticipantLeft?.(network, node);
   }
 }

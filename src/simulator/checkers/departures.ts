@@ -15,7 +15,7 @@ import { factText } from './facts.ts';
  *
  *   off a network       it announced the leave with exactly that Lamport time
  *   out of the cluster  it announced the leave with that time or incarnation; or it failed and
- *                       another name has its address; or it has been gone for a day
+ *                       another name has its address; or it has been gone for a day; or its room is needed
  *   a former process    it failed and another process took its name: drop entries, not attachments
  *
  * A delayed leave from an earlier process with the same name can also justify dropping an active
@@ -194,12 +194,16 @@ function isGone(view: View, node: string, ownMs: number): boolean {
 }
 
 /**
- * Whether a node has been gone for a day on the observer's clock. Allows two ticks of slack: one may
- * fire just after counting starts, and one right after a stall.
+ * Whether a node has been gone for a day on the observer's clock. At the observer's limit of nodes, it is enough
+ * that the node has left, or that its entries have expired. Allows two ticks of slack: one may fire just after
+ * counting starts, and one right after a stall.
  */
-function isLongGone({ start }: View, seen: Seen | undefined, ownMs: number): boolean {
+function isLongGone({ nodes, start }: View, seen: Seen | undefined, ownMs: number): boolean {
   if (seen === undefined || seen.goneSinceMs === null) return false;
-  return ownMs - seen.goneSinceMs >= NODE_MS - 2 * start.tickMs;
+  const isFull = nodes.size >= (start.maxNodes ?? Infinity);
+  if (isFull && seen.state === 'left') return true;
+  const keptMs = isFull ? Math.min(start.keepsMs, NODE_MS) : NODE_MS;
+  return ownMs - seen.goneSinceMs >= keptMs - 2 * start.tickMs;
 }
 
 function fail(fact: Fact, expected: string): never {

@@ -25,6 +25,8 @@ export interface StartFact extends At {
   readonly keepsMs: number;
   /** The tick length it uses to count that time. */
   readonly tickMs: number;
+  /** How many nodes it remembers. At that limit, it may forget those that are gone. */
+  readonly maxNodes?: number;
 }
 
 /** A fact that also carries the time on the process's own clock, in milliseconds. */

@@ -41,7 +41,8 @@ export function watchNode(
   const endpoint = endpointText({ host, port });
   const growth = new Growth(name, config.tables.limits);
   const { reapEntryMs: keepsMs, reapPeriodMs: tickMs } = config.tables;
-  report({ kind: 'start', atMs: now(), life, name, endpoint, keepsMs, tickMs });
+  const { maxNodes } = config.tables.limits;
+  report({ kind: 'start', atMs: now(), life, name, endpoint, keepsMs, tickMs, maxNodes });
   const at = (): { atMs: number; ownMs: number; life: string } => {
     return { atMs: now(), ownMs: ownNow(), life };
   };

@@ -7,6 +7,7 @@ import {
   decodeComparison,
   decodeDirectPacket,
   decodeGossip,
+  decodeJoinNote,
   decodeNetworkEvent,
   decodeNetworkPushPull,
   decodeNodeEvent,
@@ -146,6 +147,8 @@ export function tableTargets(): FuzzTarget[] {
       run: (bytes) => [...compoundParts(bytes)],
     },
     { name: 'node event', seeds: nodeEvents, run: decodeNodeEvent },
+    // A join note has the first four fields of a network event.
+    { name: 'join note', seeds: networkEvents, run: decodeJoinNote },
     { name: 'network event', seeds: networkEvents, run: decodeNetworkEvent },
     { name: 'table event', seeds: tableEvents, run: decodeTableEvent },
     {

@@ -211,3 +211,31 @@ test('a member that has left ranks the others as they do, and says so with a pee
   assert.deepEqual(b.network.membersFor('key'), [b.db.name]);
   await cluster.close();
 });
+
+test('if all members drain, each keeps working on its share, whether they begin together or apart', async () => {
+  for (const apartMs of [0, 1_000]) {
+    const cluster = new Cluster();
+    const workers = [
+      await startWorker(cluster),
+      await startWorker(cluster),
+      await startWorker(cluster),
+    ] as const;
+    await pass(cluster, 1_000);
+    const shares = (): string[][] => workers.map(({ owned }) => [...owned].sort());
+    const before = shares();
+    for (const { db } of workers) {
+      db.drain();
+      if (apartMs > 0) await pass(cluster, apartMs);
+    }
+    await pass(cluster, 2_000);
+    assert.deepEqual(shares(), before);
+    workers[0].crash();
+    workers[0].ended.catch(() => undefined);
+    await pass(cluster, 20_000);
+    assertOneOwner(workers.slice(1));
+    workers[1].db.resume();
+    await pass(cluster, 2_000);
+    assertOneOwner([workers[1]]);
+    assert.equal(workers[2].owned.size, 0);
+  }
+});

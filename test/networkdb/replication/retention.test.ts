@@ -52,6 +52,7 @@ test('node retention counts from the latest failure', () => {
   state.replica.fail(record);
   tickFor(80_000_000);
   state.replica.activate(record);
+  state.replica.show(record.name);
   tickFor(10_000_000);
   state.replica.fail(record);
   tickFor(80_000_000);

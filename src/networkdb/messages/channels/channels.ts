@@ -39,7 +39,12 @@ export class Channels {
   readonly #links: Links;
   readonly #losses: Losses;
 
-  constructor(state: Context, links: Links, emit: (loss: MessagesLost) => void) {
+  constructor(
+    state: Context,
+    links: Links,
+    emit: (loss: MessagesLost) => void,
+    onPublish: (network: string) => void,
+  ) {
     const losses = new Losses(state, links, emit);
     const readers = new Readers(state, losses);
     const lists = new WatchLists(state, links, losses);
@@ -56,7 +61,7 @@ export class Channels {
     this.readers = readers;
     this.lists = lists;
     this.older = older;
-    this.senders = new Senders(state, { links, older, readers, lists, losses });
+    this.senders = new Senders(state, { links, older, readers, lists, losses, onPublish });
     links.handle(LANE.channel, {
       receive: (from, lane, item) => this.#receive(from, lane, item),
       refused: (from) => {
@@ -104,6 +109,11 @@ export class Channels {
     this.older.memberBack(member);
     this.lists.memberBack(member);
     this.#losses.memberBack(member, isRestart);
+  }
+
+  /** Reports that a message was published before a member was known to be on the network. */
+  leftOut(member: string): void {
+    this.#losses.notDelivered(member, 'gone');
   }
 
   /** Ends every feed, and the streams of older members. */

@@ -32,6 +32,8 @@ export interface SenderParts {
   readonly readers: Readers;
   readonly lists: WatchLists;
   readonly losses: Losses;
+  /** Hears of each message that is meant for all members of a network. */
+  readonly onPublish: (network: string) => void;
 }
 
 /** Where a caller wants a message to go. */
@@ -85,6 +87,7 @@ export class Senders {
     const sizeBytes = message.length + MAX_LENGTH_BYTES;
     const batch = this.#batchFor(lane, destination, sizeBytes);
     const { route, isLocal, out } = batch;
+    if (destination.to === null) this.#parts.onPublish(lane.network);
     if (route.linked.length + route.older.length === 0 && !isLocal) {
       this.#parts.links.beforeFlush(this.closeAll);
       return batch;

@@ -15,6 +15,7 @@ import { ClusterGossip } from '../../replication/gossip/cluster-gossip.ts';
 import { EarlyEvents } from '../../replication/inbound/early-events.ts';
 import { handleTableEvent, replay } from '../../replication/inbound/handlers.ts';
 import { Inbound } from '../../replication/inbound/inbound.ts';
+import { UnknownMembers } from '../../replication/inbound/unknown-members.ts';
 import { Links } from '../../links/links.ts';
 import type { LocalNode } from '../local-node.ts';
 import { localNode } from '../local-node.ts';
@@ -27,6 +28,7 @@ import { Ownership } from '../../ownership/ownership.ts';
 import type { Membership } from '../../replica/peers/membership.ts';
 import { isNameHeld } from '../../replica/peers/membership.ts';
 import { Reaper } from '../../replication/reaper.ts';
+import { ReturningOwners } from '../../replication/returning-owners.ts';
 import { Router } from '../../replication/router.ts';
 import { Services } from '../../messages/services/services.ts';
 import { checkName } from '../../store/names.ts';
@@ -41,8 +43,8 @@ import { WriteReceiver } from '../../replication/outboxes/receiver.ts';
 import { Joiners } from '../../replication/flush/joiners.ts';
 import { Vacancies } from '../../replication/flush/vacancies.ts';
 import type { NetworkDBEventMap } from './event-map.ts';
-import type { MembershipHandler } from './membership-events.ts';
-import { membershipHandler } from './membership-events.ts';
+import type { ClusterNode, MembershipHandler } from './membership-events.ts';
+import { admitRefused, memberKnown, membershipHandler, nodeReturned } from './membership-events.ts';
 import type { TableStats } from './stats.ts';
 import { TableKinds } from '../../tables/table-kinds.ts';
 import { warnIfLastHolder } from '../../replication/leave/last-holder.ts';
@@ -80,6 +82,8 @@ export class TableEngine {
   readonly notices: OwnerNotices;
   readonly conflicts: Conflicts;
   readonly inbound: Inbound;
+  readonly unknown: UnknownMembers;
+  readonly returning: ReturningOwners;
   readonly rounds: SyncRounds;
   readonly standings: Standings;
   readonly reaper: Reaper;
@@ -87,6 +91,8 @@ export class TableEngine {
   readonly services: Services;
   readonly kinds: TableKinds;
   readonly memory: MemoryWatch;
+  /** See `EngineParts`. */
+  readonly refused: Map<string, ClusterNode> = new Map();
   /** Handlers that the membership layer calls. */
   readonly events: MembershipHandler;
 
@@ -98,7 +104,7 @@ export class TableEngine {
       this.joiners.participantAdded(network, node);
       this.rounds.participantAdded(network, node);
     };
-    state.replica.onParticipantLeft = (network) => this.vacancies.participantLeft(network);
+    state.replica.onParticipantLeft = (...left) => this.vacancies.participantLeft(...left);
     this.state = state;
     const lossListeners = new Set<(loss: MessagesLost) => void>();
     this.node = localNode(state, lossListeners);
@@ -127,14 +133,21 @@ export class TableEngine {
       this.listeners.emit('writeConflict', conflict);
     });
     this.inbound = new Inbound(this);
+    this.returning = new ReturningOwners(state, this.bulkSync, this.comparison);
+    this.unknown = new UnknownMembers(state, {
+      whenMerged: (run) => this.inbound.whenMerged(run),
+      onKnown: (member, missed) => memberKnown(this, member, missed),
+    });
     new WriteReceiver(state, this.router.outboxes, {
       apply: (event, source) => handleTableEvent(this, event, source),
       forward: (...errand) => this.router.forward(...errand),
+      whenShown: (member, run) => this.returning.whenShown(member, run),
       fullSize: (network) => this.vacancies.sizeToReport(network),
     });
     this.rounds = new SyncRounds(this);
     this.standings = new Standings(this);
     this.rounds.onSynced = (network, result) => {
+      if (result !== null) this.joiners.own.unreachable(network, result.silent);
       if (result !== null) this.standings.of(network)?.synced(result);
       this.standings.of(network)?.reviewSoon();
     };
@@ -149,18 +162,24 @@ export class TableEngine {
         this.kinds.check();
         this.memory.check();
         this.memoryExchange.tick();
+        admitRefused(this);
       },
       onReinstated: (name) => {
-        this.rounds.nodeReturned(name);
+        nodeReturned(this, name);
         replay(this, name);
         this.bulkSync.nodeJoined(name);
       },
     });
-    this.channels = new Channels(state, this.links, (loss) => {
-      state.counters.add('channels.lost');
-      this.listeners.emit('messagesLost', Object.freeze(loss));
-      for (const listener of lossListeners) listener(loss);
-    });
+    this.channels = new Channels(
+      state,
+      this.links,
+      (loss) => {
+        state.counters.add('channels.lost');
+        this.listeners.emit('messagesLost', Object.freeze(loss));
+        for (const listener of lossListeners) listener(loss);
+      },
+      (network) => this.unknown.published(network),
+    );
     this.services = new Services(state, this.links);
     this.events = membershipHandler(this);
   }
@@ -180,7 +199,7 @@ export class TableEngine {
     this.state.life.isClosed = true;
     this.router.stop();
     this.early.stop();
-    this.joiners.stop();
+    this.joiners.own.stop();
     this.rounds.stop();
     this.reaper.stop();
     this.convergence.stop();
@@ -231,7 +250,7 @@ export class TableEngine {
     this.clusterGossip.announceNetwork('join', network, time);
     const early = [this.channels.readers.early, this.services.servers.early];
     const onJoined = early.map((items) => items.begin(network));
-    const afterFlushers = this.joiners.begin(network);
+    const afterFlushers = this.joiners.own.begin(network);
     this.rounds.joinSync(network, (reason) => {
       afterFlushers(() => {
         for (const joined of onJoined) joined();
@@ -264,6 +283,7 @@ export class TableEngine {
     this.state.slices.start(this.state.replica.leaveNetwork(network));
     this.clusterGossip.announceNetwork('leave', network, time);
     this.joiners.leaveNetwork(network);
+    this.vacancies.leaveNetwork(network);
   }
 
   /** See `HandlerParts`. */

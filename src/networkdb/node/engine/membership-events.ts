@@ -15,6 +15,10 @@ import { attachmentSum, localPushPull } from '../../replication/inbound/attachme
 import type { HandlerParts } from '../../replication/inbound/handlers.ts';
 import { replay } from '../../replication/inbound/handlers.ts';
 import type { Inbound } from '../../replication/inbound/inbound.ts';
+import type { UnknownMembers } from '../../replication/inbound/unknown-members.ts';
+import type { ReturningOwners } from '../../replication/returning-owners.ts';
+import type { Confirmations } from '../../replication/flush/confirmations.ts';
+import type { Joiners } from '../../replication/flush/joiners.ts';
 import { isNameHeld } from '../../replica/peers/membership.ts';
 import type { Ownership } from '../../ownership/ownership.ts';
 import type { Standings } from '../standing/standings.ts';
@@ -31,12 +35,18 @@ import type { Vacancies } from '../../replication/flush/vacancies.ts';
 export interface EngineParts extends HandlerParts {
   readonly state: TableContext;
   readonly inbound: Inbound;
+  readonly unknown: UnknownMembers;
+  readonly returning: ReturningOwners;
+  readonly confirmations: Confirmations;
+  readonly joiners: Joiners;
   readonly channels: Channels;
   readonly services: Services;
   readonly rounds: SyncRounds;
   readonly vacancies: Vacancies;
   readonly ownership: Ownership;
   readonly standings: Standings;
+  /** The living members for which `maxNodes` has left no room, oldest first. The membership layer bounds them. */
+  readonly refused: Map<string, ClusterNode>;
   rejoined(): void;
 }
 
@@ -72,6 +82,7 @@ export function membershipHandler(parts: EngineParts): MembershipHandler {
     nodeUpdated: (node) => {
       const record = state.nodes.get(node.name);
       if (record !== undefined) state.replica.renew(record, node);
+      if (parts.refused.has(node.name)) parts.refused.set(node.name, node);
       parts.channels.older.memberUpdated(node.name);
     },
     probedBy: (node) => (state.life.isClosed ? NO_BYTES : comparison.sumFor(node)),
@@ -146,15 +157,20 @@ function nodeJoined(parts: EngineParts, node: ClusterNode): void {
     if (isRestart) state.replica.restart(node.name);
     state.replica.activate(known);
     state.logger.info(described(node), 'tables: node is back');
-    if (isRestart) rounds.nodeRestarted(node.name);
-    else rounds.nodeReturned(node.name);
+    if (isRestart) {
+      parts.unknown.listed(node.name, 'restarted');
+      rounds.nodeRestarted(node.name);
+    } else nodeReturned(parts, node.name);
   } else {
-    if (state.nodes.size >= state.options.limits.maxNodes) {
+    if (!state.replica.makeRoomForNode()) {
+      parts.refused.set(node.name, node);
       state.drop('limit');
       state.limits.reached('maxNodes', { node: node.name });
       return;
     }
+    parts.refused.delete(node.name);
     state.replica.admit(node);
+    parts.unknown.listed(node.name, 'new');
     state.logger.info(described(node), 'tables: node is new');
   }
   replay(parts, node.name);
@@ -163,9 +179,39 @@ function nodeJoined(parts: EngineParts, node: ClusterNode): void {
   parts.services.memberBack();
 }
 
+/** Admits the members that were refused at `maxNodes`, as far as there is room by now. */
+export function admitRefused(parts: EngineParts): void {
+  for (const node of parts.refused.values()) {
+    if (!parts.state.replica.makeRoomForNode()) return;
+    nodeJoined(parts, node);
+  }
+}
+
+/** The same process is active again. We learn its networks, compare its entries, and then the rest of the tables. */
+export function nodeReturned(parts: EngineParts, name: string): void {
+  const { returning, rounds, state, unknown } = parts;
+  unknown.listed(name, 'returned');
+  returning.returned(name);
+  if (!unknown.has(name)) returning.compare(name);
+  // Sums leave hidden entries out, so an earlier comparison would fetch them all again.
+  returning.whenShown(name, () => {
+    if (state.nodes.isActive(name)) rounds.nodeReturned(name);
+  });
+}
+
+/** Resumes what has waited to learn a member's networks. @param missed - see `UnknownMembersHooks` */
+export function memberKnown(parts: EngineParts, name: string, missed: readonly string[]): void {
+  const { channels, confirmations, joiners, returning, state } = parts;
+  returning.compare(name);
+  // A member whose join we have witnessed was not on the network before, and has missed nothing.
+  if (missed.some((network) => !joiners.hasAnnounced(network, name))) channels.leftOut(name);
+  for (const network of state.attachments.joinedNetworks()) confirmations.reconsider(network);
+}
+
 function nodeGone(parts: EngineParts, node: ClusterNode): void {
   const { state, bulkSync } = parts;
   const record = state.nodes.get(node.name);
+  parts.refused.delete(node.name);
   if (state.life.isClosed || record === undefined || node.name === state.localName) return;
   record.isMember = false;
   record.startId = node.startId ?? NO_BYTES;
@@ -178,12 +224,15 @@ function nodeGone(parts: EngineParts, node: ClusterNode): void {
     state.replica.fail(record);
   }
   state.logger.info({ ...described(node), state: record.state }, 'tables: node is gone');
+  parts.returning.memberGone(node.name);
   parts.links.memberGone(node.name, record.state === 'left');
   bulkSync.peerGone(node.name);
   parts.comparison.peerGone(node.name);
   parts.router.memberGone(node.name);
   parts.channels.memberGone(node.name, record.state === 'left');
   parts.services.memberGone(node.name, record.state === 'left');
+  parts.joiners.memberGone(node.name);
+  parts.unknown.memberGone(node.name);
   parts.standings.review();
 }
 

@@ -24,7 +24,7 @@ import { longestSilence } from './silence.ts';
 
 /**
  * Whether a member acts for a network. A `joining` one reads, writes and sends, but owns no keys and runs no tasks.
- * A `draining` one takes no new keys or tasks.
+ * A `draining` one takes no new keys or tasks, unless all members drain.
  */
 export type Standing = 'joining' | 'ready' | 'draining' | 'left';
 

@@ -9,8 +9,8 @@ import { sortedTexts } from '../../store/text-order.ts';
  *                           |                |
  *                           +--left on purpose, or replaced at its address--> left --joined--> active
  *
- * Failed and left nodes are remembered for a day. This file holds only the records. `replica.ts`
- * applies the transitions to entries and attachments.
+ * Failed and left nodes are remembered for a day, or until a living node needs their room. This file holds only
+ * the records. `replica.ts` applies the transitions to entries and attachments.
  */
 
 /** Whether a node is active, has failed, or has left on purpose. */
@@ -146,6 +146,17 @@ export class NodeTable {
   *inactive(): Generator<NodeRecord> {
     if (this.#counts.active === this.#records.size) return; // The common case.
     for (const record of this.#records.values()) if (record.state !== 'active') yield record;
+  }
+
+  /** The node in a state that has been gone for longest. One that the membership layer still lists may be reinstated. */
+  longestGone(state: 'failed' | 'left'): NodeRecord | undefined {
+    if (this.#counts[state] === 0) return undefined;
+    let found: NodeRecord | undefined;
+    for (const record of this.#records.values()) {
+      if (record.state !== state || record.isMember) continue;
+      if (record.expiresAt < (found?.expiresAt ?? Infinity)) found = record;
+    }
+    return found;
   }
 
   #buildIndex(): void {

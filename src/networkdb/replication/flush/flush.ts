@@ -6,6 +6,7 @@ import type { Rule } from '../../arguments.ts';
 import { ANY, checkOptions, integer } from '../../arguments.ts';
 import type { Uses } from '../../replica/context.ts';
 import { isExpiring, spacesOf } from '../../store/spaces.ts';
+import type { UnknownMembers } from '../inbound/unknown-members.ts';
 import type { Vacancies } from './vacancies.ts';
 import { othersOn } from '../repair/peers.ts';
 import type { Confirmations } from './confirmations.ts';
@@ -16,6 +17,7 @@ export interface FlushParts {
   readonly state: Uses<'attachments' | 'clock' | 'localName' | 'nodes' | 'store' | 'waiters'>;
   readonly confirmations: Confirmations;
   readonly joiners: Joiners;
+  readonly unknown: UnknownMembers;
   readonly vacancies: Vacancies;
 }
 
@@ -70,7 +72,7 @@ const TABLE_NAMES: Rule = [
  * `fields.missing`; the signal's reason
  */
 export async function flush(
-  { state, confirmations, joiners, vacancies }: FlushParts,
+  { state, confirmations, joiners, unknown, vacancies }: FlushParts,
   network: string,
   options: FlushOptions = {},
 ): Promise<FlushResult> {
@@ -82,14 +84,14 @@ export async function flush(
   const expiring = expiringSpaces(state, network, options.tables);
 
   const hasConfirmed = (name: string): boolean => confirmation.verdicts.get(name) === 'holds';
-  const canDoWithout = (name: string): boolean =>
-    members === 'all' && joiners.isJoining(network, name);
+  const canDoWithout = (name: string): boolean => members === 'all' && joiners.spare(network, name);
   const result = (): FlushResult => {
     const others = othersOn(state, network);
     // A member of 0.2 confirms only the spaces that it knows, so it can have confirmed and still be missing.
     const hasAll = (name: string): boolean =>
       hasConfirmed(name) && expiring.every((space) => knowsSpace(state, name, space));
     const [holders, missing] = [others.filter(hasAll), others.filter((name) => !hasAll(name))];
+    if (members === 'all') missing.push(...unknown.mayBeOn(network));
     return Object.freeze({ holders, missing, tookMs: clock.now() - startedAt });
   };
   const isEnough = ({ holders, missing }: FlushResult): boolean => {
@@ -128,6 +130,7 @@ export async function flush(
   });
   if (waiter.isOpen) {
     if (members === 'all') joiners.ask(network);
+    unknown.askNow();
     confirmation.start();
   }
   return waiter.promise;

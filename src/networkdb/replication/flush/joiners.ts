@@ -1,26 +1,40 @@
+import type { JoinNote } from '../../../codec/index.ts';
 import { JOIN_NOTE, LANE, laneId } from '../../../codec/index.ts';
-import type { Timer } from '../../../runtime/index.ts';
 import type { Links } from '../../links/links.ts';
 import { tellsOfJoining } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import { othersOn } from '../repair/peers.ts';
 import type { Confirmations } from './confirmations.ts';
+import { OwnJoins, sendNotePacket } from './own-joins.ts';
 
 /*
  * A member that is still inside `joinNetwork()` serves nobody, and can confirm nothing until its copy has
  * arrived. So a flush does not wait for it. In return it waits for the flusher before its call resolves:
  *
- *   flusher                                  joiner
- *   flushes                ── ask ──────▶
- *   stops waiting for it   ◀─ joining ───    remembers the flusher
+ *   flusher                                  joiner (`own-joins.ts`)
+ *   stops waiting for it   ◀─ joining ───    announces itself, and remembers whom it has told
  *                          ◀─ closing ───    its sync has ended
  *   confirms its writes, waits for the joiner again, and confirms those made meanwhile
  *                          ── caught up ▶    `joinNetwork()` resolves
  *
- * The first confirmation may need a long audit, so flushes still go on without the joiner then.
+ * The first confirmation may need a long audit, so flushes still go on without the joiner then. If no flush has gone
+ * on without the joiner, nothing needs confirming.
+ *
+ * The joiner sends `joining` in a packet along with its announcement, so it delays nobody if it starves or freezes
+ * afterwards. A flusher also asks over the link, because the packet can be lost and 0.4 sends none.
  */
 
-type Context = Uses<'attachments' | 'clock' | 'life' | 'localName' | 'nodes' | 'options' | 'warn'>;
+type Context = Uses<
+  | 'attachments'
+  | 'clock'
+  | 'life'
+  | 'localName'
+  | 'membership'
+  | 'nodes'
+  | 'options'
+  | 'random'
+  | 'warn'
+>;
 
 /** What a flusher knows of a member. */
 interface Known {
@@ -29,13 +43,16 @@ interface Known {
   isCatchingUp: boolean;
 }
 
-/** This node's own join. */
-interface Join {
-  /** The members whose flushes do not wait for this node. */
-  readonly flushers: Set<string>;
-  /** Set once the sync has ended. Ends the join if no flusher is left. */
-  proceed: (() => void) | null;
+/** The latest join that a member has told us of in packets. */
+interface AnnouncedJoin {
+  /** The Lamport time that names it. */
+  readonly time: number;
+  /** Whether the member has yet to close it. */
+  isOpen: boolean;
 }
+
+/** A joiner's packet can overtake the news that it is a member. This many unknown senders are remembered. */
+const MAX_UNLISTED = 1_024;
 
 /** A question without a final answer is repeated after this long. */
 const REPEAT_MS = 1_000;
@@ -43,8 +60,10 @@ const REPEAT_MS = 1_000;
 /** A node that has flushed within this time will probably do so again. */
 const RECENT_MS = 60_000;
 
-/** Both sides of the agreement between flushes and joins. */
+/** The flusher's side of the agreement between flushes and joins. */
 export class Joiners {
+  /** The joiner's side. */
+  readonly own: OwnJoins;
   readonly #state: Context;
   readonly #links: Links;
   readonly #confirmations: Confirmations;
@@ -52,13 +71,16 @@ export class Joiners {
   readonly #known = new Map<string, Map<string, Known>>();
   /** By network: when the latest flush began. */
   readonly #flushedAt = new Map<string, number>();
-  /** By network. */
-  readonly #joins = new Map<string, Join>();
+  /** By network, then by member. */
+  readonly #announced = new Map<string, Map<string, AnnouncedJoin>>();
+  /** By network: the members that a flush has not waited for, until they have caught up. */
+  readonly #spared = new Map<string, Set<string>>();
 
   constructor(state: Context, links: Links, confirmations: Confirmations) {
     this.#state = state;
     this.#links = links;
     this.#confirmations = confirmations;
+    this.own = new OwnJoins(state, (...note) => this.#send(...note));
     links.handle(LANE.joins, {
       receive: (from, { network }, [note]) => this.#receive(from, network, note),
       reset: (member) => {
@@ -67,9 +89,16 @@ export class Joiners {
     });
   }
 
-  /** Whether a member has promised to fetch our writes before its join ends. */
-  isJoining(network: string, member: string): boolean {
-    return this.#known.get(network)?.get(member)?.stage === 'joining';
+  /** Whether a flush can go on without a member, which has promised to fetch our writes before its join ends. */
+  spare(network: string, member: string): boolean {
+    if (!this.#hasPromised(network, member)) return false;
+    this.#spared.set(network, (this.#spared.get(network) ?? new Set<string>()).add(member));
+    return true;
+  }
+
+  /** Whether a member has told this node of its join when it began. */
+  hasAnnounced(network: string, member: string): boolean {
+    return this.#announced.get(network)?.has(member) ?? false;
   }
 
   /** Asks the members that may still be joining. Call this when a flush begins. */
@@ -85,42 +114,69 @@ export class Joiners {
 
   /** A member has joined a network anew, or has returned. A node that flushes often asks it before the next time. */
   participantAdded(network: string, member: string): void {
+    this.own.participantAdded(network, member);
     this.#known.get(network)?.delete(member);
     const idleMs = this.#state.clock.now() - (this.#flushedAt.get(network) ?? -Infinity);
     if (idleMs < RECENT_MS) this.#ask(network, member);
   }
 
+  /** Call after a member has failed or left. If it returns, it may have ended its join without this node. */
+  memberGone(member: string): void {
+    const { attachments } = this.#state;
+    for (const joins of this.#announced.values()) joins.delete(member);
+    for (const [network, members] of this.#spared) {
+      for (const name of members) if (!attachments.peer(name, network)) members.delete(name);
+    }
+  }
+
   leaveNetwork(network: string): void {
-    this.#known.delete(network);
-    this.#flushedAt.delete(network);
-    this.release(network);
+    for (const map of [this.#known, this.#flushedAt, this.#announced, this.#spared])
+      map.delete(network);
+    this.own.release(network);
   }
 
-  /** Ends the joins that wait for flushers. */
-  stop(): void {
-    for (const network of [...this.#joins.keys()]) this.release(network);
+  /** Handles a note that came in a packet. */
+  packetArrived({ network, node, note, time }: JoinNote): void {
+    const { attachments, life } = this.#state;
+    if (life.isClosed || typeof time !== 'number') return;
+    if (note === JOIN_NOTE.caughtUp) return this.own.caughtUp(network, node, time);
+    if (attachments.joined(network) === undefined) return;
+    const isClosing = note === JOIN_NOTE.closing;
+    if (isClosing && this.#spared.get(network)?.has(node) === true)
+      return this.#catchUp(network, node);
+    if (note === JOIN_NOTE.joining) this.#noteJoin(network, node, time, true);
+    else if (isClosing || note === JOIN_NOTE.joined) {
+      this.#noteJoin(network, node, time, false);
+    }
+    if (isClosing) sendNotePacket(this.#state, [node], { network, time }, JOIN_NOTE.caughtUp);
+    this.#confirmations.reconsider(network);
   }
 
-  /** Has flushes wait for this node again, because its `joinNetwork()` has ended before the sync. */
-  release(network: string): void {
-    const join = this.#joins.get(network);
-    if (join === undefined) return;
-    this.#joins.delete(network);
-    if (!this.#state.life.isClosed)
-      for (const member of join.flushers) this.#send(member, network, JOIN_NOTE.joined);
-    join.flushers.clear();
-    join.proceed?.();
+  #hasPromised(network: string, member: string): boolean {
+    if (this.#known.get(network)?.get(member)?.stage === 'joining') return true;
+    const join = this.#announced.get(network)?.get(member);
+    const attachment = this.#state.attachments.peer(member, network);
+    return join?.isOpen === true && attachment?.isJoining === true && attachment.time >= join.time;
   }
 
-  /**
-   * Begins this node's join of a network.
-   *
-   * @returns the function to call when its sync has ended. That calls `done` once the flushers' writes are here
-   */
-  begin(network: string): (done: () => void) => void {
-    const join: Join = { flushers: new Set(), proceed: null };
-    this.#joins.set(network, join);
-    return (done) => this.#close(network, join, done);
+  /** A join that has been closed stays closed, whatever packet arrives late. */
+  #noteJoin(network: string, member: string, time: number, isOpen: boolean): void {
+    const { nodes } = this.#state;
+    const joins = this.#announced.get(network) ?? new Map<string, AnnouncedJoin>();
+    const former = joins.get(member);
+    if (former === undefined || time > former.time) joins.set(member, { time, isOpen });
+    else if (time === former.time) former.isOpen &&= isOpen;
+    this.#announced.set(network, joins);
+    if (joins.size <= nodes.activeCount + MAX_UNLISTED) return;
+    for (const name of joins.keys()) if (!nodes.isActive(name)) joins.delete(name);
+  }
+
+  /** Has flushes wait for a member again. */
+  #endPromise(network: string, member: string): void {
+    const known = this.#known.get(network)?.get(member);
+    if (known !== undefined) known.stage = 'joined';
+    const join = this.#announced.get(network)?.get(member);
+    if (join !== undefined) join.isOpen = false;
   }
 
   #ask(network: string, member: string): void {
@@ -140,48 +196,16 @@ export class Joiners {
     return members;
   }
 
-  #close(network: string, join: Join, done: () => void): void {
-    const { attachments, clock, life, options, warn } = this.#state;
-    const { flushers } = join;
-    const endsAt = clock.now() + options.bulkSyncTimeoutMs;
-    let timer: Timer | null = null;
-    const proceed = (): void => {
-      if (flushers.size > 0) return;
-      timer?.cancel();
-      join.proceed = null;
-      if (this.#joins.get(network) === join) this.#joins.delete(network);
-      done();
-    };
-    const round = (): void => {
-      for (const member of flushers) {
-        if (!attachments.isParticipant(network, member)) flushers.delete(member);
-      }
-      if (flushers.size > 0 && clock.now() >= endsAt) {
-        warn.joinedWithoutTables(network, [...flushers]);
-        flushers.clear();
-      }
-      for (const member of flushers) this.#send(member, network, JOIN_NOTE.closing);
-      if (flushers.size > 0) timer = life.after(REPEAT_MS, round);
-      proceed();
-    };
-    join.proceed = proceed;
-    round();
-  }
-
   #receive(from: string, network: string, note: number | undefined): void {
     const { attachments, life } = this.#state;
     if (life.isClosed || attachments.joined(network) === undefined) return;
-    const join = this.#joins.get(network);
     const known = this.#known.get(network)?.get(from);
-    if (note === JOIN_NOTE.ask) {
-      const isSyncing = join?.proceed === null;
-      if (isSyncing) join.flushers.add(from);
-      this.#send(from, network, isSyncing ? JOIN_NOTE.joining : JOIN_NOTE.joined);
-    } else if (note === JOIN_NOTE.caughtUp) {
-      if (join?.proceed && join.flushers.delete(from)) join.proceed();
-    } else if (note === JOIN_NOTE.closing) this.#catchUp(network, from);
-    else if (known !== undefined && (note === JOIN_NOTE.joining || note === JOIN_NOTE.joined)) {
-      known.stage = note === JOIN_NOTE.joining ? 'joining' : 'joined';
+    if (note === JOIN_NOTE.ask) this.own.asked(network, from);
+    else if (note === JOIN_NOTE.caughtUp) this.own.caughtUp(network, from);
+    else if (note === JOIN_NOTE.closing) this.#catchUp(network, from);
+    else if (note === JOIN_NOTE.joined) this.#endPromise(network, from);
+    else if (note === JOIN_NOTE.joining && known !== undefined) {
+      known.stage = 'joining';
       this.#confirmations.reconsider(network);
     }
   }
@@ -195,9 +219,12 @@ export class Joiners {
     known.isCatchingUp = true;
     this.#confirm(network, member, () => {
       known.stage = 'joined';
+      this.#endPromise(network, member);
       this.#confirm(network, member, (isHeld) => {
         known.isCatchingUp = false;
-        if (isHeld) this.#send(member, network, JOIN_NOTE.caughtUp);
+        if (!isHeld) return;
+        this.#spared.get(network)?.delete(member);
+        this.#send(member, network, JOIN_NOTE.caughtUp);
       });
     });
   }

@@ -9,7 +9,8 @@ import type { Uses } from '../../replica/context.ts';
  * smaller side of a partition would fill its vacancies with its own members.
  *
  * Nor does a member fill one if it only takes over from a member that leaves, shortly before or after. Each
- * restart on the smaller side would otherwise bring that side one step nearer to a majority.
+ * restart on the smaller side would otherwise bring that side one step nearer to a majority. That also holds if
+ * the failure falls between the leave and the arrival. A member that returns under its name may take longer.
  */
 
 type Context = Uses<'attachments' | 'clock' | 'nodes' | 'options'>;
@@ -23,12 +24,23 @@ interface Vacancy {
   filledAt: number | null;
 }
 
-/** What is known of a network while it has vacancies. */
+interface Leave {
+  readonly at: number;
+  /** Whether a successor has arrived. */
+  isFilled: boolean;
+}
+
+/** Leaves and arrivals that are remembered per network, the latest. */
+const MAX_REMEMBERED = 256;
+
+/** The recent changes to the members of a network. */
 interface Seats {
   /** By member, oldest first. */
   readonly vacancies: Map<string, Vacancy>;
-  /** When members left whose successors have not arrived, oldest first. */
-  leaves: number[];
+  /** By member, oldest first. */
+  readonly leaves: Map<string, Leave>;
+  /** When members arrived that have filled no place, oldest first. */
+  readonly arrivals: number[];
 }
 
 /** The failed members of the networks that this node is on. */
@@ -45,25 +57,31 @@ export class Vacancies {
     const { attachments, clock, options } = this.#state;
     const endsAt = clock.now() + options.reapEntryMs;
     for (const network of attachments.networksOf(name)) {
-      if (!attachments.isParticipant(network, name) || !attachments.joined(network)) continue;
-      const seats = this.#current(network) ?? { vacancies: new Map(), leaves: [] };
-      seats.vacancies.set(name, { endsAt, filledAt: null });
-      this.#networks.set(network, seats);
+      if (!attachments.isParticipant(network, name)) continue;
+      this.#current(network)?.vacancies.set(name, { endsAt, filledAt: null });
     }
   }
 
   participantAdded(network: string, name: string): void {
     const seats = this.#current(network);
-    if (seats === undefined || seats.vacancies.delete(name)) return;
-    if (seats.leaves.shift() !== undefined) return;
+    if (seats === undefined || seats.vacancies.delete(name) || seats.leaves.delete(name)) return;
+    const now = this.#state.clock.now();
+    const leave = [...seats.leaves.values()].find(
+      (it) => !it.isFilled && now - it.at <= RESTART_MS,
+    );
+    if (leave !== undefined) {
+      leave.isFilled = true;
+      return;
+    }
     const open = [...seats.vacancies].filter(([, { filledAt }]) => filledAt === null);
     // A member counts as left once a new process has taken its address. That is probably this one.
     const [, vacancy] = open.find(([failed]) => this.#hasLeft(failed)) ?? open[0] ?? [];
-    if (vacancy !== undefined) vacancy.filledAt = this.#state.clock.now();
+    if (vacancy !== undefined) vacancy.filledAt = now;
+    else if (seats.arrivals.push(now) > MAX_REMEMBERED) seats.arrivals.shift();
   }
 
   /** A live member has left the network or the cluster. */
-  participantLeft(network: string): void {
+  participantLeft(network: string, member: string): void {
     const seats = this.#current(network);
     if (seats === undefined) return;
     const now = this.#state.clock.now();
@@ -72,8 +90,18 @@ export class Vacancies {
         ([name, { filledAt }]) =>
           filledAt !== null && now - filledAt <= RESTART_MS && !this.#hasLeft(name),
       ) ?? [];
+    // Beside an open vacancy, an earlier arrival is no successor: in a young cluster, every member has just arrived.
+    const isFilled =
+      justFilled !== undefined ||
+      (this.#openCount(seats) === 0 && seats.arrivals.pop() !== undefined);
     if (justFilled !== undefined) justFilled.filledAt = null;
-    else if (this.#openCount(seats) > 0) seats.leaves.push(now);
+    seats.leaves.set(member, { at: now, isFilled });
+    const [oldest = member] = seats.leaves.keys();
+    if (seats.leaves.size > MAX_REMEMBERED) seats.leaves.delete(oldest);
+  }
+
+  leaveNetwork(network: string): void {
+    this.#networks.delete(network);
   }
 
   /** The number of participants and open vacancies, this node included. */
@@ -101,17 +129,25 @@ export class Vacancies {
     return this.#state.nodes.get(name)?.state === 'left';
   }
 
-  /** Drops what has expired, and returns the rest if any vacancy is left. */
+  /** Drops what has expired, and returns the rest if this node is on the network. */
   #current(network: string): Seats | undefined {
-    const seats = this.#networks.get(network);
-    if (seats === undefined) return undefined;
-    const now = this.#state.clock.now();
+    const { attachments, clock, options } = this.#state;
+    if (attachments.joined(network) === undefined) return undefined;
+    let seats = this.#networks.get(network);
+    if (seats === undefined) {
+      seats = { vacancies: new Map(), leaves: new Map(), arrivals: [] };
+      this.#networks.set(network, seats);
+    }
+    const now = clock.now();
     for (const [name, { endsAt }] of seats.vacancies) {
       if (endsAt > now) break;
       seats.vacancies.delete(name);
     }
-    seats.leaves = seats.leaves.filter((leftAt) => now - leftAt <= RESTART_MS);
-    if (seats.vacancies.size === 0) this.#networks.delete(network);
-    return this.#networks.get(network);
+    for (const [name, { at }] of seats.leaves) {
+      if (now - at <= Math.max(RESTART_MS, options.reapEntryMs)) break;
+      seats.leaves.delete(name);
+    }
+    while (now - (seats.arrivals[0] ?? now) > RESTART_MS) seats.arrivals.shift();
+    return seats;
   }
 }

@@ -19,7 +19,8 @@ import { handleNetworkEvent, handleNodeEvent } from './handlers.ts';
 
 /*
  * Exchanges attachments (which node is on which network) in the membership push/pull. They are not
- * relayed, because every node does its own push/pulls.
+ * relayed, because every node does its own push/pulls. A question about one member's networks and its answer
+ * (`unknown-members.ts`) have the same body, with the attachments of the two members only.
  *
  * A large cluster has hundreds of thousands of attachments. Outgoing state is assembled from bytes
  * cached per peer. Incoming state is merged entry by entry, in slices. The same slices re-encode the
@@ -84,13 +85,7 @@ export function localPushPull(
     const time = networkClock.increment();
     for (const attachment of own) attachments.stampOwn(attachment, time);
   }
-  const runs = [
-    encodeAttachments(
-      own.map((attachment) =>
-        entryOf(localName, attachment.network, asSent(attachment, state.clock.now())),
-      ),
-    ),
-  ];
+  const runs = [encodedOwn(state)];
   let count = own.length;
   let sizeBytes = FRAME_BYTES + (runs[0] ?? NO_BYTES).length;
   for (const node of peersToSend(state, peerSum)) {
@@ -107,18 +102,35 @@ export function localPushPull(
   return wrapGossip(GOSSIP_TYPE.pushPull, inner);
 }
 
+/** Encodes our own attachments and those that we hold of a member, so that it can correct what is out of date. */
+export function attachmentsFor(
+  state: Context,
+  member: string,
+  type: (typeof GOSSIP_TYPE)['attachmentsQuestion' | 'attachmentsAnswer'],
+): Uint8Array {
+  const head = { time: state.networkClock.time, node: state.localName };
+  return wrapGossip(
+    type,
+    joinNetworkPushPull(head, [encodedOwn(state), encodedPeer(state, member)]),
+  );
+}
+
 /**
  * Merges a peer's attachments. Each one is applied atomically.
  *
- * @returns a generator that yields the bytes of each step
+ * @returns a generator that yields the bytes of each step, and returns the sender and whether it wants an answer
  * @throws CodecError on malformed bytes; earlier entries stay applied
  */
-export function* mergePushPull(parts: HandlerParts, bytes: Uint8Array): Generator<number, void> {
+export function* mergePushPull(
+  parts: HandlerParts,
+  bytes: Uint8Array,
+): Generator<number, { sender: string; isQuestion: boolean } | null> {
   const { state } = parts;
   const { type, data } = decodeGossip(bytes);
-  if (type !== GOSSIP_TYPE.pushPull) {
+  const isQuestion = type === GOSSIP_TYPE.attachmentsQuestion;
+  if (type !== GOSSIP_TYPE.pushPull && type !== GOSSIP_TYPE.attachmentsAnswer && !isQuestion) {
     state.drop('type');
-    return;
+    return null;
   }
   const changed = new Set<string>();
   const walk = networkPushPullEntries(data);
@@ -141,6 +153,13 @@ export function* mergePushPull(parts: HandlerParts, bytes: Uint8Array): Generato
   for (const node of changed) {
     yield encodedPeer(state, node).length;
   }
+  return { sender: step.value.node, isQuestion };
+}
+
+function encodedOwn({ attachments, clock, localName }: Context): Uint8Array {
+  return encodeAttachments(
+    attachments.ownList().map((own) => entryOf(localName, own.network, asSent(own, clock.now()))),
+  );
 }
 
 function encodedPeer({ attachments }: Context, node: string): Uint8Array {

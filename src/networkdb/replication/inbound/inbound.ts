@@ -5,19 +5,23 @@ import {
   decodeComparison,
   decodeDirectPacket,
   decodeGossip,
+  decodeJoinNote,
   decodeNetworkEvent,
   decodeNodeEvent,
   GOSSIP_TYPE,
   MAX_GOSSIP_NESTING,
   TableEventReader,
+  wrapGossip,
 } from '../../../codec/index.ts';
 import type { Address } from '../../../runtime/index.ts';
 import { CodecError, SLICE_BYTES } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { SyncedChunk } from '../repair/memory-exchange.ts';
+import type { Joiners } from '../flush/joiners.ts';
 import { mergePushPull } from './attachment-exchange.ts';
 import type { HandlerParts, Source } from './handlers.ts';
 import { handleNetworkEvent, handleNodeEvent, handleTableEvent, isPlausible } from './handlers.ts';
+import type { UnknownMembers } from './unknown-members.ts';
 
 /*
  * Decodes messages and calls the handlers. Packets are handled immediately. Stream messages can be
@@ -45,7 +49,11 @@ const DIRECT: Source = { path: 'direct' };
 /** Called once: when a message has been handled, or with false if the queue is full. */
 type Done = (isHandled: boolean) => void;
 
-type Parts = HandlerParts & { readonly state: Uses<'life' | 'slices'> };
+type Parts = HandlerParts & {
+  readonly state: Uses<'life' | 'slices'>;
+  readonly joiners: Joiners;
+  readonly unknown: UnknownMembers;
+};
 
 /** Dispatches received messages. */
 export class Inbound {
@@ -73,7 +81,7 @@ export class Inbound {
     } else this.#readStream(bytes, STREAM);
   }
 
-  /** Merges the attachments from a peer's push/pull. */
+  /** Merges the attachments from a peer's push/pull, or from a question about networks or its answer. */
   pushPull(bytes: Uint8Array): void {
     this.#merges += 1;
     this.#run(bytes, this.#readPushPull(bytes), () => {
@@ -122,7 +130,10 @@ export class Inbound {
 
   *#readPushPull(bytes: Uint8Array): Generator<number, void> {
     try {
-      yield* mergePushPull(this.#parts, bytes);
+      const merged = yield* mergePushPull(this.#parts, bytes);
+      if (merged === null) return;
+      if (merged.isQuestion) this.#parts.unknown.answer(merged.sender);
+      this.#parts.unknown.heardFrom(merged.sender);
     } catch (error) {
       this.#dropMalformed(error);
     }
@@ -190,6 +201,11 @@ export class Inbound {
         if (writes.length > 0) parts.state.slices.start(this.#read(writes, DIRECT));
         return;
       }
+      case GOSSIP_TYPE.attachmentsQuestion:
+      case GOSSIP_TYPE.attachmentsAnswer:
+        return this.pushPull(wrapGossip(type, data));
+      case GOSSIP_TYPE.joinNote:
+        return parts.joiners.packetArrived(decodeJoinNote(data));
       case GOSSIP_TYPE.comparison:
         if (source.chunk !== undefined) {
           const { spaces, memories } = decodeComparison(data);

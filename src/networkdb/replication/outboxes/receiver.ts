@@ -50,6 +50,8 @@ export interface ReceiverHooks {
   readonly apply: ApplyWrite;
   /** Passes a write on, as its sender has asked. */
   readonly forward: (event: TableEventReader, recipients: Recipients, sender: string) => void;
+  /** Calls back once a member's entries can be read here. A receipt must not be sent earlier. */
+  readonly whenShown: (member: string, run: () => void) => void;
   /** The `fullSize` of a receipt. */
   readonly fullSize: (network: string) => number;
 }
@@ -186,7 +188,9 @@ export class WriteReceiver {
   #answer(from: string, network: string, number: number, lacking: readonly number[]): void {
     const [isLeaving, fullSize] = [this.#state.life.hasLeft, this.#hooks.fullSize(network)];
     const receipt = encodeReceipt({ number, isLeaving, fullSize, lacking });
-    this.#links.send(from, laneId(LANE.confirmations, network), [receipt]);
+    this.#hooks.whenShown(from, () => {
+      this.#links.send(from, laneId(LANE.confirmations, network), [receipt]);
+    });
   }
 
   /** Handles one event of an item. @returns whether we now have it, or a write that beats it */

@@ -71,6 +71,8 @@ export interface JoinResult {
   readonly asked: readonly string[];
   /** The members that were asked in vain, unless another has sent a full copy. */
   readonly missed: readonly string[];
+  /** The members whose request has failed. */
+  readonly silent: readonly string[];
   /** The nodes whose port is closed, so that their process has ended. */
   readonly ended: readonly string[];
   /** The members that were ready when they sent a full copy. */
@@ -149,6 +151,7 @@ export class JoinSync {
     return {
       asked: [...this.#asked, ...this.#silent],
       missed: this.#hasCopy ? [] : [...this.#silent].sort(),
+      silent: [...this.#silent],
       ended: this.#ended,
       readySources: this.#readySources,
     };

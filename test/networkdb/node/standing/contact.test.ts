@@ -96,22 +96,24 @@ test('a restart under the name of a failed member is no rejoin, and neither is a
   });
 });
 
-test('draining members gain nothing, and the last one keeps what nobody else can take', async () => {
+test('draining members gain nothing while another works, and share the keys once all drain', async () => {
   await simulate({ seed: 1, nodes: 3 }, async (world) => {
     const networks = await joinAll(world);
     const owned = networks.map((network) => ownedBy(network));
+    const sizes: number[][] = [];
     for (const { db } of world.nodes) {
       db.drain();
       await world.sleep(1_000);
+      sizes.push(owned.map(({ keys }) => keys.size));
     }
     assert.deepEqual(
       networks.map(({ standing }) => standing),
       ['draining', 'draining', 'draining'],
     );
-    assert.deepEqual(
-      owned.map(({ keys }) => keys.size),
+    assert.deepEqual(sizes.slice(1), [
       [0, 0, 64],
-    );
+      [17, 24, 23],
+    ]);
   });
 });
 

@@ -113,6 +113,7 @@ test('node events precede the entry changes they cause, and report address chang
   const { events } = b.engine;
   events.nodeGone(a.asClusterNode());
   events.nodeJoined(a.asClusterNode());
+  cluster.clock.runFor(100);
   events.nodeUpdated(a.asClusterNode());
   events.nodeUpdated({ ...a.asClusterNode(), address: { host: '10.9.9.9', port: 1 } });
   events.nodeGone(a.asClusterNode());

@@ -30,12 +30,13 @@ const at = (i: number): { space: Space; table: string; key: string } => ({
   key: `k${String(i).padStart(5, '0')}`,
 });
 
-/** Synchronously notifies `b` that `a` is gone. `find` does the opposite. */
+/** Synchronously notifies `b` that `a` is gone. `find` does the opposite, and skips the comparison of its entries. */
 const lose = ({ a, b }: { a: FakeNode; b: FakeNode }, hasLeft = false): void => {
   b.engine.events.nodeGone(a.asClusterNode(hasLeft));
 };
 const find = ({ a, b }: { a: FakeNode; b: FakeNode }): void => {
   b.engine.events.nodeJoined(a.asClusterNode());
+  b.engine.state.replica.show(a.localName);
 };
 
 test('an owner of 3,000 entries fails and returns atomically, and watches are notified in slices', () => {

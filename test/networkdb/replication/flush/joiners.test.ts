@@ -109,3 +109,36 @@ test('a joiner counts for a number of members only once it has the writes', asyn
     for (const { key } of tableOf(network).ownEntries()) assert.ok(theirs.has(key));
   });
 });
+
+test('a joiner that freezes after announcing itself delays no flush, and still gets the writes', async () => {
+  for (const isUdpBlocked of [false, true]) {
+    await simulate({ nodes: 2, checks: true }, async (world) => {
+      const networks = await Promise.all(world.nodes.map(({ db }) => db.joinNetwork('n')));
+      const joiner = await world.spawn();
+      await world.sleep(1_000);
+      const joining = joiner.db.joinNetwork('n');
+      joiner.pause(2_000);
+      await world.sleep(100);
+      for (const [at, network] of networks.entries()) {
+        tableOf(network).set(`login-${at}`, new Uint8Array(5_000));
+        assert.deepEqual((await network.flush({ timeoutMs: 500 })).missing, ['n3']);
+      }
+      if (isUdpBlocked) world.cut('n1', 'n3', 'both', 'packets');
+      assert.equal(tableOf(await joining).size, 2);
+      assert.deepEqual((await networks[0]!.flush()).holders, ['n2', 'n3']);
+    });
+  }
+});
+
+test('a flush waits for a member that freezes once its joinNetwork() has resolved', async () => {
+  for (const waitForSync of [true, false]) {
+    await simulate({ nodes: 2 }, async (world) => {
+      const [network] = await Promise.all(world.nodes.map(({ db }) => db.joinNetwork('n')));
+      const joiner = await world.spawn();
+      await joiner.db.joinNetwork('n', { waitForSync });
+      joiner.pause(1_000);
+      await world.sleep(100);
+      assert.deepEqual((await network!.flush()).holders, ['n2', 'n3']);
+    });
+  }
+});

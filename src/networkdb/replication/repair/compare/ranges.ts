@@ -27,6 +27,8 @@ export interface SpacePlace extends Place {
 export interface Range {
   readonly after: SpacePlace;
   readonly upTo: SpacePlace;
+  /** Set for the range of one owner, which also covers entries that are hidden until they have been compared. */
+  readonly onlyOwner?: string;
 }
 
 /** The empty owner name sorts last and marks the end. */
@@ -98,7 +100,11 @@ export function summarizeOwners(
 
 /** The range of an owner's writes up to a Lamport time. */
 export function rangeOfOwner(owner: string, time: number = LAST_PLACE.time): Range {
-  return { after: { owner, time: 0, hash: 0 }, upTo: { owner, time, hash: LAST_PLACE.hash } };
+  const [after, upTo] = [
+    { owner, time: 0, hash: 0 },
+    { owner, time, hash: LAST_PLACE.hash },
+  ];
+  return { after, upTo, onlyOwner: owner };
 }
 
 /** The entries in a range. */
@@ -200,8 +206,13 @@ const ordered = new WeakMap<ReadonlySet<OwnerGroup>, readonly OwnerGroup[]>();
 function* partsOf(
   store: EntryStore,
   space: Space,
-  { after, upTo }: Range,
+  { after, upTo, onlyOwner }: Range,
 ): Generator<{ readonly group: OwnerGroup; readonly span: Span }, void> {
+  if (onlyOwner !== undefined) {
+    const group = store.findGroup(space, onlyOwner);
+    if (group !== undefined) yield { group, span: { after, upTo } };
+    return;
+  }
   const present = store.presentGroups(space);
   const groups =
     ordered.get(present) ?? [...present].sort((a, b) => compareOwners(a.owner, b.owner));

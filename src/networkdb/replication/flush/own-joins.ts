@@ -1,0 +1,178 @@
+import { encodeJoinNote, GOSSIP_TYPE, JOIN_NOTE, wrapGossip } from '../../../codec/index.ts';
+import type { Timer } from '../../../runtime/index.ts';
+import { sample } from '../../../runtime/index.ts';
+import { takesJoinNotes } from '../../older/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import { othersOn } from '../repair/peers.ts';
+
+/*
+ * The joiner's side of the agreement in `joiners.ts`: it promises to catch up with the flushes that go on without it,
+ * and keeps that promise before `joinNetwork()` resolves.
+ */
+
+type Context = Uses<
+  | 'attachments'
+  | 'clock'
+  | 'life'
+  | 'localName'
+  | 'membership'
+  | 'nodes'
+  | 'options'
+  | 'random'
+  | 'warn'
+>;
+
+/** Sends a note over the link to a member. */
+export type SendNote = (member: string, network: string, note: number) => void;
+
+interface Join {
+  /** The Lamport time of the attachment that began this join. Notes in packets name the join by it. */
+  readonly time: number;
+  /** The members whose flushes may not wait for this node, and how each was told. */
+  readonly flushers: Map<string, 'packet' | 'link'>;
+  /** Whether members are told without having asked. */
+  isPromising: boolean;
+  /** Set once the sync has ended. Ends the join if no flusher is left. */
+  proceed: (() => void) | null;
+}
+
+/** As many members are told of a join directly. The others ask when they flush. */
+const MAX_PROMISES = 128;
+
+/** A closing note without an answer is repeated at intervals that double from the first value to the second. */
+const MIN_REPEAT_MS = 100;
+const MAX_REPEAT_MS = 1_000;
+
+/** Sends a note in a packet. @param time - names the join that it is about */
+export function sendNotePacket(
+  { localName: node, membership }: Uses<'localName' | 'membership'>,
+  members: readonly string[],
+  about: { readonly network: string; readonly time: number },
+  note: number,
+): void {
+  const body = encodeJoinNote({ node, network: about.network, time: about.time, note });
+  if (members.length > 0)
+    membership.sender.sendToMembers(members, wrapGossip(GOSSIP_TYPE.joinNote, body));
+}
+
+/** This node's running calls of `joinNetwork()`. */
+export class OwnJoins {
+  readonly #state: Context;
+  readonly #send: SendNote;
+  /** By network. */
+  readonly #joins = new Map<string, Join>();
+
+  constructor(state: Context, send: SendNote) {
+    this.#state = state;
+    this.#send = send;
+  }
+
+  /**
+   * Begins this node's join of a network.
+   *
+   * @returns the function to call when its sync has ended. That calls `done` once the flushers' writes are here
+   */
+  begin(network: string): (done: () => void) => void {
+    const { time } = this.#state.attachments.requireJoined(network);
+    const join: Join = { time, flushers: new Map(), isPromising: false, proceed: null };
+    this.#joins.set(network, join);
+    return (done) => this.#close(network, join, done);
+  }
+
+  /** Tells the members that their flushes need not wait, because the caller of `joinNetwork()` waits for them. */
+  promise(network: string): void {
+    const join = this.#joins.get(network);
+    if (join === undefined) return;
+    join.isPromising = true;
+    this.#promiseTo(othersOn(this.#state, network), network, join);
+  }
+
+  participantAdded(network: string, member: string): void {
+    const join = this.#joins.get(network);
+    if (join?.isPromising === true) this.#promiseTo([member], network, join);
+  }
+
+  /** Gives up on members that the sync could not reach. They have probably crashed, and must not delay the join. */
+  unreachable(network: string, members: readonly string[]): void {
+    const join = this.#joins.get(network);
+    if (join === undefined) return;
+    const promised = members.filter((member) => join.flushers.get(member) === 'packet');
+    for (const member of promised) join.flushers.delete(member);
+    sendNotePacket(this.#state, promised, { network, time: join.time }, JOIN_NOTE.joined);
+  }
+
+  /** Has flushes wait for this node again, because its `joinNetwork()` has ended before the sync. */
+  release(network: string): void {
+    const join = this.#joins.get(network);
+    if (join === undefined) return;
+    this.#joins.delete(network);
+    if (!this.#state.life.isClosed)
+      for (const member of join.flushers.keys()) this.#send(member, network, JOIN_NOTE.joined);
+    join.flushers.clear();
+    join.proceed?.();
+  }
+
+  /** Ends the joins that wait for flushers. */
+  stop(): void {
+    for (const network of [...this.#joins.keys()]) this.release(network);
+  }
+
+  /** Answers a flusher that asks whether this node is joining. */
+  asked(network: string, member: string): void {
+    const join = this.#joins.get(network);
+    const isSyncing = join?.proceed === null;
+    if (isSyncing) join.flushers.set(member, 'link');
+    this.#send(member, network, isSyncing ? JOIN_NOTE.joining : JOIN_NOTE.joined);
+  }
+
+  /** A flusher says that this node has its writes. @param time - the join that a packet names */
+  caughtUp(network: string, member: string, time?: number): void {
+    const join = this.#joins.get(network);
+    if (join === undefined || (time ?? join.time) !== join.time) return;
+    if (join.proceed !== null && join.flushers.delete(member)) join.proceed();
+  }
+
+  #promiseTo(members: readonly string[], network: string, join: Join): void {
+    const state = this.#state;
+    if (join.proceed !== null) return;
+    const untold = members.filter((it) => takesJoinNotes(state, it) && !join.flushers.has(it));
+    const room = Math.max(0, MAX_PROMISES - join.flushers.size);
+    const told = untold.length <= room ? untold : sample(state.random, untold, room);
+    for (const member of told) join.flushers.set(member, 'packet');
+    sendNotePacket(state, told, { network, time: join.time }, JOIN_NOTE.joining);
+  }
+
+  #close(network: string, join: Join, done: () => void): void {
+    const { attachments, clock, life, options, warn } = this.#state;
+    const { flushers, time } = join;
+    const endsAt = clock.now() + options.bulkSyncTimeoutMs;
+    let timer: Timer | null = null;
+    const proceed = (): void => {
+      if (flushers.size > 0) return;
+      timer?.cancel();
+      join.proceed = null;
+      if (this.#joins.get(network) === join) this.#joins.delete(network);
+      done();
+    };
+    const round = (waitMs: number): void => {
+      for (const member of flushers.keys()) {
+        if (!attachments.isParticipant(network, member)) flushers.delete(member);
+      }
+      if (flushers.size > 0 && clock.now() >= endsAt) {
+        warn.joinedWithoutTables(network, [...flushers.keys()]);
+        flushers.clear();
+      }
+      const byPacket = [...flushers.keys()].filter((member) => flushers.get(member) === 'packet');
+      sendNotePacket(this.#state, byPacket, { network, time }, JOIN_NOTE.closing);
+      for (const [member, way] of flushers) {
+        // Packets may be blocked, so a repeat takes the link too.
+        if (way === 'link' || timer !== null) this.#send(member, network, JOIN_NOTE.closing);
+      }
+      if (flushers.size > 0)
+        timer = life.after(waitMs, () => round(Math.min(2 * waitMs, MAX_REPEAT_MS)));
+      proceed();
+    };
+    join.proceed = proceed;
+    round(MIN_REPEAT_MS);
+  }
+}

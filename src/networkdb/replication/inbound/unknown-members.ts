@@ -1,0 +1,228 @@
+import { GOSSIP_TYPE } from '../../../codec/index.ts';
+import type { Timer } from '../../../runtime/index.ts';
+import { sample } from '../../../runtime/index.ts';
+import { tellsNetworks } from '../../older/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import { isNameHeld } from '../../replica/peers/membership.ts';
+import { attachmentsFor } from './attachment-exchange.ts';
+
+/*
+ * A member is listed as soon as gossip says that it is alive. Which networks it is on is separate news, which this
+ * node may have missed: in a partition, during a freeze, or because the member started elsewhere. So each member that
+ * is newly listed, or listed again, counts as unknown until one of these happens:
+ *
+ *   it is new, and ready on all our networks    nothing is left to ask; an ordinary join ends here
+ *   it answers our question, or asks us         both packets carry all attachments of their sender
+ *   a push/pull with it has ended               tried if the packet gets no answer; it also makes the member list us
+ *   a push/pull with a third member has ended   tried if the member stays silent although it is no suspect
+ *
+ * Meanwhile a flush for all members waits for it. If it turns out to be on a network where a message was published
+ * without it, the message is reported as lost.
+ */
+
+type Context = Uses<
+  | 'attachments'
+  | 'clock'
+  | 'counters'
+  | 'drop'
+  | 'life'
+  | 'localName'
+  | 'membership'
+  | 'networkClock'
+  | 'nodes'
+  | 'random'
+>;
+
+/** What this part needs from the others. */
+export interface UnknownMembersHooks {
+  /** Calls back once the attachments that have arrived are merged. */
+  readonly whenMerged: (run: () => void) => void;
+  /** A member is no longer unknown. `missed` are its networks on which a message was published without it. */
+  readonly onKnown: (member: string, missed: readonly string[]) => void;
+}
+
+interface Unknown {
+  readonly listedAt: number;
+  /** The attachments that we hold of a member that was away may be out of date. */
+  readonly isBack: boolean;
+  askAt: number;
+  attempts: number;
+}
+
+/** A newcomer usually announces its networks within this time, which saves the question. */
+const FIRST_QUESTION_MS = 200;
+/** The wait for an answer doubles from the first value to the second. */
+const MIN_RETRY_MS = 300;
+const MAX_RETRY_MS = 2_400;
+/** By then, the members that can reach a silent member have asked it themselves. */
+const ASK_THIRD_MS = 5_000;
+/** A merge lists many members at once, and their answers must fit the receive buffer. */
+const QUESTIONS_PER_STEP = 64;
+const STEP_MS = 20;
+const MAX_PUSH_PULLS = 4;
+
+/** The listed members whose networks this node does not know yet. */
+export class UnknownMembers {
+  readonly #state: Context;
+  readonly #hooks: UnknownMembersHooks;
+  readonly #unknown = new Map<string, Unknown>();
+  /** By member: the networks on which something was published without it. Kept while the member may return. */
+  readonly #missed = new Map<string, Set<string>>();
+  /** The networks for which `#missed` is up to date, so that further messages need not visit every member. */
+  readonly #publishedOn = new Set<string>();
+  /** The members with which a push/pull is running. */
+  readonly #exchanging = new Set<string>();
+  #isAskingThird = false;
+  #next: { readonly at: number; readonly timer: Timer } | null = null;
+
+  constructor(state: Context, hooks: UnknownMembersHooks) {
+    this.#state = state;
+    this.#hooks = hooks;
+  }
+
+  has(member: string): boolean {
+    return this.#unknown.has(member);
+  }
+
+  /** The members that may be on a network, although they are not among its participants. */
+  mayBeOn(network: string): string[] {
+    const { attachments } = this.#state;
+    return [...this.#unknown.keys()].filter((name) => !attachments.isParticipant(network, name));
+  }
+
+  /** Call when a member has become active. */
+  listed(member: string, how: 'new' | 'returned' | 'restarted'): void {
+    const { clock, localName } = this.#state;
+    if (how !== 'returned') this.#missed.delete(member);
+    if (member === localName || !tellsNetworks(this.#state, member)) return;
+    const listedAt = clock.now();
+    const askAt = listedAt + (how === 'returned' ? 0 : FIRST_QUESTION_MS);
+    this.#unknown.set(member, { listedAt, isBack: how !== 'new', askAt, attempts: 0 });
+    this.#publishedOn.clear();
+    this.#plan(askAt);
+  }
+
+  /** Call when a member has failed or left. */
+  memberGone(member: string): void {
+    const { nodes } = this.#state;
+    for (const name of this.#missed.keys()) {
+      if (!nodes.isActive(name) && !nodes.isFailed(name)) this.#missed.delete(name);
+    }
+    if (this.#unknown.delete(member)) this.#hooks.onKnown(member, []);
+  }
+
+  /** Call when a message is published. */
+  published(network: string): void {
+    if (this.#unknown.size === 0 || this.#publishedOn.has(network)) return;
+    this.#publishedOn.add(network);
+    for (const member of this.mayBeOn(network)) {
+      this.#missed.set(member, (this.#missed.get(member) ?? new Set<string>()).add(network));
+    }
+  }
+
+  /** Asks the members that have not been asked yet, because a caller waits for them. */
+  askNow(): void {
+    const now = this.#state.clock.now();
+    for (const unknown of this.#unknown.values()) {
+      if (unknown.attempts > 0) continue;
+      unknown.askAt = now;
+      this.#plan(now);
+    }
+  }
+
+  /** Call when all of a member's own attachments have been merged. */
+  heardFrom(member: string): void {
+    if (!this.#unknown.delete(member)) return;
+    const { attachments } = this.#state;
+    const networks = [...(this.#missed.get(member) ?? [])];
+    this.#missed.delete(member);
+    const missed = networks.filter((network) => attachments.isParticipant(network, member));
+    this.#hooks.onKnown(member, missed);
+  }
+
+  /** Answers a member's question. One that is not listed here gets no answer, and then starts a push/pull. */
+  answer(member: string): void {
+    if (tellsNetworks(this.#state, member)) this.#send(member, GOSSIP_TYPE.attachmentsAnswer);
+  }
+
+  #plan(at: number): void {
+    const { clock, life } = this.#state;
+    if (at >= (this.#next?.at ?? Infinity)) return;
+    this.#next?.timer.cancel();
+    this.#next = { at, timer: life.after(Math.max(0, at - clock.now()), () => this.#step()) };
+  }
+
+  #step(): void {
+    const { clock, counters } = this.#state;
+    const now = clock.now();
+    let [budget, nextAt] = [QUESTIONS_PER_STEP, Infinity];
+    this.#next = null;
+    for (const [member, unknown] of this.#unknown) {
+      if (this.#isNeedless(member, unknown)) {
+        this.heardFrom(member);
+        continue;
+      }
+      if (unknown.askAt <= now && budget > 0) {
+        budget -= 1;
+        counters.add('tables.attachments.asked');
+        this.#send(member, GOSSIP_TYPE.attachmentsQuestion);
+        if (unknown.attempts > 0) this.#exchangeWith(member);
+        if (now - unknown.listedAt >= ASK_THIRD_MS) this.#askThird();
+        unknown.askAt = now + Math.min(MIN_RETRY_MS * 2 ** unknown.attempts, MAX_RETRY_MS);
+        unknown.attempts += 1;
+      }
+      nextAt = Math.min(nextAt, unknown.askAt);
+    }
+    this.#plan(Math.max(nextAt, now + STEP_MS));
+  }
+
+  /** If the member is on further networks, it misses this node there. It then asks, and its question names them. */
+  #isNeedless(member: string, { isBack }: Unknown): boolean {
+    const { attachments, life, nodes } = this.#state;
+    if (life.hasLeft || !nodes.isActive(member)) return true;
+    return !isBack && attachments.joinedNetworks().every((it) => attachments.isReady(it, member));
+  }
+
+  #send(member: string, type: Parameters<typeof attachmentsFor>[2]): void {
+    const { membership } = this.#state;
+    const message = attachmentsFor(this.#state, member, type);
+    if (message.length <= membership.sender.packetRoomBytes)
+      membership.sender.sendToMembers([member], message);
+    else membership.sendStream(member, message, () => undefined);
+  }
+
+  #exchangeWith(member: string): void {
+    if (this.#exchanging.has(member) || this.#exchanging.size >= MAX_PUSH_PULLS) return;
+    this.#exchanging.add(member);
+    this.#pushPull(member, (isMerged) => {
+      this.#exchanging.delete(member);
+      if (isMerged) this.heardFrom(member);
+    });
+  }
+
+  /** Otherwise a broken path to a member of other networks would block every flush. */
+  #askThird(): void {
+    if (this.#isAskingThird) return;
+    const { clock, localName, membership, nodes, random } = this.#state;
+    const isThird = (name: string): boolean => name !== localName && !this.#unknown.has(name);
+    const [third] = sample(random, nodes.names('active').filter(isThird), 1);
+    if (third === undefined) return;
+    const listedBy = clock.now() - ASK_THIRD_MS;
+    this.#isAskingThird = true;
+    this.#pushPull(third, (isMerged) => {
+      this.#isAskingThird = false;
+      if (!isMerged) return;
+      for (const [member, { listedAt }] of this.#unknown) {
+        if (listedAt <= listedBy && !membership.isSuspect(member)) this.heardFrom(member);
+      }
+    });
+  }
+
+  #pushPull(member: string, done: (isMerged: boolean) => void): void {
+    const { life, membership } = this.#state;
+    if (membership.bearings === undefined || isNameHeld(membership)) return done(false);
+    membership.bearings.pushPull(member, (hasSucceeded) => {
+      this.#hooks.whenMerged(() => done(hasSucceeded && !life.isClosed));
+    });
+  }
+}

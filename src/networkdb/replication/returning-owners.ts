@@ -1,0 +1,117 @@
+import type { Timer } from '../../runtime/index.ts';
+import { compares } from '../older/index.ts';
+import type { Uses } from '../replica/context.ts';
+import { networkOf } from '../store/spaces.ts';
+import type { BulkSync } from './repair/bulk-sync.ts';
+import type { Request } from './repair/compare/client.ts';
+import type { TableComparison } from './repair/compare/comparison.ts';
+import { summarizeOwners } from './repair/compare/ranges.ts';
+
+/*
+ * The entries of a failed owner are hidden, and it may delete some of them while it is away. So when it returns, they
+ * stay hidden until they match its own. The steps are those of a first sync (`join-sync.ts`):
+ *
+ *   1. We learn which networks the owner is on (`unknown-members.ts`).
+ *   2. It checks the sums of our copy of its entries. After a false alarm they match, and that is all.
+ *   3. If they differ, or no answer comes, we ask it for its own entries, and have the sums checked again.
+ *   4. If they still differ, other members have overwritten or deleted some, which an ordinary comparison fetches.
+ *
+ * Live entries must not stay hidden for long, so they are shown after a second, whatever has happened.
+ */
+
+type Context = Uses<'life' | 'nodes' | 'replica' | 'store'>;
+
+interface Return {
+  readonly limit: Timer;
+  /** What waits until the entries are shown, in order. */
+  readonly waiting: (() => void)[];
+  hasAskedForEntries: boolean;
+  check: { readonly request: Request; readonly timer: Timer } | null;
+}
+
+const MAX_HIDDEN_MS = 1_000;
+/** A check that has not brought a match is repeated after this long. */
+const CHECK_MS = 100;
+
+/** The owners that have returned, and whose entries are still hidden. */
+export class ReturningOwners {
+  readonly #state: Context;
+  readonly #bulkSync: BulkSync;
+  readonly #comparison: TableComparison;
+  readonly #returns = new Map<string, Return>();
+
+  constructor(state: Context, bulkSync: BulkSync, comparison: TableComparison) {
+    this.#state = state;
+    this.#bulkSync = bulkSync;
+    this.#comparison = comparison;
+  }
+
+  /** Call when an owner is active again, and call `compare` once its networks are known. */
+  returned(owner: string): void {
+    const { life, replica, store } = this.#state;
+    const hasLiveEntries = store
+      .groupsOfOwner(owner)
+      .some(({ entries, tombstoneCount }) => entries.size > tombstoneCount);
+    if (!hasLiveEntries || !compares(this.#state, owner)) return replica.show(owner);
+    const limit = life.after(MAX_HIDDEN_MS, () => this.#end(owner));
+    this.#returns.set(owner, { limit, waiting: [], hasAskedForEntries: false, check: null });
+  }
+
+  compare(owner: string): void {
+    const { life, store } = this.#state;
+    const one = this.#returns.get(owner);
+    if (one === undefined) return;
+    stopCheck(one);
+    const groups = store.groupsOfOwner(owner);
+    if (groups.length === 0) return this.#end(owner);
+    const request = this.#comparison.client.open(({ spaces }) => {
+      if (spaces.length === 0) this.#end(owner);
+      else if (!one.hasAskedForEntries) this.#sync(owner, one);
+      else this.#comparison.hurry(owner);
+    });
+    const timer = life.after(CHECK_MS, () =>
+      one.hasAskedForEntries ? this.compare(owner) : this.#sync(owner, one),
+    );
+    one.check = { request, timer };
+    const sums = groups.map(({ space }) => summarizeOwners(store, space, [owner]));
+    request.send(owner, sums);
+  }
+
+  /** Calls `run` once a member's entries can be read here, or it is gone. That is at once, unless it has just returned. */
+  whenShown(member: string, run: () => void): void {
+    const one = this.#returns.get(member);
+    if (one === undefined) run();
+    else one.waiting.push(run);
+  }
+
+  /** Call after a member has failed or left. */
+  memberGone(member: string): void {
+    this.#end(member);
+  }
+
+  #sync(owner: string, one: Return): void {
+    const groups = this.#state.store.groupsOfOwner(owner);
+    stopCheck(one);
+    one.hasAskedForEntries = true;
+    const networks = new Set(groups.map(({ space }) => networkOf(space)));
+    this.#bulkSync.request(owner, [...networks], 'own', () => {
+      if (this.#returns.get(owner) === one && !this.#state.life.isClosed) this.compare(owner);
+    });
+  }
+
+  #end(owner: string): void {
+    const one = this.#returns.get(owner);
+    if (one === undefined) return;
+    this.#returns.delete(owner);
+    one.limit.cancel();
+    stopCheck(one);
+    if (this.#state.nodes.isActive(owner)) this.#state.replica.show(owner);
+    for (const run of one.waiting) run();
+  }
+}
+
+function stopCheck(one: Return): void {
+  one.check?.request.cancel();
+  one.check?.timer.cancel();
+  one.check = null;
+}
