@@ -29,7 +29,9 @@ function promisesOf(text: string): Promised[] {
 /** Whether the source has a test of this name. An ellipsis stands for a placeholder in a template. */
 function hasTest(source: string, name: string): boolean {
   return (
-    source.includes(`'${name}'`) || source.replace(/\$\{[^}]+\}/g, '…').includes(`\`${name}\``)
+    source.includes(`'${name}'`) ||
+    source.includes(`"${name}"`) ||
+    source.replace(/\$\{[^}]+\}/g, '…').includes(`\`${name}\``)
   );
 }
 
