@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 
 import { programOf } from '../../sim/campaign/run/released.ts';
+import { cookieOf } from '../../src/express-session/cookies.ts';
 import type * as Sessions from '../../src/express-session/index.ts';
 import { utf8 } from '../../src/index.ts';
 import { MemoryFiles, simulate } from '../../src/simulator/index.ts';
@@ -32,7 +33,7 @@ for (const format of [1, 2]) {
       const users = await Promise.all(['a/1', 'browser', ...endedIds].map(store.user));
       assert.deepEqual(users, ['ada', 'bob', undefined, undefined]);
       // The sample's cookie lives for a day, and was touched an hour after its save.
-      const { expires } = (await store.load('a/1')).cookie;
+      const { expires } = cookieOf(await store.load('a/1'));
       assert.equal(Math.round((Number(expires) - SAMPLE_DATE) / 3_600_000), 25);
     });
   });

@@ -138,7 +138,7 @@ test("a slow request's save keeps the time that other requests have added", asyn
     t.mock.method(Date, 'now', () => Math.floor(world.date));
     const [a, b, c] = await storesOf(world);
     const cookie = { originalMaxAge: 10_000, expires: new Date(world.date + 10_000) };
-    await a.set('s', { cookie });
+    await a.set('s', { cookie } as never);
     const slow = await a.load('s');
     await world.sleep(8_000);
     await b.touch('s', (await b.load('s')).touch());

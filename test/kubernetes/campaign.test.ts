@@ -304,8 +304,8 @@ test('after an answer with Retry-After, nothing is sent for that long', async ()
 
 test('a client before version 1.0 is refused by name, also behind a wrapper', async () => {
   const notFound = Object.assign(new Error('failed'), { statusCode: 404, response: {} });
-  const read = (_name: unknown, _namespace?: unknown, _pretty?: unknown) =>
-    Promise.reject(notFound);
+  const read = (name: unknown, namespace?: unknown, pretty?: unknown) =>
+    Promise.reject(Object.assign(notFound, { request: [name, namespace, pretty] }));
   const message = /@kubernetes\/client-node is too old/;
   assert.throws(() => kubernetes(reading(read), { namespace: 'shop' }), { message });
   const wrapped = kubernetes(

@@ -229,8 +229,8 @@ export class Channel<T> {
     const members = sent.route.without;
     if (members.length === 0) return;
     const text = `these members do not support channels: ${members.join(', ')}; all others get the message`;
-    if (destination.mayDrop && to === null) return this.#parts.state.warn.usage(text, { members });
-    throw new StateError('ERR_CHANNEL_UNSUPPORTED', text, { members });
+    if (destination.mayDrop && to === null) this.#parts.state.warn.usage(text, { members });
+    else throw new StateError('ERR_CHANNEL_UNSUPPORTED', text, { members });
   }
 
   #nextTurn(): Promise<void> {

@@ -58,6 +58,9 @@ export function subscribe<T>(
     ready: watch.ready ?? Promise.resolve(),
     close,
     [Symbol.dispose]: close,
-    [Symbol.asyncDispose]: () => Promise.resolve(close()),
+    [Symbol.asyncDispose]: () => {
+      close();
+      return Promise.resolve();
+    },
   };
 }
