@@ -177,12 +177,13 @@ export class Sessions {
     try {
       // A suspect has probably crashed. It is waited for only if it answers in a healthy member's place.
       if (healthy.length > 0 && healthy.length < others.length) {
-        const { holders } = await this.#network.flush({
+        const { missing } = await this.#network.flush({
           tables,
           timeoutMs,
           members: healthy.length,
         });
-        if (healthy.every((name) => holders.includes(name))) return [];
+        // That list also has the members that are listed, but not yet known to be peers.
+        if (missing.every((name) => others.includes(name) && !healthy.includes(name))) return [];
       }
       await this.#network.flush({ tables, timeoutMs });
       return [];

@@ -91,7 +91,7 @@ export async function flush(
     const hasAll = (name: string): boolean =>
       hasConfirmed(name) && expiring.every((space) => knowsSpace(state, name, space));
     const [holders, missing] = [others.filter(hasAll), others.filter((name) => !hasAll(name))];
-    if (members === 'all') missing.push(...unknown.mayBeOn(network));
+    missing.push(...unknown.mayBeOn(network));
     return Object.freeze({ holders, missing, tookMs: clock.now() - startedAt });
   };
   const isEnough = ({ holders, missing }: FlushResult): boolean => {

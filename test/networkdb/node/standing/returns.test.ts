@@ -129,6 +129,7 @@ test('a flush waits for a member whose networks are unknown, until a third membe
     await assert.rejects(network!.flush({ timeoutMs: 1_000 }), {
       fields: { timeoutMs: 1_000, holders: ['n1'], missing: ['n3'] },
     });
+    assert.deepEqual((await network!.flush({ members: 1 })).missing, ['n3']);
     assert.deepEqual((await network!.flush({ timeoutMs: 10_000 })).missing, []);
   });
 });
@@ -204,17 +205,19 @@ test('the unchanged entries of a returning owner show at once, and are not sent 
 });
 
 test('a write that a returning owner has flushed can be read on its holders', async () => {
-  await simulate({ nodes: 4 }, async (world) => {
-    const { networks, tables } = await partitioned(world);
-    // Without this tombstone the copy differs, so `n3` hides it for the whole second.
-    tables[1]!.delete('key-0');
+  await simulate({ nodes: 2 }, async (world) => {
+    const [owner, reader] = (await joinAll(world)) as [Network, Network];
+    endpointsOf(owner).set('old', 'x');
     await world.sleep(1_000);
-    world.node('n2').crash();
-    await world.sleep(15_000);
+    world.partition([['n1']]);
+    await world.sleep(20_000);
+    // The checks of the sums get lost, so the entries stay hidden for the whole second.
+    world.node('n2').db.on('join', () => world.cut('n2', 'n1', 'both', 'packets'));
     world.heal();
-    await world.until(() => networks[0]!.peers().length === 3);
-    tables[0]!.set('new', 'x');
-    assert.deepEqual((await networks[0]!.flush()).holders, ['n3', 'n4']);
-    assert.deepEqual([tables[2]!.get('new'), tables[3]!.get('new')], ['x', 'x']);
+    await world.until(() => owner.peers().length === 2 && reader.peers().length === 2);
+    assert.equal(endpointsOf(reader).size, 0);
+    endpointsOf(owner).set('new', 'x');
+    assert.deepEqual((await owner.flush()).holders, ['n2']);
+    assert.equal(endpointsOf(reader).get('new'), 'x');
   });
 });
