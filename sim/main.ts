@@ -4,6 +4,7 @@ import type { Command } from '../testkit/report/command.ts';
 import { InputError, readValues, UsageError } from '../testkit/report/command.ts';
 import { agents } from './commands/agents.ts';
 import { campaignCommand as campaign } from './commands/campaign.ts';
+import { keyOrders } from './commands/key-orders.ts';
 import { rotations } from './commands/rotations.ts';
 import { speed } from './commands/speed.ts';
 import { trace } from './commands/trace.ts';
@@ -15,6 +16,7 @@ const COMMANDS: readonly Command[] = [
   campaign,
   ...BOARDS.map(boardCommand),
   agents,
+  keyOrders,
   rotations,
   speed,
   trace,

@@ -95,16 +95,23 @@ export function adopt(before: MemberKeys, peer: PeerView, moment: Moment): Membe
 /** Does what the last step of our own rotation would have done, if the peer shows that the others have taken it. */
 function finishOurRotation(
   before: MemberKeys,
-  { message: { state: theirs }, seal }: PeerView,
+  { message, seal }: PeerView,
   ring: readonly RingKey[],
 ): MemberKeys {
-  const { state: ours } = before;
+  const [ours, theirs] = [before.state, message.state];
   const hasRotatedAgain = theirs.newKey !== ours.newKey;
   const hasEnded = hasRotatedAgain ? ours.step === 'used' : theirs.step === 'removed';
   let keys = before;
   if (ours.isRevoking && isUnderWay(ours) && hasEnded) {
-    const old = without([...usableKeys(keys), ...keysWith(keys, 'spare')], ring);
-    const revoked = old.filter(({ fingerprint }) => fingerprint !== ours.newKey);
+    // The peer may never have had our old keys, so we cannot count on it to tell us that they are revoked.
+    const inUse = [
+      ours.newKey,
+      ring[0]?.fingerprint,
+      message.primary.fingerprint,
+      message.other?.fingerprint,
+    ];
+    const all = [...usableKeys(keys), ...keysWith(keys, 'spare')];
+    const revoked = all.filter(({ fingerprint }) => !inUse.includes(fingerprint));
     keys = move(keys, 'revoke', revoked);
   }
   // The key from our file must go on admitting, although we never got to encrypt with it.
@@ -162,10 +169,17 @@ function ringAround(
 }
 
 /** Two members may encrypt with different keys of their operator, as long as each can read the other. */
-function keepsPrimary(keys: MemberKeys, { inventory, primary, state }: KeyView): boolean {
+function keepsPrimary(
+  keys: MemberKeys,
+  { inventory, primary, revocations, state }: KeyView,
+): boolean {
   const theirs = decryptingKeys(keys).find((key) => key.fingerprint === primary.fingerprint);
   const ours = primaryKey(keys);
-  if (theirs === undefined || isSendable(keys, theirs) || isRevoked(keys, ours.fingerprint))
+  if (
+    theirs === undefined ||
+    isSendable(keys, theirs) ||
+    isRevoked(keys, ours.fingerprint, revocations)
+  )
     return false;
   const isNewKeyUnused = state.step === 'added' || state.step === 'stopped';
   // The peer has left the rotated key through `keyring.use()`, and the operator has yet to make that call here.

@@ -55,11 +55,11 @@ export interface Side {
   readonly members: number;
 }
 
-/** Operators' keys, by fingerprint. */
+/** What a member tells about the keys that its operator gave it, by fingerprint. */
 export interface Inventory {
   /** The keys that the operator gave this member, the first one first. */
   readonly own: readonly string[];
-  /** Those that were added at run time, in a change that is not final yet. */
+  /** Those of them that have the role added (`key-table.ts`). */
   readonly added: readonly string[];
   /** The keys that could have fetched the member's sendable keys. */
   readonly exposedTo: readonly string[];
@@ -70,7 +70,7 @@ export interface KeyView extends Side {
   readonly primary: NamedKey;
   /** During a rotation, the new key before it is used and the old key afterwards. */
   readonly other: NamedKey | null;
-  /** Former keys with which a member may fetch the current one. */
+  /** The sendable keys that admit. The receiver gives them the role learnt. */
   readonly admitting: readonly RingKey[];
   readonly revocations: Revocations;
   /** How long the primary key has been in use. */
@@ -81,7 +81,7 @@ export interface KeyView extends Side {
 
 /**
  * The kinds of message, in the order of their numbers on the wire. `ask` requests the current key and holds no key.
- * `step` takes a member through a rotation. Both get an `answer`. `tell` spreads revocations and gets none.
+ * `step` takes a member through a rotation. Both get an `answer`. `tell` spreads revocations and the key's age, and gets none.
  */
 export const KEY_MESSAGE_KINDS = ['ask', 'step', 'answer', 'tell'] as const;
 
@@ -135,6 +135,7 @@ export function compareSides(a: Side, b: Side): number {
   if (a.lineage === null || b.lineage === null) return byNumber;
   const [aFollows, bFollows] = [follows(a.lineage, b.lineage), follows(b.lineage, a.lineage)];
   if (aFollows !== bFollows) return aFollows ? 1 : -1;
+  // A lineage is bounded, so after many rotations it no longer holds the last key of a side that is far behind.
   const isForgotten = Math.abs(a.state.rotation - b.state.rotation) >= MAX_LINEAGE - 1;
   if (aFollows || (isForgotten && a.lineage[0] === b.lineage[0])) return byNumber;
   return a.members - b.members || compareText(a.lineage.at(-1) ?? '', b.lineage.at(-1) ?? '');
@@ -145,11 +146,12 @@ export function lineageName(fingerprint: string): string {
   return fingerprint.slice(0, 4);
 }
 
-/** Bounds a list to its newest items and the first one: most configurations still contain the original key. */
+/** Shortens a list to its first item and its newest ones. The first stays because configurations often still hold that key. */
 export function newest<Item>(items: readonly Item[], limit: number): readonly Item[] {
   return items.length <= limit ? items : [...items.slice(0, 1), ...items.slice(1 - limit)];
 }
 
+/** Whether `later` has gone through the last key of `earlier`, so that `earlier` has only missed rotations. */
 function follows(later: readonly string[], earlier: readonly string[]): boolean {
   const last = earlier.at(-1);
   return last === undefined || later.includes(last);

@@ -10,8 +10,11 @@
  *   added    yes     Like own, but the key came at run time and has not replaced another yet. Removing it is a rollback.
  *   revoked  no      The member remembers the key's fingerprint, refuses the key, and tells the other members.
  *
- * A key *admits* if a process that has only this key can ask the member for the current key, and so join. Own and
- * added keys are together the *operator's keys*. Two facts about a key are independent of its role:
+ * A key *admits* if the member answers a request for the current key that is sealed with it. The answer holds the
+ * current key if that is sendable, so the admitting key alone is then enough to join. If the current key is secret, a
+ * process needs that key too before it can read the members.
+ *
+ * Own and added keys are together the *operator's keys*. Two facts about a key are independent of its role:
  *
  *   keyring   The first key of the keyring encrypts, and all of its keys decrypt and admit. Rotations move random
  *             keys through the keyring, and these keep the role absent.
@@ -31,6 +34,9 @@
  *   3. Members that follow the procedure in `docs/keys.md` can read each other once messages arrive again.
  *   4. When all members have taken step 3 and messages arrive, neither the old key nor any key that it could have
  *      fetched admits or decrypts.
+ *
+ * Invariants 3 and 4 have one exception each, which "Exceptions" in `docs/keys.md` describes: a member that misses a
+ * rotation in the middle of step 2, and a rotation whose answers are all lost while members restart for step 3.
  */
 
 /** The columns of the table. */

@@ -42,8 +42,8 @@ export interface MemberKeys {
   readonly isChosenAtRunTime: boolean;
   /** Fingerprints of `encryption.keys`. The key file keeps them, so that the next start can tell what has changed. */
   readonly configured: readonly string[];
-  /** The keys that the operator last wrote into the key file. The member may have overwritten the file since. */
-  readonly listed: readonly RingKey[];
+  /** Fingerprints of the keys that the operator last wrote into the key file, which we may have overwritten since. */
+  readonly listed: readonly string[];
   /** Saved keys that the configuration overrides. They are restored if a seed accepts only these. */
   readonly setAside: StoredKeys | null;
 }

@@ -71,16 +71,15 @@ export function addToRing(keys: MemberKeys, key: RingKey): MemberKeys {
  */
 export function setRing(keys: MemberKeys, wanted: readonly RingKey[], { now }: Moment): MemberKeys {
   const kept = keys.ring.filter((key) => includesKey(wanted, key));
-  const all = [...wanted.slice(0, 1), ...kept, ...wanted];
-  const ring = all.filter((key, at) => !includesKey(all.slice(0, at), key));
+  const ring = distinct([...wanted.slice(0, 1), ...kept, ...wanted]);
   const isSwitch = ring[0] !== undefined && !isSameKey(ring[0], keys.ring[0]);
   return isSwitch ? { ...keys, ring, usedSince: now, isByHand: false } : { ...keys, ring };
 }
 
 /** Makes keys sendable. Call it only for a key that a rotation made or was given, or that a peer has sent. */
 export function allowSending(keys: MemberKeys, some: readonly RingKey[]): MemberKeys {
-  const fresh = without(some, keys.sendable);
-  return fresh.length === 0 ? keys : { ...keys, sendable: [...keys.sendable, ...fresh] };
+  const sendable = distinct([...keys.sendable, ...some]);
+  return sendable.length === keys.sendable.length ? keys : { ...keys, sendable };
 }
 
 /** Notes that the keys with these fingerprints could have fetched our sendable keys, if we have any. */
@@ -158,6 +157,10 @@ function withCount(keys: MemberKeys, fingerprint: string, count: number): Member
   const counted = { ...keys, revocations: new Map(newest([...counts], MAX_REVOCATIONS)) };
   const held = keys.held.filter(({ key }) => !isRevoked(counted, key.fingerprint));
   return withHeld(counted, held);
+}
+
+function distinct(keys: readonly RingKey[]): RingKey[] {
+  return keys.filter((key, at) => !includesKey(keys.slice(0, at), key));
 }
 
 function isOperators(role: KeyRole): boolean {

@@ -6,6 +6,7 @@ import {
   includesKey,
   isRevoked,
   isSameKey,
+  namesOf,
   operatorKeys,
   primaryKey,
   without,
@@ -44,8 +45,8 @@ interface Edit {
   readonly isPlain: boolean;
   /** The keyring that the file held before. */
   readonly before: readonly RingKey[];
-  /** The keys that the operator had in mind when making the edit. */
-  readonly earlier: readonly RingKey[];
+  /** Fingerprints of the keys that the operator had in mind when making the edit. */
+  readonly earlier: readonly string[];
   /** The operator's keys that this edit takes away as step 3: they are gone, and the first key was there already. */
   readonly dropped: readonly RingKey[];
 }
@@ -63,7 +64,7 @@ export function onFile(before: MemberKeys, change: FileChange, moment: Moment): 
   if (compareRotations(read.state, before.state) > 0)
     return settle(before, loadFile(before, read, moment));
   const edit = editOf(before, change);
-  let keys = edit.isPlain ? { ...before, listed: edit.ring } : before;
+  let keys = edit.isPlain ? { ...before, listed: namesOf(edit.ring) } : before;
   if (hasNewFirst(keys, edit))
     keys = begin(keys, { key: edit.first, source: 'file', isRevoking: true });
   else if (callsOff(keys, edit)) keys = stop(keys, moment);
@@ -76,11 +77,10 @@ export function onFile(before: MemberKeys, change: FileChange, moment: Moment): 
 function editOf(keys: MemberKeys, { known, read }: FileChange): Edit {
   const { admitting, ring } = read;
   const [first, before, isPlain] = [ring[0] as RingKey, known?.ring ?? [], read.version === 1];
-  const earlier = isPlain ? keys.listed : [...before, ...(known?.admitting ?? [])];
-  const gone = without(earlier, [...ring, ...admitting]);
-  const dropped = includesKey(earlier, first)
-    ? operatorKeys(keys).filter((key) => includesKey(gone, key))
-    : [];
+  const earlier = isPlain ? keys.listed : namesOf([...before, ...(known?.admitting ?? [])]);
+  const unlisted = without(operatorKeys(keys), [...ring, ...admitting]);
+  const wasThere = ({ fingerprint }: RingKey): boolean => earlier.includes(fingerprint);
+  const dropped = wasThere(first) ? unlisted.filter(wasThere) : [];
   return { first, ring, isPlain, before, earlier, dropped };
 }
 
@@ -102,14 +102,14 @@ function hasNewFirst(keys: MemberKeys, { before, dropped, first, isPlain, ring }
 function callsOff(keys: MemberKeys, { earlier, first, isPlain, ring }: Edit): boolean {
   const target = rotationTarget(keys);
   if (target === undefined || keys.state.step !== 'added' || !keys.state.isRevoking) return false;
-  const isMovedBack = isPlain && isSameKey(target, earlier[0]) && !isSameKey(target, first);
+  const isMovedBack = isPlain && target.fingerprint === earlier[0] && !isSameKey(target, first);
   return isMovedBack || !includesKey(ring, target);
 }
 
 /** Step 2 in another member's file may have revoked the old key. Our step 2 still lists it, and must not bring it back. */
 function addedBy(keys: MemberKeys, { before, earlier, ring }: Edit): readonly RingKey[] {
-  const revoked = earlier.filter(({ fingerprint }) => isRevoked(keys, fingerprint));
-  return without(ring.slice(1), [...before, ...revoked]);
+  const isLeftOver = (name: string): boolean => earlier.includes(name) && isRevoked(keys, name);
+  return without(ring.slice(1), before).filter(({ fingerprint }) => !isLeftOver(fingerprint));
 }
 
 /** A rotation needs its keyring until it ends. A rotation by file then revokes all old keys by itself. */

@@ -133,7 +133,7 @@ function heeds(keys: MemberKeys, { message, seal }: Heard): boolean {
   const awaited = awaitedKey(keys);
   if (awaited === undefined) return true;
   if (!isSameKey(awaited, seal)) return false;
-  const { kind, lineage, primary, state, token } = message;
+  const { inventory, kind, lineage, primary, state, token } = message;
   const isRotating = isUnderWay(keys.state);
   // The sender has moved to the awaited key, or is in the same rotation as we are.
   if (primary.fingerprint === awaited.fingerprint) return true;
@@ -141,8 +141,10 @@ function heeds(keys: MemberKeys, { message, seal }: Heard): boolean {
   // The sender has finished our rotation by file, and rotated again since.
   if (isRotating && keys.state.isByFile)
     return lineage?.includes(lineageName(awaited.fingerprint)) === true;
-  // A call chose the key. We still take part in the steps of a rotation that revokes nothing.
-  return kind !== 'tell' && token < FIRST_REQUEST_TOKEN && !state.isRevoking;
+  // A call chose the key. We still take part in the steps of a rotation that revokes nothing. If we missed the steps,
+  // we catch up with a peer whose operator has made the same key the first.
+  if (kind === 'tell' || state.isRevoking) return false;
+  return token < FIRST_REQUEST_TOKEN || inventory?.own[0] === awaited.fingerprint;
 }
 
 /**

@@ -57,7 +57,8 @@ export function onStart({ configured, saved }: Start, moment: Moment): MemberKey
     keys = setAside(startFromFile(keys, saved, moment), configured);
     keys = followConfiguration(keys, saved.configured, configured, moment);
   }
-  return tidy(NO_KEYS, { ...keys, listed: saved?.version === 1 ? saved.ring : operatorKeys(keys) });
+  const listed = namesOf(saved?.version === 1 ? saved.ring : operatorKeys(keys));
+  return tidy(NO_KEYS, { ...keys, listed: [...listed, ...(saved?.listed ?? [])] });
 }
 
 /** Goes back to the key file that was set aside, because a seed has its keys and not the configured ones. */

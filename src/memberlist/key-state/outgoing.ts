@@ -6,6 +6,7 @@ import {
   admittingKeys,
   awaitedKey,
   findKey,
+  isRevoked,
   isSendable,
   keysWith,
   namesOf,
@@ -68,7 +69,7 @@ export function openingKeys(keys: MemberKeys): readonly RingKey[] {
  */
 export function requestSeals(keys: MemberKeys, trustsPeer: boolean): readonly RingKey[] {
   const awaited = awaitedKey(keys);
-  if (awaited !== undefined) return isUnderWay(keys.state) ? [awaited] : [];
+  if (awaited !== undefined) return [awaited];
   return trustsPeer ? [...usableKeys(keys), ...keysWith(keys, 'spare')] : usableKeys(keys);
 }
 
@@ -126,5 +127,6 @@ export function storedOf(keys: MemberKeys, { date, now }: Moment): StoredKeys {
     added: namesOf(keysWith(keys, 'added')),
     exposedTo,
     configured,
+    listed: keys.listed.filter((name) => isRevoked(keys, name)),
   };
 }

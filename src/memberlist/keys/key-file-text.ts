@@ -26,8 +26,9 @@ import type { StoredKeys } from '../key-state/stored-keys.ts';
  *   #: added 0badcafe                             those that came at run time, in a change that is not final yet
  *   #: exposed 9be01d77                           the keys that could have fetched the sendable ones
  *   #: configured 9be01d77                        `encryption.keys` of the member that wrote the file
- *   #: version 2.1                                version 2 with the next line
+ *   #: version 2.1                                version 2 with the next two lines
  *   #: since 9be01d77 1766293200000               before the first rotation: the first key, and when it became primary
+ *   #: listed 0badcafe                            revoked keys that were in the operator's last list
  *
  * Earlier releases take the lines that start with `#:` for comments if they do not know them, so a deploy can be
  * rolled back. That is why version 2.1 still says `networkdb-keys 2`.
@@ -50,6 +51,11 @@ export function keyFileText(keys: StoredKeys, label: string): string {
   const list = (word: string, items: readonly string[]): string[] =>
     items.length === 0 ? [] : [`${word} ${items.join(' ')}`];
   const revoked = [...keys.revocations].map(([fingerprint, count]) => `${fingerprint}:${count}`);
+  const isDated = rotation === 0 && keys.usedAt !== null;
+  const news = [
+    ...list('#: since', isDated ? [keys.ring[0]?.fingerprint ?? '', String(keys.usedAt)] : []),
+    ...list('#: listed', keys.listed),
+  ];
   const lines = [
     '# Keys of a networkdb cluster. The first one encrypts, all of them decrypt: keep this file secret.',
     '# It is written when the keys change, and read when somebody else has changed it.',
@@ -69,9 +75,7 @@ export function keyFileText(keys: StoredKeys, label: string): string {
     ...list('#: added', keys.added),
     ...list('#: exposed', keys.exposedTo),
     ...list('#: configured', keys.configured),
-    ...(rotation > 0 || keys.usedAt === null
-      ? []
-      : ['#: version 2.1', `#: since ${keys.ring[0]?.fingerprint ?? ''} ${keys.usedAt}`]),
+    ...(news.length === 0 ? [] : ['#: version 2.1', ...news]),
   ];
   return `${lines.join('\n')}\n`;
 }
@@ -99,6 +103,7 @@ export function parseKeyFile(text: string, rules: KeyFileRules): StoredKeys {
     added: [],
     exposedTo: [],
     configured: [],
+    listed: [],
   };
   for (const [index, written] of text.split(/\r\n?|\n/).entries()) {
     const line = (BEFORE_COMMENT.exec(written)?.[0] ?? '').trim();
@@ -119,7 +124,7 @@ export function parseKeyFile(text: string, rules: KeyFileRules): StoredKeys {
 
 function readNote(line: string): Partial<StoredKeys> {
   const [, word, rest = ''] =
-    /^#: (own|added|exposed|configured)((?: [0-9a-f]{8}){1,1024})$/.exec(line) ?? [];
+    /^#: (own|added|exposed|configured|listed)((?: [0-9a-f]{8}){1,1024})$/.exec(line) ?? [];
   return word === undefined
     ? {}
     : { [word === 'exposed' ? 'exposedTo' : word]: rest.trim().split(' ') };

@@ -82,11 +82,15 @@ test('the golden key file of version 2.1 is read and written back, and its date 
   assert.equal(parseKeyFile(SAMPLE.replace(/^hex:.*/m, NEW), RULES).usedAt, null);
 });
 
-slow('release 0.4 reads a key file of version 2.1, apart from its date', needs('0.4'), async () => {
-  const released = await loadRelease<{ parseKeyFile: typeof parseKeyFile }>(
-    '0.4',
-    'memberlist/index.js',
-  );
-  const expected = { ...parseKeyFile(SAMPLE, RULES), usedAt: null };
-  assert.deepEqual(released.parseKeyFile(SAMPLE, RULES), expected);
-});
+slow(
+  'release 0.4 reads a key file of version 2.1, apart from the new lines',
+  needs('0.4'),
+  async () => {
+    const released = await loadRelease<{ parseKeyFile: typeof parseKeyFile }>(
+      '0.4',
+      'memberlist/index.js',
+    );
+    const expected = { ...parseKeyFile(SAMPLE, RULES), usedAt: null, listed: [] };
+    assert.deepEqual({ ...released.parseKeyFile(SAMPLE, RULES), listed: [] }, expected);
+  },
+);

@@ -1,0 +1,263 @@
+import type { RingKey } from '../../src/codec/index.ts';
+import { ringKeyOf, toHex } from '../../src/codec/index.ts';
+import type { KeyMessage } from '../../src/memberlist/key-state/key-state.ts';
+import { FIRST_REQUEST_TOKEN } from '../../src/memberlist/key-state/key-state.ts';
+import type { MemberKeys, Moment } from '../../src/memberlist/key-state/member-keys.ts';
+import {
+  admittingKeys,
+  decryptingKeys,
+  includesKey,
+  isRevoked,
+  namesOf,
+  NO_KEYS,
+  primaryKey,
+} from '../../src/memberlist/key-state/member-keys.ts';
+import type { KeyEvent, Outcome } from '../../src/memberlist/key-state/next-keys.ts';
+import { nextKeys } from '../../src/memberlist/key-state/next-keys.ts';
+import { messageOf, openingKeys, storedOf } from '../../src/memberlist/key-state/outgoing.ts';
+import type { StoredKeys } from '../../src/memberlist/key-state/stored-keys.ts';
+import { parseKeyFile } from '../../src/memberlist/keys/key-file-text.ts';
+
+/*
+ * A cluster that consists of nothing but its members' keys. Every change goes through the library's `nextKeys()`, and
+ * every message comes from its `messageOf()`. The model adds only the operator, the key files and a thief.
+ */
+
+/** The ways in which members get their keys. A secret is a key file that the member cannot write. */
+export const WAYS = ['environment', 'environment+file', 'file', 'secret', 'keyring'] as const;
+export type Way = (typeof WAYS)[number];
+
+const KEYS = Array.from({ length: 32 }, (_, at) => ringKeyOf(new Uint8Array(32).fill(at + 1)));
+const [OLD, NEW, ...RANDOM] = KEYS as [RingKey, RingKey, ...RingKey[]];
+/** The operator's keys before the change, and after each of its steps. */
+const LISTS = [[OLD], [OLD, NEW], [NEW, OLD], [NEW]];
+const FILES = LISTS.map((keys) =>
+  parseKeyFile(keys.map(({ bytes }) => toHex(bytes)).join(), { label: '', lengths: [32] }),
+);
+const NAMES = new Map(KEYS.map((key, at) => [key.fingerprint, ['old', 'new'][at] ?? `r${at - 1}`]));
+
+/** The rules under test. Tests pass broken ones, to see that the search notices. */
+export type Rules = typeof nextKeys;
+
+/** An invariant of `key-table.ts` does not hold. */
+export class Violation extends Error {}
+
+interface Member {
+  readonly keys: MemberKeys;
+  /** The last step that the operator took here. */
+  readonly step: number;
+  readonly file: StoredKeys | null;
+  /** A text that differs whenever the keys do. */
+  readonly text: string;
+}
+
+/** One state of the cluster. The search copies it before each event. */
+export class Model {
+  readonly #way: Way;
+  readonly #rules: Rules;
+  #members: Member[] = [];
+  /** Every key that the holder of the old key could have got so far, by listening or by asking. */
+  #stolen: readonly RingKey[] = [OLD];
+  #rotations = 0;
+  #isTheftForgotten = false;
+
+  constructor(way: Way, size: number, rules: Rules = nextKeys) {
+    this.#way = way;
+    this.#rules = rules;
+    const file = way === 'file' || way === 'secret' ? FILES[0]! : null;
+    for (let at = 0; at < size; at += 1) {
+      this.#members.push({ keys: NO_KEYS, step: 0, file, text: '' });
+      this.restart(at);
+    }
+  }
+
+  get indexes(): number[] {
+    return [...this.#members.keys()];
+  }
+
+  get stolen(): readonly RingKey[] {
+    return this.#stolen;
+  }
+
+  /** Whether a restart has wiped out the knowledge that the old key could fetch a key which is still in use. */
+  get isTheftForgotten(): boolean {
+    return this.#isTheftForgotten;
+  }
+
+  /** The last step that all members have taken. */
+  get finishedStep(): number {
+    return Math.min(...this.#members.map(({ step }) => step));
+  }
+
+  /** Equal for two states that differ only in the order of the members. */
+  get id(): string {
+    const members = this.#members.map(({ file, step, text }) => {
+      return `step ${step} ${text} ${file?.version === 2 ? 'saved' : ''}`;
+    });
+    return `${members.sort().join('\n')}\nstolen ${named(this.#stolen).sort().join()} of ${this.#rotations}${this.#isTheftForgotten ? ' forgotten' : ''}`;
+  }
+
+  copy(): Model {
+    const copy = new Model(this.#way, 0, this.#rules);
+    copy.#members = [...this.#members];
+    copy.#stolen = this.#stolen;
+    copy.#rotations = this.#rotations;
+    copy.#isTheftForgotten = this.#isTheftForgotten;
+    return copy;
+  }
+
+  keysOf(at: number): MemberKeys {
+    return this.#members[at]!.keys;
+  }
+
+  stepOf(at: number): number {
+    return this.#members[at]!.step;
+  }
+
+  /** Whether the procedure lets the operator take the next step on this member. */
+  mayStep(at: number): boolean {
+    return this.#members[at]!.step === this.finishedStep && this.finishedStep < 3;
+  }
+
+  /** Whether each of two members decrypts the other's traffic. */
+  canTalk(a: number, b: number): boolean {
+    const reads = (reader: number, writer: number): boolean =>
+      includesKey(decryptingKeys(this.keysOf(reader)), primaryKey(this.keysOf(writer)));
+    return reads(a, b) && reads(b, a);
+  }
+
+  /** Takes the operator's next step on one member. */
+  step(at: number): void {
+    const before = this.#members[at]!;
+    const step = before.step + 1;
+    const isEdit = this.#way === 'file' || this.#way === 'secret';
+    this.#members[at] = { ...before, step, file: isEdit ? FILES[step]! : before.file };
+    if (isEdit) this.apply(at, { type: 'file', read: FILES[step]!, known: before.file! });
+    else if (this.#way !== 'keyring') this.restart(at);
+    else if (step === 3) this.apply(at, { type: 'remove', key: OLD });
+    else this.apply(at, { type: step === 1 ? 'add' : 'use', key: NEW });
+  }
+
+  restart(at: number): void {
+    const { file, step } = this.#members[at]!;
+    const configured = this.#way === 'file' || this.#way === 'secret' ? [] : LISTS[step]!;
+    const knows = (keys: MemberKeys): boolean => keys.exposedTo.includes(OLD.fingerprint);
+    const before = this.keysOf(at);
+    const after = this.apply(at, { type: 'start', configured, saved: file }).keys;
+    if (!knows(before) || knows(after)) return;
+    this.#isTheftForgotten ||= before.sendable.some((key) => {
+      const holders = this.#members.filter(({ keys }) => includesKey(keys.sendable, key));
+      return holders.length > 0 && !holders.some(({ keys }) => knows(keys));
+    });
+  }
+
+  /** Begins a rotation to a random key. */
+  rotate(at: number): void {
+    const key = RANDOM[this.#rotations++]!;
+    this.apply(at, { type: 'begin', key, source: 'random', isRevoking: false });
+  }
+
+  /** Applies an event to one member, and checks invariant 2. @param memberCount - how many members it lists */
+  apply(at: number, event: KeyEvent, memberCount = this.#members.length): Outcome {
+    const member = this.#members[at]!;
+    const outcome = this.#rules(member.keys, event, momentWith(memberCount));
+    const { keys } = outcome;
+    if (keys === member.keys) return outcome;
+    const remembered = event.type === 'start' ? member.file : member.keys;
+    for (const [name, count] of remembered?.revocations ?? []) {
+      if (
+        count % 2 === 1 &&
+        (!isRevoked(keys, name) || namesOf(admittingKeys(keys)).includes(name))
+      )
+        throw new Violation(`the revoked key ${NAMES.get(name)!} has returned at m${at}`);
+    }
+    const text = describe(keys);
+    const isChanged = event.type !== 'start' && text !== member.text;
+    const saves = this.#way === 'environment+file' || (this.#way === 'file' && isChanged);
+    const file = saves && keys.setAside === null ? storedOf(keys, momentWith(0)) : member.file;
+    this.#members[at] = { step: member.step, keys, file, text };
+    if (text !== member.text) this.#letThiefAsk();
+    return outcome;
+  }
+
+  /** Has a member write a message, which the thief records, and checks invariant 1. */
+  send(
+    at: number,
+    kind: KeyMessage['kind'],
+    token: number,
+    seal: RingKey,
+    count: number,
+  ): KeyMessage {
+    const { keys } = this.apply(at, { type: 'send', kind, seal }, count);
+    const message = messageOf(keys, { kind, token }, momentWith(count));
+    if (keysIn(message).some((key) => includesKey([OLD, NEW], key)))
+      throw new Violation(`m${at} sends a key of the operator`);
+    if (includesKey(this.#stolen, seal) && this.#steal(message)) this.#letThiefAsk();
+    return message;
+  }
+
+  /** Has a member receive a message. Returns null if it cannot open it. */
+  receive(at: number, message: KeyMessage, seal: RingKey, count: number): Outcome | null {
+    if (!includesKey(openingKeys(this.keysOf(at)), seal)) return null;
+    const isForRequest = message.kind === 'answer' && message.token >= FIRST_REQUEST_TOKEN;
+    const type = isForRequest ? 'answer' : 'message';
+    return this.apply(at, { type, message, seal, hasOnlyRotatedKeys: true }, count);
+  }
+
+  /** The thief gets every answer that a member would give it, and the member does not even notice the request. */
+  #letThiefAsk(): void {
+    const moment = momentWith(this.#members.length);
+    const answers = this.#members.flatMap(({ keys }) => {
+      if (keys.sendable.every((key) => includesKey(this.#stolen, key))) return [];
+      const isAnswered = this.#stolen.some((seal) => {
+        const thief = { ...NO_KEYS, ring: [seal] };
+        const message = messageOf(thief, { kind: 'ask', token: FIRST_REQUEST_TOKEN }, moment);
+        const request = { type: 'message', message, seal, hasOnlyRotatedKeys: true } as const;
+        return includesKey(openingKeys(keys), seal) && this.#rules(keys, request, moment).answers;
+      });
+      return isAnswered ? [messageOf(keys, { kind: 'answer', token: 0 }, moment)] : [];
+    });
+    if (answers.filter((answer) => this.#steal(answer)).length > 0) this.#letThiefAsk();
+  }
+
+  /** @returns whether the message holds a key that the thief did not have */
+  #steal(message: KeyMessage): boolean {
+    const { length } = this.#stolen;
+    for (const key of keysIn(message))
+      if (!includesKey(this.#stolen, key)) this.#stolen = [...this.#stolen, key];
+    return this.#stolen.length > length;
+  }
+}
+
+/** Names keys as a report does: old, new, r1, r2 and so on. */
+export function named(keys: readonly (RingKey | string)[]): string[] {
+  return keys.map((key) => NAMES.get(typeof key === 'string' ? key : key.fingerprint) ?? '-');
+}
+
+function keysIn({ admitting, other, primary }: KeyMessage): RingKey[] {
+  return [primary, other, ...admitting].filter((key): key is RingKey => Boolean(key?.bytes));
+}
+
+function momentWith(memberCount: number): Moment {
+  return { now: 0, date: undefined, memberCount };
+}
+
+/** Shows every field on which a later decision can depend. */
+function describe(keys: MemberKeys): string {
+  const { isByFile, isGiven, isRevoking, newKey, rotation, step } = keys.state;
+  const list = (some: readonly (RingKey | string)[]): string => named(some).join();
+  const flag = (name: string, isSet: boolean): string => (isSet ? ` ${name}` : '');
+  const held = keys.held.map(({ key, role }) => `${list([key])}:${role}`).join();
+  const revoked = [...keys.revocations].map(([name, count]) => `${list([name])}:${count}`).sort();
+  return (
+    `ring=${list(keys.ring)} held=${held} sendable=${named(keys.sendable).sort().join()}` +
+    ` exposed=${named(keys.exposedTo).sort().join()} revoked=${revoked.join()} listed=${list(keys.listed)}` +
+    ` rotation=${rotation},${step},${list([newKey])} lineage=${keys.lineage.join()} members=${keys.members}` +
+    flag('by-file', isByFile) +
+    flag('given', isGiven) +
+    flag('revoking', isRevoking) +
+    flag('urgent', keys.isUrgent) +
+    flag('by-hand', keys.isByHand) +
+    flag('set-aside', keys.setAside !== null)
+  );
+}

@@ -1,0 +1,106 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { calm, sendStep, stepSeals } from '../../sim/key-orders/exchanges.ts';
+import type { Rules, Way } from '../../sim/key-orders/model.ts';
+import { Model, named, WAYS } from '../../sim/key-orders/model.ts';
+import { searchKeyOrders } from '../../sim/key-orders/search.ts';
+import { usableKeys } from '../../src/memberlist/key-state/member-keys.ts';
+import { nextKeys } from '../../src/memberlist/key-state/next-keys.ts';
+import { slow } from '../support/slow.ts';
+
+function assertHolds(way: Way, members: number, depth: number): void {
+  const { failures, thefts } = searchKeyOrders({ way, members, depth });
+  assert.deepEqual(failures.slice(0, 1), [], way);
+  assert.ok(thefts > 0, 'the thief should have got a rotated key');
+}
+
+for (const way of WAYS) {
+  test(`two members keep the invariants of the key table in every order, to depth 2: ${way}`, () => {
+    assertHolds(way, 2, 2);
+  });
+}
+
+slow('three members keep the invariants of the key table in every order, to depth 1', () => {
+  for (const way of WAYS) assertHolds(way, 3, 1);
+});
+
+const skipping = (type: string): Rules => {
+  return (keys, event, moment) => (event.type === type ? { keys } : nextKeys(keys, event, moment));
+};
+
+const BROKEN: readonly (readonly [Way, RegExp, Rules])[] = [
+  ['environment', /key of the thief is in use/, skipping('retire')],
+  ['environment', /cannot talk/, skipping('answer')],
+  [
+    'keyring',
+    /revoked key old has returned/,
+    (keys, event, moment) => nextKeys({ ...keys, revocations: new Map() }, event, moment),
+  ],
+  [
+    'environment',
+    /sends a key of the operator/,
+    (keys, event, moment) => nextKeys({ ...keys, sendable: keys.ring }, event, moment),
+  ],
+];
+
+for (const [way, problem, rules] of BROKEN) {
+  test(`the search notices broken rules: ${problem.source}`, () => {
+    const { failures } = searchKeyOrders({ way, members: 2, depth: 2, rules });
+    assert.match(failures.map((failure) => failure.problem).join(), problem);
+  });
+}
+
+/*
+ * Orders that the search found at greater depths.
+ */
+
+/** Two members that have taken this many steps, with no message between them. */
+function afterSteps(way: Way, steps: number): Model {
+  const model = new Model(way, 2);
+  for (let at = 0; at < 2 * steps; at += 1) model.step(at % 2);
+  return model;
+}
+
+function deliverStep(model: Model, from: number): void {
+  sendStep(model, { from, to: 1 - from, count: () => 2 }, stepSeals(model, from, false)[0]!);
+}
+
+const usableAt = (model: Model, at: number): string[] => named(usableKeys(model.keysOf(at))).sort();
+
+test('step 3 in a key file ends the old key, although a peer that never had it finishes the rotation', () => {
+  const model = afterSteps('secret', 3);
+  model.restart(0);
+  deliverStep(model, 1);
+  model.apply(0, { type: 'advance' });
+  model.rotate(0);
+  calm(model);
+  assert.ok(!usableAt(model, 1).includes('old'));
+});
+
+test('a member that hears of a rotation and of the revocation of its key at once stops using that key', () => {
+  const model = afterSteps('file', 2);
+  model.step(0);
+  model.apply(0, { type: 'advance' });
+  model.rotate(0);
+  deliverStep(model, 0);
+  assert.deepEqual(usableAt(model, 1), ['new', 'r1']);
+});
+
+test('step 2 in a key file does not bring back the revoked old key after a restart', () => {
+  const model = afterSteps('file', 1);
+  model.step(0);
+  calm(model);
+  model.restart(1);
+  model.step(1);
+  assert.deepEqual(usableAt(model, 1), ['new']);
+});
+
+test('a member that has called use catches up with a rotation that it missed', () => {
+  const model = afterSteps('keyring', 2);
+  model.rotate(0);
+  model.apply(0, { type: 'advance' });
+  assert.equal(model.canTalk(0, 1), false);
+  calm(model);
+  assert.equal(model.canTalk(0, 1), true);
+});
