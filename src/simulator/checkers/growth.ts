@@ -31,7 +31,9 @@ export class Growth {
    */
   stored(at: At, entry: StoredEntry, isNew: boolean, occupied: number): readonly SizeFact[] {
     const { maxEntries, maxValueBytes } = this.#limits;
-    const facts = [kept(at, 'bytes of one value', entry.value.length, maxValueBytes)];
+    // A delete passes whatever value it carries.
+    const valueBytes = entry.isDeleted ? 0 : entry.value.length;
+    const facts = [kept(at, 'bytes of one value', valueBytes, maxValueBytes)];
     // Local writes are never rejected, and replacing an entry does not add one.
     if (isNew && !entry.isDeleted && entry.owner !== this.#localName) {
       const most = entryLimit(maxEntries, entry);

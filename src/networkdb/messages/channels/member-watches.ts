@@ -72,6 +72,7 @@ export class MemberWatches {
     this.version += 1;
     if (changes.startsList && copy.state !== 'unknown') this.#empty(copy, 'arriving');
     if (copy.state === 'arriving' || copy.state === 'whole') this.#change(copy, changes);
+    else if (copy.state === 'oversized') this.#weigh(copy, changes);
     const hasMissed = changes.isLate && copy.wasLeftOut;
     if (hasMissed) copy.wasLeftOut = false;
     return hasMissed;
@@ -97,8 +98,18 @@ export class MemberWatches {
       else copy.keys.delete(key);
       copy.costBytes += (isListed ? 1 : -1) * (key.length + KEY_COST_BYTES);
     }
-    if (copy.costBytes > MAX_LIST_BYTES) this.#empty(copy, 'oversized');
-    else if (endsList) copy.state = 'whole';
+    const { costBytes } = copy;
+    if (costBytes > MAX_LIST_BYTES) {
+      this.#empty(copy, 'oversized');
+      copy.costBytes = costBytes;
+    } else if (endsList) copy.state = 'whole';
+  }
+
+  /** Follows only the size of a list that is too large to keep. Once it fits well, the next message subscribes again. */
+  #weigh(copy: Copy, { keys }: WatchListChanges): void {
+    for (const [key, isListed] of keys)
+      copy.costBytes += (isListed ? 1 : -1) * (key.length + KEY_COST_BYTES);
+    if (copy.costBytes < 0.75 * MAX_LIST_BYTES) this.#empty(copy, 'unknown');
   }
 
   #empty(copy: Copy, state: Copy['state']): void {

@@ -187,7 +187,7 @@ export function handleTableEvent(
   // The event serves as its own version. Nothing stores it before the clock has accepted its time.
   const write = event as Write;
   if (owner !== source.sender && isFromFormerProcess(state, write)) return state.drop('stale');
-  const problem = problemOf(event, state.options.limits.maxValueBytes);
+  const problem = problemOf(state, event);
   if (problem === 'value') {
     state.limits.reached('maxValueBytes', { node: owner });
     parts.comparison.refused();
@@ -387,13 +387,17 @@ function isFromFormerProcess({ replica: { formerEntries } }: Context, write: Wri
   return isSameWrite(write.space, write, dropped) || compareVersions(write, dropped) === 0;
 }
 
-function problemOf(event: TableEventReader, maxValueBytes: number): DropReason | null {
+function problemOf({ options, store }: Context, event: TableEventReader): DropReason | null {
   if (event.kind === 'invalid') return 'kind';
   if (!isValidName('network', networkOf(event.space))) return 'name';
   if (!isValidName('table', event.table) || !isValidName('key', event.key)) return 'name';
   if (isExpiring(event.space) && !event.isDeleted && event.valueBytes < DEADLINE_BYTES)
     return 'malformed';
-  return event.valueBytes > maxValueBytes ? 'value' : null;
+  if (event.valueBytes <= options.limits.maxValueBytes) return null;
+  // A delete may carry the last value. If that made us refuse it, our older value would stay for good.
+  const endsEntry =
+    event.isDeleted && store.get(event.space, event.table, event.key)?.isLive === true;
+  return endsEntry ? null : 'value';
 }
 
 /** Milliseconds until the entry expires, or 0 for never. Caps the value that the peer requested. */

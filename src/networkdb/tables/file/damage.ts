@@ -27,11 +27,13 @@ export class DamagedCopy {
       () => null,
     );
     this.found = null;
-    if (damage !== 'zeros')
-      return this.#report((warn) => warn.tablesFileDamaged(path, damage, copy));
-    this.#report((warn) => warn.tablesFileZeros(path, copy));
+    this.#report((warn) =>
+      damage === 'zeros'
+        ? warn.tablesFileZeros(path, copy)
+        : warn.tablesFileDamaged(path, damage, copy),
+    );
     // The zeros may fill the volume, and an empty file needs no room.
-    await this.#file.replace([]);
+    if (damage === 'zeros') await this.#file.replace([]);
   }
 
   /** Removes the copy to make room, also one from an earlier process. @returns whether there was one */

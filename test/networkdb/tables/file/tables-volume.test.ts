@@ -247,3 +247,20 @@ test(
     assert.equal(bytes, 2);
   },
 );
+
+test('an older value does not return when shrinking has removed the line that replaced it', async () => {
+  await simulate({ seed: 1, nodes: 0 }, async (world) => {
+    // The large line cannot move into the gap before it, so the older value stays where it is.
+    const text =
+      logHead('') + line('a', 'older') + line('b', 'x'.repeat(500)) + line('a', 'newer'.repeat(50));
+    const files = new SmallVolume(text.length);
+    files.set(PATH, text);
+    const { table } = await start(world, files);
+    const found = new Set<string | null | undefined>();
+    files.onCut = (left) => found.add(read(left).values.get('a')?.slice(0, 5));
+    table.delete('a');
+    await world.sleep(1_000);
+    assert.deepEqual([...found], ['newer', undefined]);
+    assert.equal(read(files.get(PATH)).values.get('a'), null);
+  });
+});

@@ -1,0 +1,72 @@
+/*
+ * Walks the limits of `docs/limits.md`: reaches each, checks who is told and what still works, removes the cause, and
+ * checks that all members agree again without a restart.
+ *
+ * A new row on that page fails the first test until `walks.ts` has a walk under the text of its first cell. If three
+ * simulated members cannot reach the limit, name its own test in `elsewhere.ts`.
+ */
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { test } from 'node:test';
+
+import { resolveNetworkDBConfig } from '../../src/networkdb/index.ts';
+import { simulate } from '../../src/simulator/index.ts';
+import { slow } from '../support/slow.ts';
+import { ELSEWHERE, UNTESTED } from './elsewhere.ts';
+import { Scene } from './scene.ts';
+import { WALKS } from './walks.ts';
+
+const PAGE = readFileSync('docs/limits.md', 'utf8').replaceAll('\r\n', '\n');
+
+/** The first cell of each row, and the first sentence of each item in the sections without a table. */
+function limitsOnPage(): string[] {
+  const cells = [...PAGE.matchAll(/^\| (.+?) +\|/gm)].map(([, cell = '']) => cell);
+  const sections = PAGE.split(/^## .*\n/m)
+    .slice(1)
+    .filter((text) => !text.includes('\n| '));
+  const items = sections.flatMap((text) => text.trim().split(/\n(?=- |\n)/));
+  const sentences = items.map(
+    (item) =>
+      item
+        .trim()
+        .replace(/^- /, '')
+        .split(/\.(?:\s|$)/)[0] ?? '',
+  );
+  return [...cells.filter((cell) => !/^(?:what|-+)$/.test(cell)), ...sentences];
+}
+
+test('every limit on the page is accounted for, and every option of limits is on the page', () => {
+  const known = [...Object.keys(WALKS), ...Object.keys(ELSEWHERE), ...UNTESTED];
+  const listed = limitsOnPage();
+  const missing = listed.filter((row) => !known.includes(row));
+  const unknown = known.filter((row) => !listed.includes(row));
+  assert.deepEqual({ missing, unknown }, { missing: [], unknown: [] });
+  const { memberlist, tables } = resolveNetworkDBConfig({});
+  const options = Object.keys({ ...memberlist.limits, ...tables.limits });
+  assert.deepEqual(
+    options.filter((name) => !PAGE.includes(`\`${name}\``)),
+    [],
+  );
+});
+
+test('the tests that stand in for a walk exist', () => {
+  const gone = Object.values(ELSEWHERE)
+    .flat()
+    .filter(([file, name]) => !readFileSync(`test/${file}.test.ts`, 'utf8').includes(name));
+  assert.deepEqual(gone, []);
+});
+
+for (const [row, walks] of Object.entries(WALKS)) {
+  for (const { of = '', config = {}, told, reach } of walks) {
+    slow(`the limit on ${row}${of && ` (${of})`} is reported, and has a way back`, async () => {
+      await simulate({ seed: 1, nodes: 0, config }, async (world) => {
+        const scene = await Scene.start(world);
+        const cure = await reach(scene);
+        assert.match(scene.told.join('\n'), new RegExp(told, 'm'));
+        await scene.assertWorking();
+        await cure?.();
+        await scene.assertRecovered();
+      });
+    });
+  }
+}
