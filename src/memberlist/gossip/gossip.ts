@@ -47,7 +47,7 @@ export class Gossip {
         this.#round();
         this.#repeatNewcomers(intervalMs);
       },
-      // Stall detection also relies mostly on this ticker.
+      // On a clock that does not report stalls, this ticker's lateness shows them.
       isIdle: () =>
         !loopHealth.needsTimers && !sender.mayHaveBroadcasts() && !newcomers.needsRounds,
     });

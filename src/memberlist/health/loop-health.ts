@@ -4,8 +4,8 @@ import type { Clock } from '../../runtime/index.ts';
  * Measures the time this process has lost to event loop stalls.
  *
  * A blocked loop looks like a silent network: when it resumes, timeouts fire although no input was read.
- * Stalls are detected from existing timers, mostly the gossip ticker, so no sampler is needed. A timer
- * that runs {@link STALL_MS} late indicates a stall. Suspicion deadlines are extended by the lost time,
+ * The clock reports stalls if it can. Otherwise a timer that runs {@link STALL_MS} late indicates one, and the
+ * gossip ticker keeps running for that purpose. Suspicion deadlines are extended by the lost time,
  * and probes that overlap a stall are void.
  *
  * Invariant: no time is counted twice. Several timers can report the same stall, so only time after the

@@ -1,7 +1,9 @@
 import type { Clock, Timer } from '../time/clock.ts';
 import { TurnShare } from '../time/turn-share.ts';
 import { GossipError } from '../errors.ts';
-import { realImmediate, realNow, realTimeout } from './timers.ts';
+import type { StallListener } from './stall-watch.ts';
+import { STALL_MS, StallWatch } from './stall-watch.ts';
+import { canWatchTurns, realIdleMs, realImmediate, realNow, realTimeout } from './timers.ts';
 
 /*
  * Node timers can fire up to a millisecond early by `performance.now()`, and a delay above 2^31 - 1
@@ -11,13 +13,23 @@ import { realImmediate, realNow, realTimeout } from './timers.ts';
 
 const MAX_TIMEOUT_MS = 0x7fff_ffff;
 
-/** A timer this late means that the event loop was blocked, so several bursts of input may be waiting. */
-const STALL_MS = 100;
+/** From this delay on, a timer is set a millisecond late. One that fires early wakes the process twice. */
+const LONG_DELAY_MS = 10;
+
+/** After a stall, several bursts of input may be waiting. */
 const PENDING_INPUT_TURNS = 2;
 const PENDING_INPUT_TURNS_AFTER_STALL = 4;
 
 /** The clocks of a thread share its event loop. */
 const SHARE = new TurnShare();
+const STALLS = canWatchTurns
+  ? new StallWatch({
+      now: realNow,
+      idleMs: realIdleMs,
+      afterTurn: (run) => realImmediate(run, false),
+      after: (delayMs, run) => realTimeout(delayMs, run, false),
+    })
+  : null;
 
 /**
  * Real time: monotonic milliseconds and Node's timers. A pending timer keeps the process alive.
@@ -29,7 +41,19 @@ export function nodeClock(): Clock {
 }
 
 class NodeClock implements Clock {
+  readonly onStall?: NonNullable<Clock['onStall']>;
+  readonly #stallListeners: StallListener[] = [];
+  /** Stalls are watched only while timers are pending, so a node that has closed leaves nothing behind. */
+  #pendingCount = 0;
   #afterStall = false;
+
+  constructor() {
+    if (STALLS === null) return;
+    this.onStall = (listener) => {
+      this.#stallListeners.push(listener);
+      if (this.#pendingCount > 0) STALLS.add(this.#reportStall);
+    };
+  }
 
   now(): number {
     return realNow();
@@ -45,17 +69,22 @@ class NodeClock implements Clock {
     }
     const delay = Math.max(0, delayMs);
     const due = realNow() + delay;
-    let timer: Timer;
-    const arm = (ms: number): void => {
-      timer = realTimeout(Math.min(Math.ceil(ms), MAX_TIMEOUT_MS), fire);
-    };
     const fire = (): void => {
-      const left = due - realNow();
-      if (left > 0) arm(left);
-      else this.#run(-left, run);
+      const now = realNow();
+      if (now < due) return void (timer = timeout(due - now, fire));
+      timer = null;
+      this.#run(due, now, run);
     };
-    arm(delay);
-    return { cancel: () => timer.cancel() };
+    let timer: Timer | null = timeout(delay >= LONG_DELAY_MS ? delay + 1 : delay, fire);
+    this.#pendingCount += 1;
+    if (this.#pendingCount === 1 && this.#stallListeners.length > 0) STALLS?.add(this.#reportStall);
+    const cancel = (): void => {
+      if (timer === null) return;
+      timer.cancel();
+      timer = null;
+      this.#timerEnded();
+    };
+    return { cancel };
   }
 
   afterPendingInput(run: () => void): Timer {
@@ -78,12 +107,27 @@ class NodeClock implements Clock {
     return SHARE.hasSpareTime(this.now());
   }
 
-  #run(lateMs: number, run: () => void): void {
-    this.#afterStall = lateMs > STALL_MS;
+  #run(due: number, now: number, run: () => void): void {
+    this.#afterStall = now - due > STALL_MS;
     try {
+      STALLS?.beforeTimer(due, now);
       run();
     } finally {
       this.#afterStall = false;
+      this.#timerEnded();
     }
   }
+
+  #timerEnded(): void {
+    this.#pendingCount -= 1;
+    if (this.#pendingCount === 0) STALLS?.delete(this.#reportStall);
+  }
+
+  readonly #reportStall: StallListener = (beganAt, endedAt) => {
+    for (const listener of this.#stallListeners) listener(beganAt, endedAt);
+  };
+}
+
+function timeout(delayMs: number, run: () => void): Timer {
+  return realTimeout(Math.min(Math.ceil(delayMs), MAX_TIMEOUT_MS), run);
 }

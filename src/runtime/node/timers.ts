@@ -24,6 +24,16 @@ const schedulerClass = Object.getPrototypeOf(scheduler) as {
 const performanceClass = Object.getPrototypeOf(performance) as Partial<typeof performance>;
 const readClock = (performanceClass.now ?? performance.now).bind(performance);
 
+/** Bun, Deno and Electron run their loops in other ways, and do not report the time that these wait. */
+export const canWatchTurns: boolean =
+  areReal && !['bun', 'deno', 'electron'].some((name) => name in process.versions);
+const { nodeTiming } = performance;
+
+/** How long the event loop has waited for input in all. Only if {@link canWatchTurns}. */
+export function realIdleMs(): number {
+  return nodeTiming.idleTime;
+}
+
 /** Monotonic milliseconds. */
 export function realNow(): number {
   return readClock();
@@ -55,10 +65,11 @@ export function realInterval(intervalMs: number, run: () => void): Timer {
   return { cancel: () => timer.cancel() };
 }
 
-/** Like `setImmediate`. */
-export function realImmediate(run: () => void): Timer {
+/** Like `setImmediate`. @param keepsAwake - if false, it runs only once something else wakes the event loop */
+export function realImmediate(run: () => void, keepsAwake = true): Timer {
   if (!areReal) return runAfter(schedulerClass.yield.call(scheduler), new AbortController(), run);
   const handle = setImmediate(run);
+  if (!keepsAwake) handle.unref();
   return { cancel: () => clearImmediate(handle) };
 }
 

@@ -47,8 +47,8 @@ export interface Clock {
   hasSpareTime?(): boolean;
 
   /**
-   * Only for clocks that know when the process stalled, such as a simulated clock. The upper layers then
-   * need no timer to detect stalls, and can sleep while idle.
+   * Only for clocks that know when the process stalled, as Node's and the simulator's do. The upper layers
+   * then need no timer to detect stalls, and can sleep while idle.
    *
    * @param listener - called with the start and end of each stall, before any callbacks that are due
    */

@@ -10,6 +10,18 @@ import { runReal } from '../../support/drivers.ts';
 clockSuite('Node', () => ({ clock: nodeClock(), run: runReal }));
 
 describe('the real clock', () => {
+  it('reports a block of the event loop that delays none of its timers', async () => {
+    const clock = nodeClock();
+    const stalls: number[] = [];
+    clock.onStall?.((beganAt, endedAt) => stalls.push(endedAt - beganAt));
+    const distant = clock.schedule(600_000, () => undefined);
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 120);
+    await new Promise(setImmediate);
+    distant.cancel();
+    assert.equal(stalls.length, 1);
+    assert.ok(Math.min(...stalls) >= 115, stalls.join());
+  });
+
   it('defers past datagrams that arrived while the loop was blocked', async () => {
     const clock = nodeClock();
     const socket = createSocket('udp4');
