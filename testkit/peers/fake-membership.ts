@@ -79,6 +79,7 @@ export class FakeNode implements Membership {
   metadata: Uint8Array;
   isUp = true;
   readonly maxStreamMessageBytes = 67_108_864;
+  readonly probeTimeoutMs = 500;
   #isNudged = false;
 
   constructor(cluster: FakeCluster, name: string, address: Address) {

@@ -49,6 +49,7 @@ interface Context
     >,
     PingContext,
     GossipContext {
+  readonly longLived: { heardAt(member: string): number };
   readonly namesake: { claimedBy(address: Address): void };
   readonly prober: { isRefusing(record: MemberRecord): boolean };
   readonly rollCall: { suspected(record: MemberRecord): void; gone(record: MemberRecord): void };
@@ -193,6 +194,7 @@ export class ClaimHandler {
       minMs,
       maxMs: minMs * maxTimeoutMult,
       lostMs: () => loopHealth.lostMs,
+      silentMs: () => ports.clock.now() - this.#context.longLived.heardAt(record.name),
       reminder: repeats ? () => this.#broadcasts.spread(claim) : undefined,
       finalProbe: aheadMs === null ? null : { aheadMs, ask },
       refusal: {

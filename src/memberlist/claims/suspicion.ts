@@ -12,6 +12,8 @@ export interface SuspicionInit {
   readonly onExpire: (confirmations: number) => void;
   /** Total milliseconds this process has lost to stalls. A stall during the suspicion extends it. */
   readonly lostMs: () => number;
+  /** Milliseconds since the suspect's last record on a stream that is still open. Infinity without one. */
+  readonly silentMs: () => number;
   /** Runs every `minMs` until the suspicion is confirmed. */
   readonly reminder?: (() => void) | undefined;
   /** A direct ping to the suspect, sent `aheadMs` before the suspicion can expire. */
@@ -43,6 +45,7 @@ export interface SuspicionInit {
  * was blocked is read first. Time lost in a stall does not count against the suspect. A suspect that
  * answers a final probe gets another minimum timeout to repeat its refutation. There are at most two
  * final probes: one before the minimum timeout and, if confirmations are missing, one before the actual expiry.
+ * And no suspicion ends within the minimum timeout of a record from the suspect on an open stream.
  */
 export class Suspicion {
   /** The first accuser, followed by those whose confirmations were counted. */
@@ -115,7 +118,7 @@ export class Suspicion {
    */
   condemn(apply: () => void): void {
     const now = this.#now();
-    if (now < this.#notBefore || this.#verdict !== null) return;
+    if (now < this.#notBefore || this.#verdict !== null || this.#sparesSender()) return;
     if (now >= this.#startedAt + this.#init.refusal.leftMs) return apply();
     this.#verdict = apply;
     this.#ask();
@@ -191,8 +194,18 @@ export class Suspicion {
     });
   }
 
+  /** Extends the suspicion if the suspect's bytes keep arriving. Its refutation may wait behind them. */
+  #sparesSender(): boolean {
+    const leftMs = this.#init.minMs - this.#init.silentMs();
+    if (leftMs < 1) return false;
+    this.#notBefore = this.#now() + leftMs;
+    this.answered();
+    return true;
+  }
+
   #expire(): void {
     this.#timer = this.#clock.afterPendingInput(() => {
+      if (this.#sparesSender()) return;
       this.cancel();
       if (this.#verdict === null) this.#init.onExpire(this.confirmations);
       else this.#verdict();

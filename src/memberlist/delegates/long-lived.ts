@@ -26,6 +26,8 @@ export interface LongLivedStream {
 
 /** The reply to a greeting, and the handlers for the rest of the stream. */
 export interface AcceptedStream {
+  /** The member at the other end, if the greeting names one. Its records then prove that it lives. */
+  readonly node?: string;
   readonly answer: Uint8Array;
   readonly handlers: LongLivedHandlers;
 }

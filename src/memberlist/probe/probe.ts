@@ -30,6 +30,7 @@ type Context = Uses<
 > &
   PingContext & {
     readonly claims: ClaimHandler;
+    readonly longLived: { heardAt(member: string): number };
     readonly ownAddress: OwnAddress;
     readonly pathSize: PathSize;
     readonly rollCall: RollCall;
@@ -44,6 +45,7 @@ interface Probe {
   /** The probe is void if the start id or the address among these changes. */
   readonly facts: MemberFacts;
   readonly seq: number;
+  readonly startedAt: number;
   readonly endsAt: number;
   /** Total stall time at the start. The probe is void if the total grows. */
   readonly lostAtStart: number;
@@ -78,7 +80,8 @@ interface Probe {
  * and missing nacks count against this node. A ping to a suspect includes the suspicion, so that it
  * refutes at once (the Buddy System, Lifeguard section IV-C). Each of these can be turned off:
  * `awareness.maxMult`, `probe.nacks`, `suspicion.buddySystem`. A probe is void if our event loop
- * stalled during it, or if another process took over the name.
+ * stalled during it, or if another process took over the name. It accuses nobody whose records have
+ * arrived on an open stream meanwhile.
  */
 export class Prober {
   readonly #context: Context;
@@ -172,6 +175,7 @@ export class Prober {
       incarnation: record.incarnation,
       facts: record.facts,
       seq,
+      startedAt,
       endsAt: startedAt + lengthMs,
       lostAtStart: loopHealth.lostMs,
       successDelta: -1,
@@ -222,9 +226,14 @@ export class Prober {
     if (probe.stream === 'refused' && helpers.length === 0) this.#accuse(probe);
   }
 
-  #overdue({ record, stream, lostAtStart }: Probe): void {
+  #isHeard({ record, startedAt }: Probe): boolean {
+    return this.#context.longLived.heardAt(record.name) > startedAt;
+  }
+
+  #overdue(probe: Probe): void {
+    const { record, stream, lostAtStart } = probe;
     const { loopHealth, rollCall } = this.#context;
-    if (stream === 'answered') return;
+    if (stream === 'answered' || this.#isHeard(probe)) return;
     if (loopHealth.lostMs - lostAtStart < this.#context.config.probe.timeoutMs)
       rollCall.overdue(record);
   }
@@ -279,6 +288,8 @@ export class Prober {
       this.#context.rollCall.answeredByStream();
       this.#context.streamGossip.answeredByStream(record);
       this.#checkUdp(record);
+    } else if (this.#isHeard(probe)) {
+      counters.add('probes.answeredByLink');
     } else {
       const missingNacks = Math.max(0, probe.expectedNacks - probe.nacks);
       awareness.apply(probe.expectedNacks > 0 ? missingNacks : 1);

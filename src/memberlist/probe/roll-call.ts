@@ -10,12 +10,13 @@ import type { PingContext } from '../packets/pinger.ts';
  * failed one by one, ever more slowly.
  *
  * At the first sign of trouble, the node pings all members for one and a half probe intervals. Those that never
- * answer are silent until they do, or until they are declared failed. That has no effect on membership, and without
+ * answer, and send nothing on an open stream, are silent until they answer or are declared failed.
+ * That has no effect on membership, and without
  * trouble nothing is sent.
  */
 
 type Context = Uses<'config' | 'counters' | 'delegates' | 'loopHealth' | 'ports' | 'table'> &
-  PingContext;
+  PingContext & { readonly longLived: { heardAt(member: string): number } };
 
 /** At 10 % packet loss, one member in 20,000 misses them all. */
 const TRIES = 6;
@@ -30,6 +31,7 @@ const STREAM_INTERVALS = 600;
 interface Call {
   readonly unanswered: Set<MemberRecord>;
   readonly cancels: (() => void)[];
+  readonly startedAt: number;
   readonly lostAtStart: number;
   /** Whether there is doubt about a member that has answered already. */
   mustRepeat: boolean;
@@ -101,11 +103,17 @@ export class RollCall {
   }
 
   #begin(): void {
-    const { counters, loopHealth, table } = this.#context;
+    const { counters, loopHealth, ports, table } = this.#context;
     this.stop();
     counters.add('rollCalls');
     const unanswered = new Set(table.all().filter((each) => isMember(each) && !each.isLocal));
-    this.#call = { unanswered, cancels: [], lostAtStart: loopHealth.lostMs, mustRepeat: false };
+    this.#call = {
+      unanswered,
+      cancels: [],
+      startedAt: ports.clock.now(),
+      lostAtStart: loopHealth.lostMs,
+      mustRepeat: false,
+    };
     this.#try(this.#call, TRIES);
   }
 
@@ -124,12 +132,14 @@ export class RollCall {
   }
 
   #end(call: Call): void {
-    const { config, delegates, loopHealth } = this.#context;
+    const { config, delegates, longLived, loopHealth } = this.#context;
     this.stop();
     // While the event loop stalled, the answers may have waited unread.
     const isVoid = loopHealth.lostMs - call.lostAtStart > probeIntervalMs(config);
     const { size } = this.#silent;
-    if (!isVoid) for (const { name } of call.unanswered) this.#silent.add(name);
+    for (const { name } of isVoid ? [] : call.unanswered) {
+      if (longLived.heardAt(name) <= call.startedAt) this.#silent.add(name);
+    }
     if (this.#silent.size > size) delegates.bearings?.onSilence();
     if (isVoid || call.mustRepeat) this.#begin();
     else this.#recheck();

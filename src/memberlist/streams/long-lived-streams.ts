@@ -35,6 +35,9 @@ import type { StreamClient } from './stream-client.ts';
  * The layer above then reopens it under the current key. So no stream outlives the key that opened it. A query cannot
  * be reopened, so it outlives a rotation, which shuts nobody out, and closes when any key stops admitting.
  *
+ * A record on an open stream proves that its member lives, even if probes wait behind its data. A packet does not,
+ * because a member that hears nothing sends packets too, whereas TCP sends only while it is answered.
+ *
  * An accepted stream gives up its place among the inbound streams, which joins and syncs need. Queries and the
  * streams of the layer above each have a limit of their own, so that neither can shut out the other.
  */
@@ -48,10 +51,16 @@ interface Context extends Uses<'config' | 'counters' | 'delegates' | 'keyring' |
   readonly prober: { probeSoon(node: string): void };
 }
 
+/** Who is at the other end of a stream, and when its last whole record arrived. */
+interface Origin {
+  node: string | undefined;
+  heardAt: number;
+}
+
 /** Manages a member's long-lived streams. */
 export class LongLivedStreams {
   readonly #context: Context;
-  readonly #open = new Set<LongLivedStream>();
+  readonly #open = new Map<LongLivedStream, Origin>();
   readonly #inboundCounts = { links: 0, queries: 0 };
 
   constructor(context: Context) {
@@ -63,9 +72,23 @@ export class LongLivedStreams {
     return this.#context.config.limits.maxStreamMessageBytes;
   }
 
+  /** How long data may delay a probe that shares its path. */
+  get probeTimeoutMs(): number {
+    return this.#context.config.probe.timeoutMs;
+  }
+
   /** Streams that count against `maxInboundLinks`. */
   get inboundLinkCount(): number {
     return this.#inboundCounts.links;
+  }
+
+  /** When a member's last record arrived on a stream that is still open, or -Infinity. */
+  heardAt(member: string): number {
+    let latest = -Infinity;
+    for (const { node, heardAt } of this.#open.values()) {
+      if (node === member) latest = Math.max(latest, heardAt);
+    }
+    return latest;
   }
 
   /**
@@ -115,7 +138,7 @@ export class LongLivedStreams {
     const { delegates, queries } = this.#context;
     const secret = this.#newSecret();
     const keys = longLivedKeys(theirs, secret);
-    const { end, attach } = this.#seal(
+    const { end, attach, origin } = this.#seal(
       stream.connection,
       keys.ofAcceptor,
       keys.ofDialler,
@@ -131,13 +154,14 @@ export class LongLivedStreams {
       this.#open.delete(end);
       return null;
     }
+    origin.node = accepted.node;
     stream.keepOpen(attach(accepted.handlers));
     return { type: 'standing', payload: concatBytes([secret, accepted.answer]) };
   }
 
   /** Closes all streams without calling their handlers. */
   stop(): void {
-    for (const end of [...this.#open]) end.close();
+    for (const end of [...this.#open.keys()]) end.close();
   }
 
   /** Counts an inbound stream until it closes. @returns false if its kind is at the limit */
@@ -163,6 +187,7 @@ export class LongLivedStreams {
     node?: string,
   ) {
     const { clusterKeys, counters, keyring, ports, prober } = this.#context;
+    const origin: Origin = { node, heardAt: -Infinity };
     const sealer = new RecordSealer(sealKey);
     const opener = new RecordOpener(openKey);
     // Each change to the keyring makes a new list.
@@ -193,6 +218,7 @@ export class LongLivedStreams {
       try {
         const records = opener.push(bytes);
         if (records.length === 0) handlers.onPartOfRecord?.();
+        else origin.heardAt = ports.clock.now();
         for (const record of records) {
           // The handler of the previous record may have closed the stream.
           if (!this.#open.has(end)) return;
@@ -220,8 +246,8 @@ export class LongLivedStreams {
         },
       };
     };
-    this.#open.add(end);
-    return { end, attach };
+    this.#open.set(end, origin);
+    return { end, attach, origin };
   }
 
   /** A peer can drag a handshake out until the key that it began with has been removed. */

@@ -133,7 +133,7 @@ export class Connections {
       if (this.#unproven.delete(stream) && !this.#adopt('accepted', stream, peer, known)) return;
       handlers.onRecord(record);
     };
-    return { answer: this.#greeting(), handlers: { ...handlers, onRecord } };
+    return { node: peer.from, answer: this.#greeting(), handlers: { ...handlers, onRecord } };
   }
 
   /** Closes the connections in use. */

@@ -1,5 +1,5 @@
 import type { LaneId, OutgoingFrame } from '../../codec/index.ts';
-import { MAX_LINK_FRAME_BYTES, totalBytes } from '../../codec/index.ts';
+import { totalBytes } from '../../codec/index.ts';
 import type { Waiter } from '../../runtime/index.ts';
 import { Fifo, StateError } from '../../runtime/index.ts';
 
@@ -66,6 +66,8 @@ export class Parcel {
 export interface Frame extends OutgoingFrame {
   readonly parcel: Parcel;
   readonly isLast: boolean;
+  /** Its end among all that the node's links have written, as of its latest write. */
+  position: number;
 }
 
 /** What one lane of one link has to send. */
@@ -74,7 +76,7 @@ export class Lane {
   readonly queue: Fifo<Parcel> = new Fifo();
   /** Set while it may have items. */
   source: LaneSource | null = null;
-  /** The large parcel that is being sent in pieces. */
+  /** The parcel that is being sent in pieces. */
   unfinished: Parcel | null = null;
   /** Parcels that are queued or unacknowledged, and their cost in memory. */
   count = 0;
@@ -106,20 +108,18 @@ export class Lane {
     this.flightBytes = this.#cutBytes = 0;
   }
 
-  /** Returns the frame for a whole parcel, or for the next piece of a large one. */
-  cut(parcel: Parcel): Frame {
+  /** Returns the frame for a whole parcel, or for its next piece if it is larger than `maxBytes`. */
+  cut(parcel: Parcel, maxBytes: number): Frame {
     const { parts, sizeBytes: itemBytes } = parcel;
+    const frame = { laneId: this.id, itemBytes, parts, sizeBytes: itemBytes, parcel, isLast: true, position: 0 };
     parcel.isSent = true;
-    if (itemBytes <= MAX_LINK_FRAME_BYTES) {
-      return { laneId: this.id, itemBytes, parts, sizeBytes: itemBytes, parcel, isLast: true };
-    }
+    if (this.unfinished === null && itemBytes <= maxBytes) return frame;
     const start = this.#cutBytes;
-    const end = Math.min(itemBytes, start + PIECE_BYTES);
+    const end = Math.min(itemBytes, start + Math.min(PIECE_BYTES, maxBytes));
     const isLast = end === itemBytes;
     this.#cutBytes = isLast ? 0 : end;
     this.unfinished = isLast ? null : parcel;
-    const piece = rangeOf(parts, start, end);
-    return { laneId: this.id, itemBytes, parts: piece, sizeBytes: end - start, parcel, isLast };
+    return { ...frame, parts: rangeOf(parts, start, end), sizeBytes: end - start, isLast };
   }
 }
 

@@ -10,6 +10,7 @@ import type { Lane, LinkLoss } from './lane.ts';
 import { WINDOW_BYTES } from './lane.ts';
 import { Outgoing } from './outgoing.ts';
 import { Silence } from './silence.ts';
+import type { Uplink } from './uplink.ts';
 
 /*
  * One end of a link. It outlives its connections, and ends when the member goes, stays silent or is not
@@ -39,6 +40,7 @@ export interface Bookmark {
 export interface LinkOwner {
   readonly reception: Reception;
   readonly writer: LinkRecordWriter;
+  readonly uplink: Uplink;
   /** Has `flush` called in this turn or the next. */
   flushSoon(link: Link): void;
   mayDial(): boolean;
@@ -73,6 +75,8 @@ export class Link {
   #statusDelayMs = 0;
   #isStatusDue = false;
   #wantsStatus = false;
+  /** Whether frames were written since the member was last asked for a status. */
+  #hasUnasked = false;
   #isReceiving = false;
   #idleTimer: Timer;
   #wasUsed = false;
@@ -87,7 +91,7 @@ export class Link {
     this.#state = state;
     this.#owner = owner;
     this.#since = since;
-    this.outgoing = new Outgoing(state.clock);
+    this.outgoing = new Outgoing(state.clock, owner.uplink);
     this.#incoming = new Incoming(own.to, owner.reception, arrived);
     this.connections = new Connections(state, { ...own, since }, past, {
       opened: (latest, former) => this.#opened(latest, former),
@@ -147,7 +151,11 @@ export class Link {
       if (record === null) break;
       sentBytes += record.length;
       connections.write(record);
-      if (isAsking) this.#isStatusDue = this.#wantsStatus = true;
+      this.#hasUnasked = true;
+    }
+    if (this.#hasUnasked && (isAsking || outgoing.needsAcknowledgement)) {
+      this.#hasUnasked = false;
+      this.#isStatusDue = this.#wantsStatus = true;
     }
     if (this.#isStatusDue) this.#sendStatus();
     if (!this.#hasWork) for (const waiter of this.#drainers) waiter.resolve();

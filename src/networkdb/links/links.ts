@@ -11,6 +11,7 @@ import type { LinkStats } from './link-stats.ts';
 import { statsOfLink } from './link-stats.ts';
 import type { Bookmark, LinkContext, LinkOwner } from './link.ts';
 import { Link } from './link.ts';
+import { Uplink } from './uplink.ts';
 
 /*
  * A link is an encrypted, acknowledged connection between two processes. It carries lanes, each with its own
@@ -57,6 +58,7 @@ export class Links {
         deliver: (from, lane, item) => this.#deliver(from, lane, item),
       },
       writer: WRITER,
+      uplink: new Uplink(state.clock, () => state.membership.probeTimeoutMs),
       mayDial: () => !this.#isRefusing,
       flushSoon: (link) => this.#flushSoon(link),
       opened: (link) => this.#opened(link),

@@ -4,6 +4,8 @@ import type { Clock } from '../../runtime/index.ts';
 import { CodecError, Fifo } from '../../runtime/index.ts';
 import type { Frame, Item, LaneSource } from './lane.ts';
 import { HUGE_BYTES, ITEM_COST_BYTES, Lane, MAX_UNFINISHED, Parcel, WINDOW_BYTES } from './lane.ts';
+import type { Uplink } from './uplink.ts';
+import { OWN_BYTES } from './uplink.ts';
 
 /*
  * The sending half of a link. Lanes with credit take turns, one frame each:
@@ -21,16 +23,25 @@ export class Outgoing {
   /** Cost of the parcels of all lanes. */
   costBytes = 0;
   readonly #clock: Clock;
+  readonly #uplink: Uplink;
   readonly #line = new Fifo<Lane>();
   readonly #unfinished = new Set<Parcel>();
   #frames: Frame[] = [];
   /** Number of `#frames[0]`. */
   #first = 0;
+  /** The unacknowledged frames that the present connection has got, and their size. */
   #writtenCount = 0;
+  #writtenBytes = 0;
   #held: ReadonlySet<string> | 'all' = NONE;
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, uplink: Uplink) {
     this.#clock = clock;
+    this.#uplink = uplink;
+  }
+
+  /** Whether this link may soon have to wait for the node's window, unless the member acknowledges. */
+  get needsAcknowledgement(): boolean {
+    return 2 * this.#writtenBytes >= OWN_BYTES && this.#uplink.isHalfFull;
   }
 
   get hasUnacknowledged(): boolean {
@@ -55,25 +66,28 @@ export class Outgoing {
 
   /** Starts over from the oldest unacknowledged frame, for a new connection. */
   rewind(): void {
-    this.#writtenCount = 0;
+    this.#writtenCount = this.#writtenBytes = 0;
   }
 
   /** Fills a record. @returns it, or null if there is nothing that may be sent */
   nextRecord(writer: LinkRecordWriter): Uint8Array | null {
     // Sources run before the shared writer is used, since they may send on other links.
-    let sizeBytes = 0;
-    for (let at = this.#writtenCount; sizeBytes < MAX_LINK_FRAME_BYTES; at += 1) {
-      const frame = this.#frames[at] ?? this.#cutNext();
+    const roomBytes = this.#uplink.roomFor(this.#writtenBytes);
+    let end = this.#writtenCount;
+    for (let sizeBytes = 0; sizeBytes < Math.min(roomBytes, MAX_LINK_FRAME_BYTES); end += 1) {
+      const frame = this.#frames[end] ?? this.#cutNext(roomBytes - sizeBytes);
       if (frame === null) break;
       sizeBytes += frame.sizeBytes + frame.laneId.bytes.length;
     }
-    if (this.#writtenCount >= this.#frames.length) return null;
+    if (this.#writtenCount >= Math.min(end, this.#frames.length)) return null;
     writer.begin(this.#first + this.#writtenCount);
-    for (;;) {
+    for (; this.#writtenCount < end; this.#writtenCount += 1) {
       const frame = this.#frames[this.#writtenCount];
-      if (frame === undefined || !writer.add(frame)) return writer.finish();
-      this.#writtenCount += 1;
+      if (frame === undefined || !writer.add(frame)) break;
+      this.#writtenBytes += frame.sizeBytes;
+      frame.position = this.#uplink.wrote(frame.sizeBytes);
     }
+    return writer.finish();
   }
 
   /** Applies the receiver's status. @returns whether it acknowledged a frame @throws CodecError */
@@ -86,8 +100,9 @@ export class Outgoing {
     }
     this.#held = held === 'all' ? held : held.length === 0 ? NONE : new Set(held);
     this.#first = arrived;
-    this.#writtenCount = Math.max(0, this.#writtenCount - count);
-    for (const { parcel, sizeBytes, isLast } of this.#frames.splice(0, count)) {
+    const frames = this.#frames.splice(0, count);
+    this.#leaveWindow(frames.slice(0, this.#writtenCount));
+    for (const { parcel, sizeBytes, isLast } of frames) {
       parcel.lane.flightBytes -= sizeBytes + ITEM_COST_BYTES;
       if (!isLast) continue;
       this.#settle(parcel);
@@ -150,10 +165,19 @@ export class Outgoing {
     }
     this.#unfinished.clear();
     this.#frames = [];
-    this.#first = this.#writtenCount = 0;
+    this.#first = this.#writtenCount = this.#writtenBytes = 0;
     this.#held = NONE;
     this.#reviewLanes();
     return lanes;
+  }
+
+  #leaveWindow(written: readonly Frame[]): void {
+    const last = written.at(-1);
+    if (last === undefined) return;
+    const sizeBytes = written.reduce((sum, frame) => sum + frame.sizeBytes, 0);
+    this.#writtenCount -= written.length;
+    this.#writtenBytes -= sizeBytes;
+    this.#uplink.acknowledged(sizeBytes, last.position);
   }
 
   #laneOf(id: LaneId): Lane {
@@ -201,20 +225,20 @@ export class Outgoing {
     }
   }
 
-  #cutNext(): Frame | null {
+  /** @param roomBytes - a parcel that is much larger goes in pieces */
+  #cutNext(roomBytes: number): Frame | null {
     for (let lane = this.#line.take(); lane !== undefined; lane = this.#line.take()) {
       lane.isInLine = false;
       if (lane.flightBytes >= WINDOW_BYTES) continue;
       const parcel = lane.unfinished ?? this.#startParcel(lane);
       if (parcel === null) continue;
-      const frame = lane.cut(parcel);
+      const mayCut = lane.unfinished !== null || this.#unfinished.size < MAX_UNFINISHED;
+      const maxBytes = mayCut ? Math.max(roomBytes, OWN_BYTES) : Infinity;
+      const frame = lane.cut(parcel, Math.min(maxBytes, MAX_LINK_FRAME_BYTES));
       this.#frames.push(frame);
       lane.flightBytes += frame.sizeBytes + ITEM_COST_BYTES;
       if (!frame.isLast) this.#unfinished.add(parcel);
-      else if (parcel.sizeBytes > MAX_LINK_FRAME_BYTES) {
-        this.#unfinished.delete(parcel);
-        this.#reviewLanes();
-      }
+      else if (this.#unfinished.delete(parcel)) this.#reviewLanes();
       if (lane.hasUnsent) this.#getInLine(lane);
       return frame;
     }

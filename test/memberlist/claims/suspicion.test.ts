@@ -19,11 +19,24 @@ function suspicion(o: Partial<Omit<SuspicionInit, 'from' | 'onExpire' | 'reminde
     maxMs: o.maxMs ?? 2000,
     refusal: o.refusal ?? { leftMs: 100, needsWitness: true },
     ...(o.finalProbe === undefined ? {} : { finalProbe: o.finalProbe }),
+    silentMs: o.silentMs ?? (() => Infinity),
     lostMs: o.lostMs ?? (() => 0),
     onExpire: (confirmations) => expiries.push({ at: clock.now() - 1000, confirmations }),
   });
   return { clock, doubt, expiries };
 }
+
+test('neither a timeout nor a verdict ends a suspicion while the suspect is heard on a stream', () => {
+  const silentMs = (): number => Math.max(0, clock.now() - 6_000);
+  const { clock, doubt, expiries } = suspicion({ silentMs });
+  clock.runFor(300);
+  doubt.condemn(() => assert.fail('the verdict was applied'));
+  clock.runFor(10_000);
+  assert.deepEqual(
+    expiries.map(({ at }) => at),
+    [5_500],
+  );
+});
 
 test('a refused connection shortens the timeout once a second member confirms', () => {
   const { clock, doubt, expiries } = suspicion();

@@ -74,6 +74,11 @@ export class MembershipBridge {
     return this.#memberlist?.longLived.maxMessageBytes ?? 0;
   }
 
+  /** The time within which a round trip to a healthy member ends. */
+  get probeTimeoutMs(): number {
+    return this.#memberlist?.longLived.probeTimeoutMs ?? Infinity;
+  }
+
   /** Opens a persistent stream to a node. @returns a function that cancels a pending attempt */
   openStream(node: string, greeting: Uint8Array, dialler: LongLivedDialler): () => void {
     const endpoint = this.#endpointOf(node);

@@ -1,0 +1,93 @@
+// The window that all links of a node share, and what their bytes prove about it.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import type { World } from '../../../src/simulator/index.ts';
+import type { Member } from '../replication/outboxes/members.ts';
+import { withMembers } from '../replication/outboxes/members.ts';
+
+function sentBytes({ node }: Member): number {
+  return node.db.stats().membership.counters['streams.sentBytes'] ?? 0;
+}
+
+function failuresAmong(members: readonly Member[]): string[] {
+  const failed: string[] = [];
+  for (const { node } of members) node.db.on('fail', ({ name }) => failed.push(name));
+  return failed;
+}
+
+/** Sends a small message twice a second, which keeps the member's links in use. */
+async function chat(world: World, { network }: Member, seconds: number): Promise<void> {
+  for (let at = 0; at < 2 * seconds; at += 1) {
+    await network.channel('chat').publish(Uint8Array.of(at));
+    await world.sleep(500);
+  }
+}
+
+for (const [count, sizeBytes] of [
+  [1, 200_000],
+  [4, 50_000],
+] as const) {
+  test(`${count} × ${sizeBytes} B for seven members keep a slow uplink full and its queue short`, async () => {
+    await withMembers(8, async (world, members) => {
+      const [sender, ...others] = members;
+      const failed = failuresAmong(members);
+      const watches = others.map(({ network }) => network.channel('files').watch());
+      world.network.setBandwidth(sender.node.host, 125_000);
+      const before = sentBytes(sender);
+      for (let at = 0; at < count; at += 1) {
+        await sender.network.channel('files').publish(new Uint8Array(sizeBytes));
+      }
+      // The uplink needs 11.2 s.
+      for (let second = 1; second <= 12; second += 1) {
+        await world.sleep(1_000);
+        const queuedBytes = sentBytes(sender) - before - 125_000 * second;
+        assert.ok(queuedBytes < 200_000, `${queuedBytes} bytes wait after ${second} s`);
+      }
+      assert.deepEqual(failed, []);
+      assert.ok(watches.every(({ bufferedCount }) => bufferedCount === count));
+    });
+  });
+}
+
+test('members that have stopped reading do not hold the window against the others', async () => {
+  await withMembers(6, async (world, [sender, ...others]) => {
+    const channel = sender.network.channel('files');
+    const reader = others.at(-1)?.network.channel('files').watch();
+    await chat(world, sender, 1);
+    for (const { node } of others.slice(0, -1)) node.pause(1_000);
+    await channel.publish(new Uint8Array(500_000));
+    await world.sleep(50);
+    assert.equal(reader?.bufferedCount, 1);
+  });
+});
+
+test('on a fast path the window grows with each round trip', async () => {
+  await withMembers(8, async (world, [sender, ...others]) => {
+    const watches = others.map(({ network }) => network.channel('files').watch());
+    await chat(world, sender, 1);
+    world.setLinks({ latencyMs: 25 });
+    await sender.network.channel('files').publish(new Uint8Array(500_000));
+    // A window that did not grow would need over 20 round trips.
+    await world.sleep(10 * 50);
+    assert.ok(watches.every(({ bufferedCount }) => bufferedCount === 1));
+  });
+});
+
+test('a member that answers no probe lives while its link carries bytes, and no longer', async () => {
+  await withMembers(3, async (world, members) => {
+    const [talker, ...others] = members;
+    const { host } = talker.node;
+    const failed = failuresAmong(others);
+    await chat(world, talker, 1);
+    world.network.dropPacket = (from, to) => from.host === host || to.host === host;
+    world.network.dropDial = (from, to) => from === host || to.host === host;
+    await chat(world, talker, 30);
+    assert.deepEqual(failed, []);
+    const { counters } = others[0].node.db.stats().membership;
+    assert.ok((counters['probes.answeredByLink'] ?? 0) > 0);
+    assert.equal(counters['probes.failed'], undefined);
+    await world.sleep(30_000);
+    assert.deepEqual(failed, ['n1', 'n1']);
+  });
+});
