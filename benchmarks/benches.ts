@@ -16,6 +16,7 @@ import { LOAD_BENCHES } from './brokers/workloads.ts';
 import { manyCreates, oneCreate } from './clusters/spread.bench.ts';
 import { largeValues, sync, syncCold, syncGoWire } from './clusters/sync.bench.ts';
 import { busyHost } from './situations/busy-host.bench.ts';
+import { loss } from './situations/loss.bench.ts';
 import { scale } from './situations/scale.bench.ts';
 import { watches } from './situations/watches.bench.ts';
 import { besideSwim, besideSwimFast } from './swim/beside-swim.bench.ts';
@@ -63,5 +64,6 @@ export const BENCHES: readonly AnyBench[] = [
   ...LOAD_BENCHES,
   busyHost,
   watches,
+  loss,
   scale,
 ];

@@ -21,6 +21,7 @@ const LINES: readonly (readonly [bench: string, size: number, lines: readonly Li
     'load-tables',
     5,
     [
+      ['an idle second', 'idle.cpu', 'us cpu'],
       ['write of 100 B at 10/s', 'small-10.cpu', 'us cpu', { target: 1.2 }],
       ['write of 100 B at 10/s: copies per receiver', 'small-10.copies', 'times'],
       ['write of 100 B at 100/s', 'small-100.cpu', 'us cpu', { target: 0.7 }],
@@ -35,10 +36,19 @@ const LINES: readonly (readonly [bench: string, size: number, lines: readonly Li
       ['write of 1.2 KB at 200/s', 'medium-200.cpu', 'us cpu', CHEAPER],
       ['write of 20 KB at 40/s', 'large-40.cpu', 'us cpu', { target: 1.1 }],
       ['write of 20 KB at 300/s', 'large-300.cpu', 'us cpu'],
+      ['write of 20 KB at 300/s: median lag', 'large-300.p50', 'ms', { limit: 4 }],
       ['write of 20 KB at 300/s: lag of 99 %', 'large-300.p99', 'ms', { limit: 100 }],
       ['write of 100 B at full speed', 'flood.ns', 'ns', { target: 1 }],
       ['write and its confirmation: median', 'confirmed.p50', 'ms', { limit: 2.5 }],
       ['small write behind a 1 MB value: median', 'behind.p50', 'ms', { limit: 30 }],
+    ],
+  ],
+  [
+    'load-lasting',
+    5,
+    [
+      ['occasional write in the first half minute', 'rare.firstCpu', 'us cpu', { target: 1.3 }],
+      ['occasional write after eight minutes', 'rare.laterCpu', 'us cpu', CHEAPER],
     ],
   ],
   [
@@ -115,7 +125,7 @@ const LINES: readonly (readonly [bench: string, size: number, lines: readonly Li
 ];
 
 /** The floor has no socket.io, and does not know who listens. */
-const OF_FLOOR = ['load-tables', 'load-presence', 'load-channels'];
+const OF_FLOOR = ['load-tables', 'load-lasting', 'load-presence', 'load-channels'];
 
 /** The rows for one peer, in run order. The floor has those of NATS, without targets. */
 export function brokerRows(peer: Peer): readonly Row[] {

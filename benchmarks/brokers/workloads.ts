@@ -17,7 +17,7 @@ import type { Load, System } from './worker.ts';
 type Part = (processes: Processes, scale: number) => Promise<Figures>;
 
 interface Workload {
-  /** Null if a part harms the processes, so that each part needs new ones. */
+  /** Null if each part needs new processes, because it harms them or measures their start. */
   readonly warmUp: Part | null;
   readonly parts: Readonly<Record<string, Part>>;
 }
@@ -66,6 +66,23 @@ const writes =
     const copies = ((await copiesSent()) - before) / load.count / others.length;
     return { ...figuresOf(round), ...(processes.system === 'ours' && { copies }) };
   };
+
+const idleSecond: Part = async (processes, scale) => {
+  const startedAt = performance.now();
+  const cpuMicros = await processes.cpuMicrosOf(() => pause(5_000 * scale));
+  return { cpu: (1_000 * cpuMicros) / (performance.now() - startedAt) };
+};
+
+/** Ten writes a second in rounds of half a minute. V8 takes minutes to optimise code that runs this rarely. */
+const rareWrites: Part = async (processes, scale) => {
+  const cpu: number[] = [];
+  // The gossip about the start is no cost of the writes.
+  await pause(8_000 * scale);
+  for (let round = 0; round < 19; round += 1) {
+    cpu.push((await writes(steady(100, 10, 30))(processes, scale))['cpu'] ?? NaN);
+  }
+  return { firstCpu: cpu[0] ?? NaN, laterCpu: median(cpu.slice(16)) };
+};
 
 const confirmedWrites: Part = async (processes, scale) => {
   const load = scaled({ bytes: 100, count: 600 }, scale);
@@ -179,6 +196,7 @@ const WORKLOADS: Readonly<Record<string, Workload>> = {
       return writes(steady(100, 5_000, 2))(processes, 1);
     },
     parts: {
+      idle: idleSecond,
       'small-10': writes(steady(100, 10, 6)),
       'small-100': writes(steady(100, 100, 3)),
       'small-2000': writes(steady(100, 2_000, 2)),
@@ -190,6 +208,7 @@ const WORKLOADS: Readonly<Record<string, Workload>> = {
       flood: writes({ bytes: 100, count: 30_000 }),
     },
   },
+  'load-lasting': { warmUp: null, parts: { rare: rareWrites } },
   'load-presence': {
     warmUp: async (processes) => {
       for (const worker of processes.workers) await worker.call('watchOnline');

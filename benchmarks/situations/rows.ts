@@ -1,6 +1,6 @@
 import type { Row, Unit } from '../rows.ts';
 
-/* The rows that have no peer: busy hosts, many watches and large clusters. */
+/* The rows that have no peer: busy hosts, many watches, packet loss and large clusters. */
 
 type Line = readonly [name: string, figure: string, unit: Unit, limit?: number];
 
@@ -29,6 +29,14 @@ export const SITUATION_ROWS: readonly Row[] = [
   ...rowsOf('watches', 10_000, [
     ['a write beside 10,000 watches, to one beside 100', 'write', 'times', 2],
     ['a message beside 10,000 watches, to one beside 100', 'message', 'times', 2],
+  ]),
+  ...rowsOf('loss', 5, [
+    ['a write at 10/s: packets', 'packets', 'times', 7.1],
+    ['a write at 0.1 % loss: packets, to no loss', 'slight.ratio', 'times', 1.05],
+    ['a write at 1 % loss: packets, to no loss', 'some.ratio', 'times', 1.3],
+    ['a write at 10 % loss: packets, to no loss', 'heavy.ratio', 'times'],
+    ['a write at 10 % loss: mean lag', 'heavy.meanMs', 'ms'],
+    ['a write at 10 % loss: lag of 99 %', 'heavy.p99Ms', 'ms'],
   ]),
   ...rowsOf('scale', 32, [
     ...costs('32'),
