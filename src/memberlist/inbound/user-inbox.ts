@@ -16,6 +16,9 @@ interface Waiting {
  * user messages beyond {@link TURN_MESSAGES} wait for later turns. The socket is read in between, which
  * lets probes and claims overtake a flood.
  *
+ * Most turns bring one message. So the end of a turn is awaited, and the batch counted, only after
+ * {@link UNCOUNTED_MESSAGES} have arrived in any number of turns.
+ *
  * Node reads no more packets between batches than a batch holds (32 per turn, for at most four turns). So
  * messages sent one per packet are never queued or dropped here, however busy the machine is. That is
  * also why there is no time limit: a process starved of CPU would exceed it on every message.
@@ -31,7 +34,8 @@ export class UserInbox {
   readonly #waiting: Waiting[] = [];
   #waitingBytes = 0;
   #turn: Timer | null = null;
-  #delivered = 0;
+  /** The size of the present batch. It starts below 0 if nothing was left waiting. */
+  #delivered = -UNCOUNTED_MESSAGES;
 
   constructor(context: Context) {
     this.#context = context;
@@ -43,7 +47,7 @@ export class UserInbox {
 
   /** Delivers a message, or queues it. */
   push(payload: Uint8Array, from: Address): void {
-    if (this.#waiting.length === 0 && this.#hasRoom()) return this.#deliver({ payload, from });
+    if (this.#waiting.length === 0 && this.#hasRoom()) return this.#deliver(payload, from);
     const { config, counters, warn } = this.#context;
     const limit = config.limits.maxWaitingUserMessages;
     this.#waiting.push({ payload, from });
@@ -62,23 +66,24 @@ export class UserInbox {
   }
 
   #hasRoom(): boolean {
+    if (this.#delivered < 0) return true;
     this.#turn ??= this.#context.ports.clock.afterPendingInput(() => this.#nextTurn());
     return this.#delivered < TURN_MESSAGES;
   }
 
   #nextTurn(): void {
     this.#turn = null;
-    this.#delivered = 0;
+    this.#delivered = this.#waiting.length > 0 ? 0 : -UNCOUNTED_MESSAGES;
     if (this.#waiting.length > 0) this.#context.counters.add('messages.slices');
     while (this.#waiting.length > 0 && this.#hasRoom()) {
       const isLifo = this.#context.config.userMessageOrder === 'lifo';
       const next = (isLifo ? this.#waiting.pop() : this.#waiting.shift()) as Waiting;
       this.#waitingBytes -= next.payload.length;
-      this.#deliver(next);
+      this.#deliver(next.payload, next.from);
     }
   }
 
-  #deliver({ payload, from }: Waiting): void {
+  #deliver(payload: Uint8Array, from: Address): void {
     this.#delivered += 1;
     try {
       this.#context.delegates.user?.onUserMessage?.(payload, from);
@@ -90,5 +95,6 @@ export class UserInbox {
 
 /** User messages delivered per turn of the event loop. */
 const TURN_MESSAGES = 128;
+const UNCOUNTED_MESSAGES = 16;
 /** Maximum queued bytes. A count is not enough, since one packet can decompress to a megabyte. */
 const MAX_WAITING_BYTES = 16_777_216;

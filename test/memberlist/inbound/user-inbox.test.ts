@@ -13,6 +13,8 @@ import { MemberCluster } from '../../../testkit/memberlists.ts';
 import { RawPeer } from '../../../testkit/peers/raw-peer.ts';
 
 const FROM = { host: '10.0.0.2', port: 7946 };
+/** The first 16 messages are delivered before a batch of 128 is counted. */
+const AT_ONCE = 16 + 128;
 
 /** Builds a compound of user messages that each hold their two-byte index. */
 function userMessages(first: number, count: number): Uint8Array {
@@ -49,17 +51,17 @@ test('a claim that arrives behind a flood of user messages overtakes all but one
   const { log, counters } = await flood({});
   const at = log.indexOf('raw');
   const handedBefore = log.slice(0, at).filter((entry) => typeof entry === 'number');
-  assert.equal(handedBefore.length, 128);
+  assert.equal(handedBefore.length, AT_ONCE);
   assert.equal(counters['messages.slices'], 8, 'the rest came 128 at a time');
 });
 
 test('a full message queue drops the oldest and warns once', async () => {
   const { log, counters } = await flood({});
   const handed = log.filter((entry) => typeof entry === 'number');
-  assert.equal(handed.length, 128 + 1024);
-  assert.equal(counters['messages.dropped'], 5000 - 128 - 1024);
+  assert.equal(handed.length, AT_ONCE + 1024);
+  assert.equal(counters['messages.dropped'], 5000 - AT_ONCE - 1024);
   assert.deepEqual(
-    handed.slice(128),
+    handed.slice(AT_ONCE),
     Array.from({ length: 1024 }, (_, i) => 5000 - 1024 + i),
   );
   const told = log.filter((entry) => String(entry).startsWith('WARN'));
@@ -73,7 +75,7 @@ test('lifo order delivers the newest queued message first', async () => {
   const { log } = await flood({ userMessageOrder: 'lifo' });
   const handed = log.filter((entry) => typeof entry === 'number');
   assert.deepEqual(handed.slice(0, 3), [0, 1, 2], 'what need not wait comes as it came');
-  assert.deepEqual(handed.slice(128, 131), [4999, 4998, 4997]);
+  assert.deepEqual(handed.slice(AT_ONCE, AT_ONCE + 3), [4999, 4998, 4997]);
 });
 
 /** Creates a standalone handoff that records the sizes of delivered messages. */
@@ -97,20 +99,20 @@ test('messages within the per-turn limit are delivered without queueing', () => 
     assert.equal(handed.length, 128 * (turn + 1));
     clock.runFor(0);
   }
-  for (let i = 0; i < 129; i += 1) handoff.push(new Uint8Array(2), FROM);
-  assert.equal(handed.length, 128 * 51);
+  for (let i = 0; i <= AT_ONCE; i += 1) handoff.push(new Uint8Array(2), FROM);
+  assert.equal(handed.length, 128 * 50 + AT_ONCE);
   clock.runFor(0);
-  assert.equal(handed.length, 128 * 51 + 1);
+  assert.equal(handed.length, 128 * 50 + AT_ONCE + 1);
 });
 
 test('the queue is also bounded in bytes, and nothing is delivered after stop', () => {
   const { handoff, handed, clock } = handoffAlone();
-  for (let i = 0; i < 128; i += 1) handoff.push(new Uint8Array(1), FROM);
+  for (let i = 0; i < AT_ONCE; i += 1) handoff.push(new Uint8Array(1), FROM);
   for (let i = 1; i <= 40; i += 1) handoff.push(new Uint8Array(1_000_000 + i), FROM);
   clock.runFor(0);
-  assert.equal(handed.length, 128 + 16);
-  assert.equal(handed[128], 1_000_025, 'the oldest of those that waited are gone');
-  for (let i = 0; i < 130; i += 1) handoff.push(new Uint8Array(7), FROM);
+  assert.equal(handed.length, AT_ONCE + 16);
+  assert.equal(handed[AT_ONCE], 1_000_025, 'the oldest of those that waited are gone');
+  for (let i = 0; i < AT_ONCE + 2; i += 1) handoff.push(new Uint8Array(7), FROM);
   const { length } = handed;
   handoff.stop();
   clock.runFor(10);

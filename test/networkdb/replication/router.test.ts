@@ -139,12 +139,12 @@ test('in a small network an occasional write costs one packet per member, and fe
     await world.sleep(1_000);
     for (const { table } of members) assert.equal(table.size, 20);
     assert.equal(counted(members, 'tables.sent.packets'), 20 * 4);
-    assert.equal(counted(members, 'tables.sent.acks'), 10 * 4);
+    assert.equal(counted(members, 'tables.sent.acks'), 11 * 4, 'the first, then each second one');
     assert.equal(members[0].node.db.stats().tables.queued.own, 0);
   });
 });
 
-test('a member that is slow once causes no lasting detours, but one that misses a packet does', async () => {
+test('a member that is slow once or misses one packet causes no lasting detours', async () => {
   await withMembers(3, async (world, members) => {
     const [a, b] = members;
     const packetsAfter = async (disturb: () => Promise<void> | void): Promise<number> => {
@@ -161,9 +161,7 @@ test('a member that is slow once causes no lasting detours, but one that misses 
       await world.sleep(50);
       world.heal();
     };
-    assert.equal(await packetsAfter(loseOne), 3);
-    await world.sleep(10_000);
-    assert.equal(await packetsAfter(() => undefined), 2);
+    assert.equal(await packetsAfter(loseOne), 2);
   });
 });
 

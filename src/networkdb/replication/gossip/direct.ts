@@ -7,6 +7,7 @@ import { messageOf } from '../../replica/write.ts';
 import type { EntryPlace } from '../../store/entry.ts';
 import type { Circle, Circles } from '../circles.ts';
 import type { WaitingEvent } from './broadcasts.ts';
+import { Detours } from './detours.ts';
 
 /*
  * Gossip for a small network: the writer sends one packet to each member, which acknowledges it and passes nothing on.
@@ -17,9 +18,9 @@ import type { WaitingEvent } from './broadcasts.ts';
  *   packet ──────▶ ─────────▶               each time also by way of two other members
  *          ◀────── ◀───────── ack           returns by every way that the packet came
  *
- * A member that has missed a packet gets the next ones by way of others from the start, until its own path has
- * proved itself again. A first send has an even number and its retransmissions the next odd one, so the
- * acknowledgement tells whether the member missed it or was only slow. What it never acknowledges is handed back.
+ * While a path seems broken or loses much, first sends go by way of others too (`detours.ts`). A first send has an
+ * even number and its retransmissions the next odd one, so the acknowledgement tells whether the member missed it or
+ * was only slow. What it never acknowledges is handed back.
  */
 
 type Context = Uses<
@@ -43,29 +44,28 @@ interface Sent {
   readonly number: number;
   readonly events: readonly WaitingEvent[];
   readonly missing: Set<string>;
-  /** The members that are doubted only because of this packet. */
-  readonly doubts: string[];
+  /** The members that needed detours before this packet was overdue. It says nothing new about their paths. */
+  readonly doubted: string[];
   sends: number;
   sentAt: number;
 }
 
 const THIRD_MEMBERS = 2;
 
-/** Acknowledgements are collected for this share of the gossip interval, so that one covers several packets. */
+/** Acknowledgements are collected for up to this share of the gossip interval, so that one covers several packets. */
 const COLLECT_SHARE = 0.6;
 
 /** So many numbers fit in any packet. */
 const MAX_COLLECTED = 48;
 
-/** What a lost packet says about its path holds for this long. */
-const DOUBT_MS = 10_000;
+/** A member that has not acknowledged a packet at all counts as unanswering for this long. */
+const UNANSWERING_MS = 10_000;
 
 /** Sends, passes on and acknowledges direct packets. */
 export class DirectPackets {
   /** The members that have not acknowledged a packet at all, and when it was given up. */
   readonly #unanswering = new Map<string, number>();
-  /** The members that needed a retransmission, and when. */
-  readonly #doubted = new Map<string, number>();
+  readonly #detours: Detours;
   readonly #state: Context;
   readonly #circles: Circles;
   readonly #onUnanswered: OnUnanswered;
@@ -76,6 +76,11 @@ export class DirectPackets {
   readonly #namesBytes = new WeakMap<Circle, number>();
   #resendTimer: Timer | null = null;
   #ackTimer: Timer | null = null;
+  /** When the latest packet with writes arrived, and when the collected acknowledgements are due. */
+  #receivedAt = -Infinity;
+  #ackAt = 0;
+  /** When the latest packet came by way of a third member. */
+  #detouredAt = -Infinity;
   #number = 0;
   /** The events in `#sent`. */
   #length = 0;
@@ -83,6 +88,7 @@ export class DirectPackets {
   constructor(state: Context, circles: Circles, onUnanswered: OnUnanswered) {
     this.#state = state;
     this.#circles = circles;
+    this.#detours = new Detours(state.clock);
     this.#onUnanswered = onUnanswered;
   }
 
@@ -110,7 +116,7 @@ export class DirectPackets {
   /** The members of a circle that have lately acknowledged nothing, by any way. */
   unanswering(circle: Circle): readonly string[] {
     if (this.#unanswering.size === 0) return [];
-    const since = this.#state.clock.now() - DOUBT_MS;
+    const since = this.#state.clock.now() - UNANSWERING_MS;
     for (const [member, at] of this.#unanswering) if (at < since) this.#unanswering.delete(member);
     return [...this.#unanswering.keys()].filter((member) => circle.peers.includes(member));
   }
@@ -120,7 +126,7 @@ export class DirectPackets {
     const number = (this.#number = (this.#number % 0xffff_fffe) + 2);
     const { space } = circle;
     const missing = new Set(members);
-    this.#transmit({ space, number, events, missing, doubts: [], sends: 0, sentAt: 0 });
+    this.#transmit({ space, number, events, missing, doubted: [], sends: 0, sentAt: 0 });
     const { limits, options } = this.#state;
     for (const oldest of this.#sent.values()) {
       if (this.#length <= options.limits.maxQueuedEvents) break;
@@ -147,11 +153,12 @@ export class DirectPackets {
   }
 
   memberGone(member: string): void {
-    for (const each of [this.#unanswering, this.#doubted, this.#owed]) each.delete(member);
+    for (const each of [this.#unanswering, this.#owed]) each.delete(member);
+    this.#detours.forget(member);
   }
 
   stop(): void {
-    for (const each of [this.#unanswering, this.#doubted, this.#owed, this.#sent]) each.clear();
+    for (const each of [this.#unanswering, this.#owed, this.#sent]) each.clear();
     this.#length = 0;
   }
 
@@ -179,10 +186,11 @@ export class DirectPackets {
       counters.add('tables.sent.bytes', bytes);
     };
     send([...missing], '');
-    for (const member of this.#doubted.size === 0 ? [] : missing) {
-      if (!this.#doubted.has(member)) continue;
+    for (const member of missing) {
+      if (!this.#detours.areNeeded(member)) continue;
+      if (sent.sends === 1) sent.doubted.push(member);
       const others = this.#circles.of(space).peers.filter((name) => name !== member);
-      const sound = others.filter((name) => !this.#doubted.has(name));
+      const sound = others.filter((name) => !this.#detours.areNeeded(name));
       send(sample(random, sound.length >= THIRD_MEMBERS ? sound : others, THIRD_MEMBERS), member);
     }
   }
@@ -207,8 +215,9 @@ export class DirectPackets {
       for (const member of missing) {
         if (!peers.includes(member)) missing.delete(member);
         else {
-          if (!this.#doubted.has(member)) sent.doubts.push(member);
-          this.#doubted.set(member, now);
+          // One lost acknowledgement leaves several packets overdue. Only the first counts as missed.
+          if (sent.sends === 1 && this.#detours.areNeeded(member)) sent.doubted.push(member);
+          this.#detours.overdue(member);
         }
       }
       if (missing.size > 0 && sent.sends < options.retransmitMult) this.#transmit(sent);
@@ -230,15 +239,12 @@ export class DirectPackets {
 
   #acknowledged({ from, via, acknowledged }: DirectPacket): void {
     this.#unanswering.delete(from);
-    const doubtedAt = via === '' ? this.#doubted.get(from) : undefined;
-    if (doubtedAt !== undefined && this.#state.clock.now() - doubtedAt >= DOUBT_MS) {
-      this.#doubted.delete(from);
-    }
+    if (via === '') this.#detours.proven(from);
     for (const number of acknowledged) {
       const sent = this.#sent.get(number - (number % 2));
-      if (sent === undefined) continue;
-      if (sent.number === number && sent.doubts.includes(from)) this.#doubted.delete(from);
-      if (sent.missing.delete(from) && sent.missing.size === 0) this.#forget(sent);
+      if (sent?.missing.delete(from) !== true) continue;
+      if (!sent.doubted.includes(from)) this.#detours.score(from, number !== sent.number);
+      if (sent.missing.size === 0) this.#forget(sent);
     }
     if (this.#sent.size > 0) return;
     this.#resendTimer?.cancel();
@@ -246,15 +252,21 @@ export class DirectPackets {
   }
 
   #owe(sender: string, via: string, number: number): void {
-    const { life, options } = this.#state;
+    const { clock, life, options } = this.#state;
+    const now = clock.now();
+    const nextExpectedAt = now + (now - this.#receivedAt);
+    this.#receivedAt = now;
+    if (via !== '') this.#detouredAt = now;
+    if (this.#ackTimer === null) this.#ackAt = now + COLLECT_SHARE * options.gossipIntervalMs;
     const owed = this.#owed.get(sender) ?? { numbers: new Set(), ways: new Set() };
     this.#owed.set(sender, owed);
     owed.numbers.add(number);
     if (via === '' || owed.ways.size < THIRD_MEMBERS) owed.ways.add(via);
-    if (owed.numbers.size === MAX_COLLECTED) return this.#acknowledge();
-    this.#ackTimer ??= life.after(COLLECT_SHARE * options.gossipIntervalMs, () =>
-      this.#acknowledge(),
-    );
+    // Waking up costs more than an acknowledgement, so it waits only if another packet or copy is likely to come.
+    const expectsCopies = now - this.#detouredAt < options.gossipIntervalMs;
+    const isLast = nextExpectedAt > this.#ackAt && !expectsCopies;
+    if (isLast || owed.numbers.size === MAX_COLLECTED) return this.#acknowledge();
+    this.#ackTimer ??= life.after(this.#ackAt - now, () => this.#acknowledge());
   }
 
   #acknowledge(): void {

@@ -55,8 +55,7 @@ export interface GossipHandBack {
 }
 
 const PROMPT_DELAY_MS = 4;
-/** The first local write after a pause waits less, since it is rarely followed by others to batch it with. */
-const FIRST_DELAY_MS = 1;
+/** The first local write after such a pause waits only for the end of the turn. A timer would wake the process again. */
 const PAUSE_MS = 50;
 const BACKLOG_BYTES = 65_536;
 const MIN_STREAM_BYTES = 16_384;
@@ -123,7 +122,9 @@ export class GossipRoad {
   }
 
   stop(): void {
+    this.#isStarted = false;
     this.#ticker.stop();
+    this.#prompt?.cancel();
     this.direct.stop();
     this.#queues.clear();
     for (const queues of [this.#busy, this.#due.fresh, this.#due.repeats]) queues.clear();
@@ -192,7 +193,7 @@ export class GossipRoad {
     if (isOwn) this.#ownAddedAt = write.at;
     queue.add(list, write, write.message, from);
     this.#busy.add(queue);
-    this.sendSoon(this.#state.options.batchMs ?? (isFirst ? FIRST_DELAY_MS : PROMPT_DELAY_MS));
+    this.sendSoon(this.#state.options.batchMs ?? (isFirst ? 0 : PROMPT_DELAY_MS));
   }
 
   /** Queues a write for retransmission only, so that it is not handed back as part of a backlog. */
@@ -216,7 +217,9 @@ export class GossipRoad {
   /** Schedules a send, unless one is scheduled or nothing is queued. */
   sendSoon(delayMs: number = PROMPT_DELAY_MS): void {
     if (this.#prompt !== null || !this.#isStarted || this.#busy.size === 0) return;
-    this.#prompt = this.#state.life.after(delayMs, () => this.#sendFresh());
+    const { clock } = this.#state;
+    const send = (): void => this.#sendFresh();
+    this.#prompt = delayMs === 0 ? clock.afterPendingInput(send) : clock.schedule(delayMs, send);
   }
 
   #queueOf(space: Space): Broadcasts {

@@ -32,6 +32,9 @@ type Context = Uses<
  */
 const COLLECT_MS = 15;
 
+/** A lane with this much is not collected further: its bytes cost more than waking the member. */
+const FULL_BYTES = 16_384;
+
 /** Queuing one write for all its recipients takes less than this. */
 const SAME_MOMENT_MS = 0.25;
 
@@ -164,6 +167,10 @@ export class Outboxes implements OutboxOwner {
     const { clock, life, options } = this.#state;
     this.#busy.add(outbox);
     this.#watchTimer ??= life.after(WATCH_MS, () => this.#watch());
+    if (delayMs === 0 && options.batchMs === null && lane.queue.bytes >= FULL_BYTES) {
+      this.#due.delete(lane);
+      return outbox.wake(lane);
+    }
     if (this.#sendTimer === null) {
       const now = clock.now();
       const waitMs = Math.max(delayMs, options.batchMs ?? this.#sentAt + COLLECT_MS - now);
