@@ -93,7 +93,8 @@ export class PacketSender {
    */
   sendUserMessage(to: readonly Address[], message: Uint8Array): void {
     const limitBytes = this.#context.config.maxDirectPacketBytes;
-    for (const address of to) {
+    const fitsAll = message.length + USER_TYPE_BYTES + this.#overheadBytes() <= limitBytes;
+    for (const address of fitsAll ? [] : to) {
       const sizeBytes = message.length + USER_TYPE_BYTES + this.#overheadBytes(address);
       if (sizeBytes <= limitBytes) continue;
       const text = `a packet of ${sizeBytes} bytes exceeds the limit of ${limitBytes}`;
@@ -187,8 +188,6 @@ export class PacketSender {
       }
       sentBytes += datagram.length;
       this.bytesAtRisk += Math.max(0, datagram.length - SAFE_PACKET_BYTES);
-      counters.add('packets.sent');
-      counters.add('packets.sentBytes', datagram.length);
       ports.transport.sendPacket(address, datagram, (error) => {
         if (error !== null) {
           counters.add('packets.sendFailed');
@@ -197,6 +196,8 @@ export class PacketSender {
         done?.(error);
       });
     }
+    counters.add('packets.sent', to.length);
+    counters.add('packets.sentBytes', sentBytes);
     return sentBytes;
   }
 

@@ -1,4 +1,4 @@
-import { compareText, rankAt } from './text-order.ts';
+import { commonLength, compareText, rankAt } from './text-order.ts';
 
 /*
  * A binary radix tree (a crit-bit tree), walked in the order of `compareText`, whose snapshots cost
@@ -66,8 +66,7 @@ function isSet(key: string, bit: number): boolean {
 
 function firstDifference(a: string, b: string): number {
   if (a === b) return NO_DIFFERENCE;
-  let at = 0;
-  while (rankAt(a, at) === rankAt(b, at)) at += 1;
+  const at = commonLength(a, b);
   return 32 * at + Math.clz32(rankAt(a, at) ^ rankAt(b, at));
 }
 

@@ -79,22 +79,18 @@ export function hashOf(
   return { hashA, hashB: Math.imul(right ^ (hashA >>> 15), 0x846c_a68b) };
 }
 
-function nextLeft(state: number, value: number): number {
-  const product = Math.imul(state ^ value, 0x9e37_79b1);
-  return product ^ (product >>> 15);
+const LEFT_FACTOR = 0x9e37_79b1;
+const RIGHT_FACTOR = 0x85eb_ca77;
+
+function mix(value: number, fromLeft = left, fromRight = right): void {
+  const a = Math.imul(fromLeft ^ value, LEFT_FACTOR);
+  const b = Math.imul(fromRight ^ value, RIGHT_FACTOR);
+  left = a ^ (a >>> 15);
+  right = b ^ (b >>> 13);
 }
 
-function nextRight(state: number, value: number): number {
-  const product = Math.imul(state ^ value, 0x85eb_ca77);
-  return product ^ (product >>> 13);
-}
-
-function mix(value: number, a = left, b = right): void {
-  left = nextLeft(a, value);
-  right = nextRight(b, value);
-}
-
-// The two loops copy the state into local variables, which stay in registers.
+// The two loops repeat the steps of `mix` on local variables. An occasional write runs them before V8 has optimised
+// them, and a call for each byte would then be a fifth of all its calls.
 /** @returns whether the text is ASCII */
 function mixText(text: string, fromLeft: number, fromRight: number): boolean {
   let allBits = 0;
@@ -103,8 +99,10 @@ function mixText(text: string, fromLeft: number, fromRight: number): boolean {
   for (let i = 0; i < text.length; i += 1) {
     const unit = text.charCodeAt(i);
     allBits |= unit;
-    a = nextLeft(a, unit);
-    b = nextRight(b, unit);
+    a = Math.imul(a ^ unit, LEFT_FACTOR);
+    b = Math.imul(b ^ unit, RIGHT_FACTOR);
+    a ^= a >>> 15;
+    b ^= b >>> 13;
   }
   mix(-1 - text.length, a, b);
   return allBits < 0x80;
@@ -114,8 +112,11 @@ function mixBytes(bytes: Uint8Array, start: number, end: number): void {
   let a = left | 0;
   let b = right | 0;
   for (let i = start; i < end; i += 1) {
-    a = nextLeft(a, bytes[i] as number);
-    b = nextRight(b, bytes[i] as number);
+    const byte = bytes[i] as number;
+    a = Math.imul(a ^ byte, LEFT_FACTOR);
+    b = Math.imul(b ^ byte, RIGHT_FACTOR);
+    a ^= a >>> 15;
+    b ^= b >>> 13;
   }
   mix(-1 - (end - start), a, b);
 }

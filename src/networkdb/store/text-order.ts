@@ -7,9 +7,16 @@
 /** Compares well-formed texts as their UTF-8 bytes would compare: negative, zero or positive. */
 export function compareText(a: string, b: string): number {
   if (a === b) return 0;
-  let at = 0;
-  while (rankAt(a, at) === rankAt(b, at)) at += 1;
+  const at = commonLength(a, b);
   return rankAt(a, at) - rankAt(b, at);
+}
+
+/** How many UTF-16 units two texts share at their start. */
+export function commonLength(a: string, b: string): number {
+  const end = Math.min(a.length, b.length);
+  let at = 0;
+  while (at < end && a.charCodeAt(at) === b.charCodeAt(at)) at += 1;
+  return at;
 }
 
 /** Returns a new array of the strings in UTF-8 byte order. */

@@ -169,7 +169,8 @@ function select(
   // Entries are immutable, so a copy of a list is a snapshot.
   const ofOwner = (space: Space, owner: string) =>
     store.findGroup(space, owner)?.entries.toArray() ?? [];
-  const ofAll = (space: Space) => store.snapshot({ space }).map(({ entries }) => entries.range());
+  // By owner and time, which is the order of the receiver's pages, so that it only appends.
+  const ofAll = (space: Space) => store.groupsOf(space).map(({ entries }) => entries.toArray());
   const sumsOf = (space: Space) => summary.find(({ name }) => name === space);
   if (entries !== undefined) return [entries];
   const spaces = networks.flatMap((network) => spacesWith(state, peer, network));

@@ -97,28 +97,24 @@ export class NodeTransport implements Transport {
   }
 
   sendPacket(to: Address, bytes: Uint8Array, done?: (error: GossipError | null) => void): void {
-    const answer = (error: GossipError | null): void => {
-      if (error !== null) this.#counters.add('packets.sendFailed');
-      if (done !== undefined) this.#guard(() => done(error));
-    };
     if (this.#phase !== 'open' || this.#pair === null) {
-      soon(() => answer(this.#closedError()));
+      soon(() => this.#sent(this.#closedError(), done));
       return;
     }
     const { udp } = this.#pair;
     const isToIpv6 = to.host.includes(':');
     if (isToIpv6 && !this.#isIpv6) {
-      soon(() => answer(sendFailed(to, IPV4_ONLY)));
+      soon(() => this.#sent(sendFailed(to, IPV4_ONLY), done));
       return;
     }
     // An IPv6 socket accepts IPv4 destinations only in mapped form.
     const isMapped = this.#isIpv6 && !isToIpv6;
     try {
       udp.send(bytes, to.port, isMapped ? `::ffff:${to.host}` : to.host, (cause) => {
-        answer(cause === null ? null : sendFailed(to, cause.message, cause));
+        this.#sent(cause === null ? null : sendFailed(to, cause.message, cause), done);
       });
     } catch (cause) {
-      soon(() => answer(sendFailed(to, String(cause), cause)));
+      soon(() => this.#sent(sendFailed(to, String(cause), cause), done));
     }
   }
 
@@ -184,12 +180,25 @@ export class NodeTransport implements Transport {
     pair.server.on('close', released);
   }
 
+  #sent(error: GossipError | null, done?: (error: GossipError | null) => void): void {
+    if (error !== null) this.#counters.add('packets.sendFailed');
+    try {
+      done?.(error);
+    } catch (thrown) {
+      this.#handlerThrew(thrown);
+    }
+  }
+
   #packetArrived(chunk: Buffer, from: RemoteInfo, handlers: TransportHandlers): void {
     if (this.#phase !== 'open') return;
     // dgram allocates each datagram separately, so the handler may keep the view.
     const bytes = new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length);
     const sender: Address = { host: peerHost(from.address), port: from.port };
-    this.#guard(() => handlers.onPacket(bytes, sender));
+    try {
+      handlers.onPacket(bytes, sender);
+    } catch (error) {
+      this.#handlerThrew(error);
+    }
   }
 
   #streamArrived(socket: Socket, handlers: TransportHandlers): void {
@@ -253,10 +262,14 @@ export class NodeTransport implements Transport {
       run();
       return true;
     } catch (error) {
-      this.#counters.add('handlers.threw');
-      this.#logger.error({ error }, 'a transport handler threw');
+      this.#handlerThrew(error);
       return false;
     }
+  }
+
+  #handlerThrew(error: unknown): void {
+    this.#counters.add('handlers.threw');
+    this.#logger.error({ error }, 'a transport handler threw');
   }
 
   #socketFailed(error: Error): void {
