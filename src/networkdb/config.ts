@@ -111,7 +111,7 @@ export interface TableTimings {
    * Milliseconds for which writes are collected before they are sent, by gossip or over links: 0 to 10,000. More is
    * cheaper and slower. Each member that passes a write on by gossip waits as long again. `flush()` sends at once.
    *
-   * @defaultValue null: 1 to 4 in packets; over links 15, and none for the first write after a pause
+   * @defaultValue null: 4 in packets and 15 over links; none for the first write after a pause, or for 16 KiB
    */
   readonly batchMs?: number | null;
   /**

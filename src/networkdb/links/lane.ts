@@ -111,7 +111,15 @@ export class Lane {
   /** Returns the frame for a whole parcel, or for its next piece if it is larger than `maxBytes`. */
   cut(parcel: Parcel, maxBytes: number): Frame {
     const { parts, sizeBytes: itemBytes } = parcel;
-    const frame = { laneId: this.id, itemBytes, parts, sizeBytes: itemBytes, parcel, isLast: true, position: 0 };
+    const frame = {
+      laneId: this.id,
+      itemBytes,
+      parts,
+      sizeBytes: itemBytes,
+      parcel,
+      isLast: true,
+      position: 0,
+    };
     parcel.isSent = true;
     if (this.unfinished === null && itemBytes <= maxBytes) return frame;
     const start = this.#cutBytes;
