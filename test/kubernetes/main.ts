@@ -9,13 +9,14 @@ import { runInSandbox } from './sandbox/sandbox.ts';
 import { prepareBuild } from './service/image.ts';
 
 /*
- * Deploys examples/service to a real Kubernetes and a real Docker engine, and elects leaders in both stores.
+ * Deploys examples/service to a real Kubernetes with three nodes and a real Docker engine, and elects leaders in both stores.
  *
- *   npm run test:kubernetes                   everything, in about a quarter of an hour
+ *   npm run test:kubernetes                   everything, in about half an hour
  *   npm run test:kubernetes -- --short        what .ci/run plays
  *   npm run test:kubernetes -- compose        only the suites named
  *
- * With --where-possible, a machine that lacks something says what, and exits with 0. With --keep, the logs stay.
+ * With --where-possible, a machine that lacks something says what, and exits with 0. With --keep, the logs stay. On a
+ * busy machine, start it with `nice -n -10`.
  */
 
 const SUITES = ['leaders', 'compose', 'deployment', 'statefulset'];
@@ -59,11 +60,8 @@ try {
     deploys.length > 0 && prepareBuild(folder),
   ]);
   if (suites.includes('leaders')) await play('leaders');
-  if (deploys.length > 0 && (await play('image'))) {
-    // Three replicas mostly wait, so the short suites share the time. Eight need the machine to themselves.
-    if (values.short) await Promise.all(deploys.map(play));
-    else for (const suite of deploys) await play(suite);
-  }
+  // The suites mostly wait, so they share the time.
+  if (deploys.length > 0 && (await play('image'))) await Promise.all(deploys.map(play));
 } finally {
   if (values.keep) console.log(`the logs are in ${folder}`);
   else rmSync(folder, { recursive: true, force: true });

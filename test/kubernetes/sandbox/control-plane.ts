@@ -6,9 +6,10 @@ import { dirname } from 'node:path';
 
 import { run, serve, shell, untilItWorks } from './programs.ts';
 
-/** Addresses of the sandbox's own network. The node is the gateway of its pods. */
-export const NODE_HOST = '10.77.0.1';
-export const POD_NETWORK = '10.77.0.0/24';
+/** Addresses of the sandbox's own network. The nodes are plugged into the control plane's bridge. */
+export const CONTROL_HOST = '10.77.0.1';
+export const BRIDGE = 'nodes';
+export const POD_NETWORK = '10.76.0.0/16';
 export const SERVICE_NETWORK = '10.78.0.0/24';
 export const API_PORT = 6443;
 export const ETCD_PORT = 2379;
@@ -46,13 +47,13 @@ export class Server {
 export async function startControlPlane(): Promise<{ etcd: Server; apiServer: Server }> {
   const token = randomUUID();
   const tokens = writeConfig('/etc/kubernetes/tokens.csv', `${token},admin,admin,system:masters\n`);
-  writeConfig(KUBECONFIG, kubeconfig(`https://${NODE_HOST}:${API_PORT}`, token));
+  writeConfig(KUBECONFIG, kubeconfig(`https://${CONTROL_HOST}:${API_PORT}`, token));
   process.env['KUBECONFIG'] = KUBECONFIG;
-  // The bridge keeps its hardware address while pods come and go only if it is given one.
-  await shell(`ip link add pods address 02:77:00:00:00:01 type bridge
-    ip address add ${NODE_HOST}/24 dev pods; ip link set pods up
+  // The bridge keeps its hardware address while nodes come and go only if it is given one.
+  await shell(`ip link add ${BRIDGE} address 02:77:00:00:00:01 type bridge
+    ip address add ${CONTROL_HOST}/24 dev ${BRIDGE}; ip link set ${BRIDGE} up
     openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 -subj /CN=sandbox \\
-      -addext subjectAltName=IP:${NODE_HOST},IP:127.0.0.1 -keyout ${PRIVATE_KEY} -out ${CERTIFICATE}`);
+      -addext subjectAltName=IP:${CONTROL_HOST},IP:127.0.0.1 -keyout ${PRIVATE_KEY} -out ${CERTIFICATE}`);
   const etcdUrl = `http://127.0.0.1:${ETCD_PORT}`;
   const etcd = new Server(
     () => serve('etcd', { 'data-dir': '/run/etcd-data' }),
@@ -60,7 +61,7 @@ export async function startControlPlane(): Promise<{ etcd: Server; apiServer: Se
   );
   const options = {
     'etcd-servers': etcdUrl,
-    'advertise-address': NODE_HOST,
+    'advertise-address': CONTROL_HOST,
     'service-cluster-ip-range': SERVICE_NETWORK,
     'authorization-mode': 'RBAC',
     'token-auth-file': tokens,

@@ -1,62 +1,35 @@
 import { join } from 'node:path';
 
-import {
-  CERTIFICATE,
-  KUBECONFIG,
-  NODE_HOST,
-  POD_NETWORK,
-  PRIVATE_KEY,
-  SERVICE_NETWORK,
-  writeConfig,
-} from './control-plane.ts';
+import { hostOfNode, nameOfNode, NODE_NUMBERS, podPrefixOf, routesToPods } from './addresses.ts';
+import { CERTIFICATE, CONTROL_HOST, KUBECONFIG, writeConfig } from './control-plane.ts';
 import { run, serve, shell, untilItWorks } from './programs.ts';
+import { isolate } from './sandbox.ts';
 import { TOOLS } from './tools.ts';
 
 /*
- * Makes the sandbox a Kubernetes node beside its control plane: controllers, scheduler, containerd, kubelet, kube-proxy
- * and CoreDNS. Nothing enforces a NetworkPolicy or provisions volumes.
+ * The first program of a Kubernetes node, in a sandbox inside that of the control plane. It runs containerd and the
+ * kubelet until the node loses power. Pods reach those of other nodes through plain routes.
  */
 
-/** As in most clusters. It also holds for the answer that a name does not exist. */
-const DNS_CACHE_SECONDS = 30;
+const [home = '', number = '', images = ''] = process.argv.slice(2);
+const node = Number(number);
 
-/** @param images - an archive from `docker save`, with the image `pause:1` */
-export async function startNode(images: string): Promise<void> {
-  await shell(`ip route add ${SERVICE_NETWORK} dev pods
-    echo 1 > /proc/sys/net/ipv4/ip_forward; echo 1 > /proc/sys/net/bridge/bridge-nf-call-iptables`);
-  const alone = { kubeconfig: KUBECONFIG, 'leader-elect': false, 'secure-port': 0 };
-  serve('kube-scheduler', alone);
-  serve('kube-controller-manager', {
-    ...alone,
-    'root-ca-file': CERTIFICATE,
-    'service-account-private-key-file': PRIVATE_KEY,
-    'flex-volume-plugin-dir': '/run/volume-plugins',
-  });
-  await startContainerd();
-  await run(['ctr', '--namespace=k8s.io', 'images', 'import', images]);
-  startKubelet();
-  serve('kube-proxy', {
-    kubeconfig: KUBECONFIG,
-    'proxy-mode': 'nftables',
-    'cluster-cidr': POD_NETWORK,
-    // These zeros leave the settings of the machine alone.
-    'oom-score-adj': 0,
-    'conntrack-max-per-core': 0,
-    'conntrack-tcp-timeout-established': 0,
-    'conntrack-tcp-timeout-close-wait': 0,
-  });
-  startDns();
-  await untilItWorks(['kubectl', 'wait', '--for=condition=Ready', 'node/node']);
-  await untilItWorks(['kubectl', 'get', 'serviceaccount', 'default']);
-}
+await isolate(home, nameOfNode(node));
+await untilItWorks(['ip', 'link', 'show', 'eth0']);
+await shell(`ip address add ${hostOfNode(node)}/24 dev eth0; ip link set eth0 up
+  ${routesToPods(NODE_NUMBERS.filter((other) => other !== node))}
+  echo 1 > /proc/sys/net/ipv4/ip_forward`);
+await startContainerd();
+await run(['ctr', '--namespace=k8s.io', 'images', 'import', images]);
+startKubelet();
 
 async function startContainerd(): Promise<void> {
   // Few addresses, so that a new pod soon gets the address of an old one.
   const range = {
-    subnet: POD_NETWORK,
-    gateway: NODE_HOST,
-    rangeStart: '10.77.0.10',
-    rangeEnd: '10.77.0.25',
+    subnet: `${podPrefixOf(node)}.0/24`,
+    gateway: `${podPrefixOf(node)}.1`,
+    rangeStart: `${podPrefixOf(node)}.10`,
+    rangeEnd: `${podPrefixOf(node)}.19`,
   };
   const bridge = { type: 'bridge', bridge: 'pods', isDefaultGateway: true, hairpinMode: true };
   writeConfig('/etc/kubernetes/cni/pods.conflist', {
@@ -82,7 +55,7 @@ function startKubelet(): void {
     kind: 'KubeletConfiguration',
     containerRuntimeEndpoint: 'unix:///run/containerd/containerd.sock',
     cgroupDriver: 'cgroupfs',
-    clusterDNS: [NODE_HOST],
+    clusterDNS: [CONTROL_HOST],
     clusterDomain: 'cluster.local',
     resolvConf: '',
     authentication: { webhook: { enabled: false }, x509: { clientCAFile: CERTIFICATE } },
@@ -95,18 +68,5 @@ function startKubelet(): void {
     oomScoreAdj: 0,
     makeIPTablesUtilChains: false,
   });
-  serve('kubelet', { config, kubeconfig: KUBECONFIG, 'node-ip': NODE_HOST });
-}
-
-function startDns(): void {
-  const config = `.:53 {
-    bind ${NODE_HOST}
-    kubernetes cluster.local {
-      kubeconfig ${KUBECONFIG} sandbox
-      ttl ${DNS_CACHE_SECONDS}
-    }
-    cache ${DNS_CACHE_SECONDS}
-    loadbalance
-  }`;
-  serve('coredns', { conf: writeConfig('/etc/kubernetes/Corefile', config) });
+  serve('kubelet', { config, kubeconfig: KUBECONFIG, 'node-ip': hostOfNode(node) });
 }

@@ -8,6 +8,7 @@ import {
   rmdirSync,
   writeFileSync,
 } from 'node:fs';
+import { getPriority } from 'node:os';
 import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
@@ -19,7 +20,7 @@ import { TOOLS, TOOLS_PATH } from './tools.ts';
  * A suite runs in network, process, mount, host name, IPC and control group namespaces of its own. Its network has no
  * route out, its writes to the system's folders go to its own folder, and the machine's kernel settings are read-only
  * there. When its first process ends, the kernel ends all others. Only its control groups are left to remove. They lie
- * below the caller's, so the caller's limits hold.
+ * below the caller's, so the caller's limits hold. A sandbox can hold further ones, which play the nodes of a cluster.
  */
 
 const GROUPS = '/sys/fs/cgroup';
@@ -30,15 +31,22 @@ const FAKED_SETTINGS = [
   ...['kernel/keys/root_maxkeys', 'kernel/keys/root_maxbytes'],
 ];
 
-/** Runs a module in a new sandbox, with `home` as its first argument. It must call {@link isolate}. @returns whether it succeeded */
+/**
+ * Runs a module in a new sandbox, with `home` as its first argument. It must call {@link isolate}.
+ *
+ * @param home - keeps the sandbox's `/var/lib` and `/var/log`, so a second run there is a reboot
+ * @param onSpawn - gets the id of the process that is about to enter the new network and mount namespaces
+ * @returns whether it succeeded
+ */
 export async function runInSandbox(
   module: URL,
   args: readonly string[],
   home: string,
   signal: AbortSignal,
+  onSpawn?: (pid: number) => void,
 ): Promise<boolean> {
   if (signal.aborted) return false;
-  mkdirSync(home);
+  mkdirSync(home, { recursive: true });
   const groups = hierarchies().map(({ own }) =>
     join(own, `networkdb-${process.pid}-${basename(home)}`),
   );
@@ -70,6 +78,7 @@ export async function runInSandbox(
         HOME: home,
       },
     });
+    onSpawn?.(child.pid!);
     const kill = (): void => void child.kill('SIGKILL');
     signal.addEventListener('abort', kill);
     const [code] = (await once(child, 'exit')) as [number | null];
@@ -81,7 +90,7 @@ export async function runInSandbox(
 }
 
 /** Sets up the sandbox's private mounts. */
-export async function isolate(home: string): Promise<void> {
+export async function isolate(home: string, hostname = 'sandbox'): Promise<void> {
   if (process.ppid !== 1 || readFileSync('/proc/net/route', 'utf8').trim().includes('\n')) {
     throw new Error('this must run in a sandbox: use npm run test:kubernetes');
   }
@@ -90,8 +99,8 @@ export async function isolate(home: string): Promise<void> {
     return `mkdir ${top}; mount ${options === '' ? '-t cgroup2' : `-t cgroup -o ${options}`} cgroup ${top}`;
   });
   await shell(
-    `hostname node
-    mkdir lib log settings
+    `hostname ${hostname}
+    mkdir -p lib log settings
     mount --bind lib /var/lib; mount --bind log /var/log; mount -t tmpfs tmpfs /run
     for name in etc opt; do
       mkdir /run/$name /run/$name.work
@@ -126,8 +135,10 @@ function hierarchies(): { top: string; own: string; controllers: string }[] {
 
 function makeGroup(path: string): void {
   mkdirSync(path);
-  // By default, all processes of a group together get as much processor time as one process outside it.
-  if (existsSync(join(path, 'cpu.shares'))) writeFileSync(join(path, 'cpu.shares'), `${4 * 1_024}`);
+  // By default, all processes of a group together get as much processor time as one process outside it, whatever
+  // their `nice`. This gives them as much as four of the caller's. Each step of `nice` is a factor of 1.25.
+  const shares = Math.round(4 * 1_024 * 1.25 ** -getPriority());
+  if (existsSync(join(path, 'cpu.shares'))) writeFileSync(join(path, 'cpu.shares'), `${shares}`);
   // A new cpuset is empty, and takes no process.
   for (const name of ['cpuset.cpus', 'cpuset.mems'].filter((file) =>
     existsSync(join(path, file)),

@@ -20,8 +20,8 @@ export interface Platform {
 /**
  * What a change may cost, beside which no setting is ever lost:
  * - `orderly`: nothing.
- * - `outage`: requests, since no replica runs for a while.
- * - `crash`: requests and a repeated run of the task, and the others need a moment to notice.
+ * - `outage`: requests and runs of the task, since no replica runs for a while.
+ * - `crash`: requests, and missed or repeated runs of the task. And the others need a moment to notice.
  */
 export type Kind = 'orderly' | 'outage' | 'crash';
 
@@ -37,6 +37,8 @@ export function changesOn(platform: Platform, { step, isShort }: Stage): Change 
     let replicas: Awaited<ReturnType<Platform['replicas']>> = [];
     const { count, failures } = await customers.during(async () => {
       await act();
+      // The runs that an outage or a crash has cost must not be counted against the next change.
+      const runsFrom = kind === 'orderly' ? startedAt : Date.now();
       replicas = await platform.replicas();
       const status = [...replicas[0]!.exec, 'networkdb', 'status'];
       remark = await assertOk(status, {
@@ -46,7 +48,7 @@ export function changesOn(platform: Platform, { step, isShort }: Stage): Change 
       });
       await until(
         'a run of the task',
-        () => logs.runsSince(startedAt).length > 0,
+        () => logs.runsSince(runsFrom).length > 0,
         LIMIT_MS,
         () => '',
         500,
@@ -56,7 +58,9 @@ export function changesOn(platform: Platform, { step, isShort }: Stage): Change 
     if (kind === 'orderly') assert.deepEqual(failures, [], `of ${count} requests, some failed`);
     if (kind !== 'crash')
       assert.deepEqual(logs.repeatedRunsSince(startedAt), [], 'the task ran twice');
-    return `${failures.length} of ${count} requests failed${remark && `; ${remark}`}`;
+    const missed = logs.missedRunsSince(startedAt);
+    if (kind === 'orderly') assert.deepEqual(missed, [], 'nobody ran the task');
+    return `${failures.length} of ${count} requests failed, ${missed.length} runs missed${remark && `; ${remark}`}`;
   };
   return (name, kind, act) =>
     step(name, () =>
@@ -69,7 +73,8 @@ export function changesOn(platform: Platform, { step, isShort }: Stage): Change 
 
 /**
  * Asserts that `networkdb status` says OK. A busy test machine stalls the replicas, and the verdict rightly says so
- * for a minute. The full run waits that out. The short one has no time to, and accepts that finding alone.
+ * for a minute, and longer if a stalled replica fell behind. The full run waits that out. The short one has no time to,
+ * and accepts those findings alone.
  *
  * @param mayTakeTime - whether any finding is waited out
  * @returns a remark on stalls, or empty
@@ -94,9 +99,13 @@ export async function assertOk(
     const problems = findings.map(({ problem }) => problem);
     const isWhole = groups.flat().length === members;
     if (isWhole && verdict === 'OK') return remark;
+    remark = findings.find(({ code }) => code === 'stall')?.problem ?? remark;
+    const isFromStall = (code: string): boolean => ['stall', 'WARN_MEMBER_BEHIND'].includes(code);
     const onlyStalls =
-      isWhole && findings.length > 0 && findings.every(({ code }) => code === 'stall');
-    if (onlyStalls) remark = problems[0]!;
+      isWhole &&
+      remark !== '' &&
+      findings.length > 0 &&
+      findings.every(({ code }) => isFromStall(code));
     if (onlyStalls && isShort) return remark;
     assert.ok(
       (onlyStalls || mayTakeTime) && performance.now() < deadline,

@@ -40,14 +40,18 @@ export async function compose(stage: Stage): Promise<void> {
     setKeys(first);
   });
   await change('the first start', 'outage', up);
+  await stage.step('bad input', () => assertSafeAnswers(upstreams[0]!));
   await change('a deploy of all containers at once', 'outage', () => up('--force-recreate'));
   await change('a deploy beside the old containers', 'orderly', replaceInOrder);
   if (stage.isShort) return;
   for (const count of [8, 1, 3])
     await change(`scaling to ${count}`, 'orderly', () => up('--scale', `shop=${count}`));
   await change('down and up', 'outage', () => dockerCompose('down').then(() => up()));
-  await change('a container removed by force', 'crash', async () => {
-    await run(['docker', 'rm', '--force', (await replicas())[0]!.id]);
+  await change('two containers removed by force', 'crash', async () => {
+    const [survivor, ...victims] = await replicas();
+    await run(['docker', 'rm', '--force', ...victims.map(({ id }) => id)]);
+    const answer = await fetch(`http://${survivor!.address}/alone`, { method: 'PUT', body: 'on' });
+    assert.equal(answer.status, 503, 'one replica of three has confirmed a setting');
     await up();
   });
   await change('a change of key', 'orderly', async () => {
@@ -56,6 +60,16 @@ export async function compose(stage: Stage): Promise<void> {
       await replaceInOrder();
     }
   });
+}
+
+async function assertSafeAnswers(address: string): Promise<void> {
+  const put = (name: string, body: string) =>
+    fetch(`http://${address}/${name}`, { method: 'PUT', body });
+  const { headers } = await put('note', '<html><script>1</script>');
+  assert.match(headers.get('content-type') ?? '', /^text\/plain/);
+  assert.equal(headers.get('x-content-type-options'), 'nosniff');
+  assert.equal((await put('a'.repeat(2_000), 'x')).status, 400);
+  assert.equal((await put('large', 'x'.repeat(5_000_000))).status, 413);
 }
 
 async function replicas(): Promise<{ id: string; address: string; exec: string[] }[]> {
