@@ -161,6 +161,8 @@ export class SeedFollower {
     await this.#sleep(FIRST_LIST_MS);
     if (this.#latest === null) first.resolve(0);
     await this.#sleep(ALONE_WARNING_MS - FIRST_LIST_MS);
+    // A node that is still joining says why. Its DNS answer may be about to list it as the only replica.
+    while (this.#isJoining()) await this.#sleep(FIRST_PAUSE_MS);
     // A member that has failed or left since was found. A service with one replica is meant to be alone.
     if (this.#memberlist.nodes().length > 1 || this.#memberlist.bearings.isOnlySeed()) return;
     this.#warn.alone(ALONE_WARNING_MS, this.#latest?.slice(0, MAX_SHOWN) ?? [], this.#failure);

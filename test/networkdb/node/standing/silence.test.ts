@@ -166,3 +166,21 @@ test('NETWORKDB_SILENT_SEEDS fills in the option, and a wrong value is refused b
   await assert.rejects(refused, /NETWORKDB_SILENT_SEEDS.*'wait' or 'ignore'/s);
   await assert.rejects(NetworkDB.create({ silentSeeds: true as never }), /silentSeeds/);
 });
+
+test('an only replica does not warn that it is alone while DNS still lists its predecessor', async () => {
+  await simulate({ seed: 1 }, async (world) => {
+    world.names.set('members', [hostOf(1)]);
+    world.network.cut(hostOf(1), hostOf(2));
+    const { network, warnings } = await startReplica(
+      world,
+      2,
+      every(1_000, () => ['members']),
+      { silentSeeds: 'wait' },
+    );
+    await world.sleep(35_000 - world.now);
+    world.names.set('members', [hostOf(2)]);
+    await world.sleep(10_000);
+    assert.equal(network.standing, 'ready');
+    assert.ok(!warnings.includes('WARN_ALONE'));
+  });
+});
