@@ -28,6 +28,7 @@ export const ELSEWHERE: Readonly<Record<string, readonly Test[]>> = {
     ['networkdb/messages/services/service', 'keeps 8 MiB of calls'],
   ],
   'queued on one link': [[LINKS, 'above 64 MiB the largest lane is dropped']],
+  'in flight on all links together': [['networkdb/links/uplink', 'keep a slow uplink full']],
   'idle connections': [[LINKS, 'an idle link closes its connection']],
   'items above 2 MiB being received': [[LINKS, 'many large items at once all arrive']],
   'events of unknown owners, kept for 5 s': [
