@@ -18,6 +18,7 @@ export const ELSEWHERE: Readonly<Record<string, readonly Test[]>> = {
   'deleted lasting entries': [
     ['networkdb/tables/file/tables-file-promises', 'forgotten deletes hold'],
   ],
+  'ranges of serial numbers': [['networkdb/store/forgotten-deletes', 'at the limit of ranges']],
   '`tables.file` in a store given as `runtime.files`': [
     ['networkdb/tables/file/tables-file-stream', 'its limit is a metric'],
   ],

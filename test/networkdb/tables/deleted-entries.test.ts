@@ -253,7 +253,7 @@ test('entries that a wrong date has ended are not taken for deleted after a rest
   });
 });
 
-test("one table's deletes do not evict another's tombstone, which beats any touch", async () => {
+test('deletes in one table do not evict a tombstone of another, which beats any touch', async () => {
   await simulate({ nodes: 0 }, async (world) => {
     const [here, there] = [await start(world), await start(world)];
     here.sessions.set('alice', 'x');
