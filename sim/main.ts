@@ -5,6 +5,7 @@ import { InputError, readValues, UsageError } from '../testkit/report/command.ts
 import { agents } from './commands/agents.ts';
 import { campaignCommand as campaign } from './commands/campaign.ts';
 import { keyOrders } from './commands/key-orders.ts';
+import { life } from './commands/life.ts';
 import { rotations } from './commands/rotations.ts';
 import { speed } from './commands/speed.ts';
 import { trace } from './commands/trace.ts';
@@ -16,6 +17,7 @@ const COMMANDS: readonly Command[] = [
   campaign,
   ...BOARDS.map(boardCommand),
   agents,
+  life,
   keyOrders,
   rotations,
   speed,

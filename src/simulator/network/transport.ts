@@ -69,6 +69,7 @@ export class MemoryTransport implements Transport, StreamAcceptor {
   readonly #counters = new Counters();
   #phase: Phase = 'idle';
   #bound: Address | null = null;
+  /** Dropped at the end, because a world keeps its ended processes, and these would keep their nodes. */
   #handlers: TransportHandlers | null = null;
   #limits: StreamLimits = NO_LIMITS;
   #hasCrashed = false;
@@ -179,6 +180,7 @@ export class MemoryTransport implements Transport, StreamAcceptor {
     this.#hasCrashed = true;
     this.#gate.end();
     this.#phase = 'closed';
+    this.#handlers = null;
     this.#release();
     for (const stream of [...this.#streams]) stream.abandon();
     this.#answerClosers();
@@ -268,6 +270,7 @@ export class MemoryTransport implements Transport, StreamAcceptor {
   #finishIfGone(): void {
     if (this.#phase !== 'closing' || this.#streams.size > 0) return;
     this.#phase = 'closed';
+    this.#handlers = null;
     this.#answerClosers();
   }
 
