@@ -39,7 +39,8 @@ export interface Part {
 /** Reads the options. @throws UsageError */
 export function ordersOf(values: CommandValues): Orders {
   const seed = numberOf(values, 'seed', 1, { min: 0, max: MAX_SEED });
-  const part = partOf(values, seed);
+  const variant = variantOf(values);
+  const part = partOf(values, seed, variant);
   const broken = breakageOf(values['break'])?.name ?? null;
   return {
     seed,
@@ -50,7 +51,7 @@ export function ordersOf(values: CommandValues): Orders {
     shrinkRuns: values['no-shrink'] === true ? 0 : SHRINK_RUNS,
     part,
     broken,
-    variant: variantOf(values),
+    variant,
     showsHistory: values['history'] === true,
     isJson: values['json'] === true,
   };
@@ -65,7 +66,7 @@ export function partOfPlan(seed: number, { nodes, keep, off }: Part, variant = P
   });
 }
 
-function partOf(values: CommandValues, seed: number): Part | null {
+function partOf(values: CommandValues, seed: number, variant: Variant): Part | null {
   const given = ['nodes', 'keep', 'off', 'history'].find((option) => values[option] !== undefined);
   if (given === undefined) return null;
   if (values['seeds'] !== undefined && values['seeds'] !== '1') {
@@ -74,29 +75,38 @@ function partOf(values: CommandValues, seed: number): Part | null {
   const { nodes } = values;
   return {
     nodes: nodes === undefined ? null : numberOf(values, 'nodes', 2, { min: 2, max: 50 }),
-    keep: keepOf(values['keep'], seed),
+    keep: keepOf(values['keep'], seed, variant),
     off: faultsOf(values['off']),
   };
 }
 
-function variantOf({ mixed, release, skip }: CommandValues): Variant {
-  if (release !== undefined && (release !== '0.2' || mixed === true)) {
-    throw new UsageError('--release accepts 0.2, and cannot be combined with --mixed');
+function variantOf({ mixed, old, release, skip }: CommandValues): Variant {
+  const only = old === true ? '0.4' : '0.2';
+  if (release !== undefined && (release !== only || mixed === true)) {
+    throw new UsageError(
+      '--release accepts 0.2, or 0.4 with --old, and cannot be combined with --mixed',
+    );
   }
-  const releases = release ?? (mixed === true ? 'mixed' : 'today');
-  if (typeof skip !== 'string') return { releases, skip: [] };
+  if (old === true && mixed === true) throw new UsageError('--old cannot be combined with --mixed');
+  const releases = release === undefined ? (mixed === true ? 'mixed' : 'today') : only;
+  const variant = { releases, ...(old === true && { isAllOld: true }) } as const;
+  if (typeof skip !== 'string') return { ...variant, skip: [] };
   const names = skip.split(',');
-  const known = RULES.map(({ name }) => name);
+  const known = old === true ? ['known'] : RULES.map(({ name }) => name);
   const unknown = names.find((name) => !known.includes(name));
-  if (unknown === undefined) return { releases, skip: names };
+  if (unknown === undefined) return { ...variant, skip: names };
   throw new UsageError(`--skip accepts ${known.join(', ')}, not '${unknown}'`);
 }
 
-function keepOf(text: CommandValues[string], seed: number): readonly number[] | null {
+function keepOf(
+  text: CommandValues[string],
+  seed: number,
+  variant: Variant,
+): readonly number[] | null {
   if (typeof text !== 'string') return null;
   const keep = rangesOf(text);
   if (keep === null) throw new UsageError(`--keep must be like 3,7-9, or none, not '${text}'`);
-  const { steps } = planOf(seed);
+  const { steps } = planOf(seed, variant);
   const missing = [...keep].find((id) => id >= steps.length);
   if (missing === undefined) return [...keep];
   throw new UsageError(`--keep: seed ${seed} has steps 0 to ${steps.length - 1}, not ${missing}`);

@@ -7,13 +7,14 @@ import type { Step } from './run/script.ts';
 /** The command that reproduces a plan, including any disabled rule. */
 export function replayLine(plan: Plan, broken: string | null = null): string {
   const { settings, steps } = plan;
-  const whole = planOf(settings.seed);
+  const whole = planOf(settings.seed, settings.variant);
   const off = FAULTS.filter(
     (fault) => whole.settings.faults.includes(fault) && !settings.faults.includes(fault),
   );
   const parts = [`npm run sim -- campaign --seed ${settings.seed} --seeds 1`];
-  const { releases, skip } = settings.variant;
+  const { releases, skip, isAllOld = false } = settings.variant;
   if (releases !== 'today') parts.push(releases === 'mixed' ? '--mixed' : `--release ${releases}`);
+  if (isAllOld) parts.push('--old');
   if (skip.length > 0) parts.push(`--skip ${skip.join(',')}`);
   if (settings.nodes !== whole.settings.nodes) parts.push(`--nodes ${settings.nodes}`);
   if (off.length > 0) parts.push(`--off ${off.join(',')}`);
@@ -60,7 +61,7 @@ export function failureText(
   const { settings, steps } = plan;
   return [
     `seed ${seed}: ${shown.problem ?? 'not reproduced'}`,
-    `${settings.nodes} nodes, ${steps.length} of ${planOf(seed).steps.length} steps: ${JSON.stringify(settings)}`,
+    `${settings.nodes} nodes, ${steps.length} of ${planOf(seed, variant).steps.length} steps: ${JSON.stringify(settings)}`,
     ...steps.map(stepText),
     'end of the trace:',
     shown.trace,

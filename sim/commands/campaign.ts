@@ -14,7 +14,8 @@ const HELP = `  --seeds N       seeds to run (default 300)
   --seed S        first seed (default 1); a seed always gives the same run
   --jobs N        worker processes, at most one per seed (default 1)
   --mixed         run some processes on 0.1 to 0.4, built from the git history
-  --release 0.2   run all processes on 0.2, and hold them to today's promises
+  --old           make every seed an old cluster, and not one in 30
+  --release R     run all processes on 0.2, or with --old on 0.4, and hold them to today's promises
   --skip LIST     do not check these promises: later,reported
   --history       run one seed, and print all that happened and that callers were told
   --failures N    stop after N failures (default 3, or 1 with --break)
@@ -37,6 +38,7 @@ export const campaignCommand: Command = {
     seed: { type: 'string' },
     jobs: { type: 'string' },
     mixed: { type: 'boolean' },
+    old: { type: 'boolean' },
     release: { type: 'string' },
     skip: { type: 'string' },
     history: { type: 'boolean' },

@@ -1,6 +1,7 @@
 import type { Profile, WireName } from '../../../src/memberlist/index.ts';
 import type { TableRoute } from '../../../src/networkdb/index.ts';
 import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
+import { oldPlanOf } from '../old/plan.ts';
 import { featureOf, isAct } from '../service/acts.ts';
 import { FEATURES } from '../service/caller.ts';
 import type { Below, Step, StepKind } from './script.ts';
@@ -100,8 +101,10 @@ const HARMLESS: readonly Fault[] = [
 
 /** What the command line adds to a seed. */
 export interface Variant {
-  /** Whose code runs: today's, also that of earlier releases, or only that of 0.2, held to today's promises. */
-  readonly releases: 'today' | 'mixed' | '0.2';
+  /** Whose code runs: today's, also that of earlier releases, or only that of one, held to today's promises. */
+  readonly releases: 'today' | 'mixed' | '0.2' | '0.4';
+  /** Whether every seed is an old cluster. */
+  readonly isAllOld?: boolean;
   /** Names of promises that are not checked. */
   readonly skip: readonly string[];
 }
@@ -113,6 +116,8 @@ export interface Settings {
   readonly seed: number;
   readonly variant: Variant;
   readonly isPrompt: boolean;
+  /** Whether the run is one of an old cluster (`old/plan.ts`). It uses only some of the other settings. */
+  readonly isOld: boolean;
   readonly faults: readonly Fault[];
   readonly nodes: number;
   readonly networks: number;
@@ -179,6 +184,10 @@ const CROWD_EVERY = 150;
 /** What such a run goes without, because its cost grows with the square of the nodes or with idle time. */
 const NOT_IN_CROWD: readonly Fault[] = ['limits', 'idle', 'deploy', 'blackout', 'noLinks', 'tight'];
 
+/** One seed in so many is an old cluster, unless earlier releases take part. */
+const OLD_EVERY = 30;
+const FIRST_OLD_SEED = 27;
+
 /** In how many of 24 runs a fault is drawn. */
 const SHARES: Partial<Record<Fault, number>> = {
   ...Object.fromEntries(FEATURES.map((feature) => [feature, 18])),
@@ -194,6 +203,8 @@ export function planOf(seed: number, variant: Variant = PLAIN): Plan {
   for (let i = 0; i < 4; i += 1) random.uint32();
   const below = (n: number): number => randomBelow(random, n);
   const settings = { ...settingsOf(seed, below), variant };
+  const isOld = variant.releases === 'today' && seed % OLD_EVERY === FIRST_OLD_SEED;
+  if (isOld || variant.isAllOld === true) return oldPlanOf(settings, below, faultOf);
   const isOn = (kind: StepKind): boolean => {
     const fault = faultOf({ kind });
     return fault === null || settings.faults.includes(fault);
@@ -269,6 +280,7 @@ function settingsOf(seed: number, below: Below): Omit<Settings, 'variant'> {
   return {
     seed,
     isPrompt,
+    isOld: false,
     faults,
     nodes,
     networks: 1 + below(below(4) === 0 && nodes <= 4 ? 3 : 1),

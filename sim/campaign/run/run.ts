@@ -1,6 +1,7 @@
 import { CheckError, simulate } from '../../../src/simulator/index.ts';
 import type { World } from '../../../src/simulator/index.ts';
 import type { History } from '../history/history.ts';
+import { runOld } from '../old/run.ts';
 import { BreachError } from '../promises/index.ts';
 import { SLOW_READ_MS } from '../service/messages.ts';
 import type { Recovery } from './calm.ts';
@@ -48,6 +49,7 @@ const MAX_VIRTUAL_MS = 4 * 3_600_000;
 /** Runs a plan to its end. */
 export async function run(plan: Plan, o: RunOptions = {}): Promise<Outcome> {
   const { settings } = plan;
+  if (settings.isOld) return runOld(plan, o);
   const { seed, lossRate, duplicateRate, reorderRate, jitterMs, latencyMs } = settings;
   const network = { lossRate, duplicateRate, reorderRate, jitterMs, latencyMs, reorderMs: 40 };
   const programs = await programsOf(settings);

@@ -16,7 +16,7 @@ import { slow } from '../../support/slow.ts';
 const MAIN = fileURLToPath(new URL('../../../sim/main.js', import.meta.url));
 
 test('conflicting or invalid campaign options are rejected', () => {
-  const refused = (values: Record<string, string>, why: RegExp): void => {
+  const refused = (values: Record<string, string | boolean>, why: RegExp): void => {
     assert.throws(
       () => ordersOf(values),
       (error) => error instanceof UsageError && why.test(error.message),
@@ -30,6 +30,8 @@ test('conflicting or invalid campaign options are rejected', () => {
   refused({ off: 'gravity' }, /--off accepts loss.*'gravity'/);
   refused({ skip: 'gravity' }, /--skip accepts stored.*'gravity'/);
   refused({ release: '0.1' }, /--release accepts 0.2/);
+  refused({ release: '0.4' }, /or 0.4 with --old/);
+  refused({ old: true, mixed: true }, /--old cannot be combined with --mixed/);
   refused({ break: '' }, /see --list/);
   refused({ break: 'gravity' }, /no rule matches 'gravity'; see --list/);
   refused(

@@ -1,0 +1,77 @@
+/*
+ * What the users of an old cluster have done to its lasting tables, and the promises about that:
+ *
+ *   kept      no entry is deleted that nobody deleted
+ *   deleted   no deleted entry returns, unless a member that was apart from its deleter touched it, and a warning says so
+ *
+ * No key is written again after its delete, so a key's fate does not depend on the order of the calls.
+ */
+
+/** A touch this shortly before a fault may still be on its way when the fault begins. */
+const IN_FLIGHT_MS = 1_000;
+
+/** The warning about returned entries is raised at most this often. */
+const WARNING_MS = 60_000;
+
+/** An old cluster has broken a promise. */
+export class BrokenPromise extends Error {
+  /** The name of the promise. */
+  readonly promise: string;
+
+  constructor(promise: string, text: string) {
+    super(`${promise}: ${text}`);
+    this.promise = promise;
+  }
+}
+
+/** The deletes and touches of one run. Keys are unique across tables. */
+export class Ledger {
+  /** By deleted key: the time from which its deleter may have missed touches. */
+  readonly #deleted = new Map<string, number>();
+  readonly #touchedAt = new Map<string, number>();
+  /** Keys that have returned in the one permitted way. */
+  readonly #returned = new Set<string>();
+  #warnedAt = -Infinity;
+
+  isDeleted(key: string): boolean {
+    return this.#deleted.has(key);
+  }
+
+  /** @param apartSince - when the current fault began, or else the present time */
+  deleted(key: string, apartSince: number): void {
+    this.#returned.delete(key);
+    if (!this.#deleted.has(key)) this.#deleted.set(key, apartSince - IN_FLIGHT_MS);
+  }
+
+  touched(key: string, now: number): void {
+    this.#touchedAt.set(key, now);
+  }
+
+  /** Notes a `WARN_ENTRY_RETURNED`. */
+  warned(now: number): void {
+    this.#warnedAt = now;
+  }
+
+  /** Judges a delete that a member's watch has reported. @throws BrokenPromise */
+  sawDelete(member: string, key: string): void {
+    if (!this.#deleted.has(key))
+      throw new BrokenPromise('kept', `${member} deleted ${key}, which nobody had deleted`);
+  }
+
+  /**
+   * Judges a key that all members hold at the end of an episode.
+   *
+   * @returns whether it has just returned in the permitted way
+   * @throws BrokenPromise
+   */
+  sawAgreed(key: string, episodeBeganAt: number): boolean {
+    const apartSince = this.#deleted.get(key);
+    if (apartSince === undefined || this.#returned.has(key)) return false;
+    if ((this.#touchedAt.get(key) ?? -Infinity) < apartSince)
+      throw new BrokenPromise('deleted', `${key} was deleted, and has returned`);
+    if (this.#warnedAt < episodeBeganAt - WARNING_MS)
+      throw new BrokenPromise('deleted', `${key} was touched, and has returned without a warning`);
+    this.#returned.add(key);
+    return true;
+  }
+}
