@@ -103,7 +103,7 @@ async function followGuide(reader: Reader, language: Language): Promise<void> {
   let printed = '';
   for (const command of guide.nextCommands()) printed += await reader.run(project, command);
   const promised = guide.next('text');
-  // On a busy machine, notes may follow the verdict.
+  // Notes follow the verdict.
   assert.equal(printed.slice(0, promised.length), promised, printed);
 
   await pressCtrlC(replicas[0]!);
