@@ -4,7 +4,8 @@ import type { Clock } from '../../../runtime/index.ts';
  * Decides which members get direct packets by way of others too. That triples the packets, so it is done in two cases:
  *
  * - The member has missed a packet, and has acknowledged nothing by its own path since. That path may be broken.
- * - Loss is heavy, on its path or on all paths together, and the member has missed a packet in the last 10 to 20 s.
+ * - Loss is heavy, on its path or on all paths together, and the member has missed a packet lately: the
+ *   heavier the loss, the longer ago, up to 20 s. So a short run of bad luck costs little.
  *
  * Loss is judged by a score: a missed packet adds 1, and a packet that arrives without a detour takes a little off.
  * Occasional loss keeps the score near 0. Loss of more than about one packet or acknowledgement in twenty drives it up.
@@ -31,8 +32,8 @@ export class Detours {
     const path = this.#paths.get(member);
     if (path === undefined) return false;
     if (!path.isProven) return true;
-    const severity = Math.max(path.lossScore, this.#lossScore) / HEAVY_SCORE;
-    return severity >= 1 && this.#clock.now() - path.missedAt < severity * HEAVY_LOSS_MS;
+    const excess = Math.max(path.lossScore, this.#lossScore) - SLIGHT_SCORE;
+    return this.#clock.now() - path.missedAt < excess * DETOUR_MS_PER_POINT;
   }
 
   /** A member's acknowledgement is overdue. It may only be slow. */
@@ -65,8 +66,7 @@ function bounded(score: number): number {
 }
 
 const ARRIVAL_SCORE = 0.05;
-const HEAVY_SCORE = 3;
-/** Above the heavy score, so that a few lucky packets do not end the detours. */
-const MAX_SCORE = 6;
-/** How long detours last at the heavy score. Each time that they end, a packet may be late, so more loss extends them. */
-const HEAVY_LOSS_MS = 10_000;
+/** Slight loss seldom gets above this score. */
+const SLIGHT_SCORE = 3;
+const MAX_SCORE = 7;
+const DETOUR_MS_PER_POINT = 5_000;
