@@ -33,7 +33,11 @@ export const SITUATION_ROWS: readonly Row[] = [
   ...rowsOf('loss', 5, [
     ['a write at 10/s: packets', 'packets', 'times', 7.1],
     ['a write at 0.1 % loss: packets, to no loss', 'slight.ratio', 'times', 1.05],
+    ['a write at 0.1 % loss: mean lag', 'slight.meanMs', 'ms'],
+    ['a write at 0.1 % loss: lag of 99 %', 'slight.p99Ms', 'ms'],
     ['a write at 1 % loss: packets, to no loss', 'some.ratio', 'times', 1.3],
+    ['a write at 1 % loss: mean lag', 'some.meanMs', 'ms'],
+    ['a write at 1 % loss: lag of 99 %', 'some.p99Ms', 'ms'],
     ['a write at 10 % loss: packets, to no loss', 'heavy.ratio', 'times'],
     ['a write at 10 % loss: mean lag', 'heavy.meanMs', 'ms'],
     ['a write at 10 % loss: lag of 99 %', 'heavy.p99Ms', 'ms'],
