@@ -214,6 +214,8 @@ export class ClockView implements Clock {
   /** Tells the nodes on this clock that their process has crashed. @internal */
   reportCrash(death: () => StateError): void {
     this.#death = death;
+    // A world keeps its ended processes, and these listeners would keep their nodes.
+    this.#stallListeners.length = 0;
     for (const listener of this.#crashListeners.splice(0)) listener(death);
   }
 
