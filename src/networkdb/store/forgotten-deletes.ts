@@ -113,14 +113,15 @@ export class ForgottenDeletes {
 
   /** Records that a tombstone was evicted, or found no room. */
   forget(place: TablePlace, time: number): void {
-    const remembered = this.#open(place);
-    if (time <= remembered.cutoff) return;
-    remembered.cutoff = time;
-    this.#news?.forget(place, time);
+    this.#raiseCutoff(this.#open(place), time);
     this.#limit();
   }
 
-  /** Adds what a peer or a file remembers. We must hold all of its entries. @returns whether any number was new */
+  /**
+   * Adds what a peer or a file remembers. We must hold all of its entries.
+   *
+   * @returns whether any number was new, unless they did not all fit. They would then be new again the next time
+   */
   adopt(memories: Iterable<TableMemory>): boolean {
     let hasNews = false;
     for (const memory of memories) {
@@ -128,12 +129,13 @@ export class ForgottenDeletes {
       const news = memory.seen.filter(([first, last]) => this.#addRange(remembered, first, last));
       if (news.length > 0) this.#news?.adopt([{ ...memory, seen: news }]);
       hasNews ||= news.length > 0;
-      this.forget(memory, memory.cutoff);
+      this.#raiseCutoff(remembered, memory.cutoff);
       this.noteDate(memory.date);
     }
+    const fits = this.#size <= MAX_SERIAL_RANGES;
     this.#limit();
     if (this.hasNews) this.#onAdopted?.();
-    return hasNews;
+    return hasNews && fits;
   }
 
   /** A copy of what is remembered of one space, or of all. */
@@ -186,6 +188,12 @@ export class ForgottenDeletes {
   #close(remembered: Remembered): void {
     this.#tables.delete(remembered);
     this.#size -= sizeOf(remembered);
+  }
+
+  #raiseCutoff(remembered: Remembered, time: number): void {
+    if (time <= remembered.cutoff) return;
+    remembered.cutoff = time;
+    this.#news?.forget(remembered, time);
   }
 
   #addRange(remembered: Remembered, first: number, last: number): boolean {

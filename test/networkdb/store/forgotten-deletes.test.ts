@@ -51,6 +51,16 @@ test('at the limit of ranges, the table with the most loses its shortest, and do
   );
 });
 
+test('a memory that does not fit is no reason to ask for it again', () => {
+  const forgotten = new ForgottenDeletes();
+  const adopt = (from: number): boolean => {
+    const serials = Array.from({ length: MAX_SERIAL_RANGES }, (_, at) => from + 2 * at);
+    const seen = serials.map((serial) => [serial, serial] as const);
+    return forgotten.adopt([{ space, table: 't', cutoff: 0, seen, date: 0 }]);
+  };
+  assert.deepEqual([adopt(1), adopt(1), adopt(1e6)], [true, false, false]);
+});
+
 test('ever new table names do not grow the memory past its limit', () => {
   const forgotten = new ForgottenDeletes();
   for (let at = 0; at < 2 * MAX_SERIAL_RANGES; at += 1)

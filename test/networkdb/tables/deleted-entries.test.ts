@@ -211,10 +211,15 @@ test('a member that has refused entries does not take them for deleted', async (
 test('a new member does not doubt the entries of a first sync that evicts tombstones', async () => {
   await simulate({ nodes: 0 }, async (world) => {
     const source = await start(world, { maxTombstones: 100 });
-    source.flags.set('old', 'x');
+    const other = await start(world, { maxTombstones: 100 });
+    // A sync goes writer by writer, so the tombstones of the first come before the entry of the second.
+    source.flags.set('first', 'x');
+    await world.sleep(100);
+    other.flags.set('old', 'x');
     await overflow(world, source.flags);
     const joiner = await start(world);
-    assert.deepEqual([keysOf(joiner.flags), joiner.doubted], [['old'], []]);
+    await world.sleep(100);
+    assert.deepEqual([keysOf(joiner.flags), joiner.doubted], [['first', 'old'], []]);
   });
 });
 
