@@ -136,7 +136,8 @@ export class Memberlist implements AsyncDisposable {
     delegates: MemberlistDelegates,
   ): Promise<Memberlist> {
     const { keyFile } = config.encryption;
-    const saved = keyFile === null ? null : await openKeyFile(keyFile, { config, ports });
+    const saved =
+      keyFile === null ? null : await openKeyFile(keyFile, { config, delegates, ports });
     const parts = new MemberComponents(config, ports, delegates, saved);
     const memberlist = new Memberlist(parts);
     ports.clock.onCrash?.((death) => memberlist.abandon(death));

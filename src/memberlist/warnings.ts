@@ -1,6 +1,6 @@
 import type { Refusal } from '../codec/index.ts';
-import type { Address, ErrorCode, GossipError, Transport } from '../runtime/index.ts';
-import { formatAddress, NO_DESCRIPTORS } from '../runtime/index.ts';
+import type { Address, ErrorCode, Exposure, GossipError, Transport } from '../runtime/index.ts';
+import { exposedVolumeText, formatAddress, NO_DESCRIPTORS } from '../runtime/index.ts';
 import { listed, messageOf, Warner } from './warner.ts';
 
 type Way = 'packets' | 'streams';
@@ -230,6 +230,11 @@ export class Warnings extends Warner {
   keyFileNotWritten(path: string, { message }: Error): void {
     const result = 'the member has the current keys, but would restart with the old ones';
     this.keyFile(path, `${message}; ${result}`);
+  }
+
+  volumeExposes(kind: 'key' | 'peers', path: string, exposure: Exposure): void {
+    const text = exposedVolumeText(`the ${kind} file ${path}`, exposure);
+    this.raise(kind === 'key' ? 'WARN_KEY_FILE' : 'WARN_PEERS_FILE', text, { path });
   }
 
   peersFileExposed(path: string, message: string): void {

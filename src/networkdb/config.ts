@@ -35,7 +35,7 @@ export interface TableLimits {
    */
   readonly maxTombstones: number;
   /**
-   * Distinct networks across all peers.
+   * Distinct networks across all peers. Those with only failed members give way to new ones.
    *
    * @defaultValue 16384
    */
@@ -168,6 +168,7 @@ export interface TableTimings {
   /**
    * Accepts a volume that cannot keep `tables.file` private or cannot append to it, such as an SMB share with fixed
    * modes or NFS with another owner. The node then does not warn, and reads the file even if every user can write to it.
+   * The same then holds for `encryption.keyFile` and `rejoin.peersFile`, wherever they are.
    *
    * @defaultValue false
    */

@@ -1,7 +1,7 @@
 import type { Raise } from '../memberlist/index.ts';
 import { listed, messageOf, Warner } from '../memberlist/index.ts';
 import type { Clock, Exposure, LogFields } from '../runtime/index.ts';
-import { byteSize, TokenBucket } from '../runtime/index.ts';
+import { exposedVolumeText, byteSize, TokenBucket } from '../runtime/index.ts';
 
 /** The warnings of the table layer. */
 export class TableWarnings extends Warner {
@@ -196,12 +196,8 @@ export class TableWarnings extends Warner {
     this.raise('WARN_TABLES_FILE', text, { path });
   }
 
-  tablesFileExposed(path: string, { problem, isWritableByAll }: Exposure): void {
-    const text =
-      `the volume cannot keep the tables file ${path} private: a new file ${problem}` +
-      (isWritableByAll ? ', so the next start will refuse to read it' : '') +
-      '. Mount it with the uid of this process and file_mode=0600 (SMB), run as the user that owns its files (NFS), ' +
-      'or accept it with tables.trustVolume';
+  tablesFileExposed(path: string, exposure: Exposure): void {
+    const text = exposedVolumeText(`the tables file ${path}`, exposure);
     this.raise('WARN_TABLES_FILE', text, { path });
   }
 

@@ -12,6 +12,8 @@ export interface ReadingRules {
   readonly maxBytes?: number;
   /** Replace invalid bytes with U+FFFD, so that they only spoil their own line. */
   readonly isLog?: boolean;
+  /** Given for a file that the node writes itself. On a trusted volume it is read whatever its mode. @internal */
+  readonly ownFile?: { readonly isVolumeTrusted: boolean };
 }
 
 /** Small text files that outlive the process. */
@@ -83,6 +85,16 @@ export interface Exposure {
   readonly problem: string;
   /** Whether every user can write to it, so that reading it is refused. */
   readonly isWritableByAll: boolean;
+}
+
+/** Words the warning about a new file that is not private. @param file - its kind and path */
+export function exposedVolumeText(file: string, { problem, isWritableByAll }: Exposure): string {
+  return (
+    `the volume cannot keep ${file} private: a new file ${problem}` +
+    (isWritableByAll ? ', so the next start will refuse to read it' : '') +
+    '. Mount it with the uid of this process and file_mode=0600 (SMB), run as the user that owns its files (NFS), ' +
+    'or accept it with tables.trustVolume'
+  );
 }
 
 /** An open file. */

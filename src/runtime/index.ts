@@ -39,7 +39,14 @@ export type {
   ReadingRules,
   Volume,
 } from './files.ts';
-export { EXPOSED_FILE, FILE_STREAMS, fileText, isOutOfSpace, parseJson } from './files.ts';
+export {
+  EXPOSED_FILE,
+  exposedVolumeText,
+  FILE_STREAMS,
+  fileText,
+  isOutOfSpace,
+  parseJson,
+} from './files.ts';
 export { decodePieces, linesOf } from './lines.ts';
 export type { TextSocket, TextSocketHandlers } from './network/text-socket.ts';
 export type { LogFields, Logger } from './logger.ts';

@@ -102,6 +102,8 @@ export interface PingDelegate {
 export interface MemberlistDelegates {
   /** Hears why the key file lacks what a restart needs, or null if it lacks nothing. @internal */
   readonly onKeyFileWritten?: (path: string, error: string | null) => void;
+  /** Whether the user accepts a volume that cannot keep the key file and the peers file private. @internal */
+  readonly isVolumeTrusted?: boolean;
   readonly user?: UserDelegate;
   readonly observer?: MemberObserver;
   readonly admission?: AdmissionDelegate;

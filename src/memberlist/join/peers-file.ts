@@ -1,8 +1,9 @@
-import type { Address, Timer } from '../../runtime/index.ts';
+import type { Address, GossipError, Timer } from '../../runtime/index.ts';
 import { formatAddress, parseJson } from '../../runtime/index.ts';
 import type { Uses } from '../member-context.ts';
 import { parseJoinTarget } from './join-targets.ts';
 import { isMember } from '../members/member.ts';
+import { checkVolume, ownFileRules } from '../own-files.ts';
 
 /** A peers file in use. */
 export interface PeersFile {
@@ -22,13 +23,14 @@ export interface PeersFile {
  * @param onRead - gets the peers that an earlier process saved
  */
 export function keepPeersFile(
-  context: Uses<'counters' | 'events' | 'local' | 'ports' | 'table' | 'warn'>,
+  context: Uses<'counters' | 'delegates' | 'events' | 'local' | 'ports' | 'table' | 'warn'>,
   path: string,
   onRead: (peers: readonly Address[]) => void,
 ): PeersFile {
   const { counters, events, ports, table, warn } = context;
   let timer: Timer | null = null;
   let isOpen = true;
+  let isVolumeChecked = false;
   let saved = '';
   /** The last list that had a peer. */
   let latest: string | null = null;
@@ -42,6 +44,8 @@ export function keepPeersFile(
       else {
         saved = text;
         counters.add('rejoin.peersSaved');
+        if (!isVolumeChecked) checkVolume(context, 'peers', path);
+        isVolumeChecked = true;
       }
       done();
     });
@@ -77,7 +81,7 @@ export function keepPeersFile(
   const saveSoon = (): void => {
     if (isOpen) timer ??= ports.clock.schedule(SAVE_DELAY_MS, save);
   };
-  ports.files.read(path, (error, text, warning) => {
+  const load = (error: GossipError | null, text: string | null, warning?: string): void => {
     if (!isOpen) return;
     if (warning !== undefined) warn.peersFileExposed(path, warning);
     if (error !== null) warn.peersFile(path, 'read', error);
@@ -85,7 +89,8 @@ export function keepPeersFile(
     // A join may have been faster than the disk.
     if (table.memberCount() > 1) saveSoon();
     onRead(text === null ? [] : parsePeers(context, path, text));
-  });
+  };
+  ports.files.read(path, load, ownFileRules(context));
   const flush = async (): Promise<void> => {
     if (timer !== null) save();
     return written;

@@ -16,7 +16,7 @@ import type { PeersFile } from './peers-file.ts';
 import { keepPeersFile } from './peers-file.ts';
 import { emptyLocalPorts } from './same-host.ts';
 
-type Context = Uses<'events' | 'warn'> &
+type Context = Uses<'delegates' | 'events' | 'warn'> &
   JoinContext &
   PingContext & { readonly ownAddress: OwnAddress; readonly pushPull: PushPull };
 

@@ -10,12 +10,13 @@ import {
   usableKeys,
 } from '../key-state/member-keys.ts';
 import type { StoredKeys } from '../key-state/stored-keys.ts';
+import { checkVolume, ownFileRules } from '../own-files.ts';
 import { keyFileText, parseKeyFile } from './key-file-text.ts';
 import type { SharedKeys } from './shared-keys.ts';
 
 type Context = Uses<'config' | 'delegates' | 'ports' | 'warn'>;
 
-type Owner = Uses<'config' | 'ports'>;
+type Owner = Uses<'config' | 'delegates' | 'ports'>;
 
 /** The key file as it was read at startup. */
 export interface SavedKeys {
@@ -32,7 +33,7 @@ export interface SavedKeys {
  */
 export async function openKeyFile(path: string, member: Owner): Promise<SavedKeys | null> {
   return new Promise((resolve, reject) => {
-    member.ports.files.read(path, (error, text, warning) => {
+    const onRead = (error: GossipError | null, text: string | null, warning?: string): void => {
       if (error !== null) return reject(error);
       if (text === null && member.config.encryption.keys.length > 0) return resolve(null);
       try {
@@ -41,7 +42,8 @@ export async function openKeyFile(path: string, member: Owner): Promise<SavedKey
       } catch (cause) {
         reject(fault(path, cause));
       }
-    });
+    };
+    member.ports.files.read(path, onRead, ownFileRules(member));
   });
 }
 
@@ -61,6 +63,8 @@ export class KeyFile {
   /** Whether `encryption.keys` has changed since the file was written, and we have yet to see if that took effect. */
   #hasNewConfiguration: boolean;
   #isUnsaved: boolean;
+  /** The volume is checked once, at the tick after the first write, when listeners can hear the warning. */
+  #volumeCheck: 'unwritten' | 'due' | 'done' = 'unwritten';
   #isBusy = false;
   #onIdle: () => void = () => undefined;
   #isOpen = true;
@@ -80,6 +84,10 @@ export class KeyFile {
         // Deferred from startup, when no listener is attached yet.
         if (this.#startupWarning !== null) context.warn.keyFile(path, this.#startupWarning);
         this.#startupWarning = null;
+        if (this.#volumeCheck === 'due') {
+          this.#volumeCheck = 'done';
+          checkVolume(context, 'key', path);
+        }
         if (this.#hasNewConfiguration && shared.keys.setAside === null) this.#warnIfIgnored();
         this.#sync();
       },
@@ -139,7 +147,7 @@ export class KeyFile {
   #sync(): void {
     if (this.#isBusy) return;
     this.#isBusy = true;
-    this.#context.ports.files.read(this.#path, (error, text) => {
+    const onRead = (error: GossipError | null, text: string | null): void => {
       if (error !== null) this.#context.warn.keyFile(this.#path, error.message);
       else if (text === null) this.#isUnsaved = true;
       const isKnown = text === null || text === this.#known?.text || this.#follow(text);
@@ -147,7 +155,8 @@ export class KeyFile {
       const mayWrite = error === null && isKnown && this.#shared.keys.setAside === null;
       if (mayWrite && this.#isUnsaved) this.#write();
       else this.#rest();
-    });
+    };
+    this.#context.ports.files.read(this.#path, onRead, ownFileRules(this.#context));
   }
 
   #write(): void {
@@ -164,6 +173,7 @@ export class KeyFile {
       }
       if (error !== null) return this.#rest();
       this.#known = { text, keys: stored };
+      if (this.#volumeCheck === 'unwritten') this.#volumeCheck = 'due';
       this.#isBusy = false;
       if (this.#isUnsaved) this.#sync();
       else this.#rest();

@@ -213,6 +213,7 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
     const memberlist = await Memberlist.start({ ...config.memberlist, nodeName }, ports, {
       ...delegatesOf(engine.events, engine, () => profile.metadata()),
       hearsWarnings,
+      isVolumeTrusted: config.tables.trustVolume,
       onKeyFileWritten: (...outcome) => fileHealth.note(...outcome),
       above: tableAnswers(engine, health.failed, () => db),
     }).catch(abort);

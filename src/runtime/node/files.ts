@@ -20,6 +20,7 @@ import { systemCode } from './transport/sockets.ts';
  *   keys that we write             rejected             rejected
  *   secrets and members we read    warned about once    rejected: anyone could add members
  *
+ * With `tables.trustVolume`, the tables file, the key file and the peers file are not checked.
  * Kubernetes and Docker mount secrets world-readable, but into one container, so those cause no warning.
  * Windows has no such permission bits, so nothing is rejected there.
  */
@@ -91,7 +92,7 @@ function pathsFromHere(): (path: string) => string {
 
 async function readShared(
   path: string,
-  { maxBytes = MAX_FILE_BYTES, isLog = false }: ReadingRules = {},
+  { maxBytes = MAX_FILE_BYTES, isLog = false, ownFile }: ReadingRules = {},
 ): Promise<{ text: string | null; doubt?: string }> {
   let stats: Stats;
   try {
@@ -101,11 +102,12 @@ async function readShared(
     throw error;
   }
   if (stats.size > maxBytes) throw new Error(`the file is too large (${stats.size} bytes)`);
-  refuseIfOpen(stats);
+  const isTrusted = ownFile?.isVolumeTrusted === true;
+  if (!isTrusted) refuseIfOpen(stats, ownFile === undefined ? '' : FIXED_MODES);
   const file = await open(path);
   try {
     const text = fileText(await file.readFile(), isLog);
-    if (!isOpenFor(stats, READ_BY_ALL) || warnedPaths.has(path)) return { text };
+    if (isTrusted || !isOpenFor(stats, READ_BY_ALL) || warnedPaths.has(path)) return { text };
     if (MOUNTED_SECRET.test(await realpath(path).catch(() => path))) return { text };
     warnedPaths.add(path);
     return { text, doubt: `${EXPOSED_FILE} ${path}: chmod o-r` };
@@ -134,7 +136,7 @@ async function* readLog(
   }
 }
 
-function refuseIfOpen(stats: Stats, advice = ''): void {
+function refuseIfOpen(stats: Stats, advice: string): void {
   if (isOpenFor(stats, WRITE_BY_ALL))
     throw new Error(`every user can write to it: chmod o-w${advice}`);
 }
