@@ -94,7 +94,7 @@ export function collectStats(context: StatsContext): MemberlistStats {
     keyAgeMs: Math.round(context.clusterKeys.shared.ageMs),
     keyPeriodMs: config.encryption.rotateEveryMs || 0,
     limits: {
-      maxMembers: use('maxMembers', table.size),
+      maxMembers: use('maxMembers', table.memberCount()),
       maxQueuedBroadcasts: use('maxQueuedBroadcasts', Math.max(queuedBroadcasts, userQueue.length)),
       maxInboundStreams: use('maxInboundStreams', context.server.openCount),
       maxInboundLinks: use('maxInboundLinks', context.longLived.inboundLinkCount),

@@ -344,7 +344,7 @@ export class ClaimHandler {
     if (claim.node === this.#context.local.name) return;
     if (claim.incarnation === 0) return counters.add('claims.refused.malformed');
     const { maxMembers } = config.limits;
-    if (table.size >= maxMembers) {
+    if (table.size >= maxMembers && !table.makeRoom()) {
       counters.add('claims.refused.limit');
       return this.#context.warn.memberTableFull(maxMembers);
     }

@@ -325,7 +325,7 @@ function renameTcpFirst(dns: unknown): unknown {
 /** Limits on the memory and work that peers can demand. `docs/limits.md` says what happens at each. */
 export interface MemberlistLimits {
   /**
-   * Member records, including those of members that failed or left.
+   * Members. Records of those that failed or left give way to new ones.
    *
    * @defaultValue 65536
    */

@@ -151,6 +151,20 @@ export class MemberTable {
   }
 
   /**
+   * Removes the dead and left nodes that have been gone for longest. It takes a share of the table at once, so that
+   * a large merge does not scan the table for every new node.
+   *
+   * @returns whether there was any
+   */
+  makeRoom(): boolean {
+    if (this.#members.length === this.size) return false;
+    const gone = this.#order.filter((record) => !isMember(record) && !record.isLocal);
+    const times = Float64Array.from(gone, ({ stateChangedAt }) => stateChangedAt).sort();
+    const last = times.slice(0, Math.ceil(this.size * FREED_SHARE)).at(-1);
+    return last !== undefined && this.reap(last).length > 0;
+  }
+
+  /**
    * Picks up to `count` distinct nodes that satisfy `wanted`, uniformly at random.
    *
    * If most of a large table is gone and random draws find too few, the rest are drawn from members only.
@@ -172,6 +186,8 @@ export class MemberTable {
 
 /** Maximum records removed per turn of the event loop. */
 const MAX_REAPED = 1024;
+/** The share of a full table that `makeRoom` frees. */
+const FREED_SHARE = 1 / 64;
 /** Smaller tables are scanned in full. */
 const SMALL = 16;
 /** Maximum random draws per requested node. */

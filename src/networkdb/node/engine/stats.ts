@@ -106,7 +106,7 @@ export function collectStats(parts: EngineParts & { readonly memory: MemoryWatch
   const used: Readonly<Record<CountedLimit, number>> = {
     maxEntries: store.occupied,
     maxTombstones: store.tombstoneCount,
-    maxNetworks: attachments.peerNetworkCount,
+    maxNetworks: attachments.peerNetworkCount - attachments.desertedCount,
     maxNetworksPerNode: Math.max(attachments.joinedCount, attachments.mostNetworks()),
     maxNodes: nodes.size,
     maxQueuedEvents: Math.max(longestQueue, clusterGossip.length),

@@ -10,7 +10,8 @@ import type { AttachmentObserver } from './nodes.ts';
 /*
  * Tracks which nodes are on which networks. Local attachments are stored separately, and only this node
  * changes them. Invariant: a node is a participant of a network if and only if it is active and has a
- * non-leaving attachment there. A failed node keeps its attachments. A node that left has none.
+ * non-leaving attachment there. A failed node keeps its attachments, unless `maxNetworks` needs the room. A node
+ * that left has none.
  *
  * Networks that a peer has left are remembered separately for a while, and do not count towards its total.
  */
@@ -61,6 +62,8 @@ export class Attachments {
   readonly #participants = new Map<string, Set<string>>();
   readonly #sorted = new Map<string, readonly string[]>();
   readonly #networkUses = new Map<string, number>();
+  /** The networks that only failed peers are on. */
+  readonly #deserted = new Set<string>();
   readonly #encoded = new Map<string, Uint8Array>();
   /** Sums and number of the attachments of the peers that are participants. */
   readonly #peerSums = Array.from({ length: SUM_BUCKETS }, noSum);
@@ -76,6 +79,11 @@ export class Attachments {
   /** Number of networks that peers are on. */
   get peerNetworkCount(): number {
     return this.#networkUses.size;
+  }
+
+  /** How many of those have only failed peers, and not this node. */
+  get desertedCount(): number {
+    return this.#deserted.size;
   }
 
   /** Our attachment, leaving or not. */
@@ -174,6 +182,7 @@ export class Attachments {
     into.set(node, networks.set(network, attachment));
     this.#count(node, network, 1);
     if (!attachment.isLeaving) tally(this.#networkUses, network, 1);
+    this.#noteIfDeserted(network);
     this.watcher?.attachment(node, network, attachment);
     const hasChanged = wasJoining !== (attachment.isJoining === true);
     if (hasChanged && this.isParticipant(network, node)) this.#changed(network, node);
@@ -191,6 +200,20 @@ export class Attachments {
 
   dropPeer(node: string, network: string): void {
     if (this.#take(node, network)) this.watcher?.attachment(node, network, null);
+  }
+
+  /**
+   * Forgets the networks that only failed peers are on. A peer that returns tells its networks again.
+   *
+   * @returns whether there was any
+   */
+  dropDeserted(): boolean {
+    if (this.#deserted.size === 0) return false;
+    for (const [node, networks] of this.#peers) {
+      for (const network of networks.keys())
+        if (this.#deserted.has(network)) this.dropPeer(node, network);
+    }
+    return true;
   }
 
   /** Peers that are on any network or have left one. */
@@ -252,6 +275,7 @@ export class Attachments {
     const nodes = this.#participants.get(network) ?? new Set<string>();
     if (nodes.has(node)) return false;
     this.#participants.set(network, nodes.add(node));
+    this.#noteIfDeserted(network);
     this.#count(node, network, 1);
     this.#changed(network, node);
     return true;
@@ -263,6 +287,7 @@ export class Attachments {
     if (nodes?.delete(node) !== true) return;
     this.#changed(network, node);
     if (nodes.size === 0) this.#participants.delete(network);
+    this.#noteIfDeserted(network);
   }
 
   /** The number of attachments of all participants, including this node, and their sums by {@link bucketOf}. */
@@ -281,6 +306,11 @@ export class Attachments {
     this.onChange?.(network, node);
   }
 
+  #noteIfDeserted(network: string): void {
+    if (this.knowsNetwork(network) && !this.#participants.has(network)) this.#deserted.add(network);
+    else this.#deserted.delete(network);
+  }
+
   /** Adds or subtracts a peer's attachment, if the peer is a participant. */
   #count(node: string, network: string, sign: 1 | -1): void {
     const attachment = this.#peers.get(node)?.get(network);
@@ -296,6 +326,7 @@ export class Attachments {
     this.#encoded.delete(node);
     if (!takeFrom(this.#peers, node, network)) return takeFrom(this.#left, node, network);
     tally(this.#networkUses, network, -1);
+    this.#noteIfDeserted(network);
     return true;
   }
 }

@@ -416,8 +416,9 @@ function hasRoomForAttachment(state: Context, node: string, network: string): bo
     return false;
   }
   const isFull = attachments.peerNetworkCount >= maxNetworks && !attachments.knowsNetwork(network);
-  if (isFull) limits.reached('maxNetworks', { node });
-  return !isFull;
+  if (!isFull || attachments.dropDeserted()) return true;
+  limits.reached('maxNetworks', { node });
+  return false;
 }
 
 /** Tombstones do not count against `maxEntries`. Deleting a stored entry is always allowed. */
