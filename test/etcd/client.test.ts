@@ -39,14 +39,15 @@ async function listen(t: TestContext, server: Server): Promise<string> {
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
-/** A gRPC server that answers every call with these bytes, and counts the calls. */
+/** A gRPC server that answers calls with these bytes in turn, repeats the last, and counts the calls. */
 async function answering(
   t: TestContext,
-  bytes: Uint8Array,
+  ...answers: [Uint8Array, ...Uint8Array[]]
 ): Promise<{ url: string; calls: string[] }> {
   const calls: string[] = [];
-  const server = createHttp2Server();
+  const server = createHttp2Server({ maxSessionMemory: 64 });
   server.on('stream', (stream: ServerHttp2Stream, headers) => {
+    const bytes = answers[Math.min(calls.length, answers.length - 1)]!;
     calls.push(String(headers[':path']));
     stream.on('error', () => undefined);
     stream.respond({ 'content-type': 'application/grpc' }, { waitForTrailers: true });
@@ -84,9 +85,11 @@ test('an endpoint that is not etcd is reported, and redirects are not followed',
 });
 
 test('an oversized response is rejected before it is buffered', async (t) => {
-  const huge = await answering(t, new Uint8Array(17 * 1024 * 1024));
+  const small = encode(CALLS.range[2], { header: { revision: 7n } });
+  const client = store(t, (await answering(t, new Uint8Array(17 * 1024 * 1024), small)).url);
   const message = /17825797 bytes is more than the 16777216 allowed/;
-  await assert.rejects(store(t, huge.url).nodes(), { code: 'ERR_STORE_FAILED', message });
+  await assert.rejects(client.nodes(), { code: 'ERR_STORE_FAILED', message });
+  assert.equal((await client.nodes()).length, 0);
 });
 
 slow('a call fails over from a silent server within its timeout', async (t) => {

@@ -2,8 +2,9 @@
  * Walks the limits of `docs/limits.md`: reaches each, checks who is told and what still works, removes the cause, and
  * checks that all members agree again without a restart.
  *
- * A new row on that page fails the first test until `walks.ts` has a walk under the text of its first cell. If three
- * simulated members cannot reach the limit, name its own test in `elsewhere.ts`.
+ * A new row on that page fails the first test until a file in `walks/` has a walk under the text of its first cell. If three
+ * simulated members cannot reach the limit, write a test that reaches it and checks the way back, and name that in
+ * `elsewhere.ts`.
  */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
@@ -12,10 +13,15 @@ import { test } from 'node:test';
 import { resolveNetworkDBConfig } from '../../src/networkdb/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
 import { slow } from '../support/slow.ts';
-import { ELSEWHERE, UNTESTED } from './elsewhere.ts';
+import { ELSEWHERE } from './elsewhere.ts';
 import { Scene } from './scene.ts';
-import { WALKS } from './walks.ts';
+import { AGENTS } from './walks/agents.ts';
+import { CALLS } from './walks/calls.ts';
+import { MEMBERSHIP } from './walks/membership.ts';
+import { OPERATORS } from './walks/operators.ts';
+import { REPLICATION } from './walks/replication.ts';
 
+const WALKS = { ...CALLS, ...REPLICATION, ...MEMBERSHIP, ...OPERATORS, ...AGENTS };
 const PAGE = readFileSync('docs/limits.md', 'utf8').replaceAll('\r\n', '\n');
 
 /** The first cell of each row, and the first sentence of each item in the sections without a table. */
@@ -36,7 +42,7 @@ function limitsOnPage(): string[] {
 }
 
 test('every limit on the page is accounted for, and every option of limits is on the page', () => {
-  const known = [...Object.keys(WALKS), ...Object.keys(ELSEWHERE), ...UNTESTED];
+  const known = [...Object.keys(WALKS), ...Object.keys(ELSEWHERE)];
   const listed = limitsOnPage();
   const missing = listed.filter((row) => !known.includes(row));
   const unknown = known.filter((row) => !listed.includes(row));

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 
 import type { Network, NetworkDBOptions, Table } from '../../src/index.ts';
 import { utf8 } from '../../src/index.ts';
-import type { SimNode, World } from '../../src/simulator/index.ts';
+import type { MemoryFiles, SimNode, World } from '../../src/simulator/index.ts';
 
 /** How to reach a limit and leave it again. */
 export interface Walk {
@@ -16,7 +16,17 @@ export interface Walk {
   readonly reach: (scene: Scene) => Promise<Cure | undefined> | Promise<void> | Cure | undefined;
 }
 
-type Cure = () => unknown;
+/** Removes the cause. */
+export type Cure = () => unknown;
+
+/** Walks, by the first cell of their row in `docs/limits.md`. */
+export type Walks = Readonly<Record<string, readonly Walk[]>>;
+
+export const MIB = 1_048_576;
+
+export function keys(count: number): string[] {
+  return Array.from({ length: count }, (_, at) => `k${at}`);
+}
 
 /** A member of the network `n`, with a table of each lifetime. */
 export interface Member {
@@ -65,12 +75,13 @@ export class Scene {
       const { membership, tables } = db.stats();
       return Object.entries({ ...membership.counters, ...tables.counters });
     });
-    return [...this.#told, ...counters.flatMap(([name, count]) => (count > 0 ? name : []))];
+    const counted = new Set(counters.flatMap(([name, count]) => (count > 0 ? name : [])));
+    return [...this.#told, ...counted];
   }
 
   /** Starts a further member. */
-  async add(config: NetworkDBOptions = {}): Promise<Member> {
-    const node = await this.world.spawn({ config, join: false });
+  async add(config: NetworkDBOptions = {}, files?: MemoryFiles): Promise<Member> {
+    const node = await this.world.spawn({ config, join: false, ...(files && { files }) });
     node.db.on('warning', ({ code, message }) => this.tell(`${code} ${message}`));
     node.db.on('messagesLost', ({ reason }) => this.tell(`messagesLost ${reason}`));
     if (this.#members.length > 0) await this.attempt(() => node.db.join([this.a.node.host]));
@@ -82,9 +93,10 @@ export class Scene {
   }
 
   /** Stops a further member. */
-  async remove(member: Member): Promise<void> {
+  async remove(member: Member, end: 'crash' | 'stop' = 'stop'): Promise<void> {
     this.#members.splice(this.#members.indexOf(member), 1);
-    await member.node.db.stop();
+    if (end === 'crash') member.node.crash();
+    else await member.node.db.stop();
   }
 
   /** Notes what a program has been told. */

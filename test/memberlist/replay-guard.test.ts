@@ -94,6 +94,10 @@ test('a full nonce cache shortens the window and still rejects replays', () => {
     !early.some(admits),
     'those that never came are refused with those that may be forgotten',
   );
+  clock.runFor(60_000);
+  const delayed = sender.nonce();
+  clock.runFor(30_000);
+  assert.ok(admits(delayed), 'the window is as wide as before');
 });
 
 test('members adopt the latest time, so a fast clock locks no member out', () => {

@@ -79,7 +79,7 @@ export async function runCommand(
 
 /** Like `runCommand`, but the caller lets time pass. */
 export function startCommand(
-  cluster: MemberCluster,
+  cluster: Pick<MemberCluster, 'network'>,
   args: readonly string[],
   options: CommandOptions = {},
 ): Omit<RecordingTerminal, 'terminal'> & { readonly ended: Promise<number> } {

@@ -201,6 +201,9 @@ test('a flood of broadcasts is paced by packets per member and by bytes per seco
     const inSlot = sentAt.filter((other) => other >= at && other < at + 10).length;
     assert.ok(inSlot <= 64, `${inSlot} packets within 10 ms`);
   }
+  assert.ok(waiting > 0);
+  cluster.runFor(5_000);
+  assert.deepEqual([waiting, raw.userMessages.length], [0, 2000]);
   await cluster.close();
   await cluster.settle(raw.close());
 });

@@ -215,6 +215,9 @@ test('above 64 MiB the largest lane is dropped, and the others stay', async () =
   a.links.send('b', Y, numbered(2));
   await wires.run(20);
   assert.deepEqual([a.lost, numbersOn(b, 'x'), numbersOn(b, 'y')], [['x full'], [], [2]]);
+  a.links.send('b', X, numbered(3));
+  await wires.run(20);
+  assert.deepEqual(numbersOn(b, 'x'), [3]);
 });
 
 test('a connection that a firewall forgot while it was quiet is replaced within a second or so', async () => {

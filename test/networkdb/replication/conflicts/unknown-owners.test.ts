@@ -197,6 +197,19 @@ test('two nodes that reject each other do not keep rewriting through a third', (
   assert.equal(count(a, 'tables.rewrites.written') + count(z, 'tables.rewrites.written'), 0);
 });
 
+slow('notices to an owner beyond 100 a second are skipped, and later syncs bring them', () => {
+  const keys = Array.from({ length: 1_200 }, (_, i) => `k${i}`);
+  const { cluster, witnesses, newcomer } = scene('sets', keys, { features: FIRST_FEATURES });
+  const [w1] = witnesses;
+  assert.ok(w1);
+  cluster.introduce(newcomer, w1);
+  cluster.pushPull(newcomer, w1, true);
+  assert.ok(cluster.clock.runUntil(() => count(w1, 'tables.rewrites.skipped') > 0, 2_000));
+  assert.ok(count(w1, 'tables.rewrites.forwarded') < 1_100);
+  cluster.clock.runFor(60_000);
+  assert.equal(count(newcomer, 'tables.rewrites.written'), keys.length);
+});
+
 test('forwarding many large skipped writes to their owner respects the rate limit', () => {
   const keys = Array.from({ length: 100 }, (_, i) => `k${i}`);
   const large = new Uint8Array(4_000);

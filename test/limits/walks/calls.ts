@@ -1,16 +1,15 @@
 import assert from 'node:assert/strict';
 
-import { cronCoordinator } from '../../src/cron/index.ts';
-import type { NetworkDBOptions } from '../../src/index.ts';
-import { bytes, json, utf8 } from '../../src/index.ts';
-import { rateLimiter } from '../../src/rate-limit/index.ts';
-import type { Scene, Walk } from './scene.ts';
-
-const MIB = 1_048_576;
-
-function keys(count: number): string[] {
-  return Array.from({ length: count }, (_, at) => `k${at}`);
-}
+import { cronCoordinator } from '../../../src/cron/index.ts';
+import type { NetworkDBOptions, Table } from '../../../src/index.ts';
+import { bytes, json, utf8 } from '../../../src/index.ts';
+import { FileFullError } from '../../../src/networkdb/tables/file/whole-texts.ts';
+import { rateLimiter } from '../../../src/rate-limit/index.ts';
+import { MESSAGES } from '../../../src/rate-limit/message.ts';
+import type { Clock, FileStore } from '../../../src/runtime/index.ts';
+import { MemoryFiles } from '../../../src/simulator/index.ts';
+import type { Member, Scene, Walk, Walks } from '../scene.ts';
+import { keys, MIB } from '../scene.ts';
 
 /** A call that is refused, and leaves nothing behind. */
 function refused(of: string, told: RegExp, call: (scene: Scene) => unknown): Walk {
@@ -62,8 +61,76 @@ function networks(name: 'maxNetworks' | 'maxNetworksPerNode'): Walk {
   };
 }
 
-/** The walks, by the first cell of their row in `docs/limits.md`. */
-export const WALKS: Readonly<Record<string, readonly Walk[]>> = {
+/** A member fails or leaves where there is no room for another. The next one must get in at once. */
+function succession(end: 'crash' | 'stop'): Walk {
+  return {
+    of: `after a ${end}`,
+    config: { limits: { maxMembers: 4 } },
+    told: /^admitted at once/,
+    reach: async (scene) => {
+      const { a, b, c, world } = scene;
+      const allList = (count: number): boolean =>
+        [a, b, c].every(({ node }) => node.db.members().length === count);
+      await scene.remove(await scene.add(), end);
+      await world.until(() => allList(3));
+      assert.equal(a.node.db.stats().membership.limits.maxMembers.used, 3);
+      await scene.add();
+      await world.sleep(1_000);
+      if (allList(4)) scene.tell('admitted at once');
+    },
+  };
+}
+
+/** A member that is cut off is on as many networks as fit. New ones must work, and its own when it is back. */
+const DESERTED_NETWORKS: Walk = {
+  of: 'of a failed member',
+  config: { limits: { maxNetworks: 3 } },
+  told: /^the new network works/,
+  reach: async (scene) => {
+    const { a, b, c, world } = scene;
+    const away = await scene.add();
+    const open = async ({ node }: Member, name: string): Promise<Table<string>> =>
+      (await node.db.joinNetwork(name)).table('owned', utf8());
+    for (const name of ['x', 'y']) (await open(away, name)).set('k', 'v');
+    await world.sleep(1_000);
+    world.partition([[a.node, b.node, c.node], [away.node]]);
+    await world.until(() => [a, b, c].every(({ node }) => node.db.members().length === 3));
+    assert.equal(a.node.db.stats().tables.limits.maxNetworks.used, 1);
+    const [here, there] = [await open(a, 'z'), await open(b, 'z')];
+    here.set('k', 'v');
+    await world.sleep(1_000);
+    if (there.has('k')) scene.tell('the new network works');
+    return async () => {
+      for (const { node } of [a, b]) node.db.network('z')?.leave();
+      world.heal();
+      await world.until(() => a.network.peers().length === 4, { withinMs: 120_000 });
+      for (const name of ['x', 'y'])
+        for (const member of [a, b, c]) assert.equal((await open(member, name)).get('k'), 'v');
+    };
+  },
+};
+
+/** Refuses 20,000 bytes in the way that a store of whole texts is refused 480 MiB. */
+class SmallStore extends MemoryFiles {
+  override store(clock: Clock): FileStore {
+    const store = super.store(clock);
+    const limited =
+      (method: 'append' | 'write'): FileStore['write'] =>
+      (path, text, done) => {
+        const kept = method === 'append' ? (this.get(path) ?? '') : '';
+        if (kept.length + text.length > 20_000) done(new FileFullError(path));
+        else store[method](path, text, done);
+      };
+    return {
+      read: (path, done) => store.read(path, done),
+      append: limited('append'),
+      write: limited('write'),
+    };
+  }
+}
+
+/** The limits that a program reaches with its own calls. */
+export const CALLS: Walks = {
   'name of a network or table; key': [
     refused('network', /^ERR_NAME_INVALID/, ({ a }) => a.node.db.joinNetwork('n'.repeat(256))),
     refused('key', /^ERR_NAME_INVALID/, ({ a }) => a.owned.set('k'.repeat(1_025), '')),
@@ -130,7 +197,11 @@ export const WALKS: Readonly<Record<string, readonly Walk[]>> = {
       a.network.table('t', utf8(), { ttlMs: 101 * 366 * 86_400_000 }),
     ),
   ],
-  'networks; those of one peer': [networks('maxNetworks'), networks('maxNetworksPerNode')],
+  'networks; those of one peer': [
+    networks('maxNetworks'),
+    networks('maxNetworksPerNode'),
+    DESERTED_NETWORKS,
+  ],
   nodes: [crowd({ limits: { maxNodes: 4 } }, /^WARN_LIMIT limits.maxNodes/)],
   'changes queued in a watch, or in a batch': [
     {
@@ -166,6 +237,79 @@ export const WALKS: Readonly<Record<string, readonly Walk[]>> = {
           await world.sleep(500);
           allowed.push(there.consume('ann', 1).isAllowed, there.consume('bob', 1).isAllowed);
           assert.deepEqual(allowed, [true, false, true]);
+        };
+      },
+    },
+  ],
+  'processes that count one key in one window': [
+    {
+      told: /^WARN_LIMIT .*over 4096 processes/,
+      reach: async ({ a, b, c, world }) => {
+        const [here, there] = [a, b].map(({ network }) =>
+          rateLimiter(network, { name: 'r', windowMs: 60_000 }),
+        );
+        assert.ok(here && there);
+        await world.sleep(1_000);
+        const rows = keys(4_100).map((process) => ['ann', 0, process, 1, 0] as const);
+        await c.network
+          .channel('rate-limit:60000:r', MESSAGES)
+          .publish({ kind: 'last', process: 'p', seq: 0, time: Math.floor(world.date), rows });
+        await world.sleep(100);
+        assert.deepEqual(
+          [here.consume('ann', 4_000).isAllowed, here.consume('bob', 1).isAllowed],
+          [false, true],
+        );
+        return async () => {
+          await world.sleep(130_000);
+          assert.ok(here.consume('ann', 1).isAllowed);
+          await world.sleep(500);
+          assert.ok(!there.consume('ann', 1).isAllowed);
+        };
+      },
+    },
+  ],
+  '`tables.file` in a store given as `runtime.files`': [
+    {
+      told: /^WARN_LIMIT limits.tablesFileBytes/,
+      reach: async (scene) => {
+        const files = new SmallStore();
+        const { lasting, node } = await scene.add({ tables: { file: '/tables' } }, files);
+        for (const key of keys(30)) lasting.set(key, 'x'.repeat(1_000));
+        await scene.world.sleep(5_000);
+        return async () => {
+          for (const key of keys(30)) lasting.delete(key);
+          lasting.set('saved-later', 'v');
+          await scene.world.sleep(120_000);
+          assert.match(files.get('/tables') ?? '', /saved-later/);
+          assert.equal(node.db.stats().files[0]?.error, null);
+        };
+      },
+    },
+  ],
+  'kept during `joinNetwork()`': [
+    {
+      told: /^messagesLost unread/,
+      reach: async (scene) => {
+        const { a, b, c, world } = scene;
+        const [sender] = await Promise.all([
+          a.node.db.joinNetwork('x'),
+          b.node.db.joinNetwork('x'),
+        ]);
+        // A member that does not answer keeps the join waiting.
+        b.node.pause(3_000);
+        const joining = c.node.db.joinNetwork('x');
+        await world.until(() => sender.peers().includes(c.node.name));
+        const send = (): Promise<void> =>
+          sender.channel('c', bytes).send(c.node.name, new Uint8Array(1_000_000));
+        for (let count = 0; count < 10; count += 1) await send();
+        let received = 0;
+        (await joining).channel('c', bytes).subscribe(() => void (received += 1));
+        await world.sleep(5_000);
+        const kept = received;
+        assert.ok(kept === 8 || kept === 9, `${kept} were kept`);
+        return async () => {
+          await send();
+          await world.until(() => received === kept + 1);
         };
       },
     },
@@ -274,6 +418,46 @@ export const WALKS: Readonly<Record<string, readonly Walk[]>> = {
       },
     },
   ],
+  'in flight on all links together': [
+    {
+      told: /^the rest waits/,
+      reach: async (scene) => {
+        const { a, b, c, world } = scene;
+        let received = 0;
+        for (const { network } of [b, c])
+          await network.channel('c', bytes).subscribe(() => void (received += 1)).ready;
+        world.network.setBandwidth(a.node.host, 400_000);
+        for (let count = 0; count < 30; count += 1)
+          await a.network.channel('c', bytes).publish(new Uint8Array(100_000));
+        await world.sleep(10_000);
+        if (received < 60) scene.tell('the rest waits');
+        assert.ok(!scene.told.includes('claims.suspect'), 'probes get through meanwhile');
+        return async () => {
+          world.network.setBandwidth(a.node.host, null);
+          await world.until(() => received === 60);
+        };
+      },
+    },
+  ],
+  'items above 2 MiB being received': [
+    {
+      config: { limits: { maxStreamMessageBytes: 2_200_000 } },
+      told: /^streams.rejected.record/,
+      reach: async (scene) => {
+        const { a, b, c, world } = scene;
+        const senders = [b, c, await scene.add(), await scene.add(), await scene.add()];
+        let received = 0;
+        await a.network.channel('c', bytes).subscribe(() => void (received += 1)).ready;
+        await Promise.all(
+          senders.map(({ network }) =>
+            network.channel('c', bytes).send(a.node.name, new Uint8Array(2_150_000)),
+          ),
+        );
+        await world.sleep(1_000);
+        return () => world.until(() => received === senders.length);
+      },
+    },
+  ],
   'inbound connections': [
     {
       config: { limits: { maxInboundLinks: 3 } },
@@ -314,7 +498,11 @@ export const WALKS: Readonly<Record<string, readonly Walk[]>> = {
       },
     },
   ],
-  'known members': [crowd({ limits: { maxMembers: 4 } }, /^WARN_LIMIT limits.maxMembers/)],
+  'known members': [
+    crowd({ limits: { maxMembers: 4 } }, /^WARN_LIMIT limits.maxMembers/),
+    succession('crash'),
+    succession('stop'),
+  ],
   'hostname; all tags, with 2 bytes extra for each': [
     refused('', /^ERR_\w+ .*360/, ({ a }) => a.node.db.setTags({ zone: 'x'.repeat(360) })),
   ],
