@@ -20,7 +20,7 @@ export const ELSEWHERE: Readonly<Record<string, readonly Test[]>> = {
   'deleted lasting entries': [
     ['networkdb/tables/file/tables-file-promises', 'forgotten deletes hold'],
   ],
-  // The ranges of the other tables stay.
+  // When a peer's memory closes the gaps, the ranges merge and the doubt ends.
   'ranges of serial numbers': [['networkdb/store/forgotten-deletes', 'at the limit of ranges']],
   // The latest logout holds at another member, and so does that of a real session.
   'logouts of unknown sessions': [['express-session/logouts', 'the oldest give way']],

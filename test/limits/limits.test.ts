@@ -21,7 +21,9 @@ import { MEMBERSHIP } from './walks/membership.ts';
 import { OPERATORS } from './walks/operators.ts';
 import { REPLICATION } from './walks/replication.ts';
 
-const WALKS = { ...CALLS, ...REPLICATION, ...MEMBERSHIP, ...OPERATORS, ...AGENTS };
+const WALKS = [CALLS, REPLICATION, MEMBERSHIP, OPERATORS, AGENTS].flatMap((walks) =>
+  Object.entries(walks),
+);
 const PAGE = readFileSync('docs/limits.md', 'utf8').replaceAll('\r\n', '\n');
 
 /** The first cell of each row, and the first sentence of each item in the sections without a table. */
@@ -42,7 +44,7 @@ function limitsOnPage(): string[] {
 }
 
 test('every limit on the page is accounted for, and every option of limits is on the page', () => {
-  const known = [...Object.keys(WALKS), ...Object.keys(ELSEWHERE)];
+  const known = [...WALKS.map(([row]) => row), ...Object.keys(ELSEWHERE)];
   const listed = limitsOnPage();
   const missing = listed.filter((row) => !known.includes(row));
   const unknown = known.filter((row) => !listed.includes(row));
@@ -62,7 +64,7 @@ test('the tests that stand in for a walk exist', () => {
   assert.deepEqual(gone, []);
 });
 
-for (const [row, walks] of Object.entries(WALKS)) {
+for (const [row, walks] of WALKS) {
   for (const { of = '', config = {}, told, reach } of walks) {
     slow(`the limit on ${row}${of && ` (${of})`} is reported, and has a way back`, async () => {
       await simulate({ seed: 1, nodes: 0, config }, async (world) => {

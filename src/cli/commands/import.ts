@@ -64,6 +64,9 @@ interface Plan {
   isSure: boolean;
 }
 
+/** The member has answered, but cannot make a change that passed the dry run. Its tables are full. */
+class Refusal extends Error {}
+
 type Counts = Record<'created' | 'updated' | 'deleted' | 'unchanged' | 'expired', number>;
 type Result = Readonly<Counts & { network: string } & Partial<Spread>>;
 
@@ -142,7 +145,7 @@ async function restore(context: CommandContext, plans: readonly Plan[]): Promise
       results[at] = { ...(await carryOut(context, plan, false)), ...(await plan.actor.flush()) };
     } catch (error) {
       const text = `${(error as Error).message}\nthe import broke off; run it again to finish it`;
-      throw new Failure(EXIT.noAnswer, text);
+      throw new Failure(error instanceof Refusal ? EXIT.problem : EXIT.noAnswer, text);
     }
   }
   const last = isDryRun ? ['dry run: nothing was changed'] : [];
@@ -178,7 +181,7 @@ async function carryOut(
     for (const [index, line] of lines.entries()) {
       if (line.bad !== undefined) {
         const problem = field.text(line.problem);
-        throw isDryRun ? badLine(batch[field.number(line.bad)], problem) : new Error(problem);
+        throw isDryRun ? badLine(batch[field.number(line.bad)], problem) : new Refusal(problem);
       }
       counts[OUTCOMES.get(line.done) ?? outcomeElsewhere(batch[index])] += 1;
     }

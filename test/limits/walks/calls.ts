@@ -6,7 +6,7 @@ import { bytes, json, utf8 } from '../../../src/index.ts';
 import { FileFullError } from '../../../src/networkdb/tables/file/whole-texts.ts';
 import { rateLimiter } from '../../../src/rate-limit/index.ts';
 import { MESSAGES } from '../../../src/rate-limit/message.ts';
-import type { Clock, FileStore } from '../../../src/runtime/index.ts';
+import type { Clock, FileStore, GossipError } from '../../../src/runtime/index.ts';
 import { MemoryFiles } from '../../../src/simulator/index.ts';
 import type { Member, Scene, Walk, Walks } from '../scene.ts';
 import { keys, MIB } from '../scene.ts';
@@ -57,6 +57,28 @@ function networks(name: 'maxNetworks' | 'maxNetworksPerNode'): Walk {
       return () => {
         for (const db of dbs) for (const network of ['x', 'y']) db.network(network)?.leave();
       };
+    },
+  };
+}
+
+/** A member joins that cannot take what another has flushed. It must not wait for those writes. */
+function joinerRefusing(name: 'maxEntries' | 'maxValueBytes', limit: number): Walk {
+  return {
+    of: 'at a member that is joining',
+    told: new RegExp(`^WARN_LIMIT limits.${name}:`),
+    reach: async (scene) => {
+      const { a, world } = scene;
+      for (const key of keys(20)) a.owned.set(key, 'x'.repeat(200));
+      await a.network.flush();
+      const startedAt = world.now;
+      const joiner = await scene.add({ limits: { [name]: limit } });
+      assert.ok(world.now - startedAt < 3_000, `the join took ${world.now - startedAt} ms`);
+      assert.ok(!scene.told.some((line) => line.startsWith('WARN_SYNC_INCOMPLETE')));
+      await assert.rejects(
+        a.network.flush({ timeoutMs: 1_000 }),
+        ({ fields }: GossipError) => String(fields['missing']) === joiner.node.name,
+      );
+      return () => keys(20).forEach((key) => a.owned.delete(key));
     },
   };
 }
@@ -136,6 +158,7 @@ export const CALLS: Walks = {
     refused('key', /^ERR_NAME_INVALID/, ({ a }) => a.owned.set('k'.repeat(1_025), '')),
   ],
   value: [
+    joinerRefusing('maxValueBytes', 100),
     refused('own', /^ERR_VALUE_TOO_LARGE/, ({ a }) => a.owned.set('k', 'x'.repeat(MIB + 1))),
     ...(['owned', 'lasting'] as const).map((kind): Walk => ({
       of: `${kind}, at a peer with a lower limit`,
@@ -153,22 +176,25 @@ export const CALLS: Walks = {
       },
     })),
   ],
-  'entries, presence included': (['owned', 'lasting'] as const).map((kind): Walk => ({
-    of: kind,
-    config: { limits: { maxEntries: 20 } },
-    told: /^WARN_LIMIT limits.maxEntries/,
-    reach: async ({ a, b, c, world }) => {
-      const ended = [a, b, c].map(({ network }) =>
-        network.table('ended', utf8(), { ttlMs: 300_000 }),
-      );
-      for (const key of keys(30)) a[kind].set(key, 'v');
-      await world.sleep(120_000);
-      assert.equal(b.node.db.stats().tables.limits.maxEntries.used, 20);
-      ended[0]?.set('logout', '');
-      await world.until(() => ended.every((table) => table.has('logout')));
-      return () => keys(20).forEach((key) => a[kind].delete(key));
-    },
-  })),
+  'entries, presence included': [
+    joinerRefusing('maxEntries', 10),
+    ...(['owned', 'lasting'] as const).map((kind): Walk => ({
+      of: kind,
+      config: { limits: { maxEntries: 20 } },
+      told: /^WARN_LIMIT limits.maxEntries/,
+      reach: async ({ a, b, c, world }) => {
+        const ended = [a, b, c].map(({ network }) =>
+          network.table('ended', utf8(), { ttlMs: 300_000 }),
+        );
+        for (const key of keys(30)) a[kind].set(key, 'v');
+        await world.sleep(120_000);
+        assert.equal(b.node.db.stats().tables.limits.maxEntries.used, 20);
+        ended[0]?.set('logout', '');
+        await world.until(() => ended.every((table) => table.has('logout')));
+        return () => keys(20).forEach((key) => a[kind].delete(key));
+      },
+    })),
+  ],
   'keys and values': [
     {
       config: { limits: { maxBytes: 1_000 } },

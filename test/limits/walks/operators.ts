@@ -43,6 +43,31 @@ async function answerTo(
 
 /** The limits that operators meet. */
 export const OPERATORS: Walks = {
+  'keys and values': [
+    {
+      of: 'with the command line',
+      config: { encryption, limits: { maxBytes: 1_000 } },
+      told: /^networkdb: the key "new" needs \d+ more bytes/,
+      reach: async (scene) => {
+        const { a } = scene;
+        const set = (): Promise<number> =>
+          command(scene, [a.node.host], ['set', 'n', 'lasting', 'new', 'x'.repeat(100), '--text']);
+        a.owned.set('large', 'x'.repeat(900));
+        await a.network.flush();
+        assert.equal(await set(), 1);
+        const backup =
+          FIRST_LINE +
+          entryLine({ network: 'n', table: 'lasting', key: 'k', value: 'x'.repeat(100) }) +
+          LAST_LINE;
+        assert.equal(await command(scene, [a.node.host], ['import', 'backup'], backup), 1);
+        return async () => {
+          a.owned.delete('large');
+          await a.network.flush();
+          assert.equal(await set(), 0);
+        };
+      },
+    },
+  ],
   'open streams of queries': [
     {
       config: { encryption, limits: { maxInboundStreams: 1_000 } },

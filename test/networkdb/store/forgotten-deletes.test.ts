@@ -49,6 +49,8 @@ test('at the limit of ranges, the table with the most loses its shortest, and do
     [judge('flags', 1), judge('busy', 1e6), judge('busy', 2 * MAX_SERIAL_RANGES - 2)],
     ['deleted', 'deleted', 'doubtful'],
   );
+  forgotten.adopt([{ space, table: 'busy', cutoff: 9, seen: [[1, 2e6]], date: 0 }]);
+  assert.deepEqual([rangesIn(forgotten), judge('busy', 2 * MAX_SERIAL_RANGES - 2)], [2, 'deleted']);
 });
 
 test('a memory that does not fit is no reason to ask for it again', () => {

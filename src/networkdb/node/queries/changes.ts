@@ -20,7 +20,7 @@ import { walk } from './walk.ts';
  *
  * In a table whose entries expire, a value has `expiresAt` too, or `ttlMs` to count by this node's clock. All lines
  * are checked before the first is written, and with `isDryRun` none is. The answer has one line per change,
- * or a single line that names the first bad one.
+ * or a single line that names the first bad one. At `limits.maxBytes` it ends with such a line.
  *
  * A change that alters nothing here is skipped, unless it has `after`: the Lamport time of a version at another member,
  * which it must beat. With `prunes`, a value that has expired deletes its key.
@@ -70,7 +70,7 @@ export async function writeLines(
     return [{ bad: changes.length, problem: error.message }];
   }
   const lines: WriteLine[] = [];
-  await walk(pace, changes, (change) => {
+  const write = (change: Change): boolean => {
     const { address, expiresAt, after } = change;
     const hasExpired = expiresAt !== undefined && expiresAt <= state.expiry.now();
     if (hasExpired && prunes !== true) return lines.push({ done: 'expired' }) > 0;
@@ -83,7 +83,14 @@ export async function writeLines(
     if (hasExpired && isSame) return lines.push({ done: 'expired' }) > 0;
     const done = isSame ? 'same' : value === null ? 'delete' : held === null ? 'create' : 'update';
     return lines.push(wantsExpiry === true ? { done, expiresAt } : { done }) > 0;
-  });
+  };
+  try {
+    await walk(pace, changes, write);
+  } catch (error) {
+    // Room cannot be checked beforehand, because earlier changes use it or free it.
+    if (!(error instanceof GossipError) || error.code !== 'ERR_TABLES_FULL') throw error;
+    lines.push({ bad: lines.length, problem: error.message });
+  }
   if (isDryRun !== true) {
     state.logger.info({ network, changes: changes.length }, 'tables: an operator changed entries');
   }

@@ -37,6 +37,8 @@ export interface OwnAttachment extends Attachment {
   isSynced: boolean;
   /** We have synced with a peer, in either direction, since joining. */
   hasMetPeers: boolean;
+  /** A limit has kept out a peer's write since joining. */
+  hasRefusedWrites?: true;
   /** Clock time since which we are ready; null while we are joining. Decided in `node/standing/`. */
   readyAt: number | null;
 }

@@ -158,6 +158,10 @@ export class OwnJoins {
       for (const member of flushers.keys()) {
         if (!attachments.isParticipant(network, member)) flushers.delete(member);
       }
+      // A node that refuses writes may never hold all of a flusher's. It takes its promise back, and has warned already.
+      const isFull = attachments.joined(network)?.hasRefusedWrites === true;
+      if (isFull && waitMs === MAX_REPEAT_MS && this.#joins.get(network) === join)
+        return this.release(network);
       if (flushers.size > 0 && clock.now() >= endsAt) {
         warn.joinedWithoutTables(network, [...flushers.keys()]);
         flushers.clear();

@@ -190,7 +190,7 @@ export function handleTableEvent(
   const problem = problemOf(state, event);
   if (problem === 'value') {
     state.limits.reached('maxValueBytes', { node: owner });
-    parts.comparison.refused();
+    noteRefusal(parts, write);
   }
   if (problem !== null) return state.drop(problem);
   if (!isPlausible(state, state.tableClock, event.time, owner)) return;
@@ -254,7 +254,7 @@ function mergeOwned(parts: HandlerParts, write: Write, source: Source): boolean 
     return refuse(state, 'stale');
   }
   const expiresAt = residualMs === 0 ? 0 : state.countdown.after(residualMs);
-  if (!hasRoomForEntry(state, held, write, expiresAt)) return refuseAtLimit(parts);
+  if (!hasRoomForEntry(state, held, write, expiresAt)) return refuseAtLimit(parts, write);
   // Only values from a bulk sync share pages: see `value-pages.ts`.
   const version =
     source.path === 'bulk-sync' ? write : { time, owner, isDeleted, value: write.value, outlasts };
@@ -287,7 +287,7 @@ function mergeLasting(parts: HandlerParts, write: Write, source: Source): boolea
   if (held === undefined && isOutdated(parts, write, version)) return refuse(state, 'stale');
   if (!isDeleted && !hasRoomForEntry(state, held, write, 0)) {
     if (source.chunk !== undefined) tally(source.chunk.counts, space, Infinity);
-    return refuseAtLimit(parts);
+    return refuseAtLimit(parts, write);
   }
   state.replica.write(write, version, isDeleted ? NEVER : 0, 'remote', held ?? null);
   noteSeen(parts, write, source);
@@ -338,9 +338,16 @@ function refuse(state: Context, reason: DropReason): false {
   return false;
 }
 
-function refuseAtLimit({ comparison, state }: HandlerParts): false {
+function refuseAtLimit(parts: HandlerParts, write: Write): false {
+  noteRefusal(parts, write);
+  return refuse(parts.state, 'limit');
+}
+
+/** Tells the parts that would otherwise wait for a write that a limit keeps out. */
+function noteRefusal({ comparison, state }: HandlerParts, { space }: Write): void {
   comparison.refused();
-  return refuse(state, 'limit');
+  const own = state.attachments.joined(networkOf(space));
+  if (own !== undefined) own.hasRefusedWrites = true;
 }
 
 function countAccepted({ comparison, state }: HandlerParts, { path }: Source): void {
