@@ -1,4 +1,4 @@
-import type { Term } from '../leadership/index.ts';
+import type { LockRequest, Term } from '../leadership/index.ts';
 import {
   checkDuration,
   checkName,
@@ -12,6 +12,7 @@ import {
   checkFields,
   GossipError,
   hostLogger,
+  printable,
   quietLogger,
   silentLogger,
   utf8,
@@ -80,6 +81,7 @@ export interface CompactOptions extends EndOptions {
 export class Etcd implements AsyncDisposable {
   readonly #parts: SeedParts;
   readonly #agents: AgentRecords;
+  readonly #print: LockRequest['print'];
   readonly #tasks = new Tasks();
   /** The leader of each office, or null while they are not watched. */
   #leaders: ReadonlyMap<string, string> | null = null;
@@ -89,8 +91,9 @@ export class Etcd implements AsyncDisposable {
   #source: AbortSignal | null = null;
 
   /** @internal */
-  constructor(parts: SeedParts) {
+  constructor(parts: SeedParts, print?: LockRequest['print']) {
     this.#parts = parts;
+    this.#print = print;
     this.#agents = new AgentRecords(parts);
   }
 
@@ -130,22 +133,15 @@ export class Etcd implements AsyncDisposable {
    */
   lead(office: string, options: LeadOptions = {}): AsyncIterable<Term> {
     checkFields('lead', options, ['as', 'ttlMs', 'signal']);
-    checkName('office', office);
-    const { as = this.#node?.name, ttlMs = DEFAULT_TTL_MS } = options;
-    checkName('as', as, ': join with seeds() of this store first, or name the candidate');
-    checkDuration('ttlMs', ttlMs, MIN_TTL_MS);
-    // A stopped node answers no requests, so it must not keep the office from the others.
-    const ends = options.as === undefined && this.#node !== null ? [this.#node.stopped] : [];
-    return this.#tasks.iterate(options.signal, (signal) =>
-      lead(this.#parts, { office, as, ttlMs }, AbortSignal.any([signal, ...ends])),
-    );
+    return this.#lead(office, options);
   }
 
   /**
    * Waits until this process is elected, runs `work`, and releases the office. The work runs at most once.
    *
    * @param name - an office, as for {@link Etcd.lead}
-   * @param work - should stop when the term's signal aborts
+   * @param work - should stop when the signal that it gets aborts. `options.signal` aborts that too, but the lock is
+   * kept until the work has ended
    * @returns what `work` returns, if the term lasted until it ended
    * @throws StateError with `ERR_LOCK_LOST` if it did not, or `ERR_CLOSED` if the store closed before the work began;
    * the reason of `options.signal`; what `work` or {@link Etcd.lead} throws
@@ -158,8 +154,10 @@ export class Etcd implements AsyncDisposable {
     checkFields('withLock', options, ['as', 'ttlMs', 'signal']);
     // A script that only takes a lock has no node to be named after.
     const isNameless = options.as === undefined && this.#node === null;
-    const terms = this.lead(name, isNameless ? { ...options, as: nodeHostname() } : options);
-    return runLocked(name, terms, work, options.signal);
+    const named = isNameless ? { ...options, as: nodeHostname() } : options;
+    const campaign: LockRequest['campaign'] = (signal, onProblem) =>
+      this.#lead(name, { ...named, signal }, onProblem);
+    return runLocked({ name, signal: options.signal, campaign, print: this.#print }, work);
   }
 
   /**
@@ -278,6 +276,27 @@ export class Etcd implements AsyncDisposable {
     await Promise.resolve();
   }
 
+  #lead(
+    office: string,
+    options: LeadOptions,
+    onFailure?: (error: unknown) => void,
+  ): AsyncIterable<Term> {
+    checkName('office', office);
+    const { as = this.#node?.name, ttlMs = DEFAULT_TTL_MS } = options;
+    checkName('as', as, ': join with seeds() of this store first, or name the candidate');
+    checkDuration('ttlMs', ttlMs, MIN_TTL_MS);
+    // A stopped node answers no requests, so it must not keep the office from the others.
+    const ends = options.as === undefined && this.#node !== null ? [this.#node.stopped] : [];
+    const onProblem = (error: unknown): void => {
+      onFailure?.(error);
+      this.#parts.onProblem(error);
+    };
+    const parts = { ...this.#parts, onProblem };
+    return this.#tasks.iterate(options.signal, (signal) =>
+      lead(parts, { office, as, ttlMs }, AbortSignal.any([signal, ...ends])),
+    );
+  }
+
   async #watchLeaders(): Promise<void> {
     this.#leaders = new Map();
     try {
@@ -300,7 +319,7 @@ export function etcd(url: string | readonly string[], options: EtcdOptions = {})
   const { prefix, ...client } = resolveOptions(url, options);
   const clock = nodeClock();
   const logger = quietLogger(hostLogger(options.logger ?? silentLogger, emitProcessWarning), clock);
-  return new Etcd({
+  const parts: SeedParts = {
     rpc: new EtcdClient(clock, client),
     clock,
     random: nodeRandom(),
@@ -310,7 +329,9 @@ export function etcd(url: string | readonly string[], options: EtcdOptions = {})
       const code = error instanceof GossipError ? error.code : null;
       logger.warn({ code, error }, 'etcd failed, trying again');
     },
-  });
+  };
+  const print = (text: string): void => emitProcessWarning('WARN_USAGE', printable(text));
+  return new Etcd(parts, options.logger === undefined ? print : undefined);
 }
 
 /** Returns a signal that aborts if the node stops, but not if it only replaces its seed source. */

@@ -1,4 +1,4 @@
-import type { Term } from '../leadership/index.ts';
+import type { LockRequest, Term } from '../leadership/index.ts';
 import {
   checkDuration,
   checkName,
@@ -39,7 +39,7 @@ export interface KubernetesOptions {
   /**
    * Gets a warning for each request that fails and will be repeated.
    *
-   * @defaultValue none; Node prints one warning if a request fails before any has succeeded
+   * @defaultValue none; Node prints one warning if a request fails before any has succeeded, or while `withLock()` waits
    */
   readonly logger?: Logger;
 }
@@ -60,7 +60,7 @@ export interface LeadOptions {
    */
   readonly ttlMs?: number;
   /**
-   * Ends the campaign and its term when it aborts.
+   * Ends the campaign and its term when it aborts. `withLock()` keeps the term until its work has ended.
    *
    * @defaultValue none
    */
@@ -70,14 +70,16 @@ export interface LeadOptions {
 /** Elects leaders with the Leases of one namespace. Campaigns outlast an API server that is down. */
 export class Kubernetes implements AsyncDisposable {
   readonly #parts: CampaignParts;
+  readonly #print: LockRequest['print'];
   readonly #tasks = new Tasks();
   readonly #observers = new Map<string, Observer>();
   /** The loops of `lead()` that have begun and not ended. */
   readonly #loops = new Set<{ readonly ended: Promise<void>; readonly ttlMs: number }>();
 
   /** @internal */
-  constructor(parts: CampaignParts) {
+  constructor(parts: CampaignParts, print?: LockRequest['print']) {
     this.#parts = parts;
+    this.#print = print;
   }
 
   /**
@@ -88,20 +90,15 @@ export class Kubernetes implements AsyncDisposable {
    */
   lead(office: string, options: LeadOptions = {}): AsyncIterable<Term> {
     checkFields('lead', options, ['as', 'ttlMs', 'signal']);
-    checkObjectName('office', office);
-    const { as = nodeHostname(), ttlMs = DEFAULT_TTL_MS } = options;
-    checkName('as', as);
-    checkDuration('ttlMs', ttlMs, MIN_TTL_MS);
-    return this.#tasks.iterate(options.signal, (signal) =>
-      this.#campaign({ office, as, ttlMs }, signal),
-    );
+    return this.#lead(office, options);
   }
 
   /**
    * Waits until this process is elected, runs `work`, and releases the office. The work runs at most once.
    *
    * @param name - an office, as for {@link Kubernetes.lead}
-   * @param work - should stop when the term's signal aborts
+   * @param work - should stop when the signal that it gets aborts. `options.signal` aborts that too, but the lock is
+   * kept until the work has ended
    * @returns what `work` returns, if the term lasted until it ended
    * @throws StateError with `ERR_LOCK_LOST` if it did not, or `ERR_CLOSED` if the store closed before the work began;
    * the reason of `options.signal`; what `work` or {@link Kubernetes.lead} throws
@@ -112,7 +109,9 @@ export class Kubernetes implements AsyncDisposable {
     options: LeadOptions = {},
   ): Promise<T> {
     checkFields('withLock', options, ['as', 'ttlMs', 'signal']);
-    return runLocked(name, this.lead(name, options), work, options.signal);
+    const campaign: LockRequest['campaign'] = (signal, onProblem) =>
+      this.#lead(name, { ...options, signal }, onProblem);
+    return runLocked({ name, signal: options.signal, campaign, print: this.#print }, work);
   }
 
   /**
@@ -150,7 +149,27 @@ export class Kubernetes implements AsyncDisposable {
     await this.close();
   }
 
+  #lead(
+    office: string,
+    options: LeadOptions,
+    onFailure?: (error: unknown) => void,
+  ): AsyncIterable<Term> {
+    checkObjectName('office', office);
+    const { as = nodeHostname(), ttlMs = DEFAULT_TTL_MS } = options;
+    checkName('as', as);
+    checkDuration('ttlMs', ttlMs, MIN_TTL_MS);
+    const onProblem = (error: unknown): void => {
+      onFailure?.(error);
+      this.#parts.onProblem(error);
+    };
+    const parts = { ...this.#parts, onProblem };
+    return this.#tasks.iterate(options.signal, (signal) =>
+      this.#campaign(parts, { office, as, ttlMs }, signal),
+    );
+  }
+
   async *#campaign(
+    parts: CampaignParts,
     candidacy: Candidacy,
     signal: AbortSignal,
   ): AsyncGenerator<Term, void, undefined> {
@@ -158,7 +177,7 @@ export class Kubernetes implements AsyncDisposable {
     const loop = { ended: new Promise<void>((resolve) => (end = resolve)), ttlMs: candidacy.ttlMs };
     this.#loops.add(loop);
     try {
-      yield* new Campaign(this.#parts, candidacy).terms(signal);
+      yield* new Campaign(parts, candidacy).terms(signal);
     } finally {
       this.#loops.delete(loop);
       end();
@@ -203,7 +222,11 @@ export function kubernetes(api: LeaseApi, options: KubernetesOptions): Kubernete
   const logger = quietLogger(hostLogger(options.logger ?? silentLogger, emitProcessWarning), clock);
   const leases = new Leases(api, options.namespace, clock);
   let mayPrint = options.logger === undefined;
-  return new Kubernetes({
+  const print = (text: string): void => {
+    mayPrint = false;
+    emitProcessWarning('WARN_USAGE', printable(text));
+  };
+  const parts: CampaignParts = {
     leases,
     clock,
     random: nodeRandom(),
@@ -213,11 +236,11 @@ export function kubernetes(api: LeaseApi, options: KubernetesOptions): Kubernete
       logger.warn({ code, error }, 'the Kubernetes API failed, trying again');
       // With a wrong address, a campaign would otherwise wait for ever without a word.
       if (!mayPrint || leases.hasAnswered || !(error instanceof GossipError)) return;
-      mayPrint = false;
       const text = `${error.message}; nobody leads until the Kubernetes API answers: check its address, and that the pod mounts its service account's token`;
-      emitProcessWarning('WARN_USAGE', printable(text));
+      print(text);
     },
-  });
+  };
+  return new Kubernetes(parts, options.logger === undefined ? print : undefined);
 }
 
 function checkObjectName(argument: string, value: unknown): void {

@@ -31,20 +31,7 @@ export class TermControl {
   constructor(clocks: TermClocks) {
     this.#clocks = clocks;
     this.#originMs = this.#nextOriginMs = this.#readOrigin();
-    const { signal } = this.#controller;
-    const read = (name: 'aborted' | 'reason') => (): unknown => {
-      this.#endIfDue();
-      return Reflect.get(AbortSignal.prototype, name, signal);
-    };
-    const throwIfAborted = (): void => {
-      this.#endIfDue();
-      AbortSignal.prototype.throwIfAborted.call(signal);
-    };
-    this.signal = Object.defineProperties(signal, {
-      aborted: { get: read('aborted'), configurable: true },
-      reason: { get: read('reason'), configurable: true },
-      throwIfAborted: { value: throwIfAborted, configurable: true, writable: true },
-    });
+    this.signal = checkedSignal(this.#controller, () => this.#endIfDue());
   }
 
   /** Moves the end of the term to a time on the monotonic clock. A term whose time has run out stays ended. */
@@ -80,4 +67,21 @@ export class TermControl {
   #readOrigin(): number {
     return this.#clocks.today() - this.#clocks.clock.now();
   }
+}
+
+/** Returns the controller's signal, which from now on calls `check` before it says whether it has aborted. */
+export function checkedSignal({ signal }: AbortController, check: () => void): AbortSignal {
+  const read = (name: 'aborted' | 'reason') => (): unknown => {
+    check();
+    return Reflect.get(AbortSignal.prototype, name, signal);
+  };
+  const throwIfAborted = (): void => {
+    check();
+    AbortSignal.prototype.throwIfAborted.call(signal);
+  };
+  return Object.defineProperties(signal, {
+    aborted: { get: read('aborted'), configurable: true },
+    reason: { get: read('reason'), configurable: true },
+    throwIfAborted: { value: throwIfAborted, configurable: true, writable: true },
+  });
 }

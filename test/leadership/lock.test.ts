@@ -1,12 +1,18 @@
 // What both stores share: the signal of a term, and withLock(). The Kubernetes store is the one that needs no server.
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import type { AddressInfo } from 'node:net';
+import { createServer } from 'node:net';
 import { test } from 'node:test';
+import { setImmediate as turn } from 'node:timers/promises';
 
-import { Kubernetes } from '../../src/kubernetes/index.ts';
+import { etcd } from '../../src/etcd/index.ts';
+import { Kubernetes, kubernetes } from '../../src/kubernetes/index.ts';
 import { Leases } from '../../src/kubernetes/leases.ts';
 import { TermControl } from '../../src/leadership/index.ts';
 import type { Clock } from '../../src/runtime/index.ts';
-import { SeededRandom } from '../../src/runtime/index.ts';
+import { SeededRandom, sleep } from '../../src/runtime/index.ts';
+import { VirtualClock } from '../../src/simulator/index.ts';
 
 /** Clocks that move only when a test says so, and whose timers never fire. */
 function blockedHost() {
@@ -21,8 +27,8 @@ function blockedHost() {
   };
 }
 
-function lockStore() {
-  const host = blockedHost();
+function lockStore(clock?: Clock) {
+  const host = { ...blockedHost(), ...(clock && { clock, today: () => clock.now() }) };
   let lease: { spec?: { holderIdentity?: string } } | null = null;
   const write = ({ body }: { body: object }) =>
     Promise.resolve((lease = { ...body, metadata: { resourceVersion: '7' } } as object));
@@ -35,7 +41,7 @@ function lockStore() {
   const leases = new Leases(api, 'shop', host.clock);
   const random = new SeededRandom(1);
   const store = new Kubernetes({ ...host, leases, random, onProblem: assert.ifError });
-  return { host, store, holder: () => lease?.spec?.holderIdentity };
+  return { host, store, api, holder: () => lease?.spec?.holderIdentity };
 }
 
 const READS: Record<string, (signal: AbortSignal) => unknown> = {
@@ -134,4 +140,66 @@ test("withLock() rejects with the reason of the caller's signal, before and duri
     store.withLock('job', () => assert.fail('it runs'), options),
     reason,
   );
+});
+
+test("withLock() renews the lock until the work has ended, also after the caller's signal aborts", async () => {
+  const clock = new VirtualClock();
+  const { store } = lockStore(clock);
+  const stop = new AbortController();
+  const reason = new Error('stopping');
+  const steps: unknown[] = [];
+  const slowToStop = async ({ signal }: { signal: AbortSignal }): Promise<void> => {
+    stop.abort(reason);
+    steps.push(signal.reason);
+    await sleep(clock, 60_000);
+    steps.push('first ends');
+  };
+  const first = assert.rejects(store.withLock('job', slowToStop, { signal: stop.signal }), reason);
+  await turn();
+  const second = store.withLock('job', () => steps.push('second begins'));
+  do await turn();
+  while (clock.runNext());
+  await Promise.all([first, second]);
+  assert.deepEqual(steps, [reason, 'first ends', 'second begins']);
+});
+
+test("withLock() reports a lock that is lost after the caller's signal has aborted", async () => {
+  const { host, store } = lockStore();
+  const stop = new AbortController();
+  const work = (): void => {
+    stop.abort();
+    host.block(10_000);
+  };
+  const locked = store.withLock('job', work, { signal: stop.signal });
+  await assert.rejects(locked, { code: 'ERR_LOCK_LOST' });
+});
+
+test("the signal of withLock()'s work sees that the time has run out, without a timer", async () => {
+  const { host, store } = lockStore();
+  const seen: boolean[] = [];
+  const locked = store.withLock('job', ({ signal }) => {
+    seen.push(signal.aborted);
+    host.block(10_000);
+    seen.push(signal.aborted);
+  });
+  await assert.rejects(locked, { code: 'ERR_LOCK_LOST' });
+  assert.deepEqual(seen, [false, true]);
+});
+
+test('withLock() prints a warning while it waits for a store that does not answer', async (t) => {
+  const server = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
+  t.after(() => server.close());
+  await once(server, 'listening');
+  const { api } = lockStore();
+  const wasUp = kubernetes(api, { namespace: 'shop' });
+  await wasUp.withLock('job', () => undefined);
+  api.readNamespacedLease = () => Promise.reject(new Error('connection refused'));
+  for (const store of [wasUp, etcd(`http://127.0.0.1:${(server.address() as AddressInfo).port}`)]) {
+    const printed = t.mock.method(process, 'emitWarning', () => void store.close());
+    const locked = store.withLock('job', () => assert.fail('it runs'));
+    await assert.rejects(locked, { code: 'ERR_CLOSED' });
+    assert.equal(printed.mock.callCount(), 1);
+    assert.match(String(printed.mock.calls[0]?.arguments[0]), /withLock\(\) waits for job/);
+    printed.mock.restore();
+  }
 });
