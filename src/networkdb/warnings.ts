@@ -8,6 +8,8 @@ export class TableWarnings extends Warner {
   /** These warnings are worth a few at once. Each has a budget of its own, so that neither hides the other. */
   readonly #featureLimits: TokenBucket;
   readonly #hostileTimes: TokenBucket;
+  /** The tables that were opened with `logKeys: false`, as `network/table`. */
+  readonly #secretTables = new Set<string>();
 
   constructor(clock: Clock, raise: Raise) {
     super(clock, raise);
@@ -103,6 +105,11 @@ export class TableWarnings extends Warner {
 
   // Writes
 
+  /** Leaves a table's keys out of all later warnings. */
+  hideKeysOf(network: string, table: string): void {
+    this.#secretTables.add(`${network}/${table}`);
+  }
+
   hostileTime(fields: LogFields): void {
     const text =
       "tables: an event was refused because its Lamport time is far ahead of the cluster's; it may be forged";
@@ -112,19 +119,21 @@ export class TableWarnings extends Warner {
   blindOverwrite(
     write: Readonly<Record<'network' | 'table' | 'key' | 'writer' | 'replacedWriter', string>>,
   ): void {
-    const { network, table, key, writer, replacedWriter } = write;
+    const fields = this.#withoutSecret(write);
+    const { network, table, key, writer, replacedWriter } = fields;
     const text =
       `${writer} wrote ${network}/${table}/${key} before it had met its cluster, and so replaced a value ` +
       `from ${replacedWriter} that it had not seen: check the value, and read defaults with get(key) ?? default`;
-    this.throttled('WARN_BLIND_OVERWRITE', text, write, `${network}/${table}`);
+    this.throttled('WARN_BLIND_OVERWRITE', text, fields, `${network}/${table}`);
   }
 
   entryMayHaveReturned(entry: Readonly<Record<'network' | 'table' | 'key', string>>): void {
-    const { network, table, key } = entry;
+    const fields = this.#withoutSecret(entry);
+    const { network, table, key } = fields;
     const text =
       `${network}/${table}/${key} was written or touched while this member was away, and the table's deletes ` +
       'of that time are no longer all on record: the entry is kept, so delete it again if it was deleted';
-    this.throttled('WARN_ENTRY_RETURNED', text, entry, `${network}/${table}`);
+    this.throttled('WARN_ENTRY_RETURNED', text, fields, `${network}/${table}`);
   }
 
   joinedWithoutTables(network: string, members: readonly string[]): void {
@@ -219,6 +228,11 @@ export class TableWarnings extends Warner {
   tablesFileNotWritten(path: string, { message }: Error): void {
     const text = `${message}; changes are kept in memory and will be written later`;
     this.raise('WARN_TABLES_FILE', text, { path });
+  }
+
+  #withoutSecret<T extends Readonly<Record<'network' | 'table' | 'key', string>>>(entry: T): T {
+    const isSecret = this.#secretTables.has(`${entry.network}/${entry.table}`);
+    return isSecret ? { ...entry, key: '(hidden)' } : entry;
   }
 }
 

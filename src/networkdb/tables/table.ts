@@ -74,6 +74,13 @@ export interface TableOptions {
    */
   readonly cache?: boolean | undefined;
   /**
+   * Whether this node's warnings may name the table's keys. Turn it off if the keys are secrets, such as session ids.
+   * That then holds for all handles of the table. An error that a call throws still names its key.
+   *
+   * @defaultValue true
+   */
+  readonly logKeys?: boolean | undefined;
+  /**
    * Called on every read of a value that the codec cannot decode. This handle treats such a value as
    * absent. If the callback throws or rejects, the node raises `WARN_LISTENER`.
    *
@@ -133,6 +140,7 @@ const OPTION_RULES = {
   lifetime: ANY,
   ttlMs: TTL,
   cache: FLAG,
+  logKeys: FLAG,
   onUnreadable: FUNCTION,
 };
 
@@ -185,6 +193,7 @@ export class Table<T> {
     this.#space = spaceOf(network, lifetime, ttlMs !== undefined);
     this.#ttlMs = ttlMs;
     this.#isCached = cache;
+    if (options.logKeys === false) parts.state.warn.hideKeysOf(network, name);
     this.#writers = writers;
     this.#onUnreadable = onUnreadable;
     const tell =
@@ -363,19 +372,16 @@ export class Table<T> {
   /**
    * Calls a listener with each change that {@link Table.watch} would yield, beginning with the existing entries. The
    * next call does not wait for a promise that the listener returns. If it throws or rejects, the node raises
-   * `WARN_LISTENER`, and the subscription goes on. An overflow raises `WARN_LIMIT` and ends it, unless `overflow` is
-   * `'resync'`.
+   * `WARN_LISTENER`, and the subscription goes on.
+   *
+   * `overflow` is `'resync'` by default: after a burst that exceeds `buffer`, the listener gets `{ kind: 'resync' }` and
+   * then the current entries. The node also raises `WARN_LIMIT`, unless you have passed that value yourself.
    *
    * @throws StateError `ERR_ARGUMENT_INVALID`, `ERR_CLOSED`
    */
   subscribe(
-    listener: (change: Exclude<Change<T>, { kind: 'resync' }>) => unknown,
-    options?: TableWatchOptions & { readonly overflow?: 'end' | undefined; readonly batch?: never },
-  ): Subscription;
-  /** With `overflow: 'resync'`, the listener also gets `{ kind: 'resync' }`. */
-  subscribe(
     listener: (change: Change<T>) => unknown,
-    options: TableWatchOptions & { readonly batch?: never },
+    options?: TableWatchOptions & { readonly batch?: never },
   ): Subscription;
   /** With `batch`, the listener gets arrays of changes. */
   subscribe(
@@ -384,12 +390,20 @@ export class Table<T> {
   ): Subscription;
   subscribe(listener: (change: never) => unknown, options: TableWatchOptions = {}): Subscription {
     checkWait(options);
-    const overflow = () => ({
-      text: `a subscription to the table ${this.name} has ended, because more changes came at once than its buffer holds; raise buffer, or pass overflow: 'resync'`,
-      fields: { network: networkOf(this.#space), table: this.name },
-    });
-    const source = { watch: () => this.watch(options) as Watch<never>, resumes: false, overflow };
-    return subscribe(this.#parts.state, source, listener, options.signal);
+    const { overflow = 'resync', signal } = options;
+    const outcome = overflow === 'end' ? 'has ended' : 'starts over';
+    const isResync = (item: Change<T> | readonly Change<T>[]): boolean =>
+      'kind' in item ? item.kind === 'resync' : item.some(isResync);
+    const source = {
+      watch: () => this.watch({ ...options, overflow }) as Watch<never>,
+      resumes: false,
+      showsOverflow: options.overflow === undefined ? isResync : undefined,
+      overflow: () => ({
+        text: `a subscription to the table ${this.name} ${outcome}, because more changes came at once than its buffer holds; raise buffer, or pass overflow: 'resync' and handle that change`,
+        fields: { network: networkOf(this.#space), table: this.name },
+      }),
+    };
+    return subscribe(this.#parts.state, source, listener, signal);
   }
 
   /**

@@ -21,7 +21,7 @@ import type { Channels } from './channels.ts';
 import type { Destination } from './senders.ts';
 import { allTopicsKey, channelKey, topicKey } from './watch-keys.ts';
 
-type Context = Uses<'attachments' | 'clock' | 'counters' | 'life' | 'logger' | 'warn'>;
+type Context = Uses<'attachments' | 'clock' | 'counters' | 'life' | 'warn'>;
 
 /** What a channel handle uses of its node. */
 interface ChannelParts {
@@ -142,8 +142,9 @@ export class Channel<T> {
   }
 
   /**
-   * Yields future messages. A channel's first watch right after `joinNetwork()` also gets those that arrived
-   * during the join. Messages that the codec cannot decode are skipped and counted as `channels.unreadable`.
+   * Yields future messages. The watches that are opened together right after `joinNetwork()` also get those that
+   * arrived during the join. A message that the codec cannot decode is skipped, raises `WARN_USAGE`, and is counted as
+   * `channels.unreadable`.
    * Without a codec, messages share buffers of up to 64 KiB, so copy any that you keep.
    *
    * A slow reader makes the senders of this channel wait. The watch fails if it is not read for 10 s while a
@@ -205,10 +206,11 @@ export class Channel<T> {
     try {
       return { from, message: decodeMessage(this.#codec, bytes), topics: batch.topics };
     } catch (error) {
-      const { counters, logger } = this.#parts.state;
+      const { counters, warn } = this.#parts.state;
       const fields = { network: this.#lane.network, channel: this.name, from, error };
       counters.add('channels.unreadable');
-      logger.warn(fields, 'channels: a message could not be read');
+      const text = `a message on the channel ${this.name} was skipped, because its codec could not read it: open the channel with the same codec on every member`;
+      warn.usage(text, fields);
       return SKIPPED;
     }
   };

@@ -52,8 +52,7 @@ export class Readers {
       if (watched.feeds.size === 0) this.#watched.delete(lane.key);
       onEnd();
     };
-    // Only a channel's first watch finds any.
-    for (const arrival of this.early.take(lane)) this.#push(watched, arrival);
+    this.#replayEarly(lane, watched, feed);
     return feed;
   }
 
@@ -72,6 +71,8 @@ export class Readers {
       if (batch.isDirect) this.#losses.notRead(from);
       return;
     }
+    // A watch that is opened from now on lacks this batch, so the early ones would be followed by a gap.
+    watched.early = null;
     this.#push(watched, arrival);
     if (watched.full.size === 0) return;
     if (pause === undefined) {
@@ -108,6 +109,22 @@ export class Readers {
   /** Ends every feed. */
   stop(): void {
     for (const { feeds } of this.#watched.values()) for (const feed of feeds) feed.end();
+  }
+
+  /** Gives what arrived during the join to a channel's first watch, and to those that are opened in the same turn. */
+  #replayEarly(lane: LaneId, watched: WatchedChannel, feed: ChannelFeed<unknown>): void {
+    const taken = this.early.take(lane);
+    if (taken.length > 0) {
+      watched.early = taken;
+      this.#state.life.after(0, () => (watched.early = null));
+    }
+    for (const arrival of watched.early ?? []) {
+      const readers = watched.readersOf(arrival.batch, arrival.from === this.#state.localName);
+      if (!readers.includes(feed)) continue;
+      arrival.readerCount += 1;
+      feed.push(arrival);
+      if (watched.pushed(feed)) this.passes.noteFull(feed);
+    }
   }
 
   #push(watched: WatchedChannel, arrival: Arrival): void {

@@ -1,6 +1,6 @@
 import type { MessageBatch } from '../../../codec/index.ts';
 import type { Waiter } from '../../../runtime/index.ts';
-import type { ChannelFeed } from './channel-feed.ts';
+import type { Arrival, ChannelFeed } from './channel-feed.ts';
 
 type AnyFeed = ChannelFeed<unknown>;
 
@@ -13,6 +13,8 @@ export class WatchedChannel {
   readonly paused: Map<string, () => void> = new Map();
   /** This node's own calls that wait for room. */
   readonly waiters: Set<Waiter<boolean>> = new Set();
+  /** What arrived during the join, for as long as new watches still get it. */
+  early: readonly Arrival[] | null = null;
   readonly #ofAllTopics = new Set<AnyFeed>();
   readonly #byTopic = new Map<string, Set<AnyFeed>>();
   /** Has all feeds with unread messages, and some that have caught up since. */

@@ -8,7 +8,7 @@ import type { Watch } from './watch.ts';
 export interface Subscription extends Disposable, AsyncDisposable {
   /**
    * Resolves when the listener is sure to get what happens from then on. Only a channel with `route: 'watchers'` needs
-   * time for that, and rejects with `ERR_CLOSED` if the node closes first.
+   * time for that, and rejects with `ERR_CLOSED` if the node closes first. It does not wait for a table's existing entries.
    */
   readonly ready: Promise<void>;
   /** Stops calling the listener, at once. Never throws, and may be called twice. */
@@ -20,6 +20,8 @@ export interface Subscribed<T> {
   readonly watch: () => Watch<T> & { readonly ready?: Promise<void> };
   /** Whether a new watch can take the place of one that has overflowed. A table's would repeat its entries. */
   readonly resumes: boolean;
+  /** Whether an item says that the watch has overflowed and started over, so that the warning is due. */
+  readonly showsOverflow?: ((item: T) => boolean) | undefined;
   /** The warning for a watch that has overflowed. */
   readonly overflow: () => { readonly text: string; readonly fields: LogFields };
 }
@@ -36,13 +38,19 @@ export function subscribe<T>(
   let watch = source.watch();
   let isClosed = false;
   const isOver = (): boolean => isClosed || signal?.aborted === true;
+  const warnOfOverflow = (): void => {
+    const { text, fields } = source.overflow();
+    warn.featureLimit(text, fields);
+  };
   const read = async (): Promise<void> => {
     try {
-      for await (const item of watch) if (!isOver()) call(item);
+      for await (const item of watch) {
+        if (source.showsOverflow?.(item) === true) warnOfOverflow();
+        if (!isOver()) call(item);
+      }
     } catch (error) {
       if (isOver() || !(error instanceof GossipError)) return;
-      const { text, fields } = source.overflow();
-      warn.featureLimit(text, fields);
+      warnOfOverflow();
       if (!source.resumes || isOver()) return;
       watch = source.watch();
       return read();
