@@ -2,7 +2,7 @@ import type { SessionData } from 'express-session';
 
 import type { Network, Table } from '../networkdb/index.ts';
 import { utf8 } from '../networkdb/index.ts';
-import { StateError } from '../runtime/index.ts';
+import { GossipError, StateError } from '../runtime/index.ts';
 
 /*
  * What a store keeps in tables, and so in tables files and exports. `test/golden/sessions-*.txt` are samples.
@@ -27,7 +27,7 @@ export type SessionTables = Readonly<Record<'live' | 'ended' | 'unseen', Table<s
 
 export function openTables(network: Network, name: string): SessionTables {
   const open = (table: string): Table<string> =>
-    network.table(table, utf8(), { lifetime: 'network', ttlMs: ENDED_MS });
+    network.table(table, utf8(), { lifetime: 'network', ttlMs: ENDED_MS, logKeys: false });
   return { live: open(name), ended: open(`${name}:ended`), unseen: open(`${name}:unseen`) };
 }
 
@@ -38,6 +38,16 @@ export function keyOf(id: string): string {
 
 export function idOf(key: string): string {
   return decodeURIComponent(key);
+}
+
+/** A table's errors name their key. Applications log errors and show them to users, and a session's id is a secret. */
+export function withoutId(error: unknown): unknown {
+  if (!(error instanceof GossipError)) return error;
+  const field = error.fields['kind'] === 'key' ? 'name' : 'key';
+  const { [field]: key, ...fields } = error.fields;
+  if (typeof key !== 'string') return error;
+  const text = error.message.replaceAll(JSON.stringify(key), '(hidden)');
+  return new StateError(error.code, `sessions: ${text}`, fields);
 }
 
 /** @throws StateError `ERR_TABLE_CODEC` if a later release wrote it; SyntaxError */

@@ -27,7 +27,8 @@ const BEAT_MS = 100;
 const STALL_SHARE = 0.75;
 /** Time that repairs get after a stall or a return. */
 const CATCH_UP_MS = 10_000;
-const MEMBERS_ASKED = 2;
+/** How many others a member asks for a session. */
+export const MEMBERS_ASKED = 2;
 const RETRY_MS = 50;
 
 /** Both sides of the questions about one store's sessions. */
@@ -76,11 +77,19 @@ export class Lookups {
     });
   }
 
-  /** Asks all of some members. Never rejects. @returns those that would serve the session */
-  async askEach(members: readonly string[], key: string, timeoutMs: number): Promise<string[]> {
+  /** Asks all of some members. Never rejects. @returns those that would serve the session, and those that know nothing of it */
+  async askEach(
+    members: readonly string[],
+    key: string,
+    timeoutMs: number,
+  ): Promise<Record<'holding' | 'lacking', string[]>> {
     const endsAt = this.#network.node.clock.now() + timeoutMs;
     const answers = await Promise.all(members.map((member) => this.#askOne(member, key, endsAt)));
-    return members.filter((_, at) => answers[at]?.text !== undefined);
+    const holding = members.filter((_, at) => answers[at]?.text !== undefined);
+    const lacking = members.filter(
+      (name, at) => answers[at]?.isEnded === false && !holding.includes(name),
+    );
+    return { holding, lacking };
   }
 
   /** The other members that are not suspected, or all if there are none. */

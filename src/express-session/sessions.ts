@@ -4,7 +4,7 @@ import { StateError } from '../runtime/index.ts';
 import type { SessionTables } from './format.ts';
 import { ENDED_MS, openTables } from './format.ts';
 import type { Copy } from './lookups.ts';
-import { Lookups } from './lookups.ts';
+import { Lookups, MEMBERS_ASKED } from './lookups.ts';
 import { UnseenLogouts } from './unseen-logouts.ts';
 
 /*
@@ -85,9 +85,10 @@ export class Sessions {
   async write(key: string, text: string, ttlMs: number): Promise<void> {
     const { live, ended } = this.#tables;
     if (ttlMs <= 0) live.delete(key, { ifPresent: true });
-    else if (!this.#isEnded(key)) live.set(key, text, { ttlMs });
+    else if (!this.#isEnded(key)) this.#set(key, text, ttlMs);
     else if (!ended.has(key)) this.#mark(key);
-    await this.#spread();
+    const missing = await this.#spread();
+    if (live.has(key)) await this.#confirmSave(key, missing);
   }
 
   /** Extends a session, unless that would gain less than `leastMs`. */
@@ -102,11 +103,11 @@ export class Sessions {
     if (!live.has(key) && !ended.has(key)) {
       // This deletes nothing. It throws for a key that no session can have, and on a node that has left.
       live.delete(key, { ifPresent: true });
-      this.#unseen.add(key, this.date + ENDED_MS);
+      if (this.#unseen.add(key, this.date) === 'marker') this.#mark(key);
       // A member may hold the session without seeing the slot: one that is full, or one of release 0.4.
       const asked = this.#lookups.askEach(this.#lookups.likelyMembers(), key, this.#waitMs);
-      const [holders] = await Promise.all([asked, this.#spread()]);
-      if (holders.length === 0 && !ended.has(key)) return;
+      const [{ holding }] = await Promise.all([asked, this.#spread()]);
+      if (holding.length === 0 && !ended.has(key)) return;
     }
     this.#mark(key);
     await this.#confirmLogout(key);
@@ -126,6 +127,29 @@ export class Sessions {
 
   #isEnded(key: string): boolean {
     return this.#tables.ended.has(key) || this.#unseen.has(key, this.date);
+  }
+
+  #set(key: string, text: string, ttlMs: number): void {
+    const { live } = this.#tables;
+    try {
+      live.set(key, text, { ttlMs });
+    } catch (error) {
+      // express-session saves after it has sent the status, so the application may never notice the error.
+      if ((error as { code?: string }).code === 'ERR_VALUE_TOO_LARGE') {
+        const problem = 'sessions: a session was not saved, because it is too large';
+        this.#network.node.warnOfLimit(problem, { table: live.name });
+      }
+      throw error;
+    }
+  }
+
+  /** A member that lacks a session asks others. It is sure to find it only if those cannot all lack it too. */
+  async #confirmSave(key: string, missing: readonly string[]): Promise<void> {
+    if (missing.length <= MEMBERS_ASKED) return;
+    const { lacking } = await this.#lookups.askEach(missing, key, CHECK_SHARE * this.#waitMs);
+    if (lacking.length <= MEMBERS_ASKED) return;
+    const text = `sessions: the session has not reached ${lacking.join(', ')}; their tables may be full`;
+    throw new StateError('ERR_TIMEOUT', text, { missing: lacking });
   }
 
   /** Writes the marker of a logout, and deletes the session. */
@@ -157,7 +181,11 @@ export class Sessions {
    */
   async #confirmLogout(key: string): Promise<void> {
     const missing = await this.#spread();
-    const members = await this.#lookups.askEach(missing, key, CHECK_SHARE * this.#waitMs);
+    const { holding: members } = await this.#lookups.askEach(
+      missing,
+      key,
+      CHECK_SHARE * this.#waitMs,
+    );
     if (members.length === 0) return;
     const text = `sessions: the logout has not reached ${members.join(', ')}, which still have the session; their tables may be full`;
     throw new StateError('ERR_TIMEOUT', text, { missing: members });

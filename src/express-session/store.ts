@@ -5,7 +5,7 @@ import { checkFields, guarded, sharedState, StateError } from '../runtime/index.
 import { Store } from './base-store.cjs';
 import type { Cookie, CookieSettings } from './cookies.ts';
 import { areSame, cookieOf, haveSameLife, leftMsOf, settingsOf, withDeadline } from './cookies.ts';
-import { idOf, keyOf, parseSession } from './format.ts';
+import { idOf, keyOf, parseSession, withoutId } from './format.ts';
 import type { Copy } from './lookups.ts';
 import { Sessions } from './sessions.ts';
 
@@ -66,10 +66,21 @@ export class SessionStore extends Store {
     this.#sessions = sessionsOf(network, name, waitMs);
   }
 
-  /** Reads a session, or null. Other members are asked if it is missing here, or if this member may lag. */
+  /**
+   * Reads a session, or null. Other members are asked if it is missing here, or if this member may lag. A session whose
+   * cookie ends with the browser is extended, because `@fastify/session` never calls `touch()`.
+   */
   get(id: string, done: Done<SessionData | null>): void {
     this.#run(done, async () => {
-      const data = sessionIn(await this.#sessions.read(keyOf(id)));
+      const key = keyOf(id);
+      const data = sessionIn(await this.#sessions.read(key));
+      if (data !== null && leftMsOf(cookieOf(data), this.#sessions.date) === undefined) {
+        try {
+          this.#extend(key, this.#ttlMs);
+        } catch {
+          // A node that is leaving can still read, but no longer write.
+        }
+      }
       return data && this.#noteLoaded(data);
     });
   }
@@ -83,7 +94,7 @@ export class SessionStore extends Store {
     return this.#noteLoaded(super.createSession(...given));
   }
 
-  /** Saves a session, unless it has been destroyed. */
+  /** Saves a session, unless it has been destroyed. It fails with `ERR_TIMEOUT` if so many members lack it that one could miss it. */
   set(id: string, data: SessionData, done?: Done): void {
     this.#run(done, () => this.#save(keyOf(id), data));
   }
@@ -104,7 +115,7 @@ export class SessionStore extends Store {
         if (latest !== null) await this.#save(key, { ...latest, cookie: cookie as never });
       } else if (stored !== undefined && haveSameLife(stored, given) && ttlMs > 0) {
         // Otherwise the session has gone, or another request has changed its life since this one loaded it.
-        this.#sessions.touch(key, ttlMs, Math.min(TOUCH_SHARE * ttlMs, MAX_TOUCH_STEP_MS));
+        this.#extend(key, ttlMs);
       }
     });
   }
@@ -143,6 +154,10 @@ export class SessionStore extends Store {
     return data;
   }
 
+  #extend(key: string, ttlMs: number): void {
+    this.#sessions.touch(key, ttlMs, Math.min(TOUCH_SHARE * ttlMs, MAX_TOUCH_STEP_MS));
+  }
+
   #save(key: string, data: SessionData): Promise<void> {
     const cookie = cookieOf(data);
     const [given, loaded] = [settingsOf(cookie), this.#loaded.get(cookie)];
@@ -172,7 +187,10 @@ export class SessionStore extends Store {
     const call = guarded(done ?? unheard, (error) =>
       node.warnOfUsage('a callback of the session store threw', { error }),
     );
-    new Promise<T>((resolve) => resolve(work())).then((result) => call(null, result), call);
+    new Promise<T>((resolve) => resolve(work())).then(
+      (result) => call(null, result),
+      (error: unknown) => call(withoutId(error)),
+    );
   }
 }
 

@@ -1,6 +1,6 @@
 import type { LocalNode, Table, TableEntry } from '../networkdb/index.ts';
 import { randomBelow } from '../runtime/index.ts';
-import { keyInSlot, slotValueOf } from './format.ts';
+import { ENDED_MS, keyInSlot, slotValueOf } from './format.ts';
 
 /*
  * Logouts of sessions that no member is known to hold. Most never existed: anybody can request /logout, and
@@ -26,6 +26,8 @@ export class UnseenLogouts {
   readonly #slotCount: number;
   /** When each logout ends, by the key of its session. The oldest come first. */
   readonly #deadlines = new Map<string, number>();
+  /** When the markers end that this member wrote in place of slots. The oldest come first. */
+  readonly #markerDeadlines: number[] = [];
 
   constructor(node: LocalNode, slots: Table<string>) {
     const { maxEntries, maxBytes } = node.limits;
@@ -41,13 +43,25 @@ export class UnseenLogouts {
     return (this.#deadlines.get(key) ?? 0) > date;
   }
 
-  add(key: string, expiresAt: number): void {
+  /**
+   * Writes a logout to a slot. At `maxBytes` only empty values pass, so the caller must then write a marker instead.
+   * Markers do not give way to newer ones, so a member allows only as many at a time as it has slots.
+   *
+   * @returns where the logout is kept
+   * @throws StateError `ERR_TABLES_FULL` beyond that
+   */
+  add(key: string, date: number): 'slot' | 'marker' {
+    const expiresAt = date + ENDED_MS;
     this.#remember(key, expiresAt);
     try {
       this.#slots.set(this.#oldSlot(), slotValueOf(key), { expiresAt });
+      return 'slot';
     } catch (error) {
-      // This member still ends the session for all, should it arrive.
       if ((error as { code?: string }).code !== 'ERR_TABLES_FULL') throw error;
+      while ((this.#markerDeadlines[0] ?? Infinity) <= date) this.#markerDeadlines.shift();
+      if (this.#markerDeadlines.length >= this.#slotCount) throw error;
+      this.#markerDeadlines.push(expiresAt);
+      return 'marker';
     }
   }
 

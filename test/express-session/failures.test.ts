@@ -1,0 +1,93 @@
+// Saves and logouts that cannot be stored: they fail, somebody is told, and nobody learns a session's id.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { inspect } from 'node:util';
+
+import { utf8 } from '../../src/index.ts';
+import type { World } from '../../src/simulator/index.ts';
+import { simulate } from '../../src/simulator/index.ts';
+import { data, DAY_MS, storesOf } from './stores.ts';
+
+const ID = 'secret-id';
+
+function warningsOf(world: World): string[] {
+  const warnings: string[] = [];
+  for (const { db } of world.nodes) db.on('warning', (warning) => warnings.push(inspect(warning)));
+  return warnings;
+}
+
+/** Each member still has room when it writes. Together they pass a `maxBytes` of 5,000. */
+async function fillBytes(world: World): Promise<void> {
+  for (const { db, name } of world.nodes)
+    db.network('web')!.table('filler', utf8()).set(name, 'x'.repeat(3_000));
+  await world.sleep(8_000);
+}
+
+test('a save that fails names no id, and one that is too large raises a warning', async () => {
+  await simulate({ nodes: 3, config: { limits: { maxBytes: 5_000 } } }, async (world) => {
+    const warnings = warningsOf(world);
+    const [a] = await storesOf(world);
+    const failure = (call: Promise<unknown>) => call.then(() => '', inspect);
+    const told = [await failure(a.set(ID, data('x'.repeat(2 ** 20))))];
+    await fillBytes(world);
+    told.push(await failure(a.set(ID, data('ada'))), await failure(a.destroy(ID.repeat(200))));
+    assert.deepEqual(
+      told.map((text) => /ERR_\w+/.exec(text)?.[0]),
+      ['ERR_VALUE_TOO_LARGE', 'ERR_TABLES_FULL', 'ERR_NAME_INVALID'],
+    );
+    assert.match(warnings.join(), /a session was not saved, because it is too large/);
+    assert.doesNotMatch([...told, ...warnings].join(), /secret-id/);
+  });
+});
+
+test('a warning about an entry of a session names no id', async () => {
+  const tables = { reapEntryMs: 4_000, reapPeriodMs: 1_000 };
+  const config = { tables, limits: { maxTombstones: 10 }, rejoin: { bootstrapIntervalMs: 2_000 } };
+  await simulate({ nodes: 2, config }, async (world) => {
+    const warnings = warningsOf(world);
+    const [a] = await storesOf(world);
+    const options = { lifetime: 'network', ttlMs: 20_000 } as const;
+    const [here, there] = world.nodes.map(({ db }) =>
+      db.network('web')!.table('sessions', utf8(), options),
+    );
+    await a.set(ID, data('ada', 20_000));
+    world.partition([['n1'], ['n2']]);
+    here!.delete(ID);
+    there!.touch(ID, { ttlMs: DAY_MS });
+    await world.sleep(10);
+    // These deletes evict the session's tombstone, so n1 doubts the session when it returns.
+    for (const key of 'abcdefghijklmno') {
+      here!.set(key, '{}');
+      here!.delete(key);
+    }
+    await world.sleep(30_000);
+    world.heal();
+    await world.sleep(20_000);
+    assert.match(warnings.join(), /WARN_ENTRY_RETURNED/);
+    assert.doesNotMatch(warnings.join(), /secret-id/);
+  });
+});
+
+test('at maxEntries, a login fails if a replica could miss it', async () => {
+  await simulate({ nodes: 4, config: { limits: { maxEntries: 5 } } }, async (world) => {
+    warningsOf(world);
+    const [a] = await storesOf(world);
+    for (let at = 0; at < 5; at += 1) await a.set(`visitor-${at}`, data('bob'));
+    await assert.rejects(a.set(ID, data('ada')), { code: 'ERR_TIMEOUT' });
+    await a.set('visitor-0', data('changed'));
+  });
+});
+
+test('at maxBytes, the logout of an unknown session is stored or fails', async () => {
+  await simulate({ nodes: 3, config: { limits: { maxBytes: 5_000 } } }, async (world) => {
+    warningsOf(world);
+    const [a, b] = await storesOf(world);
+    await fillBytes(world);
+    await a.destroy(ID);
+    const options = { lifetime: 'network', ttlMs: DAY_MS } as const;
+    assert.ok(world.node('n2').db.network('web')!.table('sessions:ended', utf8(), options).has(ID));
+    // At this limit a member has one slot, so it writes one such marker a day.
+    await assert.rejects(a.destroy('another'), { code: 'ERR_TABLES_FULL' });
+    await b.destroy('another');
+  });
+});
