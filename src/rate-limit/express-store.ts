@@ -53,6 +53,11 @@ export interface ExpressStore {
 export function expressStore(network: Network, options: ExpressStoreOptions): ExpressStore {
   checkFields('expressStore', options, ['name', 'maxKeys', 'sliding', 'limit']);
   const { limit: ownLimit, ...settings } = options;
+  // express-rate-limit only logs what `init` throws, and would then fail every request.
+  if (typeof settings.name !== 'string' || settings.name === '') {
+    const text = "expressStore: name is required, as in { name: 'api' }";
+    throw new StateError('ERR_ARGUMENT_INVALID', text, { argument: 'name' });
+  }
   if (ownLimit !== undefined && (typeof ownLimit !== 'function' || settings.sliding !== true)) {
     const text = 'expressStore: limit must be a function of the key, and needs sliding: true';
     throw new StateError('ERR_ARGUMENT_INVALID', text, { argument: 'limit' });

@@ -22,7 +22,7 @@ export interface RateLimitOptions {
   readonly maxKeys?: number;
   /**
    * Adds the hits of the previous window, weighted by how much of it lies within the last `windowMs`. A burst across a
-   * window's end then does not pass twice the limit. It doubles the memory. Count with {@link RateLimiter.consume},
+   * window's end then does not pass twice the limit at once. It doubles the memory. Count with {@link RateLimiter.consume},
    * so that refused hits do not weigh on the next window.
    *
    * @defaultValue false

@@ -135,3 +135,23 @@ test('taking back a refused request frees no place, and taking back a served one
     });
   }
 });
+
+test('a sliding limit serves evenly spaced requests that stay over half a hit per window below it', async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const limiter = await limiterOn(world.node('n1').db, SLIDING);
+    const client = async (limit: number): Promise<void> => {
+      for (let turn = 0; turn < 30 * limit; turn += 1) {
+        assert.ok(limiter.consume(limit, limit).isAllowed, `refused at a limit of ${limit}`);
+        await world.sleep(WINDOW_MS / (limit - 0.51));
+      }
+    };
+    await Promise.all([1, 2, 5].map(client));
+  });
+});
+
+test('a store without a name is refused at once, not at each request', async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const network = await world.node('n1').db.joinNetwork('web');
+    assert.throws(() => expressStore(network, {} as never), /name is required/);
+  });
+});
