@@ -136,6 +136,7 @@ export class TableEngine {
     this.returning = new ReturningOwners(state, this.bulkSync, this.comparison);
     this.unknown = new UnknownMembers(state, {
       whenMerged: (run) => this.inbound.whenMerged(run),
+      hasAnnounced: (network, member) => this.joiners.hasAnnounced(network, member),
       onKnown: (member, missed) => memberKnown(this, member, missed),
     });
     new WriteReceiver(state, this.router.outboxes, {

@@ -118,7 +118,8 @@ export function attachmentsFor(
 /**
  * Merges a peer's attachments. Each one is applied atomically.
  *
- * @returns a generator that yields the bytes of each step, and returns the sender and whether it wants an answer
+ * @returns a generator that yields the bytes of each step, and returns the sender and whether it wants an answer,
+ * or null unless the message is a question or an answer
  * @throws CodecError on malformed bytes; earlier entries stay applied
  */
 export function* mergePushPull(
@@ -153,7 +154,7 @@ export function* mergePushPull(
   for (const node of changed) {
     yield encodedPeer(state, node).length;
   }
-  return { sender: step.value.node, isQuestion };
+  return type === GOSSIP_TYPE.pushPull ? null : { sender: step.value.node, isQuestion };
 }
 
 function encodedOwn({ attachments, clock, localName }: Context): Uint8Array {

@@ -11,10 +11,14 @@ import { attachmentsFor } from './attachment-exchange.ts';
  * node may have missed: in a partition, during a freeze, or because the member started elsewhere. So each member that
  * is newly listed, or listed again, counts as unknown until one of these happens:
  *
- *   it is new, and ready on all our networks    nothing is left to ask; an ordinary join ends here
+ *   it is ready on all our networks, and one    nothing is left to ask; an ordinary join ends here
+ *   of us has just joined them
  *   it answers our question, or asks us         both packets carry all attachments of their sender
- *   a push/pull with it has ended               tried if the packet gets no answer; it also makes the member list us
+ *   our push/pull with it has ended             tried if the packet gets no answer; it also makes the member list us
  *   a push/pull with a third member has ended   tried if the member stays silent although it is no suspect
+ *
+ * A push/pull that the member started is not enough. It may have waited while this node was frozen, so its news can be
+ * old, and the member may never have read our reply.
  *
  * Meanwhile a flush for all members waits for it. If it turns out to be on a network where a message was published
  * without it, the message is reported as lost.
@@ -37,6 +41,8 @@ type Context = Uses<
 export interface UnknownMembersHooks {
   /** Calls back once the attachments that have arrived are merged. */
   readonly whenMerged: (run: () => void) => void;
+  /** Whether a member has told this node of its join when it began. */
+  readonly hasAnnounced: (network: string, member: string) => boolean;
   /** A member is no longer unknown. `missed` are its networks on which a message was published without it. */
   readonly onKnown: (member: string, missed: readonly string[]) => void;
 }
@@ -176,11 +182,24 @@ export class UnknownMembers {
     this.#plan(Math.max(nextAt, now + STEP_MS));
   }
 
-  /** If the member is on further networks, it misses this node there. It then asks, and its question names them. */
-  #isNeedless(member: string, { isBack }: Unknown): boolean {
+  /**
+   * A join makes both sides known to each other. Two members that were ready before they met have no such proof, even
+   * if a third has told us the member's networks: the gossip about this node may have missed it.
+   *
+   * If the member is on further networks, it misses this node there. It then asks, and its question names them.
+   */
+  #isNeedless(member: string, { isBack, listedAt }: Unknown): boolean {
     const { attachments, life, nodes } = this.#state;
     if (life.hasLeft || !nodes.isActive(member)) return true;
-    return !isBack && attachments.joinedNetworks().every((it) => attachments.isReady(it, member));
+    const haveMetInJoin = (network: string): boolean =>
+      this.#hooks.hasAnnounced(network, member) ||
+      (attachments.joined(network)?.readyAt ?? Infinity) >= listedAt;
+    return (
+      !isBack &&
+      attachments
+        .joinedNetworks()
+        .every((it) => attachments.isReady(it, member) && haveMetInJoin(it))
+    );
   }
 
   #send(member: string, type: Parameters<typeof attachmentsFor>[2]): void {

@@ -221,3 +221,29 @@ test('a write that a returning owner has flushed can be read on its holders', as
     assert.equal(endpointsOf(reader).get('new'), 'x');
   });
 });
+
+test('a member that wakes to join requests that were given up makes itself known to their senders', async () => {
+  for (const seed of [2, 4]) {
+    await simulate({ seed, nodes: 2 }, async (world) => {
+      const [first, frozen] = world.nodes as [SimNode, SimNode];
+      const [, network] = await joinAll(world);
+      const start = async (seeds: readonly SimNode[]): Promise<[SimNode, Network]> => {
+        const node = await world.spawn({ join: false });
+        await node.db.join(seeds.map(({ host }) => host));
+        return [node, await node.db.joinNetwork(network!.name)];
+      };
+      const wakesAt = world.now + 60_000;
+      frozen.pause(60_000);
+      await world.sleep(8_000);
+      const [second] = await start([first, frozen]);
+      // Nobody who stays remembers the frozen member, so nobody accuses it, and it has nothing to refute.
+      await first.stop();
+      await world.sleep(wakesAt - world.now - 22_000);
+      const [third, ofThird] = await start([second, frozen]);
+      const [fourth, ofFourth] = await start([second, third, frozen]);
+      await world.sleep(wakesAt - world.now + 1_000);
+      assert.ok(network!.peers().includes(fourth.name));
+      for (const each of [ofThird, ofFourth]) assert.ok(each.peers().includes(frozen.name));
+    });
+  }
+});
