@@ -78,8 +78,10 @@ export class StreamServer {
       const { code } = error;
       stream.stopReading();
       const isRoutine = code === 'ERR_REPLAYED' && asksForTime(codec.request.nonce);
-      if (!isRoutine) counters.add(`streams.rejected.${code}`);
-      clusterKeys.refused('streams', connection.remote, new Refusal(code, () => error));
+      if (!isRoutine) {
+        counters.add(`streams.rejected.${code}`);
+        clusterKeys.refused('streams', connection.remote, new Refusal(code, () => error));
+      }
       const reply = { type: 'error', reason: REASONS[code] ?? 'malformed', text: code } as const;
       for (const chunk of codec.refuse(reply)) connection.write(chunk);
       connection.end();
