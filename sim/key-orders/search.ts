@@ -3,6 +3,8 @@ import {
   awaitedKey,
   includesKey,
   isRevoked,
+  isSendable,
+  primaryKey,
   usableKeys,
 } from '../../src/memberlist/key-state/member-keys.ts';
 import { retirementKey } from '../../src/memberlist/key-state/on-rotation.ts';
@@ -48,8 +50,8 @@ export interface Findings {
   readonly states: number;
   /** States in which all members have taken step 3, and the thief has got a rotated key. */
   readonly thefts: number;
-  /** States that break an invariant in a way that "Exceptions" in `docs/keys.md` describes. */
-  readonly excepted: number;
+  /** States after step 3 in which the thief keeps a key, and which "Check each step" in `docs/keys.md` rejects. */
+  readonly unfinished: number;
   /** Those with the fewest events first. The search does not go on from a state that fails. */
   readonly failures: readonly Failure[];
 }
@@ -65,7 +67,7 @@ type Event = readonly [name: string, act: (model: Model) => unknown];
 export function searchKeyOrders({ depth, members, rules, way }: Search): Findings {
   const seen = new Set<string>();
   const failures: Failure[] = [];
-  let [excepted, thefts] = [0, 0];
+  let [unfinished, thefts] = [0, 0];
 
   const visit = (from: Visit, [name, act]: Event): Visit[] => {
     const events = [...from.events, name];
@@ -79,7 +81,7 @@ export function searchKeyOrders({ depth, members, rules, way }: Search): Finding
       if (model.finishedStep === 3 && model.stolen.length > 1) thefts += 1;
       latest = model.copy();
       calm(latest);
-      if (checkAtRest(latest) === 'excepted') excepted += 1;
+      if (checkAtRest(latest) === 'unfinished') unfinished += 1;
       return [{ model, events }];
     } catch (error) {
       if (!(error instanceof Violation)) throw error;
@@ -96,18 +98,16 @@ export function searchKeyOrders({ depth, members, rules, way }: Search): Finding
     if (used < depth)
       layer = layer.flatMap((from) => eventsIn(from.model).flatMap((event) => visit(from, event)));
   }
-  return { states: seen.size, thefts, excepted, failures };
+  return { states: seen.size, thefts, unfinished, failures };
 }
 
 /** Checks invariants 3 and 4, that rotations end, and that a revocation which one member remembers holds at all. */
-function checkAtRest(model: Model): 'holds' | 'excepted' {
+function checkAtRest(model: Model): 'holds' | 'unfinished' {
   const { finishedStep, indexes, stolen } = model;
   const isHalfDone = indexes.some((at) => model.stepOf(at) > finishedStep);
   const all = indexes.map((at) => model.keysOf(at));
-  if (!indexes.every((a) => indexes.every((b) => model.canTalk(a, b)))) {
-    if (isHalfDone && finishedStep === 1 && all.some((keys) => keys.isByHand)) return 'excepted';
+  if (!indexes.every((a) => indexes.every((b) => model.canTalk(a, b))))
     throw new Violation('the members cannot talk');
-  }
   // A rotation may wait for the operator: in the middle of a step, and between `keyring.use()` and `remove()`.
   const isByHand = all.some((keys) => keys.isByHand);
   if (!isHalfDone && !isByHand && all.some(({ state }) => isUnderWay(state)))
@@ -119,7 +119,9 @@ function checkAtRest(model: Model): 'holds' | 'excepted' {
   }
   if (finishedStep < 3 || !all.flatMap(usableKeys).some((key) => includesKey(stolen, key)))
     return 'holds';
-  if (model.isTheftForgotten) return 'excepted';
+  // The operator's check fails here, because it demands that the members encrypt with the new key itself.
+  const isRotated = all.every((keys) => isSendable(keys, primaryKey(keys)));
+  if (model.isTheftForgotten && isRotated) return 'unfinished';
   throw new Violation('a key of the thief is in use after step 3');
 }
 

@@ -24,11 +24,13 @@ export interface KeyChange {
   readonly readings: readonly Reading[];
   /** Whether the members have several keys from their operator, and not all have the same list. */
   readonly isHalfDone: boolean;
+  /** Whether the members have yet to give up a rotated key that a removed key could have fetched. */
+  readonly isRetirementDue: boolean;
   /** What the operator should do next, in one line for each reading. */
   readonly next: readonly string[];
 }
 
-/** @param silent - the names of running members that did not answer */
+/** @param silent - the names of the members that did not answer, or have failed and may return */
 export function readKeyChange(members: readonly Answered[], silent: readonly string[]): KeyChange {
   const lists = members.flatMap(({ status }) => (status.given === null ? [] : [status.given]));
   const keys = [...new Set(lists.flat())].sort();
@@ -48,7 +50,7 @@ export function readKeyChange(members: readonly Answered[], silent: readonly str
           const oldKey = keys.find((key) => key !== reading.newKey) ?? '';
           return `next${condition}: ${adviceFor(reading, oldKey, unknown)}`;
         });
-  return { readings, isHalfDone, next };
+  return { readings, isHalfDone, isRetirementDue: isRetirementDue(members), next };
 }
 
 /** The advice for an operator who may believe that the keys which admit are out of use. */
@@ -66,7 +68,8 @@ function adviceFor({ newKey, steps }: Reading, oldKey: string, unknown: readonly
   const late = [...steps].flatMap(([name, step]) => (step === reached ? name : []));
   const actions = [`add ${newKey}`, `make ${newKey} the first key`, `remove ${oldKey}`];
   const action = `step ${reached + 1}, ${actions[reached] ?? ''}`;
-  if (late.length + unknown.length < steps.size) return `finish ${action}, on ${listed(late)}`;
+  const isAnyAhead = [...steps.values()].some((step) => step !== null && step > reached);
+  if (isAnyAhead) return `finish ${action}, on ${listed(late)}`;
   if (unknown.length === 0) return `take ${action}, on all members`;
   return `make sure that step ${reached} is done on ${listed(unknown)}; then take ${action}`;
 }
@@ -81,10 +84,19 @@ function adviceOutsideChange(
   if (keys.length > 2)
     return `the members were given ${keys.length} keys; put the one to keep first on all members, and then remove the others`;
   if (unknown.length > 0) return `check the keys of ${listed(unknown)}, which did not report them`;
-  const admitting = members.flatMap(({ status }) => status.admits ?? []);
-  if (members.some(({ status }) => status.exposedTo.some((key) => !admitting.includes(key))))
+  if (isRetirementDue(members))
     return 'wait half a minute, in which the members give up that key, and check again';
+  // A member that restarts for step 3 forgets that the old key could fetch the rotated one, and may have told nobody.
+  // So only the operator's own key in use proves that a change has worked.
+  const [own] = keys;
+  if (own !== undefined && members.some(({ status }) => status.keys[0]?.fingerprint !== own))
+    return `nothing, unless you have just taken step 3: the members should then encrypt with ${own} and not with a rotated key, so change the key once more; ${AFTER_A_LEAK}`;
   return `nothing, no change of key is under way; ${AFTER_A_LEAK}`;
+}
+
+function isRetirementDue(members: readonly Answered[]): boolean {
+  const admitting = members.flatMap(({ status }) => status.admits ?? []);
+  return members.some(({ status }) => status.exposedTo.some((key) => !admitting.includes(key)));
 }
 
 function listed(names: readonly string[]): string {

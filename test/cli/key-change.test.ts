@@ -45,24 +45,52 @@ test('keys and status say what admits until the old key is worthless', async () 
   await shop.settle(shop.node(1).db.rotateKey());
   await shop.add({ encryption: { keys: [NEW] } });
   await shop.sleep(5_000);
-  const ask = async (command: string): Promise<string> => {
-    const args = [command, '--seed', shop.node(3).host, '--key-file', '-'];
-    return (await runCommand(shop, args, { piped: NEW })).output;
-  };
+  const run = (command: string) =>
+    runCommand(shop, [command, '--seed', shop.node(3).host, '--key-file', '-'], { piped: NEW });
+  const ask = async (command: string): Promise<string> => (await run(command)).output;
   for (const command of ['keys', 'status']) {
     assert.match(await ask(command), new RegExp(`can join with .*${OLD_NAME} \\(at d1, d2\\)`));
   }
   for (const { db } of shop.dbs.slice(0, 2)) await shop.settle(db.leave().then(() => db.close()));
-  assert.match(
-    await ask('keys'),
-    new RegExp(`${OLD_NAME} no longer admits, but could have fetched`),
-  );
+  const waiting = await run('keys');
+  assert.match(waiting.output, new RegExp(`${OLD_NAME} no longer admits, but could have fetched`));
+  assert.equal(waiting.exitCode, 1);
   await shop.sleep(10_000);
   assert.match(
     await ask('keys'),
-    new RegExp(`^d3 +${NEW_NAME} +-\\na process can join with ${NEW_NAME}\\nnext: nothing`, 'm'),
+    new RegExp(
+      `^d3 +${NEW_NAME} +-\\na process can join with ${NEW_NAME}\\nnext: nothing, no change`,
+      'm',
+    ),
   );
   assert.doesNotMatch(await ask('status'), /keys:/);
+});
+
+test('keys does not call a change finished while a rotated key encrypts', async () => {
+  const shop = await Shop.of(1);
+  await shop.settle(shop.node(1).db.rotateKey());
+  const { output } = await shop.run(['keys']);
+  assert.match(output, new RegExp(`just taken step 3: .* encrypt with ${OLD_NAME} .* once more`));
+});
+
+test('keys exits with 1 and names a member that is silent, also after it has failed', async () => {
+  const shop = await Shop.of(2);
+  await shop.kill(2);
+  for (const waitMs of [0, 30_000]) {
+    await shop.sleep(waitMs);
+    const { exitCode, output } = await shop.run(['keys']);
+    assert.match(output, /^next: check the keys of d2/m);
+    assert.equal(exitCode, 1);
+  }
+});
+
+test('a command that learns the time from a member leaves no warning in its log', async () => {
+  const warnings: unknown[] = [];
+  const ignore = (): void => undefined;
+  const warn = (...line: unknown[]): void => void warnings.push(line);
+  const shop = await Shop.of(1, { logger: { debug: ignore, info: ignore, warn, error: warn } });
+  assert.equal((await shop.run(['keys'])).exitCode, 0);
+  assert.deepEqual(warnings, []);
 });
 
 test('rotate-key says that the old key still admits, and what cures a leak', async () => {

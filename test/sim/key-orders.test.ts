@@ -104,3 +104,20 @@ test('a member that has called use catches up with a rotation that it missed', (
   calm(model);
   assert.equal(model.canTalk(0, 1), true);
 });
+
+test('a member that has called use only decrypts with the keys of rotations that it missed at step 1', () => {
+  const model = afterSteps('keyring', 1);
+  model.step(0);
+  for (const rotated of ['r1', 'r2']) {
+    model.rotate(1);
+    model.apply(1, { type: 'advance' });
+    model.apply(1, { type: 'advance' });
+    assert.equal(model.canTalk(0, 1), false);
+    calm(model);
+    assert.equal(model.canTalk(0, 1), true);
+    assert.deepEqual(named(model.keysOf(0).ring), ['new', 'old', rotated]);
+  }
+  model.step(1);
+  model.step(0);
+  assert.deepEqual(usableAt(model, 0), ['new']);
+});

@@ -1,6 +1,12 @@
 import { printable } from '../../runtime/index.ts';
 import type { Answered } from '../../survey/index.ts';
-import { answeredOf, describeAdmitting, describeRemoved, queryNotes } from '../../survey/index.ts';
+import {
+  answeredOf,
+  describeAdmitting,
+  describeRemoved,
+  isAiling,
+  queryNotes,
+} from '../../survey/index.ts';
 import type { Command } from '../command.ts';
 import { EXIT, Failure } from '../failure.ts';
 import type { Reading } from '../key-change.ts';
@@ -18,10 +24,12 @@ export const keys: Command = {
     const { options, terminal } = context;
     const survey = await context.sight.survey();
     const members = answeredOf(survey);
-    const silent = survey.members.flatMap(({ name, queryError }) =>
-      queryError === null ? [] : name,
-    );
-    const { isHalfDone, next, readings } = readKeyChange(members, silent);
+    const silent = survey.members
+      .filter(
+        (member) => member.queryError !== null || (member.status === null && isAiling(member)),
+      )
+      .map(({ name }) => name);
+    const { isHalfDone, isRetirementDue, next, readings } = readKeyChange(members, silent);
     const rows = members.map((member) => describe(member, readings));
     tellNotes(terminal, queryNotes(survey.members));
     if (rows.length === 0)
@@ -45,7 +53,8 @@ export const keys: Command = {
       terminal.tell(
         'the members do not have the same keys: a key rotation is in progress or was interrupted',
       );
-    return isSame && !isHalfDone ? EXIT.fine : EXIT.problem;
+    const isSettled = isSame && !isHalfDone && !isRetirementDue && silent.length === 0;
+    return isSettled ? EXIT.fine : EXIT.problem;
   },
 };
 

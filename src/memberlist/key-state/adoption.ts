@@ -230,7 +230,7 @@ function takeAge(keys: MemberKeys, { ageMs, primary }: KeyView, { now }: Moment)
 }
 
 /** The key that a message holds, as a list of one. It is empty if we have another key with the same fingerprint. */
-function sentKey(keys: MemberKeys, named: NamedKey | null): readonly RingKey[] {
+export function sentKey(keys: MemberKeys, named: NamedKey | null): readonly RingKey[] {
   if (named === null || named.bytes === null) return [];
   const key = { bytes: named.bytes, fingerprint: named.fingerprint };
   const held = findKey(keys, key.fingerprint) ?? key;
@@ -238,6 +238,6 @@ function sentKey(keys: MemberKeys, named: NamedKey | null): readonly RingKey[] {
 }
 
 /** The keys that we did not have. They came in a message, so they are sendable. */
-function unknownOf(keys: MemberKeys, some: readonly RingKey[]): RingKey[] {
+export function unknownOf(keys: MemberKeys, some: readonly RingKey[]): RingKey[] {
   return some.filter(({ fingerprint }) => findKey(keys, fingerprint) === undefined);
 }

@@ -33,10 +33,8 @@
  *      member still encrypts with it or awaits it.
  *   3. Members that follow the procedure in `docs/keys.md` can read each other once messages arrive again.
  *   4. When all members have taken step 3 and messages arrive, neither the old key nor any key that it could have
- *      fetched admits or decrypts.
- *
- * Invariants 3 and 4 have one exception each, which "Exceptions" in `docs/keys.md` describes: a member that misses a
- * rotation in the middle of step 2, and a rotation whose answers are all lost while members restart for step 3.
+ *      fetched admits or decrypts. The members cannot ensure that if the only one that knew of an exposure has restarted
+ *      without saving it. They then still encrypt with a rotated key, so the operator's check after step 3 fails.
  */
 
 /** The columns of the table. */

@@ -66,6 +66,17 @@ export function addToRing(keys: MemberKeys, key: RingKey): MemberKeys {
 }
 
 /**
+ * Appends a rotated key to the keyring, in place of one that was appended in this way before, so that the keyring cannot
+ * grow. The first two keys, the secret keys and the key of our own rotation stay.
+ */
+export function addFetchedToRing(keys: MemberKeys, fetched: RingKey): MemberKeys {
+  const ring = keys.ring.filter(
+    (key, at) => at < 2 || !isSendable(keys, key) || key.fingerprint === keys.state.newKey,
+  );
+  return addToRing({ ...keys, ring }, fetched);
+}
+
+/**
  * Replaces the keyring. The first wanted key becomes the primary one. The keys that stay keep their order, so the
  * second key is always the one that encrypted before.
  */

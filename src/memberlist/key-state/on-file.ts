@@ -23,6 +23,7 @@ import type { StoredKeys } from './stored-keys.ts';
  *
  *   the file has                              the member
  *   a later step of a rotation                takes the whole file, which another member has written
+ *   a revoked key as its new first key        refuses the edit, and warns
  *   another first key                         begins a rotation to that key, which revokes all other keys at its end
  *   no longer the awaited key in first place  aborts that rotation, if the key is not in use yet
  *   a new key after the first                 acts as on `keyring.add()`
@@ -56,6 +57,23 @@ export function isOutdatedFile(keys: MemberKeys, { known, read }: FileChange): b
   const first = read.ring[0] as RingKey;
   const isRotated = read.sendable.includes(first.fingerprint) && !isSameKey(first, known?.ring[0]);
   return isRotated && compareRotations(read.state, keys.state) < 0;
+}
+
+/**
+ * Returns the first key of an edit that would begin a rotation to a revoked key. Such an edit is refused, because it is
+ * most likely an earlier text of the file, and following it would hand the cluster back to a key that has leaked.
+ */
+export function revokedFirstKey(keys: MemberKeys, change: FileChange): RingKey | undefined {
+  if (compareRotations(change.read.state, keys.state) > 0) return undefined;
+  const edit = editOf(keys, change);
+  return isRevoked(keys, edit.first.fingerprint) && hasNewFirst(keys, edit)
+    ? edit.first
+    : undefined;
+}
+
+/** Keeps the keys as they are. If the operator's next list has the refused key further back, that does not install it. */
+export function refuseEdit(keys: MemberKeys, { fingerprint }: RingKey): MemberKeys {
+  return { ...keys, listed: [...new Set([...keys.listed, fingerprint])] };
 }
 
 /** Follows a change of the key file. */

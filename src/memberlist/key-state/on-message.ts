@@ -1,5 +1,5 @@
 import type { PeerView } from './adoption.ts';
-import { adopt, merge } from './adoption.ts';
+import { adopt, merge, sentKey, unknownOf } from './adoption.ts';
 import type { KeyMessage } from './key-state.ts';
 import {
   compareRotations,
@@ -22,7 +22,7 @@ import {
   primaryKey,
   roleOf,
 } from './member-keys.ts';
-import { addToRing, settle } from './moves.ts';
+import { addFetchedToRing, addToRing, allowSending, expose, settle } from './moves.ts';
 import { hurry, outbid } from './on-rotation.ts';
 import { returnToFile } from './on-start.ts';
 
@@ -86,7 +86,7 @@ export function onMessage(before: MemberKeys, heard: Heard, moment: Moment): Res
 export function onAnswer(before: MemberKeys, heard: Heard, moment: Moment): Result {
   const { message, seal } = heard;
   let keys = roleOf(before, seal) === 'spare' ? returnToFile(before, moment) : before;
-  if (!heeds(keys, heard)) return { keys };
+  if (!heeds(keys, heard)) return decryptForPeer(keys, heard);
   const adopted = takesAnswer(keys, heard, moment) ? adopt(keys, heard, moment) : null;
   const hasAdopted = adopted !== null;
   keys = adopted ?? keys;
@@ -98,6 +98,23 @@ export function onAnswer(before: MemberKeys, heard: Heard, moment: Moment): Resu
   const ours = primaryKey(keys).fingerprint;
   const isShared = message.primary.fingerprint === ours || message.other?.fingerprint === ours;
   return { keys: isShared ? merge(keys, heard, moment) : keys, hasAdopted, isShared };
+}
+
+/**
+ * Handles an answer that we do not follow. After `keyring.use()`, we may have missed a rotation of members on which the
+ * operator has yet to make that call. A thief of the old key may have chosen their key, so we only decrypt with it, as
+ * we still do with the old key. `keyring.remove()` ends both.
+ */
+function decryptForPeer(before: MemberKeys, { message, seal }: Heard): Result {
+  const { inventory, primary } = message;
+  const ours = namesOf(operatorKeys(before));
+  const isAwaited = before.isByHand && isSameKey(seal, awaitedKey(before));
+  const hasOnlyOurKeys = inventory?.own.every((name) => ours.includes(name)) === true;
+  const [rotated] = unknownOf(before, sentKey(before, primary));
+  if (!isAwaited || !hasOnlyOurKeys || rotated === undefined) return { keys: before };
+  if (isRevoked(before, rotated.fingerprint)) return { keys: before };
+  const keys = allowSending(addFetchedToRing(before, rotated), [rotated]);
+  return { keys: settle(before, expose(keys, inventory.exposedTo)), isShared: true };
 }
 
 /** A request holds no key, so it teaches us none. It can show that we are the side that must ask. */

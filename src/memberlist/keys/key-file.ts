@@ -207,8 +207,13 @@ export class KeyFile {
     }
     const known = this.#known?.keys;
     this.#known = { text, keys: read };
-    if (this.#shared.apply({ type: 'file', read, known }).isFileOutdated === true)
-      this.#isUnsaved = true;
+    const { isFileOutdated, refusedKey } = this.#shared.apply({ type: 'file', read, known });
+    if (isFileOutdated === true) this.#isUnsaved = true;
+    if (refusedKey === undefined) return true;
+    // The next edit is compared with the last one that took effect.
+    this.#known = { text, keys: known ?? read };
+    const reason = `its first key, ${refusedKey.fingerprint}, is revoked, so correct whatever wrote the file`;
+    this.#context.warn.keyFileInvalid(this.#path, fault(this.#path, reason));
     return true;
   }
 }

@@ -179,6 +179,25 @@ test('an invalid key file edit warns without revealing keys, and the current key
   await cluster.close();
 });
 
+test('an edit that puts a revoked key first is refused with a warning', async () => {
+  const cluster = new MemberCluster();
+  const files = new MemoryFiles();
+  files.set(PATH, `${A},${B}`);
+  const node = await cluster.spawn({ encryption: { keyFile: PATH } }, { files });
+  const [oldName, newName] = memberlistsOf(node).split(',');
+  const warnings: string[] = [];
+  node.member.on('warning', ({ code, message }) => warnings.push(`${code} ${message}`));
+  // Step 2, then the text of step 1 again, and earlier texts after step 3.
+  for (const keys of [[B, A], [A, B], [B], [A], [A, B], [B, A]]) {
+    files.set(PATH, keys.join());
+    cluster.runFor(15_000);
+    assert.equal(memberlistsOf(node), newName);
+    if (keys[0] === A) assert.deepEqual(keysOf(files.get(PATH)!), [B], 'a restart would use it');
+  }
+  assert.match(warnings[0] ?? '', new RegExp(`^WARN_KEY_FILE .*first key, ${oldName}, is revoked`));
+  await cluster.close();
+});
+
 /** A disk that fails every write. */
 class FullDisk extends MemoryFiles {
   override store(clock: Clock): FileStore {
