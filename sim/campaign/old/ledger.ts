@@ -2,7 +2,7 @@
  * What the users of an old cluster have done to its lasting tables, and the promises about that:
  *
  *   kept      no entry is deleted that nobody deleted
- *   deleted   no deleted entry returns, unless a member that was apart from its deleter touched it, and a warning says so
+ *   deleted   no deleted entry returns, unless its deleter may have missed a write or touch of it, and a warning says so
  *
  * No key is written again after its delete, so a key's fate does not depend on the order of the calls.
  */
@@ -24,11 +24,12 @@ export class BrokenPromise extends Error {
   }
 }
 
-/** The deletes and touches of one run. Keys are unique across tables. */
+/** The changes and deletes of one run. Keys are unique across tables. */
 export class Ledger {
-  /** By deleted key: the time from which its deleter may have missed touches. */
+  /** By deleted key: the time from which its deleter may have missed changes. */
   readonly #deleted = new Map<string, number>();
-  readonly #touchedAt = new Map<string, number>();
+  /** By key: its latest overwrite or touch. */
+  readonly #changes = new Map<string, { readonly version: string; readonly at: number }>();
   /** Keys that have returned in the one permitted way. */
   readonly #returned = new Set<string>();
   #warnedAt = -Infinity;
@@ -37,14 +38,20 @@ export class Ledger {
     return this.#deleted.has(key);
   }
 
-  /** @param apartSince - when the current fault began, or else the present time */
-  deleted(key: string, apartSince: number): void {
+  /**
+   * @param version - what the deleter held. One that started from an old file may lack changes from long before
+   * @param apartSince - when the current fault began, or else the present time
+   */
+  deleted(key: string, version: string, apartSince: number): void {
+    const isStale = (this.#changes.get(key)?.version ?? version) !== version;
+    const since = isStale ? -Infinity : apartSince - IN_FLIGHT_MS;
     this.#returned.delete(key);
-    if (!this.#deleted.has(key)) this.#deleted.set(key, apartSince - IN_FLIGHT_MS);
+    this.#deleted.set(key, Math.max(since, this.#deleted.get(key) ?? since));
   }
 
-  touched(key: string, now: number): void {
-    this.#touchedAt.set(key, now);
+  /** Notes an overwrite or a touch. */
+  changed(key: string, version: string, now: number): void {
+    this.#changes.set(key, { version, at: now });
   }
 
   /** Notes a `WARN_ENTRY_RETURNED`. */
@@ -67,10 +74,11 @@ export class Ledger {
   sawAgreed(key: string, episodeBeganAt: number): boolean {
     const apartSince = this.#deleted.get(key);
     if (apartSince === undefined || this.#returned.has(key)) return false;
-    if ((this.#touchedAt.get(key) ?? -Infinity) < apartSince)
+    const change = this.#changes.get(key);
+    if (change === undefined || change.at < apartSince)
       throw new BrokenPromise('deleted', `${key} was deleted, and has returned`);
     if (this.#warnedAt < episodeBeganAt - WARNING_MS)
-      throw new BrokenPromise('deleted', `${key} was touched, and has returned without a warning`);
+      throw new BrokenPromise('deleted', `${key} was changed, and has returned without a warning`);
     this.#returned.add(key);
     return true;
   }

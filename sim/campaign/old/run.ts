@@ -70,7 +70,7 @@ async function live(cluster: OldCluster, { settings, steps }: Plan): Promise<voi
     await EPISODES[step.kind as Episode]({ cluster, users, step });
     cluster.isHealthy = true;
     for (const key of await agree(cluster))
-      if (ledger.sawAgreed(key, beganAt)) cluster.count('old: touched entries that returned');
+      if (ledger.sawAgreed(key, beganAt)) cluster.count('old: changed entries that returned');
     cluster.faultSince = null;
   }
 }

@@ -29,8 +29,10 @@ export class Users {
     }
     // During a fault the key may have been deleted elsewhere, and a later write would rightly bring it back.
     const changed = nth([...settings.keys()], draw);
-    if (changed !== undefined && faultSince === null && !ledger.isDeleted(changed))
+    if (changed !== undefined && faultSince === null && !ledger.isDeleted(changed)) {
       settings.set(changed, `${world.now}`);
+      ledger.changed(changed, versionOf(settings, changed), world.now);
+    }
     const extended = [...sessions.keys()].find((key) => key.startsWith('long'));
     if (extended !== undefined && draw % 2 === 0) this.#touch(sessions, extended, YEAR_MS);
     settings.set(this.newKey('setting'), 'on');
@@ -68,12 +70,18 @@ export class Users {
 
   delete(table: Table<string>, key: string): void {
     const { faultSince, ledger, world } = this.#cluster;
-    ledger.deleted(key, faultSince ?? world.now);
+    ledger.deleted(key, versionOf(table, key), faultSince ?? world.now);
     table.delete(key, { ifPresent: true });
   }
 
   #touch(table: Table<string>, key: string, ttlMs: number): void {
     const { ledger, world } = this.#cluster;
-    if (table.touch(key, { ttlMs })) ledger.touched(key, world.now);
+    if (table.touch(key, { ttlMs })) ledger.changed(key, versionOf(table, key), world.now);
   }
+}
+
+/** Tells the versions of a key apart: an overwrite changes its value, and a touch its deadline. */
+function versionOf(table: Table<string>, key: string): string {
+  const entry = table.get(key, { detail: true });
+  return `${entry?.value} ${entry?.expiresAt}`;
 }

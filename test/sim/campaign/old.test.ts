@@ -21,14 +21,15 @@ test('one seed in 30 is an old cluster, but none beside earlier releases', () =>
   assert.equal(replayLine(planOf(1, OLD)), 'npm run sim -- campaign --seed 1 --seeds 1 --old');
 });
 
-test('a deleted entry may return only if it was touched apart from its deleter, and with a warning', () => {
+test('a deleted entry may return only if its deleter missed a change, and with a warning', () => {
   const ledger = new Ledger();
-  ledger.touched('early', 10_000);
-  for (const key of ['early', 'late']) ledger.deleted(key, 100_000);
-  ledger.touched('late', 110_000);
+  for (const key of ['early', 'unseen']) ledger.changed(key, 'v2', 10_000);
+  ledger.deleted('early', 'v2', 100_000);
+  for (const key of ['late', 'unseen']) ledger.deleted(key, 'v1', 100_000);
+  ledger.changed('late', 'v2', 110_000);
   assert.throws(() => ledger.sawAgreed('late', 100_000), /without a warning/);
   ledger.warned(120_000);
-  assert.equal(ledger.sawAgreed('late', 100_000), true);
+  for (const key of ['late', 'unseen']) assert.equal(ledger.sawAgreed(key, 100_000), true);
   assert.throws(() => ledger.sawAgreed('early', 100_000), /has returned$/);
 });
 
