@@ -175,8 +175,18 @@ export class TableWarnings extends Warner {
 
   // The tables file
 
-  tablesFileLocked(path: string): void {
-    const text = `another process is using the tables file ${path}, and is not a member of this node's networks: this one has read the file, and takes it over when the other has gone`;
+  tablesFileBehind(path: string): void {
+    const text = `changes wait for seconds to be saved in the tables file ${path}, and a crash would lose them: write less at once, or give the process more processor time or a faster disk`;
+    this.throttled('WARN_TABLES_FILE', text, { path });
+  }
+
+  /** @param holder - the name in the lock, if it has one */
+  tablesFileLocked(path: string, holder: string | null): void {
+    const who =
+      holder === null
+        ? 'its lock does not name it, as happens on a full volume'
+        : "is not a member of this node's networks";
+    const text = `another process is using the tables file ${path}, and ${who}: this one has read the file, and takes it over when the other has gone`;
     this.raise('WARN_TABLES_FILE', text, { path });
   }
 
@@ -189,7 +199,7 @@ export class TableWarnings extends Warner {
     const others = lines.length > 1 ? ` (and ${lines.length - 1} more)` : '';
     const text =
       `the tables file ${path}: line ${String(lines[0])}${others} is damaged and was skipped; ` +
-      `all other lines were loaded${copy === null ? '' : `. The original is in ${copy}`}`;
+      `all other lines were loaded. Damage can span several changes: unless another member has them, their writes are lost and their deletes undone${copy === null ? '' : `. The original is in ${copy}`}`;
     this.raise('WARN_TABLES_FILE', text, { path });
   }
 

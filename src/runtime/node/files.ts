@@ -130,10 +130,20 @@ async function* readLog(
       true,
     );
   } catch (error) {
-    if (systemCode(error) !== 'ENOENT') throw fileError('read', named, error);
+    if (systemCode(error) !== 'ENOENT')
+      throw fileError('read', named, await withOwner(path, error));
   } finally {
     await file?.close();
   }
+}
+
+/** Names the owner of a file that we may not open. One run as root is enough to take a file from a service. */
+async function withOwner(path: string, error: unknown): Promise<unknown> {
+  const stats = systemCode(error) === 'EACCES' ? await stat(path).catch(() => null) : null;
+  if (stats !== null && isForeign(stats))
+    (error as Error).message +=
+      `; it belongs to user ${stats.uid}: chown it to user ${String(process.getuid?.())}`;
+  return error;
 }
 
 function refuseIfOpen(stats: Stats, advice: string): void {

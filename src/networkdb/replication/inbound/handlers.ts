@@ -1,5 +1,10 @@
 import type { NetworkEvent, NodeEvent } from '../../../codec/index.ts';
-import { decodeNetworkEvent, encodeNetworkEvent, TableEventReader } from '../../../codec/index.ts';
+import {
+  decodeNetworkEvent,
+  encodeNetworkEvent,
+  TableEventReader,
+  MAX_TEXT_BYTES,
+} from '../../../codec/index.ts';
 import type { Address } from '../../../runtime/index.ts';
 import { MAX_RESIDUAL_MS } from '../../config.ts';
 import { readyMsOf } from '../../older/index.ts';
@@ -401,10 +406,11 @@ function problemOf({ options, store }: Context, event: TableEventReader): DropRe
   if (isExpiring(event.space) && !event.isDeleted && event.valueBytes < DEADLINE_BYTES)
     return 'malformed';
   if (event.valueBytes <= options.limits.maxValueBytes) return null;
-  // A delete may carry the last value. If that made us refuse it, our older value would stay for good.
-  const endsEntry =
-    event.isDeleted && store.get(event.space, event.table, event.key)?.isLive === true;
-  return endsEntry ? null : 'value';
+  // A delete may carry the last value. If that made us refuse it, our older value would stay for good, and its writer's
+  // flushes would wait for us. Only a long value, which Go clusters keep, must end an entry to be worth its memory.
+  if (!event.isDeleted) return 'value';
+  const endsEntry = store.get(event.space, event.table, event.key)?.isLive === true;
+  return endsEntry || event.valueBytes <= MAX_TEXT_BYTES ? null : 'value';
 }
 
 /** Milliseconds until the entry expires, or 0 for never. Caps the value that the peer requested. */

@@ -3,6 +3,7 @@ import { linesOf, SliceScheduler, TransportError } from '../../../runtime/index.
 import type { Uses } from '../../replica/context.ts';
 import { startOfClocks } from '../../store/clocks.ts';
 import type { StoredEntry } from '../../store/entry.ts';
+import type { Backlog } from './backlog.ts';
 import type { Change } from './changes.ts';
 import { Changes } from './changes.ts';
 import { LineSorter } from './line-sorter.ts';
@@ -32,6 +33,7 @@ export class LogContents {
   readonly #state: Context;
   readonly #file: LogFile;
   readonly #label: string;
+  readonly #backlog: Backlog;
   /** Not the node's own queue, because the last write comes after the tables have stopped. */
   readonly #slices: SliceScheduler;
   #changed = new Changes();
@@ -39,8 +41,9 @@ export class LogContents {
   /** Whether the file may end in a line that was cut short. */
   #mayBeCut = false;
 
-  constructor(state: Context, file: LogFile, label: string) {
+  constructor(state: Context, file: LogFile, label: string, backlog: Backlog) {
     this.#state = state;
+    this.#backlog = backlog;
     this.#file = file;
     this.#label = label;
     this.#slices = new SliceScheduler(state.clock);
@@ -52,10 +55,12 @@ export class LogContents {
 
   note(entry: StoredEntry): void {
     this.#changed.note(entry);
+    this.#backlog.changed();
   }
 
   /** After this, only `rewrite` makes the file whole. */
   forgetChanges(): void {
+    this.#backlog.forget();
     this.#changed = new Changes();
   }
 
@@ -93,7 +98,7 @@ export class LogContents {
     const { forgotten } = this.#state;
     const news = forgotten.takeNews();
     try {
-      await this.#appendChanges(this.#changed.pending(), news);
+      await this.#backlog.saving(() => this.#appendChanges(this.#changed.pending(), news));
     } catch (error) {
       forgotten.returnNews(news);
       throw error;
@@ -118,7 +123,9 @@ export class LogContents {
       store.lastingEntries(),
     ];
     try {
-      await this.#file.replace(this.#newFile(entries, memory, pace, confirm));
+      const replace = (): Promise<void> =>
+        this.#file.replace(this.#newFile(entries, memory, pace, confirm));
+      await (pace === null ? this.#backlog.saving(replace) : replace());
     } catch (error) {
       if (pace === null) for (const { entry } of this.#changed.pending()) covered.note(entry);
       this.#changed = covered;
@@ -179,7 +186,9 @@ export class LogContents {
       if (next === 'write') continue;
       await confirm();
       // What the old file refuses stays a change, which the next pass appends to the new one.
-      await this.#appendChanges(this.#changed.pending(), [], meanwhile).catch(() => null);
+      await this.#backlog
+        .saving(() => this.#appendChanges(this.#changed.pending(), [], meanwhile))
+        .catch(() => null);
     }
     await confirm();
   }

@@ -5,6 +5,7 @@ import type { Uses } from '../../replica/context.ts';
 import type { StoredEntry } from '../../store/entry.ts';
 import { isLasting, networkOf } from '../../store/spaces.ts';
 import type { TableWarnings } from '../../warnings.ts';
+import { Backlog } from './backlog.ts';
 import { DamagedCopy } from './damage.ts';
 import type { Pace } from './log-contents.ts';
 import { LogContents } from './log-contents.ts';
@@ -60,6 +61,7 @@ export class TablesFile {
   readonly #state: Context;
   readonly #file: LogFile;
   readonly #contents: LogContents;
+  readonly #backlog: Backlog;
   readonly #sharing: Sharing;
   /** Warnings that wait for the end of a pass. During `open`, nobody listens yet. */
   readonly #reports: ((warn: TableWarnings) => void)[] = [];
@@ -88,7 +90,15 @@ export class TablesFile {
   constructor(state: Context, files: FileStore, path: string, label: Uint8Array) {
     this.#state = state;
     this.#file = new LogFile(files, path, state.localName, state.options.trustVolume);
-    this.#contents = new LogContents(state, this.#file, new TextDecoder().decode(label));
+    this.#backlog = new Backlog(state.clock, () => {
+      if (this.#phase === 'running' && this.#obstacle === null) state.warn.tablesFileBehind(path);
+    });
+    this.#contents = new LogContents(
+      state,
+      this.#file,
+      new TextDecoder().decode(label),
+      this.#backlog,
+    );
     this.#sharing = new Sharing(state);
     const report = (warning: (warn: TableWarnings) => void): void =>
       void this.#reports.push(warning);
@@ -161,6 +171,7 @@ export class TablesFile {
   async close(): Promise<void> {
     const wasStarted = this.#phase === 'running';
     this.#phase = 'closing';
+    this.#backlog.stop();
     this.#timer?.cancel();
     await this.#pass;
     if (wasStarted || this.#contents.changeCount > 0) await this.#saveOrWarn();
@@ -242,7 +253,8 @@ export class TablesFile {
     this.#report();
     if (obstacle === 'locked') this.#sharing.found(this.#file.holder, false);
     const { isUnserved } = this.#sharing;
-    if (isUnserved && !this.#hasWarnedOfLock) warn.tablesFileLocked(this.#file.path);
+    if (isUnserved && !this.#hasWarnedOfLock)
+      warn.tablesFileLocked(this.#file.path, this.#file.holder);
     this.#hasWarnedOfLock = isUnserved;
     const isFailing = isUnserved || obstacle instanceof Error;
     this.onOutcome?.(this.#file.path, isFailing ? reasonOf(obstacle) : null);

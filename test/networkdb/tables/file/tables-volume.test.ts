@@ -12,6 +12,7 @@ import {
   LogReader,
 } from '../../../../src/networkdb/tables/file/tables-file-text.ts';
 import { spaceOf } from '../../../../src/networkdb/store/spaces.ts';
+import type { Clock, FileStore } from '../../../../src/runtime/index.ts';
 import { randomBelow, SeededRandom } from '../../../../src/runtime/index.ts';
 import type { World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
@@ -262,5 +263,34 @@ test('an older value does not return when shrinking has removed the line that re
     await world.sleep(1_000);
     assert.deepEqual([...found], ['newer', undefined]);
     assert.equal(read(files.get(PATH)).values.get('a'), null);
+  });
+});
+
+test('a node warns when changes wait for seconds to be saved, but not under steady writes or after a freeze', async () => {
+  let delayMs = 300;
+  class SlowVolume extends SmallVolume {
+    override store(clock: Clock): FileStore {
+      const store = super.store(clock);
+      return {
+        ...store,
+        append: (...call) => void clock.schedule(delayMs, () => store.append(...call)),
+      };
+    }
+  }
+  await simulate({ seed: 1, nodes: 0 }, async (world) => {
+    const { node, table, warnings } = await start(world, new SlowVolume());
+    for (let at = 0; at < 100; at += 1) {
+      table.set(`k${at}`, 'v');
+      await world.sleep(100);
+    }
+    node.pause(10_000);
+    await world.sleep(15_000);
+    assert.equal(warnings.join(), '');
+    delayMs = 6_000;
+    table.set('late', 'v');
+    await world.sleep(3_100);
+    assert.match(warnings.join(), /changes wait for seconds/);
+    await world.sleep(120_000);
+    assert.equal(warnings.length, 1);
   });
 });
