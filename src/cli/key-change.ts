@@ -30,7 +30,7 @@ export interface KeyChange {
   readonly next: readonly string[];
 }
 
-/** @param silent - the names of the members that did not answer, or have failed and may return */
+/** @param silent - the members and seeds whose keys could not be checked */
 export function readKeyChange(members: readonly Answered[], silent: readonly string[]): KeyChange {
   const lists = members.flatMap(({ status }) => (status.given === null ? [] : [status.given]));
   const keys = [...new Set(lists.flat())].sort();
@@ -51,6 +51,16 @@ export function readKeyChange(members: readonly Answered[], silent: readonly str
           return `next${condition}: ${adviceFor(reading, oldKey, unknown)}`;
         });
   return { readings, isHalfDone, isRetirementDue: isRetirementDue(members), next };
+}
+
+/** Whether step 2 in a key file still waits: a member has put a new key first, but only decrypts with it so far. */
+export function isWaitingForKey(members: readonly Answered[]): boolean {
+  return members.some(({ status: { added, given, keys } }) =>
+    keys.some(
+      ({ fingerprint, isPrimary }) =>
+        !isPrimary && fingerprint === given?.[0] && added.includes(fingerprint),
+    ),
+  );
 }
 
 /** The advice for an operator who may believe that the keys which admit are out of use. */

@@ -93,6 +93,28 @@ test('a command that learns the time from a member leaves no warning in its log'
   assert.deepEqual(warnings, []);
 });
 
+test('keys exits with 1 and names a seed that refuses its key', async () => {
+  const shop = await Shop.of(1);
+  const { host } = await shop.spawnDb({ encryption: { keys: [NEW] } });
+  const { exitCode, output } = await shop.run(['keys', '--seed', `${shop.node(1).host},${host}`]);
+  assert.ok(output.includes(`next: check the keys of ${host}`), output);
+  assert.equal(exitCode, 1);
+});
+
+test('rotate-key refuses while step 2 in a key file waits for a member', async () => {
+  const shop = await Shop.of(1);
+  const files = new MemoryFiles();
+  files.set('/keys', KEY);
+  const host = '10.0.7.7';
+  const runtime = createMemoryRuntime({ network: shop.network, host, seed: 9, files });
+  await shop.add({ bindAddress: host, runtime, encryption: { keyFile: '/keys' } });
+  files.set('/keys', `${NEW},${KEY}`);
+  await shop.sleep(3_000);
+  const { exitCode, told } = await shop.run(['rotate-key']);
+  assert.match(told.join(), /in the middle of a change of key/);
+  assert.equal(exitCode, 1);
+});
+
 test('rotate-key says that the old key still admits, and what cures a leak', async () => {
   const shop = await Shop.of(1);
   const { output } = await shop.run(['rotate-key']);

@@ -1,5 +1,5 @@
-import { printable } from '../../runtime/index.ts';
-import type { Answered } from '../../survey/index.ts';
+import { formatAddress, printable } from '../../runtime/index.ts';
+import type { Answered, Survey } from '../../survey/index.ts';
 import {
   answeredOf,
   describeAdmitting,
@@ -24,11 +24,7 @@ export const keys: Command = {
     const { options, terminal } = context;
     const survey = await context.sight.survey();
     const members = answeredOf(survey);
-    const silent = survey.members
-      .filter(
-        (member) => member.queryError !== null || (member.status === null && isAiling(member)),
-      )
-      .map(({ name }) => name);
+    const silent = uncheckedOf(survey);
     const { isHalfDone, isRetirementDue, next, readings } = readKeyChange(members, silent);
     const rows = members.map((member) => describe(member, readings));
     tellNotes(terminal, queryNotes(survey.members));
@@ -57,6 +53,18 @@ export const keys: Command = {
     return isSettled ? EXIT.fine : EXIT.problem;
   },
 };
+
+/** The members and seeds that may still have other keys: they are silent, have failed, or refuse our key. */
+function uncheckedOf({ members, silentSeeds }: Survey): string[] {
+  const silent = members.filter(
+    (member) => member.queryError !== null || (member.status === null && isAiling(member)),
+  );
+  const known = new Set(silent.map(({ via }) => formatAddress(via)));
+  const seeds = silentSeeds.flatMap(({ address, isRefusal }) =>
+    isRefusal ? formatAddress(address) : [],
+  );
+  return [...silent.map(({ name }) => name), ...seeds.filter((seed) => !known.has(seed))];
+}
 
 interface Row {
   readonly name: string;

@@ -6,7 +6,7 @@ import type { Command } from '../command.ts';
 import type { Session } from '../connect.ts';
 import { EXIT, Failure } from '../failure.ts';
 import { holdersOf } from '../holders.ts';
-import { AFTER_A_LEAK } from '../key-change.ts';
+import { AFTER_A_LEAK, isWaitingForKey } from '../key-change.ts';
 import { printResult } from '../output.ts';
 
 /** `networkdb rotate-key`: has a member rotate the key, and waits for all others. */
@@ -23,6 +23,11 @@ export const rotateKey: Command = {
         before.groups.length > 1
           ? 'the cluster is split, so only one group would get the key: see networkdb status'
           : 'members are cut off and would not get the key: see networkdb status, and forget those that are gone for good';
+      throw new Failure(EXIT.problem, text);
+    }
+    if (isWaitingForKey(answeredOf(before))) {
+      const text =
+        'the members are in the middle of a change of key: networkdb keys shows how to finish it';
       throw new Failure(EXIT.problem, text);
     }
     const fingerprint = await order(session);

@@ -2,7 +2,13 @@ import type { Refusal } from '../../codec/index.ts';
 import { ringKeyOf } from '../../codec/index.ts';
 import type { Address, GossipError, Timer } from '../../runtime/index.ts';
 import { CryptoError, randomFraction, sample, StateError, Ticker } from '../../runtime/index.ts';
-import { awaitedKey, includesKey, isRevoked, operatorKeys } from '../key-state/member-keys.ts';
+import {
+  admittingKeys,
+  awaitedKey,
+  includesKey,
+  isRevoked,
+  operatorKeys,
+} from '../key-state/member-keys.ts';
 import type { Uses } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { isMember } from '../members/member.ts';
@@ -264,7 +270,8 @@ export class ClusterKeys {
     const { warn } = this.#context;
     if (isRotating || ageMs < everyMs) return;
     const awaited = awaitedKey(keys);
-    if (awaited !== undefined) {
+    // If no other key admits, the operator has nothing to remove, and we would wait for ever.
+    if (awaited !== undefined && admittingKeys(keys).length > 1) {
       const text = `the scheduled rotation waits until the keys other than ${awaited.fingerprint} are removed (keyring.remove)`;
       return warn.rotationFailed(new StateError('ERR_ROTATION_BLOCKED', text, { members: [] }));
     }

@@ -6,8 +6,10 @@ import {
   awaitedKey,
   includesKey,
   isSameKey,
+  namesOf,
   primaryKey,
   usableKeys,
+  without,
 } from '../key-state/member-keys.ts';
 import type { StoredKeys } from '../key-state/stored-keys.ts';
 import { checkVolume, ownFileRules } from '../own-files.ts';
@@ -62,6 +64,8 @@ export class KeyFile {
   #startupWarning: string | null;
   /** Whether `encryption.keys` has changed since the file was written, and we have yet to see if that took effect. */
   #hasNewConfiguration: boolean;
+  /** Whether the member has started from a hand-written file, and we have yet to see if that overrides configured keys. */
+  #hasHandWrittenStart: boolean;
   #isUnsaved: boolean;
   /** The volume is checked once, at the tick after the first write, when listeners can hear the warning. */
   #volumeCheck: 'unwritten' | 'due' | 'done' = 'unwritten';
@@ -77,6 +81,7 @@ export class KeyFile {
     const isReconfigured = saved?.keys.configured.join() !== shared.keys.configured.join();
     this.#isUnsaved = saved === null || (saved.keys.version === 2 && isReconfigured);
     this.#hasNewConfiguration = isReconfigured && (saved?.keys.configured.length ?? 0) > 0;
+    this.#hasHandWrittenStart = saved?.keys.version === 1;
     this.#startupWarning = saved?.warning ?? null;
     this.#ticker = new Ticker(context.ports, {
       intervalMs: () => POLL_MS,
@@ -89,6 +94,7 @@ export class KeyFile {
           checkVolume(context, 'key', path);
         }
         if (this.#hasNewConfiguration && shared.keys.setAside === null) this.#warnIfIgnored();
+        if (this.#hasHandWrittenStart) this.#warnIfOverridden();
         this.#sync();
       },
     });
@@ -140,6 +146,18 @@ export class KeyFile {
     warn.keyFile(
       this.#path,
       `encryption.keys has changed, but is not used: the cluster still has the keys of the key file ${this.#path}, which go on admitting; change the key in three steps, as docs/keys.md describes`,
+    );
+  }
+
+  /** Warns if a hand-written file lacks a configured key, because a step that the operator took there has no effect. */
+  #warnIfOverridden(): void {
+    const { config, warn } = this.#context;
+    this.#hasHandWrittenStart = false;
+    const unused = without(config.encryption.keys.map(ringKeyOf), usableKeys(this.#shared.keys));
+    if (unused.length === 0) return;
+    warn.keyFile(
+      this.#path,
+      `the key ${namesOf(unused).join(' and ')} in encryption.keys is not used, because the hand-written key file ${this.#path} wins: change the key in that file`,
     );
   }
 

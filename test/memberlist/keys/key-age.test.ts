@@ -94,3 +94,21 @@ slow(
     assert.deepEqual({ ...released.parseKeyFile(SAMPLE, RULES), listed: [] }, expected);
   },
 );
+
+test('the schedule goes on after keyring.use with the only configured key', async () => {
+  const cluster = new MemberCluster();
+  const key = 'a1'.repeat(32);
+  const encryption = { keys: [key], rotateEveryMs: 60_000 };
+  const [one, two] = [await cluster.spawn({ encryption }), await cluster.spawn({ encryption })];
+  await cluster.settle(two.member.join([one.host]));
+  await cluster.settle(one.member.rotateKey());
+  for (const { member } of [one, two]) member.keyring.use(key);
+  const [configured] = one.member.keyring.list();
+  cluster.runFor(80_000);
+  const names = [one, two].map(({ member }) =>
+    member.keyring.list().map((each) => each.fingerprint),
+  );
+  assert.deepEqual(names[0], names[1]);
+  assert.notEqual(names[0]![0], configured!.fingerprint);
+  await cluster.close();
+});

@@ -198,6 +198,20 @@ test('an edit that puts a revoked key first is refused with a warning', async ()
   await cluster.close();
 });
 
+test('a hand-written key file that overrides a configured key raises a warning', async () => {
+  const cluster = new MemberCluster();
+  for (const keys of [[A], [A, B]]) {
+    const files = new MemoryFiles();
+    files.set(PATH, A);
+    const { member } = await cluster.spawn({ encryption: { keys, keyFile: PATH } }, { files });
+    const warnings: string[] = [];
+    member.on('warning', ({ code, message }) => warnings.push(`${code} ${message}`));
+    cluster.runFor(5000);
+    assert.match(warnings.join(), keys.includes(B) ? /^WARN_KEY_FILE .* is not used/ : /^$/);
+  }
+  await cluster.close();
+});
+
 /** A disk that fails every write. */
 class FullDisk extends MemoryFiles {
   override store(clock: Clock): FileStore {
