@@ -124,10 +124,18 @@ function callsOff(keys: MemberKeys, { earlier, first, isPlain, ring }: Edit): bo
   return isMovedBack || !includesKey(ring, target);
 }
 
-/** Step 2 in another member's file may have revoked the old key. Our step 2 still lists it, and must not bring it back. */
+/** The keys that the edit brings, apart from its first one. */
 function addedBy(keys: MemberKeys, { before, earlier, ring }: Edit): readonly RingKey[] {
-  const isLeftOver = (name: string): boolean => earlier.includes(name) && isRevoked(keys, name);
-  return without(ring.slice(1), before).filter(({ fingerprint }) => !isLeftOver(fingerprint));
+  const { isByFile, newKey, step } = keys.state;
+  // An aborted rotation by file has dropped its key. A file that still lists that key has gone back to step 1.
+  const isDropped = (key: RingKey): boolean =>
+    isByFile && step === 'stopped' && key.fingerprint === newKey;
+  // Step 2 in another member's file may have revoked the old key. Our step 2 still lists it, and must not bring it back.
+  const isLeftOver = ({ fingerprint }: RingKey): boolean =>
+    earlier.includes(fingerprint) && isRevoked(keys, fingerprint);
+  return ring
+    .slice(1)
+    .filter((key) => (isDropped(key) || !includesKey(before, key)) && !isLeftOver(key));
 }
 
 /** A rotation needs its keyring until it ends. A rotation by file then revokes all old keys by itself. */

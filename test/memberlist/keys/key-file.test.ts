@@ -212,6 +212,21 @@ test('a hand-written key file that overrides a configured key raises a warning',
   await cluster.close();
 });
 
+test('going back from a step 2 that waits to step 1 keeps the new key', async () => {
+  const cluster = new MemberCluster();
+  const files = new MemoryFiles();
+  files.set(PATH, A);
+  const node = await cluster.spawn({ encryption: { keyFile: PATH } }, { files });
+  const lacking = await cluster.spawn({ encryption: { keys: [A] } });
+  await cluster.settle(lacking.member.join([node.host]));
+  for (const text of [`${B},${A}`, `${A},${B}`]) {
+    files.set(PATH, text);
+    cluster.runFor(10_000);
+  }
+  assert.deepEqual(keysOf(files.get(PATH)!), [A, B]);
+  await cluster.close();
+});
+
 /** A disk that fails every write. */
 class FullDisk extends MemoryFiles {
   override store(clock: Clock): FileStore {
