@@ -90,7 +90,7 @@ function takeTurn(model: Model, from: number): void {
   const routes = model.indexes.flatMap((to) => (to === from ? [] : { from, to, count }));
   for (const route of routes) if (!model.canTalk(from, route.to)) ask(model, route);
   const peers = routes.filter(({ to }) => model.canTalk(from, to));
-  if (peers.length > 0 && model.keysOf(from).setAside !== null)
+  if (peers.length > 0 && model.keysOf(from).fallbackFile !== null)
     model.apply(from, { type: 'joined' });
   const key = retirementKey(model.keysOf(from));
   if (key !== undefined && !peers.some((route) => holdsUp(model, route, key)))
@@ -118,7 +118,7 @@ function holdsUp(model: Model, { count, from, to }: Route, seal: RingKey): boole
   const request = model.send(from, 'ask', FIRST_REQUEST_TOKEN, seal, count(from));
   if (model.receive(to, request, seal, count(to))?.answers !== true) return false;
   const { inventory } = model.send(to, 'answer', FIRST_REQUEST_TOKEN, seal, count(to));
-  return holdsUpRetirement(model.keysOf(from), inventory?.own ?? []);
+  return holdsUpRetirement(model.keysOf(from), inventory?.operatorKeys ?? []);
 }
 
 const MAX_ROUNDS = 20;

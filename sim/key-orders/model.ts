@@ -174,7 +174,7 @@ export class Model {
     const text = describe(keys);
     const isChanged = event.type !== 'start' && text !== member.text;
     const saves = this.#way === 'environment+file' || (this.#way === 'file' && isChanged);
-    const file = saves && keys.setAside === null ? storedOf(keys, momentWith(0)) : member.file;
+    const file = saves && keys.fallbackFile === null ? storedOf(keys, momentWith(0)) : member.file;
     this.#members[at] = { step: member.step, keys, file, text };
     if (text !== member.text) this.#letThiefAsk();
     return outcome;
@@ -251,13 +251,13 @@ function describe(keys: MemberKeys): string {
   const revoked = [...keys.revocations].map(([name, count]) => `${list([name])}:${count}`).sort();
   return (
     `ring=${list(keys.ring)} held=${held} sendable=${named(keys.sendable).sort().join()}` +
-    ` exposed=${named(keys.exposedTo).sort().join()} revoked=${revoked.join()} listed=${list(keys.listed)}` +
+    ` exposed=${named(keys.exposedTo).sort().join()} revoked=${revoked.join()} listed=${list(keys.lastEdit)}` +
     ` rotation=${rotation},${step},${list([newKey])} lineage=${keys.lineage.join()} members=${keys.members}` +
     flag('by-file', isByFile) +
     flag('given', isGiven) +
     flag('revoking', isRevoking) +
     flag('urgent', keys.isUrgent) +
     flag('by-hand', keys.isByHand) +
-    flag('set-aside', keys.setAside !== null)
+    flag('set-aside', keys.fallbackFile !== null)
   );
 }

@@ -1,6 +1,6 @@
 import { isUnderWay } from '../../src/memberlist/key-state/key-state.ts';
 import {
-  awaitedKey,
+  targetKey,
   includesKey,
   isRevoked,
   isSendable,
@@ -112,8 +112,8 @@ function checkAtRest(model: Model): 'holds' | 'unfinished' {
   const isByHand = all.some((keys) => keys.isByHand);
   if (!isHalfDone && !isByHand && all.some(({ state }) => isUnderWay(state)))
     throw new Violation('a rotation never ends');
-  // A member that awaits a key ignores news under other keys, so it may not have heard of a revocation.
-  for (const key of all.flatMap((keys) => (awaitedKey(keys) ? [] : usableKeys(keys)))) {
+  // A member with a target key ignores news under other keys, so it may not have heard of a revocation.
+  for (const key of all.flatMap((keys) => (targetKey(keys) ? [] : usableKeys(keys)))) {
     if (all.some((keys) => isRevoked(keys, key.fingerprint)))
       throw new Violation(`the revoked key ${named([key]).join()} is in use`);
   }

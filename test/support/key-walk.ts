@@ -3,7 +3,7 @@ import { Keyring, ringKeyOf } from '../../src/codec/index.ts';
 import type { KeyMessage } from '../../src/memberlist/key-state/key-state.ts';
 import { FIRST_REQUEST_TOKEN } from '../../src/memberlist/key-state/key-state.ts';
 import {
-  awaitedKey,
+  targetKey,
   keysWith,
   operatorKeys,
   usableKeys,
@@ -97,7 +97,7 @@ class Member {
 
   describe(): string {
     const { keys, stored } = this.shared;
-    const [awaited, mayReturnToFile] = [awaitedKey(keys), keys.setAside !== null];
+    const [target, mayReturnToFile] = [targetKey(keys), keys.fallbackFile !== null];
     const { isByFile, isGiven, isRevoking, newKey, rotation, step } = stored.state;
     const sorted = (some: readonly (RingKey | string)[]): string => some.map(nameOf).sort().join();
     const revocations = [...stored.revocations].map(([key, count]) => `${nameOf(key)}:${count}`);
@@ -111,7 +111,7 @@ class Member {
       sendable: sorted(stored.sendable),
       exposed: sorted(stored.exposedTo),
       revoked: revocations.sort().join(),
-      awaits: listOf(awaited === undefined ? [] : [awaited]),
+      awaits: listOf(target === undefined ? [] : [target]),
       rotation: rotation === 0 ? '' : `${rotation},${step},${nameOf(newKey)}`,
     };
     const flags = { isByFile, isGiven, isRevoking, isUrgent: stored.isUrgent, mayReturnToFile };

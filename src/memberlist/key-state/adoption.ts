@@ -4,7 +4,7 @@ import type { KeyView, NamedKey } from './key-state.ts';
 import { compareRotations, isRetiring, isUnderWay } from './key-state.ts';
 import type { MemberKeys, Moment } from './member-keys.ts';
 import {
-  awaitedKey,
+  targetKey,
   decryptingKeys,
   findKey,
   includesKey,
@@ -62,7 +62,7 @@ export function merge(before: MemberKeys, peer: PeerView, moment: Moment): Membe
 export function adopt(before: MemberKeys, peer: PeerView, moment: Moment): MemberKeys | null {
   const { message, seal } = peer;
   const { lineage, members, state } = message;
-  // A rotation to a given key installs that key, even if it was revoked.
+  // A rotation with `isGiven` lifts a revocation of its new key.
   const isInstalling = isUnderWay(state) && state.isGiven;
   const usesInstalledKey = isInstalling && message.primary.fingerprint === state.newKey;
   if (!usesInstalledKey && isRevoked(before, message.primary.fingerprint, message.revocations))
@@ -77,16 +77,17 @@ export function adopt(before: MemberKeys, peer: PeerView, moment: Moment): Membe
 
   keys = finishOurRotation(keys, peer, ring);
   const spare = ring.filter((key) => roleOf(keys, key) === 'spare');
-  keys = setRing(move(keys, 'admit', spare), ring, moment);
-  // The exposure belonged to our former sendable keys. It passes to the new ones only if one of those sealed them.
+  keys = setRing(move(keys, 'makeAdmitting', spare), ring, moment);
+  // `exposedTo` describes the sendable keys that we had before this message. It no longer holds if all of those keys are
+  // gone and a secret key sealed the message, because their holders then cannot read the keys that it brings.
   const staysUsable = (key: RingKey): boolean =>
     includesKey(usableKeys(keys), key) && !isRevoked(keys, key.fingerprint, message.revocations);
   if (!isSendable(keys, seal) && !before.sendable.some(staysUsable))
     keys = { ...keys, exposedTo: [] };
   keys = learn(keys, peer);
   const newKey = ring.filter(({ fingerprint }) => fingerprint === state.newKey);
-  if (isInstalling) keys = move(keys, 'reinstate', newKey);
-  if (state.isGiven && includesKey(newKey, primary)) keys = move(keys, 'admit', [primary]);
+  if (isInstalling) keys = move(keys, 'unrevoke', newKey);
+  if (state.isGiven && includesKey(newKey, primary)) keys = move(keys, 'makeAdmitting', [primary]);
   if (lineage !== null) keys = { ...keys, lineage };
   else if (state.rotation > 0) keys = extendLineage(keys);
   return settle(before, takeAge({ ...keys, state: { ...state }, members }, message, moment));
@@ -115,11 +116,14 @@ function finishOurRotation(
     keys = move(keys, 'revoke', revoked);
   }
   // The key from our file must go on admitting, although we never got to encrypt with it.
-  const isSkipped = ours.isByFile && hasRotatedAgain && isSameKey(seal, awaitedKey(keys));
+  const isSkipped = ours.isByFile && hasRotatedAgain && isSameKey(seal, targetKey(keys));
   return isSkipped ? move(keys, 'configure', [seal]) : keys;
 }
 
-/** The new key of a rotation by file is never sent, so we follow only if that key sealed the message. */
+/**
+ * Our keyring in a peer's rotation by file. Its new key is never sent, so we follow only if that key sealed the message.
+ * It is enough that we decrypt with that key, as after the operator's step 1: our own key file need not put it first.
+ */
 function ringInRotationByFile(keys: MemberKeys, { message, seal }: PeerView): NextRing | null {
   const { other, primary, state } = message;
   if (seal.fingerprint !== state.newKey) return null;
@@ -185,7 +189,7 @@ function keepsPrimary(
   // The peer has left the rotated key through `keyring.use()`, and the operator has yet to make that call here.
   if (isSendable(keys, ours))
     return isNewKeyUnused && includesKey(operatorKeys(keys).slice(1), theirs);
-  return isNewKeyUnused || inventory?.own.includes(ours.fingerprint) === true;
+  return isNewKeyUnused || inventory?.operatorKeys.includes(ours.fingerprint) === true;
 }
 
 /**
@@ -211,10 +215,11 @@ function learn(before: MemberKeys, { hasOnlyRotatedKeys, message }: PeerView): M
   let keys = takeRevocations(before, revocations);
   for (const named of admitting) {
     const sent = sentKey(keys, named);
-    keys = move(allowSending(keys, unknownOf(keys, sent)), 'admit', sent);
+    keys = move(allowSending(keys, unknownOf(keys, sent)), 'makeAdmitting', sent);
   }
   // A member that started in the middle of a change cannot tell by itself which of its keys is the new one.
-  const hasOurKeys = inventory?.own.toSorted().join() === namesOf(operatorKeys(keys)).sort().join();
+  const hasOurKeys =
+    inventory?.operatorKeys.toSorted().join() === namesOf(operatorKeys(keys)).sort().join();
   if (hasOurKeys && keysWith(keys, 'added').length === 0) keys = markAdded(keys, inventory.added);
   const inMessage = usableKeys(keys).filter((key) =>
     [primary, other, ...admitting].some((each) => each?.bytes && equalBytes(each.bytes, key.bytes)),

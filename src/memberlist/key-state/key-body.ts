@@ -15,13 +15,13 @@ import {
  *     0  82              members of 0.2 drop a body that starts like this
  *     1  kind, step, flags
  *     4  rotation(6) age(6) token(4) new key(4) members(2)
- *    26  counts of former keys, revocations and lineage entries
+ *    26  counts of admitting keys, revocations and lineage entries
  *    29  primary and other key:  2 × fingerprint(4) length key(32); length 0 for a key that is not sent
- *   103  former keys:            6 × length key(32)
- *   268  inventory, in place of the sixth former key: 8 × fingerprint(4), own keys first
+ *   103  admitting keys:         6 × length key(32)
+ *   268  inventory, in place of the sixth admitting key: 8 × fingerprint(4), the operator's keys first
  *   301  revocations:           16 × fingerprint(4) count
  *   381  lineage:               16 × name(2)
- *   413  of the inventory: number of own keys, a bit for each key that could have fetched the sendable ones,
+ *   413  of the inventory: number of operator's keys, a bit for each key that could have fetched the sendable ones,
  *        and a bit for each that was added at run time
  */
 
@@ -72,8 +72,8 @@ export function encodeKeyBody(message: KeyMessage): Uint8Array {
     view.setUint16(LINEAGE_AT + i * 2, Number.parseInt(name, 16));
   }
   if (inventory !== undefined) {
-    const own = inventory.own.slice(0, MAX_SENT_OWN);
-    const gone = inventory.exposedTo.filter((name) => !inventory.own.includes(name));
+    const own = inventory.operatorKeys.slice(0, MAX_SENT_OWN);
+    const gone = inventory.exposedTo.filter((name) => !inventory.operatorKeys.includes(name));
     const names = [...own, ...gone].slice(0, INVENTORY_NAMES);
     for (const [i, name] of names.entries()) setName(INVENTORY_AT + i * 4, name);
     const bitsOf = (some: readonly string[]): number =>
@@ -114,7 +114,7 @@ export function decodeKeyBody(body: Uint8Array, lengths: readonly number[]): Key
   const [ownCount = 0, exposedBits = 0, addedBits = 0] = body.subarray(INVENTORY_SHAPE_AT);
   const names = places(INVENTORY_AT, 4, INVENTORY_NAMES).map((at) => nameAt(at));
   const inventory: Inventory = {
-    own: names.slice(0, Math.min(ownCount, MAX_SENT_OWN)),
+    operatorKeys: names.slice(0, Math.min(ownCount, MAX_SENT_OWN)),
     added: names.filter((_, i) => (addedBits & (1 << i)) !== 0),
     exposedTo: names.filter((_, i) => (exposedBits & (1 << i)) !== 0),
   };

@@ -1,7 +1,8 @@
 import type { RingKey } from '../../codec/index.ts';
 
 /*
- * What members tell each other about their keys. A rotation goes through these steps:
+ * What members tell each other about their keys. A rotation goes through these steps, which are neither the
+ * operator's numbered steps nor roles. At the step `added`, for example, a random key has the role absent.
  *
  *   added     the new key decrypts; the old key still encrypts
  *   stopped   aborted before the new key was used (final)
@@ -19,11 +20,20 @@ export interface RotationState {
   readonly step: (typeof KEY_STEPS)[number];
   /** Fingerprint of this rotation's new key; empty before the first rotation. */
   readonly newKey: string;
-  /** Whether the new key is an operator's, which is never sent. It comes from key files, or this is a retirement. */
+  /**
+   * Whether the new key is secret, so that each member must have it already. The name comes from the usual cause, an edit
+   * of the key file. A retirement sets it too, also on members without a file. Comments call both a rotation by file.
+   */
   readonly isByFile: boolean;
-  /** Whether the other keys are revoked when this rotation ends. */
+  /**
+   * Whether all other keys are revoked when this rotation ends. It is false for a retirement, which revokes only the
+   * sendable keys that admit.
+   */
   readonly isRevoking: boolean;
-  /** Whether new members may have the new key, so that it keeps admitting them after later rotations. */
+  /**
+   * Whether the new key gets a role that admits, so that processes can still join with it after later rotations. That is
+   * so for every key but a random one, and for a random one if the rotation revokes all others.
+   */
   readonly isGiven: boolean;
 }
 
@@ -57,8 +67,8 @@ export interface Side {
 
 /** What a member tells about the keys that its operator gave it, by fingerprint. */
 export interface Inventory {
-  /** The keys that the operator gave this member, the first one first. */
-  readonly own: readonly string[];
+  /** The keys with the role own or added, in the operator's order. */
+  readonly operatorKeys: readonly string[];
   /** Those of them that have the role added (`key-table.ts`). */
   readonly added: readonly string[];
   /** The keys that could have fetched the member's sendable keys. */
@@ -96,7 +106,7 @@ export interface KeyMessage extends KeyView {
 export const FIRST_REQUEST_TOKEN: number = 2 ** 31;
 /** Maximum keyring keys in a hand-written key file or a datagram of 0.2. */
 export const MAX_RING_KEYS = 5;
-/** Maximum former keys, revocations and lineage entries in a datagram. */
+/** Maximum admitting keys (`KeyView.admitting`), revocations and lineage entries in a datagram. */
 export const MAX_SENT_KEYS = 6;
 export const MAX_SENT_REVOCATIONS = 16;
 export const MAX_LINEAGE = 16;

@@ -1,36 +1,53 @@
 /*
- * The table of keys. At each member, every key has exactly one role:
+ * The table of keys. Two procedures change keys, and both have steps:
  *
- *   role     admits  meaning
- *   absent   no      The member does not have the key, or has it only in its keyring.
- *   spare    no      The key file and the configuration disagreed at the start, and this key is from the side that
- *                    lost. The member may ask others under it, and answers nobody who asks under it.
- *   learnt   yes     The key was given to `rotateKey({ key })` somewhere, and reached this member in a message.
- *   own      yes     The operator gave the key to this member.
- *   added    yes     Like own, but the key came at run time and has not replaced another yet. Removing it is a rollback.
- *   revoked  no      The member remembers the key's fingerprint, refuses the key, and tells the other members.
+ *   a change of key  The operator takes step 1 (the member has `old,new`), step 2 (`new,old`) and step 3 (`new`) on every
+ *                    member, as `docs/keys.md` describes. A step with a number is always one of these.
+ *   a rotation       One member takes all others to a new key. Its steps have names, which `key-state.ts` lists.
  *
  * A key *admits* if the member answers a request for the current key that is sealed with it. The answer holds the
  * current key if that is sendable, so the admitting key alone is then enough to join. If the current key is secret, a
  * process needs that key too before it can read the members.
  *
- * Own and added keys are together the *operator's keys*. Two facts about a key are independent of its role:
+ * A key admits if it is in the keyring, or if its role says so. At each member, every key has exactly one role:
  *
- *   keyring   The first key of the keyring encrypts, and all of its keys decrypt and admit. Rotations move random
- *             keys through the keyring, and these keep the role absent.
- *   sendable  A key that a rotation made or was given may be sent to other members. Every other key is *secret*.
+ *   role     admits outside  meaning
+ *            the keyring
+ *   absent   no              The key has none of the other roles. The member may not know it at all, or it may be a
+ *                            random key that a rotation has put into the keyring.
+ *   spare    no              The key file and the configuration disagreed at the start, and this key is from the side
+ *                            that lost. The member may ask others under it, and answers nobody who asks under it.
+ *   learnt   yes             A rotation made the key one that new members may join with, as `rotateKey({ key })` does.
+ *   own      yes             The operator gave the key to this member.
+ *   added    yes             Like own, but the key came at run time. It becomes own when it is the operator's first key
+ *                            and the operator removes another, so `keyring.use()` alone leaves it added. Until then,
+ *                            removing it is a rollback if it is secret: this member drops it, and nobody revokes it.
+ *   revoked  no              The member remembers the key's fingerprint, refuses the key, and tells the other members.
  *
- * One rule suspends the column "admits": while an operator moves a member to a new key (`awaitedKey()`), only the
- * keys in the keyring admit.
+ * Own and added keys are together the *operator's keys*. Three facts about a key are independent of its role:
+ *
+ *   keyring   The first key of the keyring encrypts, and all of its keys decrypt and admit.
+ *   sendable  A random key of a rotation, and a key passed to `rotateKey()`, may be sent to other members. Every other
+ *             key is *secret*.
+ *   exposed   A sendable key is exposed to each secret key that could have fetched it.
+ *
+ * Two rules reach beyond the one key that a row changes:
+ *
+ *   target key  While an operator moves a member to a new key (`targetKey()`), only the keys in the keyring admit.
+ *   retirement  Once no member has a key to which the sendable keys are exposed, the members rotate back to the
+ *               operator's first key, and drop or revoke all sendable keys (`retirementKey()`). So the rows `remove`
+ *               and `unconfigure` can end other keys on all members, some seconds later.
  *
  * `nextKeys()` in `next-keys.ts` is the only way in which a member's keys change. It is a pure function. It picks the
- * rows and the keys that an event concerns, and `move()` in `moves.ts` looks up each new role here.
+ * rows and the keys that an event concerns, and `move()` in `moves.ts` looks up each new role here. Only
+ * `takeRevocations()` needs no look-up, because its two rows do the same to every role that they change.
  *
  * Invariants, which `sim/key-orders/` checks in every order of events:
  *
  *   1. A secret key is never part of a message.
- *   2. A revoked key does not admit, and stays revoked until an operator installs it again. It decrypts only while the
- *      member still encrypts with it or awaits it.
+ *   2. A revoked key does not admit. It stays revoked until an operator gives it to a running member again (the rows
+ *      `add`, `choose` and `unrevoke`): a restart with the key in the configuration is not enough. It decrypts only while
+ *      it is still the member's primary key or its target key.
  *   3. Members that follow the procedure in `docs/keys.md` can read each other once messages arrive again.
  *   4. When all members have taken step 3 and messages arrive, neither the old key nor any key that it could have
  *      fetched admits or decrypts. The members cannot ensure that if the only one that knew of an exposure has restarted
@@ -53,44 +70,53 @@ export type KeyCause =
   | 'remove'
   /** At a start, the configuration has gained the key, or the key file lists it as the operator's. */
   | 'configure'
-  /** At a start, the configuration has lost the key. This concerns one member, and revokes nothing. */
+  /** At a start, the configuration has lost the key. The member drops it without revoking it. A retirement may follow. */
   | 'unconfigure'
   /** At a start, the key is in the configuration or the key file, and the member runs on the other of the two. */
-  | 'setAside'
-  /** The member runs on the configured keys for good, so it no longer needs the keys of the file. */
-  | 'forget'
-  /** The member starts with the key, a rotation to a given key puts it into use, or a peer says that it admits. */
-  | 'admit'
+  | 'makeSpare'
+  /**
+   * The spare keys are no longer needed. A member that started on its configuration in place of its key file drops them
+   * when it meets another member, or when its keyring or rotation changes.
+   */
+  | 'dropSpare'
+  /**
+   * The key must admit from now on, for one of three reasons: it is a secret key in the keyring at a start, a rotation
+   * with `isGiven` puts it into use, or a peer or the key file lists it as admitting.
+   */
+  | 'makeAdmitting'
   /** The key file, or a peer with the same operator's keys, says that the key was added at run time. */
   | 'markAdded'
-  /** The key is the first of the operator's keys, and another of them has gone. */
+  /** The key is the first of the operator's keys, and another of them has just been taken away, or there is no other. */
   | 'confirm'
   /** A call or the end of a rotation replaces the key, or a peer or the key file says that it is revoked. */
   | 'revoke'
-  /** A rotation to the key begins, or a peer says that an operator has installed the key again. */
-  | 'reinstate';
+  /**
+   * A rotation to the key begins, or a peer says that its operator has added the key again. This only lifts the
+   * revocation: the key does not admit here until another row gives it a role, even if it is in `encryption.keys`.
+   */
+  | 'unrevoke';
 
 /** The next role. Of two roles, the first is for a secret key and the second for a sendable one. */
 type Cell = KeyRole | readonly [secret: KeyRole, sendable: KeyRole];
 
 // prettier-ignore
 const TABLE: Readonly<Record<KeyCause, readonly [Cell, Cell, Cell, Cell, Cell, Cell]>> = {
-  //            absent             spare              learnt     own        added                  revoked
+  //              absent             spare              learnt     own        added                  revoked
   // Calls, and edits of the key file
-  add:         ['added',           'added',           'added',   'own',     'added',               'own'    ],
-  choose:      ['own',             'own',             'own',     'own',     'added',               'own'    ],
-  remove:      ['revoked',         'revoked',         'revoked', 'revoked', ['absent', 'revoked'], 'revoked'],
+  add:           ['added',           'added',           'added',   'own',     'added',               'own'    ],
+  choose:        ['own',             'own',             'own',     'own',     'added',               'own'    ],
+  remove:        ['revoked',         'revoked',         'revoked', 'revoked', ['absent', 'revoked'], 'revoked'],
   // Starts and restarts
-  configure:   ['own',             'own',             'own',     'own',     'added',               'revoked'],
-  unconfigure: ['absent',          'spare',           'absent',  'absent',  'absent',              'revoked'],
-  setAside:    ['spare',           'spare',           'learnt',  'own',     'added',               'revoked'],
-  forget:      ['absent',          'absent',          'learnt',  'own',     'added',               'revoked'],
+  configure:     ['own',             'own',             'own',     'own',     'added',               'revoked'],
+  unconfigure:   ['absent',          'spare',           'absent',  'absent',  'absent',              'revoked'],
+  makeSpare:     ['spare',           'spare',           'learnt',  'own',     'added',               'revoked'],
+  dropSpare:     ['absent',          'absent',          'learnt',  'own',     'added',               'revoked'],
   // Rotations, news from peers, and consequences of the rows above
-  admit:       [['own', 'learnt'], ['own', 'learnt'], 'learnt',  'own',     'added',               'revoked'],
-  markAdded:   ['absent',          'spare',           'learnt',  'added',   'added',               'revoked'],
-  confirm:     ['absent',          'spare',           'learnt',  'own',     'own',                 'revoked'],
-  revoke:      ['revoked',         'revoked',         'revoked', 'revoked', 'revoked',             'revoked'],
-  reinstate:   ['absent',          'spare',           'learnt',  'own',     'added',               'absent' ],
+  makeAdmitting: [['own', 'learnt'], ['own', 'learnt'], 'learnt',  'own',     'added',               'revoked'],
+  markAdded:     ['absent',          'spare',           'learnt',  'added',   'added',               'revoked'],
+  confirm:       ['absent',          'spare',           'learnt',  'own',     'own',                 'revoked'],
+  revoke:        ['revoked',         'revoked',         'revoked', 'revoked', 'revoked',             'revoked'],
+  unrevoke:      ['absent',          'spare',           'learnt',  'own',     'added',               'absent' ],
 };
 
 /** Returns the role that a key has after something has happened to it. */

@@ -43,9 +43,12 @@ export interface MemberKeys {
   /** Fingerprints of `encryption.keys`. The key file keeps them, so that the next start can tell what has changed. */
   readonly configured: readonly string[];
   /** Fingerprints of the keys that the operator last wrote into the key file, which we may have overwritten since. */
-  readonly listed: readonly string[];
-  /** Saved keys that the configuration overrides. They are restored if a seed accepts only these. */
-  readonly setAside: StoredKeys | null;
+  readonly lastEdit: readonly string[];
+  /**
+   * The key file, if the member has started on its configuration instead. The member goes back to it if a seed accepts
+   * only its keys. It is null if the member runs on the file, although the configured keys may then be spare.
+   */
+  readonly fallbackFile: StoredKeys | null;
 }
 
 /** The facts outside a member's keys on which a change may depend. */
@@ -73,8 +76,8 @@ export const NO_KEYS: MemberKeys = Object.freeze({
   isByHand: false,
   isChosenAtRunTime: false,
   configured: [],
-  listed: [],
-  setAside: null,
+  lastEdit: [],
+  fallbackFile: null,
 });
 
 /** The column of `key-table.ts` in which a key stands. */
@@ -108,8 +111,8 @@ export function usableKeys(keys: MemberKeys): RingKey[] {
  * may differ in which one is first. So all of them decrypt, even after a rotation has taken them out of the keyring.
  */
 export function decryptingKeys(keys: MemberKeys): readonly RingKey[] {
-  const given = operatorKeys(keys);
-  return given.length > 1 ? [...keys.ring, ...without(given, keys.ring)] : keys.ring;
+  const fromOperator = operatorKeys(keys);
+  return fromOperator.length > 1 ? [...keys.ring, ...without(fromOperator, keys.ring)] : keys.ring;
 }
 
 /** The key that encrypts. Call it only for a member that has a key. */
@@ -118,10 +121,11 @@ export function primaryKey({ ring }: MemberKeys): RingKey {
 }
 
 /**
- * The key to which an operator is moving this member, by file or by call; undefined if there is none. The other keys
- * may have leaked, so until the move is complete no message that they seal changes our keys.
+ * The key to which an operator is moving this member; undefined if there is none. In a rotation by file it is the new
+ * key, whether or not that encrypts yet. After `keyring.use()` it is the primary key, until the other keys are removed.
+ * Those may have leaked, so until the move is complete no message that they seal changes our keys.
  */
-export function awaitedKey(keys: MemberKeys): RingKey | undefined {
+export function targetKey(keys: MemberKeys): RingKey | undefined {
   const { isByHand, ring, state } = keys;
   if (state.isByFile && isUnderWay(state)) return findKey(keys, state.newKey);
   return isByHand ? ring[0] : undefined;
@@ -134,7 +138,7 @@ export function findKey(keys: MemberKeys, fingerprint: string): RingKey | undefi
   return found.find((key) => !isSendable(keys, key)) ?? found[0];
 }
 
-/** Whether a key came from a rotation, so that it may be sent to other members. */
+/** Whether a key may be sent: a rotation made it, or it was passed to `rotateKey()`. A rotation by file sends no key. */
 export function isSendable(keys: MemberKeys, key: RingKey): boolean {
   return includesKey(keys.sendable, key);
 }

@@ -5,7 +5,7 @@ import type { KeyCause, KeyRole } from './key-table.ts';
 import { nextRole } from './key-table.ts';
 import type { HeldKey, MemberKeys, Moment } from './member-keys.ts';
 import {
-  awaitedKey,
+  targetKey,
   credibleCount,
   includesKey,
   isRevoked,
@@ -35,11 +35,14 @@ export function move(keys: MemberKeys, cause: KeyCause, moved: readonly RingKey[
     if (next === 'revoked') return withCount(before, key.fingerprint, count + 1);
     const lifted = Math.min(count + 1, MAX_COUNT - 1);
     const freed = role === 'revoked' ? withCount(before, key.fingerprint, lifted) : before;
-    return withHeld(freed, placed(freed.held, key, role, next));
+    return setHeldAndConfirm(freed, placed(freed.held, key, role, next));
   }, keys);
 }
 
-/** Applies the rows `revoke` and `reinstate` for a peer or a key file, which name keys only by fingerprint. */
+/**
+ * Takes the higher counts of a peer or a key file. These name keys only by fingerprint, so `move()` cannot serve. An odd
+ * count has the effect of the row `revoke`, and an even one that of `unrevoke`.
+ */
 export function takeRevocations(keys: MemberKeys, theirs: Revocations): MemberKeys {
   return [...theirs].reduce((before, [fingerprint, count]) => {
     const isNews = credibleCount(count) > (before.revocations.get(fingerprint) ?? 0);
@@ -100,10 +103,10 @@ export function expose(keys: MemberKeys, fingerprints: readonly string[]): Membe
   return { ...keys, exposedTo };
 }
 
-/** Gives up the key file that was set aside, because the configured keys have proved right. */
+/** Gives up the fallback file and its spare keys, because the configured keys have proved right. */
 export function leaveFile(keys: MemberKeys): MemberKeys {
-  if (keys.setAside === null) return keys;
-  return { ...move(keys, 'forget', keysWith(keys, 'spare')), setAside: null };
+  if (keys.fallbackFile === null) return keys;
+  return { ...move(keys, 'dropSpare', keysWith(keys, 'spare')), fallbackFile: null };
 }
 
 /** Ends every change of a running member: draws the consequences that do not depend on the kind of change. */
@@ -120,10 +123,10 @@ export function settle(before: MemberKeys, changed: MemberKeys): MemberKeys {
 
 /** Takes revoked keys out of the keyring, forgets sendable keys that are gone, and notes who can fetch new ones. */
 export function tidy(before: MemberKeys, changed: MemberKeys): MemberKeys {
-  const awaited = awaitedKey(changed);
+  const target = targetKey(changed);
   // The primary key stays even if it is revoked, because a member must encrypt with something.
   const ring = changed.ring.filter(
-    (key, at) => at === 0 || isSameKey(key, awaited) || !isRevoked(changed, key.fingerprint),
+    (key, at) => at === 0 || isSameKey(key, target) || !isRevoked(changed, key.fingerprint),
   );
   const usable = usableKeys({ ...changed, ring });
   const sendable = changed.sendable.filter((key) => includesKey(usable, key));
@@ -150,12 +153,12 @@ function placed(
   return all.filter((each) => each.role !== 'learnt' || kept.includes(each));
 }
 
-/** Applies the row `confirm` once the operator's first key has replaced another, or has none to replace. */
-function withHeld(before: MemberKeys, held: readonly HeldKey[]): MemberKeys {
+/** Sets the held keys. If the operator has lost a key or has only one, it applies the row `confirm` to the first. */
+function setHeldAndConfirm(before: MemberKeys, held: readonly HeldKey[]): MemberKeys {
   const keys = { ...before, held };
-  const given = operatorKeys(keys);
-  const isFinal = given.length < operatorKeys(before).length || given.length === 1;
-  return isFinal ? move(keys, 'confirm', given.slice(0, 1)) : keys;
+  const fromOperator = operatorKeys(keys);
+  const isFinal = fromOperator.length < operatorKeys(before).length || fromOperator.length === 1;
+  return isFinal ? move(keys, 'confirm', fromOperator.slice(0, 1)) : keys;
 }
 
 /** Sets how often a key was revoked or installed again. An odd count revokes it. */
@@ -167,7 +170,7 @@ function withCount(keys: MemberKeys, fingerprint: string, count: number): Member
   counts.set(fingerprint, count);
   const counted = { ...keys, revocations: new Map(newest([...counts], MAX_REVOCATIONS)) };
   const held = keys.held.filter(({ key }) => !isRevoked(counted, key.fingerprint));
-  return withHeld(counted, held);
+  return setHeldAndConfirm(counted, held);
 }
 
 function distinct(keys: readonly RingKey[]): RingKey[] {

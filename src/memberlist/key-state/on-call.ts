@@ -50,8 +50,9 @@ function use(before: MemberKeys, ring: readonly RingKey[], moment: Moment): Memb
 }
 
 /**
- * While a rotated key encrypts, only the named key goes: new members still need the other keys to fetch the rotated one.
- * While a secret key encrypts, every key that the named one could have fetched goes too, and every key outside the keyring.
+ * While a rotated key encrypts, this removes only the named key, because new members need the other keys to fetch the
+ * rotated one. If the named key could have fetched that, a retirement gives it up later (`retirementKey()`).
+ * While a secret key encrypts, this also revokes the sendable keys and every key outside the keyring at once.
  */
 function remove(before: MemberKeys, key: RingKey, moment: Moment): MemberKeys {
   if (!includesKey(usableKeys(before), key) || isSameKey(key, before.ring[0])) return before;

@@ -2,7 +2,7 @@ import type { RingKey } from '../../codec/index.ts';
 import { compareRotations, isUnderWay } from './key-state.ts';
 import type { MemberKeys, Moment } from './member-keys.ts';
 import {
-  awaitedKey,
+  targetKey,
   includesKey,
   isRevoked,
   isSameKey,
@@ -19,13 +19,13 @@ import type { StoredKeys } from './stored-keys.ts';
 
 /*
  * What a change of the key file means. The file need not show our keys: it may be a read-only secret while the cluster
- * rotates. So an edit means its difference from what the file held before:
+ * rotates. So an edit means its difference from what the file held before. `key-table.ts` defines steps 1 to 3.
  *
  *   the file has                              the member
  *   a later step of a rotation                takes the whole file, which another member has written
  *   a revoked key as its new first key        refuses the edit, and warns
  *   another first key                         begins a rotation to that key, which revokes all other keys at its end
- *   no longer the awaited key in first place  aborts that rotation, if the key is not in use yet
+ *   no longer the target key in first place   aborts that rotation, if the key is not in use yet
  *   a new key after the first                 acts as on `keyring.add()`
  *   lost a key                                acts as on `keyring.remove()`, or hurries the rotation that will revoke it
  */
@@ -73,7 +73,7 @@ export function revokedFirstKey(keys: MemberKeys, change: FileChange): RingKey |
 
 /** Keeps the keys as they are. If the operator's next list has the refused key further back, that does not install it. */
 export function refuseEdit(keys: MemberKeys, { fingerprint }: RingKey): MemberKeys {
-  return { ...keys, listed: [...new Set([...keys.listed, fingerprint])] };
+  return { ...keys, lastEdit: [...new Set([...keys.lastEdit, fingerprint])] };
 }
 
 /** Follows a change of the key file. */
@@ -82,7 +82,7 @@ export function onFile(before: MemberKeys, change: FileChange, moment: Moment): 
   if (compareRotations(read.state, before.state) > 0)
     return settle(before, loadFile(before, read, moment));
   const edit = editOf(before, change);
-  let keys = edit.isPlain ? { ...before, listed: namesOf(edit.ring) } : before;
+  let keys = edit.isPlain ? { ...before, lastEdit: namesOf(edit.ring) } : before;
   if (hasNewFirst(keys, edit))
     keys = begin(keys, { key: edit.first, source: 'file', isRevoking: true });
   else if (callsOff(keys, edit)) keys = stop(keys, moment);
@@ -95,7 +95,7 @@ export function onFile(before: MemberKeys, change: FileChange, moment: Moment): 
 function editOf(keys: MemberKeys, { known, read }: FileChange): Edit {
   const { admitting, ring } = read;
   const [first, before, isPlain] = [ring[0] as RingKey, known?.ring ?? [], read.version === 1];
-  const earlier = isPlain ? keys.listed : namesOf([...before, ...(known?.admitting ?? [])]);
+  const earlier = isPlain ? keys.lastEdit : namesOf([...before, ...(known?.admitting ?? [])]);
   const unlisted = without(operatorKeys(keys), [...ring, ...admitting]);
   const wasThere = ({ fingerprint }: RingKey): boolean => earlier.includes(fingerprint);
   const dropped = wasThere(first) ? unlisted.filter(wasThere) : [];
@@ -104,15 +104,16 @@ function editOf(keys: MemberKeys, { known, read }: FileChange): Edit {
 
 /** The key to which a rotation by file is going. */
 function rotationTarget(keys: MemberKeys): RingKey | undefined {
-  return isUnderWay(keys.state) && keys.state.isByFile ? awaitedKey(keys) : undefined;
+  return isUnderWay(keys.state) && keys.state.isByFile ? targetKey(keys) : undefined;
 }
 
 function hasNewFirst(keys: MemberKeys, { before, dropped, first, isPlain, ring }: Edit): boolean {
   const [primary, target] = [primaryKey(keys), rotationTarget(keys)];
   if (target === undefined && includesKey(dropped, primary)) return true;
-  // Steps 1 and 3 keep the operator's first key. They may overwrite a rotated key that the member saved in first place.
-  const isStep1Or3 = isPlain && (ring.length > 1 || dropped.length > 0);
-  if (isStep1Or3 && isSameKey(first, operatorKeys(keys)[0])) return false;
+  // The operator's step 1 (`old,new`) and step 3 (`new`) keep the operator's first key. Such a list may overwrite a rotated
+  // key that the member saved in first place, which does not make its first key a new one.
+  const addsOrDropsKey = isPlain && (ring.length > 1 || dropped.length > 0);
+  if (addsOrDropsKey && isSameKey(first, operatorKeys(keys)[0])) return false;
   return ![before[0], primary, target].some((key) => isSameKey(first, key));
 }
 

@@ -11,7 +11,7 @@ import {
 import type { MemberKeys, Moment } from './member-keys.ts';
 import {
   admittingKeys,
-  awaitedKey,
+  targetKey,
   decryptingKeys,
   includesKey,
   isRevoked,
@@ -35,7 +35,7 @@ import { returnToFile } from './on-start.ts';
  *   is spare        no                                 only as the answer to our own request
  *   is anything else: the message cannot be opened
  *
- * While a key is awaited, only the keys in the keyring get an answer, and only the awaited key changes our keys.
+ * While we have a target key, only the keys in the keyring get an answer, and only the target key changes our keys.
  */
 
 /** A message that has been opened. */
@@ -66,13 +66,13 @@ export function onMessage(before: MemberKeys, heard: Heard, moment: Moment): Res
   const { message, seal } = heard;
   const { kind } = message;
   const isCurrent = isCurrentSeal(before, heard);
-  const admits = awaitedKey(before) === undefined && includesKey(admittingKeys(before), seal);
+  const admits = targetKey(before) === undefined && includesKey(admittingKeys(before), seal);
   if (!isCurrent && !admits) return { keys: before };
   if (kind === 'ask') return onRequest(before, heard, moment);
 
   let result: Result = { keys: before };
   if (isCurrent && heeds(before, heard)) result = follow(before, heard, moment);
-  else if (isSameKey(seal, awaitedKey(before))) result = { keys: outbid(before, message.state) };
+  else if (isSameKey(seal, targetKey(before))) result = { keys: outbid(before, message.state) };
   const isAtOurStep = compareRotations(message.state, result.keys.state) === 0;
   return {
     ...result,
@@ -91,9 +91,9 @@ export function onAnswer(before: MemberKeys, heard: Heard, moment: Moment): Resu
   const hasAdopted = adopted !== null;
   keys = adopted ?? keys;
   // The operator has told the peer to encrypt with another of our keys, so we must decrypt with that one too.
-  const usesGivenKey =
+  const usesOperatorKey =
     message.primary.fingerprint === seal.fingerprint && includesKey(operatorKeys(keys), seal);
-  if (usesGivenKey && compareRotations(message.state, keys.state) === 0)
+  if (usesOperatorKey && compareRotations(message.state, keys.state) === 0)
     keys = settle(keys, addToRing(keys, seal));
   const ours = primaryKey(keys).fingerprint;
   const isShared = message.primary.fingerprint === ours || message.other?.fingerprint === ours;
@@ -108,10 +108,10 @@ export function onAnswer(before: MemberKeys, heard: Heard, moment: Moment): Resu
 function decryptForPeer(before: MemberKeys, { message, seal }: Heard): Result {
   const { inventory, primary } = message;
   const ours = namesOf(operatorKeys(before));
-  const isAwaited = before.isByHand && isSameKey(seal, awaitedKey(before));
-  const hasOnlyOurKeys = inventory?.own.every((name) => ours.includes(name)) === true;
+  const isUnderTarget = before.isByHand && isSameKey(seal, targetKey(before));
+  const hasOnlyOurKeys = inventory?.operatorKeys.every((name) => ours.includes(name)) === true;
   const [rotated] = unknownOf(before, sentKey(before, primary));
-  if (!isAwaited || !hasOnlyOurKeys || rotated === undefined) return { keys: before };
+  if (!isUnderTarget || !hasOnlyOurKeys || rotated === undefined) return { keys: before };
   if (isRevoked(before, rotated.fingerprint)) return { keys: before };
   const keys = allowSending(addFetchedToRing(before, rotated), [rotated]);
   return { keys: settle(before, expose(keys, inventory.exposedTo)), isShared: true };
@@ -131,7 +131,7 @@ function onRequest(keys: MemberKeys, heard: Heard, moment: Moment): Result {
 function follow(keys: MemberKeys, heard: Heard, moment: Moment): Result {
   const { inventory, kind, primary, state } = heard.message;
   const ours = primaryKey(keys).fingerprint;
-  const readsUs = primary.fingerprint === ours || inventory?.own.includes(ours) === true;
+  const readsUs = primary.fingerprint === ours || inventory?.operatorKeys.includes(ours) === true;
   // Unasked news must not undo the operator's choice among the configured keys.
   const mayAdopt = compareRotations(state, keys.state) > 0 && (kind !== 'tell' || readsUs);
   const adopted = mayAdopt ? adopt(keys, heard, moment) : null;
@@ -140,28 +140,31 @@ function follow(keys: MemberKeys, heard: Heard, moment: Moment): Result {
 
 /** Whether the seal decrypts our traffic, or is the operator's first key and a rotation by file is going to it. */
 function isCurrentSeal(keys: MemberKeys, { message: { state }, seal }: Heard): boolean {
-  if (awaitedKey(keys) !== undefined) return includesKey(keys.ring, seal);
+  if (targetKey(keys) !== undefined) return includesKey(keys.ring, seal);
   const isReturn = state.isByFile && isUnderWay(state) && isSameKey(seal, operatorKeys(keys)[0]);
   return isReturn || includesKey(decryptingKeys(keys), seal);
 }
 
-/** Whether a message may change our keys. That is in doubt only while a key is awaited. */
+/** Whether a message may change our keys. That is in doubt only while we have a target key. */
 function heeds(keys: MemberKeys, { message, seal }: Heard): boolean {
-  const awaited = awaitedKey(keys);
-  if (awaited === undefined) return true;
-  if (!isSameKey(awaited, seal)) return false;
+  const target = targetKey(keys);
+  if (target === undefined) return true;
+  if (!isSameKey(target, seal)) return false;
   const { inventory, kind, lineage, primary, state, token } = message;
   const isRotating = isUnderWay(keys.state);
-  // The sender has moved to the awaited key, or is in the same rotation as we are.
-  if (primary.fingerprint === awaited.fingerprint) return true;
+  // The sender has moved to the target key, or is in the same rotation as we are.
+  if (primary.fingerprint === target.fingerprint) return true;
   if (isRotating && state.newKey === keys.state.newKey && isUnderWay(state)) return true;
   // The sender has finished our rotation by file, and rotated again since.
   if (isRotating && keys.state.isByFile)
-    return lineage?.includes(lineageName(awaited.fingerprint)) === true;
-  // A call chose the key. We still take part in the steps of a rotation that revokes nothing. If we missed the steps,
-  // we catch up with a peer whose operator has made the same key the first.
+    return lineage?.includes(lineageName(target.fingerprint)) === true;
+  // From here on, `keyring.use()` has chosen the target key, and the sender encrypts with another key.
+  // We take no news from such a sender, and follow no rotation that would revoke our key.
   if (kind === 'tell' || state.isRevoking) return false;
-  return token < FIRST_REQUEST_TOKEN || inventory?.own[0] === awaited.fingerprint;
+  // We take part in any other rotation as it happens. Steps and their answers have the low tokens.
+  const isPartOfRotation = token < FIRST_REQUEST_TOKEN;
+  // We catch up with a rotation that we missed only if the operator has made the same call on the sender.
+  return isPartOfRotation || inventory?.operatorKeys[0] === target.fingerprint;
 }
 
 /**
@@ -169,9 +172,11 @@ function heeds(keys: MemberKeys, { message, seal }: Heard): boolean {
  * cannot read us, and shows that the operator has gone on to step 3.
  */
 function showsLastStep(keys: MemberKeys, { message, seal }: Heard): boolean {
-  if (!isSameKey(seal, awaitedKey(keys)) || !includesKey(operatorKeys(keys), seal)) return false;
+  if (!isSameKey(seal, targetKey(keys)) || !includesKey(operatorKeys(keys), seal)) return false;
   const old = primaryKey(keys);
-  return !isSendable(keys, old) && message.inventory?.own.includes(old.fingerprint) === false;
+  return (
+    !isSendable(keys, old) && message.inventory?.operatorKeys.includes(old.fingerprint) === false
+  );
 }
 
 /** Whether we give up our primary key for that of a side with which we share none. */

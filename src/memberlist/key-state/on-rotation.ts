@@ -12,7 +12,7 @@ import {
 import type { MemberKeys, Moment } from './member-keys.ts';
 import {
   admittingKeys,
-  awaitedKey,
+  targetKey,
   findKey,
   includesKey,
   isSameKey,
@@ -49,7 +49,7 @@ export function begin(before: MemberKeys, { isRevoking, key, source }: NewRotati
   const isByFile = source === 'file' || source === 'retirement';
   const isGiven = isRevoking || isByFile || source === 'user';
   const rotation = Math.min(MAX_ROTATION, before.state.rotation + 1);
-  let keys = move(addToRing(before, key), 'reinstate', [key]);
+  let keys = move(addToRing(before, key), 'unrevoke', [key]);
   if (!isByFile) keys = allowSending(keys, [key]);
   const newKey = key.fingerprint;
   keys = enter(keys, { rotation, step: 'added', newKey, isByFile, isRevoking, isGiven });
@@ -66,7 +66,7 @@ export function advance(keys: MemberKeys, moment: Moment): MemberKeys {
 
 function useNewKey(before: MemberKeys, next: RingKey, moment: Moment): MemberKeys {
   let keys = setRing(before, [next, ...before.ring], moment);
-  if (keys.state.isGiven) keys = move(keys, 'admit', [next]);
+  if (keys.state.isGiven) keys = move(keys, 'makeAdmitting', [next]);
   return enter(extendLineage(keys), { step: 'used' });
 }
 
@@ -75,7 +75,7 @@ function removeOldKeys(before: MemberKeys, next: RingKey, moment: Moment): Membe
   if (keys.state.isRevoking)
     return revokeOutsideRing(move(keys, 'revoke', without(before.ring, [next])));
   if (!keys.state.isByFile) return keys;
-  // A retirement also ends the keys that rotations were given, because a removed key could have fetched them.
+  // A retirement also ends the learnt keys, because a removed key could have fetched them.
   const fetched = admittingKeys(keys).filter((key) => isSendable(keys, key));
   return move(keys, 'revoke', fetched);
 }
@@ -92,8 +92,8 @@ export function hurry(before: MemberKeys, moment: Moment): MemberKeys {
   if (!isUnderWay(state) || !state.isByFile || isUrgent) return before;
   const keys = { ...before, isUrgent: true };
   // If the operator added the key in a step of its own, the members decrypt with it already.
-  const given = namesOf(operatorKeys(keys));
-  const isEverywhere = given.length > 1 && given.includes(state.newKey);
+  const fromOperator = namesOf(operatorKeys(keys));
+  const isEverywhere = fromOperator.length > 1 && fromOperator.includes(state.newKey);
   return isEverywhere && state.step === 'added' ? advance(keys, moment) : keys;
 }
 
@@ -110,16 +110,17 @@ export function outbid(keys: MemberKeys, theirs: RotationState): MemberKeys {
  * away could have fetched our sendable keys.
  */
 export function retirementKey(keys: MemberKeys): RingKey | undefined {
-  const given = operatorKeys(keys);
-  const [first] = given;
-  if (first === undefined || keys.exposedTo.every((name) => namesOf(given).includes(name)))
+  const fromOperator = operatorKeys(keys);
+  const [first] = fromOperator;
+  if (first === undefined || keys.exposedTo.every((name) => namesOf(fromOperator).includes(name)))
     return undefined;
-  // A retirement would revoke a key that a rotation was given, and the operator still relies on it.
-  if (given.some((key) => isSendable(keys, key))) return undefined;
-  const awaited = awaitedKey(keys);
-  if (awaited === undefined || !isUnderWay(keys.state)) return first;
+  // A retirement revokes the sendable keys that admit. So none is due if one of them is also own or added, which happens
+  // when the operator configures a key that was passed to `rotateKey()`. A key that is only learnt prevents nothing.
+  if (fromOperator.some((key) => isSendable(keys, key))) return undefined;
+  const target = targetKey(keys);
+  if (target === undefined || !isUnderWay(keys.state)) return first;
   // A rotation by file to the same key does the job, once it is told to stop waiting.
-  return isSameKey(first, awaited) && !keys.isUrgent && !isRetiring(keys.state) ? first : undefined;
+  return isSameKey(first, target) && !keys.isUrgent && !isRetiring(keys.state) ? first : undefined;
 }
 
 /** Whether a peer with these operator's keys has yet to take our step, so that a retirement must wait for it. */

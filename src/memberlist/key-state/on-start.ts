@@ -29,13 +29,13 @@ import type { StoredKeys } from './stored-keys.ts';
 /*
  * Which keys a process starts with. Without a key file, it remembers nothing, not even revocations.
  *
- *   key file                                          starts with                                    spare
- *   none                                              the configured keys                            none
- *   written by hand                                   the file's keys                                the configured keys
- *   written by a member                               the file's keys, and then the changes that     the configured keys
- *                                                     the configuration has had since                that it does not get
- *   written by a member, but every configured key     the configured keys, until a seed accepts      the file's keys
- *   is unknown to the file                            only the file's
+ *   key file                      the member starts with                     spare keys
+ *   none                          the configured keys                        none
+ *   written by hand               the file's keys                            configured keys that the file lacks
+ *   written by a member           the file's keys, with the changes that     configured keys that the file lacks and
+ *                                 the configuration has had since            that those changes do not bring
+ *   written by a member that      the configured keys, until a seed          the file's keys
+ *   knew no configured key        accepts only the file's
  */
 
 /** What a process finds when it starts. */
@@ -52,23 +52,30 @@ export function onStart({ configured, saved }: Start, moment: Moment): MemberKey
   if (saved === null) keys = admitRing(setRing(keys, configured, moment));
   else if (replacesFile(configured, saved)) {
     keys = takeRevocations(setRing(keys, configured, moment), saved.revocations);
-    keys = setAside(admitRing({ ...keys, setAside: saved }), [...saved.ring, ...saved.admitting]);
+    keys = replaceSpareKeys(admitRing({ ...keys, fallbackFile: saved }), [
+      ...saved.ring,
+      ...saved.admitting,
+    ]);
   } else {
-    keys = setAside(startFromFile(keys, saved, moment), configured);
+    keys = replaceSpareKeys(startFromFile(keys, saved, moment), configured);
     keys = followConfiguration(keys, saved.configured, configured, moment);
   }
   const listed = namesOf(saved?.version === 1 ? saved.ring : operatorKeys(keys));
-  return tidy(NO_KEYS, { ...keys, listed: [...listed, ...(saved?.listed ?? [])] });
+  return tidy(NO_KEYS, { ...keys, lastEdit: [...listed, ...(saved?.listed ?? [])] });
 }
 
-/** Goes back to the key file that was set aside, because a seed has its keys and not the configured ones. */
+/** Goes back to the fallback file, because a seed has its keys and not the configured ones. */
 export function returnToFile(before: MemberKeys, moment: Moment): MemberKeys {
-  const { setAside: saved } = before;
+  const { fallbackFile: saved } = before;
   if (saved === null) return before;
   const configured = operatorKeys(before);
   let keys = move(before, 'unconfigure', configured);
-  keys = startFromFile({ ...keys, setAside: null, configured: saved.configured }, saved, moment);
-  return settle(before, setAside(keys, configured));
+  keys = startFromFile(
+    { ...keys, fallbackFile: null, configured: saved.configured },
+    saved,
+    moment,
+  );
+  return settle(before, replaceSpareKeys(keys, configured));
 }
 
 /** Forgets all keys and rotations, as if the process had started with these keys. It revokes nothing. */
@@ -88,10 +95,12 @@ export function loadFile(before: MemberKeys, saved: StoredKeys, moment: Moment):
   const sendable = [...ring, ...admitting].filter((key) =>
     saved.sendable.includes(key.fingerprint),
   );
-  const given = own.flatMap((name) => admitting.find((key) => key.fingerprint === name) ?? []);
+  const fromOperator = own.flatMap(
+    (name) => admitting.find((key) => key.fingerprint === name) ?? [],
+  );
   let keys = allowSending(setRing(before, ring, moment), sendable);
   keys = takeRevocations(keys, saved.revocations);
-  keys = move(move(keys, 'configure', given), 'admit', admitting);
+  keys = move(move(keys, 'configure', fromOperator), 'makeAdmitting', admitting);
   keys = expose(markAdded(keys, saved.added), saved.exposedTo);
   const ageMs = usedAt === null ? 0 : Math.max(0, (moment.date ?? 0) - usedAt);
   const isUrgent = saved.isUrgent && isUnderWay(state);
@@ -109,15 +118,15 @@ function startFromFile(before: MemberKeys, saved: StoredKeys, moment: Moment): M
 
 /** Takes the secret keys of the keyring for the operator's, with the primary key as the first of them. */
 function admitRing(before: MemberKeys, ring: readonly RingKey[] = before.ring): MemberKeys {
-  const keys = move(before, 'admit', without(ring, before.sendable));
+  const keys = move(before, 'makeAdmitting', without(ring, before.sendable));
   const [primary] = keys.ring;
   return primary === undefined || isSendable(keys, primary) ? keys : putFirst(keys, primary);
 }
 
-/** Makes these the spare keys, as far as the member does not run on them. */
-function setAside(keys: MemberKeys, spare: readonly RingKey[]): MemberKeys {
-  const cleared = move(keys, 'forget', keysWith(keys, 'spare'));
-  return move(cleared, 'setAside', without(spare, keys.ring));
+/** Makes these the only spare keys. One that is in the keyring or has another role stays as it is. */
+function replaceSpareKeys(keys: MemberKeys, spare: readonly RingKey[]): MemberKeys {
+  const cleared = move(keys, 'dropSpare', keysWith(keys, 'spare'));
+  return move(cleared, 'makeSpare', without(spare, keys.ring));
 }
 
 /** Whether the operator has replaced all configured keys by keys of which the key file knows nothing. */

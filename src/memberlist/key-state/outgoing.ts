@@ -4,7 +4,7 @@ import { isUnderWay, MAX_SENT_KEYS, MAX_SENT_REVOCATIONS, newest } from './key-s
 import type { MemberKeys, Moment } from './member-keys.ts';
 import {
   admittingKeys,
-  awaitedKey,
+  targetKey,
   findKey,
   isRevoked,
   isSendable,
@@ -36,8 +36,8 @@ export function messageOf(
   const named = (key: RingKey): NamedKey =>
     isShown(key) ? key : { fingerprint: key.fingerprint, bytes: null };
   const other = state.step === 'added' ? findKey(keys, state.newKey) : ring[1];
-  // While a key is awaited, a thief of the old key may have put its own key among the learnt ones.
-  const admitting = awaitedKey(keys) === undefined ? admittingKeys(keys).filter(isShown) : [];
+  // While we have a target key, a thief of the old key may have put its own key among the learnt ones.
+  const admitting = targetKey(keys) === undefined ? admittingKeys(keys).filter(isShown) : [];
   const added = namesOf(keysWith(keys, 'added'));
   return {
     kind,
@@ -46,7 +46,7 @@ export function messageOf(
     primary: named(primaryKey(keys)),
     other: other === undefined || !isUnderWay(state) || kind === 'ask' ? null : named(other),
     admitting: newest(admitting, MAX_SENT_KEYS - 1),
-    inventory: { own: namesOf(operatorKeys(keys)), added, exposedTo },
+    inventory: { operatorKeys: namesOf(operatorKeys(keys)), added, exposedTo },
     revocations: new Map(newest([...keys.revocations], MAX_SENT_REVOCATIONS)),
     lineage,
     members,
@@ -54,11 +54,11 @@ export function messageOf(
   };
 }
 
-/** The keys with which we open key messages. The awaited key is first, so that it wins if fingerprints collide. */
+/** The keys with which we open key messages. The target key is first, so that it wins if fingerprints collide. */
 export function openingKeys(keys: MemberKeys): readonly RingKey[] {
-  const awaited = awaitedKey(keys);
+  const target = targetKey(keys);
   const all = [...usableKeys(keys), ...keysWith(keys, 'spare')];
-  return awaited === undefined ? all : [awaited, ...all];
+  return target === undefined ? all : [target, ...all];
 }
 
 /**
@@ -68,8 +68,8 @@ export function openingKeys(keys: MemberKeys): readonly RingKey[] {
  * never try it on a lost member, which may be the thief.
  */
 export function requestSeals(keys: MemberKeys, trustsPeer: boolean): readonly RingKey[] {
-  const awaited = awaitedKey(keys);
-  if (awaited !== undefined) return [awaited];
+  const target = targetKey(keys);
+  if (target !== undefined) return [target];
   return trustsPeer ? [...usableKeys(keys), ...keysWith(keys, 'spare')] : usableKeys(keys);
 }
 
@@ -82,13 +82,13 @@ export function stepSeal(keys: MemberKeys, triesNewKey: boolean): RingKey {
   const { ring, state } = keys;
   const old = state.step === 'used' ? ring[1] : ring[0];
   const next = ring.find(({ fingerprint }) => fingerprint === state.newKey);
-  return awaitedKey(keys) ?? (triesNewKey ? next : old) ?? primaryKey(keys);
+  return targetKey(keys) ?? (triesNewKey ? next : old) ?? primaryKey(keys);
 }
 
 /** Further seals for a step: the keys to which the operator may have moved other members with `keyring.use()`. */
 export function otherStepSeals(keys: MemberKeys, used: RingKey): readonly RingKey[] {
-  const given = operatorKeys(keys);
-  return keys.state.isByFile || given.length < 2 ? [] : without(given, [used]);
+  const fromOperator = operatorKeys(keys);
+  return keys.state.isByFile || fromOperator.length < 2 ? [] : without(fromOperator, [used]);
 }
 
 /** What `networkdb keys` learns about a member, by fingerprint. `queries/lines.ts` describes the fields. */
@@ -97,11 +97,11 @@ export function reportOf(
 ): Record<'admits' | 'given' | 'added' | 'exposedTo', readonly string[]> {
   const { exposedTo, ring, sendable, state } = keys;
   // After step 2 in a key file, the operator's first key is the one for which the rotation still waits.
-  const awaited = isUnderWay(state) && state.isByFile && state.isRevoking ? [state.newKey] : [];
+  const target = isUnderWay(state) && state.isByFile && state.isRevoking ? [state.newKey] : [];
   return {
     admits: [...new Set(namesOf([...admittingKeys(keys), ...without(ring, sendable)]))],
-    given: [...new Set([...awaited, ...namesOf(operatorKeys(keys))])],
-    added: [...new Set([...awaited, ...namesOf(keysWith(keys, 'added'))])],
+    given: [...new Set([...target, ...namesOf(operatorKeys(keys))])],
+    added: [...new Set([...target, ...namesOf(keysWith(keys, 'added'))])],
     exposedTo,
   };
 }
@@ -127,6 +127,6 @@ export function storedOf(keys: MemberKeys, { date, now }: Moment): StoredKeys {
     added: namesOf(keysWith(keys, 'added')),
     exposedTo,
     configured,
-    listed: keys.listed.filter((name) => isRevoked(keys, name)),
+    listed: keys.lastEdit.filter((name) => isRevoked(keys, name)),
   };
 }

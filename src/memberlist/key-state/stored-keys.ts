@@ -26,6 +26,6 @@ export interface StoredKeys {
   readonly exposedTo: readonly string[];
   /** Fingerprints of `encryption.keys` of the member that wrote the file. */
   readonly configured: readonly string[];
-  /** Revoked keys that were in the operator's last list. If the next list has them too, that does not install them. */
+  /** The revoked keys among `MemberKeys.lastEdit`. If the operator's next list has them too, they stay revoked. */
   readonly listed: readonly string[];
 }

@@ -4,7 +4,7 @@ import type { Address, GossipError, Timer } from '../../runtime/index.ts';
 import { CryptoError, randomFraction, sample, StateError, Ticker } from '../../runtime/index.ts';
 import {
   admittingKeys,
-  awaitedKey,
+  targetKey,
   includesKey,
   isRevoked,
   operatorKeys,
@@ -115,7 +115,7 @@ export class ClusterKeys {
     this.#isRunning = true;
     this.#file?.start();
     const { events, table } = this.#context;
-    if (this.shared.keys.setAside !== null) {
+    if (this.shared.keys.fallbackFile !== null) {
       events.listeners.on('join', () => {
         if (table.memberCount() > 1) this.shared.apply({ type: 'joined' });
       });
@@ -269,10 +269,10 @@ export class ClusterKeys {
     const { ageMs, isRotating, keys } = this.shared;
     const { warn } = this.#context;
     if (isRotating || ageMs < everyMs) return;
-    const awaited = awaitedKey(keys);
+    const target = targetKey(keys);
     // If no other key admits, the operator has nothing to remove, and we would wait for ever.
-    if (awaited !== undefined && admittingKeys(keys).length > 1) {
-      const text = `the scheduled rotation waits until the keys other than ${awaited.fingerprint} are removed (keyring.remove)`;
+    if (target !== undefined && admittingKeys(keys).length > 1) {
+      const text = `the scheduled rotation waits until the keys other than ${target.fingerprint} are removed (keyring.remove)`;
       return warn.rotationFailed(new StateError('ERR_ROTATION_BLOCKED', text, { members: [] }));
     }
     const key = randomKey(this.#context.ports.entropy, keys);

@@ -3,7 +3,7 @@ import { GossipError, Ticker } from '../../runtime/index.ts';
 import { messageOf } from '../warner.ts';
 import type { Uses } from '../member-context.ts';
 import {
-  awaitedKey,
+  targetKey,
   includesKey,
   isSameKey,
   namesOf,
@@ -93,7 +93,7 @@ export class KeyFile {
           this.#volumeCheck = 'done';
           checkVolume(context, 'key', path);
         }
-        if (this.#hasNewConfiguration && shared.keys.setAside === null) this.#warnIfIgnored();
+        if (this.#hasNewConfiguration && shared.keys.fallbackFile === null) this.#warnIfIgnored();
         if (this.#hasHandWrittenStart) this.#warnIfOverridden();
         this.#sync();
       },
@@ -170,7 +170,7 @@ export class KeyFile {
       else if (text === null) this.#isUnsaved = true;
       const isKnown = text === null || text === this.#known?.text || this.#follow(text);
       // While we may still go back to the keys in the file, it must stay as it is.
-      const mayWrite = error === null && isKnown && this.#shared.keys.setAside === null;
+      const mayWrite = error === null && isKnown && this.#shared.keys.fallbackFile === null;
       if (mayWrite && this.#isUnsaved) this.#write();
       else this.#rest();
     };
@@ -202,7 +202,7 @@ export class KeyFile {
   #isEnoughToRestart({ message }: GossipError): boolean {
     const { keys } = this.#shared;
     const inFile = this.#known?.keys.ring ?? [];
-    if (isSameKey(awaitedKey(keys) ?? primaryKey(keys), inFile[0])) return true;
+    if (isSameKey(targetKey(keys) ?? primaryKey(keys), inFile[0])) return true;
     return (
       /EROFS|read-only/.test(message) && inFile.some((key) => includesKey(usableKeys(keys), key))
     );

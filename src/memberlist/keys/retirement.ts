@@ -68,7 +68,7 @@ export class Retirement {
     const member = search?.asked.get(token);
     if (search === null || member === undefined || !isSameKey(seal, search.key)) return;
     search.triesLeft.set(member, 0);
-    if (!holdsUpRetirement(this.#parts.shared.keys, inventory?.own ?? [])) return;
+    if (!holdsUpRetirement(this.#parts.shared.keys, inventory?.operatorKeys ?? [])) return;
     this.#behind = member;
     this.#pause();
   }

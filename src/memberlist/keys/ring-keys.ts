@@ -71,11 +71,11 @@ export class RingKeys {
   }
 
   /**
-   * Stops accepting this key and revokes it, which the other members learn. The members also give up
-   * every key that it could have fetched. Removing an unknown key has no effect.
+   * Stops accepting this key and revokes it, which the other members learn. Within about half a minute,
+   * the members also give up every rotated key that it could have fetched. Removing an unknown key has no effect.
    *
-   * To remove a key that came by `add` and has not replaced another is a rollback. It is not revoked, so call this
-   * on every member.
+   * Removing a key that came by `add` is a rollback, as long as the old key has not been removed. The key is then not
+   * revoked, so call this on every member.
    *
    * @throws CryptoError with `ERR_KEY_PRIMARY` for the key in use, and for the last key with which a process could
    * join, unless a key file keeps the rotated one

@@ -139,10 +139,10 @@ function withdrawsAccess(before: MemberKeys, keys: MemberKeys): boolean {
 
 /** A text that changes when the key file must be written, apart from a step of the rotation and the key's age. */
 function summaryOf(keys: MemberKeys): string {
-  const { exposedTo, held, isByHand, isUrgent, revocations, ring, sendable, setAside } = keys;
+  const { exposedTo, held, isByHand, isUrgent, revocations, ring, sendable, fallbackFile } = keys;
   const roles = held.map(({ key, role }) => `${key.fingerprint} ${role}`);
   const lists = [namesOf(ring), roles, namesOf(sendable), exposedTo, [...revocations]];
-  return [...lists, isByHand, isUrgent, setAside === null].join('/');
+  return [...lists, isByHand, isUrgent, fallbackFile === null].join('/');
 }
 
 /** A smaller correction of the key's age is not worth a write of the key file. */

@@ -71,21 +71,21 @@ test('learnt, own and added keys admit a process, and the others do not', () => 
 /** The rows for a secret key, and for a sendable one where that differs. A learnt key is always sendable. */
 // prettier-ignore
 const CAUSES: Record<KeyCause, readonly [secret: string, sendable?: string]> = {
-  //             absent  spare   learnt  own     added   revoked
-  add:         ['added   added   added   own     added   own'],
-  choose:      ['own     own     own     own     added   own'],
-  remove:      ['revoked revoked revoked revoked absent  revoked',
-                'revoked revoked revoked revoked revoked revoked'],
-  configure:   ['own     own     own     own     added   revoked'],
-  unconfigure: ['absent  spare   absent  absent  absent  revoked'],
-  setAside:    ['spare   spare   learnt  own     added   revoked'],
-  forget:      ['absent  absent  learnt  own     added   revoked'],
-  admit:       ['own     own     learnt  own     added   revoked',
-                'learnt  learnt  learnt  own     added   revoked'],
-  markAdded:   ['absent  spare   learnt  added   added   revoked'],
-  confirm:     ['absent  spare   learnt  own     own     revoked'],
-  revoke:      ['revoked revoked revoked revoked revoked revoked'],
-  reinstate:   ['absent  spare   learnt  own     added   absent'],
+  //               absent  spare   learnt  own     added   revoked
+  add:           ['added   added   added   own     added   own'],
+  choose:        ['own     own     own     own     added   own'],
+  remove:        ['revoked revoked revoked revoked absent  revoked',
+                  'revoked revoked revoked revoked revoked revoked'],
+  configure:     ['own     own     own     own     added   revoked'],
+  unconfigure:   ['absent  spare   absent  absent  absent  revoked'],
+  makeSpare:     ['spare   spare   learnt  own     added   revoked'],
+  dropSpare:     ['absent  absent  learnt  own     added   revoked'],
+  makeAdmitting: ['own     own     learnt  own     added   revoked',
+                  'learnt  learnt  learnt  own     added   revoked'],
+  markAdded:     ['absent  spare   learnt  added   added   revoked'],
+  confirm:       ['absent  spare   learnt  own     own     revoked'],
+  revoke:        ['revoked revoked revoked revoked revoked revoked'],
+  unrevoke:      ['absent  spare   learnt  own     added   absent'],
 };
 
 for (const [cause, [secret, sendable = secret]] of Object.entries(CAUSES)) {

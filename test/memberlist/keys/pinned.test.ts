@@ -4,8 +4,14 @@ import { test } from 'node:test';
 
 import { walkKeys } from '../../support/key-walk.ts';
 
-/** By seed, the event at which 0.4 rotated to a revoked key that an edit put first. The walks differ from there on. */
-const CORRECTED_AT = new Map([[1, 17]]);
+/** By seed, the first event whose result in 0.4 was wrong. A walk is compared up to that event. */
+const CORRECTED_AT = new Map([
+  // An edit that put a revoked key first began a rotation to it.
+  [1, 17],
+  // An edit that moved the key of a waiting rotation back dropped that key.
+  [7, 20],
+  [9, 19],
+]);
 
 // Release 0.4 wrote the file. Members of that release share clusters with today's, so both must decide alike.
 test('random key events have the results that they had in release 0.4', () => {
