@@ -136,7 +136,7 @@ export class Router {
       const wantsLinks = options.route === 'auto' ? isBusy : options.route === 'links';
       if (wantsLinks && this.#linksReachAll(circle)) this.#byLinks(write, circle);
       else this.#byPackets(write, circle);
-    } else if (options.oversize === 'reliable') {
+    } else if (options.oversize !== 'bulk-only') {
       if (circle.peers.length > 0) counters.add('tables.oversize.events');
       this.#lateJoiners.noteLargeWrite();
       this.#byLinks(write, circle);

@@ -157,8 +157,7 @@ export class Writer {
     checkSize(address, value.length, options.limits.maxValueBytes);
     if (options.oversize !== 'reject') return;
     const version = { time: tableClock.time, owner, isDeleted: false, value: keepBytes(value) };
-    const { length } = this.encode('update', address, version);
-    checkSize(address, length + RESIDUAL_BYTES, this.#router.gossip.eventRoomBytes);
+    this.#checkFitsPacket(address, version);
   }
 
   /**
@@ -213,6 +212,15 @@ export class Writer {
     return encodeTableEventMessage(event);
   }
 
+  /**
+   * A later delete must fit too, and it adds the retention time. The serial number does not count, so that programs can
+   * write values of the same size in every release. A write that only this number makes too large goes over links.
+   */
+  #checkFitsPacket(address: EntryPlace, version: EntryVersion): void {
+    const { length } = this.encode('update', address, { ...version, serial: 0 });
+    checkSize(address, length + RESIDUAL_BYTES, this.#router.gossip.eventRoomBytes);
+  }
+
   #existing(address: EntryPlace, writers: WritersPolicy): StoredEntry {
     const held = this.#lookUp(address, writers);
     if (isVisible(held)) return held;
@@ -262,10 +270,7 @@ export class Writer {
       serial,
     };
     const message = this.encode(exists ? 'update' : 'create', address, version);
-    if (options.oversize === 'reject') {
-      // A later delete must fit too, and it adds the retention time.
-      checkSize(address, message.length + RESIDUAL_BYTES, this.#router.gossip.eventRoomBytes);
-    }
+    if (options.oversize === 'reject') this.#checkFitsPacket(address, version);
     this.#state.replica.write(address, version, 0, 'local', held ?? null);
     this.#router.publish(address, message);
   }
