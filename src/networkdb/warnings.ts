@@ -67,7 +67,7 @@ export class TableWarnings extends Warner {
   memoryLow(usedBytes: number, limit: number): void {
     const text =
       `the tables take about ${byteSize(usedBytes)}, and the process runs out of memory before they have doubled: ` +
-      'delete entries, give every replica more memory, or set limits.maxBytes';
+      'give every replica more memory, delete large entries, or set a lower limits.maxBytes or limits.maxTombstones';
     this.throttled('WARN_LIMIT', text, { option: 'memoryBytes', limit, usedBytes }, 'memoryBytes');
   }
 

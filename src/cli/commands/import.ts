@@ -144,7 +144,7 @@ async function restore(context: CommandContext, plans: readonly Plan[]): Promise
     try {
       results[at] = { ...(await carryOut(context, plan, false)), ...(await plan.actor.flush()) };
     } catch (error) {
-      const text = `${(error as Error).message}\nthe import broke off; run it again to finish it`;
+      const text = `${(error as Error).message}\nthe import broke off; ${error instanceof Refusal ? 'make room, and ' : ''}run it again to finish it`;
       throw new Failure(error instanceof Refusal ? EXIT.problem : EXIT.noAnswer, text);
     }
   }

@@ -32,6 +32,7 @@ export class LineSorter {
   /** Tombstones and remnants that the file needs in place of the entries that it loses. */
   readonly endings: StoredEntry[] = [];
   readonly #state: Context;
+  readonly #givenUp: WeakSet<StoredEntry>;
   readonly #lines: Line[] = [];
   readonly #entries = new Map<string, Newest>();
   readonly #notes = new Map<string, Line>();
@@ -40,8 +41,10 @@ export class LineSorter {
   /** The latest unreadable line, until the next one shows whether it was only cut short. */
   #unreadable: Line | null = null;
 
-  constructor(state: Context) {
+  /** @param givenUp - tombstones whose keys need no line at all */
+  constructor(state: Context, givenUp: WeakSet<StoredEntry>) {
     this.#state = state;
+    this.#givenUp = givenUp;
   }
 
   /** Unsaved values that are smaller than the saved ones. Once they are appended, more lines can go. */
@@ -101,7 +104,7 @@ export class LineSorter {
     this.#smaller.delete(place);
     const held = this.#state.store.get(space, table, key);
     const hasValue = !isDeleted && !(isTimed && isRemnant(value));
-    if (held === undefined) line.fate = 'dropped';
+    if (held === undefined || this.#givenUp.has(held)) line.fate = 'dropped';
     else if (hasValue && !held.isLive) {
       line.fate = 'dropped';
       this.endings.push(held);

@@ -36,6 +36,8 @@ export class LogContents {
   readonly #backlog: Backlog;
   /** Not the node's own queue, because the last write comes after the tables have stopped. */
   readonly #slices: SliceScheduler;
+  /** Tombstones that the file goes without, for lack of room. */
+  readonly #givenUp = new WeakSet<StoredEntry>();
   #changed = new Changes();
   #hasHead = false;
   /** Whether the file may end in a line that was cut short. */
@@ -120,7 +122,7 @@ export class LogContents {
     const [news, memory, entries] = [
       forgotten.takeNews(),
       forgotten.list(),
-      store.lastingEntries(),
+      without(store.lastingEntries(), this.#givenUp),
     ];
     try {
       const replace = (): Promise<void> =>
@@ -139,13 +141,27 @@ export class LogContents {
   }
 
   /**
+   * Lets the next shrink or rewrite leave out the present tombstones. The store keeps them. In the file, the serial
+   * numbers of the writes that were seen stand in for them, as they do for evicted ones.
+   *
+   * The serial numbers can only be saved after all changes. So tombstones stay if they are too few to make room for those.
+   *
+   * @returns whether any were given up
+   */
+  async giveUpTombstones(): Promise<boolean> {
+    const tombstones: StoredEntry[] = [];
+    await this.#inSlices(this.#giveUp(tombstones));
+    return tombstones.length > 0;
+  }
+
+  /**
    * Removes the lines that the file no longer needs, without using free space.
    *
    * @param confirm - runs before each write, and throws if that is no longer allowed
    */
   async shrinkInPlace(confirm: () => Promise<void>): Promise<void> {
     for (let left = Infinity; ;) {
-      const sorter = new LineSorter(this.#state);
+      const sorter = new LineSorter(this.#state, this.#givenUp);
       await this.#file.edit(async (file) => {
         for await (const lines of spansOf(file, MAX_LINE_LENGTH))
           await this.#inSlices(sort(sorter, lines));
@@ -158,6 +174,8 @@ export class LogContents {
         // The next append sums up the lines of the memory, which all go.
         this.#state.forgotten.returnNews(this.#state.forgotten.list());
         await shrink(file, sorting, confirm);
+        // No line is left that these would have to end.
+        await this.#inSlices(this.#settleGivenUp());
       });
       const { smaller } = sorter;
       if (smaller.length === 0 || smaller.length >= left) return;
@@ -220,6 +238,36 @@ export class LogContents {
       await this.#inSlices(fill(piece, all));
       ({ isLast } = piece);
       yield piece;
+    }
+  }
+
+  /** @param tombstones - gets those that are given up */
+  *#giveUp(tombstones: StoredEntry[]): Generator<number, void> {
+    const { forgotten, store } = this.#state;
+    let spareBytes = 0;
+    for (const entry of store.lastingEntries()) {
+      if (!entry.isLive && !this.#givenUp.has(entry)) {
+        tombstones.push(entry);
+        spareBytes += LINE_BYTES + entry.key.length;
+      }
+      yield LINE_BYTES;
+    }
+    for (const { entry } of this.#changed.pending()) {
+      if (entry.isLive) spareBytes -= LINE_BYTES + entry.key.length + entry.valueBytes;
+      yield LINE_BYTES;
+    }
+    if (spareBytes < 0) tombstones.length = 0;
+    for (const entry of tombstones) {
+      if (entry.isDeleted || entry.outlasts > 0) forgotten.forget(entry, entry.time);
+      this.#givenUp.add(entry);
+      yield LINE_BYTES;
+    }
+  }
+
+  *#settleGivenUp(): Generator<number, void> {
+    for (const { entry, settle } of this.#changed.pending()) {
+      if (this.#givenUp.has(entry)) settle?.();
+      yield LINE_BYTES;
     }
   }
 
@@ -289,6 +337,13 @@ async function* afterHead(
   }
 }
 
+function* without(
+  entries: Iterable<StoredEntry>,
+  left: WeakSet<StoredEntry>,
+): Generator<StoredEntry, void> {
+  for (const entry of entries) if (!left.has(entry)) yield entry;
+}
+
 /** @param later - may still grow while the entries are read */
 function* followed(
   entries: Iterable<StoredEntry>,
@@ -300,5 +355,7 @@ function* followed(
 
 /** Approximate size of one write. Each append waits for the disk, so smaller ones would be slow. */
 const PIECE_BYTES = 1_048_576;
+/** About what a line takes besides its key and value. */
+const LINE_BYTES = 80;
 /** Half of the longest string. No value makes such a line, so it counts as damaged. */
 const MAX_LINE_LENGTH = 2 ** 28;

@@ -11,6 +11,8 @@ export class Room {
   readonly #confirmLock: () => Promise<void>;
   /** Shrinking reads the whole file, so it is repeated only if the file is larger than this, or entries have ended. */
   #shrinksAbove = 0;
+  /** Whether entries may have ended since the tombstones were last given up. */
+  #mayHaveTombstones = false;
 
   /** @param confirmLock - throws if this process may no longer write */
   constructor(
@@ -28,9 +30,13 @@ export class Room {
   /** Notes that an entry has ended, or that somebody else has written the file. */
   mayHaveSpareLines(): void {
     this.#shrinksAbove = 0;
+    this.#mayHaveTombstones = true;
   }
 
-  /** Runs a write. If the volume is too full, shrinks the file and tries again, then also without a damaged copy. */
+  /**
+   * Runs a write. If the volume is too full, shrinks the file and tries again, then also without a damaged copy, and at
+   * last without tombstones.
+   */
   async makeFor<T>(write: () => Promise<T>): Promise<T> {
     const shrinkAndWrite = async (error: unknown): Promise<T> => {
       if (isOutOfSpace(error) && (await this.shrink())) return write();
@@ -42,6 +48,12 @@ export class Room {
         if (isOutOfSpace(error) && (await this.#copy.giveWay()))
           return write().catch(shrinkAndWrite);
         throw error;
+      })
+      .catch(async (error: unknown) => {
+        if (!isOutOfSpace(error) || !this.#mayHaveTombstones) throw error;
+        this.#mayHaveTombstones = false;
+        if (await this.#contents.giveUpTombstones()) this.#shrinksAbove = 0;
+        return shrinkAndWrite(error);
       });
   }
 

@@ -228,6 +228,7 @@ export class TablesFile {
     if (this.#obstacle === 'locked' || this.#contents.changeCount > maxEntries + maxTombstones)
       this.#isIncomplete = true;
     else this.#contents.note(entry);
+    if (!entry.isLive) this.#room.mayHaveSpareLines();
     this.#saveAfter(DELAY_MS);
   }
 

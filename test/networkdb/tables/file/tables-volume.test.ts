@@ -294,3 +294,26 @@ test('a node warns when changes wait for seconds to be saved, but not under stea
     assert.equal(warnings.length, 1);
   });
 });
+
+test('tombstones give way on a full volume, and their entries stay deleted beside an older file', async () => {
+  await simulate({ seed: 1, nodes: 0 }, async (world) => {
+    const [files, older] = [new SmallVolume(10_000), new SmallVolume()];
+    const first = await start(world, files);
+    first.table.set('kept', 'v');
+    for (let round = 0; round < 10; round += 1) {
+      for (const key of BURST) first.table.set(`${round}-${key}`, 'v');
+      await world.sleep(1_000);
+      if (round === 0) older.set(PATH, files.get(PATH) ?? '');
+      for (const key of BURST) first.table.delete(`${round}-${key}`);
+      await world.sleep(1_000);
+    }
+    first.table.set('last', 'v');
+    await world.sleep(1_000);
+    assert.equal(first.node.db.stats().files[0]?.error ?? null, null);
+    first.node.crash();
+    assert.doesNotMatch(files.get(PATH) ?? '', /"0-burst/);
+    const both = [await start(world, files), await start(world, older)];
+    await world.sleep(60_000);
+    for (const { table } of both) assert.deepEqual([...table.keys()], ['kept', 'last']);
+  });
+});
