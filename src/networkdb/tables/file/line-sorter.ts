@@ -52,6 +52,14 @@ export class LineSorter {
     return [...this.#smaller.values()];
   }
 
+  /** Whether the newest line of an entry's key is that version. */
+  has(entry: StoredEntry): boolean {
+    const { space, time, owner, isDeleted, value } = entry;
+    const newest = this.#entries.get(placeKey(entry));
+    const deadline = isExpiring(space) && !isDeleted ? endOf(value) : 0;
+    return newest?.time === time && newest.owner === owner && newest.deadline === deadline;
+  }
+
   /** Takes the next line. @param text - with its line feed, if it has one */
   add({ start, end }: Span, text: string): void {
     if (text.trim() === '') return;

@@ -60,7 +60,7 @@ export class LogContents {
     this.#backlog.changed();
   }
 
-  /** After this, only `rewrite` makes the file whole. */
+  /** After this, an append alone no longer makes the file whole. */
   forgetChanges(): void {
     this.#backlog.forget();
     this.#changed = new Changes();
@@ -158,8 +158,11 @@ export class LogContents {
    * Removes the lines that the file no longer needs, without using free space.
    *
    * @param confirm - runs before each write, and throws if that is no longer allowed
+   * @param findsMissing - also note every entry that the file lacks, so that an append makes it whole
+   * @returns false if the store or the file's encoding does not allow it
    */
-  async shrinkInPlace(confirm: () => Promise<void>): Promise<void> {
+  async shrinkInPlace(confirm: () => Promise<void>, findsMissing = false): Promise<boolean> {
+    const result = { isShrunk: false };
     for (let left = Infinity; ;) {
       const sorter = new LineSorter(this.#state, this.#givenUp);
       await this.#file.edit(async (file) => {
@@ -171,14 +174,16 @@ export class LogContents {
           const entry = this.#state.store.get(space, table, key);
           if (entry !== undefined) this.note(entry);
         }
+        if (findsMissing && !result.isShrunk) await this.#inSlices(this.#noteMissing(sorter));
         // The next append sums up the lines of the memory, which all go.
         this.#state.forgotten.returnNews(this.#state.forgotten.list());
         await shrink(file, sorting, confirm);
         // No line is left that these would have to end.
         await this.#inSlices(this.#settleGivenUp());
+        result.isShrunk = true;
       });
       const { smaller } = sorter;
-      if (smaller.length === 0 || smaller.length >= left) return;
+      if (smaller.length === 0 || smaller.length >= left) return result.isShrunk;
       left = smaller.length;
       // Each line that fits frees a longer one in the next round.
       await confirm();
@@ -260,6 +265,16 @@ export class LogContents {
     for (const entry of tombstones) {
       if (entry.isDeleted || entry.outlasts > 0) forgotten.forget(entry, entry.time);
       this.#givenUp.add(entry);
+      yield LINE_BYTES;
+    }
+  }
+
+  *#noteMissing(sorter: LineSorter): Generator<number, void> {
+    const { store } = this.#state;
+    for (const { space, table, key } of store.lastingEntries()) {
+      // The key may have been written again since the walk began.
+      const entry = store.get(space, table, key);
+      if (entry !== undefined && !sorter.has(entry)) this.note(entry);
       yield LINE_BYTES;
     }
   }

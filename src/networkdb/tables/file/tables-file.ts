@@ -74,7 +74,7 @@ export class TablesFile {
   #deadBytes = 0;
   /** Whether the file may hold writes of another process that we lack. */
   #isUnread = true;
-  /** Whether the file lacks more than the noted changes, so that only a rewrite will do. */
+  /** Whether the file lacks more than the noted changes, so that an append will not do. */
   #isIncomplete = false;
   #obstacle: Obstacle | null = null;
   #hasWarnedOfLock = false;
@@ -289,7 +289,7 @@ export class TablesFile {
       this.#obstacle = null;
       this.#sharing.taken();
       await this.#room.makeFor(async () => {
-        if (this.#isIncomplete) return this.#rewrite();
+        if (this.#isIncomplete) return this.#complete();
         const hasAppended = await this.#appendOrRewrite(() => this.#contents.append());
         if (hasAppended && this.#isCompactionDue) await this.#compact();
       });
@@ -327,6 +327,19 @@ export class TablesFile {
       if (!isFull) await this.#trial.rewroteAfter(refusal as Error);
       return false;
     }
+  }
+
+  /** Rewrites a file that lacks unknown changes. Without room for a second one, finds them and appends them. */
+  async #complete(): Promise<void> {
+    await this.#rewrite().catch(async (error: unknown) => {
+      if (!isOutOfSpace(error)) throw error;
+      this.#isIncomplete = false;
+      const confirm = (): Promise<void> => this.#confirmLock();
+      if (await this.#contents.shrinkInPlace(confirm, true).catch(() => false))
+        return this.#contents.append();
+      this.#isIncomplete = true;
+      throw error;
+    });
   }
 
   /** A process that froze in the middle of a pass may have lost the lock. */

@@ -317,3 +317,31 @@ test('tombstones give way on a full volume, and their entries stay deleted besid
     for (const { table } of both) assert.deepEqual([...table.keys()], ['kept', 'last']);
   });
 });
+
+test('a replica that takes over a file on a full volume saves what it lacks without room for a copy', async () => {
+  await simulate({ seed: 1, nodes: 0 }, async (world) => {
+    const files = new SmallVolume();
+    const [first, heir] = [await start(world, files), await start(world, files)];
+    const write = async (keys: readonly string[]): Promise<void> => {
+      for (const key of keys) first.table.set(key, key.padEnd(1_000));
+      await world.sleep(1_000);
+    };
+    await write(BURST.slice(0, 25));
+    first.carts.set('cart', 'v', { ttlMs: 60_000 });
+    first.table.set('theme', 'old');
+    await world.sleep(1_000);
+    files.capacity = files.sizeOf(PATH);
+    first.carts.touch('cart', { ttlMs: 3_600_000 });
+    first.table.set('theme', 'new');
+    await write(BURST.slice(25));
+    first.node.crash();
+    await world.sleep(15_000);
+    for (const key of BURST.slice(0, 10)) heir.table.delete(key);
+    await world.sleep(60_000);
+    assert.equal(heir.node.db.stats().files[0]?.error, null);
+    heir.node.crash();
+    const { table, carts } = await start(world, files);
+    assert.deepEqual([...table.keys()], [...BURST.slice(10).toSorted(), 'theme']);
+    assert.deepEqual([table.get('theme'), carts.get('cart')], ['new', 'v']);
+  });
+});
