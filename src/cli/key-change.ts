@@ -1,4 +1,5 @@
 import type { Answered } from '../survey/index.ts';
+import { describeRemoved } from '../survey/index.ts';
 
 /*
  * How far a change of key has come ("Change the key" in `docs/keys.md`). Each member reports the keys that its operator
@@ -96,6 +97,9 @@ function adviceOutsideChange(
   if (unknown.length > 0) return `check the keys of ${listed(unknown)}, which did not report them`;
   if (isRetirementDue(members))
     return 'wait half a minute, in which the members give up that key, and check again';
+  // The key that was fetched came from `rotateKey()` and is the only way in, so the members cannot give it up.
+  if (describeRemoved(members).length > 0)
+    return 'if the removed key has leaked, change the key in the three steps of docs/keys.md';
   // A member that restarts for step 3 forgets that the old key could fetch the rotated one, and may have told nobody.
   // So only the operator's own key in use proves that a change has worked.
   const [own] = keys;
@@ -105,8 +109,7 @@ function adviceOutsideChange(
 }
 
 function isRetirementDue(members: readonly Answered[]): boolean {
-  const admitting = members.flatMap(({ status }) => status.admits ?? []);
-  return members.some(({ status }) => status.exposedTo.some((key) => !admitting.includes(key)));
+  return members.some(({ status }) => status.isRetiring);
 }
 
 function listed(names: readonly string[]): string {

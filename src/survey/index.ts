@@ -46,5 +46,5 @@ export type { ClusterEvent } from './timeline.ts';
 export { Timeline } from './timeline.ts';
 export type { SenderBacklog, Task } from './work.ts';
 export { backlogsOf, isStuck, tasksOf } from './work.ts';
-export { describeAdmitting, describeRemoved } from './verdict/keys.ts';
+export { comparedKeys, describeAdmitting, describeRemoved } from './verdict/keys.ts';
 export { joiningOf } from './verdict/joining.ts';

@@ -30,7 +30,8 @@ type Head = Read<
   | 'timings'
   | 'keys'
   | 'added'
-  | 'exposedTo',
+  | 'exposedTo'
+  | 'isRetiring',
   'lastMinute' | 'lastLong' | 'membersChecksum' | 'admits' | 'given'
 >;
 
@@ -150,6 +151,7 @@ const readHead = shape<Head>({
   given: optional(listOf(text)),
   added: listOf(text),
   exposedTo: listOf(text),
+  isRetiring: flag,
 });
 
 const readFailed = shape<FailedMember>({

@@ -115,6 +115,24 @@ test('rotate-key refuses while step 2 in a key file waits for a member', async (
   assert.equal(exitCode, 1);
 });
 
+test('keys and status find no fault if a member starts at step 1 of a rotated cluster', async () => {
+  const shop = await Shop.of(1);
+  await shop.settle(shop.node(1).db.rotateKey());
+  shop.node(1).db.keyring.add(NEW);
+  await shop.add({ encryption: { keys: [KEY, NEW] } });
+  assert.equal((await shop.run(['keys'])).exitCode, 0);
+  assert.doesNotMatch((await shop.run(['status'])).output, /different keys/);
+});
+
+test('keys does not advise waiting for a key that the members cannot give up', async () => {
+  const shop = await Shop.of(1);
+  await shop.settle(shop.node(1).db.rotateKey({ key: NEW, revoke: true }));
+  const args = ['keys', '--seed', shop.node(1).host, '--key-file', '-'];
+  const { exitCode, output } = await runCommand(shop, args, { piped: NEW });
+  assert.match(output, /^next: if the removed key has leaked, change the key/m);
+  assert.equal(exitCode, 0);
+});
+
 test('rotate-key says that the old key still admits, and what cures a leak', async () => {
   const shop = await Shop.of(1);
   const { output } = await shop.run(['rotate-key']);

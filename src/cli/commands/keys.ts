@@ -2,6 +2,7 @@ import { formatAddress, printable } from '../../runtime/index.ts';
 import type { Answered, Survey } from '../../survey/index.ts';
 import {
   answeredOf,
+  comparedKeys,
   describeAdmitting,
   describeRemoved,
   isAiling,
@@ -41,9 +42,11 @@ export const keys: Command = {
         tableText([...COLUMNS, ...stepColumns(readings)], rows, terminal) + below,
       );
     }
-    const isSame =
-      new Set(rows.map(({ encrypts, decrypts }) => `${encrypts ?? ''} ${decrypts.join()}`)).size ===
-      1;
+    const keyrings = members.map(({ status }) => {
+      const [primary, ...others] = comparedKeys(status, members);
+      return [primary, ...others.sort()].join();
+    });
+    const isSame = new Set(keyrings).size === 1;
     if (isHalfDone) terminal.tell('the members were not given the same keys: a step is half done');
     else if (!isSame)
       terminal.tell(

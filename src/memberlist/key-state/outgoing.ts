@@ -1,6 +1,12 @@
 import type { RingKey } from '../../codec/index.ts';
 import type { KeyMessage, NamedKey } from './key-state.ts';
-import { isUnderWay, MAX_SENT_KEYS, MAX_SENT_REVOCATIONS, newest } from './key-state.ts';
+import {
+  isRetiring,
+  isUnderWay,
+  MAX_SENT_KEYS,
+  MAX_SENT_REVOCATIONS,
+  newest,
+} from './key-state.ts';
 import type { MemberKeys, Moment } from './member-keys.ts';
 import {
   admittingKeys,
@@ -15,6 +21,7 @@ import {
   usableKeys,
   without,
 } from './member-keys.ts';
+import { retirementKey } from './on-rotation.ts';
 import type { StoredKeys } from './stored-keys.ts';
 
 /*
@@ -92,9 +99,12 @@ export function otherStepSeals(keys: MemberKeys, used: RingKey): readonly RingKe
 }
 
 /** What `networkdb keys` learns about a member, by fingerprint. `queries/lines.ts` describes the fields. */
-export function reportOf(
-  keys: MemberKeys,
-): Record<'admits' | 'given' | 'added' | 'exposedTo', readonly string[]> {
+export function reportOf(keys: MemberKeys): Record<
+  'admits' | 'given' | 'added' | 'exposedTo',
+  readonly string[]
+> & {
+  readonly isRetiring: boolean;
+} {
   const { exposedTo, ring, sendable, state } = keys;
   // After step 2 in a key file, the operator's first key is the one for which the rotation still waits.
   const target = isUnderWay(state) && state.isByFile && state.isRevoking ? [state.newKey] : [];
@@ -103,6 +113,7 @@ export function reportOf(
     given: [...new Set([...target, ...namesOf(operatorKeys(keys))])],
     added: [...new Set([...target, ...namesOf(keysWith(keys, 'added'))])],
     exposedTo,
+    isRetiring: isRetiring(state) || retirementKey(keys) !== undefined,
   };
 }
 

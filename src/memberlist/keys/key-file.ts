@@ -203,9 +203,10 @@ export class KeyFile {
     const { keys } = this.#shared;
     const inFile = this.#known?.keys.ring ?? [];
     if (isSameKey(targetKey(keys) ?? primaryKey(keys), inFile[0])) return true;
-    return (
-      /EROFS|read-only/.test(message) && inFile.some((key) => includesKey(usableKeys(keys), key))
-    );
+    // Permissions show that the file is meant to be read-only, unless a member has written it before.
+    const isLocked = /EACCES|EPERM/.test(message) && this.#known?.keys.version === 1;
+    const isReadOnly = isLocked || /EROFS|read-only/.test(message);
+    return isReadOnly && inFile.some((key) => includesKey(usableKeys(keys), key));
   }
 
   #rest(): void {

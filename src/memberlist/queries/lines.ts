@@ -35,6 +35,8 @@ export type StatusHead = Readonly<{
   added: readonly string[];
   /** The keys that could have fetched the member's rotated keys. */
   exposedTo: readonly string[];
+  /** Whether the member is about to give up its rotated keys, because a removed key could have fetched them. */
+  isRetiring: boolean;
 }>;
 
 /** In `status`: how much of a limit is used. */

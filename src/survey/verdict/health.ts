@@ -4,6 +4,7 @@ import type { PastWarning, Status } from '../status.ts';
 import type { Answered } from '../surveyed.ts';
 import type { Finding } from './finding.ts';
 import { RECENT_MS } from './finding.ts';
+import { comparedKeys } from './keys.ts';
 
 /*
  * Findings about single members: their event loops, settings, limits, files and warnings.
@@ -56,8 +57,7 @@ function stallsOf({ loopDelayMs, stalls, lastMinute }: Status): {
 
 /** Keys and timings that differ between members. */
 export function findOddSettings(members: readonly Answered[]): Finding[] {
-  const keysOf = ({ keys }: Status): string =>
-    keys.map((key) => key.fingerprint).join(' ') || 'none';
+  const keysOf = (status: Status): string => comparedKeys(status, members).join(' ') || 'none';
   const timingsOf = ({ timings }: Status): string =>
     Object.entries(timings)
       .map(([name, value]) => `${name} ${value}`)

@@ -33,6 +33,21 @@ export function describeRemoved(members: readonly Answered[]): string[] {
   return [`${named(removed)} no longer admits, but could have fetched a key that is still valid`];
 }
 
+/**
+ * The fingerprints in a member's keyring that should be the same on all members, primary first. If the operator gave all
+ * members the same keys, those decrypt everywhere, so it does not matter whether a keyring still lists them.
+ */
+export function comparedKeys(
+  { given, keys }: Answered['status'],
+  members: readonly Answered[],
+): string[] {
+  const isGivenToAll = members.every(({ status }) => status.given?.join() === given?.join());
+  const decrypting = isGivenToAll && given !== null && given.length > 1 ? given : [];
+  return keys.flatMap(({ fingerprint, isPrimary }) =>
+    isPrimary || !decrypting.includes(fingerprint) ? fingerprint : [],
+  );
+}
+
 function admittingOf(members: readonly Answered[]): string[] {
   return [...new Set(members.flatMap(({ status }) => status.admits ?? []))].sort();
 }

@@ -229,10 +229,12 @@ test('going back from a step 2 that waits to step 1 keeps the new key', async ()
 
 /** A disk that fails every write. */
 class FullDisk extends MemoryFiles {
+  reason = 'no space left on device';
+
   override store(clock: Clock): FileStore {
     const write: FileStore['write'] = (path, _, done) => {
       clock.schedule(0, () => {
-        done(new GossipError('ERR_FILE', `cannot write ${path}: no space left on device`));
+        done(new GossipError('ERR_FILE', `cannot write ${path}: ${this.reason}`));
       });
     };
     return { ...super.store(clock), write };
@@ -252,6 +254,20 @@ test('a rotation continues on a full disk and warns that a restart would load ol
   assert.deepEqual(warnings, [
     'cannot write /etc/keys: no space left on device; the member has the current keys, but would restart with the old ones',
   ]);
+  await cluster.close();
+});
+
+test('a rotation raises no warning about a hand-written file that permissions make read-only', async () => {
+  const cluster = new MemberCluster();
+  const files = new FullDisk();
+  files.reason = 'EACCES: permission denied';
+  files.set(PATH, A);
+  const { member } = await cluster.spawn({ encryption: { keyFile: PATH } }, { files });
+  const warnings: string[] = [];
+  member.on('warning', ({ message }) => warnings.push(message));
+  await cluster.settle(member.rotateKey());
+  cluster.runFor(5000);
+  assert.deepEqual(warnings, []);
   await cluster.close();
 });
 
