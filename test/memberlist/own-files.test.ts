@@ -8,6 +8,7 @@ import { test } from 'node:test';
 import { NetworkDB } from '../../src/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
 import { SmallVolume } from '../support/small-volume.ts';
+import { NEEDS_UNIX } from '../support/systems.ts';
 
 const KEY = '07'.repeat(32);
 
@@ -40,7 +41,7 @@ test('the first start says once per file that its volume is not private, unless 
 
 test(
   'a key file and a peers file that every user can write to are read only with tables.trustVolume',
-  { skip: process.platform === 'win32' },
+  NEEDS_UNIX,
   async (t) => {
     const folder = mkdtempSync(join(tmpdir(), 'networkdb-'));
     t.after(() => rmSync(folder, { recursive: true }));

@@ -99,8 +99,8 @@ test('a long member list is filtered and cut into pages', () => {
 /** A cluster of four whose last member has just stalled, and the page of the first. */
 async function withStallingMember(): Promise<{ shop: Shop; handler: DiagnosticsHandler }> {
   const shop = await Shop.of(4);
-  shop.node(4).runtime.pause(900);
-  await shop.sleep(2_000);
+  shop.node(4).runtime.pause(2_500);
+  await shop.sleep(4_000);
   return { shop, handler: diagnostics(shop.node(1).db) };
 }
 

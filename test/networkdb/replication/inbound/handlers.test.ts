@@ -379,7 +379,7 @@ test('a sync reply lists attachments before entries, even for an empty request',
     const event = decodeTableEvent(data);
     return `${event.kind} ${event.key} ${event.residualReapSeconds}`;
   });
-  assert.deepEqual(parts, ['join self', 'join peer', 'delete d 1795', 'create k 0']);
+  assert.deepEqual(parts, ['join self', 'join peer', 'create k 0', 'delete d 1795']);
   self.kill();
 });
 

@@ -17,6 +17,7 @@ import { randomBelow, SeededRandom } from '../../../../src/runtime/index.ts';
 import type { World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import { SmallVolume } from '../../../support/small-volume.ts';
+import { NEEDS_UNIX } from '../../../support/systems.ts';
 
 const PATH = '/data/tables';
 const COPY = `${PATH}.damaged`;
@@ -229,7 +230,7 @@ for (const [name, traits, warning] of VOLUMES) {
 
 test(
   'a real file that every user can write to is read only with tables.trustVolume',
-  { skip: process.platform === 'win32' },
+  NEEDS_UNIX,
   async (t) => {
     const folder = mkdtempSync(join(tmpdir(), 'networkdb-'));
     t.after(() => rmSync(folder, { recursive: true }));
