@@ -38,7 +38,7 @@ export async function writeUnderLoss(
     const watches = tables.slice(1).map((table) => table.watch());
     const readers = watches.map(async (watch) => {
       for await (const change of watch) {
-        if ('value' in change && change.value) lags.push(world.now - change.value[0]);
+        if ('value' in change) lags.push(world.now - change.value[0]);
       }
     });
     await world.sleep(8_000);

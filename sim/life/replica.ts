@@ -93,5 +93,5 @@ export class Replica {
 }
 
 function sessionOf(user: string): SessionData {
-  return { cookie: { originalMaxAge: null }, user } as SessionData;
+  return { cookie: { originalMaxAge: null }, user } as unknown as SessionData;
 }

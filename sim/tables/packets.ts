@@ -7,6 +7,7 @@ import {
   decodeGossip,
   decodeTableEvent,
   GOSSIP_TYPE,
+  isKeyMessage,
   Keyring,
   MESSAGE_TYPE,
   splitCompound,
@@ -22,7 +23,7 @@ import {
 export const PACKET_KINDS = ['probe', 'members', 'networks', 'tables', 'other'] as const;
 
 /**
- * `probe`: pings, acks and nacks. `members`: claims about members. `networks`: who is on which network.
+ * `probe`: pings, acks and nacks. `members`: claims about members, and news of their keys. `networks`: who is on which network.
  * `tables`: writes. `other`: messages of users.
  */
 export type PacketKind = (typeof PACKET_KINDS)[number];
@@ -63,6 +64,7 @@ export class PacketReader {
   read(datagram: Uint8Array): SeenPacket {
     const sizes = emptyKinds();
     const writes: SeenWrite[] = [];
+    if (isKeyMessage(datagram)) return { bytes: { ...sizes, members: datagram.length }, writes };
     this.#message(this.#wire.packets.open(datagram).message, sizes, writes);
     const total = PACKET_KINDS.reduce((sum, kind) => sum + sizes[kind], 0);
     const scale = total > 0 ? datagram.length / total : 0;

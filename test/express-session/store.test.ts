@@ -138,7 +138,7 @@ test("a slow request's save keeps the time that other requests have added", asyn
     t.mock.method(Date, 'now', () => Math.floor(world.date));
     const [a, b, c] = await storesOf(world);
     const cookie = { originalMaxAge: 10_000, expires: new Date(world.date + 10_000) };
-    await a.set('s', { cookie } as never);
+    await a.set('s', { cookie });
     const slow = await a.load('s');
     await world.sleep(8_000);
     await b.touch('s', (await b.load('s')).touch());
@@ -207,7 +207,7 @@ test('reads alone keep a session whose cookie ends with the browser, as Fastify 
   await simulate({ nodes: 2 }, async (world) => {
     const networks = await Promise.all(world.nodes.map(({ db }) => db.joinNetwork('web')));
     const stores = networks.map((network) => promised(network, { ttlMs: 2_000 }));
-    const cookie = { expires: null, originalMaxAge: null };
+    const cookie = new session.Cookie();
     await stores[0]!.set('browser', { ...data('ada'), cookie });
     await stores[0]!.set('dated', data('bob', 1_000));
     for (let turn = 0; turn < 10; turn += 1) {

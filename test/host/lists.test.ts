@@ -9,7 +9,7 @@ import { WebSocket } from 'ws';
 import { diagnostics } from '../../src/diagnostics/index.ts';
 import { etcd } from '../../src/etcd/index.ts';
 import { serveAgents } from '../../src/gateway/index.ts';
-import { NetworkDB, utf8 } from '../../src/index.ts';
+import { joinCluster, NetworkDB, utf8 } from '../../src/index.ts';
 import { slow } from '../support/slow.ts';
 import { assertComplete } from './public-api.ts';
 import { KEY, Stage } from './stage.ts';
@@ -60,6 +60,11 @@ const ROWS: Record<string, Row> = {
     db.setBootstrap([]);
     await stage.world.sleep(1_000);
     assert.equal(db.members().length, 1);
+  },
+  'JoinClusterOptions.seeds': async (stage) => {
+    const { db } = await joinCluster('app', { ...stage.options(), seeds: [] });
+    assert.equal(db.members().length, 1);
+    await db.close();
   },
   'Memberlist.join(targets) Memberlist.rejoin(targets) Memberlist.setBootstrap(targets)': async (
     stage,

@@ -165,6 +165,7 @@ const EXCEPTIONS = {
   'nothing is kept or sent':
     'FeedIterator.throw(reason) GossipError.[Symbol.hasInstance](value) RingKeys.remove(key) TableCodec.* Trace.addPacket(bytes)',
   'a bare queue hands back the very bytes that it was given': 'Broadcast.message',
+  'only a number is used': 'ExpressStore.init(options).limit',
   'only the node calls its ports': 'Entropy.* Transport.* MemoryTransport.* StreamConnection.*',
 };
 

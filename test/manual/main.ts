@@ -33,7 +33,8 @@ async function followReadme(reader: Reader): Promise<void> {
 
   await reader.install('networkdb', readme.quotes('npm ci && npm pack'));
   await reader.install('tools', 'npm install --prefix . pnpm@10');
-  process.env['PATH'] += `:${join(reader.home, 'tools', 'node_modules', '.bin')}`;
+  process.env['PATH'] =
+    `${process.env['PATH'] ?? ''}:${join(reader.home, 'tools', 'node_modules', '.bin')}`;
   for (const command of readme.nextCommands()) {
     const project = `with-${command.split(' ')[0]}`;
     assert.doesNotMatch(await reader.install(project, `npm init -y && ${command}`), /\bwarn\b/i);

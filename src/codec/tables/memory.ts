@@ -55,14 +55,17 @@ export function memoriesOf(decoded: readonly unknown[]): SpaceMemory[] {
   requireWithin('spaces of a memory', decoded.length, MAX_SERIAL_RANGES);
   return (decoded as readonly schema.SpaceMemory[]).map(({ name, entries, tables }) => {
     const space = asSpace(requireName(name));
-    const read = (tables as schema.TableMemory[]).map(({ table, cutoff, seen: ends, date }) => {
-      count += Math.max(1, ends.length / 2);
-      requireWithin('ranges of serial numbers', count, MAX_SERIAL_RANGES);
-      const seen = serialRangesOf(ends);
-      if (seen === null || !isCount(cutoff) || !isCount(date))
-        throw malformedError('a memory has a wrong number');
-      return { space, table, cutoff, seen, date };
-    });
+    const decodedTables: readonly unknown[] = tables;
+    const read = (decodedTables as readonly schema.TableMemory[]).map(
+      ({ table, cutoff, seen: ends, date }) => {
+        count += Math.max(1, ends.length / 2);
+        requireWithin('ranges of serial numbers', count, MAX_SERIAL_RANGES);
+        const seen = serialRangesOf(ends);
+        if (seen === null || !isCount(cutoff) || !isCount(date))
+          throw malformedError('a memory has a wrong number');
+        return { space, table, cutoff, seen, date };
+      },
+    );
     return { space, entries, tables: read };
   });
 }

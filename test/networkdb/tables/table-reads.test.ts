@@ -136,6 +136,8 @@ test('the table size counts visible entries as members come and go', () => {
   b.engine.events.nodeGone(a.asClusterNode());
   assert.equal(theirs.size, 2);
   b.engine.events.nodeJoined(a.asClusterNode());
+  // The entries of a returning owner show once they have been compared.
+  cluster.clock.runFor(100);
   assert.equal(theirs.size, 3);
   a.engine.leaveNetwork('n');
   cluster.clock.runFor(500);

@@ -53,13 +53,14 @@ test('a listener that throws raises a warning, and disturbs no other listener', 
   await cluster.close();
 });
 
-test('a warning that nobody hears is printed once, and one that is heard is not', async (t) => {
+test('a warning that nobody hears is printed once, whatever its numbers, and one that is heard is not', async (t) => {
   const printed = t.mock.method(process, 'emitWarning', () => undefined);
   await using db = await NetworkDB.create({ bindAddress: '127.0.0.1', bindPort: 0 });
   const hear = (): void => undefined;
   db.on('warning', hear).node.warnOfLimit('heard', {});
   db.off('warning', hear).node.warnOfLimit('unheard', {});
-  db.node.warnOfLimit('again', {});
+  db.node.warnOfLimit('another, at 10', {});
+  db.node.warnOfLimit('another, at 20', {});
   await using logged = await NetworkDB.create({
     bindAddress: '127.0.0.1',
     bindPort: 0,
@@ -68,7 +69,10 @@ test('a warning that nobody hears is printed once, and one that is heard is not'
   logged.node.warnOfLimit('logged', {});
   assert.deepEqual(
     printed.mock.calls.map((call) => call.arguments),
-    [['unheard', { type: 'NetworkDBWarning', code: 'WARN_LIMIT' }]],
+    ['unheard', 'another, at 10'].map((text) => [
+      text,
+      { type: 'NetworkDBWarning', code: 'WARN_LIMIT' },
+    ]),
   );
 });
 
