@@ -148,7 +148,8 @@ export function* mergePushPull(
     changed.add(node);
     yield ENTRY_BYTES;
   }
-  // A join is never relayed, so its bytes are not needed.
+  // Treat the message as its sender's cluster join event. The handler needs an event's bytes only
+  // to relay it, and it never relays a join.
   handleNodeEvent(parts, { kind: 'join', ...step.value }, NO_BYTES);
   state.networkClock.settle();
   for (const node of changed) {

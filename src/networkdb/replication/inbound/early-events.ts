@@ -23,7 +23,11 @@ export interface EarlyEvent {
   readonly network?: string;
   /** A copy of the received bytes. */
   readonly inner: Uint8Array;
-  /** Whether a sync or a repair brought it. Those also carry all entries of owners that failed before this node came. */
+  /**
+   * Whether a bulk sync or a repair brought it. Those can carry many entries of owners that failed
+   * before this node joined. Their owners are unlikely to appear, so evicting them deserves no
+   * warning.
+   */
   readonly isSynced?: boolean;
 }
 
@@ -50,7 +54,10 @@ export class EarlyEvents {
     return most;
   }
 
-  /** Buffers an event. At a limit, evicts the oldest, with a warning unless one of the two is synced. */
+  /**
+   * Buffers an event. At a limit, evicts the oldest event and warns, except that there is no
+   * warning if the evicted or the new event came from a bulk sync or a repair.
+   */
   keep(event: EarlyEvent): void {
     const { counters, options } = this.#state;
     const bytes = bytesOf(event);

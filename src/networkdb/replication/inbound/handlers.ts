@@ -155,7 +155,7 @@ export function handleNetworkEvent(
   if (known === undefined) {
     if (kind === 'leave') return state.drop('notAttached');
     if (!state.nodes.isActive(node)) {
-      // A push/pull encodes attachments differently.
+      // The buffer replays encoded network events. A push/pull has another format, so encode one.
       const bytes = path === 'push-pull' ? encodeNetworkEvent(event) : inner;
       early.keep({ node, inner: bytes });
       return state.drop('nodeUnknown');
@@ -163,7 +163,9 @@ export function handleNetworkEvent(
   }
   const isNew = kind === 'join' && known?.isLeaving !== false;
   if (isNew && !hasRoomForAttachment(state, node, network)) return state.drop('limit');
-  // A second join without a leave may come from a new process, whose predecessor was never declared failed.
+  // A second join without a leave may come from a new process whose predecessor was never declared
+  // failed. Our link may still lead to the old process, so redial. A join that only reports that
+  // the member has become ready is no sign of a restart.
   const hasBecomeReady = known?.isJoining === true && !isJoining;
   if (kind === 'join' && !isNew && !hasBecomeReady) parts.links.redial(node);
   if (kind === 'join') state.replica.attach(node, network, time, event);
@@ -189,7 +191,8 @@ export function handleTableEvent(
 ): void {
   const { state } = parts;
   const { space, owner } = event;
-  // The event serves as its own version. Nothing stores it before the clock has accepted its time.
+  // Use the event itself as the version, which saves a copy. The cast is safe: the time may still
+  // be out of range here, but `isPlausible` checks it below, before anything is stored.
   const write = event as Write;
   if (owner !== source.sender && isFromFormerProcess(state, write)) return state.drop('stale');
   const problem = problemOf(state, event);
@@ -211,8 +214,10 @@ export function handleTableEvent(
 }
 
 /**
- * Handles an entry that belongs to this node. A peer may have touched it, or kept it while our date was wrong.
- * Anything else that we do not hold is refuted.
+ * Handles a received entry whose owner is this node. We accept it in two cases: a peer has extended
+ * the deadline of a write that we hold (`touch`), or we freed it as expired although it is still
+ * valid, for example because our wall clock was ahead. Any other write that we do not hold goes to
+ * `refutations.ts`, since it may come from an earlier process with our name.
  */
 function mergeOwn(parts: HandlerParts, write: Write, source: Source): void {
   const { attachments, expiry, replica, store } = parts.state;
@@ -226,7 +231,8 @@ function mergeOwn(parts: HandlerParts, write: Write, source: Source): void {
     held === undefined ? expiry.mayHaveFreed(space, write) : isSameWrite(space, write, held);
   if (!isOurs) return parts.refuter.refuteWrite(write.toEvent(), write.time);
   if (order <= 0 || expiry.isOver(space, write) || !attachments.joined(networkOf(space))) return;
-  // A watch without `local` does not report this node's entries.
+  // Mark the change as local although a peer sent it. A watch without the option `local` has never
+  // reported this entry, so it must not report the change either.
   replica.write(write, write, 0, 'local', held ?? null);
   countAccepted(parts, source);
   parts.router.relay(write, source.path, source.from);
@@ -302,7 +308,11 @@ function mergeLasting(parts: HandlerParts, write: Write, source: Source): boolea
   return true;
 }
 
-/** Whether a lasting write to a key that we lack must not be stored. Answers an entry that was deleted long ago. */
+/**
+ * Whether to refuse a network-owned write to a key for which we hold nothing. We refuse a tombstone
+ * that has no room, an entry that expired long ago, and an entry that we remember as deleted. In
+ * the last case we also publish a new tombstone, so that the sender deletes it too.
+ */
 function isOutdated({ state, writer }: HandlerParts, write: Write, version: EntryVersion): boolean {
   const { attachments, expiry, forgotten, options, store, warn } = state;
   const { space, table, key, time } = write;
@@ -317,7 +327,9 @@ function isOutdated({ state, writer }: HandlerParts, write: Write, version: Entr
   if (absence === 'deleted') writer.deleteAgain(write, version);
   else if (absence === 'doubtful') {
     const network = networkOf(space);
-    // A first sync can evict some of its own tombstones. That casts no doubt on the entries that it brings.
+    // If the first sync brings more tombstones than fit, we evict some, and older entries of the
+    // same sync then look doubtful. That is no reason to warn, unless our tables file shows that
+    // tombstones were evicted before this process started.
     const isNewcomer =
       attachments.joined(network)?.isSynced === false && !forgotten.hasSavedCutoffs;
     if (!isNewcomer) warn.entryMayHaveReturned({ network, table, key });
@@ -348,7 +360,10 @@ function refuseAtLimit(parts: HandlerParts, write: Write): false {
   return refuse(parts.state, 'limit');
 }
 
-/** Tells the parts that would otherwise wait for a write that a limit keeps out. */
+/**
+ * Records that a limit has refused a write. The comparison then reports that the tables differ, and
+ * a join stops waiting for writes that this node cannot store (`own-joins.ts`).
+ */
 function noteRefusal({ comparison, state }: HandlerParts, { space }: Write): void {
   comparison.refused();
   const own = state.attachments.joined(networkOf(space));
@@ -378,7 +393,9 @@ function rank(
     const [winner, loser] = order > 0 ? [version, held] : [held, version];
     const isOneOwner = winner.owner === loser.owner;
     if (!isOneOwner) parts.conflicts.note(address, winner, loser);
-    // A tombstone with the same time and owner as a live entry is forged. The owner would not respond to it.
+    // An owner never writes and deletes a key with one time, so a peer has made up any such
+    // tombstone (see `compareVersions`). Skip the step that makes Go nodes agree: the owner would
+    // not respond to the notice.
     if (!isOneOwner || winner.isDeleted === loser.isDeleted) {
       resolveCollision(parts, address, winner, loser);
     }
@@ -406,8 +423,10 @@ function problemOf({ options, store }: Context, event: TableEventReader): DropRe
   if (isExpiring(event.space) && !event.isDeleted && event.valueBytes < DEADLINE_BYTES)
     return 'malformed';
   if (event.valueBytes <= options.limits.maxValueBytes) return null;
-  // A delete may carry the last value. If that made us refuse it, our older value would stay for good, and its writer's
-  // flushes would wait for us. Only a long value, which Go clusters keep, must end an entry to be worth its memory.
+  // The value exceeds our limit, but a delete may carry the entry's last value. If we refused the
+  // delete, our older value would stay for good, and the writer's flushes would wait for us. So we
+  // accept it if it deletes a live entry or if the value is short. Otherwise we refuse it, because
+  // its tombstone could keep a long value in memory and would delete nothing here.
   if (!event.isDeleted) return 'value';
   const endsEntry = store.get(event.space, event.table, event.key)?.isLive === true;
   return endsEntry || event.valueBytes <= MAX_TEXT_BYTES ? null : 'value';

@@ -41,7 +41,7 @@ type Context = Uses<
 export interface UnknownMembersHooks {
   /** Calls back once the attachments that have arrived are merged. */
   readonly whenMerged: (run: () => void) => void;
-  /** Whether a member has told this node of its join when it began. */
+  /** Whether a member has told this node directly, by packet, of its join (`flush/joiners.ts`). */
   readonly hasAnnounced: (network: string, member: string) => boolean;
   /** A member is no longer unknown. `missed` are its networks on which a message was published without it. */
   readonly onKnown: (member: string, missed: readonly string[]) => void;
@@ -183,10 +183,13 @@ export class UnknownMembers {
   }
 
   /**
-   * A join makes both sides known to each other. Two members that were ready before they met have no such proof, even
-   * if a third has told us the member's networks: the gossip about this node may have missed it.
+   * Whether we can skip asking a member for its networks. We can if it is new, is ready on all our
+   * networks, and met us on each during its join or ours, because a join makes both sides known to
+   * each other. If both were ready before they met, we ask even if a third member has told us its
+   * networks: it may have missed the gossip about this node, and our question tells it ours.
    *
-   * If the member is on further networks, it misses this node there. It then asks, and its question names them.
+   * The member may be on further networks, where it does not find this node. It then asks us, and
+   * its question tells us those networks.
    */
   #isNeedless(member: string, { isBack, listedAt }: Unknown): boolean {
     const { attachments, life, nodes } = this.#state;
@@ -219,7 +222,11 @@ export class UnknownMembers {
     });
   }
 
-  /** Otherwise a broken path to a member of other networks would block every flush. */
+  /**
+   * Learns the networks of silent members from a push/pull with a third member. A flush waits for
+   * unknown members, so without this a broken path to one of them would block every flush, even if
+   * that member shares no network with us.
+   */
   #askThird(): void {
     if (this.#isAskingThird) return;
     const { clock, localName, membership, nodes, random } = this.#state;

@@ -84,7 +84,11 @@ const MAX_NUMBERS = 4_096;
 /** Receives the result of a sync. */
 export type SyncDone = (error: GossipError | null) => void;
 
-/** An answer to an unknown node waits until its expiry. A joiner's stream often overtakes the news of it. */
+/**
+ * An answer that has not started yet. A joiner's request often arrives before the gossip that
+ * announces the joiner. We then hold the answer until the node is known, and drop it if `expiry`
+ * fires first.
+ */
 type QueuedAnswer = SyncContent & { expiry?: Timer };
 
 /** A request that awaits its answer. */
@@ -204,7 +208,9 @@ export class BulkSync {
     if (!message.isRequest) return;
     for (const network of networks) {
       const own = attachments.joined(network);
-      // The peer may have just joined, so it may lack the other members' entries.
+      // A request brings the peer's entries, but a peer that has just joined may lack those of
+      // other members. So it replaces our own catch-up sync only if the network has no third
+      // member.
       const isAlone = attachments.participants(network).length <= 2;
       if (own !== undefined && isAlone) own.hasMetPeers = true;
     }
@@ -267,7 +273,8 @@ export class BulkSync {
     const isNumbered = numbers !== undefined || numbersAnswers(this.#state, node);
     const answered = new Set(isRequest ? [] : numbers);
     for (const pending of requests) {
-      // A repair's chunks name no network.
+      // Only the last chunk of an answer has a time. A chunk without networks belongs to a repair,
+      // so it is no sign that the answer is making progress.
       if (time === 0 && networks.length > 0) {
         pending.chunkAt = clock.now();
         if (pending.timer !== undefined) this.#restartTimeout(pending);
@@ -380,7 +387,9 @@ export class BulkSync {
   #send(content: SyncContent, done: SyncDone): void {
     const state = this.#state;
     const { peer, scope, absent = [] } = content;
-    // The peer relies on the features that we announce. Our record of its features may predate its upgrade.
+    // A 0.2 peer expects every node that announces comparisons to name the requested networks that
+    // it is not on (`unnumbered.ts`). So we check our own features here. Our record of the peer's
+    // features could be from before its upgrade.
     const networks = [...content.networks, ...(compares(state, state.localName) ? absent : [])];
     if ((state.nodes.get(peer)?.state ?? 'left') === 'left') {
       const error = new StateError('ERR_MEMBER_UNKNOWN', `cannot sync with ${peer}`, { peer });

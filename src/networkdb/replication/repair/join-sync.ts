@@ -26,8 +26,8 @@ import { othersOn } from './peers.ts';
  * and non-members immediately send an empty answer. If there are too many to ask, the sync instead waits
  * briefly for join announcements and asks those nodes.
  *
- * One copy and later repairs are not enough. When 12 members join in turn and each writes at once, 110 of 110
- * joins then end without an earlier write. With this sync none does.
+ * One full copy alone would not give this guarantee. Its sender may not have received another
+ * member's latest writes yet, and a repair would fetch them only after the join has ended.
  */
 
 type Context = Uses<'attachments' | 'clock' | 'life' | 'localName' | 'nodes' | 'random' | 'store'>;
@@ -123,7 +123,8 @@ export class JoinSync {
     );
     this.#awaitsAnnouncements = others.length > MAX_OTHERS;
     const members = shuffle(state.random, othersOn(state, this.#network));
-    // The first one sends the full copy, which only counts as evidence if that member is ready.
+    // Put ready members first. The first member is asked for the full copy, and only a copy from a
+    // ready member can make this node ready.
     members.sort((a, b) => Number(this.#isReady(b)) - Number(this.#isReady(a)));
     this.#unasked = [...members, ...(this.#awaitsAnnouncements ? [] : others)];
     if (others.length > 0) {
@@ -217,7 +218,11 @@ export class JoinSync {
     return this.#parts.state.attachments.isReady(this.#network, peer);
   }
 
-  /** Checks the sums of everything that a request for the peer's own entries would move, in both directions. */
+  /**
+   * Asks a member to confirm that its checksums equal ours for its own entries, our own entries and
+   * all network-owned entries. A bulk sync of scope `own` would then bring nothing new to either
+   * side. If the member reports a difference or does not answer in time, we run that sync.
+   */
   #confirm(peer: string): void {
     const { comparison, state } = this.#parts;
     this.#asked.add(peer);

@@ -11,8 +11,12 @@ import { summarizeSpace } from './compare/ranges.ts';
 import { othersOn } from './peers.ts';
 
 /*
- * Takes over what peers remember of deletes (`forgotten-deletes.ts`), so that it outlives every process. A
- * peer's memory is true for us only once we hold all of its entries. There are two ways to know that:
+ * Copies the peers' memory of deletes, so that it survives when processes are replaced. That memory
+ * lists the serial numbers of the network-owned writes that a node has seen. A node treats a write
+ * that it has seen but no longer holds as deleted (`forgotten-deletes.ts`).
+ *
+ * So we may adopt a peer's memory only once we hold all of its entries. Otherwise we would take an
+ * entry that we have not received yet for a deleted one. There are two ways to know that we do:
  *
  *   a bulk sync carries a whole space   its last chunk has the memory, and the number of entries that were sent
  *   our sum of a space equals a peer's  we ask with the sum, and the peer answers with the memory if it matches
@@ -138,7 +142,7 @@ export class MemoryExchange {
     return isLasting(space) && this.#state.attachments.joined(networkOf(space)) !== undefined;
   }
 
-  /** @returns whether it had news */
+  /** Adds a peer's memory to ours. @returns whether we learned new serial numbers, and all fit */
   #adopt({ tables }: SpaceMemory): boolean {
     const { expiry, forgotten, tableClock } = this.#state;
     forgotten.noteDate(expiry.now());

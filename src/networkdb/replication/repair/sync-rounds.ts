@@ -136,7 +136,13 @@ export class SyncRounds {
     return this.#exchanges.has(network) || (hasOthers && this.#catchUps.has(network));
   }
 
-  /** Warns if a sync has ended without the tables, and tries again while there are members to ask. @returns those that count */
+  /**
+   * Warns if a sync has ended without a full copy. If no peer has synced with us yet and the
+   * network has other members, schedules another attempt.
+   *
+   * @returns the members of `asked` that have failed or are still on the network, or none if this
+   * node has left the network
+   */
   #noteMissed(network: string, asked: readonly string[]): readonly string[] {
     const { attachments, nodes, warn } = this.#parts.state;
     const own = attachments.joined(network);
@@ -186,7 +192,8 @@ export class SyncRounds {
       const returned = [...this.#returned].sort();
       this.#returned.clear();
       const older = returned.filter((name) => !compares(state, name));
-      // Sync first, so that reminders to Go nodes include the writes made during the outage.
+      // Go nodes may have dropped the returned members' entries, so we resend them (`go-peers.ts`).
+      // Sync first, so that what we resend includes the writes made during the outage.
       this.#syncWithOne(shuffle(state.random, older), () => this.#goPeers.returned(returned));
     });
   }

@@ -23,12 +23,15 @@ import { ComparisonServer } from './server.ts';
  *   a repair fetched nothing                     back off; if it skipped ranges, repeat it thoroughly
  *   no acks arrive                               compare thoroughly once a round, by stream
  *
- * Fetched entries are not gossiped. Invitations spread them as fast, and each member receives them once.
+ * A thorough repair also examines the ranges that an ordinary one skips to save traffic.
  *
- * Sums exclude failed owners' entries, and tombstones in the last sixth of their retention, which members reap
- * at different times. If such an entry beats one that we fetched, we send it back to the peer. Counting failed
- * owners would make each joiner fetch entries that nobody can read: 530 KB instead of 480 KB for 2,000 entries
- * after one of 10 members has crashed. The crash itself causes no comparison either way.
+ * Fetched entries are not gossiped. Invitations spread them as fast, and each member receives them
+ * once.
+ *
+ * Sums exclude two kinds of entries. Counting those of failed owners would make each joiner fetch
+ * entries that nobody can read. Counting tombstones in the last sixth of their retention would make
+ * sums differ, because members reap them at different times. If an excluded entry beats one that we
+ * fetched, we send it back to the peer.
  */
 
 type Context = Uses<
@@ -132,8 +135,9 @@ export class TableComparison {
     if (this.#hasMatched) return this.#forgive(peer);
     if (!this.#isIdle || this.#backoffMs(peer) > 0) return;
     this.#plan(RECHECK_MS, () => {
-      // A write in flight explains one mismatch. A lost write shows again in the next ack.
-      // A backoff of 0 ms only remembers that this peer has differed.
+      // If the previous ack matched and our sum has changed since this one, a write in flight was
+      // the likely cause, so we wait. The backoff of 0 ms delays nothing. It records the mismatch,
+      // so that the next one with this peer starts a repair.
       if (isFirstMismatch && !equalBytes(ours, this.sumFor(peer))) this.#backOff(peer, 0);
       else this.#begin(peer, 'mismatch');
     });
@@ -182,7 +186,9 @@ export class TableComparison {
     }
     if (!this.#state.nodes.isActive(node) || !compares(this.#state, node)) return;
     this.#sampleClock();
-    // Fetched entries have settled, even if their times are ahead of our samples.
+    // The peer has sent entries, and says up to which time it thinks that writes have spread. We
+    // adopt that time if it is later than ours. Otherwise we would treat those entries as still in
+    // flight, and might withhold them from the members that we invite next.
     if (message.hasEntries === true && this.#state.tableClock.judge(message.settled) === 'ok') {
       this.#settled = Math.max(this.#settled, Number(message.settled));
       this.#sample.time = Math.max(this.#sample.time, this.#settled);
@@ -214,7 +220,8 @@ export class TableComparison {
   applied(peer: string, isLast: boolean): void {
     const { counters, limits } = this.#state;
     this.server.send(peer, this.#winners.splice(0));
-    // On a slow path, entries arrive after their repair has timed out.
+    // On a slow path, entries can arrive after their repair has timed out and started a backoff.
+    // They show that comparing with this peer is useful, so end the backoff.
     if (this.#hasFetched) this.#backoffs.delete(peer);
     if (this.#refusal === 'new') {
       this.#refusal = 'reported';

@@ -27,7 +27,10 @@ export interface SpacePlace extends Place {
 export interface Range {
   readonly after: SpacePlace;
   readonly upTo: SpacePlace;
-  /** Set for the range of one owner, which also covers entries that are hidden until they have been compared. */
+  /**
+   * Set if the range covers a single owner. Unlike other ranges, it then includes hidden entries,
+   * because we compare a returning owner's entries with its own before we show them again.
+   */
   readonly onlyOwner?: string;
 }
 
@@ -43,7 +46,9 @@ export const WHOLE_SPACE: Range = Object.freeze({ after: SPACE_START, upTo: SPAC
 /** Maximum number of parts that a range is split into. */
 export const PARTS = 16;
 
-/** The sums of smaller parts would take more bytes than a list of their entries. */
+/**
+ * Minimum entries per part of a split. For smaller parts, listing the entries takes fewer bytes.
+ */
 const MIN_PART_ENTRIES = MAX_COMPARED_IDS / 2;
 
 /** Slice budget charged per range examined. */

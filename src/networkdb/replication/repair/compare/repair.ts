@@ -30,12 +30,14 @@ import {
  *   a list of each part with few entries  ---->
  *                                         <---- entries that are not listed
  *
- * A missed overwrite differs in two places: among its owner's latest writes, and wherever the old version
- * is. Fetching the new version mends both. So in a large space, a repair skips the ranges in which the peer
- * holds fewer entries, and the whole space if the peer is behind. A thorough repair skips nothing.
+ * A missed overwrite makes two ranges differ: the one with the new version, where the peer has an
+ * extra entry, and the one with the old version, where we have one. Fetching the new version fixes
+ * both. So in a large space, a repair skips the ranges in which the peer holds fewer entries, and
+ * the whole space if the peer is behind. A thorough repair takes neither shortcut.
  *
- * A range of which more than a third is missing is requested whole, but only if the message has no room for
- * its parts. Narrowing is cheaper: with half of 10,000 entries overwritten it moves 0.5 tables, not 1.
+ * A large range that differs is split, because requesting it whole also transfers the entries that
+ * we hold. If the message has no room for its parts, we request it whole when we lack more than a
+ * third of it, and otherwise leave it to a later repair.
  */
 
 type Context = Uses<
@@ -137,7 +139,9 @@ export class Repair {
   #wait(leftMs: number): void {
     this.#timer?.cancel();
     this.#timer = this.#state.life.after(RESEND_MS, () => {
-      // If only the entries came, the answer is lost. The peer does not serve that request again.
+      // The peer sends its answer after the entries. If only the entries have come, we take the
+      // answer for lost. The peer would ignore a repeat of this request, so the repair ends as
+      // partial.
       const isAnswerLost = this.#round?.hasEntries === true;
       this.isPartial ||= isAnswerLost;
       if (isAnswerLost || leftMs <= RESEND_MS) return this.finish();

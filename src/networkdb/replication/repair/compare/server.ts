@@ -71,7 +71,8 @@ export class ComparisonServer {
     // A mere check of sums has no settled time.
     const isRepair = Number(request.settled) > 0;
     const reply = (spaces: readonly ComparedSpace[], hasEntries = false): void => {
-      // A check that matches makes this node a holder, which one that is leaving must not be.
+      // A flush counts a member whose sums match as holding its writes. A node that is leaving will
+      // not keep them, so it does not answer a check.
       if (!isRepair && state.life.hasLeft) return;
       const answer = { isAnswer: true, number, spaces, ...(hasEntries && { hasEntries, settled }) };
       sendComparison(state, node, route, answer);
@@ -79,7 +80,9 @@ export class ComparisonServer {
     const shared = new Set((isRepair ? comparedNetworks : sharedNetworks)(state, node));
     const spaces = request.spaces.filter(({ name }) => shared.has(networkOf(name)));
     if (spaces.length === 0) {
-      // An empty answer would claim a match. A repair gets none, and asks again.
+      // We compare none of these spaces with the sender. An empty answer would mean that the sums
+      // match, so we tell a check that every space differs. A repair gets no answer, and asks
+      // again.
       if (!isRepair) reply(request.spaces.map(({ name }) => ({ name, ranges: [] })));
       return;
     }
@@ -126,7 +129,11 @@ export class ComparisonServer {
     });
   }
 
-  /** Whether the peer will drop this remnant at once. Our sums would then differ for as long as we count it. */
+  /**
+   * Whether an entry has expired and the peer will not store what is left of it (`remnants.ts`),
+   * because its release is too old or the retention is over. The caller then excludes the entry
+   * from our sums, which would otherwise keep differing from the peer's.
+   */
   #isNeverKept(peer: string, entry: StoredEntry): boolean {
     if (!(entry instanceof LapsedEntry)) return false;
     return !knowsTouches(this.#state, peer) || this.#state.expiry.isOver(entry.space, entry);
