@@ -2,8 +2,8 @@ import type { Random } from '../../runtime/index.ts';
 import { randomBelow } from '../../runtime/index.ts';
 
 /**
- * Keeps the dials to one member apart. The distance doubles until a connection has done some work, so one that
- * opens and breaks at once counts as a failure too.
+ * Exponential backoff for the dials to one member. The delay doubles until a connection makes progress, so a connection
+ * that opens and breaks at once counts as a failure too.
  */
 export class Backoff {
   /** The dials since a connection last worked. */
@@ -19,7 +19,7 @@ export class Backoff {
     this.dialCount = 0;
   }
 
-  /** The time until the next dial. It varies, so that members that failed together do not meet again. */
+  /** The time until the next dial. It has jitter, so that members that failed together do not retry together. */
   waitMs(now: number, random: Random): number {
     const distanceMs = Math.min(MIN_DISTANCE_MS * 2 ** this.dialCount, MAX_DISTANCE_MS);
     const leftMs = this.#dialledAt + distanceMs - now;

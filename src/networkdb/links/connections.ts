@@ -13,9 +13,10 @@ import type { Backoff } from './backoff.ts';
  *
  * The dialler writes first. Until then the acceptor ignores the connection, which may be an abandoned dial.
  *
- * A connection that falls silent is either dead or slow, and only a new one can tell: after a partition it recovers
- * sooner than TCP's retransmissions, and on a slow path it waits behind the old one. So the old one stays until the
- * new one has opened, and if it shows life first, nothing is sent twice.
+ * A connection that falls silent is either dead or slow, so this end marks it as "in doubt" and dials a second one.
+ * After a partition, the new connection opens sooner than TCP would retransmit on the old one. On a slow path, its
+ * handshake waits behind the old one's bytes. So the old connection stays until the new one has opened. If the old one
+ * makes progress first, the dial is cancelled and nothing is sent twice.
  */
 
 type Context = Uses<'clock' | 'counters' | 'life' | 'membership' | 'random'>;
@@ -86,7 +87,7 @@ export class Connections {
     if (this.#current?.write([record]) === false) this.#isBackedUp = true;
   }
 
-  /** Dials unless there is a working connection or an attempt. Attempts keep a distance. */
+  /** Dials after the backoff delay, unless a connection works or a dial is already running or scheduled. */
   connect(): void {
     if (this.isWorking || this.#cancelDial !== null || this.#retry !== null) return;
     const { clock, life, random } = this.#state;
@@ -98,7 +99,7 @@ export class Connections {
     });
   }
 
-  /** Dials now, if a dial waits for its time. */
+  /** If a dial is scheduled, skips the rest of its backoff delay. */
   hurry(): void {
     if (this.#retry === null) return;
     this.#retry.cancel();
@@ -146,7 +147,7 @@ export class Connections {
     this.#isInDoubt = false;
   }
 
-  /** Also ends all attempts. */
+  /** Closes all connections, including accepted ones that are not in use yet, and cancels any dial. */
   stop(): void {
     this.disconnect();
     this.#stopDialling();
@@ -173,7 +174,8 @@ export class Connections {
     const onFailed = (error?: GossipError): void => {
       this.#cancelDial = null;
       if (this.isWorking) return;
-      // A member whose inbound streams are all taken for a moment accepts a connection and drops it.
+      // A member that is at its limit of inbound streams accepts a connection and closes it at once. That is usually
+      // brief, so the first such dials are retried without reporting the member as unreachable.
       const mayBeBusy = error?.code === 'ERR_STREAM_CLOSED' && this.backoff.dialCount <= BUSY_DIALS;
       counters.add('links.failedDials');
       if (!mayBeBusy) this.#events.dialFailed();
@@ -199,7 +201,13 @@ export class Connections {
     });
   }
 
-  /** @param known - the other end when this handshake began. If another has come since, that one is newer */
+  /**
+   * Makes a stream the connection that this end writes to.
+   *
+   * @param known - the other end when this handshake began. If a different end has connected since, that end is the
+   * newer one, so this stream is closed unless it comes from there too
+   * @returns false if the stream was closed
+   */
   #adopt(
     side: Side,
     stream: LongLivedStream,
@@ -249,6 +257,6 @@ export class Connections {
 
 const SIDES = ['dialled', 'accepted'] as const;
 type Side = (typeof SIDES)[number];
-/** So many dials may be dropped before the link's users hear of a failure. */
+/** How many dials in a row the member may accept and close before the link's users hear of a failure. */
 const BUSY_DIALS = 2;
 const MAX_UNPROVEN = 2;

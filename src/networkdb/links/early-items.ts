@@ -68,14 +68,14 @@ export class EarlyItems<T> {
     };
   }
 
-  /** Ends the time of all networks now. */
+  /** Stops keeping items for all networks, and passes those that nobody has taken to `onUntaken`. */
   end(): void {
     const all = [...this.#joining.values()];
     this.#joining.clear();
     for (const kept of all) this.#release(kept);
   }
 
-  /** Undefined once the network's time is up. */
+  /** The items kept for a network. Undefined from a second after its join has ended. */
   of(network: string): KeptItems<T> | undefined {
     return this.#joining.get(network);
   }
@@ -86,5 +86,5 @@ export class EarlyItems<T> {
 }
 
 const CHANCE_MS = 1_000;
-/** For all lanes of one kind on a network. */
+/** The most that one `KeptItems` should hold. All lanes of one kind on a network share this limit. */
 const MAX_KEPT_BYTES = 8_388_608;

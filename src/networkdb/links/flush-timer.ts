@@ -1,10 +1,12 @@
 import type { Clock } from '../../runtime/index.ts';
 
 /**
- * Decides when links write. After a quiet moment that is a microtask, so that a single item is not delayed.
- * Items that follow at once wait for the end of the turn. A burst waits a few more turns to fill its records,
- * because a write to each member costs more than a hundred small messages. On a busy host, where turns
- * are long, it waits for none.
+ * Decides when links write, trading delay against the number of writes.
+ *
+ * If links have not just written, they write in a microtask, so that a single item is not delayed. Otherwise they wait
+ * for the end of the event loop's turn. While a burst keeps growing they wait a few more turns to fill their records,
+ * because a write to each member costs more than a hundred small messages. On a busy host, where turns are long, they
+ * skip those extra turns.
  */
 export class FlushTimer {
   readonly #clock: Clock;
@@ -19,14 +21,19 @@ export class FlushTimer {
     this.#flush = flush;
   }
 
-  /** @param burstBytes - size of a message that gains from waiting for others */
+  /**
+   * Schedules a write.
+   *
+   * @param burstBytes - the size of the message just queued, if it may be delayed to share a write with later ones
+   */
   request(burstBytes = 0): void {
     this.#queuedBytes += burstBytes;
     if (this.#isScheduled) return;
     this.#isScheduled = true;
     const wasQuiet = !this.#wasBurst && this.#clock.now() - this.#wroteAt >= QUIET_MS;
     if (!wasQuiet) return this.#awaitTurn(1);
-    // Whichever comes first: a virtual clock can be advanced without letting promises settle.
+    // Use both a microtask and a timer, and write at the first: a test can advance a virtual clock without letting
+    // promises settle.
     let isDone = false;
     const runOnce = (): void => {
       if (isDone) return;
@@ -38,7 +45,10 @@ export class FlushTimer {
     void Promise.resolve().then(runOnce);
   }
 
-  /** A call or a reply has arrived. Somebody waits for what follows from it, so that is a quiet moment too. */
+  /**
+   * Call this when a call or a reply has arrived. A caller is probably waiting for what this node sends next, so the
+   * next write may use a microtask even if links have just written.
+   */
   expectAnswer(): void {
     this.#wroteAt = -Infinity;
   }

@@ -7,7 +7,7 @@ import { HUGE_BYTES, ITEM_COST_BYTES, MAX_UNFINISHED, WINDOW_BYTES } from './lan
 export interface Reception {
   /** The size of the largest item that this node accepts. */
   maxItemBytes(): number;
-  /** Total size of the huge items that are being reassembled. */
+  /** Total size of the items larger than `HUGE_BYTES` that are being reassembled. */
   hugeBytes: number;
   /** @param item - null if it was too large */
   deliver(from: string, lane: string, item: Uint8Array | null): void;
@@ -87,7 +87,10 @@ export class Incoming {
     this.#unfinished.clear();
   }
 
-  /** A sender learns of a hold before it gets new credit, so it cannot be more than a window ahead. */
+  /**
+   * Throws if the sender ignores a hold. Every acknowledgement lists the held lanes, so a correct sender can start only
+   * about one window of items after the hold begins. The check allows two.
+   */
   #checkCredit({ lane, itemBytes }: IncomingFrame): void {
     const hold = this.#holds.get(lane);
     if (hold === undefined || this.#unfinished.has(lane)) return;

@@ -7,8 +7,12 @@ import { Fifo, StateError } from '../../runtime/index.ts';
 export type Item = readonly Uint8Array[];
 
 /**
- * Why items were lost: no progress for 10 s; the other process failed, left, restarted or forgot the
- * link; too much was queued; this node closed.
+ * Why items were lost:
+ *
+ * - `silent`: the link made no progress for 10 s, or for a minute on a slow uplink.
+ * - `gone`: the other process failed, left, restarted or forgot the link.
+ * - `full`: too much was queued.
+ * - `closed`: this node closed.
  */
 export type LinkLoss = 'silent' | 'gone' | 'full' | 'closed';
 
@@ -45,7 +49,7 @@ export class Parcel {
   /** Whether any of it may have reached the member. */
   isSent = false;
   isLost = false;
-  /** Set by the owner: if nothing of it has been sent, nothing will be. */
+  /** The code that queued the item sets this to cancel it. It has no effect once sending has begun. */
   isWithdrawn = false;
   readonly lane: Lane;
   readonly parts: Item;
@@ -66,7 +70,7 @@ export class Parcel {
 export interface Frame extends OutgoingFrame {
   readonly parcel: Parcel;
   readonly isLast: boolean;
-  /** Its end among all that the node's links have written, as of its latest write. */
+  /** Where the frame ended when it was last written, in the count of bytes that `Uplink` keeps for all links. */
   position: number;
 }
 
@@ -74,7 +78,7 @@ export interface Frame extends OutgoingFrame {
 export class Lane {
   readonly id: LaneId;
   readonly queue: Fifo<Parcel> = new Fifo();
-  /** Set while it may have items. */
+  /** The source to ask for more items. Null once it has run out, until the lane is woken again. */
   source: LaneSource | null = null;
   /** The parcel that is being sent in pieces. */
   unfinished: Parcel | null = null;
@@ -154,7 +158,7 @@ function rangeOf(parts: Item, start: number, end: number): Item {
 export const ITEM_COST_BYTES = 256;
 /** A lane's credit: the cost of the frames that may be unacknowledged. */
 export const WINDOW_BYTES = 1_048_576;
-/** A link has this many items in pieces under way at most, and only one of them is huge. */
+/** The most items that a link may be sending in pieces at once. Only one may be larger than `HUGE_BYTES`. */
 export const MAX_UNFINISHED = 16;
 export const HUGE_BYTES = 2_097_152;
 const HIGH_WATER_BYTES = 4_194_304;

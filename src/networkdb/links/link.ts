@@ -18,17 +18,19 @@ import type { Uplink } from './uplink.ts';
  * serial.
  *
  * The other end may not notice for a long time, and go on writing into a dead connection. So an end that gives up
- * leaves a bookmark, from which the next link continues to receive. Without one, those frames are in doubt.
+ * leaves a bookmark: the number of frames that it has received. The next link continues from that number, so the other
+ * end can resend its unacknowledged frames. Without a bookmark, the other end cannot tell which of them arrived, and
+ * must report them as lost.
  *
- * An idle link first closes its connection, and ends much later. By then the other end has either resumed or
- * given up, so idleness never puts a frame in doubt.
+ * An idle link first closes its connection, and ends much later. By then the other end has either reconnected or given
+ * up, so an idle link needs no bookmark.
  */
 
 export type LinkContext = Uses<'clock' | 'counters' | 'life' | 'membership' | 'random' | 'waiters'>;
 
-/** How far a link that has ended had read, and how its dials went. */
+/** What an ended link passes to the next link to that member: its count of received frames, and its backoff. */
 export interface Bookmark {
-  /** The serial of the link that began to count. */
+  /** The serial of this node's first link whose received frames `arrived` counts. */
   readonly since: number;
   /** The end whose frames were counted. */
   readonly peer: LinkGreeting | null;
@@ -41,13 +43,17 @@ export interface LinkOwner {
   readonly reception: Reception;
   readonly writer: LinkRecordWriter;
   readonly uplink: Uplink;
-  /** Has `flush` called in this turn or the next. */
+  /** Schedules a call of `link.flush()`. `FlushTimer` decides when. */
   flushSoon(link: Link): void;
   mayDial(): boolean;
   /** Whether links have lately waited long for bytes that did arrive. */
   isUplinkSlow(): boolean;
   opened(link: Link): void;
-  /** A connection that was in doubt works. @param wasSlow - whether its silence was the time that its bytes took */
+  /**
+   * A connection that had fallen silent has made progress again.
+   *
+   * @param wasSlow - whether the silence was long and much was queued, which suggests a slow uplink
+   */
   recovered(link: Link, wasSlow: boolean): void;
   dialFailed(link: Link): void;
   /** The other end is new, and these lanes were dropped. */
@@ -103,7 +109,8 @@ export class Link {
       },
       writable: () => owner.flushSoon(this),
       dialFailed: () => {
-        // On a slow uplink, a second connection times out behind the bytes of the first.
+        // On a slow uplink, a second dial times out because it waits behind the bytes of the open connection. That does
+        // not mean that the member is unreachable, so do not report it.
         if (!this.connections.isOpen || !owner.isUplinkSlow()) owner.dialFailed(this);
       },
       mayDial: () => owner.mayDial(),
@@ -140,7 +147,7 @@ export class Link {
       if (this.#silence.begin(connections.isOpen)) isAsking = true;
       connections.connect();
     }
-    // First, so that a connection that this end keeps full still carries its acknowledgements.
+    // Send the status before the data. If the data filled the connection first, the status would never fit.
     if (this.#isStatusDue) this.#sendStatus();
     for (let sentBytes = 0; connections.isWritable;) {
       if (sentBytes >= TURN_BYTES && this.#state.clock.hasSpareTime?.() !== true) {
@@ -204,7 +211,11 @@ export class Link {
     for (const waiter of this.#drainers) waiter.resolve();
   }
 
-  /** @returns null if the other end could not go on from here: pieces are dropped, or it would count from 0 */
+  /**
+   * Returns null if the next link cannot resume from here. That is so if an item is half received, because its pieces
+   * are discarded. It is also so if the other end's greeting has no `since`: such an end numbers its frames from 0
+   * again for each new link.
+   */
   #bookmark(): Bookmark | null {
     const { peer, backoff } = this.connections;
     const { arrived, isMidItem } = this.#incoming;
@@ -232,7 +243,8 @@ export class Link {
     if (record.kind === 'status') {
       const { outgoing } = this;
       const hadBacklog = outgoing.costBytes >= BACKLOG_BYTES;
-      // A member that only holds lanes is alive, but one that answers and takes nothing is stuck.
+      // A status counts as progress if the member is receiving our frames, or has none left to acknowledge, as when it
+      // holds a lane. A member that answers but takes none of the outstanding frames is stuck.
       const isTaking = outgoing.confirm(record) || record.isReceiving;
       if (isTaking || !outgoing.hasUnacknowledged) this.#progress(hadBacklog);
       if (record.wantsStatus) this.#statusSoon();
@@ -244,7 +256,11 @@ export class Link {
     if (this.#incoming.unconfirmedBytes >= WINDOW_BYTES / 4) this.#statusSoon();
   }
 
-  /** The member's acknowledgements may wait behind its own bytes, so those count too, if this end writes there. */
+  /**
+   * Notes that data is arriving, and schedules a status. The member's acknowledgements may be queued behind that data,
+   * so the data counts as progress too. It counts only on the connection that this end writes to, because data on the
+   * other one does not show that ours works.
+   */
   #receiving(isCurrent: boolean, statusMs: number): void {
     this.#wasUsed = true;
     this.#statusWithin(statusMs);
@@ -281,7 +297,7 @@ export class Link {
     connections.write(writer.status(incoming.arrived, incoming.heldLanes(), flags));
     this.#wantsStatus = this.#isReceiving = false;
     incoming.unconfirmedBytes = 0;
-    // The sender of a held lane would give up on silence.
+    // Repeat the status while a lane is held. Otherwise its sender would see no progress, and end the link.
     if (incoming.isHolding) this.#statusWithin(LATE_STATUS_MS);
   }
 
@@ -302,12 +318,16 @@ function isReplication({ lane }: IncomingFrame): boolean {
   return kind === LANE.writes || kind === LANE.confirmations;
 }
 
-/** What one link writes in one turn of the event loop, unless there is spare time. */
+/** The most that one link writes in one turn of the event loop, unless `Clock.hasSpareTime` allows more. */
 const TURN_BYTES = 262_144;
 /** The delay of an acknowledgement. If the link breaks meanwhile, messages that did arrive are reported as lost. */
 const STATUS_MS = 200;
-/** For writes, which have receipts of their own, and for signs of life. A status costs as much as a small write. */
+/**
+ * The longer delay of a status, used because sending one costs as much as a small table write. It applies to table
+ * writes and their confirmations, because a flush has receipts of its own. It also applies when the status only shows
+ * that this end is alive: while a record is still arriving, or a lane is held.
+ */
 export const LATE_STATUS_MS = 1_000;
-/** A silence with less than this on its way is not explained by a slow path. */
+/** A silence is blamed on a slow uplink only if at least this much was queued or unacknowledged. */
 const BACKLOG_BYTES = 16_384;
 const IDLE_CHECK_MS = 60_000;

@@ -39,7 +39,7 @@ export class Links {
   readonly #unreachable = new Map<string, Timer>();
   /** Members that have left, with the timer that ends their link. */
   readonly #leaving = new Map<string, Timer>();
-  /** For the members whose link was given up here, as long as they may return. */
+  /** The bookmarks of ended links, by member. Each is kept while its member is active or failed, and so may return. */
   readonly #bookmarks = new Map<string, Bookmark>();
   readonly #beforeFlush = new Set<() => void>();
   readonly #toFlush = new Set<Link>();
@@ -88,7 +88,7 @@ export class Links {
     return hasLinks(this.#state, member);
   }
 
-  /** Whether it has them, and no dial failed in the last 10 s. */
+  /** Whether the member's release has links, and no dial to it has failed in the last 10 s without a recovery since. */
   isUsable(member: string): boolean {
     return this.supports(member) && !this.#unreachable.has(member);
   }
@@ -125,7 +125,8 @@ export class Links {
   /**
    * Runs a task once, just before links next write, so that it can send all that it has gathered as one item.
    *
-   * @param burstBytes - what was added to it. Links wait a little while a burst grows
+   * @param burstBytes - the bytes that the caller has just added to the task's batch. Links wait a little while a batch
+   * grows
    */
   beforeFlush(task: () => void, burstBytes = 0): void {
     this.#beforeFlush.add(task);
@@ -184,7 +185,8 @@ export class Links {
     if (this.#isNamesake(peer)) return null;
     if (!this.#links.has(peer.from) && !this.#makeRoom()) return null;
     const link = this.#linkTo(peer.from);
-    // The member may dial because it doubts the present connection. This answers it first, if that one works.
+    // The member may be dialling because the present connection seems silent. Send any delayed acknowledgement on that
+    // connection now: if it still works, the member can cancel its dial.
     link.acknowledge();
     return link.connections.accept(peer, stream);
   };
@@ -246,7 +248,10 @@ export class Links {
     return link;
   }
 
-  /** A name belongs to the process that the membership lists. A link that changed between two would repeat items. */
+  /**
+   * Whether a greeting uses an active member's name with another address than the membership lists. Such a process is
+   * refused, because a link that alternated between two processes would deliver items twice.
+   */
   #isNamesake({ address, from }: LinkGreeting): boolean {
     const listed = this.#state.nodes.get(from);
     if (address === undefined || listed?.state !== 'active') return false;
@@ -322,7 +327,7 @@ export class Links {
     this.#timer.request();
   }
 
-  /** Both loops also reach what is added while they run. */
+  /** Runs the waiting tasks and lets the links write, including tasks and links that are added meanwhile. */
   #flush(): void {
     while (this.#beforeFlush.size + this.#toFlush.size > 0 && !this.#state.life.isClosed) {
       if (this.#state.life.death !== null) return;
@@ -358,13 +363,16 @@ export class Links {
 
 /** A record is sealed before the next one begins, so all nodes of a process share one buffer. */
 const WRITER = new LinkRecordWriter();
-/** What may wait on one link, for callers that do not wait for room. */
+/**
+ * The limit of one link's queue, for callers that do not wait for room. Above it, each `send` drops the unsent items of
+ * the largest lane.
+ */
 const MAX_QUEUED_BYTES = 67_108_864;
 /** Above this, connections from further members are refused. */
 const MAX_LINKS = 4_096;
 /**
- * Above this, the connections that were used least recently close. Their links resume on demand. It covers the
- * receivers of one message, or each message would dial some of them again.
+ * The most idle connections to keep open. Beyond it, the least recently used ones close, and their links reconnect on
+ * demand. It should exceed the number of receivers of one message, or each message would dial some of them again.
  */
 const MAX_IDLE_CONNECTIONS = 1_024;
 const MAX_PARSED_LANES = 4_096;

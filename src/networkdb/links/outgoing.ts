@@ -144,7 +144,8 @@ export class Outgoing {
   /**
    * Numbers from 0 again, for a receiver that knows nothing of the frames so far.
    *
-   * @param which - `begun` keeps the lanes of which nothing is on its way
+   * @param which - `all` drops the items of every lane. `begun` affects only the lanes that have unacknowledged frames
+   * or a half-sent item, and keeps their unsent items if they are `SELF_CONTAINED`
    * @returns the lanes that have lost items
    */
   restart(which: 'all' | 'begun'): readonly Lane[] {
@@ -216,7 +217,7 @@ export class Outgoing {
     this.#line.push(lane);
   }
 
-  /** Lets the lanes that had to wait try again, and frees the finished ones. */
+  /** Wakes callers that wait for room, puts lanes with unsent items back in line, and deletes empty lanes. */
   #reviewLanes(): void {
     for (const lane of this.lanes.values()) {
       if (lane.hasRoom) for (const waiter of lane.waiters ?? []) waiter.resolve(true);
@@ -225,7 +226,12 @@ export class Outgoing {
     }
   }
 
-  /** @param roomBytes - a parcel that is much larger goes in pieces */
+  /**
+   * Makes the next frame from the first lane in line that may send, or returns null if none may.
+   *
+   * @param roomBytes - the room in the node's window. A parcel that exceeds both this and `OWN_BYTES` goes in pieces,
+   * unless too many already do
+   */
   #cutNext(roomBytes: number): Frame | null {
     for (let lane = this.#line.take(); lane !== undefined; lane = this.#line.take()) {
       lane.isInLine = false;
@@ -279,6 +285,9 @@ export class Outgoing {
   }
 }
 
-/** On these lanes an item makes sense without those before it, so the unsent ones survive a restart. */
+/**
+ * On these lanes an item makes sense without those before it. So when the other end is replaced and the items in flight
+ * are lost, the unsent ones are still sent.
+ */
 const SELF_CONTAINED: readonly number[] = [LANE.channel, LANE.calls, LANE.replies];
 const NONE: ReadonlySet<string> = new Set();

@@ -8,7 +8,8 @@ import type { Clock, Timer } from '../../runtime/index.ts';
  * A firewall may forget a connection that was quiet, so its first use is doubted after one second. A link whose
  * bytes may still wait behind those of other links, on a slow uplink, gets up to a minute.
  *
- * Only checks add to the silence, not the time between them, so a local stall is not blamed on the member.
+ * Each check adds its planned interval to the silence, not the time that really passed. So a stall of this process is
+ * not blamed on the member.
  */
 
 /** What the watch asks and tells its link. */

@@ -1,8 +1,8 @@
 import type { Clock } from '../../runtime/index.ts';
 
 /*
- * Bounds what all links of a node have in flight. They share one uplink with its probes, and a router with a deep queue
- * would make those wait for everything that was written before them.
+ * A congestion window that all links of a node share. The links use the same uplink as the node's probes. Without a
+ * bound they would fill a router's deep queue, and the probes would time out behind their bytes.
  *
  * The window is about what the members have acknowledged within the last probe timeout. So it doubles with each round
  * trip on a fast path, and holds the queue of a slow one to about that time.
@@ -18,7 +18,9 @@ export class Uplink {
   readonly #spanMs: () => number;
   #writtenTo = 0;
   #passedTo = 0;
-  /** The acknowledged bytes, each fading with its age, as of `#carriedAt`. */
+  /**
+   * The sum of the acknowledged bytes as of `#carriedAt`. It decays exponentially, with the time constant `#spanMs`.
+   */
   #carriedBytes = 0;
   #carriedAt = 0;
 
@@ -39,7 +41,7 @@ export class Uplink {
     return Math.max(Math.floor(freeBytes), OWN_BYTES - ownBytes);
   }
 
-  /** @returns the position behind these bytes */
+  /** Counts bytes that a link has written. @returns the position of their end */
   wrote(sizeBytes: number): number {
     return (this.#writtenTo += sizeBytes);
   }

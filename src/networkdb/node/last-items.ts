@@ -19,10 +19,11 @@ export async function takeLastItems(
     bearings.roundTrip(member, STEP_MS, () => answered.resolve(undefined));
     return answered.promise;
   };
-  // The members have heard of the leave, and then what they had gathered has arrived.
+  // Ping each member twice. The first round trip gives it time to hear of the leave. The second gives the items that it
+  // had queued by then time to arrive.
   await Promise.allSettled(members.map(roundTrip));
   await Promise.allSettled(members.map(roundTrip));
   await links.drained({ timeoutMs: STEP_MS });
-  // Closing a connection discards the acknowledgements that are still in it.
+  // Closing a connection discards the acknowledgements that are still in it, so give them one round trip to arrive.
   await Promise.allSettled(members.map(roundTrip));
 }

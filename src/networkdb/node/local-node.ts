@@ -128,7 +128,8 @@ export function localNode(
     warnOfLimit: (message, fields) => warn.featureLimit(message, fields),
     warnOfUsage: (message, fields) => warn.usage(message, fields),
     report: (source) => {
-      // A generator runs only when it is read.
+      // A source may be a generator, whose body runs only when it is iterated. So iterate it inside the caller's async
+      // context.
       sources.set(
         source,
         inContext(() => [...refusePromise('a source of reports', source())]),

@@ -302,7 +302,8 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
   }
 
   async #join(targets: readonly JoinTarget[], wait: WaitOptions = {}): Promise<number> {
-    // The membership layer needs this long to notice another process with our name.
+    // Do not yet correct what peers hold under our name. It may belong to another running process, and the membership
+    // layer needs this long to notice that.
     this.#engine.refuter.hold(this.#nameCheckMs);
     const contacted = await this.#memberlist.join(targets, wait);
     this.#engine.announceJoin();
@@ -601,7 +602,7 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
     };
     const calls = services.servers.finish(within(CALLS_SHARE));
     if (calls !== null) {
-      // The others should send no more calls for its keys.
+      // Drain, so that other members stop choosing this node for their calls while the running ones finish.
       this.drain();
       await calls;
     }
@@ -622,7 +623,7 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
 
   async #announceLeave(limited: WaitOptions & { readonly timeoutMs: number }): Promise<void> {
     if (isNameHeld(this.#engine.state.membership)) {
-      // The cluster would take the announcement for the other process's.
+      // Another process holds our name. If we gossiped a leave, the cluster would think that that process had left.
       this.#memberlist.giveUpName();
       this.#engine.announceLeave(ignore);
       await Promise.all([this.#seeds?.end(true), this.#file?.flush(this.#waiters, limited)]);
@@ -673,15 +674,21 @@ function ignore(): void {
 }
 
 const JOIN_NETWORK_FIELDS = { what: 'joinNetwork', known: ['signal', 'timeoutMs', 'waitForSync'] };
-/** Kubernetes kills a pod 30 s after it asked it to stop. */
+/** `stop()` warns if its callbacks take this long. By default Kubernetes kills a pod after 30 s, so warn earlier. */
 const SLOW_STOP_MS = 20_000;
 const STOP_JOBS_MS = 10_000;
 const STOP_JOINERS_MS = 15_000;
 const LEAVE_TIMEOUT_MS = 5000;
-/** Of a leave's time, for the calls that are running. */
+/** The fraction of the leave's timeout that running calls may use. */
 const CALLS_SHARE = 0.5;
-/** The rest of a leave's time is kept for announcing it. */
+/**
+ * The fraction of the leave's remaining time that the hand-over of lasting entries may use. The rest is kept for
+ * announcing the leave.
+ */
 const HAND_OVER_SHARE = 0.8;
 const DISPOSE_LEAVE_MS = 1000;
-/** Longer than the interval between two reports of the same name conflict. */
+/**
+ * After another process has claimed our name, this node does not correct entries and attachments under that name for
+ * this long. It exceeds the interval between two reports of one conflict, so the pause lasts while the conflict does.
+ */
 const NAME_CONFLICT_HOLD_MS = 90_000;

@@ -43,7 +43,7 @@ export class Stop {
   }
 
   async #run(node: Stoppable, drained: Promise<void>): Promise<{ readonly error: unknown } | null> {
-    // The first callback is added in this turn.
+    // `after()` adds the first callback just after the constructor returns. This await lets it do so before the loop.
     await drained;
     const warning = node.warnLater();
     for (const callback of this.#callbacks) await callback;

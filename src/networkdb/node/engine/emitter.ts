@@ -20,7 +20,12 @@ interface Subscription {
 export interface EventSource {
   /** Called with each listener that is added. @throws StateError `ERR_CLOSED` */
   assertOpen(): void;
-  /** Starts or stops handing an event to `deliver`. `isHeard` says whether a listener of the user gets it. */
+  /**
+   * Starts to pass an event to `deliver`.
+   *
+   * @param isHeard - whether the user has a listener for it. The library's own listeners do not count, because a node
+   * prints its warnings unless the user listens to them
+   */
   subscribe(name: Name, deliver: AnyListener, isHeard: () => boolean): void;
   unsubscribe(name: Name, deliver: AnyListener): void;
   /** Reports an error that a listener threw. */
@@ -50,7 +55,7 @@ export function eventSource(engine: TableEngine): EventSource {
 /**
  * The events of a node, as a Node.js `EventEmitter`, so that `once()` and `on()` of `node:events` work.
  *
- * It differs from a plain emitter in three ways. A listener that throws or rejects does not disturb the node or other
+ * It differs from a plain emitter in these ways. A listener that throws or rejects does not disturb the node or other
  * listeners, and raises the warning `WARN_LISTENER`. A listener is added only once. Unknown event names are refused.
  * `error` is never emitted. Each listener runs in the `AsyncLocalStorage` context in which it was added.
  */

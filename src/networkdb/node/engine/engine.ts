@@ -292,7 +292,10 @@ export class TableEngine {
     this.standings.of(network)?.heardOfReady(node, readyMs, isNew);
   }
 
-  /** Others had counted this node as failed, and may have worked on its keys. */
+  /**
+   * Call this when others had counted this node as failed. They may have worked on its keys, so its ownership watches
+   * give the keys up until it has caught up. Also emits `rejoin`.
+   */
   rejoined(): void {
     const { attachments, counters, life, logger } = this.state;
     counters.add('tables.rejoins');

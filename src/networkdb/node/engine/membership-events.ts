@@ -193,7 +193,8 @@ export function nodeReturned(parts: EngineParts, name: string): void {
   unknown.listed(name, 'returned');
   returning.returned(name);
   if (!unknown.has(name)) returning.compare(name);
-  // Sums leave hidden entries out, so an earlier comparison would fetch them all again.
+  // Compare the other tables only once the member's entries are no longer hidden. Checksums leave hidden entries out,
+  // so an earlier comparison would fetch them all again.
   returning.whenShown(name, () => {
     if (state.nodes.isActive(name)) rounds.nodeReturned(name);
   });
@@ -203,7 +204,8 @@ export function nodeReturned(parts: EngineParts, name: string): void {
 export function memberKnown(parts: EngineParts, name: string, missed: readonly string[]): void {
   const { channels, confirmations, joiners, returning, state } = parts;
   returning.compare(name);
-  // A member whose join we have witnessed was not on the network before, and has missed nothing.
+  // Report the messages that we published without this member as lost. Skip a network whose join the member announced
+  // to us: it was not on that network before, so it has missed nothing.
   if (missed.some((network) => !joiners.hasAnnounced(network, name))) channels.leftOut(name);
   for (const network of state.attachments.joinedNetworks()) confirmations.reconsider(network);
 }

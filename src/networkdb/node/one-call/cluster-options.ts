@@ -96,7 +96,10 @@ function encryptionOf(
   return { ...encryption, keyFile, keys: keys.texts };
 }
 
-/** Whether a group of options leaves a field out. Something that is no group is left for `create()` to refuse. */
+/**
+ * Whether a group of options leaves a field out. False if the group is not an object, so that it stays unchanged and
+ * `create()` refuses it.
+ */
 function isUnset(group: unknown, field: string): boolean {
   return group === undefined || (rule.isGroup(group) && group[field] === undefined);
 }

@@ -161,7 +161,9 @@ function starter(given: ClusterOptions): () => Promise<NetworkDB> {
 
 /** Joins a network, unless another call has. */
 async function enter(db: NetworkDB, name: string): Promise<Network> {
-  // While that call waits, other members' flushes do not wait for this one. Its handle exists at once.
+  // Call `joinNetwork()` in its waiting form: while it waits, other members' flushes need not wait for this node. But
+  // do not await it, because `db.network()` has the handle at once. If there is no handle, the join has failed, and its
+  // promise has the error.
   const joining = Promise.resolve(db.network(name) ?? db.joinNetwork(name));
   joining.catch(() => undefined);
   return db.network(name) ?? joining;

@@ -187,7 +187,8 @@ async function* changeLines(
       const { kind, owner } = change;
       const value = kind === 'delete' ? null : valueText(change.value);
       const { network: at, table: within, key } = change;
-      // A node that leaves a network drops its copy, but the entries stay on the others.
+      // End the watch once this node has left the network. It then drops its copy, and the operator would see deletes
+      // of entries that the other members still have.
       if (engine.state.attachments.joined(at) === undefined) return;
       yield { change: kind, network: at, table: within, key, owner, value };
     }
@@ -202,7 +203,7 @@ function textOf(given: unknown): string | undefined {
 
 /** Maximum number of entries in one answer. */
 const MAX_ENTRIES = 100_000;
-/** One more is sent, which starts the next page. */
+/** The entries on one page of `search`. The answer has one more, whose key starts the next page. */
 const PAGE_ENTRIES = 50;
 const SHOWN_LENGTH = 2_000;
 /** Limits of the lists in a status. */

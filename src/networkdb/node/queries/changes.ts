@@ -18,12 +18,14 @@ import { walk } from './walk.ts';
  *
  *   {"table":"flags","key":"checkout","value":"true"}      a value is text or {"hex":"…"}; null deletes
  *
- * In a table whose entries expire, a value has `expiresAt` too, or `ttlMs` to count by this node's clock. All lines
- * are checked before the first is written, and with `isDryRun` none is. The answer has one line per change,
- * or a single line that names the first bad one. At `limits.maxBytes` it ends with such a line.
+ * In a table whose entries expire, a value has `expiresAt` too, or `ttlMs` to count by this node's clock. All lines are
+ * checked before the first is written, and with `isDryRun` none is written. The answer has one line per change, or a
+ * single line that names the first bad one. If a change would exceed `limits.maxBytes`, the earlier changes stay, and
+ * the answer ends with a line that names that change.
  *
- * A change that alters nothing here is skipped, unless it has `after`: the Lamport time of a version at another member,
- * which it must beat. With `prunes`, a value that has expired deletes its key.
+ * A change that alters nothing here is skipped, unless it has `after`. That is the Lamport time of another member's
+ * version, and the change is written with a later time so that it wins. A value that has already expired is skipped
+ * too, unless the query has `prunes`: then its key is deleted.
  */
 
 /** What changes need of a node. */
@@ -145,7 +147,8 @@ function readChange(
   const expiresAt =
     typeof ttlMs === 'number' ? Math.ceil(state.expiry.now() + ttlMs) : line['expiresAt'];
   const expires = expiresAt !== undefined;
-  // An entry of another kind would be hidden from the program, and stop it from opening the table again.
+  // Use the lifetime and expiry that the table already has. An entry of another kind would be hidden from the program,
+  // and stop it from opening the table again.
   const known = kinds.spaceOf(network, table);
   const address = { space: known ?? spaceOf(network, 'network', expires), table, key };
   const refuse = (why: string): never => {

@@ -16,7 +16,10 @@ export class FileHealth {
   readonly #clock: Clock;
   readonly #troubles = new Map<string, { error: string | null; since: number }>();
 
-  /** @param keyFile - reports for itself, because a read-only secret is no fault */
+  /**
+   * @param keyFile - its writes are not observed here. The key code calls `note` itself, because a failed write to a
+   * read-only secret need not be a fault
+   */
   constructor(files: FileStore, clock: Clock, keyFile: string | null = null) {
     this.#clock = clock;
     const observed = (method: 'append' | 'write'): FileStore['write'] => {

@@ -161,9 +161,11 @@ export class SeedFollower {
     await this.#sleep(FIRST_LIST_MS);
     if (this.#latest === null) first.resolve(0);
     await this.#sleep(ALONE_WARNING_MS - FIRST_LIST_MS);
-    // A node that is still joining says why. Its DNS answer may be about to list it as the only replica.
+    // Delay the warning while the node is joining. Its standing already gives the reason, and DNS may be about to list
+    // it as the only replica.
     while (this.#isJoining()) await this.#sleep(FIRST_PAUSE_MS);
-    // A member that has failed or left since was found. A service with one replica is meant to be alone.
+    // Do not warn if the node knows another member, even one that has since failed or left. Nor if DNS lists only this
+    // node, because a service with one replica is meant to be alone.
     if (this.#memberlist.nodes().length > 1 || this.#memberlist.bearings.isOnlySeed()) return;
     this.#warn.alone(ALONE_WARNING_MS, this.#latest?.slice(0, MAX_SHOWN) ?? [], this.#failure);
   }
@@ -189,7 +191,8 @@ export class SeedFollower {
       },
       warn: (message: string, fields: Readonly<Record<string, unknown>> = {}) => {
         this.#warn.seeds(message, fields);
-        // A source such as etcd retries by itself, and yields nothing until its server answers.
+        // A source such as etcd retries by itself, and yields nothing until its server answers. Its warning is then the
+        // only sign of the outage, so record it: a joining node must not conclude that it is the first.
         if (this.#latest === null && !this.#stop.signal.aborted && isOutage(fields['error']))
           memberlist.setSeedOrigin({
             missing: `seed discovery has failed: ${messageOf(fields['error'])}`,

@@ -32,7 +32,7 @@ export function withSilentSeedsVariable<Options extends NetworkDBOptions>(
   return silentSeeds === null ? options : { ...options, silentSeeds };
 }
 
-/** The options of `create()`, with `NETWORKDB_SILENT_SEEDS` wherever `NETWORKDB_SEEDS` counts. */
+/** Applies `NETWORKDB_SILENT_SEEDS` to the options of `create()`, unless the runtime overrides more than the logger. */
 export function withVariables(options: NetworkDBOptions): NetworkDBOptions {
   const isReal = rule.isGroup(options) && !hasPorts((options as NetworkDBOptions).runtime);
   return isReal ? withSilentSeedsVariable(options) : options;
