@@ -10,11 +10,12 @@ import type { Uses } from '../../replica/context.ts';
  * - one that arrived up to two minutes earlier and is clearly younger, because an orchestrator starts
  *   the new process first. Members that started together never replace each other.
  *
- * A newcomer that takes the place of a member that has left replaces no failed one. It takes the place that it
- * resembles most, by name, address and hostname. If that does not decide, a recent leave comes before a failure,
- * because a needless alert costs less than a hidden failure.
+ * A newcomer may instead replace a member that has left, and then replaces no failed one. It replaces the member with
+ * the same name, or else address, or else hostname. If none matches, a recent leave comes before a failure, because a
+ * needless alert costs less than a hidden failure.
  *
- * Majorities use only the first rule, since a mistake there loses writes.
+ * Majorities do not use this list. `replication/flush/vacancies.ts` counts only newcomers that arrive after the
+ * failure, since a mistake there loses writes.
  */
 
 /** A member that failed, and has neither returned nor been forgotten. It is remembered for a day. */
@@ -56,7 +57,8 @@ export class FailedMembers {
   }
 
   joined(member: Member): void {
-    // A member that returns after it was replaced is one more, like a newcomer.
+    // A failed member that returns after it was replaced is an extra member, so it may replace another, like a
+    // newcomer.
     const own = this.#failures.get(member.name);
     this.#failures.delete(member.name);
     if (this.#leaves.delete(member.name) || own?.isReplaced === false) return;
@@ -66,7 +68,10 @@ export class FailedMembers {
     if (this.#spare.length > MAX_SPARE) this.#spare.shift();
   }
 
-  /** A member that leaves uses up its successor too. */
+  /**
+   * Records that a member has failed or left, and looks for a recent newcomer that has replaced it. A member that
+   * leaves takes such a newcomer too, so that the newcomer cannot also hide a later failure.
+   */
   gone(member: Member): void {
     const { clock, nodes } = this.#state;
     const at = clock.now();
@@ -115,7 +120,8 @@ export class FailedMembers {
   #placeFor(member: Member): Place | undefined {
     const { clock, nodes, options } = this.#state;
     const [address, { hostname }] = [formatAddress(member), profileOf(member.metadata)];
-    // A failed member counts as left once a new process, probably this one, has taken its address.
+    // A failed member's record changes to `left` once a new process, probably this newcomer, has taken its address. So
+    // also include the failures at this address, or the newcomer would replace some other member.
     const failures = [...this.#failures]
       .filter(([name, place]) => nodes.isFailed(name) || place.address === address)
       .map(([, place]) => place);

@@ -18,8 +18,9 @@ import { longestSilence } from './silence.ts';
  *   joining ──▶ ready ◀──▶ draining ──▶ left
  *      ▲──────────┘ it started alone, and now meets an older cluster
  *
- * Ready needs evidence: the tables of a ready member, or current seeds with nobody ready behind them, or a long
- * silence where `silence.ts` allows that. `#obstacle` is that rule. The others read the result from the node's attachment.
+ * A node becomes ready when it has the tables of a ready member, or when its seeds are current and lead to no ready
+ * member. If the seeds do not answer, it becomes ready after a wait, where `silence.ts` allows that. `#obstacle`
+ * implements this rule. Other members read the result from the node's attachment.
  */
 
 /**
@@ -59,17 +60,17 @@ export interface StandingParts {
 
 /** What keeps a member from being ready. */
 interface Obstacle {
-  /** Only `seeds` is mere silence. A refusal is an answer, so the wait starts over. */
+  /** Only the cause `seeds` can time out. `refused` shows that a cluster exists, so it restarts that wait. */
   readonly cause: JoiningCause;
   readonly text: string;
-  /** For a silence: how long it holds the member. */
+  /** For the cause `seeds`: how long the member waits before it becomes ready alone. */
   readonly wait?: Silence['wait'];
   /** The tables of any of these members would help. */
   readonly sources?: readonly string[];
 }
 
 export const RETRY_MS = 1_000;
-/** However long the seeds were searched before, they are asked this often before silence counts. */
+/** The seeds are asked this many more times before a wait of `dns.cacheMs` ends, however long it has lasted. */
 const MIN_RETRIES = 3;
 const MAX_SEEN = 64;
 
@@ -210,7 +211,7 @@ export class NetworkStanding {
     this.#settle();
   }
 
-  /** The first reason not to be ready. Bad news comes before silence. */
+  /** The first reason not to be ready. Reasons that waiting cannot override come before seeds that do not answer. */
   #obstacle(): Obstacle | null {
     const { state } = this.#parts;
     const { bearings } = state.membership;
@@ -226,7 +227,8 @@ export class NetworkStanding {
     if (this.lacksTables) return { cause: 'tables', text: 'no member has sent the tables' };
     if (this.#parts.isSyncing(network)) return { cause: 'tables', text: 'a sync is running' };
     const unasked = othersOn(state, network).filter((member) => !this.#asked.has(member));
-    // In a mass start, each would otherwise fetch from every other. Comparisons bring the rest.
+    // Ask at most `MAX_OTHERS` members. When many start at once, each would otherwise fetch from every other. Later
+    // comparisons fetch the entries of the rest.
     if (unasked.length > 0 && this.#asked.size < MAX_OTHERS) return waitingFor(unasked);
     const doubts = this.#knowsReadyCluster() ? [] : (bearings?.seedDoubts() ?? []);
     const refusal = doubts.find(({ kind }) => kind === 'refused');
@@ -290,7 +292,7 @@ export class NetworkStanding {
       this.#asked.add(member);
       if (isPortClosed(error)) this.#seen.set(member, true);
       if (hasSent) this.#own.hasMetPeers = true;
-      // Its answer carries its attachment, which says if it is joining after all.
+      // Check again that the member is ready. Its answer carries its attachment, which may show that it is joining.
       if (hasSent && wasReady && state.attachments.isReady(network, member))
         this.#gotReadyTables(member);
       this.review();
@@ -304,7 +306,8 @@ export class NetworkStanding {
     const { options, warn } = this.#parts.state;
     const { cause, text = '', wait } = this.#obstacle() ?? {};
     if (cause === 'refused' || this.#readyMembers().length > 0) this.#silentMs = 0;
-    // The time of an outage does not count, or the first answer after it would end the wait before any host is asked.
+    // Do not count the time of a wait without a limit, such as an outage of DNS. Otherwise the first lookup that works
+    // would end the wait before any of its hosts had been asked.
     else if (wait === 'always') this.#silentMs = this.#leavingRetries(this.#silentMs);
     else this.#silentMs += RETRY_MS;
     if (wait === 'always' && this.joiningMs >= options.dnsCacheMs)
@@ -314,7 +317,7 @@ export class NetworkStanding {
     if (isAboutSeeds && this.#own.readyAt === null) this.#parts.askSeedsAgain();
   }
 
-  /** @param silence - what the wait has overridden, if anything */
+  /** @param silence - the obstacle that this node has stopped waiting for, or null if there was none */
   #becomeReady(silence: Obstacle | null): void {
     const { clock, warn } = this.#parts.state;
     const afterMs = this.joiningMs;

@@ -8,14 +8,16 @@ import type { SilentSeeds } from '../../config.ts';
  */
 
 /**
- * - `always`: it stays joining while the doubt lasts.
- * - `cache`: it is ready alone after `dns.cacheMs`.
- * - `over`: it has waited for a connection's timeout already, and is ready alone.
+ * How long a `SeedDoubt` keeps a member joining. A doubt is a reason why the seeds do not prove that no cluster exists.
+ *
+ * - `always`: the member stays joining while the doubt lasts.
+ * - `cache`: it becomes ready alone after `dns.cacheMs`.
+ * - `over`: it has already waited for a connection's timeout, and becomes ready alone.
  * - `none`: the doubt does not count.
  */
 export type Wait = 'always' | 'cache' | 'over' | 'none';
 
-/** The doubt that holds a member longest. */
+/** The doubt that keeps a member joining longest. */
 export interface Silence {
   readonly wait: Exclude<Wait, 'none'>;
   readonly text: string;
@@ -32,7 +34,7 @@ const WAITS: Readonly<Record<Kind, Readonly<Record<SilentSeeds | 'unset', Wait>>
 };
 
 /**
- * Picks the doubt with the longest wait, and adds the way out if that wait has no end.
+ * Picks the doubt with the longest wait. If that wait has no limit, the text also tells the operator how to end it.
  *
  * @param doubts - refusals are left to the caller
  * @param hasSavedEntries - whether a tables file gave the member entries, so that it would not be ready with nothing

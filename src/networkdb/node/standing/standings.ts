@@ -17,9 +17,12 @@ interface Parts extends Pick<StandingParts, 'bulkSync'> {
 }
 
 const MAX_ROUND_TRIPS = 8;
-/** Packets may be lost or blocked, and the news spreads anyway. */
+/**
+ * How long `whenHeard` waits for an answer to a ping. It is short because packets may be lost or blocked, and gossip
+ * tells the members anyway.
+ */
 const ROUND_TRIP_MS = 100;
-/** A member that hangs must not leave keys without an owner for long. */
+/** The longest that `whenCaughtUp` waits, so that a peer that hangs cannot leave this node's keys unowned for long. */
 const CATCH_UP_MS = 2_000;
 
 /** This node's standings, one for each network that it is on, and what they share. */
@@ -81,7 +84,8 @@ export class Standings {
       standing.joinAgain();
       const own = state.attachments.joined(network);
       if (isHeld || own === undefined) continue;
-      // The cluster has heard nothing from this node so far.
+      // The name is free again. While the other process held it, the cluster heard nothing from this node, so announce
+      // the attachment now.
       this.#announce(own);
       if (own.isSynced) rounds.joinSync(network, () => undefined, 'catch-up');
     }
