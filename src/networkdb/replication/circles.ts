@@ -11,7 +11,7 @@ import { networkOf } from '../store/spaces.ts';
  * missed only if both neighbours fail to reach it.
  *
  * The order is by zone and then by name, so that few neighbours are in different zones. Earlier releases order by
- * name alone, and beside them so do we.
+ * name alone. While one of them is in the circle, this node does the same, so that all agree on their neighbours.
  */
 
 type Context = Uses<'attachments' | 'clock' | 'localName' | 'nodes'>;

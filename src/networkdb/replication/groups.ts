@@ -3,8 +3,9 @@ import type { Circle } from './circles.ts';
 
 /*
  * Cuts a large network into groups, so that a writer needs few links and a write enters each zone only a few times.
- * A group is a range of names in one zone. The ranges of a zone leave no name out, and a write travels with its
- * range. So members whose lists differ still serve everybody that they know.
+ * A group is a range of names in one zone. The writer sends a write and a range to one member of the group, which
+ * forwards the write to every member that it knows in that range. The ranges of a zone leave no name out, so the
+ * write also reaches members that the writer has not heard of.
  */
 
 /** Up to this many other members are one group, whatever their zones. */
@@ -15,7 +16,10 @@ const GROUP_SIZE = 24;
 /** A group that this node is not in. */
 export interface Group {
   readonly recipients: Recipients;
-  /** In the order in which this node asks them to serve the group. Writers start at different ones. */
+  /**
+   * In the order in which this node asks them to forward a write to the group. Writers start at different members, to
+   * spread the load.
+   */
   readonly members: readonly string[];
 }
 
@@ -34,13 +38,13 @@ export function groupsOf(circle: Circle, localName: string): Groups {
   return groups;
 }
 
-/** The members that are meant, apart from this node. */
+/** Returns the members of the circle that the recipients include, apart from this node. */
 export function membersAmong(circle: Circle, { zone, from, to }: Recipients): readonly string[] {
   if (isOneMember({ zone, from, to })) return circle.peers.includes(from) ? [from] : [];
   return circle.zones.get(zone)?.filter((name) => name >= from && (to === '' || name < to)) ?? [];
 }
 
-/** Names one member, in any zone. */
+/** Returns the recipients that consist of just this member, whatever its zone. */
 export function oneMember(name: string): Recipients {
   return { zone: '', from: name, to: name };
 }

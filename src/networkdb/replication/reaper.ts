@@ -35,7 +35,10 @@ const LAST_SECOND_MS = 1_000;
 /** Checking this many unexpired entries costs as much as one removal. */
 const LOOKED_AT_ONCE = 64;
 
-/** Reaper time within which a real leave should also have reached the membership layer. */
+/**
+ * A node that is marked as left, but is still a member after this much reaper time, is made active again. A real
+ * leave would have reached the membership layer by then.
+ */
 const REINSTATE_MS = 10_000;
 
 /** What the reaper tells other parts. */

@@ -23,7 +23,7 @@ type Context = Uses<'life' | 'nodes' | 'replica' | 'store'>;
 
 interface Return {
   readonly limit: Timer;
-  /** What waits until the entries are shown, in order. */
+  /** The callbacks to run, in order, once the entries are shown. */
   readonly waiting: (() => void)[];
   hasAskedForEntries: boolean;
   check: { readonly request: Request; readonly timer: Timer } | null;

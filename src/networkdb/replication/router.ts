@@ -21,7 +21,8 @@ import { WriteNumbers } from './outboxes/write-numbers.ts';
 
 /*
  * Chooses the road and the recipients of every write. There are two roads: gossip in packets (`gossip/`) and links
- * (`outboxes/`). They do not know each other, and hand back what they cannot deliver.
+ * (`outboxes/`). Neither road knows the other. Each hands back to the router the writes that it cannot deliver, and
+ * the router chooses another way for them.
  *
  *   the write                               road     to
  *   ours
@@ -87,10 +88,16 @@ const SETTLING_MS = 2_000;
 /** Above this relay queue length, bulk-synced events are not relayed. Later syncs spread them. */
 const MAX_RELAYED_ON_SYNC = 16_384;
 
-/** Of a silent link's writes, only so many go by packets. It may be silent from overload, which packets would worsen. */
+/**
+ * When a link falls silent and no third member can help, the unanswered writes of a lane are gossiped instead, but
+ * only if there are at most this many. The member may be silent from overload, which more packets would worsen.
+ */
 const MAX_GOSSIPED_INSTEAD = 250;
 
-/** And only so many bytes go by a third member, because our own uplink may be what is slow. */
+/**
+ * When a link falls silent, about this many bytes of each `keep` lane are sent again by way of a third member. The rest
+ * waits for the link, because the cause may be that our own uplink is slow.
+ */
 const MAX_DETOUR_BYTES = 1_048_576;
 
 /** Decides how writes travel. */
@@ -171,7 +178,10 @@ export class Router {
     }
   }
 
-  /** Serves the recipients that a write's sender has named. Unlike `relay`, also if the write was known here. */
+  /**
+   * Sends a received write on to the recipients that its sender has named. Unlike `relay`, this also applies to a
+   * write that this node had already.
+   */
   forward(event: TableEventReader, recipients: Recipients, sender: string): void {
     const circle = this.#circles.of(event.space);
     const write = { ...this.#writeOf(event), isLastLeg: isOneMember(recipients) };
@@ -196,8 +206,8 @@ export class Router {
     for (const write of writes) {
       const circle = this.#circles.of(write.space);
       for (const member of linked) this.outboxes.send(member, write, 'keep');
-      // A linked member will drop the later packet as a duplicate, and not relay it. So send a detour to the
-      // members without a working link.
+      // A member that gets the write over its link drops the later gossip packet as a duplicate, and does not relay
+      // it. The members without a working link may then miss the write, so send it to them through a third member.
       for (const member of members) {
         if (!this.#linkWorks(member, circle)) this.#detour(member, write, circle);
       }
@@ -295,12 +305,17 @@ export class Router {
 
   // What the roads hand back
 
-  /** @returns what takes the writes of a list that has grown long, or null if they stay in packets */
+  /**
+   * Chooses another way for a gossip list that has grown too long for packets.
+   *
+   * @returns the function to call with each write that is taken off the list, or null if the writes stay in packets
+   */
   #wayForBacklog(circle: Circle, list: FreshList): ((write: Write) => void) | null {
     const isOwn = list === 'own' || list === 'direct';
     if (this.#state.options.route === 'gossip') return null;
     if (isOwn && circle.allHaveLinks) return (write) => this.#byLinks(write, circle);
-    // The sender of a large sync serves every member itself.
+    // Do not relay a large batch that came in a sync or stream: the other members get those writes from its sender,
+    // or by comparison.
     if (circle.allForward) return list === 'streamed' ? () => undefined : null;
     if (this.#relaysOf(circle).length === 0) return null;
     return (write) => void this.#alongCircle(write, circle);
@@ -313,7 +328,10 @@ export class Router {
     });
   }
 
-  /** A link has fallen silent. It keeps the writes that were meant for its member alone. */
+  /**
+   * Finds another way for the writes that a silent link may not have delivered. Those with the errand `keep` also
+   * stay on that link, in case the member answers again.
+   */
   #linkSilent(member: string, errand: Errand, places: readonly EntryPlace[]): void {
     let detourBytes = 0;
     this.#resend(places, (write, circle) => {
@@ -333,7 +351,8 @@ export class Router {
     if (errand !== 'keep') {
       return this.#resend(writes, (write, circle) => this.#reassign(errand, write, circle));
     }
-    // As they were queued: after leaving a network, these are the only copies of our last lasting writes.
+    // Send the queued writes instead of reading the store again: after this node has left a network, they are the
+    // only copies of its last lasting writes.
     for (const write of writes) this.#toMember(member, write, this.#circles.of(write.space));
   }
 
@@ -373,7 +392,10 @@ export class Router {
 
   // What is known of the paths
 
-  /** Whether links would get a write to everybody. A suspect is not worth sending all writes by packets. */
+  /**
+   * Whether links would get a write to every member. A suspect counts as reached: it has probably failed, and should
+   * not force all writes into packets.
+   */
   #linksReachAll(circle: Circle): boolean {
     const { localName, membership } = this.#state;
     const { mates, others } = groupsOf(circle, localName);
@@ -386,7 +408,10 @@ export class Router {
     return circle.allHaveLinks && mates.every(isReached) && others.every(isServed);
   }
 
-  /** Whether nothing speaks against the link to a member. It need not be open yet. */
+  /**
+   * Whether the member supports links, no dial has failed lately, and it is not silent. The link need not be open
+   * yet.
+   */
   #linkWorks(member: string, { network }: Circle): boolean {
     return this.#links.isUsable(member) && !this.outboxes.isSilent(network, member);
   }

@@ -17,10 +17,11 @@ import type { OnReceipt } from '../outboxes/table-lane.ts';
  * Finds out which members hold our writes, and sends them what they lack. A member holds a write if it has
  * that write or one that beats it.
  *
- * Over a link, that takes one round trip: a mark behind the writes in each lane. If the lanes have not carried every
- * write since the last audit (`outboxes/evidence.ts`), a new audit follows. Members without a link are polled, except
- * that Go and 0.1 cannot confirm and are never asked. Whatever fails is tried again, at growing intervals, until the
- * caller stops the confirmation.
+ * Over a link, that takes one round trip. This node queues a mark (a request for a receipt) behind the writes in each
+ * lane, and the member answers once it has applied them. If the lanes have not carried every write since the last
+ * audit (`outboxes/evidence.ts`), a new audit checks the member's entries against ours. A member without a link is
+ * polled instead: this node asks it repeatedly whether its checksum matches. Go and 0.1 cannot confirm and are never
+ * asked. Whatever fails is tried again, at growing intervals, until the caller stops the confirmation.
  *
  * Lanes, audits and polls all take the writes from the store. Once this node has left the network and dropped
  * them, every member would seem to hold them. So leaving ends the network's confirmations.
@@ -59,7 +60,7 @@ export interface Task {
 
 /** A running confirmation. */
 export interface Confirmation {
-  /** What the members have answered for good. */
+  /** The final verdicts, by member. A member that has one is not asked again. */
   readonly verdicts: ReadonlyMap<string, Exclude<Verdict, 'unknown'>>;
   /** The greatest size of the network that a member gave with its verdict, or 0. */
   reportedSize(): number;
@@ -252,7 +253,8 @@ export class Confirmations {
     const { localName, nodes, store } = this.#state;
     const spaces = spacesOf(network).filter((space) => scope !== 'lasting' || isLasting(space));
     const owners = new Set([localName]);
-    // A writer that is still there may be leaving too. If it stays, it says so over its link, and needs no poll.
+    // For a hand-over, the poll also covers the entries of writers that are gone, and of writers with links, because
+    // those may be leaving too. This delays nothing if such a writer stays: it can then confirm over its own link.
     const groups = scope === 'lasting' ? spaces.flatMap((it) => [...store.presentGroups(it)]) : [];
     const writers = groups.map(({ owner }) => owner);
     const gone = writers.filter((name) => !nodes.isActive(name));

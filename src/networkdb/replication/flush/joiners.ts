@@ -54,7 +54,7 @@ interface AnnouncedJoin {
 /** A joiner's packet can overtake the news that it is a member. This many unknown senders are remembered. */
 const MAX_UNLISTED = 1_024;
 
-/** A question without a final answer is repeated after this long. */
+/** A flusher asks a member whether it is joining at most once in this time, until it knows that the join has ended. */
 const REPEAT_MS = 1_000;
 
 /** A node that has flushed within this time will probably do so again. */
@@ -89,7 +89,10 @@ export class Joiners {
     });
   }
 
-  /** Whether a flush can go on without a member, which has promised to fetch our writes before its join ends. */
+  /**
+   * Whether a flush can go on without a member, because it has promised not to end its join before it has our writes.
+   * If so, the member is remembered, so that those writes are confirmed when it closes its join.
+   */
   spare(network: string, member: string): boolean {
     if (!this.#hasPromised(network, member)) return false;
     this.#spared.set(network, (this.#spared.get(network) ?? new Set<string>()).add(member));
@@ -112,7 +115,10 @@ export class Joiners {
     for (const member of othersOn(this.#state, network)) this.#ask(network, member);
   }
 
-  /** A member has joined a network anew, or has returned. A node that flushes often asks it before the next time. */
+  /**
+   * Call when a member has joined a network anew, or has returned. If this node has flushed lately, it asks the
+   * member now whether it is joining, so that the next flush need not wait for the answer.
+   */
   participantAdded(network: string, member: string): void {
     this.own.participantAdded(network, member);
     this.#known.get(network)?.delete(member);

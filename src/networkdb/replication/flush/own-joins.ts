@@ -36,7 +36,7 @@ interface Join {
   proceed: (() => void) | null;
 }
 
-/** As many members are told of a join directly. The others ask when they flush. */
+/** The joiner tells at most this many members of its join unasked. The others ask when they flush. */
 const MAX_PROMISES = 128;
 
 /** A closing note without an answer is repeated at intervals that double from the first value to the second. */
@@ -158,7 +158,8 @@ export class OwnJoins {
       for (const member of flushers.keys()) {
         if (!attachments.isParticipant(network, member)) flushers.delete(member);
       }
-      // A node that refuses writes may never hold all of a flusher's. It takes its promise back, and has warned already.
+      // A node that has refused writes may never hold all of a flusher's. So after a few tries it ends the join, and
+      // tells the flushers to wait for it again. It has warned of the refused writes already.
       const isFull = attachments.joined(network)?.hasRefusedWrites === true;
       if (isFull && waitMs === MAX_REPEAT_MS && this.#joins.get(network) === join)
         return this.release(network);

@@ -38,7 +38,10 @@ const COMPOUND_OVERHEAD_BYTES = 5;
 /** Overhead of a table event that is alone in its packet. */
 export const EVENT_OVERHEAD_BYTES: number = PART_OVERHEAD_BYTES + COMPOUND_OVERHEAD_BYTES;
 
-/** Minimum sends to a silent neighbour until the circle is stable. At 25% loss, they miss 1 event in 65,000. */
+/**
+ * Until the circle is stable, an event is sent at least this many times to a neighbour that does not send it back. At
+ * 25% loss, all these sends fail for 1 event in 65,000.
+ */
 const NEIGHBOUR_SENDS = 8;
 
 /** After this long without a new member, all members are assumed to see the same circle. */
@@ -121,7 +124,10 @@ export class Broadcasts {
     target.put(event);
   }
 
-  /** Drops the events for a key whose newer write travels another way. In a lane they would take its place. */
+  /**
+   * Drops the events for a key whose newer write travels another way. If an older event were handed back later, it
+   * would replace the newer write in a link's queue, which holds one write per key.
+   */
   forget(place: Place): void {
     for (const each of this.#all) each.delete(place);
   }
@@ -205,9 +211,10 @@ export class Broadcasts {
   }
 
   /**
-   * A stable circle reaches every member whatever its size, and comparison repairs the rare miss. So the limit
-   * then does not grow with the circle, and the last sends are saved. Local writes keep all
-   * their sends while packets get lost, because those shorten the slowest deliveries.
+   * Returns how many times an event of this list is sent in all. A stable circle reaches every member whatever its
+   * size, and comparison repairs the rare miss. So its limit is lower, and does not grow with the circle. Local
+   * writes keep the full limit while packets are being lost, because their extra sends shorten the slowest
+   * deliveries.
    */
   #sendLimit(list: RepeatList): number {
     const { clock, options } = this.#state;

@@ -4,8 +4,8 @@ import type { Clock } from '../../../runtime/index.ts';
  * Decides which members get direct packets by way of others too. That triples the packets, so it is done in two cases:
  *
  * - The member has missed a packet, and has acknowledged nothing by its own path since. That path may be broken.
- * - Loss is heavy, on its path or on all paths together, and the member has missed a packet lately: the
- *   heavier the loss, the longer ago, up to 20 s. So a short run of bad luck costs little.
+ * - Loss is heavy, on its path or on all paths together, and the member has missed a packet lately. Heavier loss
+ *   keeps the detours on for longer after that miss, up to 20 s. So a short run of bad luck costs little.
  *
  * Loss is judged by a score: a missed packet adds 1, and a packet that arrives without a detour takes a little off.
  * Occasional loss keeps the score near 0. Loss of more than about one packet or acknowledgement in twenty drives it up.

@@ -44,7 +44,10 @@ interface Sent {
   readonly number: number;
   readonly events: readonly WaitingEvent[];
   readonly missing: Set<string>;
-  /** The members that needed detours before this packet was overdue. It says nothing new about their paths. */
+  /**
+   * The members that already needed detours when this packet was sent or became overdue. Their acknowledgements of it
+   * do not change the loss score, because they say nothing new about the direct path.
+   */
   readonly doubted: string[];
   sends: number;
   sentAt: number;
@@ -55,7 +58,7 @@ const THIRD_MEMBERS = 2;
 /** Acknowledgements are collected for up to this share of the gossip interval, so that one covers several packets. */
 const COLLECT_SHARE = 0.6;
 
-/** So many numbers fit in any packet. */
+/** The most acknowledgements in one packet. This many fit in a packet of any allowed size. */
 const MAX_COLLECTED = 48;
 
 /** A member that has not acknowledged a packet at all counts as unanswering for this long. */
@@ -71,7 +74,10 @@ export class DirectPackets {
   readonly #onUnanswered: OnUnanswered;
   /** By number, in the order of their last sends. */
   readonly #sent = new Map<number, Sent>();
-  /** What we have to acknowledge, by sender. The empty name stands for its own path. */
+  /**
+   * The packet numbers that we have to acknowledge, by sender. `ways` names up to two third members that passed the
+   * packets on. It has the empty name if a packet came straight from the sender.
+   */
   readonly #owed = new Map<string, { numbers: Set<number>; ways: Set<string> }>();
   readonly #namesBytes = new WeakMap<Circle, number>();
   #resendTimer: Timer | null = null;
@@ -92,7 +98,7 @@ export class DirectPackets {
     this.#onUnanswered = onUnanswered;
   }
 
-  /** What a direct packet takes beyond its writes, on any way to any member. */
+  /** The most bytes that a direct packet needs besides its writes, whichever members of the circle it names. */
   overheadBytes(circle: Circle): number {
     const namesBytes =
       this.#namesBytes.get(circle) ??
@@ -121,7 +127,10 @@ export class DirectPackets {
     return [...this.#unanswering.keys()].filter((member) => circle.peers.includes(member));
   }
 
-  /** Sends one packet of events to some members. Above `maxQueuedEvents`, earlier ones are not sent again. */
+  /**
+   * Sends one packet of events to some members. If more than `maxQueuedEvents` events are then unacknowledged, the
+   * oldest packets are no longer retransmitted.
+   */
   send(circle: Circle, members: readonly string[], events: readonly WaitingEvent[]): void {
     const number = (this.#number = (this.#number % 0xffff_fffe) + 2);
     const { space } = circle;
@@ -195,7 +204,10 @@ export class DirectPackets {
     }
   }
 
-  /** Waits for pending input too: after a stall of the event loop, the acknowledgements may be there. */
+  /**
+   * Schedules the next retransmission. It runs only after pending input has been read: after a stall of the event
+   * loop, the acknowledgements may be waiting in the socket.
+   */
   #resendIn(delayMs: number): Timer {
     const { clock, life } = this.#state;
     return life.after(delayMs, () => {
@@ -262,7 +274,8 @@ export class DirectPackets {
     this.#owed.set(sender, owed);
     owed.numbers.add(number);
     if (via === '' || owed.ways.size < THIRD_MEMBERS) owed.ways.add(via);
-    // Waking up costs more than an acknowledgement, so it waits only if another packet or copy is likely to come.
+    // A timer that wakes the process costs more than sending an acknowledgement. So delay the acknowledgement only if
+    // another packet, or a copy by way of a third member, is likely to arrive in time to share it.
     const expectsCopies = now - this.#detouredAt < options.gossipIntervalMs;
     const isLast = nextExpectedAt > this.#ackAt && !expectsCopies;
     if (isLast || owed.numbers.size === MAX_COLLECTED) return this.#acknowledge();

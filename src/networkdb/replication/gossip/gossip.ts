@@ -27,8 +27,9 @@ import { DirectPackets } from './direct.ts';
  *
  * Relaying stops once both neighbours have sent us the event. They are then responsible for their other
  * neighbours. Without loss, each member sends an event once, to three peers. Local writes are always
- * retransmitted, because members may not all know each other yet. A neighbour that never sends an event back may
- * only have had it earlier, so in the end a direct packet asks it.
+ * retransmitted, because members may not all know each other yet. A neighbour that never sends an event back may have
+ * missed it, or may have had it already. So the last retransmission also goes in a direct packet, which the neighbour
+ * must acknowledge.
  *
  * Two things are handed back: a backlog, which as packets would be slow and overrun buffers, and what a member does not
  * acknowledge. Events that arrive by stream wait until the whole message is applied, to see whether they are a backlog.
@@ -49,13 +50,18 @@ type Context = Uses<
 
 /** Takes back what packets cannot deliver. */
 export interface GossipHandBack {
-  /** @returns what takes the writes of a list that has grown long, or null if there is no other way */
+  /**
+   * @returns the function to call with each write of a list that has grown too long, or null if they stay in packets
+   */
   backlog(circle: Circle, list: FreshList): ((write: Write) => void) | null;
   readonly unanswered: OnUnanswered;
 }
 
 const PROMPT_DELAY_MS = 4;
-/** The first local write after such a pause waits only for the end of the turn. A timer would wake the process again. */
+/**
+ * A local write that comes more than this long after the previous one is sent at the end of the event loop turn,
+ * without `PROMPT_DELAY_MS`. Probably no other write would join it, and a timer would wake the process again.
+ */
 const PAUSE_MS = 50;
 const BACKLOG_BYTES = 65_536;
 const MIN_STREAM_BYTES = 16_384;

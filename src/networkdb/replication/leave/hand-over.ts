@@ -48,7 +48,8 @@ export async function handOver(
   const spaces = lastingSpaces(network).filter((space) => store.sizeOf([space]) > 0);
   const takers = (space: Space, names: readonly string[]): string[] =>
     names.filter((name) => knowsSpace(state, name, space));
-  // Members that can take everything come first. Those that leave together start with different successors.
+  // Members whose release knows all these spaces come first. The list starts at the name after ours, so that nodes
+  // that leave at the same time ask different members first.
   const candidates = (): string[] => {
     const staying = othersOn(state, network).filter(
       (name) => confirmations.canConfirm(name) && confirmation.verdicts.get(name) !== 'leaving',

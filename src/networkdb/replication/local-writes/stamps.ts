@@ -48,7 +48,10 @@ export function serialOf(
   });
 }
 
-/** What a local write says of its writer's knowledge. Both numbers are 0 unless it is blind (`conflicts/blind-writes.ts`). */
+/**
+ * Returns the fields that tell other members how much of a key's history this node had seen when it wrote. Both are 0
+ * unless the write is blind, that is, made before this node has met a peer (`conflicts/blind-writes.ts`).
+ */
 export function blindnessOf(
   { attachments, localName }: Uses<'attachments' | 'localName'>,
   space: Space,

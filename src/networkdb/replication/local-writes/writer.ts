@@ -78,7 +78,8 @@ export class Writer {
   }
 
   /**
-   * Moves the deadline of a visible entry to a later date. The entry remains the write that it was.
+   * Moves the deadline of a visible entry to a later date. The entry keeps its owner and its Lamport time, unless the
+   * owner's release is too old for that.
    *
    * @returns false if there is no such entry
    */
@@ -91,7 +92,8 @@ export class Writer {
     const isOwn = owner === state.localName;
     const bytes = withDeadline(payloadOf(held), deadline);
     if (!isOwn && !isLasting(address.space) && !knowsTouches(state, owner)) {
-      // The owner would take a touch for a write of its former process, and undo it.
+      // The owner's release does not know touches. It would mistake one for a write of its own previous process, and
+      // undo it. So make an ordinary write, which takes the entry over.
       this.#put(address, bytes, held);
       return true;
     }
@@ -120,7 +122,8 @@ export class Writer {
   /**
    * Stores and publishes an entry or tombstone as ours, with a new Lamport time and without checks.
    *
-   * @param version - with `after`, the time of a version elsewhere that it must beat too
+   * @param version - its `after`, if set, is the Lamport time of a version on another member that the write must beat
+   * too
    */
   rewrite(
     address: EntryPlace,
@@ -213,8 +216,9 @@ export class Writer {
   }
 
   /**
-   * A later delete must fit too, and it adds the retention time. The serial number does not count, so that programs can
-   * write values of the same size in every release. A write that only this number makes too large goes over links.
+   * Throws unless the write fits in a packet, with room for the retention time that a later delete adds. The serial
+   * number does not count, so that programs can write values of the same size in every release. A write that only
+   * this number makes too large goes over links.
    */
   #checkFitsPacket(address: EntryPlace, version: EntryVersion): void {
     const { length } = this.encode('update', address, { ...version, serial: 0 });

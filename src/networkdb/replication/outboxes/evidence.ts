@@ -29,7 +29,10 @@ interface Run {
   last: number;
 }
 
-/** A flush can fill only the holes of writes that are kept, so runs before that many holes are of no use. */
+/**
+ * The most runs that are remembered. A flush can fill at most `MAX_KEPT_WRITES` holes by sending those writes again.
+ * With more holes it needs an audit anyway, so the oldest runs can be dropped.
+ */
 const MAX_RUNS = MAX_KEPT_WRITES + 1;
 
 /** The evidence about one member on one network. Its outbox replaces it when the member may have lost writes. */

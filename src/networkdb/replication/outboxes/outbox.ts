@@ -13,7 +13,9 @@ import type { Errand, LaneOwner, OnReceipt } from './table-lane.ts';
 import { TableLane } from './table-lane.ts';
 
 /*
- * What this node sends to one member on one network: a lane per table and errand, so that no table waits for another.
+ * What this node sends to one member on one network. There is one lane (an ordered queue on the link) for each table
+ * and errand, so that no table waits for another. The errand says whether the member only stores the writes, or also
+ * passes them on (`table-lane.ts`).
  *
  * The outbox also collects the evidence on which a flush names the member as a holder (`evidence.ts`). It starts
  * again without any when the link reports a loss, when the member says that it lacks something, and when this node
@@ -35,7 +37,7 @@ type Context = Uses<
 
 /** Takes back what a link cannot deliver. */
 export interface LinkHandBack {
-  /** The member does not answer. What it should only keep also stays queued, for when it does. */
+  /** The member does not answer. Writes with the errand `keep` also stay queued, in case it answers again. */
   silent(member: string, errand: Errand, places: readonly EntryPlace[]): void;
   /** The link cannot be opened, or the member is gone. */
   refused(member: string, errand: Errand, writes: readonly Write[]): void;
@@ -54,12 +56,18 @@ export interface OutboxOwner {
 /** A member that has not applied a write after this long is reported. */
 const BEHIND_MS = 5_000;
 
-/** A member is silent if it is not heard within these times: of a dial, of a flush, and of other writes. */
+/**
+ * A member counts as silent if it is not heard within these times: after a dial, after the mark of a flush, and after
+ * writes on an open link.
+ */
 const OPENING_MS = 500;
 const RECEIPT_MS = 250;
 const ACKNOWLEDGEMENT_MS = LATE_STATUS_MS + RECEIPT_MS;
 
-/** A receipt behind more than this may take longer. */
+/**
+ * If a lane has more bytes than this queued, its mark does not start the `RECEIPT_MS` deadline: a healthy member may
+ * need longer to apply the writes ahead of the mark.
+ */
 const PROMPT_BYTES = 32_768;
 
 /** The lanes to one member on one network. */
@@ -67,7 +75,10 @@ export class Outbox implements LaneOwner {
   readonly member: string;
   readonly network: string;
   readonly lanes: Map<string, TableLane> = new Map();
-  /** The `fullSize` of the member's latest receipt. */
+  /**
+   * The network's size for a majority, as the member's latest receipt gave it. It is 0 unless it includes failed
+   * members.
+   */
   fullSize: number = 0;
   readonly #state: Context;
   readonly #owner: OutboxOwner;
@@ -154,7 +165,10 @@ export class Outbox implements LaneOwner {
     this.#evidence = new Evidence();
   }
 
-  /** Gives up all receipts, because the link has failed or is bypassed. */
+  /**
+   * Discards the evidence, and calls everything that waits for a receipt with null. Call this when the link has
+   * failed or cannot be opened, or the member is gone.
+   */
   breakOff(): void {
     this.discardEvidence();
     const awaited = [...this.#awaited.values()];
@@ -169,7 +183,7 @@ export class Outbox implements LaneOwner {
     this.#mark(lane, onReceipt);
   }
 
-  /** Asks for a receipt of nothing. */
+  /** Sends an empty item that the member must answer with a receipt, which shows that it is still there. */
   ping(onReceipt: OnReceipt): void {
     this.ask('\0', WRITES_KIND.direct, NO_BYTES, onReceipt);
   }

@@ -32,10 +32,16 @@ type Context = Uses<
  */
 const COLLECT_MS = 15;
 
-/** A lane with this much is not collected further: its bytes cost more than waking the member. */
+/**
+ * A lane with this many bytes is sent without waiting for more writes: they cost more to apply than waking the member
+ * does.
+ */
 const FULL_BYTES = 16_384;
 
-/** Queuing one write for all its recipients takes less than this. */
+/**
+ * Writes that are queued within this time of the last send go out at once too. They are most likely the same write,
+ * being queued for its other recipients.
+ */
 const SAME_MOMENT_MS = 0.25;
 
 const WATCH_MS = 1_000;
@@ -137,7 +143,10 @@ export class Outboxes implements OutboxOwner {
     }
   }
 
-  /** Discards the evidence about a member that has joined a network anew. Only earlier releases do not say so themselves. */
+  /**
+   * Discards the evidence about a member that has joined a network anew, because it may have dropped our writes. This
+   * is needed for earlier releases only: a current member reports it with an unrequested receipt (`receiver.ts`).
+   */
   participantAdded(network: string, member: string): void {
     this.find(network, member)?.discardEvidence();
   }
@@ -216,7 +225,7 @@ export class Outboxes implements OutboxOwner {
   }
 }
 
-/** The name of the lane for some writes. Its first character is never that of a topic. */
+/** Returns the name of the lane for some writes. It never starts with `?`, as the lanes of `Outbox.ask` do. */
 function laneName(space: Space, table: string, errand: Errand): string {
   const place = `${spacesOf(networkOf(space)).indexOf(space)}:${table}`;
   if (typeof errand === 'string') return `${errand === 'relay' ? 'r' : 'd'}${place}`;

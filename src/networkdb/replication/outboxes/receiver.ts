@@ -52,7 +52,7 @@ export interface ReceiverHooks {
   readonly forward: (event: TableEventReader, recipients: Recipients, sender: string) => void;
   /** Calls back once a member's entries can be read here. A receipt must not be sent earlier. */
   readonly whenShown: (member: string, run: () => void) => void;
-  /** The `fullSize` of a receipt. */
+  /** The network's size for a majority if that includes failed members, or else 0. Every receipt carries it. */
   readonly fullSize: (network: string) => number;
 }
 
@@ -197,7 +197,8 @@ export class WriteReceiver {
   #take(from: string, event: TableEventReader, { kind, recipients }: WritesItem): boolean {
     const isHeld = this.#isHeld(from, event, kind);
     if (recipients === undefined || !isHeld) return isHeld;
-    // A write that has lost would take the winner's place in a lane.
+    // Forward the write only if it is the stored version. A lane holds one write per key, so a write that has lost
+    // could replace the winner there.
     const held = this.#state.store.get(event.space, event.table, event.key);
     if (held?.time === event.time && held.owner === event.owner) {
       this.#hooks.forward(event, recipients, from);
@@ -227,7 +228,8 @@ export class WriteReceiver {
       if (order === 0 && isOffer) return compareKept(keepBytes(digestOf(held)), event.value) === 0;
       if (order === 0) return expiry.compare(event as EntryVersion, held) <= 0;
     }
-    // It has ended by our date, and nothing older stands in its place. An offer does not show the deadline.
+    // A write that expired long ago by our clock counts as held, unless we still have an older version of the key. An
+    // offer cannot be judged in this way, because it does not carry the deadline.
     if (held === undefined && !isOffer && expiry.isOver(space, event)) return true;
     if (isLasting(space)) {
       // A delete of something that we lack counts as held if we would evict its tombstone at once.

@@ -82,7 +82,10 @@ export class SilenceWatch {
     return keys;
   }
 
-  /** Waits for pending input too, so that a stall of our own event loop is not blamed on the member. */
+  /**
+   * Schedules the check. It runs only after pending input has been read, so that a stall of our own event loop is not
+   * blamed on the member.
+   */
   #checkIn(delayMs: number): void {
     const { clock, life } = this.#state;
     this.#check?.timer.cancel();

@@ -37,7 +37,7 @@ export interface LaneOwner {
 }
 
 interface Mark {
-  /** It follows this many places of the queue. */
+  /** The value of `queue.added` when the mark was placed. The mark is sent once that many writes have been taken. */
   readonly after: number;
   readonly onReceipt: OnReceipt;
 }
@@ -49,7 +49,10 @@ export class TableLane implements LaneSource {
   readonly id: LaneId;
   readonly kind: LaneKind;
   readonly queue: WriteQueue;
-  /** Places of the queue that need no further mark. */
+  /**
+   * How many of the queue's writes (counted as in `queue.added`) are ahead of a mark that was answered, or given up
+   * after it was sent.
+   */
   settled = 0;
   /** When the outbox placed the mark with which it watches the lane, or null if that has been answered. */
   watchedSince: number | null = null;
