@@ -96,7 +96,10 @@ export async function flush(
   };
   const isEnough = ({ holders, missing }: FlushResult): boolean => {
     if (members === 'majority') {
-      const size = majorityOf ?? Math.max(vacancies.fullSize(network), confirmation.reportedSize());
+      // This also counts the members that are listed, but have not yet said whether they are on the network.
+      const listed = 1 + holders.length + missing.length;
+      const size =
+        majorityOf ?? Math.max(listed, vacancies.fullSize(network), confirmation.reportedSize());
       return 2 * (holders.length + 1) > size;
     }
     if (members !== 'all') return holders.length >= members;

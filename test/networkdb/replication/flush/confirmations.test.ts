@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import type { FlushResult } from '../../../../src/index.ts';
 import { utf8 } from '../../../../src/index.ts';
 import { counted, fill, memberOf, withMembers } from '../outboxes/members.ts';
 
@@ -102,6 +103,19 @@ test('failed members count for a majority until new ones have replaced them', as
     await memberOf(await world.spawn());
     assert.equal((await a.network.flush(majority)).holders.length, 2);
     await assert.rejects(a.network.flush({ ...majority, majorityOf: 6 }), TIMEOUT);
+  });
+});
+
+test('a member whose networks are not known yet counts for a majority', async () => {
+  await withMembers(1, async (world, [a]) => {
+    const other = await memberOf(await world.spawn({ join: false }));
+    await other.network.ready();
+    world.setLinks({ latencyMs: 10 });
+    const flushed = new Promise<FlushResult>((resolve) => {
+      a.node.db.once('join', () => resolve(a.network.flush({ members: 'majority' })));
+    });
+    await other.node.db.join([a.node.host]);
+    assert.deepEqual((await flushed).holders, [other.node.name]);
   });
 });
 
