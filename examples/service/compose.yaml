@@ -8,7 +8,7 @@ services:
     environment:
       CLUSTER_KEYS: ${CLUSTER_KEYS:?put the key into .env}
       NETWORKDB_SEEDS: shop # the name of the service resolves to all its containers
-      NETWORKDB_SILENT_SEEDS: wait # never healthy with empty tables
+      NETWORKDB_SILENT_SEEDS: wait # not healthy while seeds are silent
       NETWORKDB_LABEL: shop.${COMPOSE_PROJECT_NAME}
       NETWORKDB_TABLES_FILE: /data/tables # a deploy replaces all containers at once
       TMPDIR: /data # `networkdb import` keeps its input there

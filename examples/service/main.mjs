@@ -1,3 +1,4 @@
+import { isUtf8 } from 'node:buffer';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 
@@ -14,7 +15,7 @@ for (const name of ['SIGTERM', 'SIGINT']) process.once(name, () => stopping.abor
 const { signal } = stopping;
 
 // The key, the seeds, the label and the tables file come from the environment.
-const { POD_NAME, PORT = 3000, OPS_PORT = 9100 } = process.env;
+const { POD_NAME, REPLICAS, PORT = 3000, OPS_PORT = 9100 } = process.env;
 const { db, network } = await joinCluster('shop', {
   nodeName: POD_NAME,
   waitForReady: false,
@@ -30,17 +31,28 @@ async function answer(request) {
   const [name] = request.url.split('?');
   if (!/^\/[\w.-]{1,200}$/.test(name)) return [400, 'a name has 1 to 200 of a-z A-Z 0-9 _ . -'];
   if (request.method === 'PUT') {
-    const value = await readBody(request);
-    if (value === null) return [413, `a value has at most ${MAX_VALUE_BYTES} bytes`];
-    settings.set(name, value);
-    // All replicas in reach must have it, since the next request may go to any. They must also be a majority,
-    // or a replica that is cut off would confirm alone. After a 503, the setting may or may not take effect.
-    await Promise.all(
-      ['all', 'majority'].map((members) => network.flush({ members, timeoutMs: 10_000 })),
-    );
+    const body = await readBody(request);
+    if (body === null) return [413, `a value has at most ${MAX_VALUE_BYTES} bytes`];
+    if (!isUtf8(body)) return [400, 'a value is text in UTF-8'];
+    settings.set(name, body.toString());
+    await confirm(); // after a 503, the setting may or may not take effect
   }
   const value = settings.get(name);
   return value === undefined ? [404, 'no such setting'] : [200, value];
+}
+
+// All replicas in reach must have the write, since the next request may go to any. They must also be a majority,
+// or a replica that is cut off would confirm alone. Set REPLICAS if their number is fixed; otherwise it is estimated.
+async function confirm() {
+  const majorityOf = REPLICAS ? Number(REPLICAS) : undefined;
+  const [, { holders }] = await Promise.all([
+    network.flush({ timeoutMs: 10_000 }),
+    network.flush({ members: 'majority', majorityOf, timeoutMs: 10_000 }),
+  ]);
+  if (REPLICAS || holders.length > 0) return;
+  // The estimate drops a failed replica after 30 minutes, but this list keeps it for a day.
+  const lost = db.stats().failed.find(({ isReplaced }) => !isReplaced);
+  if (lost) throw new Error(`alone without ${lost.name}: if it is gone, use networkdb forget`);
 }
 
 // Returns null for a body that is too large. The rest of it is read and dropped, so that the client gets the answer.
@@ -51,7 +63,7 @@ async function readBody(request) {
     size += chunk.length;
     if (size <= MAX_VALUE_BYTES) chunks.push(chunk);
   }
-  return size > MAX_VALUE_BYTES ? null : Buffer.concat(chunks).toString();
+  return size > MAX_VALUE_BYTES ? null : Buffer.concat(chunks);
 }
 
 const app = createServer(async (request, response) => {

@@ -76,6 +76,7 @@ export interface Status extends Head {
   /** Members that lack entries which this one has. */
   readonly lags: readonly Lag[];
   readonly failed: readonly FailedMember[];
+  readonly majorities: readonly StatusRows['majority'][];
   readonly files: readonly FileTrouble[];
   /** Null for a member before 0.5. */
   readonly size: StatusRows['size'] | null;
@@ -110,6 +111,7 @@ export function readStatus([head, ...lines]: readonly AnswerLine[]): Status {
     ),
     lags: under('lag', shape({ name: text, missingEntries: number, behindMs: number })),
     failed: under('gone', readFailed),
+    majorities: under('majority', readMajority),
     files: under('file', shape({ path: text, error: optional(text), sinceMs: number })),
     size: under('size', readSize)[0] ?? null,
     backlogs: under('backlog', readBacklog),
@@ -130,6 +132,14 @@ export function readReports(reports: readonly AddOnReport[]): Pick<Status, 'task
 const readSize = shape<StatusRows['size']>({
   bytes: number,
   largest: listOf(shape({ network: text, table: text, bytes: number })),
+});
+
+const readMajority = shape<StatusRows['majority']>({
+  network: text,
+  members: number,
+  size: number,
+  blockers: listOf(text),
+  isUsed: flag,
 });
 
 const readHead = shape<Head>({

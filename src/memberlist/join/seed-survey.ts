@@ -167,9 +167,11 @@ export class SeedSurvey {
       this.#hostsOf(target).some((host) => isOwnHost(this.#context, host));
     return names
       .filter(({ targets }) => !targets.some(listsUs))
-      .map(({ name }) => ({
+      .map(({ name, targets }) => ({
         kind: 'stale',
-        text: `DNS does not list this member under ${name}, so its answer may be out of date`,
+        text: targets.some((target) => this.#hostsOf(target).length > 0)
+          ? `DNS does not list this member under ${name}, so its answer may be out of date`
+          : `DNS has no address for ${name}, so that name is wrong or not published yet`,
       }));
   }
 

@@ -1,7 +1,7 @@
 import { duration } from '../../runtime/index.ts';
 import { counted, groupBy, named } from '../asking.ts';
 import type { Difference } from '../differences.ts';
-import type { Survey } from '../surveyed.ts';
+import type { Answered, Survey } from '../surveyed.ts';
 import { backlogsOf, isStuck, tasksOf } from '../work.ts';
 import type { Finding } from './finding.ts';
 
@@ -26,6 +26,23 @@ export function findDiffering(
       fix: isSplit
         ? 'end the split; the latest write of each key then wins'
         : 'members repair this within a minute; if it stays, look at the limits and connections of those behind',
+    };
+  });
+}
+
+/**
+ * Networks on which failed members keep a flush from reaching a majority. One member may flush while another has seen
+ * the failures, because a flush also uses its holders' counts.
+ */
+export function findLostMajorities(members: readonly Answered[]): Finding[] {
+  const counts = members.flatMap(({ status }) => status.majorities);
+  return [...groupBy(counts, ({ network }) => network)].flatMap(([network, all]): Finding | [] => {
+    const lost = all.find(({ blockers }) => blockers.length > 0);
+    if (lost === undefined || !all.some(({ isUsed }) => isUsed)) return [];
+    return {
+      code: 'majority',
+      problem: `flush() finds no majority on ${network}: only ${lost.members} of ${lost.size} members are in reach, and failed ones still count (${named(lost.blockers)})`,
+      fix: 'bring them back, or use networkdb forget on those that are gone for good; never forget one that may still run behind a split',
     };
   });
 }

@@ -79,6 +79,9 @@ function* statusLines(engine: TableEngine, node: Node): Generator<TableStatusLin
     const { standing, joiningReason, joiningMs } = tables.networks[network] ?? {};
     const members = engine.peers(network).length;
     yield { network, members, entries, sum, isSynced, standing, joiningReason, joiningMs };
+    const { size, blockers, isUsed } = engine.vacancies.count(network);
+    if (isUsed || blockers.length > 0)
+      yield { majority: { network, members, size, blockers: blockers.slice(0, MAX_ROWS), isUsed } };
   }
   const lagging = Object.entries(tables.lag).filter(([, { behindMs }]) => behindMs > 0);
   for (const [name, lag] of lagging.slice(0, MAX_ROWS)) yield { lag: { name, ...lag } };

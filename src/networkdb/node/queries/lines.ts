@@ -1,6 +1,7 @@
 import type { LimitLine } from '../../../memberlist/index.ts';
 import type { LaneStats } from '../../links/link-stats.ts';
 import type { MemberLag } from '../../replication/repair/compare/lag.ts';
+import type { MajorityCount } from '../../replication/flush/vacancies.ts';
 import type { AddOnReport } from '../local-node.ts';
 import type { TableStats } from '../engine/stats.ts';
 import type { FailedMember } from './failed-members.ts';
@@ -34,6 +35,8 @@ export type StatusRows = Readonly<{
   /** Messages of one channel that wait here for one receiver. */
   backlog: Omit<LaneStats, 'name'> & Readonly<{ to: string; channel: string }>;
   gone: FailedMember;
+  /** A network on which a flush has asked for a majority, or which has none. Only the first blockers are named. */
+  majority: MajorityCount & Readonly<{ network: string; members: number }>;
   /** The bytes in all tables, and in the largest ones. */
   size: Readonly<{ bytes: number; largest: TableStats['largestTables'] }>;
   file: FileTrouble;

@@ -1,4 +1,5 @@
 import type { Space } from '../../../codec/index.ts';
+import { listed } from '../../../memberlist/index.ts';
 import type { WaitOptions } from '../../../runtime/index.ts';
 import { checkWait, StateError, TimeoutError } from '../../../runtime/index.ts';
 import { knowsSpace } from '../../older/index.ts';
@@ -94,18 +95,35 @@ export async function flush(
     missing.push(...unknown.mayBeOn(network));
     return Object.freeze({ holders, missing, tookMs: clock.now() - startedAt });
   };
-  const isEnough = ({ holders, missing }: FlushResult): boolean => {
-    if (members === 'majority') {
-      // This also counts the members that are listed, but have not yet said whether they are on the network.
-      const listed = 1 + holders.length + missing.length;
-      const size =
-        majorityOf ?? Math.max(listed, vacancies.fullSize(network), confirmation.reportedSize());
-      return 2 * (holders.length + 1) > size;
-    }
-    if (members !== 'all') return holders.length >= members;
-    return missing.every(
-      (name) => hasConfirmed(name) || canDoWithout(name) || !confirmations.canConfirm(name),
+  const isEstimated = members === 'majority' && majorityOf === undefined;
+  if (isEstimated) vacancies.noteUse(network);
+  // This also counts the members that are listed, but have not yet said whether they are on the network.
+  const listedSize = ({ holders, missing }: FlushResult): number =>
+    1 + holders.length + missing.length;
+  const fullSize = (now: FlushResult): number =>
+    majorityOf ??
+    Math.max(listedSize(now), vacancies.fullSize(network), confirmation.reportedSize());
+  const isAwaited = (name: string): boolean =>
+    !hasConfirmed(name) && !canDoWithout(name) && confirmations.canConfirm(name);
+  const isEnough = (now: FlushResult): boolean => {
+    const { holders, missing } = now;
+    if (members === 'majority') return 2 * (holders.length + 1) > fullSize(now);
+    return members === 'all' ? !missing.some(isAwaited) : holders.length >= members;
+  };
+  const whyNotEnough = (now: FlushResult): string => {
+    const { holders, missing } = now;
+    const awaited = members === 'all' ? missing.filter(isAwaited) : missing;
+    const reasons = awaited.length === 0 ? [] : [`no confirmation from ${listed(awaited)}`];
+    if (members === 'all') return reasons.join();
+    if (members !== 'majority')
+      return [`${holders.length} of ${members} other members have them`, ...reasons].join('; ');
+    const size = fullSize(now);
+    reasons.unshift(
+      `only ${holders.length + 1} of ${size} members have them, which is no majority`,
     );
+    if (isEstimated && 2 * listedSize(now) <= size)
+      reasons.push(failedStillCount(vacancies.count(network).blockers));
+    return reasons.join('; ');
   };
   const confirmation = confirmations.create({
     network,
@@ -123,8 +141,9 @@ export async function flush(
     },
   });
   const limit = clock.schedule(timeoutMs, () => {
-    const { holders, missing } = result();
-    const text = `writes to ${network} did not reach enough members within ${timeoutMs} ms`;
+    const now = result();
+    const { holders, missing } = now;
+    const text = `writes to ${network} did not reach enough members within ${timeoutMs} ms: ${whyNotEnough(now)}`;
     waiter.reject(new TimeoutError('ERR_TIMEOUT', text, { timeoutMs, holders, missing }));
   });
   const waiter = waiters.create<FlushResult>(`a flush of ${network}`, { signal }, () => {
@@ -137,6 +156,12 @@ export async function flush(
     confirmation.start();
   }
   return waiter.promise;
+}
+
+/** @param names - empty if only a holder has seen the failures */
+function failedStillCount(names: readonly string[]): string {
+  const which = names.length === 0 ? 'networkdb status names them' : listed(names);
+  return `failed members still count (${which}): bring them back, or use networkdb forget on those that are gone for good`;
 }
 
 /** The expiring spaces that have one of the named tables, or else writes of this node. */

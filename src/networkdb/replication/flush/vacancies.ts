@@ -6,7 +6,9 @@ import type { Uses } from '../../replica/context.ts';
  * counts until the member returns, a new member fills it, or `reapEntryMs` has passed.
  *
  * Only a member that arrives after the failure fills it. In a young cluster every member is new, and the
- * smaller side of a partition would fill its vacancies with its own members.
+ * smaller side of a partition would fill its vacancies with its own members. The same goes for a deploy that starts
+ * new members first: to them, old members that were killed look the same as old members behind a partition.
+ * Only an operator can tell the two apart, and does so with `networkdb forget`.
  *
  * Nor does a member fill one if it only takes over from a member that leaves, shortly before or after. Each
  * restart on the smaller side would otherwise bring that side one step nearer to a majority. That also holds if
@@ -41,7 +43,19 @@ interface Seats {
   readonly leaves: Map<string, Leave>;
   /** When members arrived that have filled no place, oldest first. */
   readonly arrivals: number[];
+  /** Whether a flush on this node has relied on the count. */
+  isUsed: boolean;
 }
+
+/** How a node counts a majority of a network. */
+export type MajorityCount = Readonly<{
+  /** The participants and open vacancies, this node included. */
+  size: number;
+  /** The failed members that count, if the participants are no majority because of them. Otherwise empty. */
+  blockers: readonly string[];
+  /** Whether a flush on this node has relied on the count. */
+  isUsed: boolean;
+}>;
 
 /** The failed members of the networks that this node is on. */
 export class Vacancies {
@@ -93,7 +107,7 @@ export class Vacancies {
     // Beside an open vacancy, an earlier arrival is no successor: in a young cluster, every member has just arrived.
     const isFilled =
       justFilled !== undefined ||
-      (this.#openCount(seats) === 0 && seats.arrivals.pop() !== undefined);
+      (this.#open(seats).length === 0 && seats.arrivals.pop() !== undefined);
     if (justFilled !== undefined) justFilled.filledAt = null;
     seats.leaves.set(member, { at: now, isFilled });
     const [oldest = member] = seats.leaves.keys();
@@ -107,7 +121,7 @@ export class Vacancies {
   /** The number of participants and open vacancies, this node included. */
   fullSize(network: string): number {
     const seats = this.#current(network);
-    const open = seats === undefined ? 0 : this.#openCount(seats);
+    const open = seats === undefined ? 0 : this.#open(seats).length;
     return this.#state.attachments.participantCount(network) + open;
   }
 
@@ -117,12 +131,30 @@ export class Vacancies {
     return size > this.#state.attachments.participantCount(network) ? size : 0;
   }
 
-  #openCount({ vacancies }: Seats): number {
-    let count = 0;
+  /** A flush relies on the count, so `status` must report when the network has no majority. */
+  noteUse(network: string): void {
+    const seats = this.#current(network);
+    if (seats !== undefined) seats.isUsed = true;
+  }
+
+  count(network: string): MajorityCount {
+    const seats = this.#current(network);
+    const open = seats === undefined ? [] : this.#open(seats);
+    const present = this.#state.attachments.participantCount(network);
+    return {
+      size: present + open.length,
+      blockers: open.length >= present ? open : [],
+      isUsed: seats?.isUsed ?? false,
+    };
+  }
+
+  /** The failed members that still count. */
+  #open({ vacancies }: Seats): string[] {
+    const open: string[] = [];
     for (const [name, { filledAt }] of vacancies) {
-      if (filledAt === null && !this.#hasLeft(name)) count += 1;
+      if (filledAt === null && !this.#hasLeft(name)) open.push(name);
     }
-    return count;
+    return open;
   }
 
   #hasLeft(name: string): boolean {
@@ -135,7 +167,7 @@ export class Vacancies {
     if (attachments.joined(network) === undefined) return undefined;
     let seats = this.#networks.get(network);
     if (seats === undefined) {
-      seats = { vacancies: new Map(), leaves: new Map(), arrivals: [] };
+      seats = { vacancies: new Map(), leaves: new Map(), arrivals: [], isUsed: false };
       this.#networks.set(network, seats);
     }
     const now = clock.now();

@@ -23,6 +23,15 @@ for (const [what, seeds] of [
   });
 }
 
+test('a replica says so if the name of its seeds does not exist', async () => {
+  await simulate({ seed: 1 }, async (world) => {
+    const { network } = await startReplica(world, 1, ['misspelled']);
+    await assert.rejects(network.ready({ timeoutMs: 5_000 }), {
+      message: /DNS has no address for misspelled/,
+    });
+  });
+});
+
 test('a replica that DNS does not list waits for a fresh answer, and then has the settings', async () => {
   await simulate({ seed: 1 }, async (world) => {
     const old = await startReplica(world, 1, []);
