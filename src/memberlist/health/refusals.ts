@@ -25,11 +25,19 @@ export class Refusals {
     this.#hasMet = true;
   }
 
-  /** Replaces the refusals with those among the failures of one round. */
-  roundEnded(failures: readonly { readonly target: string; readonly error: GossipError }[]): void {
-    this.#latest = failures
+  /**
+   * Replaces the refusals with those among the failures of one round.
+   *
+   * @param isPartial - whether the round left some addresses to another. It then cannot show that nobody refuses
+   */
+  roundEnded(
+    failures: readonly { readonly target: string; readonly error: GossipError }[],
+    isPartial: boolean,
+  ): void {
+    const refusals = failures
       .filter(({ error }) => isRefusal(error))
       .map(({ target, error }) => ({ seed: target, message: error.message }));
+    if (refusals.length > 0 || !isPartial) this.#latest = refusals;
   }
 }
 

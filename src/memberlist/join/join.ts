@@ -102,6 +102,8 @@ export class Joiner {
   #isStarting = false;
   #isOver = false;
   #listsUs = false;
+  /** Whether it has skipped an address because another round is contacting it. */
+  #isPartial = false;
 
   /** @param targets - must already be validated */
   constructor(context: JoinContext, targets: readonly JoinTarget[], hooks: JoinerHooks) {
@@ -125,6 +127,7 @@ export class Joiner {
       const isKnown = step.search?.hasPeer === true;
       if (step.to !== null && (isKnown || this.#hooks.isWanted?.(step.to) === false)) {
         if (step.search !== undefined) step.search.open -= 1;
+        this.#isPartial ||= this.#context.seeds.isContacting(step.to);
         continue;
       }
       const slot = this.#context.ports.clock.schedule(SLOT_TIMEOUT_MS, () => this.#freeSlot(step));
@@ -233,7 +236,7 @@ export class Joiner {
       if (step.search === undefined) this.#failed(step, error);
     }
     this.abandon();
-    this.#context.refusals.roundEnded(this.#failures);
+    this.#context.refusals.roundEnded(this.#failures, this.#isPartial);
     this.#hooks.done?.(this.#contacted, this.#failures, this.#reached);
   }
 }

@@ -87,6 +87,10 @@ export class SeedSurvey {
     this.#contacting.add(formatAddress(address));
   }
 
+  isContacting(address: Address): boolean {
+    return this.#contacting.has(formatAddress(address));
+  }
+
   /** A contact was given up without a result. */
   abandoned(address: Address): void {
     this.#contacting.delete(formatAddress(address));

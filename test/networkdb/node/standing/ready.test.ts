@@ -81,6 +81,21 @@ test('no wait overrides a seed that refuses the key', async () => {
   });
 });
 
+test('a refusal stays in the stats while rounds of attempts overlap, and goes with its seed', async () => {
+  await simulate({ seed: 1 }, async (world) => {
+    const keyed = (digit: string) => ({ encryption: { keys: [digit.repeat(64)] } });
+    const seed = await startReplica(world, 1, [], keyed('a'));
+    world.setLinks({ latencyMs: 400 });
+    const { db } = await startReplica(world, 2, [hostOf(1)], keyed('b'));
+    for (let sample = 0; sample < 100; sample += 1) {
+      await world.sleep(100);
+      assert.equal(db.stats().membership.refusedBy.length, 1, `sample ${sample}`);
+    }
+    seed.process.crash();
+    await world.until(() => db.stats().membership.refusedBy.length === 0, { withinMs: 30_000 });
+  });
+});
+
 test('a replica that started alone is joining again when it meets an older cluster, whatever the dates', async () => {
   await simulate({ seed: 1 }, async (world) => {
     const old = await startReplica(world, 1, []);
