@@ -17,6 +17,8 @@ export interface SeedDoubt {
    */
   readonly kind: 'refused' | 'outage' | 'silent' | 'stale' | 'timedOut' | 'recheck';
   readonly text: string;
+  /** The host that has not answered, if the doubt is about one. */
+  readonly silentHost?: string;
 }
 
 /** What the layer above can ask. */

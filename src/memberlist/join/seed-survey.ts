@@ -193,13 +193,17 @@ export class SeedSurvey {
     const refused = outcomes.find((outcome) => typeof outcome === 'object');
     if (refused !== undefined) return refusedBy(host, refused.refusal);
     if (outcomes.includes('outdated'))
-      return { kind: 'recheck', text: `the seed ${host} has not answered since a member failed` };
+      return {
+        kind: 'recheck',
+        text: `the seed ${host} has not answered since a member failed`,
+        silentHost: host,
+      };
     // A sidecar accepts connections to empty ports. The workers on this host were looked for on loopback, which it leaves alone.
     const isSearched = ports.length > 1 && host === this.#context.local.address.host;
     const isOpen = outcomes.includes(undefined) || (outcomes.includes('unclear') && !isSearched);
     if (!isOpen && outcomes.includes('closed')) return null;
     const kind = isOpen || isDnsName(written) ? 'silent' : 'timedOut';
-    return { kind, text: `the seed ${host} has not answered` };
+    return { kind, text: `the seed ${host} has not answered`, silentHost: host };
   }
 
   #hostsOf(target: JoinTarget): readonly string[] {

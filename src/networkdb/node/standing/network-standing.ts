@@ -10,7 +10,7 @@ import { isPortClosed, MAX_OTHERS } from '../../replication/repair/join-sync.ts'
 import { othersOn } from '../../replication/repair/peers.ts';
 import { spacesFor } from '../../store/spaces.ts';
 import type { Silence } from './silence.ts';
-import { longestSilence } from './silence.ts';
+import { longestSilence, outnumberingSilence } from './silence.ts';
 
 /*
  * Decides whether this node may act for a network:
@@ -220,7 +220,7 @@ export class NetworkStanding {
     if (holder !== null)
       return { cause: 'name', text: `the process at ${formatAddress(holder)} has its name` };
     if (!isSynced) return { cause: 'tables', text: 'its first sync is running' };
-    if (this.#hasReadyTables) return null;
+    if (this.#hasReadyTables) return this.#obstacleOnSmallerSide();
     const ready = this.#readyMembers();
     const sources = this.#fetchingFrom === null ? ready : [this.#fetchingFrom];
     if (sources.length > 0) return waitingFor(sources);
@@ -242,6 +242,14 @@ export class NetworkStanding {
     return { cause: 'seeds', wait: 'cache', text };
   }
 
+  #obstacleOnSmallerSide(): Obstacle | null {
+    const { membership, nodes, options } = this.#parts.state;
+    if (options.silentSeeds !== 'wait') return null;
+    const readyHosts = this.#readyOthers().flatMap((name) => nodes.get(name)?.address.host ?? []);
+    const silence = outnumberingSilence(membership.bearings?.seedDoubts() ?? [], readyHosts);
+    return silence && { cause: 'seeds', ...silence };
+  }
+
   /** Caps the time that counts as waited, so that the seeds are still asked a few times before the wait is over. */
   #leavingRetries(silentMs: number): number {
     return Math.min(silentMs, this.#parts.state.options.dnsCacheMs - MIN_RETRIES * RETRY_MS);
@@ -255,10 +263,14 @@ export class NetworkStanding {
 
   /** The members whose tables would make this one ready. */
   #readyMembers(): readonly string[] {
+    const ready = this.#readyOthers();
+    return this.#elder !== null && ready.includes(this.#elder) ? [this.#elder] : ready;
+  }
+
+  #readyOthers(): readonly string[] {
     const { state } = this.#parts;
     const { network } = this.#own;
-    const ready = othersOn(state, network).filter((it) => state.attachments.isReady(network, it));
-    return this.#elder !== null && ready.includes(this.#elder) ? [this.#elder] : ready;
+    return othersOn(state, network).filter((it) => state.attachments.isReady(network, it));
   }
 
   /** A member that is ready on another network has found the cluster, so the seeds can show nothing more. */

@@ -1,4 +1,5 @@
 import type { SeedDoubt } from '../../../memberlist/index.ts';
+import { listed } from '../../../memberlist/index.ts';
 import type { SilentSeeds } from '../../config.ts';
 
 /*
@@ -55,6 +56,26 @@ export function longestSilence(
   return null;
 }
 
+/**
+ * With `silentSeeds: 'wait'`, even a ready member's tables are not enough while more hosts are silent than ready. This
+ * may be the smaller side of a partition, and a deploy would go on to stop the members that have the latest writes.
+ *
+ * @param readyHosts - the hosts of the ready members that this node lists. It may list some that it cannot reach
+ */
+export function outnumberingSilence(
+  doubts: readonly SeedDoubt[],
+  readyHosts: readonly string[],
+): Silence | null {
+  const silent = new Set(doubts.flatMap(({ silentHost }) => silentHost ?? []));
+  const inReach = new Set(readyHosts.filter((host) => !silent.has(host)));
+  // The member that sent the tables counts, also if it has left since.
+  if (silent.size <= Math.max(1, inReach.size)) return null;
+  const text = `more seeds are silent (${listed([...silent])}) than ready, so this may be the smaller side of a partition; ${AFTER_OUTNUMBERED}`;
+  return { wait: 'always', text };
+}
+
+const AFTER_OUTNUMBERED =
+  "silentSeeds is 'wait', so it waits until they answer (if they are gone for good, delete their pods or take them off the seeds)";
 const AFTER_OUTAGE =
   "it waits until a lookup works (repair that, or set silentSeeds to 'ignore' to start without the cluster's tables)";
 const AFTER_SILENCE =

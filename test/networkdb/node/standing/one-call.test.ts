@@ -155,7 +155,7 @@ test('a call that times out says why, and leaves no node behind', async (t) => {
       joinCluster('shop', { ...(await optionsAt(world, 1)), timeoutMs: 5_000 }),
       {
         code: 'ERR_TIMEOUT',
-        message: /still joining shop, because DNS does not list this member under balancer/,
+        message: /still joining shop, because DNS has no address for balancer/,
       },
     );
     assert.equal(world.network.isBound({ host: hostOf(1), port: 7946 }), false);

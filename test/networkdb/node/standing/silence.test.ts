@@ -155,6 +155,28 @@ test('with wait, a dead host beside a ready member delays nothing', async () => 
   });
 });
 
+for (const [end, afterMs] of [
+  ['the partition heals', 0],
+  ['they are no longer listed', 30_000],
+] as const) {
+  test(`with wait, a member on the smaller side waits for the silent seeds until ${end}`, async () => {
+    await simulate({ seed: 1 }, async (world) => {
+      for (const at of [1, 2, 3]) await startReplica(world, at, at === 1 ? [] : [hostOf(1)]);
+      await world.sleep(2_000);
+      world.names.set('members', [1, 2, 3, 4].map(hostOf));
+      world.partition([[1, 2].map(hostOf)]);
+      await world.sleep(afterMs);
+      const fresh = await startReplica(world, 4, ['members'], WAITING);
+      await world.sleep(3 * CACHE_MS);
+      assert.match(reasonOf(fresh), /^more seeds are silent \(10.1.0.1, 10.1.0.2\) than ready/);
+      assert.ok(fresh.warnings.includes('WARN_JOINING'));
+      if (end === 'the partition heals') world.heal();
+      else world.names.set('members', [3, 4].map(hostOf));
+      await fresh.network.ready({ timeoutMs: 2 * CACHE_MS });
+    });
+  });
+}
+
 test('NETWORKDB_SILENT_SEEDS fills in the option, and a wrong value is refused by name', async (t) => {
   t.after(() => delete process.env['NETWORKDB_SILENT_SEEDS']);
   process.env['NETWORKDB_SILENT_SEEDS'] = 'Wait\r';
