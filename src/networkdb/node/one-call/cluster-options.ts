@@ -28,7 +28,7 @@ export interface ClusterPlan {
  * Fills in the options that the caller has left out from the environment.
  *
  * @throws StateError with `ERR_ARGUMENT_INVALID` for a seed that is no address
- * @throws ConfigError with `ERR_CONFIG_INVALID` for a key that is wrong, or missing where one is needed
+ * @throws ConfigError with `ERR_CONFIG_INVALID` for a wrong key, or if a key or seeds are missing where they are needed
  */
 export function planCluster(
   { seeds, ...given }: ClusterOptions,
@@ -44,6 +44,13 @@ export function planCluster(
     const where = hasSeeds ? `with ${seedsName}` : 'with NODE_ENV=production';
     const text = `set ${where}, to the same key on all members; this command makes one: ${MAKE_KEY}`;
     throw new ConfigError([{ path: 'CLUSTER_KEYS', value: undefined, rule: text }]);
+  }
+  if (given.silentSeeds === 'wait' && !hasSeeds) {
+    const text =
+      "filled in if silentSeeds is 'wait': without seeds, a new member is ready at once with empty tables";
+    throw new ConfigError([
+      { path: seeds === undefined ? SEEDS_VARIABLE : 'seeds', value: undefined, rule: text },
+    ]);
   }
   const hasAddress = given.bindAddress !== undefined || given.advertiseAddress !== undefined;
   const isLoopback = encryption === undefined && !hasSeeds && !hasAddress;

@@ -81,6 +81,16 @@ for (const [variables, message] of [
   });
 }
 
+test('waiting for silent seeds is refused if there are no seeds', async (t) => {
+  useEnvironment(t, { CLUSTER_KEYS: KEY, NETWORKDB_SEEDS: '', NETWORKDB_SILENT_SEEDS: 'wait' });
+  await simulate({ seed: 1 }, async (world) => {
+    await assert.rejects(joinCluster('shop', await optionsAt(world, 1)), {
+      code: 'ERR_CONFIG_INVALID',
+      message: /NETWORKDB_SEEDS: must be filled in if silentSeeds is 'wait'/,
+    });
+  });
+});
+
 test('calls in one process share a node until it is stopped, and other options are refused', async (t) => {
   useEnvironment(t, { CLUSTER_KEY: KEY, NETWORKDB_SEEDS: 'members' });
   await simulate({ seed: 1 }, async (world) => {
