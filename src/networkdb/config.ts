@@ -14,7 +14,8 @@ export type TableRoute = 'auto' | 'gossip' | 'links';
 /** Caps on everything that a peer can grow. At a cap, new items are rejected and counted. */
 export interface TableLimits {
   /**
-   * Stored entries, excluding tombstones. It never rejects local writes.
+   * The most entries that this node stores, not counting tombstones. At the limit it drops peers' new entries until
+   * there is room. Local writes still succeed.
    *
    * @defaultValue 1000000
    */
@@ -28,14 +29,15 @@ export interface TableLimits {
    */
   readonly maxBytes?: number | null;
   /**
-   * Stored tombstones, including local ones. At the cap, the table with the most loses its oldest. Set it to
-   * the number of deletes in the whole cluster within `tables.reapEntryMs`, or deleted entries may come back.
+   * The most tombstones that this node stores, including those of its own deletes. At the limit, the table with the
+   * most tombstones drops its oldest one. Set it to at least the number of deletes in the whole cluster within
+   * `tables.reapEntryMs`, or deleted entries may come back.
    *
    * @defaultValue 1000000
    */
   readonly maxTombstones: number;
   /**
-   * Distinct networks across all peers. Those with only failed members give way to new ones.
+   * Distinct networks across all peers. At the limit, networks with only failed members are forgotten to make room.
    *
    * @defaultValue 16384
    */
@@ -59,19 +61,20 @@ export interface TableLimits {
    */
   readonly maxValueBytes: number;
   /**
-   * Events waiting in one queue. The most often sent are dropped first.
+   * Writes that wait in one send queue. At the limit, those that have been sent most often are dropped, and a later
+   * comparison of tables delivers them.
    *
    * @defaultValue 65536
    */
   readonly maxQueuedEvents: number;
   /**
-   * Events buffered for one node whose attachment has not arrived.
+   * A write can arrive before the news that its writer is on the network. This many such writes are kept per writer.
    *
    * @defaultValue 256
    */
   readonly maxEarlyEventsPerOwner: number;
   /**
-   * Events buffered for all such nodes.
+   * The same as `maxEarlyEventsPerOwner`, for all writers together.
    *
    * @defaultValue 1000
    */
@@ -108,24 +111,28 @@ const LIMIT_RULES: rule.Rules<Required<TableLimits>> = {
 /** Replication and retention of tables. */
 export interface TableTimings {
   /**
-   * Milliseconds for which writes are collected before they are sent, by gossip or over links: 0 to 10,000. More is
-   * cheaper and slower. Each member that passes a write on by gossip waits as long again. `flush()` sends at once.
+   * Milliseconds for which writes are collected before they are sent, by gossip or over links: 0 to 10,000. A higher
+   * value saves traffic and delays writes. Each member that passes a write on by gossip waits as long again. `flush()`
+   * sends at once.
    *
-   * @defaultValue null: 4 in packets and 15 over links; none for the first write after a pause, or for 16 KiB
+   * With `null`, writes wait 4 ms for a packet and up to 15 ms for a link. The first write after a pause does not wait,
+   * and a link sends as soon as 16 KiB have collected.
+   *
+   * @defaultValue null
    */
   readonly batchMs?: number | null;
   /**
    * How writes that fit in a packet travel. `auto` gossips occasional ones, and uses links above 20 writes a second
-   * or for a burst. `gossip` sends them all in packets, and `links` uses links whenever they open. Whatever the choice,
-   * a write goes the other way to a member that it cannot reach, and `flush()` uses links.
+   * or for a burst. `gossip` sends them all in packets, and `links` uses links whenever they open. Whatever you choose,
+   * a member that cannot be reached one way gets the write the other way, and `flush()` always uses links.
    *
    * @defaultValue 'auto'
    */
   readonly route?: TableRoute;
   /**
-   * Milliseconds between bulk syncs, which exchange whole tables with a random peer that cannot compare them, such as
-   * a Go member. Other peers compare tables on every probe, or at this interval if UDP is blocked. `false` does not
-   * affect the comparisons on probes.
+   * Milliseconds between the repairs of tables that do not depend on probes. Members normally compare their tables on
+   * every probe. At this interval, a node also compares them with a peer whose UDP is blocked, and exchanges whole
+   * tables with a random peer that cannot compare, such as a Go member. `false` turns off only these repairs.
    *
    * @defaultValue as `pushPull.intervalMs` of the profile
    */
@@ -144,8 +151,9 @@ export interface TableTimings {
    */
   readonly reapPeriodMs: number;
   /**
-   * Milliseconds to keep a tombstone or a failed member's entry. Set it longer than any partition that
-   * deletes must survive.
+   * Milliseconds to keep a failed member's entries, and the tombstones of tables with the lifetime `owner`. After a
+   * partition that lasts longer, deleted entries of such tables can return. Deletes in lasting tables do not depend on
+   * it.
    *
    * @defaultValue 1800000
    */
@@ -247,12 +255,15 @@ export interface NetworkDBOptions extends Omit<MemberlistOptions, 'limits'> {
    */
   readonly tags?: Tags;
   /**
-   * What a new member does if no ready member has sent it the tables, and a seed does not answer. With `wait` it stays
-   * joining until that seed answers or is no longer listed, so a deploy stalls and loses nothing. With `ignore` it is
-   * ready alone after `dns.cacheMs` at the latest, as an offline laptop may need.
+   * What a new member does if its seeds do not answer. With `wait`, a deploy stalls instead of losing the tables: the
+   * member stays joining while a seed is silent and no ready member has sent it the tables. It also waits while more
+   * of its seeds' hosts are silent than have a ready member, as on the smaller side of a partition.
    *
-   * @defaultValue `NETWORKDB_SILENT_SEEDS`, or else unset: it stays joining only while every lookup of its seeds fails
-   * and no tables file has given it entries
+   * With `ignore`, it is ready alone after `dns.cacheMs` at the latest, as an offline laptop may need. If the option
+   * is unset, it becomes ready alone too, except while every lookup of its seeds fails and no tables file has given
+   * it entries.
+   *
+   * @defaultValue `NETWORKDB_SILENT_SEEDS`, or else unset
    */
   readonly silentSeeds?: 'wait' | 'ignore';
   /** Periodic log lines. They need a `logger`. */

@@ -129,9 +129,9 @@ export interface MemberlistOptions {
    */
   readonly allowUnencrypted?: boolean;
   /**
-   * The first incarnation is this number plus one; 0 to 4294901758. With Unix time in seconds, a restarted process
-   * outranks all claims about its previous run and need not refute them. If the clock was set back, the only cost is
-   * a refutation.
+   * The first incarnation is this number plus one; 0 to 4294901758. If you pass the Unix time in seconds, a restarted
+   * process outranks all claims about its previous run and need not refute them. If the clock was set back, the only
+   * cost is a refutation.
    *
    * @defaultValue 0
    */
@@ -350,8 +350,9 @@ export interface EncryptionInput {
   readonly keys?: readonly (Uint8Array | string)[];
   /**
    * File that stores the cluster's keys, one per line, primary key first. The member creates it from `keys` if it
-   * is missing, rewrites it after each change, and follows your edits within 2 s. If it exists, the member starts with
-   * the file's keys, and applies what you have changed in `keys` since it wrote the file. `null` for none.
+   * is missing, rewrites it after each change, and follows your edits within 2 s. If the file exists, the member starts
+   * with its keys. If the member wrote it and you have since added, moved or removed a key in `keys`, the member makes
+   * the same change to the file's keys. `null` for none.
    *
    * @defaultValue null
    */

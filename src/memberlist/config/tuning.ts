@@ -21,9 +21,10 @@ export interface ProbeOptions {
   readonly intervalMs: number | false;
   /**
    * Milliseconds to wait for a direct ack. Must be below `intervalMs`; aim for the 99th percentile round-trip
-   * time. Too short a timeout causes needless indirect probes.
+   * time. Too short a timeout causes needless indirect probes. If you lower `intervalMs` to this option's default or
+   * below, the default becomes half of `intervalMs`.
    *
-   * @defaultValue lan 500, wan 3000, local 200; half of `intervalMs`, if that is not above these
+   * @defaultValue lan 500, wan 3000, local 200
    */
   readonly timeoutMs: number;
   /**
@@ -41,8 +42,9 @@ export interface ProbeOptions {
    */
   readonly streamFallback: boolean | ((nodeName: string) => boolean);
   /**
-   * Ask indirect probers to send a nack when they get no ack either. Missing nacks, rather than the failed
-   * probe, then count against this node's health. When this is off, each failed probe counts 1.
+   * Ask the members that probe on this node's behalf to report back (a nack) if the target does not answer them either.
+   * This node then takes itself for unhealthy only if those reports are missing too. When this is off, each failed
+   * probe adds 1 to its health score.
    *
    * @defaultValue true
    */
@@ -81,7 +83,8 @@ export interface SuspicionOptions {
    */
   readonly mult: number;
   /**
-   * Maximum timeout, as a multiple of the minimum. Confirmations shorten it. With 1, the minimum always applies.
+   * If no other member confirms a suspicion, the time that `mult` gives the suspect is multiplied by this number. Each
+   * confirmation shortens it again. With 1, confirmations make no difference.
    *
    * @defaultValue 6
    */
@@ -94,11 +97,11 @@ export interface SuspicionOptions {
    */
   readonly buddySystem: boolean;
   /**
-   * Protect live members on bad paths. Missed refutations and accusations are repeated, and a suspect is pinged
-   * before it is declared dead. A peer's verdict waits until the member has been suspect for half of
-   * `probe.timeoutMs`. A member wrongly declared dead gets up to nine times the timeout next time
-   * (except on the memberlist wire, which cannot tell that from a restart). When this is off, a member on a
-   * bad path keeps failing and returning, and one that returns from a partition can make healthy members fail.
+   * Protect live members on bad paths. Missed refutations and accusations are repeated, and a suspect is pinged before
+   * it is declared dead. If a peer declares a member dead, this node believes it only once it has itself suspected that
+   * member for half of `probe.timeoutMs`. A member wrongly declared dead gets up to nine times the timeout next time
+   * (except on the memberlist wire, which cannot tell that from a restart). When this is off, a member on a bad path
+   * keeps failing and returning, and one that returns from a partition can make healthy members fail.
    *
    * @defaultValue true
    */
@@ -225,14 +228,14 @@ export function pushPullRule(profile: Profile): Rule<PushPullOptions> {
 export interface RejoinOptions {
   /**
    * Milliseconds between attempts to reconnect to failed members, backing off to 20 times this value.
-   * `false` turns reconnecting off, so the sides of a partition stay apart.
+   * `false` turns reconnecting off, so the sides of a partition find each other again only through their seeds.
    *
    * @defaultValue 1000
    */
   readonly reconnectIntervalMs: number | false;
   /**
-   * Milliseconds between checks of the last `join`'s targets. Targets that are not members are
-   * contacted again. `false` turns the checks off.
+   * Milliseconds between checks of the seeds that the last `join` was given. Seeds that are not members are contacted
+   * again. `false` turns the checks off.
    *
    * @defaultValue 60000
    */
@@ -325,7 +328,7 @@ function renameTcpFirst(dns: unknown): unknown {
 /** Limits on the memory and work that peers can demand. `docs/limits.md` says what happens at each. */
 export interface MemberlistLimits {
   /**
-   * Members. Records of those that failed or left give way to new ones.
+   * The most members that this node knows. At the limit, those that have failed or left are forgotten to make room.
    *
    * @defaultValue 65536
    */

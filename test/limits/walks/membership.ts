@@ -125,7 +125,7 @@ export const MEMBERSHIP: Walks = {
       await world.sleep(11_000);
     }),
   ],
-  'members that appear during a first start, and whose tables a member waits for': [
+  'members whose tables a member fetches when a whole cluster starts': [
     {
       told: /^ready without some/,
       reach: async (scene) => {
@@ -218,7 +218,7 @@ export const MEMBERSHIP: Walks = {
       },
     },
   ],
-  'keys in a hand-written file; given keys and revocations that are passed on': [
+  'keys in a hand-written key file; keys and revocations that a member tells others of': [
     {
       of: 'file',
       config: { encryption: { keys: [keyOf(1)] } },
