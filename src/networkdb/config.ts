@@ -258,6 +258,7 @@ export interface NetworkDBOptions extends Omit<MemberlistOptions, 'limits'> {
    * What a new member does if its seeds do not answer. With `wait`, a deploy stalls instead of losing the tables: the
    * member stays joining while a seed is silent and no ready member has sent it the tables. It also waits while more
    * of its seeds' hosts are silent than have a ready member, as on the smaller side of a partition.
+   * `joinCluster()` refuses `wait` if there are no seeds.
    *
    * With `ignore`, it is ready alone after `dns.cacheMs` at the latest, as an offline laptop may need. If the option
    * is unset, it becomes ready alone too, except while every lookup of its seeds fails and no tables file has given
