@@ -137,7 +137,9 @@ test("a slow request's save keeps the time that other requests have added", asyn
   await simulate({ nodes: 3 }, async (world) => {
     t.mock.method(Date, 'now', () => Math.floor(world.date));
     const [a, b, c] = await storesOf(world);
-    const cookie = { originalMaxAge: 10_000, expires: new Date(world.date + 10_000) };
+    const times = { expires: new Date(world.date + 10_000), originalMaxAge: 10_000 };
+    const cookie = new session.Cookie();
+    Object.assign(cookie, times);
     await a.set('s', { cookie });
     const slow = await a.load('s');
     await world.sleep(8_000);

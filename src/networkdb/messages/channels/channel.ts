@@ -145,7 +145,6 @@ export class Channel<T> {
    * Yields future messages. The watches that are opened together right after `joinNetwork()` also get those that
    * arrived during the join. A message that the codec cannot decode is skipped, raises `WARN_USAGE`, and is counted as
    * `channels.unreadable`.
-   * Without a codec, messages share buffers of up to 64 KiB, so copy any that you keep.
    *
    * A slow reader makes the senders of this channel wait. The watch fails if it is not read for 10 s while a
    * megabyte is queued.
