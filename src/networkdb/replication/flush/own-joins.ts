@@ -11,15 +11,7 @@ import { othersOn } from '../repair/peers.ts';
  */
 
 type Context = Uses<
-  | 'attachments'
-  | 'clock'
-  | 'life'
-  | 'localName'
-  | 'membership'
-  | 'nodes'
-  | 'options'
-  | 'random'
-  | 'warn'
+  'attachments' | 'life' | 'localName' | 'membership' | 'nodes' | 'options' | 'random' | 'warn'
 >;
 
 /** Sends a note over the link to a member. */
@@ -143,9 +135,10 @@ export class OwnJoins {
   }
 
   #close(network: string, join: Join, done: () => void): void {
-    const { attachments, clock, life, options, warn } = this.#state;
+    const { attachments, life, options, warn } = this.#state;
     const { flushers, time } = join;
-    const endsAt = clock.now() + options.bulkSyncTimeoutMs;
+    // Counted in rounds, so that a freeze of this node does not use up the flushers' time.
+    let waitedMs = 0;
     let timer: Timer | null = null;
     const proceed = (): void => {
       if (flushers.size > 0) return;
@@ -163,7 +156,7 @@ export class OwnJoins {
       const isFull = attachments.joined(network)?.hasRefusedWrites === true;
       if (isFull && waitMs === MAX_REPEAT_MS && this.#joins.get(network) === join)
         return this.release(network);
-      if (flushers.size > 0 && clock.now() >= endsAt) {
+      if (flushers.size > 0 && waitedMs >= options.bulkSyncTimeoutMs) {
         warn.joinedWithoutTables(network, [...flushers.keys()]);
         flushers.clear();
       }
@@ -173,6 +166,7 @@ export class OwnJoins {
         // Packets may be blocked, so a repeat takes the link too.
         if (way === 'link' || timer !== null) this.#send(member, network, JOIN_NOTE.closing);
       }
+      waitedMs += waitMs;
       if (flushers.size > 0)
         timer = life.after(waitMs, () => round(Math.min(2 * waitMs, MAX_REPEAT_MS)));
       proceed();

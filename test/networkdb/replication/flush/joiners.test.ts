@@ -130,6 +130,31 @@ test('a joiner that freezes after announcing itself delays no flush, and still g
   }
 });
 
+test('a joiner that freezes after its sync does not take the freeze for silence of the flusher', async () => {
+  await simulate(
+    { seed: 1, nodes: 2, config: { tables: { bulkSyncTimeoutMs: 2_000 } } },
+    async (world) => {
+      const [network] = await Promise.all(world.nodes.map(({ db }) => db.joinNetwork('n')));
+      const joiner = await world.spawn();
+      const warnings: string[] = [];
+      joiner.db.on('warning', ({ code }) => warnings.push(code));
+      await world.sleep(1_000);
+      world.setLinks({ latencyMs: 20 });
+      tableOf(network!).set('old', new Uint8Array(1));
+      const joining = joiner.db.joinNetwork('n');
+      await world.sleep(30);
+      await network!.flush();
+      // The joiner now has the tables, and waits for the flusher's word.
+      await world.until(() => tableOf(joiner.db.network('n')!).has('old'));
+      joiner.pause(2_500);
+      tableOf(network!).set('new', new Uint8Array(1));
+      assert.deepEqual((await network!.flush()).missing, ['n3']);
+      assert.ok(tableOf(await joining).has('new'));
+      assert.deepEqual(warnings, []);
+    },
+  );
+});
+
 test('a flush waits for a member that freezes once its joinNetwork() has resolved', async () => {
   for (const waitForSync of [true, false]) {
     await simulate({ nodes: 2 }, async (world) => {
