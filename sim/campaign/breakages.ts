@@ -20,7 +20,7 @@ export const BREAKAGES: readonly Breakage[] = [
     file: 'networkdb/store/entry.js',
     find: 'if (byOwner !== 0) return byOwner;',
     replace: 'if (byOwner !== 0) return 0;',
-    noticedBy: 282,
+    noticedBy: 2,
   },
   {
     name: 'a tombstone beats the live entry of its time and owner',
@@ -210,7 +210,7 @@ export const BREAKAGES: readonly Breakage[] = [
     file: 'networkdb/replication/reaper.js',
     find: 'expiringBy(countdown.after(LAST_SECOND_MS))',
     replace: 'expiringBy(Infinity)',
-    noticedBy: 199,
+    noticedBy: 66,
   },
   {
     name: 'what waits for a neighbour that is gone waits for good',
