@@ -113,7 +113,8 @@ export async function startCluster(home: string, images: string): Promise<Cluste
     ${routesToPods(NODE_NUMBERS)}
     echo 0 > /proc/sys/net/bridge/bridge-nf-call-iptables`);
   const alone = { kubeconfig: KUBECONFIG, 'leader-elect': false, 'secure-port': 0 };
-  serve('kube-scheduler', alone);
+  // A pod whose volume claim the scheduler has not seen yet may otherwise wait five minutes for its next attempt.
+  serve('kube-scheduler', { ...alone, 'pod-max-in-unschedulable-pods-duration': '5s' });
   serve('kube-controller-manager', {
     ...alone,
     'root-ca-file': CERTIFICATE,

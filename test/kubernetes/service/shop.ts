@@ -178,7 +178,15 @@ export class Shop {
     }
     this.#key = next;
     const [pod] = await pods();
-    const withOldKey = ['env', `CLUSTER_KEYS=${old}`, 'networkdb', 'members'];
+    // Cached DNS may still list only the pods from before the rollout, so the command asks its own pod.
+    const withOldKey = [
+      'env',
+      `CLUSTER_KEYS=${old}`,
+      'networkdb',
+      'members',
+      '--seed',
+      '127.0.0.1:7946',
+    ];
     await assert.rejects(
       kubectl('exec', pod!.metadata.name, '--', ...withOldKey),
       /do not use this key/,
