@@ -1,96 +1,92 @@
-import { cpSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { join, resolve, sep } from 'node:path';
-import { pathToFileURL } from 'node:url';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 
-import type { Outcome } from '../runner/run-group.ts';
-import { runGroup } from '../runner/run-group.ts';
-import { compiled } from './mutants.ts';
-import type { Reach } from './probe.ts';
-import { RECORD_VARIABLE } from './probe.ts';
+import { Child } from '../../testkit/child.ts';
+import type { Order, Played } from './player.ts';
+import { RECORD_VARIABLE } from './switches.ts';
 
-const BUILD = '.test-dist';
-const FOLDERS = ['src', 'test', 'testkit', 'sim', 'benchmarks', 'examples'];
+/** A test that passes while all rules are on. */
+export interface Witness {
+  /** Below `test/`, compiled. */
+  readonly file: string;
+  /** Its position in that file. */
+  readonly test: number;
+  readonly name: string;
+  readonly ms: number;
+  readonly steps: number;
+}
 
-/** What one test file did with probes in the source. */
+/** What the tests of one file reach while all rules are on. */
 export interface Survey {
-  /** How long each test that passed has run, by name. */
-  readonly passed: ReadonlyMap<string, number>;
-  readonly reaches: readonly Reach[];
+  /** The rules that were reached while the file loaded. They can affect all its tests. */
+  readonly atLoad: readonly number[];
+  readonly passed: readonly { readonly witness: Witness; readonly rules: readonly number[] }[];
   readonly failures: readonly string[];
 }
 
-/** A copy of the compiled project, in which files can be changed and tests run. The real build is never touched. */
+/** The number of no rule. */
+export const NONE = -1;
+
+const SURVEY_LIMIT_MS = 300_000;
+
+/** Runs single tests of the copied project in a process, and replaces that process when it ends or gets stuck. */
 export class Bench {
   readonly #home: string;
+  readonly #record: string;
+  #player: Child<Order, Played> | null = null;
 
-  constructor(number: number) {
-    this.#home = join(BUILD, `mutants-${process.pid}-${number}`);
-    for (const name of FOLDERS)
-      cpSync(join(BUILD, name), join(this.#home, name), { recursive: true });
+  /** @param home - of the copy with switches */
+  constructor(home: string, number: number) {
+    this.#home = home;
+    this.#record = join(home, `reached-${number}.txt`);
   }
 
-  /** Compiles other text in place of a source file. */
-  replace(path: string, text: string): void {
-    writeFileSync(join(this.#home, path.replace(/\.ts$/, '.js')), compiled(path, text));
-  }
-
-  /** Like `replace`, for text that calls `$reached`. */
-  replaceWithProbed(path: string, text: string): void {
-    this.replace(
-      path,
-      `import { reached as $reached } from '${this.#url('mutation/probe.js')}';\n${text}`,
-    );
-  }
-
-  restore(path: string): void {
-    const built = path.replace(/\.ts$/, '.js');
-    cpSync(join(BUILD, built), join(this.#home, built));
-  }
-
-  /** Runs a test file, and returns what its tests reached. @param file - below `test/`, compiled */
+  /** Runs each test of a file with all rules on. @param file - below `test/`, compiled */
   async survey(file: string): Promise<Survey> {
-    const record = resolve(this.#home, 'reached.jsonl');
-    rmSync(record, { force: true });
-    const passed = new Map<string, number>();
-    const start = `process.env.${RECORD_VARIABLE} = ${JSON.stringify(record)};`;
-    const module = this.#module(['mutation/name-tests.js', file], start);
-    const patience = { testMs: 300_000, exitMs: 20_000 };
-    const { failures } = await runGroup({ name: file, module }, [], patience, ({ name, ms }) => {
-      if (ms !== undefined) passed.set(name, ms);
-    });
-    const lines = existsSync(record) ? readFileSync(record, 'utf8').trimEnd().split('\n') : [];
-    return { passed, failures, reaches: lines.map((line) => JSON.parse(line) as Reach) };
+    const play = async (test?: number): Promise<Played & { readonly rules: number[] }> => {
+      writeFileSync(this.#record, '');
+      const order = {
+        file,
+        ...(test === undefined ? {} : { test }),
+        rule: NONE,
+        maxSteps: Infinity,
+      };
+      const played = await this.#play(order, SURVEY_LIMIT_MS, { [RECORD_VARIABLE]: this.#record });
+      const rules = new Set(
+        readFileSync(this.#record, 'utf8').split('\n').slice(0, -1).map(Number),
+      );
+      return { ...played, rules: [...rules] };
+    };
+    const { names, failure, rules: atLoad } = await play();
+    const failures = failure === null ? [] : [`${file}: ${failure}`];
+    const passed: Survey['passed'][number][] = [];
+    for (const [test, name] of names.entries()) {
+      const { failure, ms, steps, rules } = await play(test);
+      if (failure === null) passed.push({ witness: { file, test, name, ms, steps }, rules });
+      else failures.push(`${file}: ${name}: ${failure}`);
+    }
+    return { atLoad, passed, failures };
   }
 
-  /** Runs the tests with these names in some files. One that takes longer than `testMs` fails. */
-  run(files: readonly string[], names: readonly string[], testMs: number): Promise<Outcome> {
-    // The flag takes a regular expression, and slashes keep it from being read as anything else.
-    const flags = names.map(
-      (name) => `--test-name-pattern=/^${name.replace(/[^\w ]/g, escaped)}$/`,
-    );
-    const group = { name: files.join(', '), module: this.#module(files) };
-    return runGroup(group, flags, { testMs, exitMs: 10_000 });
+  /** Runs a test with one rule off. One that takes far longer than it did with the rule fails. @returns its failure */
+  async run({ file, test, ms, steps }: Witness, rule: number): Promise<string | null> {
+    const order = { file, test, rule, maxSteps: 100 * steps + 1_000_000 };
+    return (await this.#play(order, 20_000 + 10 * ms, {})).failure;
   }
 
-  remove(): void {
-    rmSync(this.#home, { recursive: true, force: true });
+  /** Ends the process, so that the next test finds nothing that an earlier one has loaded or changed. */
+  reset(): void {
+    this.#player?.kill();
+    this.#player = null;
   }
 
-  /** Writes a module that runs `start`, and then imports files below `test/`. @returns its path */
-  #module(files: readonly string[], start = ''): string {
-    const first = join(this.#home, 'first.js');
-    const module = join(this.#home, 'group.js');
-    const imports = ['runner/setup.js', ...files].map((file) => `import '${this.#url(file)}';`);
-    writeFileSync(first, start);
-    writeFileSync(module, ["import './first.js';", ...imports].join('\n'));
-    return module;
-  }
-
-  #url(file: string): string {
-    return pathToFileURL(resolve(this.#home, 'test', file.replaceAll('/', sep))).href;
+  async #play(order: Order, limitMs: number, env: Record<string, string>): Promise<Played> {
+    const command = [process.execPath, join(this.#home, 'test', 'mutation', 'player.js')];
+    this.#player ??= new Child(command, { env, messages: 'ipc' });
+    const played = await this.#player.ask(order, undefined, limitMs).catch(() => LOST);
+    if (played.isSpent) this.reset();
+    return played;
   }
 }
 
-function escaped(character: string): string {
-  return `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
-}
+const LOST: Played = { names: [], failure: 'the test never ends', ms: 0, steps: 0, isSpent: true };

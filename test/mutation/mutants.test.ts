@@ -1,9 +1,13 @@
 import assert from 'node:assert/strict';
+import { test } from 'node:test';
 import { runInNewContext } from 'node:vm';
 
 import { slow } from '../support/slow.ts';
+import type { Witness } from './bench.ts';
+import { NONE } from './bench.ts';
+import { likeliestFirst, tryWithout } from './trial.ts';
 
-/* The tests import their subject late, so that a quick run does not load the compiler. */
+/* The first test imports its subject late, so that a quick run does not load the compiler. */
 
 const SOURCE = `
 class Account {
@@ -18,14 +22,14 @@ const account = new Account([]);
 for (const amount of [5, -1]) account.add(amount);
 [account.total, ...account.log].join()`;
 
-slow('each mutant lacks exactly one rule, and probes change nothing', async () => {
-  const { compiled, mutantsOf, without, withProbes } = await import('./mutants.ts');
-  const reached = new Set<number>();
-  const run = (text: string): unknown =>
-    runInNewContext(compiled('a.ts', text), { $reached: (number: number) => reached.add(number) });
+slow('each switch takes out exactly one rule', async () => {
+  const { compiled, mutantsOf, withSwitches } = await import('./mutants.ts');
   const mutants = mutantsOf('a.ts', SOURCE);
+  const code = compiled('a.ts', withSwitches(SOURCE, [...mutants.entries()]));
+  const without = (off: number): unknown =>
+    runInNewContext(code, { $isKept: (rule: number) => rule !== off });
   assert.deepEqual(
-    mutants.map((mutant) => [mutant.line, mutant.kind, run(without(SOURCE, mutant))]),
+    mutants.map(({ line, kind }, number) => [line, kind, without(number)]),
     [
       [5, 'guard', '4'],
       [5, 'call', '5'],
@@ -33,22 +37,48 @@ slow('each mutant lacks exactly one rule, and probes change nothing', async () =
       [7, 'guard', '5,refused'],
     ],
   );
-  assert.equal(run(withProbes(SOURCE, [...mutants.entries()])), '5,refused');
-  assert.deepEqual([...reached].sort(), [0, 1, 2]);
+  assert.equal(without(NONE), '5,refused');
 });
 
-slow('the tests that mirror a source file run first, and quick ones before slow ones', async () => {
-  const { nearestFirst } = await import('./trial.ts');
+const witness = (name: string, file: string, ms: number): Witness => ({
+  file,
+  test: 0,
+  name,
+  ms,
+  steps: 0,
+});
+
+test('near and quick tests run first, and those of a file that has noticed before', () => {
+  const far = witness('far', 'cli/quick.test.js', 1);
   const witnesses = [
-    { file: 'e2e/slow.test.js', name: 'a', ms: 900 },
-    { file: 'cli/quick.test.js', name: 'b', ms: 1 },
-    { file: 'store/other.test.js', name: 'c', ms: 1 },
-    { file: 'store/radix.test.js', name: 'd', ms: 5_000 },
-    { file: 'cli/quick.test.js', name: 'e', ms: 1 },
+    witness('slow', 'store/radix.test.js', 5_000),
+    far,
+    witness('near', 'store/other.test.js', 1),
+    witness('own', 'store/radix.test.js', 40),
   ];
-  const order = nearestFirst({ path: 'src/store/radix.ts' }, witnesses);
-  assert.deepEqual(
-    order.map((tests) => tests.map(({ name }) => name).join('')),
-    ['d', 'c', 'be', 'a'],
-  );
+  const order = (noticed: Witness[]): string[] =>
+    likeliestFirst({ path: 'src/store/radix.ts', witnesses }, noticed).map(({ name }) => name);
+  assert.deepEqual(order([]), ['own', 'near', 'far', 'slow']);
+  assert.deepEqual(order([far, far]), ['far', 'own', 'near', 'slow']);
+});
+
+test('a test that also fails with the rule, or only in a used process, has noticed nothing', async () => {
+  const isNoticed = async (fails: (rule: number, runs: number) => boolean): Promise<boolean> => {
+    let runs = 1;
+    const bench = {
+      run: (_: Witness, rule: number) => Promise.resolve(fails(rule, runs++) ? 'failed' : null),
+      reset: () => void (runs = 0),
+    };
+    const suspect = {
+      number: 7,
+      path: 'src/a.ts',
+      witnesses: [witness('a', 'a.test.js', 1)],
+      isReachedAtLoad: false,
+    };
+    return (await tryWithout(bench, suspect, [], Infinity)).noticedBy !== null;
+  };
+  assert.equal(await isNoticed((rule) => rule === 7), true);
+  assert.equal(await isNoticed((rule, runs) => rule === 7 || runs > 0), true);
+  assert.equal(await isNoticed(() => true), false);
+  assert.equal(await isNoticed((_rule, runs) => runs > 0), false);
 });

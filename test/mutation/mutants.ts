@@ -1,6 +1,6 @@
 import ts from 'typescript';
 
-/* Finds the single rules in a source file, and writes the file without one of them, or with a probe at each. */
+/* Finds the single rules in a source file, and writes the file with a switch at each. */
 
 /** One rule that can be taken out. */
 export interface Mutant {
@@ -40,21 +40,19 @@ export function mutantsOf(path: string, text: string): Mutant[] {
   return mutants;
 }
 
-/** Returns the file's text without a rule. A guard's condition is still evaluated, because it may have effects. */
-export function without(text: string, { kind, start, end }: Mutant): string {
-  const code = kind === 'guard' ? `(${text.slice(start, end)}) && false` : '{}';
-  return text.slice(0, start) + code + text.slice(end);
-}
-
 /**
- * Returns the file's text with a call of `reached(number)` wherever one of the rules takes effect.
+ * Returns the file's text with a switch at each rule: the rule takes effect only if `$isKept(number)` returns true. A
+ * guard's condition is still evaluated, because it may have effects.
  *
  * @param numbered - the rules of this file, each with its number
  */
-export function withProbes(text: string, numbered: readonly (readonly [number, Mutant])[]): string {
+export function withSwitches(
+  text: string,
+  numbered: readonly (readonly [number, Mutant])[],
+): string {
   const insertions = numbered.flatMap(([number, { kind, start, end }]) => {
     const [before, after] =
-      kind === 'guard' ? ['(', `) && $reached(${number})`] : [`{ $reached(${number}); `, ' }'];
+      kind === 'guard' ? ['(', `) && $isKept(${number})`] : [`{ if ($isKept(${number})) `, ' }'];
     return [
       { at: start, code: before },
       { at: end, code: after },
