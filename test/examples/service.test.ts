@@ -1,0 +1,130 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import type { World } from '../../src/simulator/index.ts';
+import { simulate } from '../../src/simulator/index.ts';
+import { slow } from '../support/slow.ts';
+import { ESTIMATE_MS, Service } from './simulated-service.ts';
+
+/* What examples/service confirms, and what it refuses. */
+
+const MINUTE_MS = 60_000;
+
+function withService(
+  replicas: number,
+  play: (service: Service, world: World) => Promise<void>,
+  env: Readonly<Record<string, string>> = {},
+): Promise<unknown> {
+  return simulate({}, async (world) => {
+    const service = new Service(world, env);
+    await service.scaleTo(replicas);
+    await play(service, world);
+  });
+}
+
+/** Writes through one replica. Once that is confirmed, all of them must return the value at once. */
+async function assertConfirmed({ replicas }: Service, value: string): Promise<void> {
+  assert.equal((await replicas[0]!.put('/mode', value)).status, 200);
+  const answers = await Promise.all(replicas.map((replica) => replica.get('/mode')));
+  assert.deepEqual(
+    answers.map(({ body }) => body),
+    replicas.map(() => value),
+  );
+}
+
+test('the service refuses a bad name, a value that is too large or not UTF-8, and other methods', async () => {
+  await withService(1, async ({ replicas: [replica] }) => {
+    assert.ok(replica);
+    const largest = 'é'.repeat(32 * 1024);
+    assert.equal((await replica.put('/note', largest)).status, 200);
+    assert.equal((await replica.put('/note', `${largest}x`)).status, 413);
+    assert.equal((await replica.put('/note', Buffer.from('café', 'latin1'))).status, 400);
+    assert.equal((await replica.request('DELETE', '/note')).status, 405);
+    assert.equal((await replica.get('/note?fresh')).body, largest);
+
+    assert.equal((await replica.put(`/${'a'.repeat(200)}`, 'x')).status, 200);
+    for (const path of ['/', '/a/b', '/%3Cb%3E', `/${'a'.repeat(201)}`, `/${'a'.repeat(2_000)}`]) {
+      assert.equal((await replica.put(path, 'x')).status, 400, path);
+      assert.equal((await replica.get(path)).status, 400, path);
+    }
+  });
+});
+
+test('the service returns a stored script as plain text, which a browser does not run', async () => {
+  await withService(1, async ({ replicas: [replica] }) => {
+    const script = '<html><script>alert(1)</script>';
+    const headers = {
+      'content-type': 'text/plain; charset=utf-8',
+      'x-content-type-options': 'nosniff',
+    };
+    const expected = { status: 200, headers, body: script };
+    assert.deepEqual(await replica!.put('/page.html', script), expected);
+    assert.deepEqual(await replica!.get('/page.html'), expected);
+  });
+});
+
+test('the service confirms a write only when a distant replica has it too', async () => {
+  await withService(3, async (service, world) => {
+    const distant = service.replicas[2]!;
+    for (const { host } of service.replicas.slice(0, 2))
+      world.network.setLink(host, distant.host, { latencyMs: 100 });
+    await assertConfirmed(service, 'on');
+  });
+});
+
+slow('the service confirms writes through a rollout, and scaled to 8 and to 1', async () => {
+  await withService(3, async (service) => {
+    for (let step = 0; step < 3; step += 1) {
+      await service.scaleTo(4);
+      await assertConfirmed(service, `surge ${step}`);
+      await service.scaleTo(3);
+      await assertConfirmed(service, `replaced ${step}`);
+    }
+    for (const count of [8, 1]) {
+      await service.scaleTo(count);
+      await assertConfirmed(service, `scaled to ${count}`);
+    }
+  });
+});
+
+for (const [counting, env] of [
+  ['an estimated number of replicas', {}],
+  ['REPLICAS', { REPLICAS: '3' }],
+] as const) {
+  slow(`with ${counting}, a replica that is cut off does not confirm alone`, async () => {
+    const play = async (service: Service, world: World): Promise<void> => {
+      const [lone, other] = service.replicas;
+      assert.ok(lone && other);
+      world.partition([[lone.host]]);
+      // Before it has noticed, after it has, and after the estimate has dropped the failed replicas.
+      for (const waitMs of [0, MINUTE_MS / 2, ESTIMATE_MS]) {
+        await world.sleep(waitMs);
+        assert.equal((await lone.put('/mode', 'alone')).status, 503, `after ${waitMs} ms`);
+      }
+      assert.equal((await other.put('/mode', 'together')).status, 200);
+      world.heal();
+      await world.sleep(MINUTE_MS);
+      await assertConfirmed(service, 'healed');
+    };
+    await withService(3, play, env);
+  });
+}
+
+slow('the smaller side of a partition confirms nothing, although it has two replicas', async () => {
+  await withService(5, async ({ replicas }, world) => {
+    world.partition([replicas.slice(0, 2).map(({ host }) => host)]);
+    await world.sleep(MINUTE_MS);
+    assert.equal((await replicas[0]!.put('/mode', 'few')).status, 503);
+    assert.equal((await replicas[4]!.put('/mode', 'most')).status, 200);
+  });
+});
+
+test('with REPLICAS, an old replica that is killed after its successor has started blocks no write', async () => {
+  const play = async (service: Service, world: World): Promise<void> => {
+    await service.scaleTo(2);
+    service.killOldest();
+    await world.sleep(MINUTE_MS / 2);
+    await assertConfirmed(service, 'on');
+  };
+  await withService(1, play, { REPLICAS: '1' });
+});

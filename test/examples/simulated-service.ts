@@ -1,0 +1,177 @@
+import * as buffer from 'node:buffer';
+import * as events from 'node:events';
+import { readFileSync } from 'node:fs';
+import { runInThisContext } from 'node:vm';
+
+import * as cron from '../../src/cron/index.ts';
+import * as diagnostics from '../../src/diagnostics/index.ts';
+import type { JoinClusterOptions } from '../../src/index.ts';
+import { joinCluster, utf8 } from '../../src/index.ts';
+import type { SimProcess, World } from '../../src/simulator/index.ts';
+
+/*
+ * Runs examples/service/main.mjs in the simulator, where replicas can be cut off for minutes. The example must stay one
+ * file that readers can copy, so it has no hooks for tests. Instead, its text becomes a function, which receives
+ * stand-ins for the process, the HTTP server and node-cron. `npm run test:kubernetes` runs it with the real ones.
+ */
+
+const filename = 'examples/service/main.mjs';
+const body = readFileSync(filename, 'utf8').replace(
+  /^import (.+) from ('.+');/gm,
+  'const $1 = modules[$2];',
+);
+const main = runInThisContext(`async ({ modules, process, setTimeout }) => {${body}\n}`, {
+  filename,
+}) as (surroundings: object) => Promise<void>;
+
+/** How long a failed replica counts in the estimate of a majority. Simulating the usual 30 minutes takes seconds. */
+export const ESTIMATE_MS = 90_000;
+const SEED = 'shop-members';
+const PORT = 3000;
+const CHUNK_BYTES = 16 * 1024;
+
+type Env = Readonly<Record<string, string>>;
+type Handler = (request: object, response: object) => unknown;
+
+export interface Answer {
+  readonly status: number;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly body: string;
+}
+
+/** One process of the example. */
+export class Replica {
+  readonly host: string;
+  readonly process: SimProcess;
+  readonly #signals = new events.EventEmitter();
+  readonly #listening = new Map<number, Handler>();
+  hasEnded = false;
+
+  constructor(world: World, name: string, host: string, env: Env) {
+    this.host = host;
+    const run = async ({ runtime }: SimProcess): Promise<void> => {
+      const deployed = {
+        runtime,
+        bindAddress: host,
+        encryption: { keys: ['07'.repeat(32)] },
+        seeds: [SEED],
+        silentSeeds: 'wait',
+        tables: { reapEntryMs: ESTIMATE_MS },
+      } as const;
+      const join = async (network: string, options: JoinClusterOptions) => {
+        const joined = await joinCluster(network, { ...options, ...deployed });
+        joined.db.on('warning', () => undefined);
+        return joined;
+      };
+      await main({
+        modules: {
+          'node:buffer': buffer,
+          'node:events': events,
+          'node:http': { createServer: (handler: Handler) => this.#server(handler) },
+          networkdb: { joinCluster: join, utf8 },
+          'networkdb/cron': cron,
+          'networkdb/diagnostics': diagnostics,
+          'node-cron': { setRunCoordinator: () => undefined, schedule: () => undefined },
+        },
+        process: Object.assign(this.#signals, { env: { ...env, POD_NAME: name, PORT } }),
+        setTimeout: () => ({ unref: () => undefined }),
+      });
+      this.hasEnded = true;
+    };
+    this.process = world.start(name, run, { host });
+  }
+
+  get isServing(): boolean {
+    return this.#listening.has(PORT);
+  }
+
+  terminate(): void {
+    this.#signals.emit('SIGTERM');
+  }
+
+  get(url: string): Promise<Answer> {
+    return this.request('GET', url);
+  }
+
+  put(url: string, value: string | Buffer): Promise<Answer> {
+    return this.request('PUT', url, Buffer.from(value));
+  }
+
+  request(method: string, url: string, sent: Buffer = Buffer.alloc(0)): Promise<Answer> {
+    const chunks = Array.from({ length: Math.ceil(sent.length / CHUNK_BYTES) }, (_, at) =>
+      sent.subarray(at * CHUNK_BYTES, (at + 1) * CHUNK_BYTES),
+    );
+    return new Promise((resolve) => {
+      const headers: Record<string, string> = {};
+      this.#listening.get(PORT)!(Object.assign(chunks, { method, url }), {
+        setHeader: (name: string, value: string) => (headers[name] = value),
+        writeHead: (status: number) => ({
+          end: (text = '') => resolve({ status, headers, body: text }),
+        }),
+      });
+    });
+  }
+
+  #server(handler: Handler): object {
+    let port = 0;
+    const server = Object.assign(new events.EventEmitter(), {
+      listening: false,
+      listen: (wanted: number) => {
+        port = wanted;
+        this.#listening.set(port, handler);
+        server.listening = true;
+        return server;
+      },
+      close: () => {
+        this.#listening.delete(port);
+        server.listening = false;
+        queueMicrotask(() => server.emit('close'));
+        return server;
+      },
+      closeAllConnections: () => undefined,
+    });
+    return server;
+  }
+}
+
+/** Starts and stops replicas, and lists them in DNS, as an orchestrator does. */
+export class Service {
+  /** Oldest first. */
+  readonly replicas: Replica[] = [];
+  readonly #world: World;
+  readonly #env: Env;
+  #started = 0;
+
+  constructor(world: World, env: Env) {
+    this.#world = world;
+    this.#env = env;
+  }
+
+  /** Starts all missing replicas at once, or sends SIGTERM to all surplus ones, which are the oldest. */
+  async scaleTo(count: number): Promise<void> {
+    const surplus = this.replicas.splice(0, Math.max(0, this.replicas.length - count));
+    for (const replica of surplus) replica.terminate();
+    while (this.replicas.length < count) {
+      const number = (this.#started += 1);
+      this.replicas.push(new Replica(this.#world, `shop-${number}`, `10.1.0.${number}`, this.#env));
+    }
+    this.#publish();
+    await this.#world.until(
+      () =>
+        surplus.every(({ hasEnded }) => hasEnded) &&
+        this.replicas.every(({ isServing }) => isServing),
+    );
+  }
+
+  killOldest(): void {
+    this.replicas.shift()!.process.crash();
+    this.#publish();
+  }
+
+  #publish(): void {
+    this.#world.names.set(
+      SEED,
+      this.replicas.map(({ host }) => host),
+    );
+  }
+}
