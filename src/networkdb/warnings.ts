@@ -20,9 +20,10 @@ export class TableWarnings extends Warner {
 
   // Seeds
 
-  alone(afterMs: number, seeds: readonly unknown[], error: unknown): void {
+  /** @param cause - what is wrong with the seeds, if that is known */
+  alone(afterMs: number, cause: string | undefined, fields: LogFields): void {
     const text = `no other member was found within ${afterMs / 1_000} s: this node is running alone`;
-    this.raise('WARN_ALONE', text, { seeds, error });
+    this.raise('WARN_ALONE', cause === undefined ? text : `${text}; ${cause}`, fields);
   }
 
   stillJoining(network: string, reason: string): void {

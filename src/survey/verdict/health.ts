@@ -186,6 +186,7 @@ function isOver(past: PastWarning, { status }: Answered, members: readonly Answe
 /** Fixes for warnings whose message names no option to change. */
 const FIXES = new Map([
   ['NAME_CONFLICT', 'give each process a unique nodeName, and restart the newer one'],
+  ['WARN_ALONE', 'if other members run, correct the seeds of this one, or repair its way to them'],
   ['WARN_FOREIGN_TRAFFIC', 'apply the advice in the message to the sender'],
 ]);
 /** The path probes cover the first three. An unreachable seed is not a cluster fault. */
