@@ -288,6 +288,12 @@ const GAUGES: readonly (readonly [string, string, (stats: NetworkDBStats) => num
     ({ failed }) => failed.filter(({ isReplaced }) => !isReplaced).length,
   ],
   [
+    'networkdb_lost_majorities',
+    'Networks on which failed members keep the flushes of this node from reaching a majority.',
+    ({ tables }) =>
+      Object.values(tables.networks).filter(({ lacksMajority }) => lacksMajority).length,
+  ],
+  [
     'networkdb_key_age_seconds',
     'How long the cluster has encrypted with its current key; 0 without a key.',
     ({ membership }) => membership.keyAgeMs / 1000,

@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { metricsText } from '../../src/diagnostics/metrics.ts';
 import type { FlushOptions, FlushResult } from '../../src/index.ts';
 import { Shop } from '../support/shop.ts';
 
-/* When failed members block a majority, the flush and `status` must both say so, and name the cure. */
+/* When failed members block a majority, the flush, `status` and the metrics must say so. */
 
 function flushOn(shop: Shop, member: number, options: FlushOptions = {}): Promise<FlushResult> {
   const network = shop.node(member).db.network('shop')!;
@@ -17,9 +18,11 @@ test('an old replica that is killed after its successor has started blocks a maj
   await shop.add();
   await shop.kill(1);
   await shop.sleep(20_000);
+  const gauge = () => /^networkdb_lost_majorities (.*)/m.exec(metricsText(shop.node(2).db))?.[1];
   await flushOn(shop, 2, { majorityOf: 1 });
   // No flush has relied on the estimate so far.
   assert.equal((await shop.run(['status'])).exitCode, 0);
+  assert.equal(gauge(), '0');
 
   await assert.rejects(flushOn(shop, 2), {
     message: /only 1 of 2 members .* failed members still count \(d1\).*networkdb forget/,
@@ -27,8 +30,10 @@ test('an old replica that is killed after its successor has started blocks a maj
   const { output, exitCode } = await shop.run(['status']);
   assert.match(output, /no majority on shop: only 1 of 2 members .*\(d1\)/);
   assert.equal(exitCode, 1);
+  assert.equal(gauge(), '1');
 
   await shop.run(['forget', 'd1']);
+  assert.equal(gauge(), '0');
   await flushOn(shop, 2);
   assert.equal((await shop.run(['status'])).exitCode, 0);
   await shop.close();

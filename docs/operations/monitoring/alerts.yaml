@@ -39,6 +39,15 @@ groups:
         annotations:
           summary: A member of {{ $labels.job }} has failed, and no new one has replaced it.
           description: networkdb status names it. Start it again, or use networkdb forget if it is gone for good.
+      # ClusterMemberFailed misses old members that are killed after their successors have started.
+      - alert: ClusterMajorityLost
+        expr: max by (job) (networkdb_lost_majorities) > 0
+        for: 1m
+        labels:
+          severity: page
+        annotations:
+          summary: Members of {{ $labels.job }} cannot confirm writes, because half of the members or more have failed.
+          description: networkdb status names the failed ones. If they are gone for good, run networkdb forget NAME for each, and writes work at once. If they may still run, repair the network instead.
       - alert: ClusterNodeRefused
         expr: networkdb_refused > 0
         for: 2m

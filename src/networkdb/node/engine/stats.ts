@@ -84,6 +84,11 @@ export interface NetworkStats {
   readonly joiningCause: 'name' | 'tables' | 'refused' | 'seeds' | null;
   /** How long it has been joining; 0 if it is not. */
   readonly joiningMs: number;
+  /**
+   * Whether so many failed members still count that `flush({ members: 'majority' })` cannot succeed. It stays false
+   * until this node has made such a call without `majorityOf`.
+   */
+  readonly lacksMajority: boolean;
 }
 
 /** Reads all figures at once. */
@@ -102,6 +107,7 @@ export function collectStats(parts: EngineParts & { readonly memory: MemoryWatch
     joiningReason: parts.standings.of(network)?.reason ?? null,
     joiningCause: parts.standings.of(network)?.cause ?? null,
     joiningMs: parts.standings.of(network)?.joiningMs ?? 0,
+    lacksMajority: parts.vacancies.blocksFlushes(network),
   });
   const used: Readonly<Record<CountedLimit, number>> = {
     maxEntries: store.occupied,

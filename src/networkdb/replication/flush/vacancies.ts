@@ -131,7 +131,7 @@ export class Vacancies {
     return size > this.#state.attachments.participantCount(network) ? size : 0;
   }
 
-  /** A flush relies on the count, so `status` must report when the network has no majority. */
+  /** A flush relies on the count, so `status` and the metrics must report when the network has no majority. */
   noteUse(network: string): void {
     const seats = this.#current(network);
     if (seats !== undefined) seats.isUsed = true;
@@ -146,6 +146,12 @@ export class Vacancies {
       blockers: open.length >= present ? open : [],
       isUsed: seats?.isUsed ?? false,
     };
+  }
+
+  /** Whether flushes on this node rely on the count, and failed members keep them from reaching a majority. */
+  blocksFlushes(network: string): boolean {
+    const { isUsed, blockers } = this.count(network);
+    return isUsed && blockers.length > 0;
   }
 
   /** The failed members that still count. */
