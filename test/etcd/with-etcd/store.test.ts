@@ -2,8 +2,9 @@ import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 
 import { EtcdClient } from '../../../src/etcd/grpc/client.ts';
+import { Etcd } from '../../../src/etcd/etcd.ts';
 import { follow } from '../../../src/etcd/follow.ts';
-import type { Etcd, Term } from '../../../src/etcd/index.ts';
+import type { Term } from '../../../src/etcd/index.ts';
 import { etcd } from '../../../src/etcd/index.ts';
 import { NetworkDB } from '../../../src/index.ts';
 import { utf8 } from '../../../src/runtime/index.ts';
@@ -208,4 +209,24 @@ withEtcd('locks take turns, and work that blocks past its lease is told so', asy
   const block = (): unknown => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2_100);
   await assert.rejects(a.withLock('migration', block, { ttlMs: 2_000 }), { code: 'ERR_LOCK_LOST' });
   assert.equal(await b.withLock('migration', work), 1);
+});
+
+withEtcd('many short locks that overlap in one process all succeed at the first try', async (t) => {
+  const server = await EtcdServer.start(t);
+  const problems: string[] = [];
+  const rpc = new EtcdClient(nodeClock(), { endpoints: [server.url] });
+  const store = new Etcd({
+    ...{ rpc, clock: nodeClock(), random: nodeRandom(), today: Date.now, prefix: 'networkdb/' },
+    onProblem: (error) => problems.push(String(error)),
+  });
+  t.after(() => store.close());
+  const loops = ['a', 'b', 'c', 'd', 'e', 'shared', 'shared', 'shared'].map(async (name) => {
+    for (let round = 0; round < 40; round += 1) await store.withLock(name, () => undefined);
+  });
+  await Promise.all(loops);
+  // A busy machine can make etcd late, but does not end its connections.
+  assert.deepEqual(
+    problems.filter((text) => !/in time|timed out/.test(text)),
+    [],
+  );
 });

@@ -77,7 +77,9 @@ export class Answer {
     let wanted = FRAME_HEADER_BYTES;
     // Deno can deliver data before the headers.
     await this.#begun;
-    for await (const chunk of this.#stream as AsyncIterable<Buffer>) {
+    // By default the loop would destroy the stream when it ends, which is not safe here: see `destroyLater()`.
+    const input = this.#stream.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>;
+    for await (const chunk of input) {
       if (!this.#isGrpc) throw this.#failure(undefined);
       onData();
       chunks.push(chunk);

@@ -5,7 +5,7 @@ import { createSecureContext } from 'node:tls';
 
 import type { Peer } from './answer.ts';
 import { Answer, framed, GrpcError } from './answer.ts';
-import { realInterval, realTimeout } from '../timers.ts';
+import { realImmediate, realInterval, realTimeout } from '../timers.ts';
 
 /*
  * A gRPC client for one server. Each call is an HTTP/2 stream on a shared connection.
@@ -76,7 +76,7 @@ export class GrpcChannel {
     session.ref();
     let stream: ClientHttp2Stream | null = null;
     const abort = (): void => {
-      stream?.destroy();
+      if (stream !== null) destroyLater(stream);
     };
     signal.addEventListener('abort', abort, { once: true });
     try {
@@ -86,7 +86,11 @@ export class GrpcChannel {
       const answer = new Answer(stream, connection);
       if (request.staysOpen) stream.write(framed(request.message));
       else stream.end(framed(request.message));
-      yield* answer.messages(() => request.onData?.());
+      for await (const message of answer.messages(() => request.onData?.())) {
+        // The stream outlives an abort by a moment, and may deliver more.
+        signal.throwIfAborted();
+        yield message;
+      }
     } catch (error) {
       signal.throwIfAborted();
       throw error;
@@ -120,7 +124,7 @@ export class GrpcChannel {
 
   /** Drops the connection. The next call reconnects. */
   drop(): void {
-    this.#connection?.session.destroy();
+    if (this.#connection !== null) destroyLater(this.#connection.session);
     this.#connection = null;
   }
 
@@ -149,6 +153,19 @@ export class GrpcChannel {
     pingWhileOpen(connection);
     return connection;
   }
+}
+
+/**
+ * Destroys a stream or a session once Node has finished reading from the connection.
+ *
+ * Node runs listeners, and the promises that they settle, while its library nghttp2 is in the middle of a frame.
+ * `destroy()` makes nghttp2 send its queued frames at once, and an earlier reset among them frees its stream. If that
+ * is the stream being read, nghttp2 goes on to use the freed memory: the process crashes, or a new call that was given
+ * the same memory ends without an answer. Any of our callers may be running inside such a listener, but an immediate
+ * never is. See https://github.com/nodejs/node/issues/64113.
+ */
+function destroyLater(target: ClientHttp2Stream | ClientHttp2Session): void {
+  if (!target.destroyed) realImmediate(() => target.destroy());
 }
 
 function pingWhileOpen(connection: Connection): void {
