@@ -1,9 +1,11 @@
-import type { LockRequest, Term } from '../leadership/index.ts';
+import type { HeldTerm, LockRequest, LockWarnings, Term } from '../leadership/index.ts';
 import {
   checkDuration,
   checkName,
   DEFAULT_TTL_MS,
+  lockWarnings,
   MIN_TTL_MS,
+  publicTerms,
   runLocked,
   Tasks,
 } from '../leadership/index.ts';
@@ -81,7 +83,7 @@ export interface CompactOptions extends EndOptions {
 export class Etcd implements AsyncDisposable {
   readonly #parts: SeedParts;
   readonly #agents: AgentRecords;
-  readonly #print: LockRequest['print'];
+  readonly #warnings: LockWarnings | undefined;
   readonly #tasks = new Tasks();
   /** The leader of each office, or null while they are not watched. */
   #leaders: ReadonlyMap<string, string> | null = null;
@@ -91,9 +93,9 @@ export class Etcd implements AsyncDisposable {
   #source: AbortSignal | null = null;
 
   /** @internal */
-  constructor(parts: SeedParts, print?: LockRequest['print']) {
+  constructor(parts: SeedParts, warnings?: LockWarnings) {
     this.#parts = parts;
-    this.#print = print;
+    this.#warnings = warnings;
     this.#agents = new AgentRecords(parts);
   }
 
@@ -133,7 +135,7 @@ export class Etcd implements AsyncDisposable {
    */
   lead(office: string, options: LeadOptions = {}): AsyncIterable<Term> {
     checkFields('lead', options, ['as', 'ttlMs', 'signal']);
-    return this.#lead(office, options);
+    return publicTerms(this.#lead(office, options));
   }
 
   /**
@@ -141,10 +143,10 @@ export class Etcd implements AsyncDisposable {
    *
    * @param name - an office, as for {@link Etcd.lead}
    * @param work - should stop when the signal that it gets aborts. `options.signal` aborts that too, but the lock is
-   * kept until the work has ended
+   * kept until the work has ended, and the call then settles as the work does
    * @returns what `work` returns, if the term lasted until it ended
    * @throws StateError with `ERR_LOCK_LOST` if it did not, or `ERR_CLOSED` if the store closed before the work began;
-   * the reason of `options.signal`; what `work` or {@link Etcd.lead} throws
+   * the reason of `options.signal` if that aborts before the work begins; what `work` or {@link Etcd.lead} throws
    */
   async withLock<T>(
     name: string,
@@ -157,7 +159,7 @@ export class Etcd implements AsyncDisposable {
     const named = isNameless ? { ...options, as: nodeHostname() } : options;
     const campaign: LockRequest['campaign'] = (signal, onProblem) =>
       this.#lead(name, { ...named, signal }, onProblem);
-    return runLocked({ name, signal: options.signal, campaign, print: this.#print }, work);
+    return runLocked({ name, signal: options.signal, campaign, warnings: this.#warnings }, work);
   }
 
   /**
@@ -280,7 +282,7 @@ export class Etcd implements AsyncDisposable {
     office: string,
     options: LeadOptions,
     onFailure?: (error: unknown) => void,
-  ): AsyncIterable<Term> {
+  ): AsyncIterable<HeldTerm> {
     checkName('office', office);
     const { as = this.#node?.name, ttlMs = DEFAULT_TTL_MS } = options;
     checkName('as', as, ': join with seeds() of this store first, or name the candidate');
@@ -331,7 +333,7 @@ export function etcd(url: string | readonly string[], options: EtcdOptions = {})
     },
   };
   const print = (text: string): void => emitProcessWarning('WARN_USAGE', printable(text));
-  return new Etcd(parts, options.logger === undefined ? print : undefined);
+  return new Etcd(parts, lockWarnings(options.logger === undefined ? null : logger, print));
 }
 
 /** Returns a signal that aborts if the node stops, but not if it only replaces its seed source. */

@@ -1,7 +1,7 @@
-import type { Term } from '../leadership/index.ts';
-import { isAborted, TermControl } from '../leadership/index.ts';
+import type { HeldTerm } from '../leadership/index.ts';
+import { isAborted, RecordLost, TermControl } from '../leadership/index.ts';
 import { sleep, utf8 } from '../runtime/index.ts';
-import { COMPARE, DELETED } from './grpc/api.ts';
+import { COMPARE } from './grpc/api.ts';
 import type { StoreParts } from './follow.ts';
 import { follow, isRefused, retryMs } from './follow.ts';
 import { Lease } from './lease.ts';
@@ -11,7 +11,7 @@ export async function* lead(
   parts: StoreParts & { readonly today: () => number },
   { office, as, ttlMs }: { readonly office: string; readonly as: string; readonly ttlMs: number },
   signal: AbortSignal,
-): AsyncGenerator<Term, void, undefined> {
+): AsyncGenerator<HeldTerm, void, undefined> {
   const key = `${parts.prefix}leader/${office}`;
   for (let tries = 0; !signal.aborted; tries += 1) {
     let lease: Lease | null = null;
@@ -30,7 +30,9 @@ export async function* lead(
         watchKey(parts, { key, revision }, term),
       ]);
       try {
-        yield { revision, signal: term.signal };
+        const isOnRecord = async (): Promise<boolean> =>
+          (await readKey(parts, { key, revision })).isOurs;
+        yield { revision, signal: term.signal, isOnRecord };
       } finally {
         signal.removeEventListener('abort', end);
         term.end(new Error('the leader resigned'));
@@ -76,14 +78,24 @@ interface Claim {
   readonly revision: bigint;
 }
 
-/** Ends the term unless the key is still ours. The lease outlives a deleted key. @returns etcd's revision */
-async function checkKey({ rpc }: StoreParts, claim: Claim, term: TermControl): Promise<bigint> {
-  const { header, kvs } = await rpc.call('range', { key: utf8(claim.key) }, term.signal);
-  if (kvs[0]?.createRevision !== claim.revision) term.end(new Error('the key was deleted'));
-  return header?.revision ?? 0n;
+/** A leader writes its key only once, so a later change means that somebody else has deleted or taken it. */
+async function readKey(
+  { rpc }: StoreParts,
+  claim: Claim,
+  signal?: AbortSignal,
+): Promise<{ readonly isOurs: boolean; readonly storeRevision: bigint }> {
+  const { header, kvs } = await rpc.call('range', { key: utf8(claim.key) }, signal);
+  return { isOurs: kvs[0]?.modRevision === claim.revision, storeRevision: header?.revision ?? 0n };
 }
 
-/** Ends the term as soon as its key is deleted. */
+/** Ends the term unless the key is still ours. The lease outlives a deleted key. @returns etcd's revision */
+async function checkKey(parts: StoreParts, claim: Claim, term: TermControl): Promise<bigint> {
+  const { isOurs, storeRevision } = await readKey(parts, claim, term.signal);
+  if (!isOurs) term.end(new RecordLost(KEY_LOST));
+  return storeRevision;
+}
+
+/** Ends the term as soon as its key is deleted or overwritten. */
 async function watchKey(parts: StoreParts, claim: Claim, term: TermControl): Promise<void> {
   const { signal } = term;
   for (let tries = 0; !signal.aborted; tries += 1) {
@@ -93,7 +105,7 @@ async function watchKey(parts: StoreParts, claim: Claim, term: TermControl): Pro
       for await (const { canceled, events } of parts.rpc.watch({ create }, signal)) {
         if (canceled) break;
         tries = 0;
-        if (events.some(({ type }) => type === DELETED)) term.end(new Error('the key was deleted'));
+        if (events.length > 0) term.end(new RecordLost(KEY_LOST));
       }
     } catch {
       // The renewals report outages, and check the key too.
@@ -127,5 +139,6 @@ async function keep(
   }
 }
 
+const KEY_LOST = 'the key was deleted or taken';
 /** Fraction of the TTL reserved for the leader to stop its work. */
 const MARGIN = 0.2;

@@ -22,7 +22,7 @@ export interface EtcdOptions {
   readonly cert?: string;
   /** The private key of `cert`, as PEM text. */
   readonly key?: string;
-  /** Logs failures that the store retries. Without it, only a `withLock()` that waits prints a warning. */
+  /** Logs failures that the store retries. Without it, only `withLock()` prints warnings. */
   readonly logger?: Logger;
 }
 

@@ -1,5 +1,5 @@
-import type { Term } from '../leadership/index.ts';
-import { isAborted, TermControl } from '../leadership/index.ts';
+import type { HeldTerm } from '../leadership/index.ts';
+import { isAborted, RecordLost, TermControl } from '../leadership/index.ts';
 import type { Clock, Random } from '../runtime/index.ts';
 import { GossipError, randomFraction, sleep } from '../runtime/index.ts';
 import type { Claim, Lease, Leases, Limit } from './leases.ts';
@@ -53,7 +53,7 @@ export class Campaign {
   }
 
   /** Campaigns until aborted, and yields each term that it wins. */
-  async *terms(signal: AbortSignal): AsyncGenerator<Term, void, undefined> {
+  async *terms(signal: AbortSignal): AsyncGenerator<HeldTerm, void, undefined> {
     const { clock, random } = this.#parts;
     try {
       while (!signal.aborted) {
@@ -96,13 +96,17 @@ export class Campaign {
     return term.signal.aborted ? null : { lease: written, since, term };
   }
 
-  async *#serve(won: Held, signal: AbortSignal): AsyncGenerator<Term, void, undefined> {
+  async *#serve(won: Held, signal: AbortSignal): AsyncGenerator<HeldTerm, void, undefined> {
     const { term } = won;
     const end = (): void => term.end(signal.reason);
     signal.addEventListener('abort', end, { once: true });
     const kept = this.#keep(won);
     try {
-      yield { revision: won.lease.revision, signal: term.signal };
+      yield {
+        revision: won.lease.revision,
+        signal: term.signal,
+        isOnRecord: () => this.#isOnRecord(),
+      };
     } finally {
       signal.removeEventListener('abort', end);
       term.end(new Error('the leader resigned'));
@@ -126,7 +130,7 @@ export class Campaign {
         if (!isAborted(signal)) onProblem(error);
       }
     }
-    term.end(new Error('the lease was deleted or taken'));
+    term.end(new RecordLost('the lease was deleted or taken'));
   }
 
   /** @returns null if the Lease is no longer ours */
@@ -150,6 +154,11 @@ export class Campaign {
     if (again === null)
       throw new GossipError('ERR_STORE_FAILED', `the Lease ${office} keeps changing`);
     return again;
+  }
+
+  async #isOnRecord(): Promise<boolean> {
+    const { office } = this.#candidacy;
+    return this.#isOurs(await this.#parts.leases.read(office, { timeoutMs: CHECK_MS }));
   }
 
   /** Lets the next leader start at once. Failures do not matter, because the Lease expires anyway. */
@@ -205,4 +214,6 @@ interface Held {
 const JITTER = 1.2;
 /** Keeps an unreachable server from delaying shutdown. */
 const RELEASE_MS = 2_000;
+/** As long as a call to etcd may take. */
+const CHECK_MS = 3_000;
 const MIN_REFUSAL_MS = 15_000;

@@ -1,10 +1,12 @@
-import type { LockRequest, Term } from '../leadership/index.ts';
+import type { HeldTerm, LockRequest, LockWarnings, Term } from '../leadership/index.ts';
 import {
   checkDuration,
   checkName,
   DEFAULT_TTL_MS,
   isAborted,
+  lockWarnings,
   MIN_TTL_MS,
+  publicTerms,
   runLocked,
   Tasks,
 } from '../leadership/index.ts';
@@ -39,7 +41,7 @@ export interface KubernetesOptions {
   /**
    * Gets a warning for each request that fails and will be repeated.
    *
-   * @defaultValue none; Node prints one warning if a request fails before any has succeeded, or while `withLock()` waits
+   * @defaultValue none; Node prints one warning if a request fails before any has succeeded, and the warnings of `withLock()`
    */
   readonly logger?: Logger;
 }
@@ -70,16 +72,16 @@ export interface LeadOptions {
 /** Elects leaders with the Leases of one namespace. Campaigns outlast an API server that is down. */
 export class Kubernetes implements AsyncDisposable {
   readonly #parts: CampaignParts;
-  readonly #print: LockRequest['print'];
+  readonly #warnings: LockWarnings | undefined;
   readonly #tasks = new Tasks();
   readonly #observers = new Map<string, Observer>();
   /** The loops of `lead()` that have begun and not ended. */
   readonly #loops = new Set<{ readonly ended: Promise<void>; readonly ttlMs: number }>();
 
   /** @internal */
-  constructor(parts: CampaignParts, print?: LockRequest['print']) {
+  constructor(parts: CampaignParts, warnings?: LockWarnings) {
     this.#parts = parts;
-    this.#print = print;
+    this.#warnings = warnings;
   }
 
   /**
@@ -90,7 +92,7 @@ export class Kubernetes implements AsyncDisposable {
    */
   lead(office: string, options: LeadOptions = {}): AsyncIterable<Term> {
     checkFields('lead', options, ['as', 'ttlMs', 'signal']);
-    return this.#lead(office, options);
+    return publicTerms(this.#lead(office, options));
   }
 
   /**
@@ -98,10 +100,10 @@ export class Kubernetes implements AsyncDisposable {
    *
    * @param name - an office, as for {@link Kubernetes.lead}
    * @param work - should stop when the signal that it gets aborts. `options.signal` aborts that too, but the lock is
-   * kept until the work has ended
+   * kept until the work has ended, and the call then settles as the work does
    * @returns what `work` returns, if the term lasted until it ended
    * @throws StateError with `ERR_LOCK_LOST` if it did not, or `ERR_CLOSED` if the store closed before the work began;
-   * the reason of `options.signal`; what `work` or {@link Kubernetes.lead} throws
+   * the reason of `options.signal` if that aborts before the work begins; what `work` or {@link Kubernetes.lead} throws
    */
   async withLock<T>(
     name: string,
@@ -111,7 +113,7 @@ export class Kubernetes implements AsyncDisposable {
     checkFields('withLock', options, ['as', 'ttlMs', 'signal']);
     const campaign: LockRequest['campaign'] = (signal, onProblem) =>
       this.#lead(name, { ...options, signal }, onProblem);
-    return runLocked({ name, signal: options.signal, campaign, print: this.#print }, work);
+    return runLocked({ name, signal: options.signal, campaign, warnings: this.#warnings }, work);
   }
 
   /**
@@ -153,7 +155,7 @@ export class Kubernetes implements AsyncDisposable {
     office: string,
     options: LeadOptions,
     onFailure?: (error: unknown) => void,
-  ): AsyncIterable<Term> {
+  ): AsyncIterable<HeldTerm> {
     checkObjectName('office', office);
     const { as = nodeHostname(), ttlMs = DEFAULT_TTL_MS } = options;
     checkName('as', as);
@@ -172,7 +174,7 @@ export class Kubernetes implements AsyncDisposable {
     parts: CampaignParts,
     candidacy: Candidacy,
     signal: AbortSignal,
-  ): AsyncGenerator<Term, void, undefined> {
+  ): AsyncGenerator<HeldTerm, void, undefined> {
     let end = (): void => undefined;
     const loop = { ended: new Promise<void>((resolve) => (end = resolve)), ttlMs: candidacy.ttlMs };
     this.#loops.add(loop);
@@ -240,7 +242,7 @@ export function kubernetes(api: LeaseApi, options: KubernetesOptions): Kubernete
       print(text);
     },
   };
-  return new Kubernetes(parts, options.logger === undefined ? print : undefined);
+  return new Kubernetes(parts, lockWarnings(options.logger === undefined ? null : logger, print));
 }
 
 function checkObjectName(argument: string, value: unknown): void {

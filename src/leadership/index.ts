@@ -3,8 +3,10 @@
  */
 
 export { checkDuration, checkName, DEFAULT_TTL_MS, MIN_TTL_MS } from './arguments.ts';
-export type { LockRequest } from './lock.ts';
-export { runLocked } from './lock.ts';
+export type { HeldTerm } from './held-term.ts';
+export { publicTerms, RecordLost } from './held-term.ts';
+export type { LockRequest, LockWarnings } from './lock.ts';
+export { lockWarnings, runLocked } from './lock.ts';
 export { isAborted, Tasks } from './tasks.ts';
 export { TermControl } from './term-control.ts';
 export type { Term } from './term.ts';

@@ -1,4 +1,7 @@
+import type { Logger } from '../runtime/index.ts';
 import { addAbortListener, removeAbortListener, StateError } from '../runtime/index.ts';
+import type { HeldTerm } from './held-term.ts';
+import { RecordLost } from './held-term.ts';
 import { isAborted } from './tasks.ts';
 import { checkedSignal } from './term-control.ts';
 import type { Term } from './term.ts';
@@ -12,14 +15,40 @@ export interface LockRequest {
   readonly campaign: (
     signal: AbortSignal,
     onProblem: (error: unknown) => void,
-  ) => AsyncIterable<Term>;
-  /** Prints a warning. A store with a logger has none, because the logger hears of every failure. */
-  readonly print: ((text: string) => void) | undefined;
+  ) => AsyncIterable<HeldTerm>;
+  readonly warnings: LockWarnings | undefined;
 }
 
-/** Runs `work` in the first term of a campaign. The term is renewed until the work has ended. */
+/** Tells the application of failed requests that do not make `withLock()` reject. */
+export interface LockWarnings {
+  /** The first failure while a call waits for its lock. */
+  waiting(name: string, error: unknown): void;
+  /** The store did not answer the check after the work. */
+  unconfirmed(name: string, error: unknown): void;
+}
+
+/** Warns through the application's logger, or with `print` if it has given none. */
+export function lockWarnings(logger: Logger | null, print: (text: string) => void): LockWarnings {
+  return {
+    waiting(name, error) {
+      // A logger already hears of every failure that is retried.
+      if (logger !== null) return;
+      print(`${textOf(error)}; withLock() waits for ${name} until the store answers`);
+    },
+    unconfirmed(name, error) {
+      const text = 'withLock() could not check that nobody deleted the lock while the work ran';
+      if (logger === null) print(`${textOf(error)}; ${text}: ${name}`);
+      else logger.warn({ lock: name, error }, text);
+    },
+  };
+}
+
+/**
+ * Runs `work` in the first term of a campaign. The term is renewed until the work has ended. Once the work has
+ * begun, the call settles as the work does, unless the lock was lost.
+ */
 export async function runLocked<T>(
-  { name, signal, campaign, print }: LockRequest,
+  { name, signal, campaign, warnings }: LockRequest,
   work: (term: Term) => T | PromiseLike<T>,
 ): Promise<T> {
   if (typeof work !== 'function') {
@@ -32,7 +61,7 @@ export async function runLocked<T>(
   const terms = campaign(waiting.signal, (error) => {
     if (hasBegun || hasWarned) return;
     hasWarned = true;
-    print?.(`${textOf(error)}; withLock() waits for ${name} until the store answers`);
+    warnings?.waiting(name, error);
   });
   const onAbort = (): void => (hasBegun ? working : waiting).abort(signal?.reason);
   signal?.throwIfAborted();
@@ -42,10 +71,15 @@ export async function runLocked<T>(
       // The process was frozen between the election and this line. The work has not begun, so it can wait for another term.
       if (term.signal.aborted) continue;
       hasBegun = true;
-      const result = await runInTerm(name, term, working, work);
-      // Work that was asked to stop may have returned without finishing.
-      signal?.throwIfAborted();
-      return result;
+      const outcome = await runInTerm(term, working, work);
+      const loss = await lossOf(term, (error) => warnings?.unconfirmed(name, error));
+      if (loss !== null) {
+        const text = `the lock ${name} was lost before the work ended: ${textOf(loss.reason)}`;
+        const cause = 'error' in outcome ? outcome.error : loss.reason;
+        throw new StateError('ERR_LOCK_LOST', text, { name, cause });
+      }
+      if ('error' in outcome) throw outcome.error;
+      return outcome.result;
     }
   } finally {
     removeAbortListener(signal, onAbort);
@@ -55,33 +89,45 @@ export async function runLocked<T>(
   throw new StateError('ERR_CLOSED', text, { name });
 }
 
-/** Gives the work a signal that aborts with `working` or with the term. A lost lock outranks every other outcome. */
+/** Gives the work a signal that aborts with `working` or with the term. */
 async function runInTerm<T>(
-  name: string,
   term: Term,
   working: AbortController,
   work: (term: Term) => T | PromiseLike<T>,
-): Promise<T> {
+): Promise<{ readonly result: T } | { readonly error: unknown }> {
   const followTerm = (): void => {
     if (term.signal.aborted) working.abort(term.signal.reason);
   };
   term.signal.addEventListener('abort', followTerm, { once: true });
   const signal = checkedSignal(working, followTerm);
-  let result: T;
   try {
-    result = await work({ revision: term.revision, signal });
+    return { result: await work({ revision: term.revision, signal }) };
   } catch (error) {
-    if (isAborted(term.signal)) throw lossOf(name, term, error);
-    signal.throwIfAborted();
-    throw error;
+    return { error };
   }
-  if (isAborted(term.signal)) throw lossOf(name, term, term.signal.reason);
-  return result;
 }
 
-function lossOf(name: string, term: Term, cause: unknown): StateError {
-  const text = `the lock ${name} was lost before the work ended: ${textOf(term.signal.reason)}`;
-  return new StateError('ERR_LOCK_LOST', text, { name, cause });
+/**
+ * Finds out whether a term has lasted until now. Its signal alone cannot say that, because the news of a deleted key
+ * or Lease takes a while to arrive.
+ *
+ * If the store does not answer, the term counts as having lasted. Its time had not run out, so only an operator could
+ * have ended it, and a failure would make the caller repeat work that is done.
+ *
+ * @returns null if it has lasted
+ */
+async function lossOf(
+  { signal, isOnRecord }: HeldTerm,
+  onNoAnswer: (error: unknown) => void,
+): Promise<{ readonly reason: unknown } | null> {
+  if (isAborted(signal)) return { reason: signal.reason };
+  try {
+    return (await isOnRecord()) ? null : { reason: new RecordLost('it was deleted or taken') };
+  } catch (error) {
+    if (signal.reason instanceof RecordLost) return { reason: signal.reason };
+    onNoAnswer(error);
+    return null;
+  }
 }
 
 function textOf(reason: unknown): string {

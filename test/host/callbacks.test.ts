@@ -201,8 +201,12 @@ const ROWS: Record<string, Row> = {
     isNotice: true,
     register({ db, world }, work) {
       const { clock, random } = db.node;
-      const answer = () => Promise.resolve({ metadata: { resourceVersion: '1' } });
-      const api = { ...NO_API, readNamespacedLease: answer, replaceNamespacedLease: answer };
+      let lease: object = { metadata: { resourceVersion: '1' } };
+      const api = {
+        ...NO_API,
+        readNamespacedLease: () => Promise.resolve(lease),
+        replaceNamespacedLease: ({ body }: { body: object }) => Promise.resolve((lease = body)),
+      };
       const leases = new Leases(api, 'default', clock);
       const parts = { leases, clock, random, today: () => world.date, onProblem: assert.ifError };
       return () => Promise.race([new Kubernetes(parts).withLock('job', work), world.sleep(1)]);

@@ -9,6 +9,7 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { etcd } from '../../src/etcd/index.ts';
 import { Kubernetes, kubernetes } from '../../src/kubernetes/index.ts';
 import { Leases } from '../../src/kubernetes/leases.ts';
+import type { Term } from '../../src/leadership/index.ts';
 import { TermControl } from '../../src/leadership/index.ts';
 import type { Clock } from '../../src/runtime/index.ts';
 import { SeededRandom, sleep } from '../../src/runtime/index.ts';
@@ -128,18 +129,35 @@ test('withLock() rejects if the term ended before the work did', async () => {
   );
 });
 
-test("withLock() rejects with the reason of the caller's signal, before and during the work", async () => {
+test("withLock() rejects with the reason of the caller's signal if the work has not begun", async () => {
   const { store } = lockStore();
-  const stop = new AbortController();
-  const [reason, options] = [new Error('stopping'), { signal: stop.signal }];
+  const reason = new Error('stopping');
   await assert.rejects(
-    store.withLock('job', () => stop.abort(reason), options),
+    store.withLock('job', () => assert.fail('it runs'), { signal: AbortSignal.abort(reason) }),
     reason,
   );
+});
+
+test("withLock() settles as its work does if the caller's signal aborts during the work", async () => {
+  const { store } = lockStore();
+  const [reason, failure] = [new Error('stopping'), new Error('the rollback failed')];
+  const afterAbort = (goOn: (signal: AbortSignal) => unknown): Promise<unknown> => {
+    const stop = new AbortController();
+    const work = ({ signal }: Term): unknown => {
+      stop.abort(reason);
+      return goOn(signal);
+    };
+    return store.withLock('job', work, { signal: stop.signal });
+  };
   await assert.rejects(
-    store.withLock('job', () => assert.fail('it runs'), options),
+    afterAbort(() => Promise.reject(failure)),
+    failure,
+  );
+  await assert.rejects(
+    afterAbort((signal) => signal.throwIfAborted()),
     reason,
   );
+  assert.equal(await afterAbort(() => 'finished'), 'finished');
 });
 
 test("withLock() renews the lock until the work has ended, also after the caller's signal aborts", async () => {
@@ -153,6 +171,7 @@ test("withLock() renews the lock until the work has ended, also after the caller
     steps.push(signal.reason);
     await sleep(clock, 60_000);
     steps.push('first ends');
+    signal.throwIfAborted();
   };
   const first = assert.rejects(store.withLock('job', slowToStop, { signal: stop.signal }), reason);
   await turn();

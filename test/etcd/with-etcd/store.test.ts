@@ -230,3 +230,16 @@ withEtcd('many short locks that overlap in one process all succeed at the first 
     [],
   );
 });
+
+withEtcd('every lock whose key is deleted during the work is reported as lost', async (t) => {
+  const server = await EtcdServer.start(t);
+  const store = storeAt(t, server.url);
+  const operator = new EtcdClient(nodeClock(), { endpoints: [server.url] });
+  t.after(() => operator.close());
+  const locks = Array.from({ length: 24 }, (_, at) => {
+    const remove = { delete: { key: utf8(`networkdb/leader/job-${at}`) } };
+    const locked = store.withLock(`job-${at}`, () => operator.call('txn', { success: [remove] }));
+    return assert.rejects(locked, { code: 'ERR_LOCK_LOST' });
+  });
+  await Promise.all(locks);
+});
