@@ -16,7 +16,7 @@ import { Detours } from './detours.ts';
  *   packet ─────────────────▶ (lost)
  *   packet ─────────────────▶               after one gossip interval, and up to `retransmitMult` sends in all
  *   packet ──────▶ ─────────▶               each time also by way of two other members
- *          ◀────── ◀───────── ack           returns by every way that the packet came
+ *          ◀────── ◀───────── ack           returns straight if the packet came so, and by up to two of those members
  *
  * While a path seems broken or loses much, first sends go by way of others too (`detours.ts`). A first send has an
  * even number and its retransmissions the next odd one, so the acknowledgement tells whether the member missed it or
@@ -273,7 +273,8 @@ export class DirectPackets {
     const owed = this.#owed.get(sender) ?? { numbers: new Set(), ways: new Set() };
     this.#owed.set(sender, owed);
     owed.numbers.add(number);
-    if (via === '' || owed.ways.size < THIRD_MEMBERS) owed.ways.add(via);
+    const thirdCount = owed.ways.size - (owed.ways.has('') ? 1 : 0);
+    if (via === '' || thirdCount < THIRD_MEMBERS) owed.ways.add(via);
     // A timer that wakes the process costs more than sending an acknowledgement. So delay the acknowledgement only if
     // another packet, or a copy by way of a third member, is likely to arrive in time to share it.
     const expectsCopies = now - this.#detouredAt < options.gossipIntervalMs;

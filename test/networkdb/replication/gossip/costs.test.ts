@@ -91,6 +91,22 @@ test('writes take detours at once for as long as a path is broken, and no longer
   });
 });
 
+test('an acknowledgement returns by both third members, although the packet came straight too', async () => {
+  for (const blocked of [0, 1]) {
+    await withMembers(4, async (world, [a, b, ...thirds]) => {
+      for (const { node } of [a, thirds[blocked] as Member]) {
+        world.network.cut(b.node.host, node.host, 'oneWay', 'packets');
+      }
+      await world.sleep(5_000);
+      await write(world, a, 10, 150);
+      const before = counted([a], 'tables.sent.packets');
+      await write(world, a, 20, 150);
+      // One packet to each member and two detours, without a retransmission.
+      assert.equal(counted([a], 'tables.sent.packets') - before, 20 * 5);
+    });
+  }
+});
+
 test('one path that loses much gets detours, although the others lose nothing', async () => {
   await withMembers(8, async (world, [a, b]) => {
     world.network.setLink(a.node.host, b.node.host, { lossRate: 0.25 });
