@@ -17,8 +17,12 @@ type Context = Uses<'store' | 'warn'>;
 const ENTRY_OVERHEAD_BYTES = 300;
 /** Tables below this share of the limit are not the reason why a process is short of memory. */
 const HARMLESS_SHARE = 0.1;
-/** Reading the memory takes a system call, so it waits until the tables have grown by this much. */
+/**
+ * Reading the memory takes several system calls. So the next check waits until the tables have grown by this much, or
+ * by this share of the room that they had left, whichever is more.
+ */
 const STEP_BYTES = 262_144;
+const STEP_SHARE = 0.125;
 
 /** Compares the size of the tables with the memory of the process. */
 export class MemoryWatch {
@@ -51,9 +55,10 @@ export class MemoryWatch {
 
   /** Warns if the tables are too large. Also call it periodically, because the rest of the process may grow. */
   check(): void {
-    this.#checksAbove = this.#tablesBytes + STEP_BYTES;
+    this.#checksAbove = STEP_BYTES;
     if (this.#tablesBytes < STEP_BYTES) return;
     const { used, allowed } = this.use;
+    this.#checksAbove = used + Math.max(STEP_BYTES, STEP_SHARE * (allowed - used));
     if (used >= allowed) this.#state.warn.memoryLow(used, allowed);
   }
 

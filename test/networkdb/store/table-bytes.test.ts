@@ -96,6 +96,23 @@ test('a node warns as soon as its tables take more memory than the process has l
   });
 });
 
+test('a node with much room seldom reads the memory of its process', async () => {
+  await simulate({ seed: 1, nodes: 0 }, async (world) => {
+    let readCount = 0;
+    const read = (): { limitBytes: number; usedBytes: number } => {
+      readCount += 1;
+      return { limitBytes: 1e9, usedBytes: 50e6 };
+    };
+    const ports = createMemoryRuntime({ network: world.network, host: '10.9.0.1', seed: 1 });
+    const db = await NetworkDB.create({ runtime: Object.assign(ports, { memory: { read } }) });
+    const table = (await db.joinNetwork('n')).table('t', utf8());
+    const before = readCount;
+    for (let at = 0; at < 10; at += 1) table.set(`k${at}`, 'x'.repeat(300_000));
+    assert.equal(readCount - before, 1);
+    await db.close();
+  });
+});
+
 slow('the memory port knows the limits of the heap and of a container', () => {
   const port = new URL('../../../src/runtime/node/memory.js', import.meta.url).href;
   const limitWith = (flag: string, container: number): number => {
