@@ -26,6 +26,8 @@ type Taken<T> = T | typeof SKIPPED | null;
 export abstract class Feed<T> {
   /** Whether no further items will be queued. */
   isEnded = false;
+  /** Whether taking an item may run code of the application, such as its codec. */
+  runsHostCode = true;
   /** Set by the reader. Called when the feed may have items, or has ended. */
   onReadable: () => void = () => undefined;
   /** Set by the reader. Called when unread items were lost. */
@@ -61,6 +63,8 @@ export class FeedIterator<T> implements AsyncIterableIterator<T, undefined>, Asy
   readonly #signal: AbortSignal | undefined;
   readonly #clock: Clock | undefined;
   readonly #waiters: Waiter<T>[] = [];
+  /** Serves the waiting calls from outside `next`. */
+  readonly #wake: () => void;
   #taken = 0;
   #pause: Timer | null = null;
   #failure: { readonly reason: unknown } | null = null;
@@ -72,6 +76,9 @@ export class FeedIterator<T> implements AsyncIterableIterator<T, undefined>, Asy
     this.#feed = feed;
     this.#signal = signal;
     this.#clock = clock;
+    const serve = (): void => this.#serve();
+    // The reader's codec must not see the async context of whoever wrote the item.
+    this.#wake = feed.runsHostCode ? inContext(serve) : serve;
     feed.onFailure = (reason) => this.#fail(reason);
     feed.onReadable = () => {
       // The signal must not keep an ended, unread feed in memory.
@@ -124,9 +131,6 @@ export class FeedIterator<T> implements AsyncIterableIterator<T, undefined>, Asy
   }
 
   readonly #onAbort = (): void => this.#fail(this.#signal?.reason);
-
-  /** Taking an item runs the reader's codec, which must not see the context of whoever wrote the item. */
-  readonly #wake = inContext(() => this.#serve());
 
   #serve(): void {
     // Taking an item can run user code that queues another, which must not overtake it.
@@ -192,17 +196,13 @@ const KEPT_SLOTS = 64;
 
 /** A queue that, unlike `Array.shift`, does not move the other items on every removal. */
 export class Fifo<T> {
+  length = 0;
   #items: (T | undefined)[] = [];
   #head = 0;
-  #tail = 0;
-
-  get length(): number {
-    return this.#tail - this.#head;
-  }
 
   push(item: T): void {
-    this.#items[this.#tail] = item;
-    this.#tail += 1;
+    this.#items[this.#head + this.length] = item;
+    this.length += 1;
   }
 
   /** Returns the oldest item without removing it. */
@@ -216,12 +216,12 @@ export class Fifo<T> {
     if (item === undefined) return undefined;
     this.#items[this.#head] = undefined;
     this.#head += 1;
-    if (this.#head === this.#tail) {
+    this.length -= 1;
+    if (this.length === 0) {
       if (this.#items.length > KEPT_SLOTS) this.#items = [];
-      this.#head = this.#tail = 0;
-    } else if (this.#head >= COMPACT_AT && 2 * this.#head >= this.#tail) {
+      this.#head = 0;
+    } else if (this.#head >= COMPACT_AT && this.#head >= this.length) {
       this.#items = this.#items.slice(this.#head);
-      this.#tail -= this.#head;
       this.#head = 0;
     }
     return item;
@@ -229,6 +229,6 @@ export class Fifo<T> {
 
   clear(): void {
     this.#items = [];
-    this.#head = this.#tail = 0;
+    this.#head = this.length = 0;
   }
 }

@@ -20,7 +20,7 @@ import type { TableLifetime } from '../store/spaces.ts';
 import { networkOf, spaceOf } from '../store/spaces.ts';
 import type { EntryStore } from '../store/store.ts';
 import type { TableCodec } from '../replica/values/codecs.ts';
-import { encodeMessage } from '../replica/values/codecs.ts';
+import { encodeMessage, runsHostCode } from '../replica/values/codecs.ts';
 import type { Change, Unreadable, ValueReader } from '../replica/watch/change.ts';
 import { ABSENT, readWith } from '../replica/watch/change.ts';
 import type {
@@ -365,7 +365,11 @@ export class Table<T> {
   watch(options: BatchTableWatchOptions): Watch<readonly Change<T>[]>;
   watch(options?: TableWatchOptions): Watch<Change<T>>;
   watch(options: AnyWatchOptions = {}): Watch<Change<T>> | Watch<readonly Change<T>[]> {
-    const scope = { spaces: [this.#space], table: this.name };
+    const scope = {
+      spaces: [this.#space],
+      table: this.name,
+      runsHostCode: runsHostCode(this.#codec),
+    };
     return this.#parts.state.watches.open(options, this.#read, scope);
   }
 

@@ -85,6 +85,11 @@ export function json<T>(schema?: Schema<T>): TableCodec<T> {
   return schema === undefined ? (PLAIN_JSON as TableCodec<T>) : createJson(checkOf(schema));
 }
 
+/** Whether a codec runs code of the application: it is the application's own, or has a schema. */
+export function runsHostCode(codec: TableCodec<unknown>): boolean {
+  return codec !== bytes && codec !== UTF8 && codec !== PLAIN_JSON;
+}
+
 function createJson<T>(check?: (value: unknown) => T): TableCodec<T> {
   return textCodec<T>(
     (value) => {

@@ -16,6 +16,7 @@ export class BatchFeed<T> extends Feed<readonly T[]> {
 
   constructor(items: TimedFeed<T>, clock: Clock, { max = 100, ms = 100 }: BatchOptions) {
     super();
+    this.runsHostCode = items.runsHostCode;
     this.#items = items;
     this.#clock = clock;
     this.#max = max;

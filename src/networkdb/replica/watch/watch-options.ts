@@ -86,6 +86,8 @@ export const DEFAULT_WATCH_BUFFER = 65_536;
 export interface Scope {
   readonly spaces: readonly Space[];
   readonly table?: string;
+  /** Whether decoding the table's values runs code of the application. */
+  readonly runsHostCode?: boolean;
 }
 
 /** @throws StateError with `ERR_ARGUMENT_INVALID` */

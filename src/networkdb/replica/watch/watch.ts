@@ -199,7 +199,7 @@ export class WatchHub {
 
 /** One watch's unread changes. */
 export class WatchFeed<T> extends Feed<Change<T> | NodeChange> {
-  /** A time at or before the arrival of the oldest queued change. */
+  /** For a watch of batches: a time at or before the arrival of the oldest queued change. */
   readableSince = 0;
   readonly #hub: WatchHub;
   readonly #options: AnyWatchOptions;
@@ -207,6 +207,7 @@ export class WatchFeed<T> extends Feed<Change<T> | NodeChange> {
   /** The watched spaces, or null for all. */
   readonly #spaces: readonly Space[] | null;
   readonly #hasNodes: boolean;
+  readonly #isBatched: boolean;
   readonly #buffer = new Fifo<Notice>();
   #snapshot: Iterator<Notice | typeof SKIPPED, undefined> | null = null;
   /** The newest change set that the snapshot reflects. */
@@ -219,10 +220,12 @@ export class WatchFeed<T> extends Feed<Change<T> | NodeChange> {
   /** Takes the snapshot and subscribes to the hub. */
   constructor(hub: WatchHub, options: AnyWatchOptions, read: ValueReader<T>, scope?: Scope) {
     super();
-    const { network, table, prefix = '', buffer, overflow, local } = options;
+    const { network, table, prefix = '', batch, buffer, overflow, local } = options;
     this.#hub = hub;
     this.#options = { table: scope?.table ?? table, prefix, buffer, overflow, local };
+    this.#isBatched = batch !== undefined;
     this.#read = read;
+    this.runsHostCode = scope?.runsHostCode ?? false;
     this.#spaces = scope?.spaces ?? (network === undefined ? null : spacesOf(network));
     // Node changes have their own table and no network or key.
     this.#hasNodes = this.#spaces === null && (table ?? NODE_TABLE) === NODE_TABLE && prefix === '';
@@ -247,7 +250,7 @@ export class WatchFeed<T> extends Feed<Change<T> | NodeChange> {
     if (this.isEnded) return;
     if (this.#buffer.length < buffer) {
       const isFirst = this.#buffer.length === 0 && this.#snapshot === null;
-      if (isFirst) this.readableSince = this.#hub.state.clock.now();
+      if (isFirst && this.#isBatched) this.readableSince = this.#hub.state.clock.now();
       this.#buffer.push(notice);
       if (this.#isBehind()) this.#endBrake ??= this.#hub.state.slices.brake();
     } else if (overflow === 'resync') {

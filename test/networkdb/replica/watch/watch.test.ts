@@ -1,9 +1,13 @@
 import assert from 'node:assert/strict';
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { test } from 'node:test';
 
 import { asSpace } from '../../../../src/codec/index.ts';
 import type { Space } from '../../../../src/codec/index.ts';
 import type { Change } from '../../../../src/networkdb/index.ts';
+import { json } from '../../../../src/networkdb/index.ts';
+import type { SimNode } from '../../../../src/simulator/index.ts';
+import { simulate } from '../../../../src/simulator/index.ts';
 import { decode, encode, FakeCluster } from '../../../../testkit/peers/fake-membership.ts';
 import { pair } from './pair.ts';
 
@@ -238,4 +242,24 @@ test('mutating written or returned bytes does not affect stored values', async (
   own.value.fill(0);
   assert.equal(decode(b.get(at('k'))?.value ?? mine), 'v');
   assert.equal(decode(a.get(at('k'))?.value ?? mine), 'v');
+});
+
+test("a watch runs a schema in the context of its reader, and not in the writer's", async () => {
+  await simulate({ seed: 1, nodes: 1 }, async (world) => {
+    const request = new AsyncLocalStorage<string>();
+    const contexts: unknown[] = [];
+    const checked = json((value: unknown) => contexts.push(request.getStore()) && value);
+    const network = await (world.nodes[0] as SimNode).db.joinNetwork('n');
+    const reads = request.run('reader', () => [
+      network.table('t', checked).watch({ local: true }).next(),
+      network
+        .table('t', checked)
+        .watch({ local: true, batch: { max: 1 } })
+        .next(),
+    ]);
+    request.run('writer', () => network.table('t', json()).set('k', 1));
+    await Promise.all(reads);
+    request.disable();
+    assert.deepEqual(contexts, ['reader', 'reader']);
+  });
 });
