@@ -82,6 +82,8 @@ export class EntryStore {
   onReplace: ((replaced: StoredEntry, entry: StoredEntry) => void) | null = null;
   /** How many writes have been stored. */
   putCount = 0;
+  /** Live entries in memory, including hidden ones and those awaiting the sweep. */
+  occupied = 0;
   /** The live entries of expiring tables. */
   readonly deadlines: DeadlineQueue<TimedEntry> = new DeadlineQueue();
   readonly bytes: TableBytes = new TableBytes();
@@ -89,16 +91,10 @@ export class EntryStore {
   readonly #spaces = new Map<Space, SpaceContents>();
   readonly #retired = new Set<OwnerGroup>();
   readonly #slices: SliceScheduler | undefined;
-  #occupied = 0;
 
   /** @param slices - runs the sweeps; without it, the caller must */
   constructor(slices?: SliceScheduler) {
     this.#slices = slices;
-  }
-
-  /** Live entries in memory, including hidden ones and those awaiting the sweep. */
-  get occupied(): number {
-    return this.#occupied;
   }
 
   /** Tombstones in memory, including those awaiting the sweep. */
@@ -111,6 +107,11 @@ export class EntryStore {
     watcher.attached?.(this);
     for (const entry of this.lastingEntries()) watcher.stored(entry, true, this.occupied);
     this.watchers.push(watcher);
+  }
+
+  /** Whether a space has any entries, even hidden or deleted ones. */
+  has(space: Space): boolean {
+    return this.#spaces.has(space);
   }
 
   /** Returns the entry, even if hidden or deleted, or undefined. */
@@ -354,7 +355,7 @@ export class EntryStore {
       group.tombstoneCount += change;
     } else {
       tally(group.liveCounts, table, change);
-      this.#occupied += change;
+      this.occupied += change;
       if (!(entry instanceof TimedEntry)) return;
       if (change > 0) this.deadlines.add(entry);
       else this.deadlines.delete(entry);

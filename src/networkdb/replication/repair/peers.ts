@@ -1,6 +1,9 @@
 import type { Space } from '../../../codec/index.ts';
-import { compares, spacesWith } from '../../older/index.ts';
+import { compares, knowsSpace, spacesWith } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
+import { spacesOf } from '../../store/spaces.ts';
+import type { Sum } from '../../store/sums.ts';
+import { addSum, noSum } from '../../store/sums.ts';
 
 type Context = Uses<'attachments' | 'localName' | 'nodes'>;
 
@@ -17,15 +20,30 @@ export function comparingOn(state: Context, networks: readonly string[]): string
 
 /** The networks that this node and a peer are both on. */
 export function sharedNetworks({ attachments }: Context, peer: string): string[] {
-  const theirs = attachments
+  return attachments
     .networksOf(peer)
-    .filter((name) => attachments.isParticipant(name, peer));
-  return theirs.filter((name) => attachments.joined(name) !== undefined);
+    .filter(
+      (name) => attachments.isParticipant(name, peer) && attachments.joined(name) !== undefined,
+    );
 }
 
 /** The spaces that are compared with a peer. */
 export function comparedSpaces(state: Context, peer: string): Space[] {
   return comparedNetworks(state, peer).flatMap((name) => spacesWith(state, peer, name));
+}
+
+/** The checksum of the spaces of some networks that a peer knows. Every probe needs it, and most spaces are empty. */
+export function comparedSum(
+  state: Context & Uses<'store'>,
+  peer: string,
+  networks: readonly string[],
+): Sum {
+  const { store } = state;
+  const sum = noSum();
+  for (const space of networks.flatMap(spacesOf)) {
+    if (store.has(space) && knowsSpace(state, peer, space)) addSum(sum, store.sumOf(space));
+  }
+  return sum;
 }
 
 /** The shared networks whose initial sync has ended. Only those are compared. */

@@ -6,10 +6,10 @@ import type { Uses } from '../../../replica/context.ts';
 import type { StoredEntry } from '../../../store/entry.ts';
 import { encodeSum } from '../../../store/sums.ts';
 import type { BulkSync } from '../bulk-sync.ts';
-import { comparedNetworks, comparedSpaces, comparingOn } from '../peers.ts';
+import { comparedNetworks, comparedSum, comparingOn } from '../peers.ts';
 import type { Route } from './client.ts';
 import { ComparisonClient } from './client.ts';
-import { isInOrder, sumOfSpaces } from './ranges.ts';
+import { isInOrder } from './ranges.ts';
 import { Repair } from './repair.ts';
 import { ComparisonServer } from './server.ts';
 
@@ -116,21 +116,25 @@ export class TableComparison {
 
   /** Returns the checksum of the networks shared with a peer, for our ack to its probe. */
   sumFor(peer: string): Uint8Array {
-    const state = this.#state;
-    if (!compares(state, peer)) return NO_BYTES;
+    return this.#sumOver(comparedNetworks(this.#state, peer), peer);
+  }
+
+  #sumOver(networks: readonly string[], peer: string): Uint8Array {
+    if (!compares(this.#state, peer)) return NO_BYTES;
     this.#sampleClock();
-    const sum = sumOfSpaces(state.store, comparedSpaces(state, peer));
+    const sum = comparedSum(this.#state, peer, networks);
     return sum.hashA === 0 && sum.hashB === 0 ? EMPTY_SUM : encodeSum(sum);
   }
 
   /** Handles the checksum in a peer's ack. */
   heardSum(peer: string, theirs: Uint8Array): void {
-    const ours = this.sumFor(peer);
+    const networks = comparedNetworks(this.#state, peer);
+    const ours = this.#sumOver(networks, peer);
     if (ours.length === 0 || theirs.length === 0) return;
     const isFirstMismatch = this.#hasMatched === true && !this.#backoffs.has(peer);
     this.#hasMatched = equalBytes(ours, theirs);
     this.client.route = 'packets';
-    if (comparedNetworks(this.#state, peer).length === 0) this.server.lag.forget(peer);
+    if (networks.length === 0) this.server.lag.forget(peer);
     else if (this.#hasMatched) this.server.lag.record(peer, 0);
     if (this.#hasMatched) return this.#forgive(peer);
     if (!this.#isIdle || this.#backoffMs(peer) > 0) return;
