@@ -109,9 +109,13 @@ export class RadixTree<L extends Leaf> {
   /** Acts as the parent of the root, which is its `low` because the first bit of every key is clear. */
   readonly #head = branch<L | undefined>(0, undefined, undefined, 0);
   #generation = 0;
-  /** The last search since the last write. A write usually follows a lookup of its key. */
+  /**
+   * The last search since the last write: its key, the leaf that it found and that leaf's parent. A write usually
+   * follows a lookup of its key, and then need not search again.
+   */
   #lastKey: string | null = null;
   #lastFound: L | undefined;
+  #lastParent = this.#head;
   #snapshot: RadixTree<L> | null = null;
 
   get isEmpty(): boolean {
@@ -179,16 +183,25 @@ export class RadixTree<L extends Leaf> {
   }
 
   #nearest(key: string): L | undefined {
-    if (key !== this.#lastKey) this.#lastFound = this.#root && nearest(this.#root, key);
+    if (key === this.#lastKey) return this.#lastFound;
+    let parent = this.#head;
+    let node = this.#root;
+    for (; node !== undefined && isBranch(node); node = childFor(node, key)) parent = node;
     this.#lastKey = key;
-    return this.#lastFound;
+    this.#lastFound = node;
+    this.#lastParent = parent;
+    return node;
   }
 
   /** Makes the branches on a key's path mutable, as far as they come before `bit`. @returns the last of them */
   #mutableAbove(key: string, bit: number): Branch<L> {
+    const last = key === this.#lastKey ? (this.#lastParent as Branch<L>) : null;
     this.#snapshot = null;
     this.#lastKey = null;
     this.#lastFound = undefined;
+    this.#lastParent = this.#head;
+    // Branches are copied from the top down, so all those above a mutable one are mutable too.
+    if (last?.generation === this.#generation && last.bit < bit) return last;
     let parent = this.#head as Branch<L>;
     let node = this.#root;
     while (node !== undefined && isBranch(node) && node.bit < bit) {
