@@ -30,11 +30,12 @@ export class ReplayGuard {
 
   /** Checks the nonce of a decrypted message. @returns whether to accept the message */
   admits(nonce: Uint8Array, from: Address): boolean {
-    this.#rotateIfDue();
+    const at = this.#clock.now();
+    this.#rotateIfDue(at);
     const sealedAt = dateOfNonce(nonce);
     if (sealedAt !== null) {
       if (sealedAt <= this.#forgottenAt) return false;
-      this.#time.follow(sealedAt, from);
+      this.#time.follow(sealedAt, from, at);
     }
     const id = nonceId(nonce);
     return !this.#older.has(id) && this.#recent.add(id);
@@ -42,17 +43,18 @@ export class ReplayGuard {
 
   /** Advances cluster time from the reply to our request. @returns whether our time was behind */
   followAnswer(nonce: Uint8Array, from: Address): boolean {
-    this.#rotateIfDue();
+    const at = this.#clock.now();
+    this.#rotateIfDue(at);
     const sealedAt = dateOfNonce(nonce);
-    return sealedAt !== null && this.#time.follow(sealedAt, from);
+    return sealedAt !== null && this.#time.follow(sealedAt, from, at);
   }
 
   /**
    * Drops the older set. The cutoff is when that set ended, so a later jump in cluster time locks no peer out.
    * A late rotation is backdated to when it was due; otherwise a quiet member would accept older messages.
    */
-  #rotateIfDue(): void {
-    const overdueMs = this.#clock.now() - this.#begunAt - REMEMBERED_MS;
+  #rotateIfDue(at: number): void {
+    const overdueMs = at - this.#begunAt - REMEMBERED_MS;
     if (overdueMs < 0 && this.#recent.size < MAX_REMEMBERED) return;
     const now = this.#time.now() ?? 0;
     const wasIdle = overdueMs >= REMEMBERED_MS;
@@ -60,7 +62,7 @@ export class ReplayGuard {
     this.#forgottenAt = wasIdle ? now - REMEMBERED_MS : this.#begunTime;
     this.#older = this.#recent;
     this.#recent = new NonceSet();
-    this.#begunAt = this.#clock.now() - backdateMs;
+    this.#begunAt = at - backdateMs;
     this.#begunTime = now - backdateMs;
   }
 }
@@ -102,12 +104,17 @@ export class ClusterTime {
     return this.#offsetMs === null ? null : this.#clock.now() + this.#offsetMs;
   }
 
-  /** Advances to a peer's timestamp if it is later. @returns whether our time was behind */
-  follow(time: number, from: Address): boolean {
-    const now = this.now();
-    if (now === null || time <= now) return false;
-    const aheadMs = time - now;
-    this.#offsetMs = (this.#offsetMs ?? 0) + aheadMs;
+  /**
+   * Advances to a peer's timestamp if it is later.
+   *
+   * @param at - the clock time at which the timestamp arrived
+   * @returns whether our time was behind
+   */
+  follow(time: number, from: Address, at: number): boolean {
+    if (this.#offsetMs === null) return false;
+    const aheadMs = time - (at + this.#offsetMs);
+    if (aheadMs <= 0) return false;
+    this.#offsetMs += aheadMs;
     if (aheadMs >= REPORTED_SKEW_MS) this.#onAhead(from, aheadMs);
     return true;
   }
@@ -135,12 +142,8 @@ const REPORTED_SKEW_MS = 30_000;
  * with linear probing and a load factor of at most one half.
  */
 export class NonceSet {
+  size = 0;
   #slots = new Float64Array(MIN_SLOTS);
-  #size = 0;
-
-  get size(): number {
-    return this.#size;
-  }
 
   has(nonce: number): boolean {
     return this.#slots[this.#slotOf(nonce + 1)] !== FREE;
@@ -151,8 +154,8 @@ export class NonceSet {
     const slot = this.#slotOf(nonce + 1);
     if (this.#slots[slot] !== FREE) return false;
     this.#slots[slot] = nonce + 1;
-    this.#size += 1;
-    if (this.#size * 2 > this.#slots.length) this.#grow();
+    this.size += 1;
+    if (this.size * 2 > this.#slots.length) this.#grow();
     return true;
   }
 

@@ -27,7 +27,7 @@ export class BusySpaces {
       this.#spaces.set(space, rate);
     }
     const now = clock.now();
-    if (!rate.allowance.tryTake()) rate.busyUntil = now + BUSY_MS;
+    if (!rate.allowance.tryTake(now)) rate.busyUntil = now + BUSY_MS;
     return now < rate.busyUntil;
   }
 

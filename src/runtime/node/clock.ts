@@ -41,6 +41,7 @@ export function nodeClock(): Clock {
 }
 
 class NodeClock implements Clock {
+  readonly now = realNow;
   readonly onStall?: NonNullable<Clock['onStall']>;
   readonly #stallListeners: StallListener[] = [];
   /** Stalls are watched only while timers are pending, so a node that has closed leaves nothing behind. */
@@ -53,10 +54,6 @@ class NodeClock implements Clock {
       this.#stallListeners.push(listener);
       if (this.#pendingCount > 0) STALLS.add(this.#reportStall);
     };
-  }
-
-  now(): number {
-    return realNow();
   }
 
   wallTime(): number {
@@ -101,6 +98,10 @@ class NodeClock implements Clock {
     };
     timer = realImmediate(turn);
     return { cancel: () => timer.cancel() };
+  }
+
+  afterTurn(run: () => void): Timer {
+    return realImmediate(run);
   }
 
   hasSpareTime(): boolean {

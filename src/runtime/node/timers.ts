@@ -22,7 +22,9 @@ const schedulerClass = Object.getPrototypeOf(scheduler) as {
 
 /** Sinon and spies put their `now` on the object, and leave that of its class alone. Bun has only the object's. */
 const performanceClass = Object.getPrototypeOf(performance) as Partial<typeof performance>;
-const readClock = (performanceClass.now ?? performance.now).bind(performance);
+
+/** Monotonic milliseconds. */
+export const realNow: () => number = (performanceClass.now ?? performance.now).bind(performance);
 
 /** Bun, Deno and Electron run their loops in other ways, and do not report the time that these wait. */
 export const canWatchTurns: boolean =
@@ -32,11 +34,6 @@ const { nodeTiming } = performance;
 /** How long the event loop has waited for input in all. Only if {@link canWatchTurns}. */
 export function realIdleMs(): number {
   return nodeTiming.idleTime;
-}
-
-/** Monotonic milliseconds. */
-export function realNow(): number {
-  return readClock();
 }
 
 /** Like `setTimeout`. @param keepsAlive - whether it keeps the process from exiting */

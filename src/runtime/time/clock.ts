@@ -40,6 +40,14 @@ export interface Clock {
   afterPendingInput(run: () => void): Timer;
 
   /**
+   * Runs `run` once, at the end of this turn of the event loop. It is for work that need not wait for input, and saves
+   * the further turn that `afterPendingInput` takes. With a clock that lacks it, use `afterPendingInput`.
+   *
+   * @internal
+   */
+  afterTurn?(run: () => void): Timer;
+
+  /**
    * Whether long work that has finished a step may take another, instead of yielding with `afterPendingInput`. On a
    * busy event loop, this gives such work a share of the time. A clock without it allows one step per turn, which
    * keeps a simulation independent of the machine's speed.

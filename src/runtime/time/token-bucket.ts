@@ -33,9 +33,9 @@ export class TokenBucket {
     this.#refilledAt = clock.now();
   }
 
-  /** Takes a token. Returns false if none is left. */
-  tryTake(): boolean {
-    if (this.#refill() < 1) return false;
+  /** Takes a token. Returns false if none is left. @param now - the clock's time, if the caller has just read it */
+  tryTake(now?: number): boolean {
+    if (this.#refill(now) < 1) return false;
     this.#balance -= 1;
     return true;
   }
@@ -61,8 +61,7 @@ export class TokenBucket {
     this.#balance -= tokens;
   }
 
-  #refill(): number {
-    const now = this.#clock.now();
+  #refill(now: number = this.#clock.now()): number {
     this.#balance = Math.min(this.#burst, this.#balance + (now - this.#refilledAt) * this.#perMs);
     this.#refilledAt = now;
     return this.#balance;

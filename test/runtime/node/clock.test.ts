@@ -22,6 +22,16 @@ describe('the real clock', () => {
     assert.ok(Math.min(...stalls) >= 115, stalls.join());
   });
 
+  it('runs work at the end of this turn, a turn before work that waits for input', async () => {
+    const clock = nodeClock();
+    const order: string[] = [];
+    clock.afterPendingInput(() => order.push('after input'));
+    clock.afterTurn?.(() => order.push('after the turn'));
+    clock.afterTurn?.(() => order.push('cancelled')).cancel();
+    await runReal(() => order.includes('after input'));
+    assert.deepEqual(order, ['after the turn', 'after input']);
+  });
+
   it('defers past datagrams that arrived while the loop was blocked', async () => {
     const clock = nodeClock();
     const socket = createSocket('udp4');

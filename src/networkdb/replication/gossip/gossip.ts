@@ -225,7 +225,8 @@ export class GossipRoad {
     if (this.#prompt !== null || !this.#isStarted || this.#busy.size === 0) return;
     const { clock } = this.#state;
     const send = (): void => this.#sendFresh();
-    this.#prompt = delayMs === 0 ? clock.afterPendingInput(send) : clock.schedule(delayMs, send);
+    if (delayMs > 0) this.#prompt = clock.schedule(delayMs, send);
+    else this.#prompt = clock.afterTurn?.(send) ?? clock.afterPendingInput(send);
   }
 
   #queueOf(space: Space): Broadcasts {
@@ -288,7 +289,7 @@ export class GossipRoad {
     const isComplete = this.incomingStreams === 0;
     if (this.#shed(queue, 'streamed', isComplete ? MIN_STREAM_BYTES : BATCH_BYTES)) return true;
     // A remainder that is no backlog, or that has no other way, goes by packet.
-    if (isComplete) {
+    if (isComplete && streamed.length > 0) {
       for (const event of streamed.take()) relay.put(event);
     }
     while (relay.freshBytes > 0) if (!this.#sendFreshPacket(queue)) return true;
