@@ -40,8 +40,9 @@ export function deriveKey(
 export function keyDeriver(use: KeyUse, label: Uint8Array): (key: RingKey) => Uint8Array {
   const known = new WeakMap<RingKey, Uint8Array>();
   return (key) => {
-    if (!known.has(key)) known.set(key, deriveKey(use, label, key));
-    return known.get(key) as Uint8Array;
+    let derived = known.get(key);
+    if (derived === undefined) known.set(key, (derived = deriveKey(use, label, key)));
+    return derived;
   };
 }
 

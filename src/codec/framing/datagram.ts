@@ -39,7 +39,7 @@ export function isPacketType(type: number): boolean {
 
 /** Returns the key for outgoing traffic, or null if that traffic is not encrypted. */
 export function sealingKey({ keyring, verifyOutgoing }: EnvelopeOptions): RingKey | null {
-  return verifyOutgoing && keyring.isEnabled ? keyring.primary : null;
+  return verifyOutgoing ? (keyring.entries()[0] ?? null) : null;
 }
 
 /** Whether unencrypted traffic is rejected. */

@@ -1,4 +1,4 @@
-import { readUint32, writeUint32 } from '../bytes/bytes.ts';
+import { writeUint32 } from '../bytes/bytes.ts';
 
 /*
  * Packet nonces and stream salts carry a timestamp:
@@ -11,7 +11,8 @@ import { readUint32, writeUint32 } from '../bytes/bytes.ts';
 
 const TIME_BYTES = 6;
 const MARK = 0x74_69_6d_65;
-const RANDOM_AT = TIME_BYTES + 4;
+const MARK_BYTES = 4;
+const RANDOM_AT = TIME_BYTES + MARK_BYTES;
 const RANDOM_BYTES = 6;
 /** 1 January 2200. Later clock readings are treated as invalid. */
 const LATEST_TIME = 7_258_118_400_000;
@@ -33,18 +34,20 @@ export function dateNonce(nonce: Uint8Array, time: number): void {
 
 /** Returns a nonce's timestamp in milliseconds since 1970, or null if it has none. */
 export function dateOfNonce(nonce: Uint8Array): number | null {
-  const isDated =
-    nonce.length >= RANDOM_AT + RANDOM_BYTES && readUint32(nonce, TIME_BYTES) === MARK;
-  const time = isDated ? readUint48(nonce, 0) : Infinity;
+  if (nonce.length < RANDOM_AT + RANDOM_BYTES) return null;
+  if (readNumber(nonce, TIME_BYTES, MARK_BYTES) !== MARK) return null;
+  const time = readNumber(nonce, 0, TIME_BYTES);
   return isNonceTime(time) ? time : null;
 }
 
 /** Returns a number that identifies a nonce, taken from six of its random bytes. */
 export function nonceId(nonce: Uint8Array): number {
-  return readUint48(nonce, Math.min(RANDOM_AT, nonce.length - RANDOM_BYTES));
+  return readNumber(nonce, Math.min(RANDOM_AT, nonce.length - RANDOM_BYTES), RANDOM_BYTES);
 }
 
-function readUint48(bytes: Uint8Array, at: number): number {
-  const high = ((bytes[at] as number) << 8) | (bytes[at + 1] as number);
-  return high * 2 ** 32 + readUint32(bytes, at + 2);
+/** Reads up to six bytes, big-endian. */
+function readNumber(bytes: Uint8Array, at: number, length: number): number {
+  let value = 0;
+  for (let i = at; i < at + length; i += 1) value = value * 0x100 + (bytes[i] as number);
+  return value;
 }

@@ -83,13 +83,11 @@ export const PROTOBUF_FORMAT: MessageFormat = {
  */
 export function encodePacketMessage(m: PacketMessage): Uint8Array {
   checkMessage(m);
-  out.begin();
   switch (m.type) {
-    // Pings and acks get arrays of their own, which a caller may transfer.
     case 'ping':
-      return copyBytes(withType(m, encodeView(schema.Ping, m)));
+      return withType(m, encodeView(schema.Ping, m));
     case 'ack':
-      return copyBytes(withType(m, encodeView(schema.Ack, m)));
+      return withType(m, encodeView(schema.Ack, m));
     case 'nack':
       return withType(m, encodeView(schema.Nack, m));
     case 'indirectPing':
@@ -104,8 +102,12 @@ export function encodePacketMessage(m: PacketMessage): Uint8Array {
   }
 }
 
+/** The message gets an array of its own, which a caller may transfer. */
 function withType({ type }: PacketMessage, body: Uint8Array): Uint8Array {
-  return out.byte(MESSAGE_TYPE[type]).put(body).finish();
+  const message = new Uint8Array(1 + body.length);
+  message[0] = MESSAGE_TYPE[type];
+  message.set(body, 1);
+  return message;
 }
 
 /**

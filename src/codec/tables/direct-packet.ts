@@ -1,4 +1,5 @@
 import { ByteWriter } from '../bytes/byte-writer.ts';
+import { NO_BYTES } from '../bytes/bytes.ts';
 import { CopyingReader } from '../bytes/protobuf.ts';
 import { asCodecError } from '../errors.ts';
 import { requireName } from '../field-checks.ts';
@@ -41,14 +42,7 @@ export function encodeDirectPacket(packet: DirectPacket): Uint8Array {
 /** @throws CodecError for invalid input */
 export function decodeDirectPacket(data: Uint8Array): DirectPacket {
   const acknowledged: number[] = [];
-  const packet = {
-    from: '',
-    to: '',
-    via: '',
-    number: 0,
-    acknowledged,
-    writes: data.subarray(0, 0),
-  };
+  const packet = { from: '', to: '', via: '', number: 0, acknowledged, writes: NO_BYTES };
   try {
     for (const reader = new CopyingReader(data); reader.pos < reader.len;) {
       const tag = reader.tag();

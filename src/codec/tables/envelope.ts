@@ -98,7 +98,7 @@ export function decodeGossip(bytes: Uint8Array): GossipMessage {
     while (reader.pos < reader.len) {
       const tag = reader.tag();
       if (tag === TYPE_TAG) message.type = reader.int32();
-      else if (tag === DATA_TAG) message.data = reader.bytes();
+      else if (tag === DATA_TAG) message.data = reader.buf.subarray(reader.pass(), reader.pos);
       else reader.skipField(tag);
     }
   } catch (error) {

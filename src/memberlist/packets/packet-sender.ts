@@ -92,22 +92,30 @@ export class PacketSender {
    * @throws StateError with `ERR_PACKET_TOO_LARGE`; nothing was sent
    */
   sendUserMessage(to: readonly Address[], message: Uint8Array): void {
+    if (message.length > this.packetRoomBytes) this.#requireRoom(to, message);
+    this.#sendPacket(to, asUserMessage(message));
+  }
+
+  /** A user message may exceed the path's packet size, up to `maxDirectPacketBytes`. */
+  #requireRoom(to: readonly Address[], message: Uint8Array): void {
     const limitBytes = this.#context.config.maxDirectPacketBytes;
-    const fitsAll = message.length + USER_TYPE_BYTES + this.#overheadBytes() <= limitBytes;
-    for (const address of fitsAll ? [] : to) {
+    for (const address of to) {
       const sizeBytes = message.length + USER_TYPE_BYTES + this.#overheadBytes(address);
       if (sizeBytes <= limitBytes) continue;
       const text = `a packet of ${sizeBytes} bytes exceeds the limit of ${limitBytes}`;
       throw new StateError('ERR_PACKET_TOO_LARGE', text, { sizeBytes, limitBytes });
     }
-    this.#sendPacket(to, asUserMessage(message));
   }
 
   /** Sends a user message to the named nodes. Skips unknown names, and logs errors instead of throwing. */
   sendToMembers(nodes: readonly string[], message: Uint8Array): void {
     if (this.#isStopped) return;
     const { ports, table } = this.#context;
-    const addresses = nodes.flatMap((name) => table.get(name)?.facts.address ?? []);
+    const addresses: Address[] = [];
+    for (const name of nodes) {
+      const record = table.get(name);
+      if (record !== undefined) addresses.push(record.facts.address);
+    }
     try {
       this.sendUserMessage(addresses, message);
     } catch (error) {

@@ -129,7 +129,8 @@ export class Replica {
     const held = known === undefined ? this.store.get(space, table, key) : (known ?? undefined);
     const previous = isVisible(held) ? held : undefined;
     tally(this.writeCounts, space, 1);
-    const isHidden = !isLasting(space) && this.#isGone(version.owner);
+    const lasts = isLasting(space);
+    const isHidden = !lasts && this.#isGone(version.owner);
     const group = this.store.group(space, version.owner, isHidden ? 'hidden' : 'present');
     if (isHidden && group.hiddenUntil === 0) {
       group.hiddenUntil = this.countdown.after(this.#services.options.reapEntryMs);
@@ -139,7 +140,7 @@ export class Replica {
       this.#services.limits.reached('maxEntries', { entries: this.store.occupied });
     }
     // Network-owned entries never count as local.
-    const reported = isLasting(space) ? 'remote' : origin;
+    const reported = lasts ? 'remote' : origin;
     if (previous !== undefined && !entry.isLive && !entry.isDeleted)
       this.watches.notifyExpiry(previous, reported);
     else this.watches.notifyWrite(previous, isVisible(entry) ? entry : undefined, reported);

@@ -157,10 +157,11 @@ export class Router {
    */
   relay(event: TableEventReader, path: EventPath, from?: Address): void {
     const { counters, options } = this.#state;
-    const circle = this.#circles.of(event.space);
     const isSynced = path === 'bulk-sync';
     if (!isSynced && path !== 'repair') this.#busy.count(event.space);
-    if (path === 'direct' || (path === 'stream' && circle.allForward)) return;
+    if (path === 'direct') return;
+    const circle = this.#circles.of(event.space);
+    if (path === 'stream' && circle.allForward) return;
     if ((path === 'repair' || path === 'link') && circle.allCompare) return;
     if (isSynced && this.gossip.relayLength(event.space) > MAX_RELAYED_ON_SYNC) {
       return counters.add('tables.relay.skipped');

@@ -32,7 +32,7 @@ export function spaceOf(network: string, lifetime: TableLifetime, expires = fals
 
 /** All spaces of a network. */
 export function spacesOf(network: string): readonly Space[] {
-  return [network, `${network}\0`, `${network}\0\0`, `${network}\0\0\0`].map(asSpace);
+  return [network, `${network}\0`, `${network}\0\0`, `${network}\0\0\0`] as Space[];
 }
 
 /** The spaces of a network whose entries have a lifetime. */
@@ -42,24 +42,17 @@ export function spacesFor(network: string, lifetime: TableLifetime): readonly Sp
 
 /** Whether the entries of a space belong to the network. */
 export function isLasting(space: Space): boolean {
-  const zeros = zerosOf(space);
-  return zeros === 1 || zeros === 2;
+  return space.endsWith('\0') && !space.endsWith('\0\0\0');
 }
 
 /** Whether the entries of a space have deadlines. */
 export function isExpiring(space: Space): boolean {
-  return zerosOf(space) >= 2;
+  return space.endsWith('\0\0');
 }
 
 /** Returns the name of the network that a space belongs to. */
 export function networkOf(space: Space): string {
-  const zeros = zerosOf(space);
-  return zeros === 0 ? space : space.slice(0, -zeros);
-}
-
-function zerosOf(space: Space): number {
-  let zeros = 0;
-  while (zeros < 3 && zeros < space.length && space.charCodeAt(space.length - 1 - zeros) === 0)
-    zeros += 1;
-  return zeros;
+  let end = space.length;
+  while (space[end - 1] === '\0' && space.length - end < SPACES_PER_NETWORK - 1) end -= 1;
+  return space.slice(0, end);
 }

@@ -195,7 +195,8 @@ export function handleTableEvent(
   // be out of range here, but `isPlausible` checks it below, before anything is stored.
   const write = event as Write;
   if (owner !== source.sender && isFromFormerProcess(state, write)) return state.drop('stale');
-  const problem = problemOf(state, event);
+  const network = networkOf(space);
+  const problem = problemOf(state, event, network);
   if (problem === 'value') {
     state.limits.reached('maxValueBytes', { node: owner });
     noteRefusal(parts, write);
@@ -205,9 +206,11 @@ export function handleTableEvent(
   const lasts = isLasting(space);
   if (owner === state.localName && !lasts) return mergeOwn(parts, write, source);
   state.tableClock.witness(write.time);
-  const own = state.attachments.joined(networkOf(space));
+  const own = state.attachments.joined(network);
   if (own === undefined) return state.drop('notAttached');
-  const isNew = lasts ? mergeLasting(parts, write, source) : mergeOwned(parts, write, source);
+  const isNew = lasts
+    ? mergeLasting(parts, write, source)
+    : mergeOwned(parts, write, source, network);
   // Peers already have the initial sync's entries. Still relay gossip, which may have reached only us.
   const { path, from } = source;
   if (isNew && (own.isSynced || path === 'gossip')) parts.router.relay(event, path, from);
@@ -239,13 +242,13 @@ function mergeOwn(parts: HandlerParts, write: Write, source: Source): void {
 }
 
 /** Merges a write that belongs to a peer. @returns whether to relay it */
-function mergeOwned(parts: HandlerParts, write: Write, source: Source): boolean {
+function mergeOwned(parts: HandlerParts, write: Write, source: Source, network: string): boolean {
   const { state } = parts;
   const { space, table, key, owner, time, isDeleted, outlasts } = write;
-  const attachment = state.attachments.peer(owner, networkOf(space));
+  const attachment = state.attachments.peer(owner, network);
   if (attachment === undefined) {
     const isSynced = isCatchingUp(source);
-    parts.early.keep({ node: owner, network: networkOf(space), inner: write.encoded(), isSynced });
+    parts.early.keep({ node: owner, network, inner: write.encoded(), isSynced });
     handleUnknownOwner(state, parts.rewrites, write);
     return refuse(state, 'ownerUnknown');
   }
@@ -416,9 +419,13 @@ function isFromFormerProcess({ replica: { formerEntries } }: Context, write: Wri
   return isSameWrite(write.space, write, dropped) || compareVersions(write, dropped) === 0;
 }
 
-function problemOf({ options, store }: Context, event: TableEventReader): DropReason | null {
+function problemOf(
+  { options, store }: Context,
+  event: TableEventReader,
+  network: string,
+): DropReason | null {
   if (event.kind === 'invalid') return 'kind';
-  if (!isValidName('network', networkOf(event.space))) return 'name';
+  if (!isValidName('network', network)) return 'name';
   if (!isValidName('table', event.table) || !isValidName('key', event.key)) return 'name';
   if (isExpiring(event.space) && !event.isDeleted && event.valueBytes < DEADLINE_BYTES)
     return 'malformed';

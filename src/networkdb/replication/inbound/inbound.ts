@@ -1,4 +1,4 @@
-import type { ComparedSpace } from '../../../codec/index.ts';
+import type { ComparedSpace, GossipMessage } from '../../../codec/index.ts';
 import {
   CompoundReader,
   decodeBulkSync,
@@ -73,12 +73,10 @@ export class Inbound {
   message(bytes: Uint8Array, from?: Address): void {
     const { state } = this.#parts;
     if (bytes.length === 0 || state.life.isClosed) return;
-    if (bytes.length <= MAX_INLINE_BYTES) {
-      state.slices.start(this.#read(bytes, { path: 'gossip', from }));
-    } else if (isBulkSync(bytes)) {
-      // Decode the envelope now, so that chunks start in arrival order.
-      state.slices.start(this.#read(bytes, STREAM));
-    } else this.#readStream(bytes, STREAM);
+    if (bytes.length <= MAX_INLINE_BYTES) this.#handle(bytes, { path: 'gossip', from });
+    // Decode the envelope of a bulk sync now, so that chunks start in arrival order.
+    else if (isBulkSync(bytes)) this.#handle(bytes, STREAM);
+    else this.#readStream(bytes, STREAM);
   }
 
   /** Merges the attachments from a peer's push/pull, or from a question about networks or its answer. */
@@ -139,21 +137,36 @@ export class Inbound {
     }
   }
 
+  /** Handles a message now. Only a compound can be too long for that, and then continues in slices. */
+  #handle(bytes: Uint8Array, source: Source): void {
+    const message = this.#open(bytes, source);
+    if (message?.type !== GOSSIP_TYPE.compound) return;
+    this.#parts.state.slices.start(this.#readParts(message.data, source, 0));
+  }
+
   /** Handles one event of a message per step, and yields its cost in bytes. */
   *#read(bytes: Uint8Array, source: Source, depth = 0): Generator<number, void> {
+    const message = this.#open(bytes, source);
+    if (message?.type === GOSSIP_TYPE.compound) yield* this.#readParts(message.data, source, depth);
+    else yield costOf(message, bytes);
+  }
+
+  /** Opens an envelope, and handles any message but a compound. @returns null if it is malformed */
+  #open(bytes: Uint8Array, source: Source): GossipMessage | null {
     try {
-      const { type, data } = decodeGossip(bytes);
-      if (type !== GOSSIP_TYPE.compound) {
-        this.#dispatch(type, data, source);
-        // A bulk sync's payload is sliced separately. A leave may remove thousands of attachments.
-        if (type === GOSSIP_TYPE.nodeEvent) yield SLICE_BYTES;
-        else yield PART_BYTES + (type === GOSSIP_TYPE.bulkSync ? 0 : bytes.length);
-        return;
-      }
-      if (depth === MAX_GOSSIP_NESTING) {
-        this.#parts.state.drop('depth');
-        return;
-      }
+      const message = decodeGossip(bytes);
+      if (message.type !== GOSSIP_TYPE.compound) this.#dispatch(message.type, message.data, source);
+      return message;
+    } catch (error) {
+      this.#dropMalformed(error);
+      return null;
+    }
+  }
+
+  /** Like `#read`, for the body of a compound. @param depth - the number of compounds around this one */
+  *#readParts(data: Uint8Array, source: Source, depth: number): Generator<number, void> {
+    if (depth === MAX_GOSSIP_NESTING) return this.#parts.state.drop('depth');
+    try {
       const part = new CompoundReader(data);
       while (part.next()) {
         const cost = PART_BYTES + part.end - part.start;
@@ -165,7 +178,7 @@ export class Inbound {
       }
     } catch (error) {
       this.#dropMalformed(error);
-      if (depth > 0) yield PART_BYTES + bytes.length;
+      if (depth > 0) yield PART_BYTES + data.length;
     }
   }
 
@@ -198,7 +211,7 @@ export class Inbound {
       case GOSSIP_TYPE.direct: {
         if (path !== 'gossip' && path !== 'stream') return parts.state.drop('depth');
         const writes = parts.router.gossip.direct.receive(decodeDirectPacket(data));
-        if (writes.length > 0) parts.state.slices.start(this.#read(writes, DIRECT));
+        if (writes.length > 0) this.#handle(writes, DIRECT);
         return;
       }
       case GOSSIP_TYPE.attachmentsQuestion:
@@ -239,6 +252,13 @@ export class Inbound {
       });
     });
   }
+}
+
+/** The slice budget that a handled message has used. @param message - null if it was malformed */
+function costOf(message: GossipMessage | null, { length }: Uint8Array): number {
+  // A leave may remove thousands of attachments. A bulk sync's payload is sliced separately.
+  if (message?.type === GOSSIP_TYPE.nodeEvent) return SLICE_BYTES;
+  return PART_BYTES + (message?.type === GOSSIP_TYPE.bulkSync ? 0 : length);
 }
 
 function isBulkSync(bytes: Uint8Array): boolean {
