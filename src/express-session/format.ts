@@ -31,9 +31,13 @@ export function openTables(network: Network, name: string): SessionTables {
   return { live: open(name), ended: open(`${name}:ended`), unseen: open(`${name}:unseen`) };
 }
 
-/** An id from `genid` may contain a slash, which keys may not. */
+/** An id from `genid` may contain a slash, which keys may not. @throws StateError `ERR_NAME_INVALID` */
 export function keyOf(id: string): string {
-  return encodeURIComponent(id);
+  try {
+    return encodeURIComponent(id);
+  } catch {
+    throw new StateError('ERR_NAME_INVALID', "sessions: a session's id must be well-formed text");
+  }
 }
 
 export function idOf(key: string): string {

@@ -81,14 +81,20 @@ export class Sessions {
     return [...this.#tables.live.keys()].filter((key) => !this.#isEnded(key));
   }
 
-  /** Saves a session, and waits for the other members. Without time left it is deleted, but can be saved again. */
-  async write(key: string, text: string, ttlMs: number): Promise<void> {
+  /**
+   * Saves a session, and waits for the other members. Without time left it is deleted, but can be saved again.
+   *
+   * @returns `ended` if nothing was stored because the session has been logged out
+   */
+  async write(key: string, text: string, ttlMs: number): Promise<'written' | 'ended'> {
     const { live, ended } = this.#tables;
+    const isEnded = this.#isEnded(key);
     if (ttlMs <= 0) live.delete(key, { ifPresent: true });
-    else if (!this.#isEnded(key)) this.#set(key, text, ttlMs);
+    else if (!isEnded) this.#set(key, text, ttlMs);
     else if (!ended.has(key)) this.#mark(key);
     const missing = await this.#spread();
     if (live.has(key)) await this.#confirmSave(key, missing);
+    return isEnded ? 'ended' : 'written';
   }
 
   /** Extends a session, unless that would gain less than `leastMs`. */

@@ -94,7 +94,10 @@ export class SessionStore extends Store {
     return this.#noteLoaded(super.createSession(...given));
   }
 
-  /** Saves a session, unless it has been destroyed. It fails with `ERR_TIMEOUT` if so many members lack it that one could miss it. */
+  /**
+   * Saves a session. It fails with `ERR_TIMEOUT` if so many members lack it that one could miss it. If its id has been
+   * destroyed, nothing is stored, and the node warns instead of failing the call.
+   */
   set(id: string, data: SessionData, done?: Done): void {
     this.#run(done, () => this.#save(keyOf(id), data));
   }
@@ -121,8 +124,8 @@ export class SessionStore extends Store {
   }
 
   /**
-   * Ends a session for good, even one that has not arrived at this member. Later saves of its id are ignored. It fails
-   * with `ERR_TIMEOUT` if a member that answers would go on serving the session.
+   * Ends a session for good, even one that has not arrived at this member. Later saves of its id are ignored, with a
+   * warning. It fails with `ERR_TIMEOUT` if a member that answers would go on serving the session.
    */
   destroy(id: string, done?: Done): void {
     this.#run(done, () => this.#sessions.end(keyOf(id)));
@@ -143,7 +146,7 @@ export class SessionStore extends Store {
     this.#run(done, () => this.#sessions.keys().length);
   }
 
-  /** Destroys all sessions that this member holds. */
+  /** Destroys all sessions that this member holds. One that has not reached it yet, as in a partition, stays. */
   override clear(done?: Done): void {
     this.#run(done, () => this.#sessions.endAll());
   }
@@ -158,7 +161,7 @@ export class SessionStore extends Store {
     this.#sessions.touch(key, ttlMs, Math.min(TOUCH_SHARE * ttlMs, MAX_TOUCH_STEP_MS));
   }
 
-  #save(key: string, data: SessionData): Promise<void> {
+  async #save(key: string, data: SessionData): Promise<void> {
     const cookie = cookieOf(data);
     const [given, loaded] = [settingsOf(cookie), this.#loaded.get(cookie)];
     let ttlMs = this.#ttlOf(cookie);
@@ -169,7 +172,26 @@ export class SessionStore extends Store {
       const { expiresAt = 0 } = this.#sessions.copyOf(key);
       ttlMs = Math.max(ttlMs, Math.min(expiresAt - this.#sessions.date, Math.ceil(given.lifeMs)));
     }
-    return this.#sessions.write(key, JSON.stringify(data), ttlMs);
+    const outcome = await this.#sessions.write(key, JSON.stringify(data), ttlMs);
+    if (outcome === 'ended') this.#reportIgnoredSave(loaded !== undefined);
+  }
+
+  /**
+   * Failing the save would fail requests that merely overlap a logout. Those are known by their cookie, but only with
+   * express-session: `@fastify/session` copies it. Any other save may be a login that is lost.
+   */
+  #reportIgnoredSave(wasLoaded: boolean): void {
+    const { node } = this.#network;
+    if (wasLoaded) {
+      node.logger.warn(
+        {},
+        'sessions: a change was not saved, because its session was logged out meanwhile',
+      );
+      return;
+    }
+    const text =
+      'sessions: a session was not saved, because its id has been destroyed. That is harmless if the request overlapped a logout. Otherwise a login was lost: genid or idGenerator must never return an id twice';
+    node.warnOfUsage(text, {});
   }
 
   #ttlOf(cookie: Cookie): number {

@@ -27,7 +27,7 @@ for (const format of [1, 2]) {
     await simulate({ nodes: 0 }, async (world) => {
       const dateOffsetMs = SAMPLE_DATE + 7_200_000 - world.date;
       const { db } = await world.spawn({ files, dateOffsetMs, config: { tables: { file: PATH } } });
-      db.on('warning', ({ message }) => assert.fail(message));
+      db.on('warning', ({ message }) => assert.match(message, /its id has been destroyed/));
       const store = promised(await db.joinNetwork('web'));
       for (const id of endedIds) await store.set(id, data('late'));
       const users = await Promise.all(['a/1', 'browser', ...endedIds].map(store.user));

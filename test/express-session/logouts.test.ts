@@ -114,5 +114,6 @@ test('an id that no session can have is refused', async () => {
   await simulate({ nodes: 1 }, async (world) => {
     const store = promised(await world.node('n1').db.joinNetwork('web'));
     await assert.rejects(store.destroy('x'.repeat(2_000)), { code: 'ERR_NAME_INVALID' });
+    await assert.rejects(store.set('\ud800', data('ada')), { code: 'ERR_NAME_INVALID' });
   });
 });
