@@ -2,13 +2,19 @@ import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
+import { fileURLToPath } from 'node:url';
 
 import { App, HOST, LIMIT_MS, until } from './app.ts';
+
+const ORIGINAL = new URL('originals/fastify-rate-limit.js', import.meta.url);
 
 /** Runs examples/fastify on several replicas. */
 export async function fastify(t: TestContext, tarball: string): Promise<void> {
   const app = await App.install(t, 'examples/fastify', tarball);
   assert.equal(existsSync(join(app.folder, 'node_modules', 'express-session')), false);
+  await t.test('its store of rate limits answers as the built-in one does', async () => {
+    await app.run([process.execPath, fileURLToPath(ORIGINAL)]);
+  });
   const start = async () => {
     const env = { PORT: '0', SESSION_SECRET: 's'.repeat(32) };
     const child = app.start([process.execPath, 'main.mjs'], env);
