@@ -1,31 +1,38 @@
 import type { Network } from '../networkdb/index.ts';
-import { checkFields, refusePromise, StateError } from '../runtime/index.ts';
+import { checkFields, isThenable, StateError, within } from '../runtime/index.ts';
 import { nodeDate } from '../runtime/node/index.ts';
 import type { RateLimitOptions } from './limiter.ts';
 import { RateLimiter } from './limiter.ts';
-import { Refusals } from './refusals.ts';
+import { SkippedRequests } from './skipped-requests.ts';
+
+/** How long a request waits for the option `limit`. */
+const LIMIT_TIMEOUT_MS = 10_000;
 
 /** Options of {@link expressStore}. The window comes from express-rate-limit. */
 export interface ExpressStoreOptions extends Omit<RateLimitOptions, 'windowMs'> {
   /**
    * Returns a key's limit. A sliding store needs it if the `limit` of `rateLimit()` is a function, whose result
-   * express-rate-limit does not tell its store. Both must give the same number.
+   * express-rate-limit does not tell its store. If the two differ, the lower one holds. A promise must
+   * settle within 10 s, or the request fails with `ERR_TIMEOUT`.
    *
    * @defaultValue the `limit` of `rateLimit()`
    */
-  readonly limit?: ((key: string) => number) | undefined;
+  readonly limit?: ((key: string) => number | PromiseLike<number>) | undefined;
 }
 
 /** A key's count, as express-rate-limit reads it. */
 export interface StoreCount {
   /** The hits in this window. */
   totalHits: number;
-  /** When the window ends. With `sliding`, for a key at its limit: when it may try again. */
+  /**
+   * When the window ends. With `sliding`, for a key at its limit: when it may try again. With `sliding` and a `skip…`
+   * option, for a served request: when the next window ends, because its hit counts until then.
+   */
   resetTime: Date;
 }
 
-/** What express-rate-limit calls a store. */
-export interface ExpressStore {
+/** What express-rate-limit calls a store. `Count` includes a promise if the store has the option `limit`. */
+export interface ExpressStore<Count = StoreCount> {
   /** False, because members share the keys. */
   readonly localKeys: false;
   /** The limiter's name, by which express-rate-limit tells stores apart. */
@@ -40,7 +47,7 @@ export interface ExpressStore {
   /** Returns a key's count. */
   get(key: string): StoreCount;
   /** Counts a hit. With `sliding`, one above the limit is in the result, but is not kept. */
-  increment(key: string): StoreCount;
+  increment(key: string): Count;
   /** Takes back a hit. */
   decrement(key: string): void;
   /** Sets a key's count to 0. */
@@ -49,8 +56,17 @@ export interface ExpressStore {
   shutdown(): Promise<void>;
 }
 
+/** Creates a store for express-rate-limit that asks a function for each key's limit. */
+export function expressStore(
+  network: Network,
+  options: ExpressStoreOptions & { readonly limit: NonNullable<ExpressStoreOptions['limit']> },
+): ExpressStore<StoreCount | Promise<StoreCount>>;
 /** Creates a store for express-rate-limit: `rateLimit({ store: expressStore(network, { name: 'api' }) })`. */
-export function expressStore(network: Network, options: ExpressStoreOptions): ExpressStore {
+export function expressStore(network: Network, options: ExpressStoreOptions): ExpressStore;
+export function expressStore(
+  network: Network,
+  options: ExpressStoreOptions,
+): ExpressStore<StoreCount | Promise<StoreCount>> {
   checkFields('expressStore', options, ['name', 'maxKeys', 'sliding', 'limit']);
   const { limit: ownLimit, ...settings } = options;
   // express-rate-limit only logs what `init` throws, and would then fail every request.
@@ -62,8 +78,11 @@ export function expressStore(network: Network, options: ExpressStoreOptions): Ex
     const text = 'expressStore: limit must be a function of the key, and needs sliding: true';
     throw new StateError('ERR_ARGUMENT_INVALID', text, { argument: 'limit' });
   }
-  let limitOf = ownLimit;
-  let refusals: Refusals | null = null;
+  const { node } = network;
+  /** The `limit` of `rateLimit()`, or Infinity if the store cannot know it. */
+  let knownLimit = Infinity;
+  let lengthMs = 0;
+  let skipped: SkippedRequests | null = null;
   let started: RateLimiter | null = null;
   /** express-rate-limit only logs what `init` throws, so every later call throws it again. */
   let failure: Error | null = null;
@@ -74,15 +93,27 @@ export function expressStore(network: Network, options: ExpressStoreOptions): Ex
       new StateError('ERR_ARGUMENT_INVALID', 'pass this store to rateLimit() before using it')
     );
   };
-  const countOf = (totalHits: number, resetMs = limiter().remainingMs): StoreCount => {
-    const now = network.node.clock.wallTime?.() ?? 0;
-    return { totalHits, resetTime: nodeDate(now + resetMs) as Date };
+  const date = (): number => Math.floor(node.clock.wallTime?.() ?? node.clock.now());
+  const countOf = (totalHits: number, resetAt = limiter().remainingMs + date()): StoreCount => ({
+    totalHits,
+    resetTime: nodeDate(resetAt) as Date,
+  });
+  const slide = (key: string, limit: number): StoreCount => {
+    const most = typeof limit === 'number' && limit > knownLimit ? knownLimit : limit;
+    const earlier = skipped?.refusalsOf(key);
+    if (earlier !== undefined)
+      return refuse(key, limiter().get(key) + 1, earlier.until, earlier.hits);
+    const { isAllowed, hits, retryAfterMs } = limiter().consume(key, most);
+    if (!isAllowed) return refuse(key, hits, date() + retryAfterMs, 0);
+    // After `resetTime` the middleware takes no hit back, and this hit still counts in the next window.
+    const leastMs = limiter().remainingMs + (skipped === null ? 0 : lengthMs);
+    return countOf(hits, date() + Math.max(retryAfterMs, leastMs));
   };
-  const consume = (key: string, limit: number): StoreCount => {
-    const { isAllowed, hits, retryAfterMs } = limiter().consume(key, limit);
-    if (isAllowed) return countOf(hits, Math.max(retryAfterMs, limiter().remainingMs));
-    refusals?.add(key);
-    return countOf(hits, retryAfterMs);
+  /** A hit that is not counted must not be served, so its count is above any limit that the middleware may have. */
+  const refuse = (key: string, hits: number, until: number, refused: number): StoreCount => {
+    skipped?.refuse(key, { hits: refused + 1, until });
+    const aboveLimit = Math.min(Math.floor(knownLimit) + 1, Number.MAX_SAFE_INTEGER);
+    return countOf(Math.max(hits + refused, aboveLimit), until);
   };
   return {
     localKeys: false,
@@ -97,22 +128,32 @@ export function expressStore(network: Network, options: ExpressStoreOptions): Ex
         throw (failure = error as Error);
       }
       if (settings.sliding !== true) return;
+      lengthMs = Math.ceil(windowMs);
       if (skipFailedRequests === true || skipSuccessfulRequests === true)
-        refusals = new Refusals(network.node.clock);
-      if (typeof limit === 'number') limitOf ??= () => limit;
-      if (limitOf !== undefined || limit === undefined) return;
+        skipped = new SkippedRequests(node, started, skipFailedRequests === true);
+      // The middleware also takes a number as text, such as one from the environment.
+      if (Number(limit) >= 0) knownLimit = Number(limit);
+      if (typeof limit !== 'function' || ownLimit !== undefined) return;
       const text = `rate limit ${settings.name}: the limit is a function, so refused hits count and can keep a client out; give expressStore() the option limit too`;
-      network.node.warnOfUsage(text, { name: settings.name });
+      node.warnOfUsage(text, { name: settings.name });
     },
     get: (key) => countOf(limiter().get(key)),
-    increment: (key) =>
-      limitOf === undefined
-        ? countOf(limiter().hit(key))
-        : consume(key, refusePromise('limit', limitOf(key))),
+    increment(key) {
+      if (settings.sliding !== true) return countOf(limiter().hit(key));
+      const limit = ownLimit === undefined ? knownLimit : ownLimit(key);
+      if (!isThenable(limit)) return slide(key, limit);
+      const what = 'the limit of expressStore()';
+      const patience = { clock: node.clock, what, timeoutMs: LIMIT_TIMEOUT_MS };
+      return within(patience, limit).then((found) => slide(key, found));
+    },
     decrement(key) {
-      if (refusals?.take(key) !== true) limiter().refund(key);
+      if (skipped === null) limiter().refund(key);
+      else skipped.takeBack(key);
     },
     resetKey: (key) => limiter().reset(key),
-    shutdown: async () => started?.close(),
+    async shutdown() {
+      skipped?.stop();
+      await started?.close();
+    },
   };
 }

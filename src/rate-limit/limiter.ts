@@ -3,6 +3,7 @@ import { rule, StateError, Validator } from '../runtime/index.ts';
 import type { Counts } from './counts.ts';
 import type { Exchange } from './exchange.ts';
 import { nameOfKey } from './keys.ts';
+import type { Shared } from './shared.ts';
 import { share } from './shared.ts';
 import type { Windows } from './windows.ts';
 
@@ -59,6 +60,8 @@ const MAX_COST = 2 ** 24;
 export class RateLimiter implements AsyncDisposable {
   /** Resolves once the other members know of this limiter and have been asked for their counts. It never rejects. */
   readonly ready: Promise<void>;
+  /** The counts behind this limiter. @internal */
+  readonly shared: Shared;
   readonly #network: Network;
   readonly #name: string;
   readonly #windowMs: number;
@@ -70,7 +73,8 @@ export class RateLimiter implements AsyncDisposable {
   /** Use {@link rateLimiter}. */
   constructor(network: Network, options: RateLimitOptions) {
     const settings = readOptions(options);
-    const { windows, exchange, release } = share(this, network, settings);
+    this.shared = share(this, network, settings);
+    const { windows, exchange, release } = this.shared;
     this.#network = network;
     this.#name = settings.name;
     this.#windowMs = settings.windowMs;
@@ -118,10 +122,18 @@ export class RateLimiter implements AsyncDisposable {
     return { isAllowed, hits: before + cost, retryAfterMs: this.#msUntil(name, counts, most) };
   }
 
-  /** Takes back hits of this window. @returns the key's hits @throws as {@link RateLimiter.hit} */
+  /**
+   * Takes back hits of this window. If it has too few, a sliding limiter takes the rest from the previous window.
+   *
+   * @returns the key's hits
+   * @throws as {@link RateLimiter.hit}
+   */
   refund(key: string | number, cost: number = 1): number {
     const [name, { counts }] = [nameOfKey(key), this.#windows.current()];
-    counts.refund(name, this.#exchange.sender.process, checkCost(cost));
+    const { process } = this.#exchange.sender;
+    const rest = checkCost(cost) - counts.total(name);
+    counts.refund(name, process, cost);
+    if (this.#isSliding && rest > 0) this.#windows.previous?.counts.refund(name, process, rest);
     this.#exchange.sender.sendSoon();
     return this.#total(name, counts);
   }

@@ -1,15 +1,20 @@
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
 
 import { App, HOST, LIMIT_MS, until } from './app.ts';
 
+const ORIGINAL = new URL('originals/express-rate-limit.js', import.meta.url);
 const HOUR_MS = 3_600_000;
 const TEST_MS = 30_000;
 
 /** Runs examples/express-rate-limit on several replicas. */
 export async function expressRateLimit(t: TestContext, tarball: string): Promise<void> {
   const app = await App.install(t, 'examples/express-rate-limit', tarball);
+  await t.test('its stores answer as MemoryStore does', async () => {
+    await app.run([process.execPath, fileURLToPath(ORIGINAL)]);
+  });
   const start = async () => {
     const child = app.start([process.execPath, 'main.mjs'], { PORT: '0' });
     const [, port = ''] = await child.prints(/listening on port (\d+)\n/, LIMIT_MS);

@@ -100,7 +100,7 @@ test('a sliding store of express-rate-limit serves a client at the time that it 
       assert.equal(store.increment('ann').totalHits, 1);
       for (let round = 0; round < 3; round += 1) {
         const { totalHits, resetTime } = store.increment('ann');
-        assert.equal(totalHits, 2);
+        assert.equal(totalHits, isFunction ? Number.MAX_SAFE_INTEGER : 2);
         await world.sleep(resetTime.getTime() - world.date);
         assert.equal(store.increment('ann').totalHits, 1);
       }
@@ -134,6 +134,73 @@ test('taking back a refused request frees no place, and taking back a served one
       assert.equal(store.get('ann').totalHits, 0);
     });
   }
+});
+
+test('a hit that the store does not count is above any limit of the middleware', async () => {
+  for (const limit of [4, () => 4]) {
+    await simulate({ nodes: 1 }, async (world) => {
+      const store = await storeOf(world, { limit }, { limit: () => Promise.resolve(2) });
+      const next = async () => (await Promise.resolve(store.increment('ann'))).totalHits;
+      assert.deepEqual([await next(), await next(), (await next()) > 4], [1, 2, true]);
+    });
+  }
+});
+
+test('a success that overlapped a refusal is dropped on all members when its window ends', async () => {
+  await simulate({ nodes: 2 }, async (world) => {
+    const store = await storeOf(world, { limit: 1, skipSuccessfulRequests: true });
+    const other = await limiterOn(world.node('n2').db, SLIDING);
+    await world.sleep(other.remainingMs + 100);
+    store.increment('ann');
+    store.increment('ann');
+    store.decrement('ann');
+    await world.sleep(other.remainingMs - 100);
+    assert.equal(other.get('ann'), 1);
+    await world.sleep(200);
+    assert.equal(other.get('ann'), 0);
+  });
+});
+
+test('with skipFailedRequests, refusals that are taken back leave the previous window its weight', async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const store = await storeOf(world, { limit: 1, skipFailedRequests: true });
+    const limiter = await limiterOn(world.node('n1').db, SLIDING);
+    store.increment('ann');
+    for (const waitMs of [0, limiter.remainingMs + 100, 100]) {
+      await world.sleep(waitMs);
+      assert.equal(store.increment('ann').totalHits, 2);
+      store.decrement('ann');
+    }
+  });
+});
+
+test('refused hits count until their client may retry, or until any member resets the key', async () => {
+  await simulate({ nodes: 2 }, async (world) => {
+    const store = await storeOf(world, { limit: 1, skipSuccessfulRequests: true });
+    const other = await limiterOn(world.node('n2').db, SLIDING);
+    await world.sleep(other.remainingMs + 100);
+    const hits = () => [1, 2, 3].map(() => store.increment('ann').totalHits);
+    assert.deepEqual(hits(), [1, 2, 3]);
+    await world.sleep(store.increment('ann').resetTime.getTime() - world.date);
+    assert.deepEqual(hits(), [1, 2, 3]);
+    await world.sleep(100);
+    other.reset('ann');
+    await world.sleep(100);
+    assert.deepEqual(hits(), [1, 2, 3]);
+  });
+});
+
+test('a hit can be taken back after its window has ended', async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const store = await storeOf(world, { limit: 3, skipSuccessfulRequests: true });
+    const limiter = await limiterOn(world.node('n1').db, SLIDING);
+    const { resetTime } = store.increment('ann');
+    limiter.hit('bob');
+    await world.sleep(limiter.remainingMs + 100);
+    assert.ok(resetTime.getTime() > world.date, 'the middleware would not take it back');
+    store.decrement('ann');
+    assert.deepEqual([limiter.get('ann'), limiter.refund('bob')], [0, 0]);
+  });
 });
 
 test('a sliding limit serves evenly spaced requests that stay over half a hit per window below it', async () => {
