@@ -211,25 +211,38 @@ withEtcd('locks take turns, and work that blocks past its lease is told so', asy
   assert.equal(await b.withLock('migration', work), 1);
 });
 
-withEtcd('many short locks that overlap in one process all succeed at the first try', async (t) => {
-  const server = await EtcdServer.start(t);
-  const problems: string[] = [];
-  const rpc = new EtcdClient(nodeClock(), { endpoints: [server.url] });
-  const store = new Etcd({
-    ...{ rpc, clock: nodeClock(), random: nodeRandom(), today: Date.now, prefix: 'networkdb/' },
-    onProblem: (error) => problems.push(String(error)),
-  });
-  t.after(() => store.close());
-  const loops = ['a', 'b', 'c', 'd', 'e', 'shared', 'shared', 'shared'].map(async (name) => {
-    for (let round = 0; round < 40; round += 1) await store.withLock(name, () => undefined);
-  });
-  await Promise.all(loops);
-  // A busy machine can make etcd late, but does not end its connections.
-  assert.deepEqual(
-    problems.filter((text) => !/in time|timed out/.test(text)),
-    [],
-  );
-});
+withEtcd(
+  'short locks and terms that overlap in one process all succeed at the first try',
+  async (t) => {
+    const server = await EtcdServer.start(t);
+    const problems: string[] = [];
+    const rpc = new EtcdClient(nodeClock(), { endpoints: [server.url] });
+    const store = new Etcd({
+      ...{ rpc, clock: nodeClock(), random: nodeRandom(), today: Date.now, prefix: 'networkdb/' },
+      onProblem: (error) => problems.push(String(error)),
+    });
+    t.after(() => store.close());
+    // A term that ends at once cancels requests that it has only just begun.
+    const leadBriefly = async (office: string): Promise<void> => {
+      const terms = store.lead(office, { as: 'a' })[Symbol.asyncIterator]();
+      await terms.next();
+      await terms.return?.();
+    };
+    const end = performance.now() + 3_000;
+    do {
+      const calls = Array.from({ length: 8 }, (_, at) => [
+        store.withLock(`lock-${at}`, () => undefined),
+        leadBriefly(`office-${at}`),
+      ]);
+      await Promise.all(calls.flat());
+    } while (performance.now() < end);
+    // A busy machine can make etcd late, but does not end its connections.
+    assert.deepEqual(
+      problems.filter((text) => !/in time|timed out/.test(text)),
+      [],
+    );
+  },
+);
 
 withEtcd('every lock whose key is deleted during the work is reported as lost', async (t) => {
   const server = await EtcdServer.start(t);
