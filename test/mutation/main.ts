@@ -106,8 +106,9 @@ async function tryAll(): Promise<void> {
 
 /** Returns each rule with the tests that reach it and pass with it. */
 async function survey(benches: readonly Bench[]): Promise<Suspect[]> {
-  // The tests in these folders run no source.
-  const files = testFiles(values.tests).filter((file) => !/^(repo|runner|mutation)\b/.test(file));
+  // These tests run no source, or they take out rules themselves.
+  const unfit = /^(repo|runner|mutation)\b|missing-rules/;
+  const files = testFiles(values.tests).filter((file) => !unfit.test(file));
   console.log(`Finding out which tests in ${files.length} files reach ${mutants.length} rules...`);
   const suspects = mutants.map(({ path }, number): Suspect => ({
     number,
