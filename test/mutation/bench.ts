@@ -70,7 +70,7 @@ export class Bench {
 
   /** Runs a test with one rule off. One that takes far longer than it did with the rule fails. @returns its failure */
   async run({ file, test, ms, steps }: Witness, rule: number): Promise<string | null> {
-    const order = { file, test, rule, maxSteps: 100 * steps + 1_000_000 };
+    const order = { file, test, rule, maxSteps: 20 * steps + 200_000 };
     return (await this.#play(order, 20_000 + 10 * ms, {})).failure;
   }
 

@@ -77,7 +77,8 @@ async function tryAll(): Promise<void> {
 
   const noticers = new Map([...texts.keys()].map((path): [string, Witness[]] => [path, []]));
   await share(benches, await survey(benches), async (bench, suspect) => {
-    const { number, path, witnesses } = suspect;
+    const { number, path } = suspect;
+    const witnesses = suspect.witnesses.length > 0 ? suspect.witnesses : suspect.atLoad;
     const known = noticers.get(path) ?? [];
     const { noticedBy, passed } = await tryWithout(
       bench,
@@ -114,18 +115,15 @@ async function survey(benches: readonly Bench[]): Promise<Suspect[]> {
     number,
     path,
     witnesses: [],
-    isReachedAtLoad: false,
+    atLoad: [],
   }));
   await share(benches, files, async (bench, file) => {
     const { atLoad, passed, failures } = await bench.survey(file);
     for (const failure of failures) console.log(`not used, because it fails anyway: ${failure}`);
-    for (const number of atLoad) {
-      const suspect = suspects[number];
-      if (suspect !== undefined) suspect.isReachedAtLoad = true;
+    for (const { witness, rules } of passed) {
+      for (const number of atLoad) suspects[number]?.atLoad.push(witness);
+      for (const number of rules) suspects[number]?.witnesses.push(witness);
     }
-    for (const { witness, rules } of passed)
-      for (const number of new Set([...atLoad, ...rules]))
-        suspects[number]?.witnesses.push(witness);
   });
   return suspects;
 }

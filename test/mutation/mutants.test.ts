@@ -73,7 +73,7 @@ test('a test that also fails with the rule, or only in a used process, has notic
       number: 7,
       path: 'src/a.ts',
       witnesses: [witness('a', 'a.test.js', 1)],
-      isReachedAtLoad: false,
+      atLoad: [],
     };
     return (await tryWithout(bench, suspect, [], Infinity)).noticedBy !== null;
   };

@@ -35,7 +35,7 @@ let fail: (error: unknown) => void = () => undefined;
 
 async function play({ file, test, rule, maxSteps }: Order): Promise<Played> {
   setSwitches(rule, maxSteps);
-  const resources = process.getActiveResourcesInfo().length;
+  const resources = await countResources();
   let startedAt = performance.now();
   const work = async (): Promise<void> => {
     const tests = files.get(file) ?? (await testsOf(new URL(`../${file}`, import.meta.url).href));
@@ -53,7 +53,7 @@ async function play({ file, test, rule, maxSteps }: Order): Promise<Played> {
     work().then(() => resolve(null), fail);
   });
   process.channel?.ref();
-  const hasLeftovers = failure !== null && process.getActiveResourcesInfo().length > resources;
+  const hasLeftovers = failure !== null && (await countResources()) > resources;
   return {
     names: files.get(file)?.map(({ name }) => name) ?? [],
     failure,
@@ -61,6 +61,12 @@ async function play({ file, test, rule, maxSteps }: Order): Promise<Played> {
     steps: stepsTaken(),
     isSpent: hasLeftovers || process.memoryUsage().heapUsed > MAX_HEAP_BYTES,
   };
+}
+
+/** Counts the open sockets and timers, always at the same point of a turn. */
+async function countResources(): Promise<number> {
+  await new Promise(setImmediate);
+  return process.getActiveResourcesInfo().length;
 }
 
 process.on('uncaughtException', (error) => fail(error));

@@ -9,8 +9,8 @@ export interface Suspect {
   /** Its source file. */
   readonly path: string;
   readonly witnesses: Witness[];
-  /** Whether it is reached while modules load. Only a new process can then do without it. */
-  isReachedAtLoad: boolean;
+  /** The tests whose files reach it while they load. They need a new process, so they run only if no other reaches it. */
+  readonly atLoad: Witness[];
 }
 
 /** What became of a mutant. */
@@ -56,19 +56,23 @@ export async function tryWithout(
   noticed: readonly Witness[],
   limitMs: number,
 ): Promise<Result> {
-  if (suspect.isReachedAtLoad) bench.reset();
-  const endsAt = performance.now() + limitMs;
   let passed = 0;
-  try {
-    for (const witness of likeliestFirst(suspect, noticed)) {
+  const firstToNotice = async (witnesses: Witness[]): Promise<Witness | null> => {
+    const endsAt = performance.now() + limitMs;
+    for (const witness of likeliestFirst({ path: suspect.path, witnesses }, noticed)) {
       if (performance.now() > endsAt) break;
-      if (await notices(bench, witness, suspect.number)) return { noticedBy: witness, passed };
+      if (await notices(bench, witness, suspect.number)) return witness;
       passed += 1;
     }
-    return { noticedBy: null, passed };
-  } finally {
-    if (suspect.isReachedAtLoad) bench.reset();
+    return null;
+  };
+  let noticedBy = await firstToNotice(suspect.witnesses);
+  if (suspect.witnesses.length === 0 && suspect.atLoad.length > 0) {
+    bench.reset();
+    noticedBy = await firstToNotice(suspect.atLoad);
+    bench.reset();
   }
+  return { noticedBy, passed };
 }
 
 /** A test notices a rule if it fails without it, and passes with it. */
