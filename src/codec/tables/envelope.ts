@@ -46,6 +46,8 @@ const DATA_TAG = 0x12;
 const PART_TAG = 0x0a;
 
 const MAX_SHARED_BYTES = 2_048;
+/** The most that an envelope adds to its body: two tags, a type and a length. */
+const MAX_HEADER_BYTES = 12;
 
 /** Size of a number field. */
 export function numberBytes(value: number): number {
@@ -80,7 +82,7 @@ const sharedWriter = new ByteWriter();
 
 /** Starts a message. A large one gets its own array, which the shared writer would keep alive. */
 export function beginGossip(type: number, bodyBytes: number): ByteWriter {
-  const size = gossipBytes(type, bodyBytes);
+  const size = MAX_HEADER_BYTES + bodyBytes;
   const out = size > MAX_SHARED_BYTES ? new ByteWriter(NO_BYTES) : sharedWriter.begin();
   out.reserve(size);
   return writeGossipHeader(out, type, bodyBytes);
