@@ -165,7 +165,10 @@ export class Inbound {
 
   /** Like `#read`, for the body of a compound. @param depth - the number of compounds around this one */
   *#readParts(data: Uint8Array, source: Source, depth: number): Generator<number, void> {
-    if (depth === MAX_GOSSIP_NESTING) return this.#parts.state.drop('depth');
+    if (depth === MAX_GOSSIP_NESTING) {
+      this.#parts.state.drop('depth');
+      return;
+    }
     try {
       const part = new CompoundReader(data);
       while (part.next()) {
