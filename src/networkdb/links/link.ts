@@ -45,6 +45,8 @@ export interface LinkOwner {
   readonly uplink: Uplink;
   /** Schedules a call of `link.flush()`. `FlushTimer` decides when. */
   flushSoon(link: Link): void;
+  /** Calls `link.flush()` again when other links next write, if the window has room by then. */
+  flushWithRoom(link: Link): void;
   mayDial(): boolean;
   /** Whether links have lately waited long for bytes that did arrive. */
   isUplinkSlow(): boolean;
@@ -155,16 +157,21 @@ export class Link {
         break;
       }
       const record = outgoing.nextRecord(this.#owner.writer);
-      if (record === null) break;
+      if (record === null) {
+        if (outgoing.hasSendable) this.#owner.flushWithRoom(this);
+        break;
+      }
       sentBytes += record.length;
       connections.write(record);
       this.#hasUnasked = true;
     }
-    if (this.#hasUnasked && (isAsking || outgoing.needsAcknowledgement)) {
+    if (this.#hasUnasked && connections.isOpen && (isAsking || outgoing.needsAcknowledgement)) {
       this.#hasUnasked = false;
-      this.#isStatusDue = this.#wantsStatus = true;
-    }
-    if (this.#isStatusDue) this.#sendStatus();
+      this.#wantsStatus = true;
+      // Ask even if the frames have filled the connection. Otherwise the acknowledgement that opens the window would
+      // also wait for the connection to drain.
+      this.#writeStatus();
+    } else if (this.#isStatusDue) this.#sendStatus();
     if (!this.#hasWork) for (const waiter of this.#drainers) waiter.resolve();
   }
 
@@ -286,12 +293,19 @@ export class Link {
 
   #sendStatus(): void {
     const { connections } = this;
-    const incoming = this.#incoming;
+    if (connections.isWritable) return this.#writeStatus();
     this.#statusTimer?.cancel();
     this.#statusTimer = null;
     // Waiting for the connection to drain bounds what a member that never reads can make us queue.
-    this.#isStatusDue = connections.isOpen && !connections.isWritable;
-    if (!connections.isWritable) return;
+    this.#isStatusDue = connections.isOpen;
+  }
+
+  #writeStatus(): void {
+    const { connections } = this;
+    const incoming = this.#incoming;
+    this.#statusTimer?.cancel();
+    this.#statusTimer = null;
+    this.#isStatusDue = false;
     const { writer } = this.#owner;
     const flags = { wantsStatus: this.#wantsStatus, isReceiving: this.#isReceiving };
     connections.write(writer.status(incoming.arrived, incoming.heldLanes(), flags));

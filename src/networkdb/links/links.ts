@@ -43,6 +43,8 @@ export class Links {
   readonly #bookmarks = new Map<string, Bookmark>();
   readonly #beforeFlush = new Set<() => void>();
   readonly #toFlush = new Set<Link>();
+  /** The links that wait for room in the window, longest waiting first. */
+  readonly #waiting = new Set<Link>();
   #process: number | null = null;
   #serial = 0;
   #isRefusing = false;
@@ -61,6 +63,7 @@ export class Links {
       uplink: new Uplink(state.clock, () => state.membership.probeTimeoutMs),
       mayDial: () => !this.#isRefusing,
       flushSoon: (link) => this.#flushSoon(link),
+      flushWithRoom: (link) => this.#waiting.add(link),
       opened: (link) => this.#opened(link),
       isUplinkSlow: () => state.clock.now() - this.#wasSlowAt < SLOW_UPLINK_MS,
       recovered: ({ member }, wasSlow) => {
@@ -69,7 +72,9 @@ export class Links {
       },
       dialFailed: (link) => this.#dialFailed(link),
       renewed: ({ member }, lost, isRestart) => this.#reset(member, lost, 'gone', isRestart),
-      ended: ({ member }, lost, reason, mark) => {
+      ended: (link, lost, reason, mark) => {
+        const { member } = link;
+        this.#waiting.delete(link);
         this.#links.delete(member);
         if (reason === null) return;
         if (mark !== null && this.#mayReturn(member)) this.#bookmarks.set(member, mark);
@@ -329,13 +334,24 @@ export class Links {
 
   /** Runs the waiting tasks and lets the links write, including tasks and links that are added meanwhile. */
   #flush(): void {
-    while (this.#beforeFlush.size + this.#toFlush.size > 0 && !this.#state.life.isClosed) {
-      if (this.#state.life.death !== null) return;
+    const { life } = this.#state;
+    while (!life.isClosed && life.death === null) {
       this.#runTasks();
+      this.#flushWaiting();
       for (const link of this.#toFlush) {
         this.#toFlush.delete(link);
         link.flush();
       }
+      if (this.#beforeFlush.size === 0) return;
+    }
+  }
+
+  /** Gives the room in the window to the links that wait for it. A link that fills it goes to the end of the line. */
+  #flushWaiting(): void {
+    for (const link of this.#waiting) {
+      if (!this.#owner.uplink.hasRoom) return;
+      this.#waiting.delete(link);
+      link.flush();
     }
   }
 

@@ -44,6 +44,11 @@ export class Outgoing {
     return 2 * this.#writtenBytes >= OWN_BYTES && this.#uplink.isHalfFull;
   }
 
+  /** Whether frames or lanes wait for their turn. After `nextRecord` has returned null, they wait for the window. */
+  get hasSendable(): boolean {
+    return this.#line.length > 0 || this.#writtenCount < this.#frames.length;
+  }
+
   get hasUnacknowledged(): boolean {
     return this.#frames.length > 0;
   }
@@ -173,12 +178,9 @@ export class Outgoing {
   }
 
   #leaveWindow(written: readonly Frame[]): void {
-    const last = written.at(-1);
-    if (last === undefined) return;
-    const sizeBytes = written.reduce((sum, frame) => sum + frame.sizeBytes, 0);
+    if (written.length === 0) return;
     this.#writtenCount -= written.length;
-    this.#writtenBytes -= sizeBytes;
-    this.#uplink.acknowledged(sizeBytes, last.position);
+    this.#writtenBytes -= this.#uplink.acknowledged(written);
   }
 
   #laneOf(id: LaneId): Lane {

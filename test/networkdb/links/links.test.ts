@@ -130,7 +130,7 @@ test('a source is asked only as far as its lane has credit', async () => {
     acknowledged: () => (acknowledged += 1),
   });
   await wires.run(2_000);
-  assert.deepEqual([b.received.length, acknowledged, mostAhead], [100, 100, 18]);
+  assert.deepEqual([b.received.length, acknowledged, mostAhead], [100, 100, 17]);
 });
 
 test('a member that cannot be dialled is unusable at once and given up after 10 s', async () => {

@@ -2,7 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { Uplink } from '../../../src/networkdb/links/uplink.ts';
 import type { World } from '../../../src/simulator/index.ts';
+import { VirtualClock } from '../../../src/simulator/index.ts';
+import { atMost, timeUntil } from '../../support/costs.ts';
 import type { Member } from '../replication/outboxes/members.ts';
 import { withMembers } from '../replication/outboxes/members.ts';
 
@@ -62,16 +65,31 @@ test('members that have stopped reading do not hold the window against the other
   });
 });
 
-test('on a fast path the window grows with each round trip', async () => {
-  await withMembers(8, async (world, [sender, ...others]) => {
-    const watches = others.map(({ network }) => network.channel('files').watch());
-    await chat(world, sender, 1);
-    world.setLinks({ latencyMs: 25 });
-    await sender.network.channel('files').publish(new Uint8Array(500_000));
-    // A window that did not grow would need over 20 round trips.
-    await world.sleep(10 * 50);
-    assert.ok(watches.every(({ bufferedCount }) => bufferedCount === 1));
+for (const { receivers, sizeBytes, roundTrips } of [
+  { receivers: 7, sizeBytes: 50_000, roundTrips: 2 },
+  { receivers: 4, sizeBytes: 200_000, roundTrips: 3 },
+]) {
+  test(`after a pause, a fast path carries ${sizeBytes} B to ${receivers} members in ${roundTrips} round trips`, async () => {
+    await withMembers(receivers + 1, async (world, [sender, ...others]) => {
+      const watches = others.map(({ network }) => network.channel('files').watch());
+      await chat(world, sender, 1);
+      world.setLinks({ latencyMs: 50 });
+      world.network.setBandwidth(sender.node.host, 1_250_000_000);
+      await sender.network.channel('files').publish(new Uint8Array(sizeBytes));
+      const hasArrived = (): boolean => watches.every(({ bufferedCount }) => bufferedCount === 1);
+      atMost(await timeUntil(world, hasArrived, 1_000), roundTrips * 100, 'ms');
+    });
   });
+}
+
+test('a shaper that lets the first bytes through at full speed does not open the window wide', () => {
+  const clock = new VirtualClock();
+  const uplink = new Uplink(clock, () => 500);
+  const sizeBytes = 64_000;
+  const position = uplink.wrote(sizeBytes);
+  clock.runFor(1);
+  uplink.acknowledged([{ position, sizeBytes }]);
+  atMost(uplink.roomFor(0), 10 * sizeBytes, 'bytes of room');
 });
 
 test('a member that answers no probe lives while its link carries bytes, and no longer', async () => {
@@ -89,5 +107,41 @@ test('a member that answers no probe lives while its link carries bytes, and no 
     assert.equal(counters['probes.failed'], undefined);
     await world.sleep(30_000);
     assert.deepEqual(failed, ['n1', 'n1']);
+  });
+});
+
+test('a link proves life to the member that dialled it too, also in a roll call', async () => {
+  await withMembers(3, async (world, [listener, talker, crashing]) => {
+    const { host } = talker.node;
+    const counts = (): boolean => listener.network.membersFor('key', { majorityOf: 3 }).length > 0;
+    assert.ok(counts());
+    await chat(world, listener, 1);
+    world.network.dropPacket = (from, to) => from.host === host || to.host === host;
+    world.network.dropDial = (from, to) => from === host || to.host === host;
+    const before = listener.node.db.stats().membership.counters['rollCalls'] ?? 0;
+    crashing.node.crash();
+    talker.node.every(200, () => void talker.network.channel('chat').publish(Uint8Array.of(1)));
+    for (let second = 1; second <= 8; second += 1) {
+      await world.sleep(1_000);
+      assert.ok(counts(), `no majority after ${second} s`);
+    }
+    assert.ok((listener.node.db.stats().membership.counters['rollCalls'] ?? 0) > before);
+  });
+});
+
+test('a member that hears a link does not believe one that hears nothing', async () => {
+  await withMembers(3, async (world, [talker, listener, accuser]) => {
+    const { host } = talker.node;
+    const channel = talker.network.channel('chat');
+    talker.node.every(500, () => {
+      channel.send(listener.node.name, Uint8Array.of(1)).catch(() => undefined);
+    });
+    await world.sleep(1_000);
+    const [failedHere, failedThere] = [failuresAmong([listener]), failuresAmong([accuser])];
+    world.network.dropPacket = (from, to) => from.host === host || to.host === host;
+    world.network.dropDial = (from, to) => from === host || to.host === host;
+    await world.sleep(20_000);
+    assert.ok(failedThere.includes(talker.node.name));
+    assert.deepEqual(failedHere, []);
   });
 });
