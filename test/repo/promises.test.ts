@@ -4,11 +4,14 @@ import { test } from 'node:test';
 import { readFiles } from '../support/repo/source-files.ts';
 
 /*
- * Each documented guarantee cites the tests that show it, as `<abbr title="name">file</abbr>`. They must exist.
+ * Each documented guarantee or saving cites the tests that show it, as `<abbr title="name">file</abbr>`. They must exist.
  * These are not links, because the package ships the pages without the tests.
  */
 
-const docs = readFiles(['docs/guarantees.md', 'SECURITY.md'], ['.md']);
+const docs = readFiles(
+  ['docs/guarantees.md', 'docs/internals/algorithms.md', 'SECURITY.md'],
+  ['.md'],
+);
 const tests = readFiles(['test'], ['.test.ts']);
 
 interface Promised {
@@ -36,7 +39,7 @@ function hasTest(source: string, name: string): boolean {
 }
 
 test('every promise and every claim names tests that exist', () => {
-  assert.equal(docs.length, 2);
+  assert.equal(docs.length, 3);
   for (const doc of docs) {
     const promises = promisesOf(doc.text);
     assert.ok(promises.length > 0);

@@ -307,7 +307,13 @@ export class Router {
   // What the roads hand back
 
   /**
-   * Chooses another way for a gossip list that has grown too long for packets.
+   * Chooses another way for a gossip list that has grown too long for packets. The first two rules serve members of
+   * this release, and only the relay along the circle is for earlier ones:
+   *
+   * - A burst of our own writes is in packets when some member's link does not work. It takes the links that do, and
+   *   streams or detours to that member.
+   * - A large batch that came in a sync or stream is dropped from the list. The other members get those writes from
+   *   its sender or by comparison, and gossip would bring each of them several copies.
    *
    * @returns the function to call with each write that is taken off the list, or null if the writes stay in packets
    */
@@ -315,8 +321,6 @@ export class Router {
     const isOwn = list === 'own' || list === 'direct';
     if (this.#state.options.route === 'gossip') return null;
     if (isOwn && circle.allHaveLinks) return (write) => this.#byLinks(write, circle);
-    // Do not relay a large batch that came in a sync or stream: the other members get those writes from its sender,
-    // or by comparison.
     if (circle.allForward) return list === 'streamed' ? () => undefined : null;
     if (this.#relaysOf(circle).length === 0) return null;
     return (write) => void this.#alongCircle(write, circle);

@@ -1,31 +1,14 @@
 // What idling and occasional writes cost, in counts. On a real host each timer and each packet wakes a process.
 import assert from 'node:assert/strict';
-import type { TestContext } from 'node:test';
 import { test } from 'node:test';
 
 import { writeUnderLoss } from '../../../../benchmarks/situations/loss.bench.ts';
 import type { World } from '../../../../src/simulator/index.ts';
-import { ClockView } from '../../../../src/simulator/time/clock-view.ts';
+import { simulate } from '../../../../src/simulator/index.ts';
+import { atMost, costOf, timeUntil } from '../../../support/costs.ts';
 import { slow } from '../../../support/slow.ts';
 import type { Member } from '../outboxes/members.ts';
-import { counted, withMembers } from '../outboxes/members.ts';
-
-/** What all members do during some work. `turns` are the waits for the end of a turn. */
-async function costOf(
-  { mock }: TestContext,
-  world: World,
-  work: () => Promise<void>,
-): Promise<{ timers: number; turns: number; packets: number }> {
-  const timers = mock.method(ClockView.prototype, 'fire');
-  const turns = mock.method(ClockView.prototype, 'fireDeferred');
-  const sent = (): number => world.network.counters()['packets.sent'] ?? 0;
-  const before = sent();
-  await work();
-  const packets = sent() - before;
-  const cost = { timers: timers.mock.callCount(), turns: turns.mock.callCount(), packets };
-  mock.restoreAll();
-  return cost;
-}
+import { counted, memberOf, withMembers } from '../outboxes/members.ts';
 
 async function write(world: World, { table }: Member, count: number, gapMs: number): Promise<void> {
   for (let at = 0; at < count; at += 1) {
@@ -34,10 +17,10 @@ async function write(world: World, { table }: Member, count: number, gapMs: numb
   }
 }
 
-test('an idle member wakes for little but its probes', async (t) => {
+test('an idle member wakes for little but its probes', async () => {
   await withMembers(5, async (world) => {
     await world.sleep(10_000);
-    const { timers, packets } = await costOf(t, world, () => world.sleep(20_000));
+    const { timers, packets } = await costOf(world, () => world.sleep(20_000));
     assert.equal(packets / 5 / 20, 2);
     assert.ok(timers / 5 / 20 < 1.5, `${timers} timers`);
   });
@@ -47,13 +30,14 @@ for (const { gapMs, acks } of [
   { gapMs: 100, acks: 2 },
   { gapMs: 500, acks: 4 },
 ]) {
-  test(`a write every ${gapMs} ms fires no timer, and costs five members ${4 + acks} packets`, async (t) => {
+  test(`a write every ${gapMs} ms fires no timer, and costs five members ${4 + acks} packets`, async () => {
     await withMembers(5, async (world, [writer]) => {
       await world.sleep(10_000);
       const count = 20_000 / gapMs;
-      const idle = await costOf(t, world, () => world.sleep(20_000));
-      const busy = await costOf(t, world, () => write(world, writer, count, gapMs));
-      const per = (what: keyof typeof idle): number => (busy[what] - idle[what]) / count;
+      const idle = await costOf(world, () => world.sleep(20_000));
+      const busy = await costOf(world, () => write(world, writer, count, gapMs));
+      const per = (what: 'packets' | 'timers' | 'turns'): number =>
+        (busy[what] - idle[what]) / count;
       assert.equal(Math.round(per('packets')), 4 + acks);
       assert.ok(per('timers') < 0.4, `${per('timers')} timers`);
       assert.ok(per('turns') < 1.7, `${per('turns')} turns`);
@@ -83,6 +67,7 @@ test('writes take detours at once for as long as a path is broken, and no longer
       assert.equal(b.table.size, size);
       await world.sleep(6_000);
     }
+    assert.equal(counted([a], 'tables.sent.overLinks'), 0);
     world.heal();
     await write(world, a, 1, 500);
     const before = counted([a], 'tables.sent.packets');
@@ -121,6 +106,25 @@ test('one path that loses much gets detours, although the others lose nothing', 
   });
 });
 
+test('sustained writes leave packets for links, which wake members less often', async () => {
+  await withMembers(2, async (world, [a, b]) => {
+    const cost = await costOf(world, () => write(world, a, 200, 2));
+    const wakeUps = cost.packets + cost.writesOf(a.node) + cost.writesOf(b.node);
+    atMost(wakeUps, 80, 'packets and writes to a connection');
+  });
+});
+
+test('members that join in quick succession are announced together', async () => {
+  await simulate({ seed: 1, nodes: 1 }, async (world) => {
+    const joiners = await world.spawnMany(12, { join: false });
+    const { packets } = await costOf(world, async () => {
+      for (const { db } of joiners) await db.join([world.node('n1').host]);
+      await world.sleep(100);
+    });
+    atMost(packets, 280, 'packets');
+  });
+});
+
 test('large writes are not held back to be collected', async () => {
   await withMembers(3, async (world, [a, b]) => {
     a.table.set('first', 'x'.repeat(20_000));
@@ -129,6 +133,40 @@ test('large writes are not held back to be collected', async () => {
       a.table.set(`key-${at}`, 'x'.repeat(20_000));
       await world.sleep(4);
       assert.ok(b.table.has(`key-${at}`), `write ${at}`);
+    }
+  });
+});
+
+test('an idle member does not measure its paths every minute', async () => {
+  await withMembers(2, async (world) => {
+    await world.sleep(10_000);
+    let paddedCount = 0;
+    world.network.dropPacket = (_from, _to, bytes) => {
+      if (bytes.length > 1_000) paddedCount += 1;
+      return false;
+    };
+    await world.sleep(200_000);
+    atMost(paddedCount, 2, 'padded packets');
+  });
+});
+
+slow('among zones, a gossiped write crosses one slow path on its way to each member', async () => {
+  await simulate({ seed: 1, nodes: 0 }, async (world) => {
+    const zoneOf = (at: number): string => `z${at % 6}`;
+    for (let at = 0; at < 18; at += 1)
+      await world.spawn({ config: { tags: { zone: zoneOf(at) } } });
+    const members = await Promise.all(world.nodes.map(memberOf));
+    for (const [from, a] of world.nodes.entries()) {
+      for (const [to, b] of world.nodes.entries()) {
+        if (zoneOf(from) !== zoneOf(to)) world.network.setLink(a.host, b.host, { latencyMs: 40 });
+      }
+    }
+    await world.sleep(3_000);
+    for (const { table } of members.slice(0, 3)) {
+      const key = `key-${world.now}`;
+      table.set(key, 'x');
+      const hasArrived = (): boolean => members.every((member) => member.table.has(key));
+      atMost(await timeUntil(world, hasArrived, 400), 75, 'ms');
     }
   });
 });
