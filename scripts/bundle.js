@@ -19,7 +19,8 @@ const input = Object.fromEntries(
 
 /**
  * Node scans a CommonJS file for its exports before an ES module can import it, which for these two costs a quarter of
- * the whole import. They stay in package.json, so that audits see them. All other packages stay outside.
+ * the whole import. They stay in package.json, so that audits see them. All other packages stay outside, above all
+ * protobufjs: it parses what peers send, so users must be able to update it without a release of this package.
  */
 const INLINED = ['ipaddr.js', 'tweetnacl'];
 
@@ -57,27 +58,66 @@ const bundle = await rollup({
       load: (id) => (INLINED.includes(id) ? asModule(id) : null),
     },
     { name: 'source-maps', load: withSourceMap },
-    {
-      name: 'without-comments',
-      renderChunk: async (code, { name }) => {
-        // Browsers download the agent, which must stay under 3 KB compressed. The rest keeps its names for stack traces.
-        const minify = name === 'agent/index' ? { minify: true } : { minifyWhitespace: true };
-        const options = { target: 'es2023', lineLimit: 160, sourcemap: 'external', ...minify };
-        const squeezed = await transform(code, options);
-        return { code: squeezed.code, map: squeezed.map };
-      },
-    },
   ],
   onwarn({ message }) {
     throw new Error(message);
   },
 });
+const withoutComments = {
+  name: 'without-comments',
+  renderChunk: async (code, { name }) => {
+    // Browsers download the agent, which must stay under 3 KB compressed. The rest keeps its names for stack traces.
+    const minify = name === 'agent/index' ? { minify: true } : { minifyWhitespace: true };
+    const options = { target: 'es2023', lineLimit: 160, sourcemap: 'external', ...minify };
+    const squeezed = await transform(code, options);
+    return { code: squeezed.code, map: squeezed.map };
+  },
+};
+
+/** These entry points load whole layers of the library. All others are add-ons, which need only a little of it. */
+const LARGE = ['codec/public', 'memberlist/public', 'index', 'simulator/index', 'cli/networkdb'];
+
+/**
+ * The files that the main entry loads, lowest first. A module goes into the first file whose entry points need it, so
+ * the files form no cycle, and an add-on loads only the first.
+ */
+const LAYERS = {
+  common: Object.keys(input).filter((entry) => !LARGE.includes(entry)),
+  codec: ['codec/public'],
+  memberlist: ['memberlist/public'],
+  networkdb: ['index'],
+};
+
+/**
+ * Left to itself, Rollup makes a file for each combination of entry points that share a module, and the main entry
+ * would load over thirty. That first result only tells which modules each entry point needs.
+ *
+ * @returns a function that names the file of a module, or leaves the choice to Rollup
+ */
+async function layered() {
+  const { output } = await bundle.generate({});
+  const chunks = new Map(output.map((chunk) => [chunk.fileName, chunk]));
+  const modulesOf = (entries) => {
+    const files = new Set(entries.map((entry) => `${entry}.js`));
+    for (const file of files) for (const next of chunks.get(file)?.imports ?? []) files.add(next);
+    return new Set([...files].flatMap((file) => chunks.get(file)?.moduleIds ?? []));
+  };
+  const ofMain = modulesOf(['index']);
+  const layers = Object.entries(LAYERS).map(([name, entries]) => [name, modulesOf(entries)]);
+  return (id) => (ofMain.has(id) ? layers.find(([, modules]) => modules.has(id))[0] : undefined);
+}
+
 for (const path of readdirSync('dist', { recursive: true })) {
   if (/\.js(\.map)?$/.test(path)) rmSync(join('dist', path));
 }
 await bundle.write({
   dir: 'dist',
   chunkFileNames: 'chunks/[name].js',
+  manualChunks: await layered(),
+  onlyExplicitManualChunks: true,
+  // Node resolves every import statement anew, so a file names only the files that it uses itself.
+  hoistTransitiveImports: false,
+  plugins: [withoutComments],
   sourcemap: true,
   minifyInternalExports: false,
   generatedCode: 'es2015',
