@@ -246,7 +246,10 @@ export class NetworkStanding {
     const { membership, nodes, options } = this.#parts.state;
     if (options.silentSeeds !== 'wait') return null;
     const readyHosts = this.#readyOthers().flatMap((name) => nodes.get(name)?.address.host ?? []);
-    const silence = outnumberingSilence(membership.bearings?.seedDoubts() ?? [], readyHosts);
+    // The other ports of this host may not have answered yet, but no partition lies between them and this node.
+    const ownHost = membership.bearings?.ownAddress().host;
+    const doubts = membership.bearings?.seedDoubts().filter((it) => it.silentHost !== ownHost);
+    const silence = outnumberingSilence(doubts ?? [], readyHosts);
     return silence && { cause: 'seeds', ...silence };
   }
 

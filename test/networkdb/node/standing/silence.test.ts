@@ -155,6 +155,18 @@ test('with wait, a dead host beside a ready member delays nothing', async () => 
   });
 });
 
+test('with wait, a member does not count its own host among the silent seeds', async () => {
+  await simulate({ seed: 1 }, async (world) => {
+    await startReplica(world, 1, []);
+    world.names.set('members', [1, 2, 3].map(hostOf));
+    world.network.cut(hostOf(2), hostOf(3));
+    const frozen = await world.spawn({ host: hostOf(2), join: false, config: { bindPort: 8000 } });
+    frozen.pause(60_000);
+    const { network } = await startReplica(world, 2, ['members', `${hostOf(2)}:8000`], WAITING);
+    await network.ready({ timeoutMs: 1_000 });
+  });
+});
+
 for (const [end, afterMs] of [
   ['the partition heals', 0],
   ['they are no longer listed', 30_000],
