@@ -18,10 +18,8 @@ Each further event takes about five times as long.
     const depth = numberOf(values, 'depth', 4, { min: 0, max: 12 });
     let hasFailed = false;
     for (const way of WAYS) {
-      const { unfinished, failures, states } = searchKeyOrders({ way, members, depth });
-      process.stdout.write(
-        `${way}: ${states} states, ${unfinished} that the check after step 3 rejects, ${failures.length} failed\n`,
-      );
+      const { failures, states } = searchKeyOrders({ way, members, depth });
+      process.stdout.write(`${way}: ${states} states, ${failures.length} failed\n`);
       for (const problem of new Set(failures.map((failure) => failure.problem))) {
         const { events, state } = failures.find((failure) => failure.problem === problem)!;
         const lines = [`${problem}, after: ${events.join('; ')}`, ...state.split('\n')];

@@ -11,7 +11,12 @@ import {
   primaryKey,
 } from '../../src/memberlist/key-state/member-keys.ts';
 import { holdsUpRetirement, retirementKey } from '../../src/memberlist/key-state/on-rotation.ts';
-import { otherStepSeals, requestSeals, stepSeal } from '../../src/memberlist/key-state/outgoing.ts';
+import {
+  newsSeals,
+  otherStepSeals,
+  requestSeals,
+  stepSeal,
+} from '../../src/memberlist/key-state/outgoing.ts';
 import type { Model } from './model.ts';
 import { Violation } from './model.ts';
 
@@ -49,24 +54,31 @@ export function sendStep(model: Model, route: Route, seal: RingKey): boolean {
 /** Sends the news that a member tells now and then, unless it is in a rotation. */
 export function tell(model: Model, { count, from, to }: Route): void {
   if (isUnderWay(model.keysOf(from).state)) return;
-  const seal = primaryKey(model.keysOf(from));
-  model.receive(to, model.send(from, 'tell', 0, seal, count(from)), seal, count(to));
+  for (const seal of newsSeals(model.keysOf(from)))
+    model.receive(to, model.send(from, 'tell', 0, seal, count(from)), seal, count(to));
 }
 
-/** Does what a member does when a peer refuses its stream: it asks for the current key, under each key that it has. */
+/**
+ * Does what a member does when a peer refuses its stream: it asks for the current key, under each key that it has.
+ * If the peer withholds the key to the end, the peer rotates.
+ */
 export function ask(model: Model, route: Route): void {
   const { count, from, to } = route;
   const lacking = primaryKey(model.keysOf(to));
   const isRead = includesKey(decryptingKeys(model.keysOf(to)), primaryKey(model.keysOf(from)));
   if (isRead && includesKey(operatorKeys(model.keysOf(from)), lacking))
     model.apply(from, { type: 'refused', lacking });
+  let isWithheld = false;
   for (const seal of requestSeals(model.keysOf(from), count(from) === 1)) {
     const request = model.send(from, 'ask', FIRST_REQUEST_TOKEN, seal, count(from));
-    if (model.receive(to, request, seal, count(to))?.answers !== true) continue;
+    const reaction = model.receive(to, request, seal, count(to));
+    if (reaction?.answers !== true) continue;
+    isWithheld ||= reaction.withholds === true;
     const answer = model.send(to, 'answer', FIRST_REQUEST_TOKEN, seal, count(to));
     if (route.isAnswerLost === true) continue;
     if (model.receive(from, answer, seal, count(from))?.isShared === true) return;
   }
+  if (isWithheld && !isUnderWay(model.keysOf(to).state)) model.rotate(to);
 }
 
 /**

@@ -8,9 +8,12 @@ import {
   decryptingKeys,
   includesKey,
   isRevoked,
+  isSameKey,
+  isSameList,
   namesOf,
   NO_KEYS,
   primaryKey,
+  without,
 } from '../../src/memberlist/key-state/member-keys.ts';
 import type { KeyEvent, Outcome } from '../../src/memberlist/key-state/next-keys.ts';
 import { nextKeys } from '../../src/memberlist/key-state/next-keys.ts';
@@ -58,8 +61,9 @@ export class Model {
   #members: Member[] = [];
   /** Every key that the holder of the old key could have got so far, by listening or by asking. */
   #stolen: readonly RingKey[] = [OLD];
+  /** What the thief has recorded under rotated keys that it lacks so far, as pairs of a seal and a key. */
+  #recorded: readonly (readonly [seal: RingKey, key: RingKey])[] = [];
   #rotations = 0;
-  #isTheftForgotten = false;
 
   constructor(way: Way, size: number, rules: Rules = nextKeys) {
     this.#way = way;
@@ -79,11 +83,6 @@ export class Model {
     return this.#stolen;
   }
 
-  /** Whether a restart has wiped out the knowledge that the old key could fetch a key which is still in use. */
-  get isTheftForgotten(): boolean {
-    return this.#isTheftForgotten;
-  }
-
   /** The last step that all members have taken. */
   get finishedStep(): number {
     return Math.min(...this.#members.map(({ step }) => step));
@@ -94,7 +93,8 @@ export class Model {
     const members = this.#members.map(({ file, step, text }) => {
       return `step ${step} ${text} ${file?.version === 2 ? 'saved' : ''}`;
     });
-    return `${members.sort().join('\n')}\nstolen ${named(this.#stolen).sort().join()} of ${this.#rotations}${this.#isTheftForgotten ? ' forgotten' : ''}`;
+    const recorded = this.#recorded.map((pair) => named(pair).join('>')).sort();
+    return `${members.sort().join('\n')}\nstolen ${named(this.#stolen).sort().join()} of ${this.#rotations}, recorded ${recorded.join()}`;
   }
 
   copy(): Model {
@@ -102,7 +102,7 @@ export class Model {
     copy.#members = [...this.#members];
     copy.#stolen = this.#stolen;
     copy.#rotations = this.#rotations;
-    copy.#isTheftForgotten = this.#isTheftForgotten;
+    copy.#recorded = this.#recorded;
     return copy;
   }
 
@@ -141,14 +141,7 @@ export class Model {
   restart(at: number): void {
     const { file, step } = this.#members[at]!;
     const configured = this.#way === 'file' || this.#way === 'secret' ? [] : LISTS[step]!;
-    const knows = (keys: MemberKeys): boolean => keys.exposedTo.includes(OLD.fingerprint);
-    const before = this.keysOf(at);
-    const after = this.apply(at, { type: 'start', configured, saved: file }).keys;
-    if (!knows(before) || knows(after)) return;
-    this.#isTheftForgotten ||= before.sendable.some((key) => {
-      const holders = this.#members.filter(({ keys }) => includesKey(keys.sendable, key));
-      return holders.length > 0 && !holders.some(({ keys }) => knows(keys));
-    });
+    this.apply(at, { type: 'start', configured, saved: file });
   }
 
   /** Begins a rotation to a random key. */
@@ -189,10 +182,10 @@ export class Model {
     count: number,
   ): KeyMessage {
     const { keys } = this.apply(at, { type: 'send', kind, seal }, count);
-    const message = messageOf(keys, { kind, token }, momentWith(count));
+    const message = messageOf(keys, { kind, seal, token }, momentWith(count));
     if (keysIn(message).some((key) => includesKey([OLD, NEW], key)))
       throw new Violation(`m${at} sends a key of the operator`);
-    if (includesKey(this.#stolen, seal) && this.#steal(message)) this.#letThiefAsk();
+    if (!isSameKey(seal, NEW) && this.#overhear(message, seal)) this.#letThiefAsk();
     return message;
   }
 
@@ -209,22 +202,37 @@ export class Model {
     const moment = momentWith(this.#members.length);
     const answers = this.#members.flatMap(({ keys }) => {
       if (keys.sendable.every((key) => includesKey(this.#stolen, key))) return [];
-      const isAnswered = this.#stolen.some((seal) => {
+      const seals = this.#stolen.filter((seal) => {
         const thief = { ...NO_KEYS, ring: [seal] };
-        const message = messageOf(thief, { kind: 'ask', token: FIRST_REQUEST_TOKEN }, moment);
+        const message = messageOf(thief, { kind: 'ask', seal, token: FIRST_REQUEST_TOKEN }, moment);
         const request = { type: 'message', message, seal, hasOnlyRotatedKeys: true } as const;
         return includesKey(openingKeys(keys), seal) && this.#rules(keys, request, moment).answers;
       });
-      return isAnswered ? [messageOf(keys, { kind: 'answer', token: 0 }, moment)] : [];
+      return seals.map((seal) => messageOf(keys, { kind: 'answer', seal, token: 0 }, moment));
     });
-    if (answers.filter((answer) => this.#steal(answer)).length > 0) this.#letThiefAsk();
+    if (this.#steal(answers.flatMap(keysIn))) this.#letThiefAsk();
   }
 
-  /** @returns whether the message holds a key that the thief did not have */
-  #steal(message: KeyMessage): boolean {
+  /** The thief reads a message now, or keeps it until it has the seal. @returns whether it has got a further key */
+  #overhear(message: KeyMessage, seal: RingKey): boolean {
+    if (includesKey(this.#stolen, seal)) return this.#steal(keysIn(message));
+    for (const key of without(keysIn(message), [seal, ...this.#stolen])) {
+      if (!this.#recorded.some((pair) => isSameList(pair, [seal, key])))
+        this.#recorded = [...this.#recorded, [seal, key]];
+    }
+    return false;
+  }
+
+  /** Gives the thief some keys, and all that it has recorded under them. @returns whether it lacked one */
+  #steal(keys: readonly RingKey[]): boolean {
     const { length } = this.#stolen;
-    for (const key of keysIn(message))
-      if (!includesKey(this.#stolen, key)) this.#stolen = [...this.#stolen, key];
+    for (const key of keys) {
+      if (includesKey(this.#stolen, key)) continue;
+      const opened = this.#recorded.filter(([seal]) => isSameKey(seal, key));
+      this.#stolen = [...this.#stolen, key];
+      this.#recorded = this.#recorded.filter((pair) => !includesKey(pair, key));
+      this.#steal(opened.map((pair) => pair[1]));
+    }
     return this.#stolen.length > length;
   }
 }
@@ -252,7 +260,7 @@ function describe(keys: MemberKeys): string {
   return (
     `ring=${list(keys.ring)} held=${held} sendable=${named(keys.sendable).sort().join()}` +
     ` exposed=${named(keys.exposedTo).sort().join()} revoked=${revoked.join()} listed=${list(keys.lastEdit)}` +
-    ` rotation=${rotation},${step},${list([newKey])} lineage=${keys.lineage.join()} members=${keys.members}` +
+    ` narrow=${named(keys.narrow).sort().join()} rotation=${rotation},${step},${list([newKey])} lineage=${keys.lineage.join()} members=${keys.members}` +
     flag('by-file', isByFile) +
     flag('given', isGiven) +
     flag('revoking', isRevoking) +

@@ -3,8 +3,6 @@ import {
   targetKey,
   includesKey,
   isRevoked,
-  isSendable,
-  primaryKey,
   usableKeys,
 } from '../../src/memberlist/key-state/member-keys.ts';
 import { retirementKey } from '../../src/memberlist/key-state/on-rotation.ts';
@@ -26,7 +24,7 @@ import { Model, named, Violation } from './model.ts';
  * Every other message is lost. From each state, the search then lets all messages arrive, and checks the result.
  *
  * It leaves out messages that arrive late, rollbacks, rotations to a given key, members of earlier releases, and a
- * thief that does more than listen and ask. The campaign and `test/memberlist/keys/` sample those.
+ * thief that does more than record traffic and ask. The campaign and `test/memberlist/keys/` sample those.
  */
 
 /** Parameters of a search. */
@@ -50,8 +48,6 @@ export interface Findings {
   readonly states: number;
   /** States in which all members have taken step 3, and the thief has got a rotated key. */
   readonly thefts: number;
-  /** States after step 3 in which the thief keeps a key, and which "Check each step" in `docs/keys.md` rejects. */
-  readonly unfinished: number;
   /** Those with the fewest events first. The search does not go on from a state that fails. */
   readonly failures: readonly Failure[];
 }
@@ -67,7 +63,7 @@ type Event = readonly [name: string, act: (model: Model) => unknown];
 export function searchKeyOrders({ depth, members, rules, way }: Search): Findings {
   const seen = new Set<string>();
   const failures: Failure[] = [];
-  let [unfinished, thefts] = [0, 0];
+  let thefts = 0;
 
   const visit = (from: Visit, [name, act]: Event): Visit[] => {
     const events = [...from.events, name];
@@ -81,7 +77,7 @@ export function searchKeyOrders({ depth, members, rules, way }: Search): Finding
       if (model.finishedStep === 3 && model.stolen.length > 1) thefts += 1;
       latest = model.copy();
       calm(latest);
-      if (checkAtRest(latest) === 'unfinished') unfinished += 1;
+      checkAtRest(latest);
       return [{ model, events }];
     } catch (error) {
       if (!(error instanceof Violation)) throw error;
@@ -98,11 +94,11 @@ export function searchKeyOrders({ depth, members, rules, way }: Search): Finding
     if (used < depth)
       layer = layer.flatMap((from) => eventsIn(from.model).flatMap((event) => visit(from, event)));
   }
-  return { states: seen.size, thefts, unfinished, failures };
+  return { states: seen.size, thefts, failures };
 }
 
 /** Checks invariants 3 and 4, that rotations end, and that a revocation which one member remembers holds at all. */
-function checkAtRest(model: Model): 'holds' | 'unfinished' {
+function checkAtRest(model: Model): void {
   const { finishedStep, indexes, stolen } = model;
   const isHalfDone = indexes.some((at) => model.stepOf(at) > finishedStep);
   const all = indexes.map((at) => model.keysOf(at));
@@ -117,12 +113,8 @@ function checkAtRest(model: Model): 'holds' | 'unfinished' {
     if (all.some((keys) => isRevoked(keys, key.fingerprint)))
       throw new Violation(`the revoked key ${named([key]).join()} is in use`);
   }
-  if (finishedStep < 3 || !all.flatMap(usableKeys).some((key) => includesKey(stolen, key)))
-    return 'holds';
-  // The operator's check fails here, because it demands that the members encrypt with the new key itself.
-  const isRotated = all.every((keys) => isSendable(keys, primaryKey(keys)));
-  if (model.isTheftForgotten && isRotated) return 'unfinished';
-  throw new Violation('a key of the thief is in use after step 3');
+  if (finishedStep === 3 && all.flatMap(usableKeys).some((key) => includesKey(stolen, key)))
+    throw new Violation('a key of the thief is in use after step 3');
 }
 
 function stepsIn(model: Model): Event[] {

@@ -100,11 +100,6 @@ function adviceOutsideChange(
   // The key that was fetched came from `rotateKey()` and is the only way in, so the members cannot give it up.
   if (describeRemoved(members).length > 0)
     return 'if the removed key has leaked, change the key in the three steps of docs/keys.md';
-  // A member that restarts for step 3 forgets that the old key could fetch the rotated one, and may have told nobody.
-  // So only the operator's own key in use proves that a change has worked.
-  const [own] = keys;
-  if (own !== undefined && members.some(({ status }) => status.keys[0]?.fingerprint !== own))
-    return `nothing, unless you have just taken step 3: the members should then encrypt with ${own} and not with a rotated key, so change the key once more; ${AFTER_A_LEAK}`;
   return `nothing, no change of key is under way; ${AFTER_A_LEAK}`;
 }
 

@@ -66,11 +66,11 @@ test('keys and status say what admits until the old key is worthless', async () 
   assert.doesNotMatch(await ask('status'), /keys:/);
 });
 
-test('keys does not call a change finished while a rotated key encrypts', async () => {
+test('keys advises no further change while a rotated key encrypts', async () => {
   const shop = await Shop.of(1);
   await shop.settle(shop.node(1).db.rotateKey());
   const { output } = await shop.run(['keys']);
-  assert.match(output, new RegExp(`just taken step 3: .* encrypt with ${OLD_NAME} .* once more`));
+  assert.match(output, /^next: nothing, no change of key is under way/m);
 });
 
 test('keys exits with 1 and names a member that is silent, also after it has failed', async () => {

@@ -31,6 +31,14 @@ const skipping = (type: string): Rules => {
 
 const BROKEN: readonly (readonly [Way, RegExp, Rules])[] = [
   ['environment', /key of the thief is in use/, skipping('retire')],
+  [
+    'environment',
+    /thief is in use after step 3/,
+    (keys, event, moment) => {
+      const outcome = nextKeys(keys, event, moment);
+      return { ...outcome, keys: { ...outcome.keys, narrow: [] } };
+    },
+  ],
   ['environment', /cannot talk/, skipping('answer')],
   [
     'keyring',

@@ -62,6 +62,7 @@ class Member {
       driver: { overtaken: note('adopts'), confirmed: note('confirms'), sawDriver: note('waits') },
       requests: { answered: () => true, ask: note('asks'), end: note('shares') },
       retirement: { heard: ignore },
+      renewal: { withheld: ignore },
       post: { send: note('answers') },
     };
     this.shared = shared;

@@ -1,6 +1,6 @@
 import type { RingKey } from '../../codec/index.ts';
 import { equalBytes } from '../../codec/index.ts';
-import type { KeyView, NamedKey } from './key-state.ts';
+import type { Inventory, KeyView, NamedKey } from './key-state.ts';
 import { compareRotations, isRetiring, isUnderWay } from './key-state.ts';
 import type { MemberKeys, Moment } from './member-keys.ts';
 import {
@@ -8,6 +8,7 @@ import {
   decryptingKeys,
   findKey,
   includesKey,
+  isNarrow,
   isRevoked,
   isSameKey,
   isSendable,
@@ -23,6 +24,7 @@ import {
   allowSending,
   expose,
   markAdded,
+  markNarrow,
   move,
   setRing,
   settle,
@@ -225,7 +227,12 @@ function learn(before: MemberKeys, { hasOnlyRotatedKeys, message }: PeerView): M
     [primary, other, ...admitting].some((each) => each?.bytes && equalBytes(each.bytes, key.bytes)),
   );
   if (hasOnlyRotatedKeys) keys = allowSending(keys, inMessage);
-  return inMessage.length > 0 ? expose(keys, inventory?.exposedTo ?? []) : keys;
+  return inMessage.length > 0 ? takeExposure(keys, inventory) : keys;
+}
+
+/** Takes what a peer knows about the sendable keys that its message holds. */
+export function takeExposure(keys: MemberKeys, inventory: Inventory | undefined): MemberKeys {
+  return markNarrow(expose(keys, inventory?.exposedTo ?? []), inventory?.narrow);
 }
 
 /** The age of a key belongs to the cluster, so of two members with the same primary key, the earlier start counts. */
@@ -234,9 +241,14 @@ function takeAge(keys: MemberKeys, { ageMs, primary }: KeyView, { now }: Moment)
   return { ...keys, usedSince: Math.min(keys.usedSince, now - ageMs) };
 }
 
-/** The key that a message holds, as a list of one. It is empty if we have another key with the same fingerprint. */
+/**
+ * The key that a message holds, as a list of one. It is empty if we have another key with the same fingerprint. A peer
+ * that withholds a narrow key still names it, which is enough if we have that key.
+ */
 export function sentKey(keys: MemberKeys, named: NamedKey | null): readonly RingKey[] {
-  if (named === null || named.bytes === null) return [];
+  if (named === null) return [];
+  if (named.bytes === null)
+    return keys.ring.filter((key) => key.fingerprint === named.fingerprint && isNarrow(keys, key));
   const key = { bytes: named.bytes, fingerprint: named.fingerprint };
   const held = findKey(keys, key.fingerprint) ?? key;
   return isSameKey(held, key) ? [held] : [];

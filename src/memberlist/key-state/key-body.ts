@@ -19,6 +19,7 @@ import {
  *    29  primary and other key:  2 × fingerprint(4) length key(32); length 0 for a key that is not sent
  *   103  admitting keys:         6 × length key(32)
  *   268  inventory, in place of the sixth admitting key: 8 × fingerprint(4), the operator's keys first
+ *   300  a bit for each key that is narrow: the primary key, the other key, and the five admitting ones
  *   301  revocations:           16 × fingerprint(4) count
  *   381  lineage:               16 × name(2)
  *   413  of the inventory: number of operator's keys, a bit for each key that could have fetched the sendable ones,
@@ -76,11 +77,13 @@ export function encodeKeyBody(message: KeyMessage): Uint8Array {
     const gone = inventory.exposedTo.filter((name) => !inventory.operatorKeys.includes(name));
     const names = [...own, ...gone].slice(0, INVENTORY_NAMES);
     for (const [i, name] of names.entries()) setName(INVENTORY_AT + i * 4, name);
-    const bitsOf = (some: readonly string[]): number =>
-      names.reduce((bits, name, i) => (some.includes(name) ? bits | (1 << i) : bits), 0);
     body.set(
-      [own.length, bitsOf(inventory.exposedTo), bitsOf(inventory.added)],
+      [own.length, bitsOf(names, inventory.exposedTo), bitsOf(names, inventory.added)],
       INVENTORY_SHAPE_AT,
+    );
+    body[NARROW_AT] = bitsOf(
+      [primary, other, ...admitting].map((key) => key?.fingerprint ?? ''),
+      inventory.narrow,
     );
   }
   return body;
@@ -115,8 +118,11 @@ export function decodeKeyBody(body: Uint8Array, lengths: readonly number[]): Key
   const names = places(INVENTORY_AT, 4, INVENTORY_NAMES).map((at) => nameAt(at));
   const inventory: Inventory = {
     operatorKeys: names.slice(0, Math.min(ownCount, MAX_SENT_OWN)),
-    added: names.filter((_, i) => (addedBits & (1 << i)) !== 0),
-    exposedTo: names.filter((_, i) => (exposedBits & (1 << i)) !== 0),
+    added: withBits(names, addedBits),
+    exposedTo: withBits(names, exposedBits),
+    narrow: withBits([primary, other, ...admitting], view.getUint8(NARROW_AT)).flatMap(
+      (key) => key?.fingerprint ?? [],
+    ),
   };
   return {
     ...(has(FLAG.hasInventory) && former < MAX_SENT_KEYS && { inventory }),
@@ -152,6 +158,15 @@ export function uint48(view: DataView, at: number): number {
   return view.getUint16(at) * 2 ** 32 + view.getUint32(at + 2);
 }
 
+/** A bit for each name that is among `some`, from the lowest bit up. */
+function bitsOf(names: readonly string[], some: readonly string[]): number {
+  return names.reduce((bits, name, i) => (some.includes(name) ? bits | (1 << i) : bits), 0);
+}
+
+function withBits<Item>(items: readonly Item[], bits: number): Item[] {
+  return items.filter((_, i) => (bits & (1 << i)) !== 0);
+}
+
 function places(first: number, bytes: number, count: number): number[] {
   return Array.from({ length: count }, (_, i) => first + i * bytes);
 }
@@ -166,6 +181,7 @@ const FORMER_AT = PAIR_AT + 2 * NAMED_BYTES;
 const REVOKED_AT = FORMER_AT + MAX_SENT_KEYS * KEY_BYTES;
 const LINEAGE_AT = REVOKED_AT + MAX_SENT_REVOCATIONS * 5;
 const INVENTORY_AT = REVOKED_AT - KEY_BYTES;
+const NARROW_AT = REVOKED_AT - 1;
 const INVENTORY_SHAPE_AT = LINEAGE_AT + MAX_LINEAGE * 2;
 const INVENTORY_NAMES = 8;
 /** Leaves room for two keys that the member lacks. One is enough to retire the sendable keys. */

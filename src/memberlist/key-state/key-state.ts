@@ -73,6 +73,8 @@ export interface Inventory {
   readonly added: readonly string[];
   /** The keys that could have fetched the member's sendable keys. */
   readonly exposedTo: readonly string[];
+  /** The narrow keys (`key-table.ts`) among those that the message holds. Members of 0.4 name none. */
+  readonly narrow: readonly string[];
 }
 
 /** A member's keys, as it shows them to another. */

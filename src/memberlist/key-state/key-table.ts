@@ -24,19 +24,26 @@
  *                            removing it is a rollback if it is secret: this member drops it, and nobody revokes it.
  *   revoked  no              The member remembers the key's fingerprint, refuses the key, and tells the other members.
  *
- * Own and added keys are together the *operator's keys*. Three facts about a key are independent of its role:
+ * Own and added keys are together the *operator's keys*. Four facts about a key are independent of its role:
  *
  *   keyring   The first key of the keyring encrypts, and all of its keys decrypt and admit.
  *   sendable  A random key of a rotation, and a key passed to `rotateKey()`, may be sent to other members. Every other
  *             key is *secret*.
  *   exposed   A sendable key is exposed to each secret key that could have fetched it.
+ *   narrow    A sendable key is narrow if the member that made it knew of no change of key: that member had one operator's
+ *             key, and was exposed to no other. The mark travels with the key. Any other sendable key is exposed to the
+ *             old and the new key from its start, so all of its holders know that step 3 ends it.
  *
- * Two rules reach beyond the one key that a row changes:
+ * Three rules reach beyond the one key that a row changes:
  *
  *   target key  While an operator moves a member to a new key (`targetKey()`), only the keys in the keyring admit.
  *   retirement  Once no member has a key to which the sendable keys are exposed, the members rotate back to the
  *               operator's first key, and drop or revoke all sendable keys (`retirementKey()`). So the rows `remove`
  *               and `unconfigure` can end other keys on all members, some seconds later.
+ *   withholding During a change, a member sends a narrow key only under the operator's first key, an added key, the target
+ *               key or a narrow key of the keyring (`isWithheld()`). If a process has none of those, the member rotates,
+ *               and sends it the next key, which is not narrow. Noting the exposure would not do, because a restart can
+ *               wipe out that note before any other member has heard of it. A key that is own or added is not withheld.
  *
  * `nextKeys()` in `next-keys.ts` is the only way in which a member's keys change. It is a pure function. It picks the
  * rows and the keys that an event concerns, and `move()` in `moves.ts` looks up each new role here. Only
@@ -50,8 +57,7 @@
  *      it is still the member's primary key or its target key.
  *   3. Members that follow the procedure in `docs/keys.md` can read each other once messages arrive again.
  *   4. When all members have taken step 3 and messages arrive, neither the old key nor any key that it could have
- *      fetched admits or decrypts. The members cannot ensure that if the only one that knew of an exposure has restarted
- *      without saving it. They then still encrypt with a rotated key, so the operator's check after step 3 fails.
+ *      fetched admits or decrypts.
  */
 
 /** The columns of the table. */

@@ -25,6 +25,8 @@ export interface MemberKeys {
    * because each of them was sent under an earlier one.
    */
   readonly exposedTo: readonly string[];
+  /** Fingerprints of the sendable keys that were made outside a change of key. `key-table.ts` calls them narrow. */
+  readonly narrow: readonly string[];
 
   /** The latest rotation. */
   readonly state: RotationState;
@@ -68,6 +70,7 @@ export const NO_KEYS: MemberKeys = Object.freeze({
   revocations: new Map(),
   sendable: [],
   exposedTo: [],
+  narrow: [],
   state: NO_ROTATION,
   lineage: [],
   members: 0,
@@ -141,6 +144,30 @@ export function findKey(keys: MemberKeys, fingerprint: string): RingKey | undefi
 /** Whether a key may be sent: a rotation made it, or it was passed to `rotateKey()`. A rotation by file sends no key. */
 export function isSendable(keys: MemberKeys, key: RingKey): boolean {
   return includesKey(keys.sendable, key);
+}
+
+/** Whether a key was made by a member that knew of no change of key. */
+export function isNarrow(keys: MemberKeys, key: RingKey): boolean {
+  return keys.narrow.includes(key.fingerprint) && isSendable(keys, key);
+}
+
+/** Whether the member knows of a change of key: it has several of the operator's keys, or is exposed to several. */
+export function knowsOfChange(keys: MemberKeys): boolean {
+  return operatorKeys(keys).length > 1 || keys.exposedTo.length > 1;
+}
+
+/**
+ * Whether a message under `seal` must leave out a key. During a change, a narrow key goes only under a key that step 3
+ * does not remove, or under another narrow key of the keyring. Any other rotated key may reach a thief later, who could
+ * then read the recorded message.
+ */
+export function isWithheld(keys: MemberKeys, key: RingKey, seal: RingKey): boolean {
+  if (!isNarrow(keys, key) || !knowsOfChange(keys)) return false;
+  // The operator has chosen to keep this key of `rotateKey()`, so neither step 3 nor a rotation would end it.
+  if (includesKey(operatorKeys(keys), key)) return false;
+  const staying = [operatorKeys(keys)[0], targetKey(keys), ...keysWith(keys, 'added')];
+  const narrow = keys.ring.filter((each) => isNarrow(keys, each));
+  return ![...staying, ...narrow].some((each) => isSameKey(seal, each));
 }
 
 /** Whether a key is revoked. @param theirs - a peer's revocations, which count too */

@@ -103,6 +103,12 @@ export function expose(keys: MemberKeys, fingerprints: readonly string[]): Membe
   return { ...keys, exposedTo };
 }
 
+/** Notes that the sendable keys with these fingerprints are narrow. A key stays so for as long as we have it. */
+export function markNarrow(keys: MemberKeys, fingerprints: readonly string[] = []): MemberKeys {
+  const marked = [...keys.narrow, ...fingerprints];
+  return { ...keys, narrow: namesOf(keys.sendable).filter((name) => marked.includes(name)) };
+}
+
 /** Gives up the fallback file and its spare keys, because the configured keys have proved right. */
 export function leaveFile(keys: MemberKeys): MemberKeys {
   if (keys.fallbackFile === null) return keys;
@@ -131,7 +137,7 @@ export function tidy(before: MemberKeys, changed: MemberKeys): MemberKeys {
   const usable = usableKeys({ ...changed, ring });
   const sendable = changed.sendable.filter((key) => includesKey(usable, key));
   const exposedTo = sendable.length === 0 ? [] : changed.exposedTo;
-  const keys = { ...changed, ring, sendable, exposedTo };
+  const keys = markNarrow({ ...changed, ring, sendable, exposedTo });
   if (without(changed.sendable, before.sendable).length === 0) return keys;
   return expose(keys, namesOf(without(operatorKeys(keys), sendable)));
 }

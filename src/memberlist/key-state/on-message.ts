@@ -1,5 +1,5 @@
 import type { PeerView } from './adoption.ts';
-import { adopt, merge, sentKey, unknownOf } from './adoption.ts';
+import { adopt, merge, sentKey, takeExposure, unknownOf } from './adoption.ts';
 import type { KeyMessage } from './key-state.ts';
 import {
   compareRotations,
@@ -17,12 +17,13 @@ import {
   isRevoked,
   isSameKey,
   isSendable,
+  isWithheld,
   namesOf,
   operatorKeys,
   primaryKey,
   roleOf,
 } from './member-keys.ts';
-import { addFetchedToRing, addToRing, allowSending, expose, settle } from './moves.ts';
+import { addFetchedToRing, addToRing, allowSending, settle } from './moves.ts';
 import { hurry, outbid } from './on-rotation.ts';
 import { returnToFile } from './on-start.ts';
 
@@ -49,6 +50,8 @@ export interface Reaction {
   readonly answers?: boolean;
   /** Ask the sender for its key, because its side prevails over ours. */
   readonly asks?: boolean;
+  /** The sender lacks our primary key, and our answer withholds it. Rotate, unless it gets the key under another seal. */
+  readonly withholds?: boolean;
   /** We have taken the sender's state, so we stop driving a rotation that we had taken over. */
   readonly hasAdopted?: boolean;
   /** The sender confirms that it has reached our step of the rotation. */
@@ -114,7 +117,7 @@ function decryptForPeer(before: MemberKeys, { message, seal }: Heard): Result {
   if (!isUnderTarget || !hasOnlyOurKeys || rotated === undefined) return { keys: before };
   if (isRevoked(before, rotated.fingerprint)) return { keys: before };
   const keys = allowSending(addFetchedToRing(before, rotated), [rotated]);
-  return { keys: settle(before, expose(keys, inventory.exposedTo)), isShared: true };
+  return { keys: settle(before, takeExposure(keys, inventory)), isShared: true };
 }
 
 /** A request holds no key, so it teaches us none. It can show that we are the side that must ask. */
@@ -124,6 +127,7 @@ function onRequest(keys: MemberKeys, heard: Heard, moment: Moment): Result {
     keys: showsLastStep(keys, heard) ? hurry(keys, moment) : keys,
     asks: isApart && heeds(keys, heard) && yieldsTo(keys, heard.message, moment),
     answers: true,
+    withholds: isApart && isWithheld(keys, primaryKey(keys), heard.seal),
   };
 }
 

@@ -17,12 +17,13 @@ import {
   includesKey,
   isSameKey,
   isSendable,
+  knowsOfChange,
   namesOf,
   operatorKeys,
   primaryKey,
   without,
 } from './member-keys.ts';
-import { addToRing, allowSending, move, setRing, settle } from './moves.ts';
+import { addToRing, allowSending, markNarrow, move, setRing, settle } from './moves.ts';
 
 /*
  * The steps of a rotation at the member that drives it. The other members copy each step in `adoption.ts`.
@@ -35,11 +36,12 @@ export interface NewRotation {
    *     source      key                          is sent  admits afterwards
    *     random      made for `rotateKey()`       yes      only with `isRevoking`
    *     schedule    made for `rotateEveryMs`     yes      no
+   *     request     replaces a withheld key      yes      no
    *     user        passed to `rotateKey()`      yes      yes
    *     file        put first in the key file    no       yes
    *     retirement  the operator's first key     no       yes
    */
-  readonly source: 'user' | 'file' | 'random' | 'schedule' | 'retirement';
+  readonly source: 'user' | 'file' | 'random' | 'schedule' | 'request' | 'retirement';
   /** Whether all other keys are revoked at the end. */
   readonly isRevoking: boolean;
 }
@@ -50,8 +52,8 @@ export function begin(before: MemberKeys, { isRevoking, key, source }: NewRotati
   const isGiven = isRevoking || isByFile || source === 'user';
   const rotation = Math.min(MAX_ROTATION, before.state.rotation + 1);
   let keys = move(addToRing(before, key), 'unrevoke', [key]);
-  if (!isByFile) keys = allowSending(keys, [key]);
   const newKey = key.fingerprint;
+  if (!isByFile) keys = markNarrow(allowSending(keys, [key]), knowsOfChange(keys) ? [] : [newKey]);
   keys = enter(keys, { rotation, step: 'added', newKey, isByFile, isRevoking, isGiven });
   return settle(before, { ...keys, isUrgent: false });
 }

@@ -16,6 +16,7 @@ import {
   allowSending,
   expose,
   markAdded,
+  markNarrow,
   move,
   putFirst,
   setRing,
@@ -101,7 +102,7 @@ export function loadFile(before: MemberKeys, saved: StoredKeys, moment: Moment):
   let keys = allowSending(setRing(before, ring, moment), sendable);
   keys = takeRevocations(keys, saved.revocations);
   keys = move(move(keys, 'configure', fromOperator), 'makeAdmitting', admitting);
-  keys = expose(markAdded(keys, saved.added), saved.exposedTo);
+  keys = markNarrow(expose(markAdded(keys, saved.added), saved.exposedTo), saved.narrow);
   const ageMs = usedAt === null ? 0 : Math.max(0, (moment.date ?? 0) - usedAt);
   const isUrgent = saved.isUrgent && isUnderWay(state);
   return { ...keys, state, lineage, isByHand, isUrgent, usedSince: moment.now - ageMs };

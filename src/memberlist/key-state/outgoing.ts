@@ -12,8 +12,10 @@ import {
   admittingKeys,
   targetKey,
   findKey,
+  isNarrow,
   isRevoked,
   isSendable,
+  isWithheld,
   keysWith,
   namesOf,
   operatorKeys,
@@ -28,10 +30,10 @@ import type { StoredKeys } from './stored-keys.ts';
  * What leaves a member: its messages, the keys that seal them, its report and its key file. Nothing here changes a key.
  */
 
-/** Returns a message. It names secret keys by fingerprint only. Call it only for a member that has a key. */
+/** Returns a message. It names secret and withheld keys by fingerprint only. Call it only for a member that has a key. */
 export function messageOf(
   keys: MemberKeys,
-  { kind, token }: Pick<KeyMessage, 'kind' | 'token'>,
+  { kind, seal, token }: Pick<KeyMessage, 'kind' | 'token'> & { readonly seal: RingKey },
   { now }: Moment,
 ): KeyMessage {
   const { exposedTo, lineage, members, ring, state } = keys;
@@ -39,6 +41,7 @@ export function messageOf(
   const isShown = (key: RingKey): boolean =>
     kind !== 'ask' &&
     isSendable(keys, key) &&
+    !isWithheld(keys, key, seal) &&
     !(state.isByFile && key.fingerprint === state.newKey);
   const named = (key: RingKey): NamedKey =>
     isShown(key) ? key : { fingerprint: key.fingerprint, bytes: null };
@@ -46,6 +49,7 @@ export function messageOf(
   // While we have a target key, a thief of the old key may have put its own key among the learnt ones.
   const admitting = targetKey(keys) === undefined ? admittingKeys(keys).filter(isShown) : [];
   const added = namesOf(keysWith(keys, 'added'));
+  const narrow = namesOf(keys.sendable.filter((key) => isNarrow(keys, key) && isShown(key)));
   return {
     kind,
     token,
@@ -53,7 +57,7 @@ export function messageOf(
     primary: named(primaryKey(keys)),
     other: other === undefined || !isUnderWay(state) || kind === 'ask' ? null : named(other),
     admitting: newest(admitting, MAX_SENT_KEYS - 1),
-    inventory: { operatorKeys: namesOf(operatorKeys(keys)), added, exposedTo },
+    inventory: { operatorKeys: namesOf(operatorKeys(keys)), added, exposedTo, narrow },
     revocations: new Map(newest([...keys.revocations], MAX_SENT_REVOCATIONS)),
     lineage,
     members,
@@ -98,6 +102,13 @@ export function otherStepSeals(keys: MemberKeys, used: RingKey): readonly RingKe
   return keys.state.isByFile || fromOperator.length < 2 ? [] : without(fromOperator, [used]);
 }
 
+/** The keys under which we send news: the primary one, and the operator's first if that withholds a key which admits. */
+export function newsSeals(keys: MemberKeys): readonly RingKey[] {
+  const primary = primaryKey(keys);
+  const isPartial = admittingKeys(keys).some((key) => isWithheld(keys, key, primary));
+  return isPartial ? [primary, ...operatorKeys(keys).slice(0, 1)] : [primary];
+}
+
 /** What `networkdb keys` learns about a member, by fingerprint. `queries/lines.ts` describes the fields. */
 export function reportOf(keys: MemberKeys): Record<
   'admits' | 'given' | 'added' | 'exposedTo',
@@ -137,6 +148,7 @@ export function storedOf(keys: MemberKeys, { date, now }: Moment): StoredKeys {
     own: namesOf(operatorKeys(keys)),
     added: namesOf(keysWith(keys, 'added')),
     exposedTo,
+    narrow: keys.narrow,
     configured,
     listed: keys.lastEdit.filter((name) => isRevoked(keys, name)),
   };

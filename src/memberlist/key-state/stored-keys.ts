@@ -24,6 +24,8 @@ export interface StoredKeys {
   readonly added: readonly string[];
   /** Fingerprints of the keys that could have fetched the sendable ones. */
   readonly exposedTo: readonly string[];
+  /** Fingerprints of the sendable keys that are narrow (`key-table.ts`). */
+  readonly narrow: readonly string[];
   /** Fingerprints of `encryption.keys` of the member that wrote the file. */
   readonly configured: readonly string[];
   /** The revoked keys among `MemberKeys.lastEdit`. If the operator's next list has them too, they stay revoked. */

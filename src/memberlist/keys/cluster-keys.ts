@@ -9,6 +9,7 @@ import {
   isRevoked,
   operatorKeys,
 } from '../key-state/member-keys.ts';
+import { newsSeals } from '../key-state/outgoing.ts';
 import type { Uses } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { isMember } from '../members/member.ts';
@@ -19,6 +20,7 @@ import { hearKeyMessage } from './key-listener.ts';
 import { keyLog } from './key-log.ts';
 import type { Envelope } from './key-post.ts';
 import { KeyPost } from './key-post.ts';
+import { KeyRenewal } from './key-renewal.ts';
 import { KeyRequests } from './key-requests.ts';
 import { Retirement } from './retirement.ts';
 import { randomKey } from './random-key.ts';
@@ -59,6 +61,7 @@ export class ClusterKeys {
   readonly driver: RotationDriver;
   readonly requests: KeyRequests;
   readonly retirement: Retirement;
+  readonly renewal: KeyRenewal;
   readonly post: KeyPost;
   readonly check: KeyCheck;
   readonly #context: Context;
@@ -102,6 +105,7 @@ export class ClusterKeys {
     this.driver = new RotationDriver(context, this.shared, this.post);
     this.requests = new KeyRequests(context, this.shared, this.post);
     this.retirement = new Retirement(context, this);
+    this.renewal = new KeyRenewal(context, this.shared, this.driver);
     this.check = new KeyCheck(context, this.shared);
     this.#file = keyFile === null ? null : new KeyFile(context, this.shared, keyFile, saved);
     if (rotateEveryMs === false) return;
@@ -252,17 +256,13 @@ export class ClusterKeys {
   }
 
   #tell({ address, metadata }: MemberRecord): void {
-    const {
-      isRotating,
-      keys: { ring, state },
-    } = this.shared;
-    const [key] = ring;
+    const { isRotating, keys } = this.shared;
     const { config, delegates } = this.#context;
     // Without a delegate that knows the peer, only a rotation or a schedule shows that all members read key messages.
-    const isRotated = state.rotation > 0 || config.encryption.rotateEveryMs !== false;
+    const isRotated = keys.state.rotation > 0 || config.encryption.rotateEveryMs !== false;
     const follows = delegates.user?.followsKeyRotation?.(metadata) ?? isRotated;
-    if (!this.#isRunning || key === undefined || isRotating || !follows) return;
-    this.post.send(address, { key, version: 2 }, 'tell', 0);
+    if (!this.#isRunning || keys.ring.length === 0 || isRotating || !follows) return;
+    for (const key of newsSeals(keys)) this.post.send(address, { key, version: 2 }, 'tell', 0);
   }
 
   #rotateIfDue(everyMs: number): void {

@@ -26,9 +26,10 @@ import type { StoredKeys } from '../key-state/stored-keys.ts';
  *   #: added 0badcafe                             those that came at run time, in a change that is not final yet
  *   #: exposed 9be01d77                           the keys that could have fetched the sendable ones
  *   #: configured 9be01d77                        `encryption.keys` of the member that wrote the file
- *   #: version 2.1                                version 2 with the next two lines
+ *   #: version 2.1                                version 2 with the next three lines
  *   #: since 9be01d77 1766293200000               before the first rotation: the first key, and when it became primary
  *   #: listed 0badcafe                            revoked keys that were in the operator's last list
+ *   #: narrow 3f1c02aa                            the sendable keys that were made outside a change of key
  *
  * Earlier releases take the lines that start with `#:` for comments if they do not know them, so a deploy can be
  * rolled back. That is why version 2.1 still says `networkdb-keys 2`.
@@ -55,6 +56,7 @@ export function keyFileText(keys: StoredKeys, label: string): string {
   const news = [
     ...list('#: since', isDated ? [keys.ring[0]?.fingerprint ?? '', String(keys.usedAt)] : []),
     ...list('#: listed', keys.listed),
+    ...list('#: narrow', keys.narrow),
   ];
   const lines = [
     '# Keys of a networkdb cluster. The first one encrypts, all of them decrypt: keep this file secret.',
@@ -102,6 +104,7 @@ export function parseKeyFile(text: string, rules: KeyFileRules): StoredKeys {
     own: [],
     added: [],
     exposedTo: [],
+    narrow: [],
     configured: [],
     listed: [],
   };
@@ -124,7 +127,7 @@ export function parseKeyFile(text: string, rules: KeyFileRules): StoredKeys {
 
 function readNote(line: string): Partial<StoredKeys> {
   const [, word, rest = ''] =
-    /^#: (own|added|exposed|configured|listed)((?: [0-9a-f]{8}){1,1024})$/.exec(line) ?? [];
+    /^#: (own|added|exposed|configured|listed|narrow)((?: [0-9a-f]{8}){1,1024})$/.exec(line) ?? [];
   return word === undefined
     ? {}
     : { [word === 'exposed' ? 'exposedTo' : word]: rest.trim().split(' ') };

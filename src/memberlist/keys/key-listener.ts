@@ -3,6 +3,7 @@ import type { KeyMessage } from '../key-state/key-state.ts';
 import { FIRST_REQUEST_TOKEN } from '../key-state/key-state.ts';
 import { sendsOnlyRotatedKeys } from '../older/index.ts';
 import type { Envelope, KeyPost } from './key-post.ts';
+import type { KeyRenewal } from './key-renewal.ts';
 import type { KeyRequests } from './key-requests.ts';
 import type { Retirement } from './retirement.ts';
 import type { RotationDriver } from './rotation-driver.ts';
@@ -14,11 +15,12 @@ interface Parts {
   readonly requests: KeyRequests;
   readonly retirement: Retirement;
   readonly post: KeyPost;
+  readonly renewal: KeyRenewal;
 }
 
 /** Applies a key message, and carries out the reaction that `key-state/on-message.ts` has decided on. */
 export function hearKeyMessage(
-  { driver, post, requests, retirement, shared }: Parts,
+  { driver, post, renewal, requests, retirement, shared }: Parts,
   message: KeyMessage,
   envelope: Envelope,
   from: Address,
@@ -37,5 +39,6 @@ export function hearKeyMessage(
   if (reaction.hasDriver === true) driver.sawDriver();
   if (reaction.isShared === true) requests.end(token, true);
   if (reaction.asks === true) requests.ask(from);
+  if (reaction.withholds === true) renewal.withheld(token);
   if (reaction.answers === true) post.send(from, envelope, 'answer', token);
 }

@@ -38,7 +38,7 @@ interface Order extends NewRotation {
  * Takes the cluster through the steps of a rotation (`key-state.ts`).
  *
  * Invariant: no member takes a step until all have taken the previous one, so members can always
- * decrypt each other's traffic.
+ * decrypt each other's traffic. Only the rotations that `#patienceMs()` names go on without a silent member.
  *
  * One member drives. It sends its state to each member until that member echoes it, then takes the next step.
  * There is no election: any member takes over if the driver is silent for a few seconds. Two drivers are
@@ -107,7 +107,8 @@ export class RotationDriver {
     for (const order of this.#orders) {
       const isGoingOn = this.#isOurs(order) && step !== 'stopped';
       if (isGoingOn) order.isUsed = step !== 'added';
-      else if (order.isUsed || order.source === 'schedule') this.#finish(order);
+      else if (order.isUsed || order.source === 'schedule' || order.source === 'request')
+        this.#finish(order);
       else order.rotation = null;
     }
     this.#followed.clear();
@@ -201,8 +202,13 @@ export class RotationDriver {
 
   /** How long a step waits for a member that is alive. */
   #patienceMs(): number {
-    if (isRetiring(this.#shared.keys.state)) return RETIRING_MS;
-    return this.#shared.keys.isUrgent ? URGENT_MS : Infinity;
+    const { isUrgent, state } = this.#shared.keys;
+    if (isRetiring(state)) return RETIRING_MS;
+    if (isUrgent) return URGENT_MS;
+    const isRequested = [...this.#orders].some(
+      (order) => order.source === 'request' && this.#isOurs(order),
+    );
+    return isRequested && state.step === 'added' ? REQUESTED_MS : Infinity;
   }
 
   /** Sends our state to lagging members, and periodically to all so that none of them takes over. */
@@ -309,6 +315,8 @@ const LATE_MS = 30_000;
 const URGENT_MS = 10_000;
 /** A retirement waits less, because it has just asked all members. */
 const RETIRING_MS = 1500;
+/** A process that waits for the new key (`key-renewal.ts`) gives up after 1.6 s, before a dead member is detected. */
+const REQUESTED_MS = 600;
 /** Members contacted per turn of the event loop, and the delay between those batches. */
 const BATCH_MEMBERS = 64;
 const NEXT_BATCH_MS = 5;

@@ -88,7 +88,7 @@ export class SharedKeys {
   /** Returns a message to send under `seal`, and notes that the holders of that key can read it. */
   message(kind: KeyMessage['kind'], token: number, seal: RingKey): KeyMessage {
     this.apply({ type: 'send', kind, seal });
-    return messageOf(this.#keys, { kind, token }, this.#moment());
+    return messageOf(this.#keys, { kind, seal, token }, this.#moment());
   }
 
   #moment(): Moment {
@@ -142,7 +142,7 @@ function summaryOf(keys: MemberKeys): string {
   const { exposedTo, held, isByHand, isUrgent, revocations, ring, sendable, fallbackFile } = keys;
   const roles = held.map(({ key, role }) => `${key.fingerprint} ${role}`);
   const lists = [namesOf(ring), roles, namesOf(sendable), exposedTo, [...revocations]];
-  return [...lists, isByHand, isUrgent, fallbackFile === null].join('/');
+  return [...lists, keys.narrow, isByHand, isUrgent, fallbackFile === null].join('/');
 }
 
 /** A smaller correction of the key's age is not worth a write of the key file. */

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 
 import type { RingKey } from '../../../src/codec/index.ts';
 import { ringKeyOf, toHex } from '../../../src/codec/index.ts';
+import { decodeKeyBody, encodeKeyBody } from '../../../src/memberlist/key-state/key-body.ts';
 import type { KeyMessage } from '../../../src/memberlist/key-state/key-state.ts';
 import type { KeyCause, KeyRole } from '../../../src/memberlist/key-state/key-table.ts';
 import { KEY_ROLES } from '../../../src/memberlist/key-state/key-table.ts';
@@ -32,7 +33,10 @@ const handWritten = (...keys: RingKey[]): StoredKeys =>
 
 /** A message from a peer that has only the seal. */
 function news(fields: Partial<KeyMessage>, seal = A): KeyEvent {
-  const message = { ...messageOf(start([seal]), { kind: 'tell', token: 0 }, MOMENT), ...fields };
+  const message = {
+    ...messageOf(start([seal]), { kind: 'tell', seal, token: 0 }, MOMENT),
+    ...fields,
+  };
   return { type: 'message', message, seal, hasOnlyRotatedKeys: true };
 }
 
@@ -137,3 +141,55 @@ for (const [name, expected, eventsFor] of EVENTS) {
     assert.deepEqual(WITH, before);
   });
 }
+
+/*
+ * The rule of withholding. The rotated key R encrypts, and was made by a member that had only A.
+ */
+
+const R = keyOf(4);
+const ROTATED = after(start([A]), ...rotation(R, 'random', false));
+
+/** A member's answer under a seal, as it arrives. */
+function answerOf(keys: MemberKeys, seal: RingKey): KeyMessage {
+  const message = messageOf(keys, { kind: 'answer', seal, token: 0 }, MOMENT);
+  return decodeKeyBody(encodeKeyBody(message), [32])!;
+}
+
+const fetching = (keys: MemberKeys, from: MemberKeys): MemberKeys =>
+  after(keys, { type: 'answer', message: answerOf(from, A), seal: A, hasOnlyRotatedKeys: true });
+
+const CHANGING = fetching(start([A, X]), ROTATED);
+const RENEWING = after(CHANGING, ...rotation(OTHER, 'random', false).slice(0, 1));
+
+// prettier-ignore
+const SEALS: readonly (readonly [string, 'sent' | 'withheld', MemberKeys, RingKey])[] = [
+  ['the first key',                                'sent',     CHANGING, A],
+  ['itself',                                       'sent',     CHANGING, R],
+  ['the second key',                               'withheld', CHANGING, X],
+  ['the second key, at the next member',           'withheld', fetching(start([A, X]), CHANGING), X],
+  ['the second key, after a restart with a file',  'withheld', start([A, X], saved(CHANGING)), X],
+  ['the second key, once it is an own key',        'sent',     after(CHANGING, { type: 'use', key: R }), X],
+  ['an added key',                                 'sent',     after(ROTATED, { type: 'add', key: X }), X],
+  ['the target key',                               'sent',     after(CHANGING, { type: 'begin', key: X, source: 'file', isRevoking: true }), X],
+  ['a learnt key, outside a change',               'sent',     after(ROTATED, news({ admitting: [X] }, R)), X],
+  ['a learnt key, during a change',                'withheld', after(CHANGING, news({ admitting: [OTHER] }, R)), OTHER],
+  ['the next rotated key, outside a change',       'sent',     after(ROTATED, ...rotation(OTHER, 'random', false).slice(0, 1)), OTHER],
+  ['the next rotated key, during a change',        'withheld', RENEWING, OTHER],
+];
+
+for (const [name, expected, keys, seal] of SEALS) {
+  test(`a narrow key is ${expected} under ${name}`, () => {
+    const { bytes, fingerprint } = answerOf(keys, seal).primary;
+    assert.deepEqual([fingerprint, bytes ? 'sent' : 'withheld'], [R.fingerprint, expected]);
+  });
+}
+
+test('a key that is made during a change is sent under the second key', () => {
+  assert.deepEqual(answerOf(RENEWING, X).other?.bytes, OTHER.bytes);
+});
+
+test('a member follows a step that withholds a key which it has', () => {
+  const message = { ...answerOf(RENEWING, X), kind: 'step' } as const;
+  const keys = after(CHANGING, { type: 'message', message, seal: X, hasOnlyRotatedKeys: true });
+  assert.deepEqual(keys.state, RENEWING.state);
+});

@@ -16,6 +16,7 @@ import { slow } from '../../support/slow.ts';
 const NEW = '08'.repeat(32);
 const PATH = '/keys';
 const SAMPLE = readFileSync('test/golden/key-file-2.1.txt', 'utf8');
+const ROTATED = readFileSync('test/golden/key-file-2.1-rotated.txt', 'utf8');
 const RULES = { label: '', lengths: [32] };
 
 const isRotated = ({ member }: MemberNode): boolean =>
@@ -82,6 +83,12 @@ test('the golden key file of version 2.1 is read and written back, and its date 
   assert.equal(parseKeyFile(SAMPLE.replace(/^hex:.*/m, NEW), RULES).usedAt, null);
 });
 
+test('the golden key file with a narrow key is read and written back', () => {
+  const keys = parseKeyFile(ROTATED, RULES);
+  assert.deepEqual(keys.narrow, [keys.ring[0]?.fingerprint]);
+  assert.equal(keyFileText(keys, ''), ROTATED.replaceAll('\r', ''));
+});
+
 slow(
   'release 0.4 reads a key file of version 2.1, apart from the new lines',
   needs('0.4'),
@@ -90,8 +97,10 @@ slow(
       '0.4',
       'memberlist/index.js',
     );
-    const expected = { ...parseKeyFile(SAMPLE, RULES), usedAt: null, listed: [] };
-    assert.deepEqual({ ...released.parseKeyFile(SAMPLE, RULES), listed: [] }, expected);
+    const lacking = { listed: [], narrow: [] };
+    const read = (text: string): object => ({ ...released.parseKeyFile(text, RULES), ...lacking });
+    assert.deepEqual(read(SAMPLE), { ...parseKeyFile(SAMPLE, RULES), ...lacking, usedAt: null });
+    assert.deepEqual(read(ROTATED), { ...parseKeyFile(ROTATED, RULES), ...lacking });
   },
 );
 

@@ -1,0 +1,45 @@
+import type { Uses } from '../member-context.ts';
+import { randomKey } from './random-key.ts';
+import type { RotationDriver } from './rotation-driver.ts';
+import type { SharedKeys } from './shared-keys.ts';
+
+type Context = Uses<'ports' | 'warn'>;
+
+/**
+ * Rotates for a process from which we withhold the current key (`key-table.ts`), so that it can join with the next one.
+ *
+ * A process asks under all of its keys, and most get the key under another of them. So we rotate only when a request
+ * is repeated. The next key is not narrow, so one rotation serves all requests until the change of key is over.
+ */
+export class KeyRenewal {
+  readonly #context: Context;
+  readonly #shared: SharedKeys;
+  readonly #driver: RotationDriver;
+  /** The tokens of the latest requests whose answer withheld the key. */
+  #tokens: readonly number[] = [];
+  #isOrdered = false;
+
+  constructor(context: Context, shared: SharedKeys, driver: RotationDriver) {
+    this.#context = context;
+    this.#shared = shared;
+    this.#driver = driver;
+  }
+
+  /** Notes that our answer to the request with this token withholds the current key. */
+  withheld(token: number): void {
+    if (!this.#tokens.includes(token)) this.#tokens = [token, ...this.#tokens].slice(0, MAX_TOKENS);
+    else if (!this.#isOrdered && !this.#shared.isRotating) this.#rotate();
+  }
+
+  #rotate(): void {
+    const { ports, warn } = this.#context;
+    const key = randomKey(ports.entropy, this.#shared.keys);
+    this.#isOrdered = true;
+    this.#driver.order({ key, source: 'request', isRevoking: false }, (error) => {
+      this.#isOrdered = false;
+      if (error !== null) warn.rotationFailed(error);
+    });
+  }
+}
+
+const MAX_TOKENS = 64;
