@@ -5,6 +5,7 @@ import { MAX_SERIAL_RANGES } from '../../../src/codec/index.ts';
 import { ForgottenDeletes } from '../../../src/networkdb/store/forgotten-deletes.ts';
 import { SerialRanges } from '../../../src/networkdb/store/serial-ranges.ts';
 import { spaceOf } from '../../../src/networkdb/store/spaces.ts';
+import { hashOf } from '../../../src/networkdb/store/sums.ts';
 import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
 
 const space = spaceOf('n', 'network');
@@ -61,6 +62,7 @@ test('a memory that does not fit is no reason to ask for it again', () => {
     return forgotten.adopt([{ space, table: 't', cutoff: 0, seen, date: 0 }]);
   };
   assert.deepEqual([adopt(1), adopt(1), adopt(1e6)], [true, false, false]);
+  assert.ok(rangesIn(forgotten) <= MAX_SERIAL_RANGES);
 });
 
 test('ever new table names do not grow the memory past its limit', () => {
@@ -68,4 +70,57 @@ test('ever new table names do not grow the memory past its limit', () => {
   for (let at = 0; at < 2 * MAX_SERIAL_RANGES; at += 1)
     forgotten.forget({ space, table: `t${at}` }, 1);
   assert.ok(rangesIn(forgotten) <= MAX_SERIAL_RANGES);
+});
+
+test('what is handed to the tables file adds up to the whole memory, and nothing is handed twice', () => {
+  const [forgotten, file] = [new ForgottenDeletes(), new ForgottenDeletes()];
+  const place = { space: spaceOf('n', 'network', true), table: 't' };
+  const ofPeer = [{ ...place, cutoff: 0, seen: [[20, 29] as const], date: 1_000 }];
+  let wakeUps = 0;
+  forgotten.collectNews(() => (wakeUps += 1));
+  for (const learn of [
+    () => forgotten.see(place, 7),
+    () => forgotten.forget(place, 9),
+    () => forgotten.adopt(ofPeer),
+    () => {
+      forgotten.noteDate(2_000);
+      forgotten.see(place, 40);
+    },
+  ]) {
+    learn();
+    file.adopt(forgotten.takeNews());
+    assert.deepEqual(file.list(), forgotten.list());
+    learn();
+    assert.deepEqual(forgotten.takeNews(), []);
+  }
+  assert.equal(wakeUps, 1, "only a peer's news come without a write that would start a save");
+});
+
+test('own writes and replaced entries, also of earlier releases, count as deleted once they are gone', () => {
+  const forgotten = new ForgottenDeletes();
+  const place = { space, table: 't', key: 'k' };
+  const version = { time: 1, owner: 'a', isDeleted: false, value: 'v' };
+  const hash = hashOf({ ...place, ...version }, version.value);
+  const own = forgotten.nextSerial(place, () => ({ hashA: 0, hashB: 500 }));
+  for (const serial of [7, 0]) forgotten.seeReplaced({ ...place, ...hash, serial });
+  forgotten.forget(place, 9);
+  assert.deepEqual(
+    [own, 7, 0, 8].map((serial) => forgotten.judge(place, { ...version, serial })),
+    ['deleted', 'deleted', 'deleted', 'doubtful'],
+  );
+});
+
+test('entries that were dropped without a delete are welcome again, and other networks keep their memory', () => {
+  const forgotten = new ForgottenDeletes();
+  const spaces = [space, spaceOf('other', 'network')];
+  const version = { time: 1, owner: 'a', isDeleted: false, value: '', serial: 1 };
+  for (const space of spaces)
+    forgotten.adopt([{ space, table: 't', cutoff: 9, seen: [[1, 1]], date: 0 }]);
+  const { dropCount } = forgotten;
+  forgotten.drop(space);
+  assert.deepEqual(
+    spaces.map((space) => forgotten.judge({ space, table: 't', key: 'k' }, version)),
+    ['new', 'deleted'],
+  );
+  assert.notEqual(forgotten.dropCount, dropCount, 'an exchange under way can tell');
 });

@@ -4,9 +4,12 @@ import { test } from 'node:test';
 import type { Space } from '../../../src/codec/index.ts';
 import { asSpace, keepBytes } from '../../../src/codec/index.ts';
 import type { EntryVersion, OwnerGroup, StoredEntry } from '../../../src/networkdb/store/entry.ts';
+import { spaceOf } from '../../../src/networkdb/store/spaces.ts';
 import { EntryStore } from '../../../src/networkdb/store/store.ts';
 import { readBytes } from '../../../src/networkdb/replica/watch/change.ts';
 import { TableSnapshot } from '../../../src/networkdb/tables/table-snapshot.ts';
+import { SliceScheduler } from '../../../src/runtime/index.ts';
+import { VirtualClock } from '../../../src/simulator/index.ts';
 import { encode } from '../../../testkit/peers/fake-membership.ts';
 
 /*
@@ -110,13 +113,59 @@ test('empty tables and networks leave nothing behind', () => {
   assert.deepEqual(store.snapshot({}), []);
   assert.deepEqual(store.snapshot({ table: 't' }), []);
   assert.deepEqual(store.groupsOf(asSpace('n')), []);
+  assert.equal(store.has(asSpace('n')), false);
+  assert.equal(store.occupied, 0, 'the second removal has freed no room');
 });
 
 test('a group is no longer present once its last entry is removed', () => {
   const store = new EntryStore();
   const entry = put(store, store.group(asSpace('n'), 'a', 'present'), ['t', 'k'], write(1));
+  put(store, store.group(asSpace('n'), 'b', 'present'), ['t', 'other'], write(1));
   const before = store.presentGroups(asSpace('n'));
   store.remove(entry);
-  assert.equal(store.presentGroups(asSpace('n')).size, 0);
-  assert.equal(before.size, 1, 'an earlier snapshot is unchanged');
+  assert.equal(store.presentGroups(asSpace('n')).size, 1);
+  assert.equal(before.size, 2, 'an earlier snapshot is unchanged');
+});
+
+test('a watcher hears of the restored entries, then of writes and removals, but not of a sweep', () => {
+  const [store, heard] = [new EntryStore(), [] as string[]];
+  put(store, store.group(spaceOf('n', 'network'), 'a', 'present'), ['t', 'saved'], write(1));
+  store.watch({
+    stored: ({ key }) => heard.push(`+${key}`),
+    removed: ({ key }) => heard.push(`-${key}`),
+  });
+  const group = store.group(asSpace('n'), 'a', 'present');
+  put(store, group, ['t', 'swept'], write(2));
+  store.remove(put(store, group, ['t', 'removed'], write(3)));
+  store.setState(group, 'gone');
+  assert.equal([...store.sweep()].length, 1);
+  assert.deepEqual(heard, ['+saved', '+swept', '+removed', '-removed']);
+  assert.equal(store.putCount, 3);
+});
+
+test('the memory of every departed owner is freed, not only that of the first', () => {
+  const clock = new VirtualClock();
+  const store = new EntryStore(new SliceScheduler(clock));
+  for (const owner of ['a', 'b']) {
+    const group = store.group(asSpace('n'), owner, 'present');
+    put(store, group, ['t', owner], write(1));
+    store.setState(group, 'gone');
+    clock.runFor(100);
+    assert.equal(store.occupied, 0);
+  }
+});
+
+test('the bytes of a deleted entry count as ended until its tombstone is removed', () => {
+  const store = new EntryStore();
+  const group = store.group(asSpace('n'), 'a', 'present');
+  const tombstone = put(store, group, ['t', 'key'], { time: 1, isDeleted: true, value: '' });
+  assert.deepEqual([store.bytes.live, store.bytes.ended], [0, 3]);
+  store.remove(tombstone);
+  assert.equal(store.bytes.ended, 0);
+});
+
+test('an entry that is stored with a time to be reaped keeps that time', () => {
+  const store = new EntryStore();
+  const group = store.group(asSpace('n'), 'a', 'hidden');
+  assert.equal(store.put(group, { table: 't', key: 'k' }, write(1), 5_000).expiresAt, 5_000);
 });

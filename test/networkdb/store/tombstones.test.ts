@@ -64,3 +64,33 @@ test('beside an earlier release, the oldest tombstone of all tables is evicted',
     logouts.map(({ key }) => key),
   );
 });
+
+test('members keep the same lasting tombstones when deletes have the same time', () => {
+  const group = new OwnerGroup(spaceOf('n', 'network'), 'a', 'present');
+  const version = { time: 1, isDeleted: true, value: '' };
+  const offered = Array.from(
+    { length: 2 * LIMIT },
+    (_, at) => new Tombstone(NEVER, group, { table: 't', key: `k${at}` }, version),
+  );
+  assert.deepEqual(keptOf(offered.toReversed()), keptOf(offered));
+});
+
+test('of tombstones that expire, the one that expires first is evicted, whatever its Lamport time', () => {
+  const group = new OwnerGroup(spaceOf('n', 'owner'), 'a', 'present');
+  const offered = Array.from({ length: LIMIT + 1 }, (_, time) => {
+    const version = { time, isDeleted: true, value: '' };
+    return new Tombstone(5_000 - time, group, { table: `t${time}`, key: `k${time}` }, version);
+  });
+  assert.ok(!keptOf(offered).includes(`k${LIMIT}`));
+});
+
+test('a tombstone that arrives close to its expiry stays out of the sums, as on members that had it earlier', () => {
+  const tombstones = new Tombstones();
+  assert.deepEqual([...tombstones.nearExpiry(1_005)], []);
+  const arrivals = [tombstoneOf('t', 5, 'owner'), tombstoneOf('t', 6, 'owner')];
+  for (const tombstone of arrivals) tombstones.add(tombstone);
+  assert.deepEqual(
+    arrivals.map(({ isCounted }) => isCounted),
+    [false, true],
+  );
+});

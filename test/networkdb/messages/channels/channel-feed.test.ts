@@ -27,3 +27,63 @@ test('a reader that never catches up does not keep the batches it has read in me
   assert.equal(batches.filter((batch) => batch.deref() !== undefined).length, 0);
   assert.equal(feed.take(), null);
 });
+
+/** A feed whose batches take a quarter of a megabyte each. */
+function feedOfQuarters() {
+  const [clock, events] = [new VirtualClock(), [] as string[]];
+  const feed = new ChannelFeed(clock, ({ length }) => length, {
+    resume: () => events.push('resumed'),
+    unread: (from) => events.push(`unread of ${from}`),
+    waitCount: () => 0,
+  });
+  feed.onFailure = () => events.push('failed');
+  const push = (batches: number, { from = 'a', count = 1 } = {}): void => {
+    const messages = { count, sizeBytes: 262_144, open: () => ({ next: () => new Uint8Array(1) }) };
+    for (let at = 0; at < batches; at += 1)
+      feed.push({ from, batch: { isDirect: true, topics: [], messages }, readerCount: 1 });
+  };
+  return { clock, events, feed, push };
+}
+
+test('a full watch lives while its reader takes a message every 10 s, and fails once it stops', () => {
+  const { clock, events, feed, push } = feedOfQuarters();
+  push(10);
+  for (let round = 0; round < 3; round += 1) {
+    feed.take();
+    clock.runFor(10_000);
+  }
+  assert.equal(events.join(), '');
+  clock.runFor(10_000);
+  assert.equal(events.join(), 'failed');
+});
+
+test('a watch that has caught up once still fails when it is full and unread again', () => {
+  const { clock, events, feed, push } = feedOfQuarters();
+  push(4);
+  feed.take();
+  push(1);
+  clock.runFor(10_000);
+  assert.deepEqual(events, ['resumed', 'failed']);
+});
+
+test('a full watch that has ended keeps no timer, and its messages can be read later', () => {
+  const { clock, feed, push } = feedOfQuarters();
+  push(4);
+  feed.end();
+  assert.deepEqual([clock.pendingCount, feed.take()], [0, 1]);
+});
+
+test('discarding a half-read queue frees the senders, and tells each of its unread messages', () => {
+  const { events, feed, push } = feedOfQuarters();
+  push(1, { count: 3 });
+  push(3, { from: 'b', count: 1 });
+  feed.take();
+  feed.clear();
+  assert.deepEqual([feed.bufferedCount, events], [0, ['resumed', 'unread of a', 'unread of b']]);
+});
+
+test("a peer's batch without messages gives the reader nothing", () => {
+  const { feed, push } = feedOfQuarters();
+  push(1, { count: 0 });
+  assert.equal(feed.take(), null);
+});

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import type { Network } from '../../../../src/index.ts';
+import { bytes } from '../../../../src/index.ts';
 import { encodeNetworkEvent, GOSSIP_TYPE, wrapGossip } from '../../../../src/codec/index.ts';
 import { encodeCapabilities } from '../../../../src/networkdb/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
@@ -44,9 +45,14 @@ for (const [who, metadata] of [
     await assert.rejects(cluster.settle(channel!.send('old', Uint8Array.of(1))), {
       code: 'ERR_CHANNEL_UNSUPPORTED',
     });
+    const warnings: string[] = [];
+    a.db.on('warning', ({ message }) => warnings.push(message));
+    const dropping = networks[0]!.channel('c', bytes, { onSlow: 'drop' });
+    await cluster.settle(dropping.publish(Uint8Array.of(2)));
     cluster.runFor(1_000);
     await new Promise(setImmediate);
-    assert.deepEqual(heard, [`${a.db.name}: 1`]);
+    assert.match(warnings.join(), /do not support channels: old/);
+    assert.deepEqual(heard, [`${a.db.name}: 1`, `${a.db.name}: 2`]);
     assert.equal(dials(), accepted);
     await cluster.close();
   });

@@ -1,0 +1,178 @@
+// The rules for becoming ready, in orders of events that a whole cluster produces only by chance.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { MAX_OTHERS } from '../../../../src/networkdb/replication/repair/join-sync.ts';
+import { TransportError } from '../../../../src/runtime/index.ts';
+import { CACHE_MS, scene, SILENT } from './scene.ts';
+
+test('a node is not ready while a sync runs, and logs when it becomes ready', () => {
+  const { clock, cluster, did, standing, sync } = scene();
+  standing.review();
+  assert.equal(standing.reason, 'its first sync is running');
+  cluster.isSyncing = true;
+  sync();
+  assert.equal(standing.reason, 'a sync is running');
+  cluster.isSyncing = false;
+  standing.review();
+  assert.deepEqual([standing.reason, did.logged, clock.pendingCount], [null, ['ready'], 0]);
+});
+
+test('a ready member is asked for its tables once at a time, and after a failure only a second later', () => {
+  const { answer, clock, cluster, did, own, standing, sync } = scene();
+  cluster.members.set('a', 'ready');
+  sync({ asked: ['a'], missed: ['a'] });
+  clock.runFor(2_500);
+  answer(new TransportError('ERR_STREAM_CLOSED', 'closed'));
+  assert.deepEqual([did.fetches.length, standing.lacksTables], [1, true]);
+  clock.runFor(1_000);
+  assert.equal(did.fetches.length, 2);
+  answer();
+  assert.deepEqual([standing.value, standing.lacksTables, own.hasMetPeers], ['ready', false, true]);
+});
+
+test('a node whose only peer was asked in vain does not found the network', () => {
+  const { cluster, standing, sync } = scene();
+  cluster.members.set('a', 'joining');
+  sync({ asked: ['a'], missed: ['a'] });
+  assert.equal(standing.reason, 'no member has sent the tables');
+});
+
+test('among members that all start, a node fetches from each, up to a limit, before it is ready', () => {
+  for (const count of [3, MAX_OTHERS + 5]) {
+    const { answer, cluster, did, standing, sync } = scene();
+    for (let at = 0; at < count; at += 1) cluster.members.set(`m${at}`, 'joining');
+    sync();
+    const expected = Math.min(count, MAX_OTHERS);
+    for (let at = 0; at < expected; at += 1) answer();
+    const asked = new Set(did.fetches.map(({ member }) => member));
+    assert.deepEqual([standing.value, asked.size], ['ready', expected]);
+  }
+});
+
+test('a node waits for a ready member that fell silent, but not for one whose port is closed', () => {
+  for (const reason of ['timeout', 'refused']) {
+    const { answer, clock, cluster, fail, standing, sync } = scene();
+    cluster.members.set('a', 'ready');
+    sync();
+    answer(new TransportError('ERR_DIAL_FAILED', reason, { reason }));
+    fail('a');
+    assert.equal(standing.value, reason === 'refused' ? 'ready' : 'joining');
+    clock.runFor(CACHE_MS);
+    assert.equal(standing.value, 'ready');
+  }
+});
+
+test('a seed that refuses the node starts its wait for silent seeds anew', () => {
+  const { clock, cluster, standing, sync } = scene();
+  cluster.doubts = [SILENT];
+  sync();
+  clock.runFor(CACHE_MS - 2_000);
+  cluster.doubts = [{ kind: 'refused', text: 'refused' }];
+  clock.runFor(1_000);
+  cluster.doubts = [SILENT];
+  clock.runFor(CACHE_MS - 1_000);
+  assert.equal(standing.reason, SILENT.text);
+  clock.runFor(1_000);
+  assert.equal(standing.value, 'ready');
+});
+
+test('after an outage of DNS the seeds are asked a few more times, however long the node had waited', () => {
+  const { clock, cluster, standing, sync } = scene();
+  cluster.doubts = [SILENT];
+  sync();
+  clock.runFor(CACHE_MS - 1_000);
+  cluster.doubts = [{ kind: 'outage', text: 'no lookup works' }];
+  clock.runFor(5_000);
+  cluster.doubts = [SILENT];
+  clock.runFor(2_000);
+  assert.equal(standing.reason, SILENT.text);
+});
+
+test('waiting networks share one search of the seeds a second, and are ready as soon as the seeds answer', () => {
+  const { clock, cluster, did, joinAnother, standings, sync } = scene();
+  cluster.doubts = [SILENT];
+  sync();
+  joinAnother();
+  clock.runFor(3_000);
+  assert.equal(did.searches, 3);
+  cluster.doubts = [];
+  standings.reviewSoon();
+  clock.runFor(1);
+  assert.equal(standings.isAnyJoining, false);
+});
+
+test("by default, a ready member's tables are enough however many seeds are silent", () => {
+  const { cluster, standing, sync } = scene();
+  cluster.members.set('a', 'ready');
+  cluster.doubts = ['x', 'y'].map((silentHost) => ({ ...SILENT, silentHost }));
+  sync({ readySources: ['a'] });
+  assert.equal(standing.value, 'ready');
+});
+
+test('a founder that meets an older cluster joins again, and needs the tables of the member that showed it', () => {
+  const { answer, clock, cluster, did, standing, sync } = scene();
+  sync();
+  clock.runFor(5_000);
+  cluster.members.set('follower', 'ready').set('elder', 'ready');
+  standing.heardOfReady('elder', 60_000, true);
+  clock.runFor(100);
+  assert.deepEqual([standing.joiningMs, did.fetches.map(({ member }) => member)], [100, ['elder']]);
+  sync({ readySources: ['follower'] });
+  assert.equal(standing.value, 'joining');
+  answer();
+  assert.equal(standing.value, 'ready');
+});
+
+test('a founder gives way only once, and then waits for silent seeds as long as at its start', () => {
+  const { clock, cluster, standing, sync } = scene();
+  cluster.doubts = [SILENT];
+  sync();
+  clock.runFor(CACHE_MS);
+  standing.heardOfReady('elder', 60_000, true);
+  clock.runFor(CACHE_MS - 1_000);
+  assert.equal(standing.reason, SILENT.text);
+  clock.runFor(2_000);
+  standing.heardOfReady('elder', 60_000, true);
+  assert.equal(standing.value, 'ready');
+});
+
+test('a node that gets its name back announces itself, and trusts no tables that it had before', () => {
+  const { clock, cluster, did, standing, standings, sync } = scene();
+  cluster.members.set('a', 'ready').set('b', 'joining');
+  sync({ asked: ['a', 'b'], readySources: ['a'] });
+  sync({ asked: ['b'] });
+  cluster.isNameHeld = true;
+  standings.nameHolderChanged();
+  assert.deepEqual([standing.cause, did.syncs.length], ['name', 0]);
+  const { announcements } = did;
+  cluster.isNameHeld = false;
+  cluster.members.delete('a');
+  cluster.failed.add('a');
+  standings.nameHolderChanged();
+  clock.runFor(1);
+  assert.deepEqual([did.announcements - announcements, did.syncs.length], [1, 1]);
+  assert.equal(standing.reason, 'it waits for tables from b');
+  did.fetches.at(-1)?.answer(null);
+  assert.equal(standing.value, 'ready', 'a member of the earlier join is not waited for');
+});
+
+test('leaving a network ends its wait at once, and leaves nothing of it behind', async () => {
+  const { clock, own, standing, standings } = scene();
+  standing.review();
+  const ready = standing.ready({});
+  own.isLeaving = true;
+  standings.end('n');
+  assert.deepEqual([standings.of('n'), clock.pendingCount], [undefined, 0]);
+  await assert.rejects(ready, { code: 'ERR_NETWORK_NOT_JOINED' });
+});
+
+test('a node that returns resumes as soon as it has caught up, and only once', () => {
+  const { clock, did, standings } = scene();
+  let calls = 0;
+  standings.whenCaughtUp('n', () => (calls += 1));
+  for (const done of did.syncs) done();
+  assert.equal(calls, 1);
+  clock.runFor(10_000);
+  assert.equal(calls, 1);
+});

@@ -1,0 +1,120 @@
+import { Standings } from '../../../../src/networkdb/node/standing/standings.ts';
+import type { OwnAttachment } from '../../../../src/networkdb/replica/peers/attachments.ts';
+import type { JoinResult } from '../../../../src/networkdb/replication/repair/join-sync.ts';
+import type { SeedDoubt } from '../../../../src/memberlist/index.ts';
+import { SeededRandom, Waiters } from '../../../../src/runtime/index.ts';
+import { VirtualClock } from '../../../../src/simulator/index.ts';
+
+export const CACHE_MS = 10_000;
+export const SILENT: SeedDoubt = { kind: 'silent', text: 'a seed is silent' };
+
+/** One node's standing on the network `n`, in a cluster that the test scripts event by event. */
+export function scene() {
+  const clock = new VirtualClock();
+  const cluster = {
+    /** The other members of the network. */
+    members: new Map<string, 'ready' | 'joining'>(),
+    failed: new Set<string>(),
+    doubts: [] as SeedDoubt[],
+    isSyncing: false,
+    isNameHeld: false,
+  };
+  const did = {
+    fetches: [] as { member: string; answer: (error: Error | null) => void }[],
+    syncs: [] as (() => void)[],
+    searches: 0,
+    announcements: 0,
+    logged: [] as string[],
+  };
+  const attachmentTo = (network: string) => ({
+    network,
+    readyAt: null as number | null,
+    isSynced: false,
+    isLeaving: false,
+    hasMetPeers: false,
+  });
+  const own = attachmentTo('n');
+  const parts = {
+    state: {
+      clock,
+      localName: 'self',
+      random: new SeededRandom(1),
+      waiters: new Waiters(clock),
+      options: { file: null, dnsCacheMs: CACHE_MS, silentSeeds: null },
+      life: { death: null, assertOpen: () => undefined, after: clock.schedule.bind(clock) },
+      logger: { info: ({ standing }: { standing: string }) => did.logged.push(standing) },
+      warn: { readyAlone: () => undefined, stillJoining: () => undefined },
+      networkClock: { increment: () => 1 },
+      nodes: { get: () => undefined, isFailed: (name: string) => cluster.failed.has(name) },
+      membership: {
+        bearings: {
+          searchedMs: () => 0,
+          nameHolder: () => (cluster.isNameHeld ? { host: '10.0.0.9', port: 1 } : null),
+          seedDoubts: () => cluster.doubts,
+          askSeedsAgain: () => (did.searches += 1),
+        },
+      },
+      attachments: {
+        joined: () => own,
+        populatedNetworks: () => ['n'],
+        participants: () => ['self', ...cluster.members.keys()],
+        participantCount: () => 1 + cluster.members.size,
+        isParticipant: (_: string, name: string) => cluster.members.has(name),
+        isReady: (_: string, name: string) => cluster.members.get(name) === 'ready',
+        setReadyAt: (it: typeof own, readyAt: number | null) => (it.readyAt = readyAt),
+        stampOwn: () => undefined,
+      },
+    },
+    bulkSync: {
+      request: (
+        member: string,
+        _networks: unknown,
+        _scope: unknown,
+        answer: (error: Error | null) => void,
+      ) => did.fetches.push({ member, answer }),
+    },
+    clusterGossip: { announceNetwork: () => (did.announcements += 1) },
+    inbound: { isMerging: false },
+    rounds: {
+      isSyncing: () => cluster.isSyncing,
+      joinSync: (_: string, done: () => void) => did.syncs.push(done),
+    },
+  };
+  const standings = new Standings(parts as unknown as ConstructorParameters<typeof Standings>[0]);
+  const standing = standings.begin(own as unknown as OwnAttachment);
+  return {
+    clock,
+    cluster,
+    did,
+    own,
+    standings,
+    standing,
+    /** Ends a sync with all members. */
+    sync(result: Partial<JoinResult> = {}): void {
+      own.isSynced = true;
+      standing.synced({
+        asked: [],
+        missed: [],
+        silent: [],
+        ended: [],
+        readySources: [],
+        ...result,
+      });
+      standing.review();
+    },
+    /** Ends the latest request for tables. */
+    answer(error: Error | null = null): void {
+      did.fetches.at(-1)?.answer(error);
+    },
+    fail(member: string): void {
+      cluster.members.delete(member);
+      cluster.failed.add(member);
+      standings.review();
+    },
+    joinAnother(): void {
+      standings
+        .begin({ ...attachmentTo('other'), isSynced: true } as unknown as OwnAttachment)
+        .review();
+    },
+  };
+}

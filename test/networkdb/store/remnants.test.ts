@@ -1,0 +1,22 @@
+// What is left of an expired value. Members of several releases exchange these bytes, and the tables file keeps them.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { bytesOf, toHex } from '../../../src/codec/index.ts';
+import { deadlineOf } from '../../../src/networkdb/store/deadlines.ts';
+import { endOf, hashIn, isRemnant, remnantOf } from '../../../src/networkdb/store/remnants.ts';
+
+test('a remnant has fixed bytes, gives back its deadline and hash, and has expired for earlier releases', () => {
+  const hash = { hashA: 0x11223344, hashB: -2 };
+  const remnant = remnantOf(0x010203040506, hash);
+  assert.equal(toHex(bytesOf(remnant)), '000000000000ff0101020304050611223344fffffffe');
+  assert.ok(isRemnant(remnant));
+  assert.deepEqual(
+    [endOf(remnant), hashIn(remnant), deadlineOf(remnant)],
+    [0x010203040506, hash, 0],
+  );
+});
+
+test('a value that is too short to hold a deadline has expired', () => {
+  for (const value of ['', '\xff'.repeat(5)]) assert.equal(endOf(value), 0);
+});

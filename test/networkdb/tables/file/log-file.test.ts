@@ -1,0 +1,60 @@
+// How the file notices the writes of another process.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { LogFile } from '../../../../src/networkdb/tables/file/log-file.ts';
+import type { FileState, FileStore } from '../../../../src/runtime/index.ts';
+
+/** A file whose text the test can change behind its back. */
+function fileWith(text: string) {
+  const disk = { text, changedAt: 0, fails: false };
+  const put = (next: string, done: (error: null) => void): void => {
+    Object.assign(disk, { text: next, changedAt: disk.changedAt + 1 });
+    if (disk.fails) throw new Error('failed halfway');
+    done(null);
+  };
+  const state = (): FileState => ({ bytes: disk.text.length, changedAt: disk.changedAt });
+  const store: FileStore = {
+    read: (_, done) => done(null, disk.text),
+    append: (_, more, done) => put(disk.text + more, done),
+    write: (_, next, done) => put(next, done),
+    stat: (_, done) => done(state()),
+  };
+  return { disk, file: new LogFile(store, 'tables', 'a') };
+}
+
+test('a change by somebody else is noticed after each kind of write, and an own write is none', async () => {
+  for (const write of [
+    (file: LogFile) => file.append('b'),
+    (file: LogFile) => file.replace(['b']),
+  ]) {
+    const { disk, file } = fileWith('a');
+    await write(file);
+    assert.deepEqual([await file.wasReplaced(), file.bytes], [false, disk.text.length]);
+    disk.changedAt += 1;
+    assert.equal(await file.wasReplaced(), true);
+  }
+});
+
+test('what an own append left when it failed is not taken for a change by somebody else', async () => {
+  const { disk, file } = fileWith('');
+  await file.append('a');
+  disk.fails = true;
+  await assert.rejects(file.append('b'));
+  assert.equal(await file.wasReplaced(), false);
+});
+
+test('a read is repeated if the file has shrunk meanwhile, but not if it has grown', async () => {
+  for (const [text, expected] of [
+    ['a', ['ab', 'a']],
+    ['abc', ['ab']],
+  ] as const) {
+    const { disk, file } = fileWith('ab');
+    const reads: string[] = [];
+    await file.undisturbed(async () => {
+      for await (const piece of file.read()) reads.push(piece);
+      Object.assign(disk, { text, changedAt: 1 });
+    });
+    assert.deepEqual([reads, file.bytes], [expected, expected.at(-1)?.length]);
+  }
+});
