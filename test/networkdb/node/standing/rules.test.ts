@@ -176,3 +176,13 @@ test('a node that returns resumes as soon as it has caught up, and only once', (
   clock.runFor(10_000);
   assert.equal(calls, 1);
 });
+
+test('a node that became ready between two retries still retries when it has to join again', () => {
+  const { clock, cluster, standing, sync } = scene();
+  standing.review();
+  sync();
+  cluster.doubts = [SILENT];
+  standing.joinAgain();
+  clock.runFor(CACHE_MS + 1_000);
+  assert.equal(standing.value, 'ready');
+});
