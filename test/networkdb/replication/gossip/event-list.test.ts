@@ -106,6 +106,7 @@ test('an operation costs the same whether 100 or 100,000 events are queued', () 
   };
   const few = costOf(100);
   const many = costOf(100_000);
+  assert.ok(few.put > 0 && few.take > 0, 'the work is counted');
   assert.equal(many.put, few.put);
   assert.equal(many.take, few.take);
 });

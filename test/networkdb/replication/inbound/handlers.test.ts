@@ -12,105 +12,31 @@ import {
   decodeTableEvent,
   encodeBulkSync,
   encodeCompoundMessage,
-  encodeNetworkEvent,
   encodeNetworkPushPull,
-  encodeNodeEvent,
-  encodeTableEvent,
   GOSSIP_TYPE,
   wrapGossip,
 } from '../../../../src/codec/index.ts';
 import type { Change } from '../../../../src/networkdb/index.ts';
-import { encodeCapabilities } from '../../../../src/networkdb/index.ts';
-import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
+import { FEATURE } from '../../../../src/networkdb/older/capabilities.ts';
 import { encode, FakeCluster, view } from '../../../../testkit/peers/fake-membership.ts';
+import {
+  bench,
+  bulk,
+  dropped,
+  gone,
+  joined,
+  networkEvent,
+  nodeEvent,
+  receive,
+  tableEvent,
+  warningCodes,
+  withLimits,
+} from './bench.ts';
 
 /*
  * Table-driven tests of one node: what it stores, relays, reports and counts for each incoming event.
  * The peers exist only as names, and the tests build their messages.
  */
-
-const networkEvent = (event: NetworkEvent): Uint8Array =>
-  wrapGossip(GOSSIP_TYPE.networkEvent, encodeNetworkEvent(event));
-const nodeEvent = (event: NodeEvent): Uint8Array =>
-  wrapGossip(GOSSIP_TYPE.nodeEvent, encodeNodeEvent(event));
-const tableEvent = (event: Partial<TableEvent>): Uint8Array =>
-  wrapGossip(
-    GOSSIP_TYPE.tableEvent,
-    encodeTableEvent({
-      kind: 'create',
-      time: 1,
-      owner: 'peer',
-      network: 'prod',
-      table: 't',
-      key: 'k',
-      value: encode('v'),
-      residualReapSeconds: event.kind === 'delete' ? 1_800 : 0,
-      ...event,
-    }),
-  );
-const bulk = (parts: Uint8Array[], time = 1, isRequest = false): Uint8Array =>
-  wrapGossip(
-    GOSSIP_TYPE.bulkSync,
-    encodeBulkSync({
-      time,
-      isRequest,
-      node: 'peer',
-      networks: ['prod'],
-      payload: encodeCompoundMessage(parts),
-    }),
-  );
-
-const receive = (node: FakeNode, bytes: Uint8Array): void =>
-  node.engine.events.onUserMessage(bytes);
-
-interface Bench {
-  readonly cluster: FakeCluster;
-  readonly self: FakeNode;
-  readonly sent: { to: string; bytes: Uint8Array }[];
-}
-
-/** A node on network `prod`, synced, with an active peer that is attached there at time 5. */
-function bench(): Bench {
-  const cluster = new FakeCluster({ tables: { bulkSyncIntervalMs: false } });
-  const sent: { to: string; bytes: Uint8Array }[] = [];
-  const self = cluster.start('self');
-  cluster.packet = (_from, to, bytes) => {
-    sent.push({ to, bytes: bytes.slice() });
-  };
-  cluster.stream = (_from, to, bytes, done) => {
-    sent.push({ to: typeof to === 'string' ? to : to.host, bytes: bytes.slice() });
-    cluster.clock.schedule(1, () => {
-      done(null);
-    });
-  };
-  self.engine.joinNetwork('prod');
-  cluster.clock.runFor(1);
-  joined(self, 'peer', 2);
-  joined(self, 'other', 3);
-  receive(self, networkEvent({ kind: 'join', time: 5, node: 'peer', network: 'prod' }));
-  return { cluster, self, sent };
-}
-
-function joined(self: FakeNode, name: string, host: number): void {
-  self.engine.events.nodeJoined({
-    name,
-    address: { host: `10.1.0.${host}`, port: 7946 },
-    metadata: encodeCapabilities(0, new Uint8Array(0)),
-    hasLeft: false,
-  });
-}
-
-const gone = (self: FakeNode, name: string, hasLeft = false): void => {
-  self.engine.events.nodeGone({
-    name,
-    address: { host: '10.1.0.2', port: 7946 },
-    metadata: new Uint8Array(0),
-    hasLeft,
-  });
-};
-
-const dropped = (self: FakeNode, reason: string): number =>
-  self.engine.stats().counters[`tables.dropped.${reason}`] ?? 0;
 
 test('unusable table events are dropped and counted by reason', () => {
   const cases: [string, Uint8Array][] = [
@@ -126,6 +52,7 @@ test('unusable table events are dropped and counted by reason', () => {
     ['ownerUnknown', tableEvent({ owner: 'stranger' })],
     ['malformed', new Uint8Array([0x08, 0x02, 0x12, 0x7f])],
     ['malformed', new Uint8Array([0xff, 0xff])],
+    ['malformed', tableEvent({ network: 'prod\0\0', value: encode('short') })],
     ['type', wrapGossip(GOSSIP_TYPE.pushPull, new Uint8Array(0))],
     ['type', wrapGossip(GOSSIP_TYPE.invalid, encode('x'))],
   ];
@@ -221,6 +148,58 @@ test('a delete of an unknown key leaves a tombstone and is relayed only if it is
   }
 });
 
+test('a delete of an unknown key leaves no tombstone if it would be reaped at the next tick', () => {
+  const { self } = bench();
+  receive(self, tableEvent({ kind: 'delete', residualReapSeconds: 5 }));
+  assert.equal(self.engine.stats().tombstones, 0);
+  self.kill();
+});
+
+test('a tombstone that finds no room is refused with a warning', () => {
+  const { self } = bench({ tables: withLimits({ maxTombstones: 1 }) });
+  receive(self, tableEvent({ kind: 'delete', key: 'young', time: 20 }));
+  receive(self, tableEvent({ kind: 'delete', key: 'old', time: 10, residualReapSeconds: 600 }));
+  assert.equal(dropped(self, 'limit'), 1);
+  assert.deepEqual(warningCodes(self), ['WARN_LIMIT']);
+  self.kill();
+});
+
+test('an entry of a living owner stays, although its sender counts the owner as failed', () => {
+  const { cluster, self } = bench();
+  receive(self, tableEvent({ residualReapSeconds: 1 }));
+  cluster.clock.runFor(11_000);
+  assert.deepEqual(view(self), { k: 'v' });
+  self.kill();
+});
+
+test('a member counts as joining if any copy of its join says so', () => {
+  const { self } = bench({ features: FEATURE.standing });
+  const isReady = (): boolean => self.engine.state.attachments.isReady('prod', 'peer');
+  assert.ok(isReady());
+  const join = { kind: 'join', time: 5, node: 'peer', network: 'prod' } as const;
+  receive(self, networkEvent({ ...join, isJoining: true }));
+  assert.ok(!isReady());
+  self.kill();
+});
+
+test('a founder joins again when it hears of a member that has been ready for longer', () => {
+  const join = { kind: 'join', time: 9, node: 'other', network: 'prod' } as const;
+  const elder = { ...join, readyMs: 60_000 };
+  const cases: [string, NetworkEvent[], string][] = [
+    ['an elder', [elder], 'joining'],
+    ['a younger member', [join], 'ready'],
+    ['an elder whose first copy lacked its age', [join, elder], 'joining'],
+    ['a member that is joining', [{ ...elder, isJoining: true }], 'ready'],
+    ['a member that leaves', [join, { ...elder, kind: 'leave', time: 10 }], 'ready'],
+  ];
+  for (const [name, events, standing] of cases) {
+    const { self } = bench({ features: FEATURE.standing });
+    for (const event of events) receive(self, networkEvent(event));
+    assert.equal(self.engine.standings.of('prod')?.value, standing, name);
+    self.kill();
+  }
+});
+
 test('network events are ordered by time per node and network', () => {
   const base = { node: 'peer', network: 'prod' };
   const cases: [string, NetworkEvent, boolean, string | null][] = [
@@ -229,6 +208,7 @@ test('network events are ordered by time per node and network', () => {
     ['an older leave', { ...base, kind: 'leave', time: 4 }, true, 'stale'],
     ['a newer join', { ...base, kind: 'join', time: 6 }, true, null],
     ['an invalid kind', { ...base, kind: 'invalid', time: 9 }, true, 'kind'],
+    ['an invalid name', { ...base, kind: 'join', time: 9, network: '' }, true, 'name'],
     ['too large a time', { ...base, kind: 'leave', time: 2n ** 60n }, true, 'time'],
     [
       'another network',
@@ -261,6 +241,7 @@ test('an attachment that arrives before its node is applied when the node joins'
   joined(self, 'late', 9);
   assert.deepEqual(view(self), { l: 'v' });
   assert.ok(self.engine.peers('prod').includes('late'));
+  assert.equal(self.engine.stats().counters['tables.early.replayed'], 2);
   self.kill();
 });
 
@@ -298,7 +279,9 @@ test('node events apply only to active remote nodes and only if newer', () => {
   receive(self, nodeEvent({ kind: 'join', time: 7, node: 'peer' }));
   receive(self, nodeEvent({ kind: 'leave', time: 7, node: 'peer' }));
   assert.deepEqual(self.engine.state.nodes.names('left'), []);
+  const queued = self.engine.stats().queued.cluster;
   receive(self, nodeEvent({ kind: 'leave', time: 8, node: 'peer' }));
+  assert.equal(self.engine.stats().queued.cluster, queued + 1, 'the leave is relayed');
   assert.deepEqual(self.engine.state.nodes.names('left'), ['peer']);
   assert.equal(self.engine.stats().entries, 0);
   self.kill();
@@ -458,6 +441,11 @@ test('a push/pull lists all attachments, restamps local ones on a join, and is n
   for (const junk of [new Uint8Array(0), new Uint8Array([0xff]), tableEvent({})]) {
     self.engine.events.mergeRemoteState(junk);
   }
+  const droppedBefore = dropped(self, 'type');
+  const leave = [{ network: 'prod', time: 60, node: 'other', isLeaving: true }];
+  const body = encodeNetworkPushPull({ time: 60, node: 'other', networks: leave });
+  self.engine.events.mergeRemoteState(wrapGossip(GOSSIP_TYPE.bulkSync, body));
+  assert.equal(dropped(self, 'type'), droppedBefore + 1);
   assert.deepEqual(self.engine.peers('prod'), ['other', 'self']);
   self.kill();
 });

@@ -1,0 +1,118 @@
+import { encodeCapabilities, encodeProfile, NO_BYTES } from '../../../src/codec/index.ts';
+import type { Membership, TablesOptions } from '../../../src/networkdb/index.ts';
+import { DEFAULT_TABLES_OPTIONS } from '../../../src/networkdb/index.ts';
+import { LOCAL_FEATURES } from '../../../src/networkdb/older/capabilities.ts';
+import type { TableContext } from '../../../src/networkdb/replica/context.ts';
+import { tableContext } from '../../../src/networkdb/replica/context.ts';
+import { nodeServices } from '../../../src/networkdb/replica/node-services.ts';
+import type { NodeRecord } from '../../../src/networkdb/replica/peers/nodes.ts';
+import { Circles } from '../../../src/networkdb/replication/circles.ts';
+import { SeededRandom } from '../../../src/runtime/index.ts';
+import { VirtualClock } from '../../../src/simulator/index.ts';
+
+export const PACKET_ROOM_BYTES = 1_398;
+
+/** A message that the node has sent to one member. */
+export interface Sent {
+  readonly to: string;
+  readonly at: number;
+  readonly message: Uint8Array;
+}
+
+/** What a member announces about itself. */
+export interface Announced {
+  /** Defaults to all features. A Go node announces nothing. */
+  readonly features?: number | 'go';
+  readonly zone?: string;
+}
+
+/**
+ * The state of a node named `self` on the network `prod`, without an engine. A test adds the one part that it examines,
+ * so every message and every timer comes from that part.
+ */
+export class BareNode {
+  readonly clock: VirtualClock = new VirtualClock();
+  readonly state: TableContext;
+  readonly circles: Circles;
+  readonly packets: Sent[] = [];
+  readonly streams: Sent[] = [];
+  readonly warnings: string[] = [];
+  nudgeCount = 0;
+  #port = 7946;
+
+  constructor(options: Partial<TablesOptions> = {}) {
+    const { clock } = this;
+    const membership: Membership = {
+      localName: 'self',
+      maxStreamMessageBytes: 0,
+      probeTimeoutMs: 500,
+      sender: {
+        packetRoomBytes: PACKET_ROOM_BYTES,
+        sendToMembers: (names, message) => {
+          for (const to of names)
+            this.packets.push({ to, at: clock.now(), message: message.slice() });
+        },
+      },
+      sendStream: (to, message) => {
+        this.streams.push({ to: to as string, at: clock.now(), message: message.slice() });
+      },
+      openStream: () => () => undefined,
+      isSuspect: () => false,
+      nudge: () => void (this.nudgeCount += 1),
+      warn: (code) => void this.warnings.push(code),
+    };
+    const ports = { clock, random: new SeededRandom(1) };
+    this.state = tableContext(
+      nodeServices(ports, membership, { ...DEFAULT_TABLES_OPTIONS, ...options }),
+    );
+    this.circles = new Circles(this.state);
+    this.state.replica.onParticipant = (network) => this.circles.participantAdded(network);
+    this.list('self');
+    this.join('prod');
+  }
+
+  join(network: string): void {
+    const standing = { isSynced: true, hasMetPeers: true, readyAt: 0 };
+    this.state.attachments.setOwn({
+      network,
+      time: 1,
+      isLeaving: false,
+      expiresAt: 0,
+      ...standing,
+    });
+    this.state.replica.joinNetwork(network);
+  }
+
+  /** Lists a member that is on no network yet. */
+  list(name: string, { features = LOCAL_FEATURES, zone }: Announced = {}): void {
+    const tags = zone === undefined ? {} : { zone };
+    const profile = encodeProfile({ hostname: '', tags, isDraining: false });
+    const metadata = features === 'go' ? NO_BYTES : encodeCapabilities(features, profile);
+    this.#port += 1;
+    this.state.replica.admit({ name, address: { host: '10.1.0.1', port: this.#port }, metadata });
+  }
+
+  attach(name: string, network = 'prod'): void {
+    this.state.replica.attach(name, network, 1, {});
+  }
+
+  /** Lists members that are on `prod`. */
+  add(names: readonly string[], announced: Announced = {}): void {
+    for (const name of names) {
+      this.list(name, announced);
+      this.attach(name);
+    }
+  }
+
+  record(name: string): NodeRecord {
+    return this.state.nodes.get(name) as NodeRecord;
+  }
+
+  /** Lets time pass. @returns the packets that were sent since the last call */
+  run(ms: number): Sent[] {
+    this.clock.runFor(ms);
+    return this.packets.splice(0);
+  }
+}
+
+export const recipientsOf = (sent: readonly Sent[]): string[] => sent.map(({ to }) => to).sort();

@@ -1,0 +1,108 @@
+// One node, and the messages that tests give it. Its peers exist only as names.
+import type { NetworkEvent, NodeEvent, TableEvent } from '../../../../src/codec/index.ts';
+import {
+  encodeBulkSync,
+  encodeCompoundMessage,
+  encodeNetworkEvent,
+  encodeNodeEvent,
+  encodeTableEvent,
+  GOSSIP_TYPE,
+  wrapGossip,
+} from '../../../../src/codec/index.ts';
+import type { TablesOptions } from '../../../../src/networkdb/index.ts';
+import { DEFAULT_TABLES_OPTIONS, encodeCapabilities } from '../../../../src/networkdb/index.ts';
+import type { FakeClusterOptions, FakeNode } from '../../../../testkit/peers/fake-membership.ts';
+import { encode, FakeCluster } from '../../../../testkit/peers/fake-membership.ts';
+
+export const networkEvent = (event: NetworkEvent): Uint8Array =>
+  wrapGossip(GOSSIP_TYPE.networkEvent, encodeNetworkEvent(event));
+export const nodeEvent = (event: NodeEvent): Uint8Array =>
+  wrapGossip(GOSSIP_TYPE.nodeEvent, encodeNodeEvent(event));
+export const tableEvent = (event: Partial<TableEvent>): Uint8Array =>
+  wrapGossip(
+    GOSSIP_TYPE.tableEvent,
+    encodeTableEvent({
+      kind: 'create',
+      time: 1,
+      owner: 'peer',
+      network: 'prod',
+      table: 't',
+      key: 'k',
+      value: encode('v'),
+      residualReapSeconds: event.kind === 'delete' ? 1_800 : 0,
+      ...event,
+    }),
+  );
+export const bulk = (parts: Uint8Array[], time = 1, isRequest = false): Uint8Array =>
+  wrapGossip(
+    GOSSIP_TYPE.bulkSync,
+    encodeBulkSync({
+      time,
+      isRequest,
+      node: 'peer',
+      networks: ['prod'],
+      payload: encodeCompoundMessage(parts),
+    }),
+  );
+
+export const receive = (node: FakeNode, bytes: Uint8Array): void =>
+  node.engine.events.onUserMessage(bytes);
+
+export interface Bench {
+  readonly cluster: FakeCluster;
+  readonly self: FakeNode;
+  readonly sent: { to: string; bytes: Uint8Array }[];
+}
+
+/**
+ * A node on network `prod`, synced, with an active peer that is attached there at time 5. The peers announce no
+ * features unless the options name some.
+ */
+export function bench(options: FakeClusterOptions = {}): Bench {
+  const tables = { bulkSyncIntervalMs: false, ...options.tables } as const;
+  const cluster = new FakeCluster({ ...options, tables });
+  const sent: { to: string; bytes: Uint8Array }[] = [];
+  const self = cluster.start('self');
+  cluster.packet = (_from, to, bytes) => {
+    sent.push({ to, bytes: bytes.slice() });
+  };
+  cluster.stream = (_from, to, bytes, done) => {
+    sent.push({ to: typeof to === 'string' ? to : to.host, bytes: bytes.slice() });
+    cluster.clock.schedule(1, () => {
+      done(null);
+    });
+  };
+  self.engine.joinNetwork('prod');
+  cluster.clock.runFor(1);
+  joined(self, 'peer', 2, options.features);
+  joined(self, 'other', 3, options.features);
+  receive(self, networkEvent({ kind: 'join', time: 5, node: 'peer', network: 'prod' }));
+  return { cluster, self, sent };
+}
+
+export function joined(self: FakeNode, name: string, host: number, features = 0): void {
+  self.engine.events.nodeJoined({
+    name,
+    address: { host: `10.1.0.${host}`, port: 7946 },
+    metadata: encodeCapabilities(features, new Uint8Array(0)),
+    hasLeft: false,
+  });
+}
+
+export const gone = (self: FakeNode, name: string, hasLeft = false): void => {
+  self.engine.events.nodeGone({
+    name,
+    address: { host: '10.1.0.2', port: 7946 },
+    metadata: new Uint8Array(0),
+    hasLeft,
+  });
+};
+
+export const dropped = (self: FakeNode, reason: string): number =>
+  self.engine.stats().counters[`tables.dropped.${reason}`] ?? 0;
+
+export const warningCodes = (self: FakeNode): string[] => self.warnings.map(({ code }) => code);
+
+export function withLimits(limits: Partial<TablesOptions['limits']>): Partial<TablesOptions> {
+  return { limits: { ...DEFAULT_TABLES_OPTIONS.limits, ...limits } };
+}

@@ -1,0 +1,127 @@
+// How a node learns the networks of a listed member, and what it reports about the time before.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { UnknownMembers } from '../../../../src/networkdb/replication/inbound/unknown-members.ts';
+import { BareNode, recipientsOf } from '../bare-node.ts';
+
+/** The named members are newly listed. No push/pull ends until the test ends it. */
+function start(...names: string[]) {
+  const node = new BareNode();
+  const known: [member: string, missed: readonly string[]][] = [];
+  const pushPulls: { member: string; end: (hasSucceeded: boolean) => void }[] = [];
+  const bearings = {
+    nameHolder: () => null,
+    pushPull: (member: string, end: (hasSucceeded: boolean) => void) =>
+      pushPulls.push({ member, end }),
+  };
+  Object.assign(node.state.membership, { bearings });
+  const unknown = new UnknownMembers(node.state, {
+    whenMerged: (run) => run(),
+    hasAnnounced: () => false,
+    onKnown: (...news) => void known.push(news),
+  });
+  const list = (name: string): void => {
+    node.list(name);
+    unknown.listed(name, 'new');
+  };
+  const answers = (name: string): void => {
+    node.attach(name);
+    unknown.heardFrom(name);
+  };
+  for (const name of names) list(name);
+  return { node, unknown, known, pushPulls, list, answers };
+}
+
+test('each member that was unknown during a message is reported once, if it is on that network', () => {
+  const { unknown, known, list, answers } = start('a');
+  unknown.published('prod');
+  unknown.published('elsewhere');
+  list('b');
+  unknown.published('prod');
+  list('c');
+  for (const name of ['a', 'b', 'c', 'a']) answers(name);
+  assert.deepEqual(known.splice(0), [
+    ['a', ['prod']],
+    ['b', ['prod']],
+    ['c', []],
+  ]);
+  unknown.listed('a', 'returned');
+  unknown.heardFrom('a');
+  assert.deepEqual(known, [['a', []]]);
+});
+
+test('missed messages are remembered for a failed member, but not after a restart or a leave', () => {
+  for (const [end, how, missed] of [
+    ['fail', 'returned', ['prod']],
+    ['fail', 'restarted', []],
+    ['depart', 'returned', []],
+  ] as const) {
+    const { node, unknown, known, answers } = start('a');
+    unknown.published('prod');
+    node.state.replica[end](node.record('a'));
+    unknown.memberGone('a');
+    assert.deepEqual(known.splice(0), [['a', []]], 'nothing waits for a member that is gone');
+    node.state.replica.activate(node.record('a'));
+    unknown.listed('a', how);
+    answers('a');
+    assert.deepEqual(known, [['a', missed]], `${end}, ${how}`);
+  }
+});
+
+test('a silent member is asked less and less often, and not after this node has left', () => {
+  const { node } = start('a');
+  assert.deepEqual(
+    node.run(8_000).map(({ at }) => at),
+    [200, 500, 1_100, 2_300, 4_700, 7_100],
+  );
+  assert.equal(node.state.counters.get('tables.attachments.asked'), 6);
+  node.state.life.hasLeft = true;
+  assert.deepEqual(node.run(8_000), []);
+});
+
+test('a waiting caller brings the first question forward, but causes no further ones', () => {
+  const { node, unknown } = start('a');
+  unknown.askNow();
+  assert.deepEqual(recipientsOf(node.run(1)), ['a']);
+  unknown.askNow();
+  assert.deepEqual(node.run(100), []);
+});
+
+test('a question that does not fit in a packet goes by stream', () => {
+  const { node } = start('a');
+  for (let at = 0; at < 20; at += 1) node.join(`${at}`.padEnd(100, 'x'));
+  assert.deepEqual(node.run(250), []);
+  assert.deepEqual(recipientsOf(node.streams), ['a']);
+});
+
+test('at most four silent members get a push/pull at once, and only one that succeeds makes its member known', () => {
+  const { node, known, pushPulls } = start('a', 'b', 'c', 'd', 'e');
+  node.run(8_000);
+  const [first, second, ...others] = pushPulls.splice(0);
+  assert.deepEqual([first?.member, second?.member, others.length], ['a', 'b', 2]);
+  first?.end(false);
+  second?.end(true);
+  assert.deepEqual(known, [['b', []]]);
+  node.run(2_400);
+  // Now that `b` is known, it is also asked as a third member.
+  assert.deepEqual(
+    pushPulls.map(({ member }) => member).filter((member) => member !== 'b'),
+    ['a', 'e'],
+  );
+});
+
+test('a third member is asked once at a time, and vouches only through a push/pull that succeeds', () => {
+  const { node, unknown, pushPulls } = start('a');
+  const withThird = () => pushPulls.splice(0).filter(({ member }) => member !== 'a');
+  node.run(8_000);
+  assert.deepEqual(withThird(), [], 'there is no third member yet');
+  node.list('third');
+  for (const hasSucceeded of [false, true]) {
+    node.run(8_000);
+    const asked = withThird();
+    assert.equal(asked.length, 1);
+    asked[0]?.end(hasSucceeded);
+    assert.equal(unknown.has('a'), !hasSucceeded);
+  }
+});
