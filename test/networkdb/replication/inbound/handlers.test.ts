@@ -52,6 +52,7 @@ test('unusable table events are dropped and counted by reason', () => {
     ['ownerUnknown', tableEvent({ owner: 'stranger' })],
     ['malformed', new Uint8Array([0x08, 0x02, 0x12, 0x7f])],
     ['malformed', new Uint8Array([0xff, 0xff])],
+    ['malformed', wrapGossip(GOSSIP_TYPE.tableEvent, new Uint8Array([0xff]))],
     ['malformed', tableEvent({ network: 'prod\0\0', value: encode('short') })],
     ['type', wrapGossip(GOSSIP_TYPE.pushPull, new Uint8Array(0))],
     ['type', wrapGossip(GOSSIP_TYPE.invalid, encode('x'))],
