@@ -19,6 +19,7 @@ function fileWith(text: string) {
     append: (_, more, done) => put(disk.text + more, done),
     write: (_, next, done) => put(next, done),
     stat: (_, done) => done(state()),
+    lock: () => ({ acquire: (done) => done('taken'), release: (done) => done() }),
   };
   return { disk, file: new LogFile(store, 'tables', 'a') };
 }
@@ -57,4 +58,16 @@ test('a read is repeated if the file has shrunk meanwhile, but not if it has gro
     });
     assert.deepEqual([reads, file.bytes], [expected, expected.at(-1)?.length]);
   }
+});
+
+test('what the former holder of the lock wrote is not taken for a replaced file', async () => {
+  const { disk, file } = fileWith('');
+  await file.append('a');
+  disk.text += 'b';
+  await file.acquire();
+  assert.equal(await file.wasReplaced(), false);
+});
+
+test('a store that cannot change a file in place skips that without an error', async () => {
+  await fileWith('a').file.edit(() => assert.fail('the file was opened'));
 });

@@ -26,7 +26,7 @@ class Disk extends SmallVolume {
   appendMs = 0;
   canReplace = true;
   /** Runs when a new file is begun. */
-  onReplace: (() => void) | null = null;
+  onReplace: (() => unknown) | null = null;
   /** Another process has the lock once this many steps have begun. */
   lockedFrom = Infinity;
 
@@ -47,7 +47,7 @@ class Disk extends SmallVolume {
     const replace: FileStreams['replace'] = async (path, pieces) => {
       const all: string[] = [];
       this.steps.push('open');
-      this.onReplace?.();
+      await this.onReplace?.();
       for await (const piece of pieces) all.push(piece);
       this.steps.push('replace');
       if (!this.canReplace) throw FAILURE;
@@ -284,13 +284,45 @@ test('a line that was cut short is marked as such by the next append, unless a n
 });
 
 test('tombstones stay in a full file if giving them up would not make enough room', async () => {
-  await withNode(async ({ disk, table, save, error }) => {
+  await withNode(async ({ world, disk, table, save, error }) => {
     await save('deleted');
     table.delete('deleted');
-    await save('other');
+    await world.sleep(1_000);
     disk.capacity = disk.sizeOf(PATH);
     await save('large', 'x'.repeat(5_000));
     assert.equal(error(), 'ENOSPC');
     assert.match(disk.get(PATH) ?? '', /"deleted",null/);
+  });
+});
+
+for (const event of ['leaves', 'loses its lock'] as const) {
+  test(`a node that ${event} during a long compaction gives it up, and writes nothing more`, async () => {
+    const disk = new Disk();
+    disk.set(PATH, logHead('') + entryOf('large', 'x'.repeat(1_100_000)));
+    let resume = (): void => undefined;
+    disk.onReplace = () => new Promise<void>((resolve) => (resume = resolve));
+    await withNode(async ({ world, db, table, warnings }) => {
+      const left = event === 'leaves' ? db.leave() : null;
+      if (left === null) {
+        table.set('k', 'v');
+        disk.lockedFrom = 0;
+      }
+      await world.sleep(100);
+      disk.onReplace = null;
+      resume();
+      await (left ?? world.sleep(1_000));
+      assert.equal(disk.steps.at(-1), 'open');
+      if (left !== null) assert.deepEqual(warnings, []);
+    }, disk);
+  });
+}
+
+test('close() waits for an append that is under way, and does not repeat it', async () => {
+  await withNode(async ({ disk, db, save }) => {
+    const before = disk.count('append');
+    disk.appendMs = 2_000;
+    await save('a');
+    await db.close();
+    assert.deepEqual([saved(disk).keys, disk.count('append') - before], [['a'], 1]);
   });
 });
