@@ -3,6 +3,7 @@ import {
   checkDuration,
   checkName,
   DEFAULT_TTL_MS,
+  LockLines,
   lockWarnings,
   MIN_TTL_MS,
   publicTerms,
@@ -85,6 +86,7 @@ export class Etcd implements AsyncDisposable {
   readonly #agents: AgentRecords;
   readonly #warnings: LockWarnings | undefined;
   readonly #tasks = new Tasks();
+  readonly #lines = new LockLines(this.#tasks);
   /** The leader of each office, or null while they are not watched. */
   #leaders: ReadonlyMap<string, string> | null = null;
   /** The node that joined with `seeds()`. Its signal aborts when it leaves or closes. */
@@ -158,7 +160,7 @@ export class Etcd implements AsyncDisposable {
     const isNameless = options.as === undefined && this.#node === null;
     const named = isNameless ? { ...options, as: nodeHostname() } : options;
     const campaign: LockRequest['campaign'] = (signal, onProblem) =>
-      this.#lead(name, { ...named, signal }, onProblem);
+      this.#lines.inTurn(name, signal, this.#lead(name, { ...named, signal }, onProblem));
     return runLocked({ name, signal: options.signal, campaign, warnings: this.#warnings }, work);
   }
 

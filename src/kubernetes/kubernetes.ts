@@ -4,6 +4,7 @@ import {
   checkName,
   DEFAULT_TTL_MS,
   isAborted,
+  LockLines,
   lockWarnings,
   MIN_TTL_MS,
   publicTerms,
@@ -74,6 +75,7 @@ export class Kubernetes implements AsyncDisposable {
   readonly #parts: CampaignParts;
   readonly #warnings: LockWarnings | undefined;
   readonly #tasks = new Tasks();
+  readonly #lines = new LockLines(this.#tasks);
   readonly #observers = new Map<string, Observer>();
   /** The loops of `lead()` that have begun and not ended. */
   readonly #loops = new Set<{ readonly ended: Promise<void>; readonly ttlMs: number }>();
@@ -112,7 +114,7 @@ export class Kubernetes implements AsyncDisposable {
   ): Promise<T> {
     checkFields('withLock', options, ['as', 'ttlMs', 'signal']);
     const campaign: LockRequest['campaign'] = (signal, onProblem) =>
-      this.#lead(name, { ...options, signal }, onProblem);
+      this.#lines.inTurn(name, signal, this.#lead(name, { ...options, signal }, onProblem));
     return runLocked({ name, signal: options.signal, campaign, warnings: this.#warnings }, work);
   }
 

@@ -222,3 +222,35 @@ test('withLock() prints a warning while it waits for a store that does not answe
     printed.mock.restore();
   }
 });
+
+test('calls of one store get a lock in order, at a cost that grows in step with their number', async () => {
+  const clock = new VirtualClock();
+  const { store, api } = lockStore(clock);
+  const read = api.readNamespacedLease;
+  let reads = 0;
+  api.readNamespacedLease = () => ((reads += 1), read());
+  const order: number[] = [];
+  const givingUp = new AbortController();
+  const calls = Array.from({ length: 30 }, (_, at) => {
+    const work = async (): Promise<void> => {
+      order.push(at);
+      if (at === 3) givingUp.abort(new Error('gave up'));
+      if (at === 27) await store.close();
+      await sleep(clock, 3_000);
+    };
+    return store.withLock('job', work, at === 10 ? { signal: givingUp.signal } : {}).then(
+      () => 'ok',
+      (error: Error & { code?: string }) => error.code ?? error.message,
+    );
+  });
+  do await turn();
+  while (clock.runNext());
+  const outcomes = await Promise.all(calls);
+  assert.deepEqual(
+    order,
+    [...Array(28).keys()].filter((at) => at !== 10),
+  );
+  assert.equal(outcomes[10], 'gave up');
+  assert.deepEqual(outcomes.slice(26), ['ok', 'ERR_LOCK_LOST', 'ERR_CLOSED', 'ERR_CLOSED']);
+  assert.ok(reads < 10 * calls.length, `${reads} reads`);
+});
