@@ -6,6 +6,9 @@ const MAX_NAME_BYTES = 200;
 /** For each network, how many limits have asked for each name. */
 const usesByNetwork = new WeakMap();
 
+/** A function as `max` may return text, or nothing for no limit. The plugin passes that on as it is. */
+const limitOf = (max) => (Number(max) >= 0 ? Number(max) : Infinity);
+
 /**
  * Returns a class for the option `store` of @fastify/rate-limit. As with the built-in store, each registration and each
  * limit has counts of its own.
@@ -35,7 +38,7 @@ export function rateLimitStore(network, { nameSpace = 'fastify' } = {}) {
     }
 
     incr(key, done, _timeWindow, max) {
-      const { hits, retryAfterMs } = this.limiter.consume(key, max);
+      const { hits, retryAfterMs } = this.limiter.consume(key, limitOf(max));
       done(null, { current: hits, ttl: retryAfterMs || this.limiter.remainingMs });
     }
 
@@ -44,7 +47,7 @@ export function rateLimitStore(network, { nameSpace = 'fastify' } = {}) {
       const current = this.limiter.get(key);
       if (current === 0) return done(null, { current, ttl: 0 });
       // A cost of 0 counts nothing, and tells when there is room for one more hit.
-      const waitMs = this.limiter.consume(key, Math.max(0, max - 1), 0).retryAfterMs;
+      const waitMs = this.limiter.consume(key, Math.max(0, limitOf(max) - 1), 0).retryAfterMs;
       done(null, { current, ttl: waitMs || this.limiter.remainingMs });
     }
 

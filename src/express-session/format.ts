@@ -10,6 +10,7 @@ import { GossipError, StateError } from '../runtime/index.ts';
  *   table         key                        value                  since format
  *   name          session id, URI-encoded    the session as JSON    1
  *   name:ended    the same                   empty                  1
+ *   name:ended    id, `:` and a generation   empty                  2
  *   name:unseen   number of a slot           `2:` and such a key    2
  *
  * A value of format 2 or later starts with that number and a colon. Any other value is of format 1. All entries expire.
@@ -21,6 +22,10 @@ const VERSION_MARK = /^(\d+):/;
 
 /** A logout is kept at least this long, for its session to meet it. */
 export const ENDED_MS = 86_400_000;
+
+interface FastifyData {
+  readonly __fastifySessionMetadata?: { readonly generation?: unknown } | null;
+}
 
 /** The tables of one store. */
 export type SessionTables = Readonly<Record<'live' | 'ended' | 'unseen', Table<string>>>;
@@ -42,6 +47,20 @@ export function keyOf(id: string): string {
 
 export function idOf(key: string): string {
   return decodeURIComponent(key);
+}
+
+/**
+ * `@fastify/session` regenerates a session under the same id, and tells the old from the new by a *generation* in its
+ * data. Without one, the id is the generation.
+ */
+export function generationOf(id: string, data: SessionData): string {
+  const { generation } = (data as FastifyData).__fastifySessionMetadata ?? {};
+  return typeof generation === 'string' ? generation : id;
+}
+
+/** The key of the marker for a replaced generation. No session has such a key, because `keyOf` encodes colons. */
+export function generationKeyOf(id: string, generation: string): string {
+  return `${keyOf(id)}:${keyOf(generation)}`;
 }
 
 /** A table's errors name their key. Applications log errors and show them to users, and a session's id is a secret. */

@@ -119,6 +119,20 @@ export class Sessions {
     await this.#confirmLogout(key);
   }
 
+  /**
+   * Marks one generation of a session as replaced. The marker outlasts the session, because a slower member may still
+   * save that generation, and so extend it. The next save spreads the marker.
+   */
+  endGeneration(key: string, generationKey: string): void {
+    const { live, ended } = this.#tables;
+    const expiresAt = Math.max(this.date, deadlineIn(live, key)) + ENDED_MS;
+    ended.set(generationKey, '', { expiresAt });
+  }
+
+  isGenerationEnded(generationKey: string): boolean {
+    return this.#tables.ended.has(generationKey);
+  }
+
   /** Logs out all sessions that this member holds. @throws as {@link Sessions.end} */
   async endAll(): Promise<void> {
     const keys = this.keys();

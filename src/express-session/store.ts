@@ -5,7 +5,7 @@ import { checkFields, guarded, sharedState, StateError } from '../runtime/index.
 import { Store } from './base-store.cjs';
 import type { Cookie, CookieSettings } from './cookies.ts';
 import { areSame, cookieOf, haveSameLife, leftMsOf, settingsOf, withDeadline } from './cookies.ts';
-import { idOf, keyOf, parseSession, withoutId } from './format.ts';
+import { generationKeyOf, generationOf, idOf, keyOf, parseSession, withoutId } from './format.ts';
 import type { Copy } from './lookups.ts';
 import { Sessions } from './sessions.ts';
 
@@ -73,7 +73,7 @@ export class SessionStore extends Store {
   get(id: string, done: Done<SessionData | null>): void {
     this.#run(done, async () => {
       const key = keyOf(id);
-      const data = sessionIn(await this.#sessions.read(key));
+      const data = this.#current(id, await this.#sessions.read(key));
       if (data !== null && leftMsOf(cookieOf(data), this.#sessions.date) === undefined) {
         try {
           this.#extend(key, this.#ttlMs);
@@ -99,7 +99,27 @@ export class SessionStore extends Store {
    * destroyed, nothing is stored, and the node warns instead of failing the call.
    */
   set(id: string, data: SessionData, done?: Done): void {
-    this.#run(done, () => this.#save(keyOf(id), data));
+    this.#run(done, async () => {
+      if ((await this.#save(keyOf(id), data)) === 'ended') this.#reportIgnoredSave(data);
+    });
+  }
+
+  /**
+   * Saves a session that exists and still has the expected generation, and otherwise fails with the code `ENOENT`.
+   * `@fastify/session` calls this from version 11.2 on.
+   *
+   * The comparison is atomic only on this member. If another member saves a generation while this one replaces it, the
+   * session may end, but the replaced generation never works again.
+   */
+  compareAndSet(id: string, expectedGeneration: string, data: SessionData, done?: Done): void {
+    this.#run(done, async () => {
+      const key = keyOf(id);
+      const held = this.#current(id, await this.#sessions.read(key));
+      if (held === null || generationOf(id, held) !== expectedGeneration) throw changed();
+      if (generationOf(id, data) !== expectedGeneration)
+        this.#sessions.endGeneration(key, generationKeyOf(id, expectedGeneration));
+      if ((await this.#save(key, data)) === 'ended') throw changed();
+    });
   }
 
   /**
@@ -115,7 +135,9 @@ export class SessionStore extends Store {
       const ttlMs = this.#ttlOf(cookie);
       if (!areSame(given, loaded ?? stored ?? given) || (loaded === undefined && ttlMs <= 0)) {
         const latest = sessionIn(await this.#sessions.read(key));
-        if (latest !== null) await this.#save(key, { ...latest, cookie: cookie as never });
+        if (latest === null) return;
+        const outcome = await this.#save(key, { ...latest, cookie: cookie as never });
+        if (outcome === 'ended') this.#reportIgnoredSave(data);
       } else if (stored !== undefined && haveSameLife(stored, given) && ttlMs > 0) {
         // Otherwise the session has gone, or another request has changed its life since this one loaded it.
         this.#extend(key, ttlMs);
@@ -135,7 +157,7 @@ export class SessionStore extends Store {
   override all(done: Done<(SessionData & { id: string })[]>): void {
     this.#run(done, () =>
       this.#sessions.keys().flatMap((key) => {
-        const data = sessionIn(this.#sessions.copyOf(key));
+        const data = this.#current(idOf(key), this.#sessions.copyOf(key));
         return data === null ? [] : { ...data, id: idOf(key) };
       }),
     );
@@ -151,6 +173,15 @@ export class SessionStore extends Store {
     this.#run(done, () => this.#sessions.endAll());
   }
 
+  /** The session in a copy, unless its generation has been replaced. */
+  #current(id: string, copy: Copy): SessionData | null {
+    const data = sessionIn(copy);
+    if (data === null) return null;
+    return this.#sessions.isGenerationEnded(generationKeyOf(id, generationOf(id, data)))
+      ? null
+      : data;
+  }
+
   #noteLoaded<T extends SessionData>(data: T): T {
     const cookie = cookieOf(data);
     this.#loaded.set(cookie, settingsOf(cookie));
@@ -161,28 +192,31 @@ export class SessionStore extends Store {
     this.#sessions.touch(key, ttlMs, Math.min(TOUCH_SHARE * ttlMs, MAX_TOUCH_STEP_MS));
   }
 
-  async #save(key: string, data: SessionData): Promise<void> {
+  /** @returns `ended` if nothing was stored because the session had been logged out */
+  async #save(key: string, data: SessionData): Promise<'written' | 'ended'> {
     const cookie = cookieOf(data);
     const [given, loaded] = [settingsOf(cookie), this.#loaded.get(cookie)];
     let ttlMs = this.#ttlOf(cookie);
     // Setting `maxAge` to 0, or `expires` to the past, is a way to log out.
-    if (ttlMs <= 0 && given.lifeMs <= 0) return this.#sessions.end(key);
+    if (ttlMs <= 0 && given.lifeMs <= 0) {
+      await this.#sessions.end(key);
+      return 'written';
+    }
     // The cookie has the date from the start of its request. Other requests may have extended the session since.
     if (loaded !== undefined && haveSameLife(loaded, given)) {
       const { expiresAt = 0 } = this.#sessions.copyOf(key);
       ttlMs = Math.max(ttlMs, Math.min(expiresAt - this.#sessions.date, Math.ceil(given.lifeMs)));
     }
-    const outcome = await this.#sessions.write(key, JSON.stringify(data), ttlMs);
-    if (outcome === 'ended') this.#reportIgnoredSave(loaded !== undefined);
+    return this.#sessions.write(key, JSON.stringify(data), ttlMs);
   }
 
   /**
    * Failing the save would fail requests that merely overlap a logout. Those are known by their cookie, but only with
    * express-session: `@fastify/session` copies it. Any other save may be a login that is lost.
    */
-  #reportIgnoredSave(wasLoaded: boolean): void {
+  #reportIgnoredSave(data: SessionData): void {
     const { node } = this.#network;
-    if (wasLoaded) {
+    if (this.#loaded.has(cookieOf(data))) {
       node.logger.warn(
         {},
         'sessions: a change was not saved, because its session was logged out meanwhile',
@@ -239,6 +273,11 @@ function sessionsOf(network: Network, name: string, waitMs: number): Sessions {
 
 function sessionIn({ text, expiresAt }: Copy): SessionData | null {
   return text === undefined ? null : withDeadline(parseSession(text), expiresAt);
+}
+
+function changed(): Error {
+  const text = 'sessions: the session has ended, or has been regenerated';
+  return Object.assign(new Error(text), { code: 'ENOENT' });
 }
 
 function checkMs(name: string, value: number, least: number, most: number): number {

@@ -40,6 +40,14 @@ export async function fastify(t: TestContext, tarball: string): Promise<void> {
     await b.ask('POST', '/logout', cookie);
     assert.equal((await a.ask('GET', '/me', cookie)).user, null);
   });
+  await t.test('a second login ends the cookie of the first on all replicas', async () => {
+    const logIn = async (user: string, cookie?: string) =>
+      (await a.ask('POST', `/login/${user}`, cookie)).headers.get('set-cookie')?.split(';')[0];
+    const first = await logIn('bob');
+    const second = await logIn('cleo', first);
+    assert.equal((await b.ask('GET', '/me', first)).user, null);
+    assert.equal((await b.ask('GET', '/me', second)).user, 'cleo');
+  });
   await t.test("a route's limit holds on all replicas, and leaves other routes alone", async () => {
     let served = 0;
     const isRefused = async (replica: typeof a): Promise<boolean> => {
@@ -52,8 +60,8 @@ export async function fastify(t: TestContext, tarball: string): Promise<void> {
         () => 'a refusal',
         () => isRefused(replica),
       );
-    // Each replica on its own would serve five. A hit needs a moment to reach the other one.
-    assert.ok(served >= 4 && served < 9, `${served} logins were served`);
+    // Three of the five logins were used above. A hit needs a moment to reach the other replica.
+    assert.ok(served >= 2 && served < 5, `${served} logins were served`);
     assert.equal((await b.ask('GET', '/me')).status, 200);
     assert.equal((await b.child.stop()).code, 0, b.child.tail());
   });

@@ -20,6 +20,7 @@ export function withPromises(store: SessionStore) {
     /** What express-session puts into a request. */
     load: async (id: string) => store.createSession({} as never, (await get(id))!),
     set: promisify(store.set.bind(store)),
+    compareAndSet: promisify(store.compareAndSet.bind(store)),
     touch: promisify(store.touch.bind(store)),
     destroy: promisify(store.destroy.bind(store)),
     all: promisify(store.all.bind(store)),

@@ -83,6 +83,16 @@ for (const isNamed of [false, true]) {
   );
 }
 
+compare(
+  'a function as max may return text, or nothing',
+  ['/text', '/text', '/text', '/none', '/none'],
+  async (app, limit) => {
+    await limit(app, { global: false });
+    app.get('/text', { config: { rateLimit: { max: () => '2' } } }, ok);
+    app.get('/none', { config: { rateLimit: { max: () => undefined } } }, ok);
+  },
+);
+
 const LONG = ['a', 'b'].map((end) => `/${'x'.repeat(300)}${end}`);
 
 compare('routes with very long URLs count apart', [...LONG, ...LONG], async (app, limit) => {
