@@ -240,7 +240,7 @@ test('calls of one store get a lock in order, at a cost that grows in step with 
     };
     return store.withLock('job', work, at === 10 ? { signal: givingUp.signal } : {}).then(
       () => 'ok',
-      (error: Error & { code?: string }) => error.code ?? error.message,
+      (error: Error & { code?: string }) => error.code ?? `${error.message} at ${order.at(-1)}`,
     );
   });
   do await turn();
@@ -250,7 +250,16 @@ test('calls of one store get a lock in order, at a cost that grows in step with 
     order,
     [...Array(28).keys()].filter((at) => at !== 10),
   );
-  assert.equal(outcomes[10], 'gave up');
+  assert.equal(outcomes[10], 'gave up at 3');
   assert.deepEqual(outcomes.slice(26), ['ok', 'ERR_LOCK_LOST', 'ERR_CLOSED', 'ERR_CLOSED']);
   assert.ok(reads < 10 * calls.length, `${reads} reads`);
+});
+
+test('work that goes on after it has lost its lock does not hold up the next call of its store', async () => {
+  const { store, api } = lockStore(new VirtualClock());
+  const first = store.withLock('job', async () => {
+    await api.replaceNamespacedLease({ body: { spec: {} } });
+    await store.withLock('job', () => undefined);
+  });
+  await assert.rejects(first, { code: 'ERR_LOCK_LOST' });
 });
