@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { asSpace, encodeTableEventMessage } from '../../../../src/codec/index.ts';
+import { encodeTableEventMessage } from '../../../../src/codec/index.ts';
 import { LOCAL_FEATURES } from '../../../../src/networkdb/older/capabilities.ts';
 import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
 import {
@@ -13,9 +13,8 @@ import {
 } from '../../../../testkit/peers/fake-membership.ts';
 import { MixedCluster } from '../../../../testkit/peers/go-node.ts';
 import { slow } from '../../../support/slow.ts';
+import { at, count } from './two-members.ts';
 
-const at = (key: string) => ({ space: asSpace('prod'), table: 't', key });
-const count = (node: FakeNode, name: string): number => node.engine.stats().counters[name] ?? 0;
 const views = (nodes: readonly FakeNode[]) => nodes.map((node) => view(node));
 const timeOf = (node: FakeNode): number => node.engine.stats().clocks.table;
 

@@ -79,6 +79,20 @@ test('a large write that takes no road is found by an audit', async () => {
   await withMembers(3, run, { tables: { ...NO_REPAIR, oversize: 'bulk-only' } });
 });
 
+test('an audit sends the write of another member that has replaced ours', async () => {
+  const run: Parameters<typeof withMembers>[1] = async (world, [a, b, c]) => {
+    await a.network.flush();
+    world.cut(b.node, c.node);
+    a.lasting.set('key', LARGE);
+    await world.sleep(10);
+    b.lasting.set('key', `${LARGE} of b`);
+    await b.network.flush({ members: 1 });
+    assert.deepEqual([a.lasting.get('key'), c.lasting.size], [`${LARGE} of b`, 0]);
+    await assertHeld(a, [b, c]);
+  };
+  await withMembers(3, run, { tables: { ...NO_REPAIR, oversize: 'bulk-only' } });
+});
+
 test('an audit of one table says nothing about another', async () => {
   const run: Parameters<typeof withMembers>[1] = async (_world, [a, b]) => {
     await a.network.flush();

@@ -1,0 +1,135 @@
+// A flush waits and works no more than it must, and leaves nothing running when it ends.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { asSpace } from '../../../../src/codec/index.ts';
+import { Poll } from '../../../../src/networkdb/older/index.ts';
+import type { Task } from '../../../../src/networkdb/replication/flush/confirmations.ts';
+import { flush } from '../../../../src/networkdb/replication/flush/flush.ts';
+import type { FakeClusterOptions } from '../../../../testkit/peers/fake-membership.ts';
+import { encode, FakeCluster } from '../../../../testkit/peers/fake-membership.ts';
+import { IdleMember } from './idle-member.ts';
+
+const TASK: Task = {
+  network: 'prod',
+  scope: {},
+  members: () => ['b'],
+  onProgress: () => undefined,
+  onLeft: () => undefined,
+};
+
+/** Two members, of which `a` has written a key. */
+function pair(options: FakeClusterOptions = {}) {
+  const cluster = new FakeCluster({ ...options, tables: { bulkSyncIntervalMs: false } });
+  const [a, b] = cluster.startOn('prod', ['a', 'b']);
+  assert.ok(a && b);
+  const write = (table = 't', value = 'value'): unknown =>
+    a.engine.writer.set({ space: asSpace('prod'), table, key: 'key' }, encode(value));
+  write();
+  /** Runs a confirmation on `a` for a while, and returns its verdict on `b`. */
+  const confirm = (task: Partial<Task> = {}, forMs = 500): string | undefined => {
+    const confirmation = a.engine.confirmations.create({ ...TASK, ...task });
+    confirmation.start();
+    cluster.clock.runFor(forMs);
+    confirmation.stop();
+    return confirmation.verdicts.get('b');
+  };
+  const audits = (): number => a.engine.stats().counters['tables.audits'] ?? 0;
+  return { cluster, a, b, write, confirm, audits };
+}
+
+test('a flush that has resolved or was aborted leaves no timer', async () => {
+  const { clock, engine } = new IdleMember();
+  const timers = clock.pendingCount;
+  await flush(engine, 'prod');
+  assert.equal(clock.pendingCount, timers);
+  const controller = new AbortController();
+  const flushed = flush(engine, 'prod', { members: 1, signal: controller.signal });
+  controller.abort(new Error('enough'));
+  await assert.rejects(flushed, /enough/);
+  assert.equal(clock.pendingCount, timers);
+});
+
+test('news of a network reaches its running confirmations only, and leaving it ends them', () => {
+  const { clock, engine } = new IdleMember();
+  const calls: string[] = [];
+  const start = (name: string, network: string) => {
+    const confirmation = engine.confirmations.create({
+      ...TASK,
+      network,
+      onProgress: () => calls.push(name),
+      onLeft: () => calls.push(`${name} left`),
+    });
+    confirmation.start();
+    return confirmation;
+  };
+  start('stopped', 'prod').stop();
+  start('running', 'prod');
+  const elsewhere = start('elsewhere', 'other');
+  calls.length = 0;
+  engine.confirmations.reconsider('prod');
+  engine.confirmations.leaveNetwork('prod');
+  elsewhere.stop();
+  clock.runFor(5_000);
+  assert.deepEqual(calls, ['running', 'running left']);
+});
+
+test('a flush asks a new member for its networks at once', async () => {
+  const { cluster, a } = pair();
+  cluster.introduce(a, cluster.start('elsewhere'));
+  const flushed = flush(a.engine, 'prod');
+  cluster.clock.runFor(1_000);
+  assert.ok((await flushed).tookMs < 50);
+});
+
+test('a flush goes on without a joiner that has sent no promise unasked, and does not audit it', async () => {
+  const { cluster, a, b, audits } = pair();
+  b.engine.joiners.own.begin('prod');
+  const flushed = flush(a.engine, 'prod');
+  cluster.clock.runFor(1_000);
+  assert.deepEqual([(await flushed).missing, audits()], [['b'], 0]);
+});
+
+test('a member whose answers are slow is not audited again meanwhile', () => {
+  const { confirm, audits } = pair({ delayMs: 30 });
+  assert.deepEqual([confirm({ scope: 'lasting' }), audits()], ['holds', 1]);
+});
+
+test('an audit of all tables saves the audit of a single one', () => {
+  const { confirm, audits } = pair();
+  confirm();
+  assert.deepEqual([confirm({ scope: { tables: ['t'] } }), audits()], ['holds', 1]);
+});
+
+test('a member that is leaving is no holder, although it has passed an audit', () => {
+  const { b, confirm } = pair();
+  assert.equal(confirm(), 'holds');
+  b.engine.state.life.hasLeft = true;
+  assert.equal(confirm(), 'leaving');
+});
+
+test('a flush asks for one receipt, however many tables earlier flushes have confirmed', (t) => {
+  const { a, write, confirm } = pair();
+  for (let at = 0; at < 10; at += 1) write(`table-${at}`, 'x'.repeat(3_000));
+  confirm();
+  const receipts = t.mock.method(a.engine.router.outboxes.of('prod', 'b'), 'expect');
+  assert.deepEqual([confirm(), receipts.mock.callCount()], ['holds', 1]);
+});
+
+test('a flush without links leaves no query open, and adds no work to later writes', (t) => {
+  const { a, b, write, confirm } = pair({ links: false });
+  const { client } = a.engine.comparison;
+  const open = client.open.bind(client);
+  const cancels: { mock: { callCount(): number } }[] = [];
+  client.open = (onAnswer) => {
+    const query = open(onAnswer);
+    cancels.push(t.mock.method(query, 'cancel'));
+    return query;
+  };
+  b.kill();
+  assert.equal(confirm(), undefined);
+  assert.ok(cancels.length > 0 && cancels.every(({ mock }) => mock.callCount() > 0));
+  const noted = t.mock.method(Poll.prototype, 'overwritten');
+  write('t', 'later');
+  assert.equal(noted.mock.callCount(), 0);
+});

@@ -1,0 +1,42 @@
+import type { TableEngine } from '../../../../src/networkdb/index.ts';
+import { encodeCapabilities } from '../../../../src/networkdb/index.ts';
+import { LOCAL_FEATURES } from '../../../../src/networkdb/older/capabilities.ts';
+import { VirtualClock } from '../../../../src/simulator/index.ts';
+import { idleEngine } from '../../../../testkit/peers/fake-membership.ts';
+
+/** A member of the network `prod` that runs no periodic task. Its peers exist only as the names that a test adds. */
+export class IdleMember {
+  readonly clock: VirtualClock = new VirtualClock();
+  readonly engine: TableEngine = idleEngine(this.clock);
+  #port = 0;
+
+  constructor() {
+    this.engine.state.replica.onParticipant = null;
+    this.join('prod');
+  }
+
+  /** Puts this member on a network, at Lamport time 1. */
+  join(network: string): void {
+    const { attachments, replica } = this.engine.state;
+    const sync = { isSynced: true, hasMetPeers: true, readyAt: 0 };
+    attachments.setOwn({ network, time: 1, isLeaving: false, expiresAt: 0, ...sync });
+    replica.joinNetwork(network);
+  }
+
+  /** Lets a peer join a network at Lamport time 1. It has not said yet that it is ready. */
+  add(name: string, { network = 'prod', features = LOCAL_FEATURES } = {}): void {
+    const { nodes, replica } = this.engine.state;
+    const address = { host: '10.1.0.1', port: (this.#port += 1) };
+    const metadata = encodeCapabilities(features, new Uint8Array(0));
+    const record = nodes.get(name);
+    if (record === undefined) replica.admit({ name, address, metadata });
+    else if (record.state !== 'active') replica.activate(record);
+    replica.attach(name, network, 1, { isJoining: true });
+  }
+
+  /** Lets a peer fail, or leave the cluster. */
+  remove(name: string, how: 'fail' | 'depart'): void {
+    const { nodes, replica } = this.engine.state;
+    replica[how](nodes.get(name)!);
+  }
+}

@@ -1,0 +1,105 @@
+// A joiner waits for every member to which it has promised to catch up, and for no other.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
+import { ScriptedJoins } from './scripted-joins.ts';
+
+/** A member whose join has begun and has been promised to `flushers`. */
+function joining(...flushers: string[]) {
+  const joiner = new ScriptedJoins(...flushers);
+  const { own } = joiner.joiners;
+  const afterSync = own.begin('prod');
+  own.promise('prod');
+  joiner.sent();
+  const join = { ends: 0, endSync: () => afterSync(() => (join.ends += 1)) };
+  return { joiner, own, join };
+}
+
+test('a join ends once, when all flushers that it promised to have answered', () => {
+  const { joiner, join } = joining('a', 'b');
+  join.endSync();
+  assert.deepEqual(joiner.sent(), ['closing to a by packet', 'closing to b by packet']);
+  joiner.byPacket('a', 'caughtUp');
+  assert.equal(join.ends, 0);
+  joiner.byLink('b', 'caughtUp');
+  assert.equal(join.ends, 1);
+  joiner.clock.runFor(5_000);
+  assert.deepEqual([join.ends, joiner.sent()], [1, []]);
+});
+
+test('an answer to an earlier join does not end this one', () => {
+  const { joiner, join } = joining('a');
+  join.endSync();
+  joiner.byPacket('a', 'caughtUp', 0);
+  assert.equal(join.ends, 0);
+});
+
+test('a member that appears during the sync gets the promise, and one that appears after it does not', () => {
+  const { joiner, join } = joining();
+  joiner.add('early');
+  assert.deepEqual(joiner.sent(), ['joining to early by packet']);
+  join.endSync();
+  joiner.add('late');
+  assert.deepEqual(joiner.sent(), ['closing to early by packet']);
+  joiner.byPacket('early', 'caughtUp');
+  assert.equal(join.ends, 1);
+});
+
+test('a flusher that asks gets a promise during the sync, and never afterwards', () => {
+  const { joiner, join } = joining('a');
+  joiner.byLink('a', 'ask');
+  join.endSync();
+  assert.deepEqual(joiner.sent(), ['joining to a by link', 'closing to a by link']);
+  joiner.byLink('b', 'ask');
+  joiner.byLink('a', 'caughtUp');
+  joiner.byLink('c', 'ask');
+  assert.deepEqual([join.ends, joiner.sent()], [1, ['joined to b by link', 'joined to c by link']]);
+});
+
+test('a joiner takes its promise back from a member that the sync could not reach, and does not wait for it', () => {
+  const { joiner, own, join } = joining('silent');
+  own.unreachable('prod', ['silent']);
+  join.endSync();
+  assert.deepEqual([join.ends, joiner.sent()], [1, ['joined to silent by packet']]);
+});
+
+test('leaving the network ends a waiting join, and takes its promises back', () => {
+  const { joiner, join } = joining('a');
+  join.endSync();
+  joiner.sent();
+  joiner.joiners.leaveNetwork('prod');
+  assert.deepEqual([join.ends, joiner.sent()], [1, ['joined to a by link']]);
+});
+
+test('closing the node ends a waiting join without a note', () => {
+  const { joiner, own, join } = joining('a');
+  join.endSync();
+  joiner.sent();
+  joiner.engine.stop();
+  own.stop();
+  assert.deepEqual([join.ends, joiner.sent()], [1, []]);
+});
+
+test('a join does not wait for a flusher that has failed', () => {
+  const { joiner, join } = joining('a');
+  join.endSync();
+  joiner.remove('a', 'fail');
+  joiner.clock.runFor(1_000);
+  assert.equal(join.ends, 1);
+});
+
+test('a join gives up on a silent flusher after the time of a sync, and names it in a warning', () => {
+  const { joiner, join } = joining('a', 'silent');
+  const { membership, options } = joiner.engine.state;
+  join.endSync();
+  joiner.byPacket('a', 'caughtUp');
+  joiner.clock.runFor(options.bulkSyncTimeoutMs - 1);
+  assert.equal(join.ends, 0);
+  joiner.clock.runFor(1_001);
+  assert.equal(join.ends, 1);
+  assert.deepEqual(
+    (membership as FakeNode).warnings.map(({ code, fields }) => [code, fields['members']]),
+    [['WARN_SYNC_INCOMPLETE', ['silent']]],
+  );
+});
