@@ -93,6 +93,20 @@ compare(
   },
 );
 
+compare(
+  'the refund of a refused request frees no place',
+  Array(8).fill('/login'),
+  async (app, limit) => {
+    await limit(app, { global: false });
+    const guesses = app.createRateLimit({ max: 3 });
+    app.get('/login', {}, async (request) => {
+      if (!(await guesses(request, {})).isExceeded) return 'wrong password';
+      await guesses(request, { refund: true });
+      return 'refused';
+    });
+  },
+);
+
 const LONG = ['a', 'b'].map((end) => `/${'x'.repeat(300)}${end}`);
 
 compare('routes with very long URLs count apart', [...LONG, ...LONG], async (app, limit) => {
