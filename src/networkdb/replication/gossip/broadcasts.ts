@@ -4,6 +4,7 @@ import type { Address } from '../../../runtime/index.ts';
 import { sameAddress } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { EntryPlace } from '../../store/entry.ts';
+import { networkOf } from '../../store/spaces.ts';
 import type { Circle, Circles, Side } from '../circles.ts';
 import { SIDES } from '../circles.ts';
 
@@ -86,7 +87,8 @@ export class Broadcasts {
     this.#state = state;
     this.#circles = circles;
     this.space = space;
-    const onFull = (): void => state.limits.reached('maxQueuedEvents', { network: space });
+    const onFull = (): void =>
+      state.limits.reached('maxQueuedEvents', { network: networkOf(space) });
     const list = (): EventList => new EventList(state.options.limits.maxQueuedEvents, onFull);
     const fresh = { direct: list(), own: list(), relay: list(), streamed: list() };
     this.lists = { ...fresh, next: list(), previous: list() };

@@ -5,6 +5,7 @@ import { sample, utf8Length } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import { messageOf } from '../../replica/write.ts';
 import type { EntryPlace } from '../../store/entry.ts';
+import { networkOf } from '../../store/spaces.ts';
 import type { Circle, Circles } from '../circles.ts';
 import type { WaitingEvent } from './broadcasts.ts';
 import { Detours } from './detours.ts';
@@ -140,7 +141,7 @@ export class DirectPackets {
     for (const oldest of this.#sent.values()) {
       if (this.#length <= options.limits.maxQueuedEvents) break;
       this.#forget(oldest);
-      limits.reached('maxQueuedEvents', { network: oldest.space });
+      limits.reached('maxQueuedEvents', { network: networkOf(oldest.space) });
     }
   }
 
