@@ -5,7 +5,13 @@ import { addToRing, expose, leaveFile, settle } from './moves.ts';
 import type { KeyringCall } from './on-call.ts';
 import { onCall } from './on-call.ts';
 import type { FileChange } from './on-file.ts';
-import { isOutdatedFile, onFile, refuseEdit, revokedFirstKey } from './on-file.ts';
+import {
+  erasesRevocations,
+  isOutdatedFile,
+  onFile,
+  refuseEdit,
+  revokedFirstKey,
+} from './on-file.ts';
 import type { Heard, Reaction } from './on-message.ts';
 import { onAnswer, onMessage } from './on-message.ts';
 import type { NewRotation } from './on-rotation.ts';
@@ -44,7 +50,7 @@ export type KeyEvent =
 /** A member's keys after an event, and what the member must do about the event. */
 export interface Outcome extends Reaction {
   readonly keys: MemberKeys;
-  /** The key file holds an earlier state of the keys, and must be written again. */
+  /** The key file holds an earlier state of the keys or has lost its revocations, and must be written again. */
   readonly isFileOutdated?: boolean;
   /** The member has refused an edit of the key file, because it puts this revoked key first. */
   readonly refusedKey?: RingKey;
@@ -70,8 +76,9 @@ export function nextKeys(keys: MemberKeys, event: KeyEvent, moment: Moment): Out
     case 'file': {
       if (isOutdatedFile(keys, event)) return { keys, isFileOutdated: true };
       const refusedKey = revokedFirstKey(keys, event);
-      if (refusedKey === undefined) return { keys: onFile(keys, event, moment) };
-      return { keys: refuseEdit(keys, refusedKey), isFileOutdated: true, refusedKey };
+      if (refusedKey !== undefined)
+        return { keys: refuseEdit(keys, refusedKey), isFileOutdated: true, refusedKey };
+      return { keys: onFile(keys, event, moment), isFileOutdated: erasesRevocations(keys, event) };
     }
     case 'begin':
       return { keys: begin(keys, event) };

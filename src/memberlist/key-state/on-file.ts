@@ -59,6 +59,11 @@ export function isOutdatedFile(keys: MemberKeys, { known, read }: FileChange): b
   return isRotated && compareRotations(read.state, keys.state) < 0;
 }
 
+/** Whether the operator's plain list has replaced the revocations in the file, so that a restart would forget them. */
+export function erasesRevocations({ revocations }: MemberKeys, { read }: FileChange): boolean {
+  return read.version === 1 && revocations.size > 0;
+}
+
 /**
  * Returns the first key of an edit that would begin a rotation to a revoked key. Such an edit is refused, because it is
  * most likely an earlier text of the file, and following it would hand the cluster back to a key that has leaked.

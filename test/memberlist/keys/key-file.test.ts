@@ -198,6 +198,25 @@ test('an edit that puts a revoked key first is refused with a warning', async ()
   await cluster.close();
 });
 
+test('a revocation outlasts step 3 in a key file and a restart', async () => {
+  const cluster = new MemberCluster();
+  const files = new MemoryFiles();
+  files.set(PATH, `${A},${B}`);
+  const node = await cluster.spawn({ encryption: { keyFile: PATH } }, { files });
+  const [, newName] = memberlistsOf(node).split(',');
+  for (const keys of [[B, A], [B]]) {
+    files.set(PATH, keys.join());
+    cluster.runFor(15_000);
+  }
+  await cluster.settle(node.member.close());
+
+  const restarted = await cluster.spawn({ encryption: { keyFile: PATH } }, { files });
+  files.set(PATH, A);
+  cluster.runFor(15_000);
+  assert.equal(memberlistsOf(restarted), newName);
+  await cluster.close();
+});
+
 test('a hand-written key file that overrides a configured key raises a warning', async () => {
   const cluster = new MemberCluster();
   for (const keys of [[A], [A, B]]) {
