@@ -55,7 +55,9 @@
  *   2. A revoked key does not admit. It stays revoked until an operator gives it to a running member again (the rows
  *      `add`, `choose` and `unrevoke`): a restart with the key in the configuration is not enough. It decrypts only while
  *      it is still the member's primary key or its target key.
- *   3. Members that follow the procedure in `docs/keys.md` can read each other once messages arrive again.
+ *   3. Members that follow the procedure in `docs/keys.md` can read each other once messages arrive again. One
+ *      exception is known: a member that starts at step 2 and joins a retirement to the old key encrypts with that key until
+ *      its own step 3.
  *   4. When all members have taken step 3 and messages arrive, neither the old key nor any key that it could have
  *      fetched admits or decrypts.
  */
