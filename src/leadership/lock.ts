@@ -1,5 +1,5 @@
 import type { Logger } from '../runtime/index.ts';
-import { addAbortListener, removeAbortListener, StateError } from '../runtime/index.ts';
+import { addAbortListener, checkWait, removeAbortListener, StateError } from '../runtime/index.ts';
 import type { HeldTerm } from './held-term.ts';
 import { RecordLost } from './held-term.ts';
 import { isAborted } from './tasks.ts';
@@ -55,6 +55,7 @@ export async function runLocked<T>(
     const text = 'withLock: work must be a function';
     throw new StateError('ERR_ARGUMENT_INVALID', text, { argument: 'work' });
   }
+  checkWait({ signal });
   const [waiting, working] = [new AbortController(), new AbortController()];
   let hasBegun = false;
   let hasWarned = false;

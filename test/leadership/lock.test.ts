@@ -263,3 +263,14 @@ test('work that goes on after it has lost its lock does not hold up the next cal
   });
   await assert.rejects(first, { code: 'ERR_LOCK_LOST' });
 });
+
+test('withLock() names a signal that is not one', async () => {
+  const { store } = lockStore();
+  for (const signal of [null, new AbortController()]) {
+    const locked = store.withLock('job', () => assert.fail('it runs'), { signal: signal as never });
+    await assert.rejects(locked, {
+      code: 'ERR_ARGUMENT_INVALID',
+      message: /signal must be an AbortSignal/,
+    });
+  }
+});

@@ -102,7 +102,7 @@ compare(
     app.get('/login', {}, async (request) => {
       if (!(await guesses(request, {})).isExceeded) return 'wrong password';
       await guesses(request, { refund: true });
-      return 'refused';
+      return 'exceeded';
     });
   },
 );
