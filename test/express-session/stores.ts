@@ -20,7 +20,9 @@ export function withPromises(store: SessionStore) {
     /** What express-session puts into a request. */
     load: async (id: string) => store.createSession({} as never, (await get(id))!),
     set: promisify(store.set.bind(store)),
-    compareAndSet: promisify(store.compareAndSet.bind(store)),
+    // Looked up late, because the stores of 0.4 lack it.
+    compareAndSet: (id: string, generation: string, session: SessionData) =>
+      promisify(store.compareAndSet.bind(store))(id, generation, session),
     touch: promisify(store.touch.bind(store)),
     destroy: promisify(store.destroy.bind(store)),
     all: promisify(store.all.bind(store)),

@@ -402,6 +402,9 @@ const ROWS: Record<string, Row> = {
   'AgentStore.nodes': gateway((nodes) => ({ store: { ...STORE, nodes } }), []),
   'SessionStore.get(done)': session((store, done) => store.get('id', done)),
   'SessionStore.set(done)': session((store, done) => store.set('id', SESSION, done)),
+  'SessionStore.compareAndSet(done)': session((store, done) =>
+    store.compareAndSet('id', 'id', SESSION, done),
+  ),
   'SessionStore.touch(done)': session((store, done) => store.touch('id', SESSION, done)),
   'SessionStore.destroy(done)': session((store, done) => store.destroy('id', done)),
   'SessionStore.all(done)': session((store, done) => store.all(done)),
