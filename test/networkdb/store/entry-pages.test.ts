@@ -162,3 +162,11 @@ test('hashes keep their values, because members of different versions compare th
     { hashA: -271947167, hashB: 1537169896 },
   ]);
 });
+
+test('entries that arrive newest first do not pile up in one page, which every sum would scan', () => {
+  const pages = new EntryPages<StoredEntry>();
+  const entries = Array.from({ length: 1_000 }, (_, at) => entryAt(1_000 - at, `k${at}`));
+  for (const entry of entries) pages.add(entry);
+  const largest = Math.max(...entries.map(({ page }) => page?.entries.length ?? Infinity));
+  assert.ok(largest <= 256, `a page has ${largest} entries`);
+});

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { simulate } from '../../../../src/simulator/index.ts';
 import { MAX_OTHERS } from '../../../../src/networkdb/replication/repair/join-sync.ts';
 import { TransportError } from '../../../../src/runtime/index.ts';
 import { CACHE_MS, scene, SILENT } from './scene.ts';
@@ -185,4 +186,26 @@ test('a node that became ready between two retries still retries when it has to 
   standing.joinAgain();
   clock.runFor(CACHE_MS + 1_000);
   assert.equal(standing.value, 'ready');
+});
+
+test('the member that showed an older cluster is not needed for a later join', () => {
+  const { answer, clock, cluster, standing, sync } = scene();
+  sync();
+  cluster.members.set('follower', 'ready').set('elder', 'ready');
+  standing.heardOfReady('elder', 60_000, true);
+  clock.runFor(100);
+  answer();
+  assert.equal(standing.value, 'ready');
+  standing.joinAgain();
+  sync({ readySources: ['follower'] });
+  assert.equal(standing.value, 'ready');
+});
+
+test('ready() of a closed node rejects at once', async () => {
+  await simulate({ nodes: 0 }, async (world) => {
+    const { db } = await world.spawn();
+    const network = await db.joinNetwork('n');
+    await db.close();
+    await assert.rejects(network.ready({ timeoutMs: 1_000 }), { code: 'ERR_CLOSED' });
+  });
 });

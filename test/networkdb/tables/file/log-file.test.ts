@@ -4,6 +4,9 @@ import { test } from 'node:test';
 
 import { LogFile } from '../../../../src/networkdb/tables/file/log-file.ts';
 import type { FileState, FileStore } from '../../../../src/runtime/index.ts';
+import { VirtualClock } from '../../../../src/simulator/index.ts';
+import { slow } from '../../../support/slow.ts';
+import { SmallVolume } from '../../../support/small-volume.ts';
 
 /** A file whose text the test can change behind its back. */
 function fileWith(text: string) {
@@ -71,3 +74,31 @@ test('what the former holder of the lock wrote is not taken for a replaced file'
 test('a store that cannot change a file in place skips that without an error', async () => {
   await fileWith('a').file.edit(() => assert.fail('the file was opened'));
 });
+
+test('an own change in place is not taken for that of somebody else, even if it fails halfway', async () => {
+  for (const fails of [false, true]) {
+    const [disk, clock] = [new SmallVolume(), new VirtualClock()];
+    const file = new LogFile(disk.store(clock), 'tables', 'a');
+    const appended = file.append('abc');
+    clock.runFor(1);
+    await appended;
+    const edited = file.edit(async (opened) => {
+      await opened.truncate(1);
+      if (fails) throw new Error('failed halfway');
+    });
+    await (fails ? assert.rejects(edited) : edited);
+    assert.equal(await file.wasReplaced(), false);
+    if (!fails) assert.equal(file.bytes, 1);
+  }
+});
+
+slow(
+  'a store without streams keeps its file if the new one would be too large to read back',
+  async () => {
+    const { disk, file } = fileWith('old');
+    const piece = 'x'.repeat(2 ** 20);
+    const pieces = Array.from({ length: file.maxBytes / piece.length + 1 }, () => piece);
+    await assert.rejects(file.replace(pieces), { code: 'ERR_FILE', message: /would be larger/ });
+    assert.equal(disk.text, 'old');
+  },
+);

@@ -3,135 +3,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { utf8 } from '../../../../src/index.ts';
-import { logHead, LogReader } from '../../../../src/networkdb/tables/file/tables-file-text.ts';
-import type {
-  Clock,
-  FileLock,
-  FileStore,
-  FileStreams,
-  Volume,
-} from '../../../../src/runtime/index.ts';
-import { FILE_STREAMS, TransportError } from '../../../../src/runtime/index.ts';
-import type { World } from '../../../../src/simulator/index.ts';
+import { logHead } from '../../../../src/networkdb/tables/file/tables-file-text.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
-import { SmallVolume } from '../../../support/small-volume.ts';
+import { churn, crowdedDisk, Disk, diskWith, PATH, saved, start, withNode } from './disk.ts';
 import { entryOf } from './lines.ts';
-
-const PATH = '/data/tables';
-const FAILURE = new TransportError('ERR_FILE', 'EIO', { cause: { code: 'EIO' } });
-
-/** A volume that lists what is done to it, and whose faults a test switches on and off. */
-class Disk extends SmallVolume {
-  readonly steps: string[] = [];
-  appendMs = 0;
-  canReplace = true;
-  /** Runs when a new file is begun. */
-  onReplace: (() => unknown) | null = null;
-  /** Another process has the lock once this many steps have begun. */
-  lockedFrom = Infinity;
-
-  count(step: string): number {
-    return this.steps.filter((it) => it === step).length;
-  }
-
-  override store(clock: Clock): FileStore {
-    const store = super.store(clock);
-    const streams = store[FILE_STREAMS] as FileStreams;
-    const volume = streams.volume as Volume;
-    const listed =
-      <Args extends unknown[], Result>(step: string, call: (...args: Args) => Result) =>
-      (...args: Args): Result => {
-        this.steps.push(step);
-        return call(...args);
-      };
-    const replace: FileStreams['replace'] = async (path, pieces) => {
-      const all: string[] = [];
-      this.steps.push('open');
-      await this.onReplace?.();
-      for await (const piece of pieces) all.push(piece);
-      this.steps.push('replace');
-      if (!this.canReplace) throw FAILURE;
-      await streams.replace(
-        path,
-        (async function* () {
-          yield* all;
-        })(),
-      );
-    };
-    const edit: Volume['edit'] = (path, work) =>
-      volume.edit(path, (file) =>
-        work({
-          size: file.size,
-          read: listed('read', file.read.bind(file)),
-          write: listed('write', file.write.bind(file)),
-          truncate: listed('truncate', file.truncate.bind(file)),
-          sync: listed('sync', file.sync.bind(file)),
-        }),
-      );
-    let isOurs = false;
-    const lock: FileLock = {
-      acquire: (done) => {
-        const wasOurs = isOurs;
-        isOurs = this.steps.length < this.lockedFrom;
-        if (!isOurs) done('busy');
-        else done(wasOurs ? 'kept' : 'taken');
-      },
-      release: (done) => done(),
-    };
-    const append: FileStore['append'] = (...call) =>
-      void clock.schedule(this.appendMs, () => store.append(...call));
-    return {
-      ...store,
-      lock: () => lock,
-      append: listed('append', append),
-      [FILE_STREAMS]: { ...streams, replace, volume: { ...volume, edit: listed('edit', edit) } },
-    };
-  }
-}
-
-async function start(world: World, disk: Disk) {
-  const node = await world.spawn({ files: disk, config: { tables: { file: PATH } } });
-  const warnings: string[] = [];
-  node.db.on('warning', ({ message }) => warnings.push(message));
-  const network = await node.db.joinNetwork('n');
-  const table = network.table('t', utf8(), { lifetime: 'network' });
-  await world.sleep(1_000);
-  const save = async (key: string, value = 'v'): Promise<void> => {
-    table.set(key, value);
-    await world.sleep(1_000);
-  };
-  const error = (): string | null => node.db.stats().files[0]?.error ?? null;
-  return { world, disk, db: node.db, network, table, warnings, save, error };
-}
-
-async function withNode(
-  use: (started: Awaited<ReturnType<typeof start>>) => Promise<void>,
-  disk = new Disk(),
-): Promise<void> {
-  await simulate({ seed: 1, nodes: 0 }, async (world) => use(await start(world, disk)));
-}
-
-/** The keys that have a line in the file, and the number of writes that its memory of deletes covers. */
-function saved(disk: Disk): { keys: string[]; seenCount: number } {
-  const reader = new LogReader('');
-  const entries = (disk.get(PATH) ?? '').split('\n').flatMap((line) => reader.read(line) ?? []);
-  const ranges = reader.memory(0).flatMap(({ seen }) => seen);
-  return {
-    keys: [...new Set(entries.map(({ address }) => address.key))].sort(),
-    seenCount: ranges.reduce((sum, [first, last]) => sum + last - first + 1, 0),
-  };
-}
-
-/** A disk without room for a copy of its file, half of whose lines are outdated. */
-function crowdedDisk(freeBytes: number): Disk {
-  const lines = [1, 2].flatMap((time) =>
-    ['a', 'b', 'c'].map((key) => entryOf(key, 'x'.repeat(600 - 100 * time), time)),
-  );
-  const text = logHead('') + lines.join('');
-  const disk = new Disk(text.length + freeBytes);
-  disk.set(PATH, text);
-  return disk;
-}
 
 test('a change that is made during a slow append is saved by the next one, without a further change', async () => {
   await withNode(async ({ world, disk, save }) => {
@@ -325,4 +200,106 @@ test('close() waits for an append that is under way, and does not repeat it', as
     await db.close();
     assert.deepEqual([saved(disk).keys, disk.count('append') - before], [['a'], 1]);
   });
+});
+
+test('changes that a failing disk refuses do not pile up beyond the limits of the tables', async () => {
+  const limits = { maxEntries: 5, maxTombstones: 5 };
+  await withNode(
+    async ({ world, disk, table, save }) => {
+      disk.canAppend = disk.canReplace = false;
+      churn(table, 50);
+      await save('last');
+      disk.canAppend = disk.canReplace = true;
+      await world.sleep(6_000);
+      const { keys } = saved(disk);
+      assert.ok(keys.length <= 10 && keys.includes('last'), keys.join());
+    },
+    new Disk(),
+    limits,
+  );
+});
+
+test('the time without the lock does not count as a delay in saving', async () => {
+  await withNode(async ({ world, disk, save, warnings }) => {
+    disk.lockedFrom = 0;
+    await save('a');
+    await world.sleep(2_500);
+    Object.assign(disk, { lockedFrom: Infinity, onReplace: () => world.sleep(1_500) });
+    await world.sleep(3_000);
+    assert.deepEqual([saved(disk).keys, warnings], [['a'], []]);
+  });
+});
+
+test('a node that takes over a file of zeros writes its entries again, also if the first try fails', async () => {
+  const disk = Object.assign(diskWith(entryOf('a', 'v')), { lockedFrom: 0 });
+  await withNode(async ({ world, error }) => {
+    disk.set(PATH, '\0'.repeat(100));
+    Object.assign(disk, { lockedFrom: Infinity, canReplace: false });
+    await world.sleep(1_000);
+    assert.equal(error(), 'EIO');
+    disk.canReplace = true;
+    await world.sleep(6_000);
+    assert.deepEqual([saved(disk).keys, error()], [['a'], null]);
+  }, disk);
+});
+
+test('a file that was damaged while the lock had lapsed is reported and written anew', async () => {
+  await withNode(async ({ disk, save, warnings }) => {
+    await save('a');
+    disk.hasLock = false;
+    disk.set(PATH, `${logHead('')}?\n`);
+    await save('b');
+    assert.deepEqual(saved(disk).keys, ['a', 'b']);
+    assert.match(warnings.join(), /is damaged/);
+  });
+});
+
+test('a file that was emptied while the lock had lapsed gets a header with the next append', async () => {
+  await withNode(async ({ disk, save }) => {
+    await save('a');
+    Object.assign(disk, { hasLock: false, canReplace: false });
+    disk.set(PATH, '');
+    await save('b');
+    assert.ok(disk.get(PATH)?.startsWith(logHead('')));
+  });
+});
+
+test('close() reports the damage that its last write finds', async () => {
+  await withNode(async ({ disk, db, save, warnings }) => {
+    await save('a');
+    disk.set(PATH, `${logHead('')}?\n`);
+    await db.close();
+    assert.deepEqual(saved(disk).keys, ['a']);
+    assert.match(warnings.join(), /is damaged/);
+  });
+});
+
+test('leave() rejects with the reason of its signal while it waits for the disk', async () => {
+  await withNode(async ({ world, disk, db, save }) => {
+    const [controller, reason] = [new AbortController(), new Error('no more time')];
+    disk.appendMs = 4_000;
+    await save('a');
+    const refused = assert.rejects(db.leave({ signal: controller.signal }), reason);
+    await world.sleep(1_000);
+    controller.abort(reason);
+    await refused;
+  });
+});
+
+test('close() right after a write leaves no timer that would keep the process alive', async () => {
+  // The checks fail the run if a node that has closed still has a timer.
+  await simulate({ seed: 1, nodes: 0, checks: true }, async (world) => {
+    const { db, disk, table } = await start(world, new Disk());
+    table.set('a', 'v');
+    await db.close();
+    assert.deepEqual(saved(disk).keys, ['a']);
+  });
+});
+
+test('a file that cannot be read fails the start with the error of the system as its cause', async () => {
+  const disk = Object.assign(new Disk(), { canRead: false });
+  await assert.rejects(
+    withNode(() => assert.fail('the node has started'), disk),
+    { code: 'ERR_FILE', cause: { code: 'EIO' } },
+  );
 });

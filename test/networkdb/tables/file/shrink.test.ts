@@ -89,3 +89,22 @@ test('shrinking asks for the tombstone of a line that it drops, and for no value
   const { sorter } = await shrunk(text, { deleted: null, k: 's' });
   assert.deepEqual([sorter.endings.map(({ key }) => key), sorter.smaller], [['deleted'], []]);
 });
+
+test('a narrow gap is not moved through a long file line by line, with a wait for the disk each time', async () => {
+  const [lineBytes, gapBytes, count] = [100, 150, 2_000];
+  const kept = Array.from({ length: count }, (_, at) => {
+    const start = gapBytes + at * lineBytes;
+    return { start, end: start + lineBytes };
+  });
+  let syncs = 0;
+  const done = async (): Promise<void> => undefined;
+  const file: EditedFile = {
+    size: gapBytes + count * lineBytes,
+    read: async (_, buffer) => buffer.length,
+    write: done,
+    truncate: done,
+    sync: async () => void (syncs += 1),
+  };
+  await shrink(file, { kept, struck: [] }, done);
+  assert.ok(syncs < 300, `${syncs} waits`);
+});

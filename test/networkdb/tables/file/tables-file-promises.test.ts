@@ -245,3 +245,42 @@ test('the warning of a damaged file names no copy that could not be written', as
     assert.match(warnings.join(), /line 2 is damaged/);
   });
 });
+
+test('a node whose file has forgotten deletes warns of an unknown older entry in its first sync', async () => {
+  await simulate({ nodes: 0 }, async (world) => {
+    const [older, newer] = [new Disk(), new Disk()];
+    const apart = await start(world, older);
+    apart.table.set('setting', 'x');
+    await apart.node.close();
+    await world.sleep(1_000);
+    const first = await start(world, newer, false);
+    await churn(world, first.table, 30);
+    await first.node.close();
+    await start(world, older, false);
+    const { table, warnings } = await start(world, newer);
+    assert.equal(table.get('setting'), 'x');
+    assert.match(warnings.join(), /setting/);
+  });
+});
+
+test('a start saves the date by which it has ended entries, in case that date is wrong', async () => {
+  await simulate({ nodes: 0 }, async (world) => {
+    const files = new Disk();
+    const savedDate = (): number => {
+      const reader = new LogReader('');
+      for (const line of (files.get(PATH) ?? '').split('\n')) reader.read(line);
+      return Math.max(...reader.memory(0).map(({ date }) => date));
+    };
+    const { node } = await start(world, files);
+    const network = await node.db.joinNetwork('shop');
+    const carts = network.table('carts', utf8(), { lifetime: 'network', ttlMs: 10_000 });
+    await world.sleep(6_000);
+    carts.set('cart', 'x');
+    await node.close();
+    const before = savedDate();
+    await world.sleep(HOUR_MS);
+    await start(world, files, false);
+    await world.sleep(100);
+    assert.ok(before > 0 && savedDate() >= before + HOUR_MS);
+  });
+});

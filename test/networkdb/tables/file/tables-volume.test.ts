@@ -210,8 +210,9 @@ const VOLUMES: readonly (readonly [string, Partial<SmallVolume>, RegExp])[] = [
 
 for (const [name, traits, warning] of VOLUMES) {
   test(`the first start names a volume with ${name}, unless tables.trustVolume accepts it`, async () => {
-    await simulate({ seed: 1, nodes: 0 }, async (world) => {
-      for (const isTrusted of [false, true]) {
+    // A world each, because a node that joins another raises its first warnings before the test can listen.
+    for (const isTrusted of [false, true]) {
+      await simulate({ seed: 1, nodes: 0 }, async (world) => {
         const files = Object.assign(new SmallVolume(), traits);
         const { table, warnings } = await start(world, files, isTrusted);
         assert.match(warnings.join(), isTrusted ? /^$/ : warning);
@@ -223,8 +224,8 @@ for (const [name, traits, warning] of VOLUMES) {
         assert.equal(read(files.get(PATH)).values.size, 3);
         assert.equal(files.replacements - before, files.canAppend ? 0 : 3);
         assert.equal(warnings.length, isTrusted ? 0 : 1);
-      }
-    });
+      });
+    }
   });
 }
 
