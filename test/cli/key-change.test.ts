@@ -66,6 +66,13 @@ test('keys and status say what admits until the old key is worthless', async () 
   assert.doesNotMatch(await ask('status'), /keys:/);
 });
 
+test('keys does not say that a process can join with a key that only decrypts', async () => {
+  const shop = await Shop.of(1, { encryption: { keys: [KEY, NEW] } });
+  const { output } = await shop.run(['keys']);
+  const line = `a process can join with ${OLD_NAME}; the members also accept ${NEW_NAME}, but do not encrypt with it`;
+  assert.ok(output.split('\n').includes(line), output);
+});
+
 test('keys advises no further change while a rotated key encrypts', async () => {
   const shop = await Shop.of(1);
   await shop.settle(shop.node(1).db.rotateKey());

@@ -70,7 +70,7 @@ export function adopt(before: MemberKeys, peer: PeerView, moment: Moment): Membe
   if (!usesInstalledKey && isRevoked(before, message.primary.fingerprint, message.revocations))
     return null;
   const isByFile = state.isByFile && isUnderWay(state);
-  const next = isByFile ? ringInRotationByFile(before, peer) : ringOf(before, peer);
+  const next = isByFile ? ringInRotationByFile(before, peer) : ringOf(before, peer, moment);
   if (next === null) return null;
   const { ring } = next;
   const primary = ring[0] as RingKey;
@@ -138,11 +138,11 @@ function ringInRotationByFile(keys: MemberKeys, { message, seal }: PeerView): Ne
 }
 
 /** Our keyring at the peer's step. We switch to a key that the message only names if that key sealed the message. */
-function ringOf(keys: MemberKeys, { message, seal }: PeerView): NextRing | null {
+function ringOf(keys: MemberKeys, { message, seal }: PeerView, moment: Moment): NextRing | null {
   const { other, primary: named, state } = message;
   const namedSeal = named.bytes === null && named.fingerprint === seal.fingerprint;
   const [theirs] = namedSeal ? [findKey(keys, seal.fingerprint)] : sentKey(keys, named);
-  const keepsOurs = keepsPrimary(keys, message);
+  const keepsOurs = keepsPrimary(keys, message, moment);
   const primary = keepsOurs ? primaryKey(keys) : theirs;
   if (primary === undefined || (!keepsOurs && namedSeal && !isSameKey(primary, seal))) return null;
   const second = sentKey(keys, other);
@@ -178,6 +178,7 @@ function ringAround(
 function keepsPrimary(
   keys: MemberKeys,
   { inventory, primary, revocations, state }: KeyView,
+  { memberCount }: Moment,
 ): boolean {
   const theirs = decryptingKeys(keys).find((key) => key.fingerprint === primary.fingerprint);
   const ours = primaryKey(keys);
@@ -191,7 +192,10 @@ function keepsPrimary(
   // The peer has left the rotated key through `keyring.use()`, and the operator has yet to make that call here.
   if (isSendable(keys, ours))
     return isNewKeyUnused && includesKey(operatorKeys(keys).slice(1), theirs);
-  return isNewKeyUnused || inventory?.operatorKeys.includes(ours.fingerprint) === true;
+  const hasOurKey = inventory?.operatorKeys.includes(ours.fingerprint);
+  // An aborted rotation is over, so a process that is joining must take a key that the peer can read.
+  if (state.step === 'stopped' && memberCount <= 1) return hasOurKey !== false;
+  return isNewKeyUnused || hasOurKey === true;
 }
 
 /**

@@ -6,7 +6,7 @@ import type { KeyringCall } from './on-call.ts';
 import { onCall } from './on-call.ts';
 import type { FileChange } from './on-file.ts';
 import {
-  erasesRevocations,
+  erasesSavedState,
   isOutdatedFile,
   onFile,
   refuseEdit,
@@ -50,7 +50,7 @@ export type KeyEvent =
 /** A member's keys after an event, and what the member must do about the event. */
 export interface Outcome extends Reaction {
   readonly keys: MemberKeys;
-  /** The key file holds an earlier state of the keys or has lost its revocations, and must be written again. */
+  /** The key file holds an earlier state of the keys or has lost what the member saved, and must be written again. */
   readonly isFileOutdated?: boolean;
   /** The member has refused an edit of the key file, because it puts this revoked key first. */
   readonly refusedKey?: RingKey;
@@ -78,7 +78,7 @@ export function nextKeys(keys: MemberKeys, event: KeyEvent, moment: Moment): Out
       const refusedKey = revokedFirstKey(keys, event);
       if (refusedKey !== undefined)
         return { keys: refuseEdit(keys, refusedKey), isFileOutdated: true, refusedKey };
-      return { keys: onFile(keys, event, moment), isFileOutdated: erasesRevocations(keys, event) };
+      return { keys: onFile(keys, event, moment), isFileOutdated: erasesSavedState(keys, event) };
     }
     case 'begin':
       return { keys: begin(keys, event) };

@@ -59,9 +59,12 @@ export function isOutdatedFile(keys: MemberKeys, { known, read }: FileChange): b
   return isRotated && compareRotations(read.state, keys.state) < 0;
 }
 
-/** Whether the operator's plain list has replaced the revocations in the file, so that a restart would forget them. */
-export function erasesRevocations({ revocations }: MemberKeys, { read }: FileChange): boolean {
-  return read.version === 1 && revocations.size > 0;
+/** Whether the operator's plain list has replaced the revocations or the rotation in the file, which a restart would forget. */
+export function erasesSavedState(
+  { revocations, state }: MemberKeys,
+  { read }: FileChange,
+): boolean {
+  return read.version === 1 && (revocations.size > 0 || state.rotation > 0);
 }
 
 /**
@@ -112,13 +115,15 @@ function rotationTarget(keys: MemberKeys): RingKey | undefined {
   return isUnderWay(keys.state) && keys.state.isByFile ? targetKey(keys) : undefined;
 }
 
-function hasNewFirst(keys: MemberKeys, { before, dropped, first, isPlain, ring }: Edit): boolean {
+function hasNewFirst(keys: MemberKeys, edit: Edit): boolean {
+  const { before, dropped, earlier, first, isPlain, ring } = edit;
   const [primary, target] = [primaryKey(keys), rotationTarget(keys)];
   if (target === undefined && includesKey(dropped, primary)) return true;
-  // The operator's step 1 (`old,new`) and step 3 (`new`) keep the operator's first key. Such a list may overwrite a rotated
-  // key that the member saved in first place, which does not make its first key a new one.
-  const addsOrDropsKey = isPlain && (ring.length > 1 || dropped.length > 0);
-  if (addsOrDropsKey && isSameKey(first, operatorKeys(keys)[0])) return false;
+  // The operator's step 1 (`old,new`), step 3 (`new`) and a repeat of the last list keep the operator's first key. Such a
+  // list may overwrite a rotated key that the member saved in first place, which does not make its first key a new one.
+  const isRepeat = namesOf(ring).join() === earlier.join();
+  const mayKeepFirst = isPlain && (ring.length > 1 || dropped.length > 0 || isRepeat);
+  if (mayKeepFirst && isSameKey(first, operatorKeys(keys)[0])) return false;
   return ![before[0], primary, target].some((key) => isSameKey(first, key));
 }
 

@@ -9,19 +9,31 @@ export function describeKeys(members: readonly Answered[]): string[] {
   return [...(isPlain ? [] : [describeAdmitting(members)]), ...describeRemoved(members)];
 }
 
-/** Says with which keys a process can join now. */
+/** Says with which keys a process can join now, and which others the members accept. */
 export function describeAdmitting(members: readonly Answered[]): string {
   if (members.every(({ status }) => status.keys.length === 0))
     return 'any process can join, because the members have no key';
   const telling = members.filter(({ status }) => status.admits !== null);
   if (telling.length === 0)
     return 'members of this release do not report with which keys a process can join';
-  const at = (key: string): string => {
-    const names = members.flatMap(({ name, status }) => (status.admits?.includes(key) ? name : []));
-    return names.length === members.length ? key : `${key} (at ${named(names)})`;
-  };
-  const admitting = admittingOf(members).slice(0, MAX_KEYS).map(at);
-  return `a process can join with ${admitting.join(' or ') || 'the key in use'}`;
+  const joining: string[] = [];
+  const accepted: string[] = [];
+  for (const key of admittingOf(members).slice(0, MAX_KEYS)) {
+    const accepting = members.filter(({ status }) => status.admits?.includes(key));
+    const names = accepting.map(({ name }) => name);
+    const list = accepting.some(({ status }) => isEnoughToJoin(key, status)) ? joining : accepted;
+    list.push(names.length === members.length ? key : `${key} (at ${named(names)})`);
+  }
+  const text = `a process can join with ${joining.join(' or ') || 'the key in use'}`;
+  if (accepted.length === 0) return text;
+  const them = accepted.length === 1 ? 'it' : 'them';
+  return `${text}; the members also accept ${accepted.join(' and ')}, but do not encrypt with ${them}`;
+}
+
+/** A member hands out a rotated key. If it encrypts with a key from its operator, a process needs that very key. */
+function isEnoughToJoin(key: string, { given, keys }: Answered['status']): boolean {
+  const primary = keys.find(({ isPrimary }) => isPrimary)?.fingerprint;
+  return primary === undefined || primary === key || given?.includes(primary) !== true;
 }
 
 /** Names the removed keys that are not worthless yet, if there are any. */
