@@ -240,7 +240,10 @@ test('calls of one store get a lock in order, at a cost that grows in step with 
     };
     return store.withLock('job', work, at === 10 ? { signal: givingUp.signal } : {}).then(
       () => 'ok',
-      (error: Error & { code?: string }) => error.code ?? `${error.message} at ${order.at(-1)}`,
+      (error: unknown) => {
+        const { code, message } = error as Error & { code?: string };
+        return code ?? `${message} at ${order.at(-1)}`;
+      },
     );
   });
   do await turn();

@@ -95,7 +95,7 @@ compare(
 
 compare(
   'the refund of a refused request frees no place',
-  Array(8).fill('/login'),
+  Array<string>(8).fill('/login'),
   async (app, limit) => {
     await limit(app, { global: false });
     const guesses = app.createRateLimit({ max: 3 });
