@@ -48,7 +48,9 @@ function reads(target: FuzzTarget, seed: Uint8Array): boolean {
 }
 
 async function failuresOf(target: Partial<FuzzTarget> & Pick<FuzzTarget, 'run'>) {
-  const report = await runTarget({ name: 'sample', seeds, ...target }, { ...slice, count: 300 });
+  // The clock stands still, so that a busy machine makes no step slow.
+  const options = { ...slice, count: 300, now: () => 0 };
+  const report = await runTarget({ name: 'sample', seeds, ...target }, options);
   return { count: report.failed, reasons: new Set(report.failures.map(({ why }) => why)), report };
 }
 
