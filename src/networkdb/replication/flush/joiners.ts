@@ -224,7 +224,6 @@ export class Joiners {
     members.set(member, known);
     known.isCatchingUp = true;
     this.#confirm(network, member, () => {
-      known.stage = 'joined';
       this.#endPromise(network, member);
       this.#confirm(network, member, (isHeld) => {
         known.isCatchingUp = false;

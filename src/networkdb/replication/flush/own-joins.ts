@@ -143,7 +143,6 @@ export class OwnJoins {
     const proceed = (): void => {
       if (flushers.size > 0) return;
       timer?.cancel();
-      join.proceed = null;
       if (this.#joins.get(network) === join) this.#joins.delete(network);
       done();
     };

@@ -87,3 +87,15 @@ test("a peer's batch without messages gives the reader nothing", () => {
   push(1, { count: 0 });
   assert.equal(feed.take(), null);
 });
+
+test('a sender hears of a discarded message although the queue began with a half-read batch', () => {
+  const { events, feed, push } = feedOfQuarters();
+  push(1, { count: 3 });
+  feed.take();
+  // Another watch has read all of the second batch but its first message.
+  const messages = { count: 3, sizeBytes: 3, open: () => ({ next: () => new Uint8Array(1) }) };
+  const batch = { isDirect: true, topics: [], messages };
+  feed.push({ from: 'c', batch, readerCount: 2, missCounts: Uint32Array.of(1, 0, 0) });
+  feed.clear();
+  assert.ok(events.includes('unread of c'));
+});

@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { queryObjects } from 'node:v8';
 
 import type { TakeBudget } from '../../../../src/networkdb/replication/gossip/broadcasts.ts';
 import { EventList } from '../../../../src/networkdb/replication/gossip/broadcasts.ts';
 import { randomBelow, SeededRandom } from '../../../../src/runtime/index.ts';
+import { slow } from '../../../support/slow.ts';
 
 /* Event queues: ordering, packet budgets, caps, and the cost per operation at any length. */
 
@@ -143,4 +145,15 @@ test('length and byte count stay correct under random operations', () => {
     const bytes = [...model.values()].reduce((sum, size) => sum + size, 0);
     assert.deepEqual([list.length, bytesOf(list)], [model.size, bytes]);
   }
+});
+
+slow('a list keeps nothing for a table whose events have all been sent', () => {
+  const list = new EventList(100, ignore);
+  const before = queryObjects(Map, { format: 'count' });
+  for (let at = 0; at < 1_000; at += 1) {
+    put(list, 'key', { table: `table-${at}` });
+    list.take(fresh(100));
+  }
+  assert.ok(queryObjects(Map, { format: 'count' }) - before < 100);
+  assert.equal(list.length, 0);
 });
