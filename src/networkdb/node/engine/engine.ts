@@ -120,7 +120,7 @@ export class TableEngine {
     this.convergence = new ConvergenceMonitor(state, this.comparison.client);
     this.memoryExchange = new MemoryExchange(state, this.comparison.client);
     this.router = new Router(state, this.links, new LateJoiners(state, this.bulkSync));
-    this.confirmations = new Confirmations(state, this.router, this.comparison.client);
+    this.confirmations = new Confirmations(state, this.router, this.comparison);
     this.joiners = new Joiners(state, this.links, this.confirmations);
     this.clusterGossip = new ClusterGossip(state);
     this.writer = new Writer(state, this.router);

@@ -6,7 +6,7 @@ import type { StoredEntry } from '../../store/entry.ts';
 import { isLasting, spacesOf } from '../../store/spaces.ts';
 import type { Router } from '../router.ts';
 import { summarizeOwners } from '../repair/compare/ranges.ts';
-import type { ComparisonClient } from '../repair/compare/client.ts';
+import type { TableComparison } from '../repair/compare/comparison.ts';
 import { Audit } from '../outboxes/audit.ts';
 import type { AuditRecord, Verdict } from '../outboxes/evidence.ts';
 import type { Outbox } from '../outboxes/outbox.ts';
@@ -85,17 +85,17 @@ export class Confirmations {
   readonly #state: Context;
   readonly #router: Router;
   readonly #outboxes: Outboxes;
-  readonly #client: ComparisonClient;
+  readonly #comparison: TableComparison;
   readonly #polls = new Set<Poll>();
   readonly #running = new Map<Confirmation, Task>();
   /** Other members' entries that have overwritten a write of ours. A holder must have these in its place. */
   readonly #overwrites = new WeakSet<StoredEntry>();
 
-  constructor(state: Context, router: Router, client: ComparisonClient) {
+  constructor(state: Context, router: Router, comparison: TableComparison) {
     this.#state = state;
     this.#router = router;
     this.#outboxes = router.outboxes;
-    this.#client = client;
+    this.#comparison = comparison;
     state.store.onReplace = (replaced, entry) => {
       if (entry.owner !== state.localName && this.#isOurs(replaced)) this.#overwrites.add(entry);
       for (const poll of this.#polls) poll.overwritten(replaced);
@@ -149,7 +149,7 @@ export class Confirmations {
         run.poll ??= this.#startPoll(network, scope, latest);
         run.poll.ask(member, () => hear(member, 'holds'));
         // Entries of other writers are not on their way, so the member has to fetch them.
-        if (scope === 'lasting' && !isFirst) this.#client.invite(member);
+        if (scope === 'lasting' && !isFirst) this.#comparison.handOverTo(member);
       }
       run.timer = life.after(backoffMs, () => round(Math.min(2 * backoffMs, MAX_BACKOFF_MS)));
     };
@@ -262,7 +262,7 @@ export class Confirmations {
       if (owners.size < MAX_POLLED_OWNERS) owners.add(owner);
     }
     const queries: Queries = {
-      open: (onAnswer) => this.#client.open(onAnswer),
+      open: (onAnswer) => this.#comparison.client.open(onAnswer),
       summarize: (...range) => summarizeOwners(store, ...range),
     };
     const poll = new Poll(this.#state, queries, { spaces, owners: [...owners], latest });

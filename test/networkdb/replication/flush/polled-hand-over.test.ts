@@ -2,16 +2,18 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { isLasting, spacesOf } from '../../../../src/networkdb/store/spaces.ts';
+import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
 import { FakeCluster } from '../../../../testkit/peers/fake-membership.ts';
 
-test('in a hand-over, a member without a link fetches the entries of a writer that is gone before it confirms', () => {
-  const cluster = new FakeCluster({ links: false, tables: { bulkSyncIntervalMs: false } });
-  const [leaver, stayer] = cluster.startOn('prod', ['leaver', 'stayer']);
-  assert.ok(leaver && stayer);
-  const place = { space: spacesOf('prod').find(isLasting)!, table: 't', key: 'key' };
-  const version = { owner: 'gone', time: 1, isDeleted: false, value: 'value' };
-  leaver.engine.state.replica.write(place, version, 0, 'remote');
-  const confirmation = leaver.engine.confirmations.create({
+const PLACE = { space: spacesOf('prod').find(isLasting)!, table: 't', key: 'key' };
+
+/** Hands over an entry that has just come from a writer that is gone. @returns the stayer's verdict after half a second */
+function handOver(cluster: FakeCluster, { engine }: FakeNode): string | undefined {
+  const time = engine.state.tableClock.increment() + 1_000;
+  engine.state.tableClock.witness(time);
+  const version = { owner: 'gone', time, isDeleted: false, value: 'value' };
+  engine.state.replica.write(PLACE, version, 0, 'remote');
+  const confirmation = engine.confirmations.create({
     network: 'prod',
     scope: 'lasting',
     members: () => ['stayer'],
@@ -19,7 +21,27 @@ test('in a hand-over, a member without a link fetches the entries of a writer th
     onLeft: () => undefined,
   });
   confirmation.start();
-  for (let ms = 0; ms < 2_000 && confirmation.verdicts.size === 0; ms += 1) cluster.clock.runFor(1);
-  assert.equal(confirmation.verdicts.get('stayer'), 'holds');
-  assert.equal(stayer.get(place)?.owner, 'gone');
+  cluster.clock.runFor(500);
+  return confirmation.verdicts.get('stayer');
+}
+
+test('in a hand-over, a member without a link fetches the entries of a writer that is gone before it confirms', () => {
+  const cluster = new FakeCluster({ links: false, tables: { bulkSyncIntervalMs: false } });
+  const [leaver, stayer] = cluster.startOn('prod', ['leaver', 'stayer']);
+  assert.ok(leaver && stayer);
+  assert.equal(handOver(cluster, leaver), 'holds');
+  assert.equal(stayer.get(PLACE)?.owner, 'gone');
+});
+
+test('a member without a link takes a hand-over although its earlier repairs with the leaver found nothing', () => {
+  const cluster = new FakeCluster({ links: false, tables: { bulkSyncIntervalMs: false } });
+  const [leaver, stayer] = cluster.startOn('prod', ['leaver', 'stayer']);
+  assert.ok(leaver && stayer);
+  // Under steady writes, sums differ in every ack although nothing is missing.
+  for (let second = 0; second < 40; second += 1) {
+    stayer.engine.events.probeAnswered('leaver', new Uint8Array(8).fill(1));
+    cluster.clock.runFor(1_000);
+  }
+  assert.equal(handOver(cluster, leaver), 'holds');
+  assert.equal(stayer.get(PLACE)?.owner, 'gone');
 });

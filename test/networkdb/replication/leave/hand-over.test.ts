@@ -94,3 +94,17 @@ test('the last members warn even if their link opens too late to say that both a
     for (const { warnings } of [a, b]) assert.deepEqual(warnings, ['WARN_LASTING_LOST']);
   });
 });
+
+test('without links, the latest entries of a writer that has crashed are handed over at once', async () => {
+  await withMembers(3, async (world, [writer, leaver, stayer]) => {
+    world.partition([[stayer.node]]);
+    fill(writer.lasting, 5, 'x'.repeat(3_000));
+    await writer.network.flush({ members: 1 });
+    writer.node.crash();
+    world.heal();
+    world.network.refusesLinks = true;
+    const left = leaver.node.db.leave();
+    await world.until(() => stayer.lasting.size === 5, { withinMs: 500 });
+    await left;
+  });
+});

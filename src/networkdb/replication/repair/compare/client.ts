@@ -91,9 +91,13 @@ export class ComparisonClient {
     };
   }
 
-  /** Invites a peer to compare with us, because we probably hold entries that it lacks. */
-  invite(peer: string): void {
-    sendComparison(this.#state, peer, this.route, {});
+  /**
+   * Invites a peer to compare with us, because we probably hold entries that it lacks.
+   *
+   * @param settled - only in a hand-over: the Lamport time up to which we offer our entries
+   */
+  invite(peer: string, settled = 0): void {
+    sendComparison(this.#state, peer, this.route, { settled });
   }
 
   /** Handles an answer. Ignores one that no request awaits. */

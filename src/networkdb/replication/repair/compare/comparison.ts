@@ -19,6 +19,7 @@ import { ComparisonServer } from './server.ts';
  *
  *   the sum in a peer's ack differs from ours    compare half a second later; during writes, await a second one
  *   a peer returns, or invites us                compare at once
+ *   a peer hands its entries over to us          compare at once, even during a backoff
  *   a repair fetched entries                     invite a few members, which may lack them too
  *   a repair fetched nothing                     back off; if it skipped ranges, repeat it thoroughly
  *   no acks arrive                               compare thoroughly once a round, by stream
@@ -154,6 +155,16 @@ export class TableComparison {
     this.#urgent.add(peer);
   }
 
+  /**
+   * Has a peer fetch all our entries now, because this node is about to leave. Repairs usually leave out the latest
+   * writes, which their writers are still sending. But a writer may have crashed, and a leaving node cannot wait to
+   * find out. So it counts all its entries as settled, and says so in the invitation.
+   */
+  handOverTo(peer: string): void {
+    this.#settleUpTo(this.#state.tableClock.time);
+    this.client.invite(peer, this.#settled);
+  }
+
   /** Runs periodically. If no ack has carried a sum since the last round, compares with one peer by stream. */
   round(): void {
     const state = this.#state;
@@ -193,15 +204,12 @@ export class TableComparison {
     // The peer has sent entries, and says up to which time it thinks that writes have spread. We
     // adopt that time if it is later than ours. Otherwise we would treat those entries as still in
     // flight, and might withhold them from the members that we invite next.
-    if (message.hasEntries === true && this.#state.tableClock.judge(message.settled) === 'ok') {
-      this.#settled = Math.max(this.#settled, Number(message.settled));
-      this.#sample.time = Math.max(this.#sample.time, this.#settled);
-    }
+    if (message.hasEntries === true && this.#state.tableClock.judge(message.settled) === 'ok')
+      this.#settleUpTo(Number(message.settled));
     if (isAnswer) this.client.answered(message);
     else if (message.wantsMemory === true) this.server.shareMemory(message, route);
     else if (spaces.length > 0) this.server.answer(message, route, this.#settled);
-    // An invitation. One fruitless comparison does not block it, because the peer may have fetched since.
-    else if (this.#backoffMs(node) <= MIN_BACKOFF_MS) this.hurry(node);
+    else this.#invited(node, Number(message.settled) > 0);
   }
 
   /** Records that an entry from a repair was stored. */
@@ -238,6 +246,14 @@ export class TableComparison {
 
   get #isIdle(): boolean {
     return this.#repair === null && this.#timer === null;
+  }
+
+  /**
+   * One fruitless repair does not block an invitation, because the peer may have fetched entries since. Nothing blocks
+   * a hand-over, because the peer now offers entries that it left out before, and will soon be gone.
+   */
+  #invited(peer: string, isHandOver: boolean): void {
+    if (isHandOver || this.#backoffMs(peer) <= MIN_BACKOFF_MS) this.hurry(peer);
   }
 
   /** Replaces the planned repair. */
@@ -315,6 +331,11 @@ export class TableComparison {
   #forgive(peer: string): void {
     this.#backoffs.delete(peer);
     if (this.#divergedFrom === peer) this.#divergedFrom = null;
+  }
+
+  #settleUpTo(time: number): void {
+    this.#settled = Math.max(this.#settled, time);
+    this.#sample.time = Math.max(this.#sample.time, this.#settled);
   }
 
   #sampleClock(): void {
