@@ -1,6 +1,6 @@
 import type { Network } from '../networkdb/index.ts';
 import type { Clock } from '../runtime/index.ts';
-import { checkFields, GossipError, StateError, Validator } from '../runtime/index.ts';
+import { checkFields, checkNetwork, GossipError, StateError, Validator } from '../runtime/index.ts';
 import type { Call, Run } from './calls.ts';
 import { exactCall, movedTo, nextAfter, SECOND_MS, timedCall } from './calls.ts';
 import { Claims, CLAIMS_TABLE, MAX_TASK_LENGTH, MAX_TASKS } from './claims.ts';
@@ -317,6 +317,7 @@ export class CronCoordinator {
  * @throws ConfigError `ERR_CONFIG_INVALID`; StateError `ERR_ARGUMENT_INVALID`
  */
 export function cronCoordinator(network: Network, options: CronOptions = {}): CronCoordinator {
+  checkNetwork('cronCoordinator', network);
   checkFields('cronCoordinator', options, ['stepMs', 'majorityOf']);
   const { stepMs, majorityOf } = options;
   const validator = new Validator();

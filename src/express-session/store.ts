@@ -1,7 +1,7 @@
 import type { Session, SessionData } from 'express-session';
 
 import type { LocalNode, Network } from '../networkdb/index.ts';
-import { checkFields, guarded, sharedState, StateError } from '../runtime/index.ts';
+import { checkFields, checkNetwork, guarded, sharedState, StateError } from '../runtime/index.ts';
 import { Store } from './base-store.cjs';
 import type { Cookie, CookieSettings } from './cookies.ts';
 import { areSame, cookieOf, haveSameLife, leftMsOf, settingsOf, withDeadline } from './cookies.ts';
@@ -58,6 +58,7 @@ export class SessionStore extends Store {
   /** Use {@link sessionStore}. */
   constructor(network: Network, options: SessionStoreOptions = {}) {
     super();
+    checkNetwork('sessionStore', network);
     checkFields('sessionStore', options, ['name', 'ttlMs', 'waitMs']);
     const { name = 'sessions', ttlMs = 86_400_000, waitMs = 1_000 } = options;
     this.#ttlMs = checkMs('ttlMs', ttlMs, 1, MAX_TTL_MS);

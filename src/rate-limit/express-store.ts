@@ -1,5 +1,5 @@
 import type { Network } from '../networkdb/index.ts';
-import { checkFields, isThenable, StateError, within } from '../runtime/index.ts';
+import { checkFields, checkNetwork, isThenable, StateError, within } from '../runtime/index.ts';
 import { nodeDate } from '../runtime/node/index.ts';
 import type { RateLimitOptions } from './limiter.ts';
 import { RateLimiter } from './limiter.ts';
@@ -67,6 +67,7 @@ export function expressStore(
   network: Network,
   options: ExpressStoreOptions,
 ): ExpressStore<StoreCount | Promise<StoreCount>> {
+  checkNetwork('expressStore', network);
   checkFields('expressStore', options, ['name', 'maxKeys', 'sliding', 'limit']);
   const { limit: ownLimit, ...settings } = options;
   // express-rate-limit only logs what `init` throws, and would then fail every request.

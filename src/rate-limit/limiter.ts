@@ -1,5 +1,5 @@
 import type { Network } from '../networkdb/index.ts';
-import { rule, StateError, Validator } from '../runtime/index.ts';
+import { checkNetwork, rule, StateError, Validator } from '../runtime/index.ts';
 import type { Counts } from './counts.ts';
 import type { Exchange } from './exchange.ts';
 import { nameOfKey } from './keys.ts';
@@ -72,6 +72,7 @@ export class RateLimiter implements AsyncDisposable {
 
   /** Use {@link rateLimiter}. */
   constructor(network: Network, options: RateLimitOptions) {
+    checkNetwork('rateLimiter', network);
     const settings = readOptions(options);
     this.shared = share(this, network, settings);
     const { windows, exchange, release } = this.shared;
@@ -200,7 +201,8 @@ export class RateLimiter implements AsyncDisposable {
 /**
  * Creates a counter of hits that the members of a network share.
  *
- * @throws ConfigError `ERR_CONFIG_INVALID`; StateError `ERR_NAME_INVALID`, `ERR_NETWORK_NOT_JOINED`, `ERR_CLOSED`
+ * @throws ConfigError `ERR_CONFIG_INVALID`; StateError `ERR_ARGUMENT_INVALID`, `ERR_NAME_INVALID`,
+ * `ERR_NETWORK_NOT_JOINED`, `ERR_CLOSED`
  */
 export function rateLimiter(network: Network, options: RateLimitOptions): RateLimiter {
   return new RateLimiter(network, options);

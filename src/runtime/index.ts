@@ -106,6 +106,7 @@ export {
 export * from './feed.ts';
 export * from './host/callbacks.ts';
 export * from './host/host-logger.ts';
+export * from './host/network-argument.ts';
 export * from './host/shared-state.ts';
 export * from './host/unknown-options.ts';
 export * from './time/within.ts';

@@ -1,7 +1,7 @@
 import type { Adapter } from 'socket.io-adapter';
 
 import type { Network } from '../networkdb/index.ts';
-import { checkFields, sharedState, StateError } from '../runtime/index.ts';
+import { checkFields, checkNetwork, sharedState, StateError } from '../runtime/index.ts';
 import type { Namespace } from './adapter.ts';
 import { NamespaceAdapter } from './adapter.ts';
 import { Servers } from './servers.ts';
@@ -44,6 +44,7 @@ export function createAdapter(
   network: Network,
   options: SocketIoAdapterOptions = {},
 ): (namespace: unknown) => Adapter {
+  checkNetwork('createAdapter', network);
   checkFields('createAdapter', options, ['name', 'route']);
   const { name = 'socket.io', route = 'all' } = options;
   const ofNode = known.get(network) ?? new Map<string, Servers>();

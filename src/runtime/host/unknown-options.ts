@@ -14,6 +14,11 @@ import { WAIT_FIELDS } from '../time/waiters.ts';
  * @throws StateError with `ERR_ARGUMENT_INVALID`
  */
 export function checkFields(what: string, options: object, known: readonly string[]): void {
+  const given: unknown = options;
+  if (given === undefined || given === null || typeof given === 'string') {
+    const text = `${what}: the options must be an object; it takes ${known.join(', ')}`;
+    throw new StateError('ERR_ARGUMENT_INVALID', text, { argument: 'options' });
+  }
   const unknown = Object.keys(options).find((field) => !known.includes(field));
   if (unknown !== undefined) refuse(what, unknown, known);
 }
