@@ -63,6 +63,11 @@ export function generationKeyOf(id: string, generation: string): string {
   return `${keyOf(id)}:${keyOf(generation)}`;
 }
 
+/** The key of the session that a marker of either kind belongs to. */
+export function sessionKeyOf(markerKey: string): string {
+  return markerKey.split(':', 1)[0] as string;
+}
+
 /** A table's errors name their key. Applications log errors and show them to users, and a session's id is a secret. */
 export function withoutId(error: unknown): unknown {
   if (!(error instanceof GossipError)) return error;

@@ -2,7 +2,15 @@ import type { Change, Network, Table } from '../networkdb/index.ts';
 import { bytes } from '../networkdb/index.ts';
 import { StateError } from '../runtime/index.ts';
 import type { SessionTables } from './format.ts';
-import { ENDED_MS, openTables } from './format.ts';
+import {
+  ENDED_MS,
+  generationKeyOf,
+  generationOf,
+  idOf,
+  openTables,
+  parseSession,
+  sessionKeyOf,
+} from './format.ts';
 import type { Copy } from './lookups.ts';
 import { Lookups, MEMBERS_ASKED } from './lookups.ts';
 import { UnseenLogouts } from './unseen-logouts.ts';
@@ -39,9 +47,9 @@ export class Sessions {
     // As bytes, so that sessions are not decoded for every change.
     const rawLive = network.table(live.name, bytes, { lifetime: 'network', ttlMs: ENDED_MS });
     void Promise.all([
-      follow(rawLive, (change) => change.kind !== 'delete' && this.#enforceLogout(change.key)),
+      follow(rawLive, (change) => change.kind !== 'delete' && this.#enforceMarkers(change.key)),
       follow(ended, (change) => {
-        if (change.kind !== 'delete') this.#enforceLogout(change.key);
+        if (change.kind !== 'delete') this.#enforceMarkers(sessionKeyOf(change.key));
         else if (!change.isExpired) this.#mark(change.key);
       }),
       follow(unseen, (change) => {
@@ -120,8 +128,8 @@ export class Sessions {
   }
 
   /**
-   * Marks one generation of a session as replaced. The marker outlasts the session, because a slower member may still
-   * save that generation, and so extend it. The next save spreads the marker.
+   * Marks one generation of a session as replaced, until a day after the session's deadline. The next save spreads the
+   * marker.
    */
   endGeneration(key: string, generationKey: string): void {
     const { live, ended } = this.#tables;
@@ -181,6 +189,29 @@ export class Sessions {
     } finally {
       live.delete(key, { ifPresent: true });
     }
+  }
+
+  /** Called when a session or one of its markers has changed. They can arrive in either order. */
+  #enforceMarkers(key: string): void {
+    this.#enforceLogout(key);
+    this.#outlastReplacedGeneration(key);
+  }
+
+  /**
+   * A member that has missed a regeneration can save the replaced generation again, with a later deadline. Its marker
+   * is then extended, because the old cookie would be valid again once the marker expired. Deleting the session
+   * instead could also delete the new generation, which may still be on its way here.
+   */
+  #outlastReplacedGeneration(key: string): void {
+    const { live, ended } = this.#tables;
+    // Most sessions have no such marker, and need not be decoded.
+    const [anyMarker] = ended.keys({ prefix: generationKeyOf(idOf(key), '') });
+    const session = anyMarker === undefined ? undefined : live.get(key, { detail: true });
+    if (session === undefined) return;
+    const id = idOf(key);
+    const marker = generationKeyOf(id, generationOf(id, parseSession(session.value)));
+    if (ended.has(marker) && deadlineIn(ended, marker) < (session.expiresAt ?? 0))
+      this.endGeneration(key, marker);
   }
 
   /** Acts on a session that is here although it has been logged out. */
@@ -254,7 +285,7 @@ async function follow<T>(
     try {
       if (change.kind !== 'resync') act(change);
     } catch {
-      // This node is leaving. Every other member does the same.
+      // This node is leaving, or cannot read a session of a later format. Every other member does the same work.
     }
   }
 }

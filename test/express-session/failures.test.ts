@@ -4,24 +4,10 @@ import { test } from 'node:test';
 import { inspect } from 'node:util';
 
 import { utf8 } from '../../src/index.ts';
-import type { World } from '../../src/simulator/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
-import { data, DAY_MS, storesOf } from './stores.ts';
+import { data, DAY_MS, fillBytes, storesOf, warningsOf } from './stores.ts';
 
 const ID = 'secret-id';
-
-function warningsOf(world: World): string[] {
-  const warnings: string[] = [];
-  for (const { db } of world.nodes) db.on('warning', (warning) => warnings.push(inspect(warning)));
-  return warnings;
-}
-
-/** Each member still has room when it writes. Together they pass a `maxBytes` of 5,000. */
-async function fillBytes(world: World): Promise<void> {
-  for (const { db, name } of world.nodes)
-    db.network('web')!.table('filler', utf8()).set(name, 'x'.repeat(3_000));
-  await world.sleep(8_000);
-}
 
 test('a save that fails names no id, and one that is too large raises a warning', async () => {
   await simulate({ nodes: 3, config: { limits: { maxBytes: 5_000 } } }, async (world) => {

@@ -7,11 +7,13 @@ import { programOf } from '../../sim/campaign/run/released.ts';
 import { cookieOf } from '../../src/express-session/cookies.ts';
 import type * as Sessions from '../../src/express-session/index.ts';
 import { utf8 } from '../../src/index.ts';
+import type { World } from '../../src/simulator/index.ts';
 import { MemoryFiles, simulate } from '../../src/simulator/index.ts';
 import { loadRelease } from '../../testkit/released.ts';
 import { needs } from '../support/releases.ts';
 import { slow } from '../support/slow.ts';
-import { data, DAY_MS, promised, storesOf, usersAt, withPromises } from './stores.ts';
+import type { Store } from './stores.ts';
+import { data, DAY_MS, generation, promised, storesOf, usersAt, withPromises } from './stores.ts';
 
 const PATH = '/data/tables';
 /** The samples were written in the hour after this. */
@@ -35,6 +37,11 @@ for (const format of [1, 2]) {
       // The sample's cookie lives for a day, and was touched an hour after its save.
       const { expires } = cookieOf(await store.load('a/1'));
       assert.equal(Math.round((Number(expires) - SAMPLE_DATE) / 3_600_000), 25);
+      if (format === 1) return;
+      // This session was regenerated, so a late save of its first generation must not count.
+      await store.compareAndSet('regenerated', 'g2', generation('g2', 'eve'));
+      await store.set('regenerated', generation('g/1', 'late'));
+      assert.equal(await store.user('regenerated'), undefined);
     });
   });
 }
@@ -47,7 +54,10 @@ test('a session of a later format is an error that says so', async () => {
   });
 });
 
-slow('members of 0.4 and of today share logins, touches and logouts', needs('0.4'), async () => {
+/** Runs a scenario with two stores of today and one of 0.4. */
+async function besideReleased(
+  scenario: (world: World, stores: readonly [Store, Store, Store]) => Promise<void>,
+): Promise<void> {
   const { create } = await programOf('0.4');
   const released = await loadRelease<typeof Sessions>('0.4', 'express-session/index.js');
   await simulate({ nodes: 2 }, async (world) => {
@@ -56,6 +66,12 @@ slow('members of 0.4 and of today share logins, touches and logouts', needs('0.4
     const { db } = await world.spawn({ join: world.nodes });
     const old = withPromises(released.sessionStore(await db.joinNetwork('web')));
     await world.sleep(1_000);
+    await scenario(world, [a, b, old]);
+  });
+}
+
+slow('members of 0.4 and of today share logins, touches and logouts', needs('0.4'), async () => {
+  await besideReleased(async (world, [a, b, old]) => {
     for (const [id, one, other] of [
       ['old first', old, a],
       ['new first', a, old],
@@ -77,3 +93,28 @@ slow('members of 0.4 and of today share logins, touches and logouts', needs('0.4
     }
   });
 });
+
+slow(
+  'compareAndSet() works beside members of 0.4, which do not know generations',
+  needs('0.4'),
+  async () => {
+    await besideReleased(async (_, stores) => {
+      const [a, b, old] = stores;
+      const changed = { code: 'ENOENT' };
+      for (const id of ['ended', 'late']) {
+        await old.set(id, data('guest'));
+        await a.compareAndSet(id, id, generation('g2', 'ada'));
+        assert.deepEqual(await usersAt(stores, id), ['ada', 'ada', 'ada']);
+      }
+      // The markers are neither sessions nor logouts to a member of 0.4.
+      assert.equal(await old.length(), 2);
+
+      await old.destroy('ended');
+      await assert.rejects(b.compareAndSet('ended', 'g2', generation('g2', 'ada')), changed);
+
+      await old.set('late', data('guest'));
+      assert.deepEqual(await usersAt(stores, 'late'), [undefined, undefined, 'guest']);
+      await assert.rejects(b.compareAndSet('late', 'late', data('guest')), changed);
+    });
+  },
+);

@@ -2,16 +2,19 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import type { SessionData } from 'express-session';
-
 import { simulate } from '../../src/simulator/index.ts';
-import { data, storesOf, usersAt } from './stores.ts';
+import {
+  data,
+  DAY_MS,
+  fillBytes,
+  generation,
+  storesOf,
+  tableOf,
+  usersAt,
+  warningsOf,
+} from './stores.ts';
 
 const CHANGED = { code: 'ENOENT' };
-
-function generation(name: string, user: string): SessionData {
-  return { ...data(user), __fastifySessionMetadata: { generation: name } } as SessionData;
-}
 
 test('a session is replaced only while it exists with the expected generation', async () => {
   await simulate({ nodes: 3 }, async (world) => {
@@ -55,5 +58,78 @@ test('a later save by a member that missed a regeneration does not revive the ol
     await world.sleep(40_000);
     assert.deepEqual(await usersAt(stores, 's'), Array(3).fill(undefined));
     assert.deepEqual(await a.all(), []);
+  });
+});
+
+test('a replaced generation stays invalid however far a slower member has extended it', async () => {
+  await simulate({ nodes: 2 }, async (world) => {
+    const [a, b] = await storesOf(world);
+    await a.set('s', generation('g1', 'ada'));
+    world.partition([['n2']]);
+    await a.compareAndSet('s', 'g1', generation('g2', 'guest'));
+    await b.compareAndSet('s', 'g1', generation('g1', 'ada', 30 * DAY_MS));
+    world.heal();
+    await world.sleep(20_000);
+    for (const node of world.nodes) node.setDateOffset(29 * DAY_MS);
+    assert.deepEqual(await usersAt([a, b], 's'), [undefined, undefined]);
+  });
+});
+
+test('a backup from before a regeneration does not revive the old generation, even if it prunes the marker', async () => {
+  await simulate({ nodes: 2 }, async (world) => {
+    const [a, b] = await storesOf(world);
+    const [live, ended] = [
+      tableOf(world, 'n2', 'sessions'),
+      tableOf(world, 'n2', 'sessions:ended'),
+    ];
+    await a.set('s', generation('g1', 'ada', 30 * DAY_MS));
+    const backup = live.get('s')!;
+    await a.compareAndSet('s', 'g1', generation('g2', 'guest', 30 * DAY_MS));
+    live.set('s', backup, { ttlMs: 30 * DAY_MS });
+    await world.sleep(1_000);
+    for (const key of ended.keys()) ended.delete(key);
+    await world.sleep(1_000);
+    for (const node of world.nodes) node.setDateOffset(29 * DAY_MS);
+    assert.deepEqual(await usersAt([a, b], 's'), [undefined, undefined]);
+  });
+});
+
+test('a session with the longest life that tables allow can be regenerated', async () => {
+  await simulate({ nodes: 2 }, async (world) => {
+    const [a, b] = await storesOf(world);
+    await a.set('s', generation('g1', 'guest', Number.MAX_SAFE_INTEGER));
+    await a.compareAndSet('s', 'g1', generation('g2', 'ada', Number.MAX_SAFE_INTEGER));
+    assert.equal(await b.user('s'), 'ada');
+  });
+});
+
+test('at maxEntries, a session that every member has can still be regenerated', async () => {
+  await simulate({ nodes: 3, config: { limits: { maxEntries: 5 } } }, async (world) => {
+    warningsOf(world);
+    const stores = await storesOf(world);
+    const [a, b, c] = stores;
+    for (const id of 'stuvw') await a.set(id, generation('g1', 'guest'));
+    await b.compareAndSet('s', 'g1', generation('g2', 'ada'));
+    assert.deepEqual(await usersAt(stores, 's'), Array(3).fill('ada'));
+    await assert.rejects(c.compareAndSet('s', 'g1', generation('g1', 'guest')), CHANGED);
+    // The full members have taken the marker too.
+    await c.set('s', generation('g1', 'guest'));
+    assert.deepEqual(await usersAt(stores, 's'), Array(3).fill(undefined));
+  });
+});
+
+test('at maxBytes, a save fails and changes nothing, and a regeneration fails and ends the old generation', async () => {
+  await simulate({ nodes: 3, config: { limits: { maxBytes: 5_000 } } }, async (world) => {
+    warningsOf(world);
+    const stores = await storesOf(world);
+    const [a] = stores;
+    await a.set('s', generation('g1', 'ada'));
+    await fillBytes(world);
+    const full = { code: 'ERR_TABLES_FULL' };
+    await assert.rejects(a.compareAndSet('s', 'g1', generation('g1', 'ada lovelace')), full);
+    assert.deepEqual(await usersAt(stores, 's'), Array(3).fill('ada'));
+    await assert.rejects(a.compareAndSet('s', 'g1', generation('g2', 'ada lovelace')), full);
+    await world.sleep(1_000);
+    assert.deepEqual(await usersAt(stores, 's'), Array(3).fill(undefined));
   });
 });

@@ -2,21 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { utf8 } from '../../src/index.ts';
-import type { World } from '../../src/simulator/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
-import { data, DAY_MS, promised, storesOf, usersAt } from './stores.ts';
+import { data, promised, storesOf, tableOf, usersAt, warningsOf } from './stores.ts';
 
 const NOBODY = [undefined, undefined, undefined];
-
-function tableOf(world: World, node: string, name: string) {
-  const network = world.node(node).db.network('web')!;
-  return network.table(name, utf8(), { lifetime: 'network', ttlMs: DAY_MS });
-}
-
-function ignoreWarnings(world: World): void {
-  for (const { db } of world.nodes) db.on('warning', () => undefined);
-}
 
 test('logouts of sessions that never existed take a tenth of the room, and the oldest give way', async () => {
   for (const limits of [{ maxEntries: 100 }, { maxBytes: 51_200 }]) {
@@ -52,7 +41,7 @@ test('the logout of an unknown session outlives the member that took it, and bec
 
 test('at maxEntries, a logout holds for a session that only another member has', async () => {
   await simulate({ nodes: 3, config: { limits: { maxEntries: 5 } } }, async (world) => {
-    ignoreWarnings(world);
+    warningsOf(world);
     const stores = await storesOf(world);
     for (let at = 0; at < 5; at += 1) await stores[0].set(`visitor-${at}`, data('bob'));
     await stores[0].set('s', data('ada'));
@@ -64,7 +53,7 @@ test('at maxEntries, a logout holds for a session that only another member has',
 
 test('a logout fails if the member that has the session has no room even for markers', async () => {
   await simulate({ nodes: 3, config: { limits: { maxEntries: 5 } } }, async (world) => {
-    ignoreWarnings(world);
+    warningsOf(world);
     const [a, b] = await storesOf(world);
     const filler = tableOf(world, 'n1', 'filler');
     for (let at = 0; at < 20; at += 1) filler.set(`${at}`, 'x');
@@ -77,7 +66,7 @@ test('a logout fails if the member that has the session has no room even for mar
 
 test('at maxBytes, a login fails, and touches and logouts hold', async () => {
   await simulate({ nodes: 3, config: { limits: { maxBytes: 20_000 } } }, async (world) => {
-    ignoreWarnings(world);
+    warningsOf(world);
     const stores = await storesOf(world);
     const [a, b] = stores;
     for (const id of ['active', 'ended']) await a.set(id, data('ada', 10_000));
