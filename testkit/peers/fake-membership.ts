@@ -80,6 +80,7 @@ export class FakeNode implements Membership {
   isUp = true;
   readonly maxStreamMessageBytes = 67_108_864;
   readonly probeTimeoutMs = 500;
+  readonly roundTripMs = 0;
   #isNudged = false;
 
   constructor(cluster: FakeCluster, name: string, address: Address) {

@@ -84,6 +84,8 @@ interface Probe {
  * arrived on an open stream meanwhile.
  */
 export class Prober {
+  /** A moving average of the direct answers' round trips, in which the latest one counts half. */
+  roundTripMs = 0;
   readonly #context: Context;
   readonly #ticker: Ticker;
   #current: Probe | null = null;
@@ -270,7 +272,10 @@ export class Prober {
     }
     awareness.apply(probe.successDelta);
     claims.answered(record);
-    if (!isIndirect) pathSize.answered(record);
+    if (!isIndirect) {
+      this.roundTripMs = (this.roundTripMs + roundTripMs) / 2;
+      pathSize.answered(record);
+    }
     this.#end();
   }
 

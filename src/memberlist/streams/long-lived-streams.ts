@@ -48,7 +48,7 @@ interface Context extends Uses<'config' | 'counters' | 'delegates' | 'keyring' |
   readonly queries: {
     accept(greeting: Uint8Array, stream: LongLivedStream, asker: Asker): AcceptedStream;
   };
-  readonly prober: { probeSoon(node: string): void };
+  readonly prober: { readonly roundTripMs: number; probeSoon(node: string): void };
 }
 
 /** Who is at the other end of a stream, and when its last whole record arrived. */
@@ -75,6 +75,11 @@ export class LongLivedStreams {
   /** How long data may delay a probe that shares its path. */
   get probeTimeoutMs(): number {
     return this.#context.config.probe.timeoutMs;
+  }
+
+  /** The average round trip of the latest probes. */
+  get roundTripMs(): number {
+    return this.#context.prober.roundTripMs;
   }
 
   /** Streams that count against `maxInboundLinks`. */

@@ -157,13 +157,15 @@ export class Link {
         break;
       }
       const record = outgoing.nextRecord(this.#owner.writer);
-      if (record === null) {
+      if (record !== null) {
+        sentBytes += record.length;
+        connections.write(record);
+        this.#hasUnasked = true;
+      }
+      if (record === null || this.#owner.uplink.needsTurns) {
         if (outgoing.hasSendable) this.#owner.flushWithRoom(this);
         break;
       }
-      sentBytes += record.length;
-      connections.write(record);
-      this.#hasUnasked = true;
     }
     if (this.#hasUnasked && connections.isOpen && (isAsking || outgoing.needsAcknowledgement)) {
       this.#hasUnasked = false;

@@ -60,7 +60,7 @@ export class Links {
         deliver: (from, lane, item) => this.#deliver(from, lane, item),
       },
       writer: WRITER,
-      uplink: new Uplink(state.clock, () => state.membership.probeTimeoutMs),
+      uplink: new Uplink(state.clock, state.membership),
       mayDial: () => !this.#isRefusing,
       flushSoon: (link) => this.#flushSoon(link),
       flushWithRoom: (link) => this.#waiting.add(link),
@@ -342,6 +342,7 @@ export class Links {
         this.#toFlush.delete(link);
         link.flush();
       }
+      this.#flushWaiting();
       if (this.#beforeFlush.size === 0) return;
     }
   }
@@ -393,5 +394,9 @@ const MAX_LINKS = 4_096;
 const MAX_IDLE_CONNECTIONS = 1_024;
 const MAX_PARSED_LANES = 4_096;
 const UNREACHABLE_MS = 10_000;
+/**
+ * How long the uplink counts as slow after a silent link has recovered. On a very slow uplink, even the smallest window
+ * keeps some links waiting for longer than they may usually be silent.
+ */
 const SLOW_UPLINK_MS = 15_000;
 const LEAVING_MS = 2_000;

@@ -12,50 +12,73 @@ import type { Frame } from './lane.ts';
  * - The rate at which they have acknowledged the current burst. After a pause, this opens the window of a fast path
  *   within a round trip or two.
  *
+ * Nothing can be measured in the first round trip of a burst, and on a long path that wait is costly. So links get
+ * an advance, which grows with the round trip and stands in for the window while it is larger. The uplink may turn out
+ * to be slow. Therefore links take turns to use the advance in small pieces, so that every receiver keeps getting some,
+ * and the advance never exceeds what the uplink carried when it was last busy.
+ *
  * Bytes count as in flight until they, or any that were written after them on any link, are acknowledged: a queue
  * keeps its order. And each link may always have {@link OWN_BYTES} in flight. So members that have stopped reading
  * cannot hold up the others, and every receiver keeps getting bytes that prove this node alive.
  */
 
+/** What the window needs to know of the node's probes. */
+export interface ProbeTimes {
+  /** For how long the window may fill the uplink. It must exceed a round trip. */
+  readonly probeTimeoutMs: number;
+  readonly roundTripMs: number;
+}
+
 /** The window of a node's links. Positions count the bytes that all links have written. */
 export class Uplink {
   readonly #clock: Clock;
-  readonly #spanMs: () => number;
+  readonly #probes: ProbeTimes;
   #writtenTo = 0;
   #passedTo = 0;
   /**
-   * The sum of the acknowledged bytes as of `#carriedAt`. It decays exponentially, with the time constant `#spanMs`.
+   * The sum of the acknowledged bytes as of `#carriedAt`. It decays exponentially, with the probe timeout as
+   * its time constant.
    */
   #carriedBytes = 0;
   #carriedAt = 0;
-  /** A burst begins with a large frame, and is measured for `#spanMs`. */
+  /** `#carriedBytes` when the uplink was last busy, or its highest value since. It does not decay in a pause. */
+  #rememberedBytes = Infinity;
+  /** A burst begins with a large frame, and is measured for one probe timeout. */
   #burst = { position: 0, beganAt: -Infinity, acknowledgedBytes: 0 };
 
-  /** @param spanMs - for how long the window may fill the uplink. It must exceed a round trip */
-  constructor(clock: Clock, spanMs: () => number) {
+  constructor(clock: Clock, probes: ProbeTimes) {
     this.#clock = clock;
-    this.#spanMs = spanMs;
+    this.#probes = probes;
   }
 
   /** Whether so much is in flight that acknowledgements should not wait for their usual delay. */
   get isHalfFull(): boolean {
-    return 2 * (this.#writtenTo - this.#passedTo) >= this.#windowBytes();
+    return 2 * this.#flightBytes >= this.#windowBytes();
+  }
+
+  /** Whether links must take turns with one record each, because the advance stands in for the window. */
+  get needsTurns(): boolean {
+    return this.#advanceBytes() > this.#windowBytes();
   }
 
   /** Whether the window has room for more than a link may write anyway. */
   get hasRoom(): boolean {
-    return this.#windowBytes() - (this.#writtenTo - this.#passedTo) >= OWN_BYTES;
+    return this.#sharedRoomBytes() >= OWN_BYTES;
+  }
+
+  get #flightBytes(): number {
+    return this.#writtenTo - this.#passedTo;
   }
 
   /** How much more a link may write. @param ownBytes - what it has in flight */
   roomFor(ownBytes: number): number {
-    const freeBytes = this.#windowBytes() - (this.#writtenTo - this.#passedTo);
-    return Math.max(Math.floor(freeBytes), OWN_BYTES - ownBytes);
+    return Math.max(this.#sharedRoomBytes(), OWN_BYTES - ownBytes);
   }
 
   /** Counts bytes that a link has written. @returns the position of their end */
   wrote(sizeBytes: number): number {
-    if (sizeBytes >= OWN_BYTES && this.#clock.now() - this.#burst.beganAt > this.#spanMs()) {
+    const { probeTimeoutMs } = this.#probes;
+    if (sizeBytes >= OWN_BYTES && this.#clock.now() - this.#burst.beganAt > probeTimeoutMs) {
       this.#burst = { position: this.#writtenTo, beganAt: this.#clock.now(), acknowledgedBytes: 0 };
     }
     return (this.#writtenTo += sizeBytes);
@@ -64,6 +87,7 @@ export class Uplink {
   /** Takes acknowledged frames out of the window. @returns their size */
   acknowledged(frames: readonly Pick<Frame, 'position' | 'sizeBytes'>[]): number {
     const [now, burst] = [this.#clock.now(), this.#burst];
+    const wasBusy = this.#flightBytes >= MIN_WINDOW_BYTES;
     let totalBytes = 0;
     for (const { position, sizeBytes } of frames) {
       totalBytes += sizeBytes;
@@ -72,12 +96,24 @@ export class Uplink {
     }
     this.#carriedBytes = Math.max(this.#carriedBy(now) + totalBytes, this.#burstWindowBytes(now));
     this.#carriedAt = now;
+    this.#rememberedBytes = Math.max(this.#carriedBytes, wasBusy ? 0 : this.#rememberedBytes);
     return totalBytes;
   }
 
-  /** What the uplink would carry in `#spanMs` at the rate of the current burst, or 0 if there is none. */
+  #sharedRoomBytes(): number {
+    const [windowBytes, advanceBytes] = [this.#windowBytes(), this.#advanceBytes()];
+    if (windowBytes >= advanceBytes) return Math.floor(windowBytes - this.#flightBytes);
+    return Math.min(Math.floor(advanceBytes - this.#flightBytes), ADVANCE_PIECE_BYTES);
+  }
+
+  #advanceBytes(): number {
+    const assumedBytes = this.#probes.roundTripMs * ASSUMED_BYTES_PER_MS;
+    return Math.min(assumedBytes, this.#rememberedBytes, MAX_ADVANCE_BYTES);
+  }
+
+  /** What the uplink would carry in a probe timeout at the rate of the current burst, or 0 if there is none. */
   #burstWindowBytes(now: number): number {
-    const growth = this.#spanMs() / (now - this.#burst.beganAt);
+    const growth = this.#probes.probeTimeoutMs / (now - this.#burst.beganAt);
     return growth < 1 ? 0 : Math.min(growth, MAX_GROWTH) * this.#burst.acknowledgedBytes;
   }
 
@@ -87,7 +123,7 @@ export class Uplink {
   }
 
   #carriedBy(now: number): number {
-    return this.#carriedBytes * Math.exp((this.#carriedAt - now) / this.#spanMs());
+    return this.#carriedBytes * Math.exp((this.#carriedAt - now) / this.#probes.probeTimeoutMs);
   }
 }
 
@@ -100,3 +136,11 @@ const MIN_WINDOW_BYTES = 131_072;
  * full speed, so a short sample can overstate the rate.
  */
 const MAX_GROWTH = 4;
+/** The advance assumes an uplink of 200 Mbit/s. So it exceeds the window only if a round trip takes over 5 ms. */
+const ASSUMED_BYTES_PER_MS = 25_000;
+/**
+ * An uplink of 1 Mbit/s carries this much before a member that receives none of
+ * it can count this node as failed, which takes five seconds by default.
+ */
+const MAX_ADVANCE_BYTES = 589_824;
+const ADVANCE_PIECE_BYTES = 8_192;

@@ -7,6 +7,8 @@ for (const { receivers, count, bytesPerSecond } of [
   { receivers: 5, count: 5, bytesPerSecond: 125_000 },
   { receivers: 15, count: 2, bytesPerSecond: 125_000 },
   { receivers: 2, count: 3, bytesPerSecond: 16_000 },
+  // A link waits behind the others' bytes for longer than it may usually be silent.
+  { receivers: 8, count: 1, bytesPerSecond: 4_000 },
   // One record takes longer than a link may be silent.
   { receivers: 1, count: 1, bytesPerSecond: 2_500 },
 ]) {

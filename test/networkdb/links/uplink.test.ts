@@ -6,6 +6,7 @@ import { Uplink } from '../../../src/networkdb/links/uplink.ts';
 import type { World } from '../../../src/simulator/index.ts';
 import { VirtualClock } from '../../../src/simulator/index.ts';
 import { atMost, timeUntil } from '../../support/costs.ts';
+import { slow } from '../../support/slow.ts';
 import type { Member } from '../replication/outboxes/members.ts';
 import { withMembers } from '../replication/outboxes/members.ts';
 
@@ -82,9 +83,60 @@ for (const { receivers, sizeBytes, roundTrips } of [
   });
 }
 
+/** Gives all paths a latency of 50 ms, and lets the probes notice it. */
+async function moveApart(world: World): Promise<void> {
+  world.setLinks({ latencyMs: 50 });
+  await world.sleep(4_000);
+}
+
+test('on a long path, the first burst waits for no acknowledgement, and neither does a later one', async () => {
+  await withMembers(5, async (world, [sender, ...others]) => {
+    const watches = others.map(({ network }) => network.channel('files').watch());
+    await chat(world, sender, 1);
+    for (const count of [1, 2]) {
+      await moveApart(world);
+      await sender.network.channel('files').publish(new Uint8Array(200_000));
+      const hasArrived = (): boolean => watches.every((watch) => watch.bufferedCount === count);
+      // The simulated connections alone need 150 ms for that much.
+      atMost(await timeUntil(world, hasArrived, 1_000), 170, 'ms');
+    }
+  });
+});
+
+slow(
+  'on a long path with a slow uplink, all receivers share the first burst, and the next one starts small',
+  async () => {
+    await withMembers(8, async (world, members) => {
+      const [sender, ...others] = members;
+      const failed = failuresAmong(members);
+      const watches = others.map(({ network }) => network.channel('files').watch());
+      const publish = async (): Promise<number> => {
+        const before = sentBytes(sender);
+        await sender.network.channel('files').publish(new Uint8Array(100_000));
+        await world.sleep(500);
+        return sentBytes(sender) - before;
+      };
+      await chat(world, sender, 1);
+      await moveApart(world);
+      world.network.setBandwidth(sender.node.host, 50_000);
+      await publish();
+      await world.sleep(16_000);
+      assert.ok(watches.every(({ bufferedCount }) => bufferedCount === 1));
+      assert.deepEqual(failed, []);
+      atMost(await publish(), 200_000, 'bytes in flight');
+    });
+  },
+);
+
+test('the advance is at most what an uplink of 1 Mbit/s carries in five seconds', () => {
+  const uplink = new Uplink(new VirtualClock(), { probeTimeoutMs: 500, roundTripMs: 400 });
+  uplink.wrote(5 * 125_000);
+  assert.equal(uplink.hasRoom, false);
+});
+
 test('a shaper that lets the first bytes through at full speed does not open the window wide', () => {
   const clock = new VirtualClock();
-  const uplink = new Uplink(clock, () => 500);
+  const uplink = new Uplink(clock, { probeTimeoutMs: 500, roundTripMs: 1 });
   const sizeBytes = 64_000;
   const position = uplink.wrote(sizeBytes);
   clock.runFor(1);

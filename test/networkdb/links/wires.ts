@@ -67,7 +67,12 @@ export class Wires {
       life: new Lifecycle(clock),
       waiters: new Waiters(clock),
       nodes: { get: () => ({ features: 0xffff }), isActive: () => false, isFailed },
-      membership: { maxStreamMessageBytes: 4_000_000, probeTimeoutMs: 500, openStream },
+      membership: {
+        maxStreamMessageBytes: 4_000_000,
+        probeTimeoutMs: 500,
+        roundTripMs: 0,
+        openStream,
+      },
     } as unknown as TableContext);
     const end: End = { links, counters, received: [], lost: [] };
     links.handle(LANE.writes, {

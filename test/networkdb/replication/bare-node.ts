@@ -46,6 +46,7 @@ export class BareNode {
       localName: 'self',
       maxStreamMessageBytes: 0,
       probeTimeoutMs: 500,
+      roundTripMs: 0,
       sender: {
         packetRoomBytes: PACKET_ROOM_BYTES,
         sendToMembers: (names, message) => {

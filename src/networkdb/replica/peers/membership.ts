@@ -79,6 +79,11 @@ export class MembershipBridge {
     return this.#memberlist?.longLived.probeTimeoutMs ?? Infinity;
   }
 
+  /** The average round trip of the latest probes, or 0 before the first. */
+  get roundTripMs(): number {
+    return this.#memberlist?.longLived.roundTripMs ?? 0;
+  }
+
   /** Opens a persistent stream to a node. @returns a function that cancels a pending attempt */
   openStream(node: string, greeting: Uint8Array, dialler: LongLivedDialler): () => void {
     const endpoint = this.#endpointOf(node);
