@@ -79,8 +79,8 @@ export class TablesFile {
   #obstacle: Obstacle | null = null;
   #hasWarnedOfLock = false;
   #phase: 'opening' | 'running' | 'closing' = 'opening';
-  /** How many calls of `flush` wait. */
-  #flushes = 0;
+  /** Whether `flush` is waiting, so that a compaction must make way. */
+  #isFlushing = false;
   /** A node that stops waits only once for an orphaned lock. */
   #waitEndsAt: number | null = null;
   #pass: Promise<void> | null = null;
@@ -141,7 +141,8 @@ export class TablesFile {
   }
 
   /**
-   * Writes pending changes now, or warns that it cannot, or has not in time. Call it after the hand-over of a leave.
+   * Writes pending changes now, or warns that it cannot, or has not in time. Call it once, after the hand-over of a
+   * leave.
    *
    * @throws the signal's reason
    */
@@ -149,7 +150,7 @@ export class TablesFile {
     const waiter = waiters.create<undefined>('the tables file', wait);
     const before = this.#pass;
     if (this.#obstacle === 'locked') this.#sharing.found(this.#file.holder, true);
-    this.#flushes += 1;
+    this.#isFlushing = true;
     const pass = (async () => {
       await before;
       this.#timer?.cancel();
@@ -157,7 +158,7 @@ export class TablesFile {
       await this.#saveOrWarn();
     })();
     this.#track(pass, () => {
-      this.#flushes -= 1;
+      this.#isFlushing = false;
       waiter.resolve(undefined);
       if (this.#hasUnsaved) this.#saveAfter(RETRY_MS);
     });
@@ -284,8 +285,11 @@ export class TablesFile {
         this.#contents.forgetChanges();
         return (this.#obstacle = 'locked');
       }
-      if (await this.#file.wasReplaced()) this.#isUnread = this.#isIncomplete = true;
-      if (this.#isUnread) await this.#read();
+      if (this.#isUnread || (await this.#file.wasReplaced())) {
+        // Whoever had the file meanwhile may have removed entries that we count as saved.
+        this.#isUnread = this.#isIncomplete = true;
+        await this.#read();
+      }
       this.#obstacle = null;
       this.#sharing.taken();
       await this.#room.makeFor(async () => {
@@ -352,7 +356,7 @@ export class TablesFile {
     const { clock } = this.#state;
     const { path, bytes } = this.#file;
     let appendedAt = clock.now();
-    const isWanted = (): boolean => this.#flushes === 0 && this.#phase !== 'closing';
+    const isWanted = (): boolean => !this.#isFlushing && this.#phase !== 'closing';
     const pace: Pace = () => {
       if (!isWanted()) return 'stop';
       if (clock.now() - appendedAt < DELAY_MS) return 'write';

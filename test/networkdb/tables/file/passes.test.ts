@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import { utf8 } from '../../../../src/index.ts';
 import { logHead } from '../../../../src/networkdb/tables/file/tables-file-text.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
+import { slow } from '../../../support/slow.ts';
 import { churn, crowdedDisk, Disk, diskWith, PATH, saved, start, withNode } from './disk.ts';
 import { entryOf } from './lines.ts';
 
@@ -192,6 +193,23 @@ for (const event of ['leaves', 'loses its lock'] as const) {
   });
 }
 
+slow('a node that stays open after leave() finishes the compaction that it gave up', async () => {
+  const disk = diskWith(entryOf('large', 'x'.repeat(1_100_000)));
+  let resume = (): void => undefined;
+  disk.onReplace = () => new Promise<void>((resolve) => (resume = resolve));
+  await withNode(async ({ world, db, table }) => {
+    table.set('k', 'v');
+    const left = db.leave();
+    await world.sleep(100);
+    Object.assign(disk, { onReplace: null, canAppend: false, canReplace: false });
+    resume();
+    await left;
+    disk.canAppend = disk.canReplace = true;
+    await world.sleep(6_000);
+    assert.equal(disk.replacements, 1);
+  }, disk);
+});
+
 test('close() waits for an append that is under way, and does not repeat it', async () => {
   await withNode(async ({ disk, db, save }) => {
     const before = disk.count('append');
@@ -254,13 +272,16 @@ test('a file that was damaged while the lock had lapsed is reported and written 
   });
 });
 
-test('a file that was emptied while the lock had lapsed gets a header with the next append', async () => {
-  await withNode(async ({ disk, save }) => {
+test('a file that was emptied while the lock had lapsed is reported as unsaved until it has all entries again', async () => {
+  await withNode(async ({ world, disk, save, error }) => {
     await save('a');
     Object.assign(disk, { hasLock: false, canReplace: false });
     disk.set(PATH, '');
     await save('b');
-    assert.ok(disk.get(PATH)?.startsWith(logHead('')));
+    assert.equal(error(), 'EIO');
+    disk.canReplace = true;
+    await world.sleep(6_000);
+    assert.deepEqual([saved(disk).keys, error()], [['a', 'b'], null]);
   });
 });
 
