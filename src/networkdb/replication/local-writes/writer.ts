@@ -50,8 +50,7 @@ const RESIDUAL_BYTES = 6;
 export class Writer {
   readonly #state: Context;
   readonly #router: Router;
-  /** The most recently validated names. */
-  #lastNetwork: string | null = null;
+  /** The most recently validated table name. */
   #lastTable: string | null = null;
 
   constructor(state: Context, router: Router) {
@@ -236,14 +235,11 @@ export class Writer {
     this.#state.life.assertWritable();
     const { attachments, expiry, localName, options } = this.#state;
     const { table, key } = address;
-    const network = networkOf(address.space);
-    // Most writes use the same network and table as the previous one.
-    if (network !== this.#lastNetwork) checkName('network', network, options.allowSlash);
-    this.#lastNetwork = network;
+    // Most writes use the same table as the previous one. The network's name was checked when it was joined.
     if (table !== this.#lastTable) checkName('table', table, options.allowSlash);
     this.#lastTable = table;
     checkName('key', key, options.allowSlash);
-    attachments.requireJoined(network);
+    attachments.requireJoined(networkOf(address.space));
     const held = expiry.current(address.space, table, key);
     if (writers === 'any' || !isVisible(held) || held.owner === localName) return held;
     const { owner } = held;
