@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { utf8 } from '../../../../src/index.ts';
+import { NetworkDB, utf8 } from '../../../../src/index.ts';
 import { logHead } from '../../../../src/networkdb/tables/file/tables-file-text.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import { slow } from '../../../support/slow.ts';
@@ -293,6 +293,20 @@ test('close() reports the damage that its last write finds', async () => {
     assert.deepEqual(saved(disk).keys, ['a']);
     assert.match(warnings.join(), /is damaged/);
   });
+});
+
+test('a start that fails at its seeds still reports the damaged file that it has replaced', async () => {
+  const disk = Object.assign(diskWith('?\n'), { canAppend: false });
+  const warnings: string[] = [];
+  await simulate({ seed: 1, nodes: 0 }, async (world) => {
+    world.createDb = (options) =>
+      NetworkDB.start(options, (db) => {
+        db.on('warning', ({ message }) => warnings.push(message));
+        return Promise.reject(new Error('no seed answers'));
+      });
+    await assert.rejects(start(world, disk), /no seed answers/);
+  });
+  assert.match(warnings.join(), /is damaged/);
 });
 
 test('leave() rejects with the reason of its signal while it waits for the disk', async () => {

@@ -1,0 +1,82 @@
+// Which local writes are refused, and what the others store and send.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { DEFAULT_TABLES_OPTIONS } from '../../../../src/networkdb/index.ts';
+import { withDeadline } from '../../../../src/networkdb/store/deadlines.ts';
+import type { EntryPlace, StoredEntry } from '../../../../src/networkdb/store/entry.ts';
+import { spaceOf } from '../../../../src/networkdb/store/spaces.ts';
+import { BareRouter, LARGE, placeOf } from '../bare-router.ts';
+
+const OWNED = placeOf('k');
+const LASTING = { ...OWNED, space: spaceOf('prod', 'network') };
+const EXPIRING = { ...OWNED, space: spaceOf('prod', 'network', true) };
+const VALUE = Uint8Array.of(1);
+
+const heldAt = (
+  { state }: BareRouter,
+  { space, table, key }: EntryPlace,
+): StoredEntry | undefined => state.store.get(space, table, key);
+
+test('a node that has left its cluster or is not on the network refuses writes', () => {
+  const { writer, state } = new BareRouter();
+  const elsewhere = { ...OWNED, space: spaceOf('other', 'owner') };
+  assert.throws(() => writer.set(elsewhere, VALUE), { code: 'ERR_NETWORK_NOT_JOINED' });
+  state.life.beginLeave();
+  assert.throws(() => writer.set(OWNED, VALUE), { code: 'ERR_LEFT' });
+});
+
+test('beside Go, a table whose name has a slash is refused at every write', () => {
+  const { writer } = new BareRouter({ allowSlash: false });
+  writer.set(OWNED, VALUE);
+  for (let tries = 0; tries < 2; tries += 1)
+    assert.throws(() => writer.set({ ...OWNED, table: 'a/b' }, VALUE), {
+      code: 'ERR_NAME_INVALID',
+    });
+});
+
+test('the check before an import refuses the same sizes as a write does', () => {
+  const limits = { ...DEFAULT_TABLES_OPTIONS.limits, maxValueBytes: LARGE };
+  for (const [oversize, fits, tooLarge] of [
+    ['reliable', LARGE, LARGE + 1],
+    ['reject', 1_000, LARGE],
+  ] as const) {
+    const { writer } = new BareRouter({ oversize, limits });
+    for (const call of ['checkSize', 'set'] as const) {
+      writer[call](LASTING, new Uint8Array(fits));
+      assert.throws(() => writer[call](LASTING, new Uint8Array(tooLarge)), {
+        code: 'ERR_VALUE_TOO_LARGE',
+      });
+    }
+  }
+});
+
+test('only lasting writes carry a serial number, and only those that do not expire can be blind', () => {
+  const node = new BareRouter();
+  Object.assign(node.state.attachments.requireJoined('prod'), { hasMetPeers: false });
+  const marks = [OWNED, LASTING, EXPIRING].map((place) => {
+    node.writer.set(place, withDeadline(VALUE, node.state.expiry.now() + 1_000));
+    const { serial = 0, seenBefore = 0 } = heldAt(node, place) ?? {};
+    return { hasSerial: serial > 0, isBlind: seenBefore > 0 };
+  });
+  assert.deepEqual(marks, [
+    { hasSerial: false, isBlind: false },
+    { hasSerial: true, isBlind: true },
+    { hasSerial: true, isBlind: false },
+  ]);
+});
+
+test("a write beats the version that an operator names, also if this node's clock has no date", () => {
+  const node = new BareRouter();
+  Object.assign(node.clock, { wallTime: undefined });
+  const after = node.state.tableClock.time + 1_000;
+  node.writer.rewrite(LASTING, { isDeleted: false, value: 'v', after });
+  assert.ok((heldAt(node, LASTING)?.time ?? 0) > after);
+});
+
+test('a repeated delete is stored and sent with the least time that beats the returned entry', () => {
+  const node = new BareRouter({}, ['a']);
+  node.writer.deleteAgain(LASTING, { time: 7, owner: 'a', isDeleted: false, value: 'v' });
+  const { time, isDeleted } = heldAt(node, LASTING) ?? {};
+  assert.deepEqual([time, isDeleted, node.waysOf('k')], [8, true, ['packets']]);
+});

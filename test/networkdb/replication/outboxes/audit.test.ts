@@ -1,0 +1,111 @@
+// What an audit asks and sends, and its verdict.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { WRITES_KIND } from '../../../../src/codec/index.ts';
+import type { Audited } from '../../../../src/networkdb/replication/outboxes/audit.ts';
+import { Audit } from '../../../../src/networkdb/replication/outboxes/audit.ts';
+import { spaceOf } from '../../../../src/networkdb/store/spaces.ts';
+import { BareOutboxes } from './bare-outboxes.ts';
+import type { Carried } from './scripted-links.ts';
+
+const OWNED = spaceOf('prod', 'owner');
+
+function store(
+  node: BareOutboxes,
+  key: string,
+  { value = 'v', owner = 'self', space = OWNED } = {},
+): void {
+  node.state.replica.write(
+    { space, table: 't', key },
+    { time: 1, owner, isDeleted: false, value },
+    0,
+    'remote',
+  );
+}
+
+/** The receipt of a member that lacks everything until it is sent. */
+const lacksAll = ({ kind, writes }: Carried) =>
+  kind === WRITES_KIND.direct
+    ? {}
+    : { lacking: kind === WRITES_KIND.offer ? [...writes.keys()] : [0] };
+
+/** Audits `a`. @returns a list that gets the verdict */
+function audit(node: BareOutboxes, audited: Partial<Audited> = {}): string[] {
+  const verdicts: string[] = [];
+  const all = { isLastingOnly: false, includes: () => true };
+  new Audit(node.state, node.outbox, { ...all, ...audited }, (verdict) => verdicts.push(verdict));
+  return verdicts;
+}
+
+const itemsOf = ({ links }: BareOutboxes, kind: number): (readonly string[])[] =>
+  links.carried.filter((item) => item.kind === kind).map(({ writes }) => writes);
+
+test('an audit sends only the entries that the member lacks, and counts them', () => {
+  const node = new BareOutboxes();
+  for (const key of ['x', 'y', 'z']) store(node, key);
+  node.links.receiptFor = ({ kind }) => (kind === WRITES_KIND.direct ? {} : { lacking: [1, 99] });
+  const verdicts = audit(node);
+  node.run(100);
+  assert.deepEqual([verdicts, itemsOf(node, WRITES_KIND.direct)], [['holds'], [['y@1']]]);
+  for (const name of ['tables.sent.overLinks', 'tables.sent.events'])
+    assert.equal(node.state.counters.get(name), 1);
+});
+
+test('a member that lacks none of the offered entries is sent nothing', () => {
+  const node = new BareOutboxes();
+  store(node, 'k');
+  node.links.receiptFor = ({ kind }) => (kind === WRITES_KIND.sumOfAll ? { lacking: [0] } : {});
+  const verdicts = audit(node);
+  node.run(100);
+  assert.deepEqual([verdicts, node.links.carried.length], [['holds'], 2]);
+});
+
+test('a member that refuses an entry, is leaving or loses its link is no holder', () => {
+  for (const [receipt, verdict] of [
+    [{ lacking: [0] }, 'unknown'],
+    [{ isLeaving: true }, 'leaving'],
+    [null, 'unknown'],
+  ] as const) {
+    const node = new BareOutboxes();
+    store(node, 'k');
+    node.links.receiptFor = (item) => (item.kind === WRITES_KIND.direct ? receipt : lacksAll(item));
+    const verdicts = audit(node);
+    node.run(100);
+    if (receipt === null) node.outboxes.linkFailed('a');
+    assert.deepEqual(verdicts, [verdict]);
+  }
+});
+
+test('large entries go in several items, at a pace that the user has set', () => {
+  const node = new BareOutboxes({ pacesLinks: true, maxBytesPerSecond: 300_000 });
+  for (const key of ['x', 'y']) store(node, key, { value: 'v'.repeat(300_000) });
+  node.links.receiptFor = lacksAll;
+  const verdicts = audit(node);
+  node.run(500);
+  assert.deepEqual([verdicts, itemsOf(node, WRITES_KIND.direct).length], [[], 1]);
+  node.run(1_000);
+  assert.deepEqual([verdicts, itemsOf(node, WRITES_KIND.direct).length], [['holds'], 2]);
+});
+
+test('an audit of the lasting entries neither sums nor offers the owned ones', () => {
+  const node = new BareOutboxes();
+  node.links.receiptFor = lacksAll;
+  store(node, 'lasting', { space: spaceOf('prod', 'network') });
+  audit(node, { isLastingOnly: true });
+  store(node, 'owned');
+  audit(node, { isLastingOnly: true });
+  node.run(100);
+  const [before, after] = node.links.carried;
+  assert.deepEqual(before?.body, after?.body);
+  assert.deepEqual(itemsOf(node, WRITES_KIND.offer), [['lasting@1'], ['lasting@1']]);
+});
+
+test('an audit passes over many entries that it does not cover in few slices, but not in one', () => {
+  const node = new BareOutboxes();
+  for (let at = 0; at < 5_000; at += 1) store(node, `${at}`);
+  node.links.receiptFor = lacksAll;
+  const verdicts = audit(node, { includes: () => false });
+  node.run(100);
+  assert.deepEqual([verdicts, node.state.slices.counts().slices], [['holds'], 1]);
+});

@@ -1,0 +1,121 @@
+// What a tick of the reaper frees, and what it leaves alone.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { FEATURE } from '../../../src/networkdb/older/capabilities.ts';
+import { Reaper } from '../../../src/networkdb/replication/reaper.ts';
+import { BareRouter, placeOf } from './bare-router.ts';
+
+const PERIOD_MS = 2_000;
+
+/** A node whose retention is six ticks, and whose peer `a` owns some entries. */
+function withEntries(count: number) {
+  const node = new BareRouter({ reapPeriodMs: PERIOD_MS, reapEntryMs: 6 * PERIOD_MS }, ['a']);
+  for (let at = 0; at < count; at += 1) node.received(`${at}`);
+  const calls: string[] = [];
+  const reaper = new Reaper(node.state, node.router, {
+    onTick: () => calls.push('tick'),
+    onReinstated: (name) => calls.push(name),
+  });
+  const tick = (times = 1): void => {
+    for (let at = 0; at < times; at += 1) {
+      reaper.tick();
+      node.run(0);
+    }
+  };
+  return { node, state: node.state, reaper, calls, tick };
+}
+
+test('the reaper ticks once a period from its start to its stop', () => {
+  const { node, reaper, calls } = withEntries(0);
+  reaper.start();
+  node.run(3 * PERIOD_MS);
+  const { length } = calls;
+  reaper.stop();
+  node.run(3 * PERIOD_MS);
+  assert.ok(length >= 2 && length <= 3 && calls.length === length, `${length}, ${calls.length}`);
+});
+
+test("a failed owner's entries are freed and counted after the retention", () => {
+  const { node, state, tick } = withEntries(3);
+  state.replica.fail(node.record('a'));
+  tick(5);
+  assert.equal(state.store.counts().entries, 3);
+  tick();
+  assert.deepEqual([state.store.counts().entries, node.counted('reaped')], [0, 3]);
+});
+
+test('a tombstone leaves the sums shortly before it is freed', () => {
+  const { node, state, tick } = withEntries(0);
+  const sumNow = (): string => JSON.stringify(state.store.sumOf(placeOf('k').space));
+  const empty = sumNow();
+  node.set('k');
+  node.writer.delete(placeOf('k'));
+  tick(4);
+  assert.notEqual(sumNow(), empty);
+  tick();
+  assert.deepEqual([sumNow(), state.store.tombstoneCount], [empty, 1]);
+  tick();
+  assert.equal(state.store.tombstoneCount, 0);
+});
+
+test('an owner that returns between two slices of the reaping keeps the rest of its entries', () => {
+  const { node, state, reaper, tick } = withEntries(300);
+  state.replica.fail(node.record('a'));
+  tick(5);
+  reaper.tick();
+  node.clock.runUntil(() => node.counted('reaped') > 0, 1);
+  const reaped = node.counted('reaped');
+  state.replica.show('a');
+  node.run(1);
+  assert.ok(reaped < 300);
+  assert.equal(state.store.counts().entries, 300 - reaped);
+});
+
+test('looking at many hidden entries yields now and then, and ticks meanwhile start no second pass', () => {
+  const { node, state, reaper } = withEntries(640);
+  state.replica.fail(node.record('a'));
+  node.run(1);
+  const before = state.slices.counts().items;
+  reaper.tick();
+  reaper.tick();
+  node.run(1);
+  assert.equal(state.slices.counts().items - before, 10);
+});
+
+test('a member that was wrongly marked as left is active again after 10 s, and is fetched from', () => {
+  const { node, state, calls, tick } = withEntries(0);
+  node.add(['failed']);
+  state.replica.depart(node.record('a'));
+  state.replica.fail(node.record('failed'));
+  tick(4);
+  assert.ok(!state.nodes.isActive('a'));
+  tick();
+  assert.deepEqual(
+    [state.nodes.names('active'), calls.at(-1), node.counted('strays')],
+    [['a', 'self'], 'a', 1],
+  );
+});
+
+test('what a node keeps for sending on a network is freed once its leave has been remembered long enough', () => {
+  const { node, state, tick } = withEntries(0);
+  node.set('k');
+  Object.assign(state.attachments.requireJoined('prod'), {
+    isLeaving: true,
+    expiresAt: state.countdown.after(2 * PERIOD_MS),
+  });
+  tick();
+  assert.equal(node.router.numbers.latest('prod'), 1);
+  tick();
+  assert.equal(node.router.numbers.latest('prod'), 0);
+});
+
+test('tombstones are evicted without regard to their tables while a member of an earlier release is there', () => {
+  const { node, state, tick } = withEntries(0);
+  node.add(['older'], { features: FEATURE.lastingEntries });
+  tick();
+  assert.ok(state.store.tombstones.ignoresTables);
+  state.replica.fail(node.record('older'));
+  tick();
+  assert.ok(!state.store.tombstones.ignoresTables);
+});

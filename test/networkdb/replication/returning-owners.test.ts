@@ -1,0 +1,102 @@
+// When the entries of an owner that had failed are shown again, and what is asked of it until then.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { ReturningOwners } from '../../../src/networkdb/replication/returning-owners.ts';
+import { isVisible } from '../../../src/networkdb/store/entry.ts';
+import type { Announced } from './bare-node.ts';
+import { BareNode } from './bare-node.ts';
+import { GO, placeOf } from './bare-router.ts';
+
+/** A node to which the owner `a` has just returned. The test answers its checks and syncs. */
+function afterReturn(announced: Announced = {}, isDeleted = false) {
+  const node = new BareNode();
+  const { replica, store } = node.state;
+  const steps: string[] = [];
+  /** The checks that wait for an answer. */
+  const checks = new Set<(answer: { spaces: unknown[] }) => void>();
+  const syncs: (() => void)[] = [];
+  const request = (...call: [string, string[], string, () => void]): void => {
+    steps.push('sync');
+    syncs.push(call[3]);
+  };
+  const open = (onAnswer: (answer: { spaces: unknown[] }) => void) => {
+    checks.add(onAnswer);
+    return { send: () => steps.push('check'), cancel: () => checks.delete(onAnswer) };
+  };
+  const comparison = { client: { open }, hurry: () => steps.push('repair') };
+  const owners = new ReturningOwners(node.state, { request } as never, comparison as never);
+  node.add(['a'], announced);
+  replica.write(placeOf('k'), { time: 1, owner: 'a', isDeleted, value: 'v' }, 0, 'remote');
+  const fail = (): void => {
+    replica.fail(node.record('a'));
+    owners.memberGone('a');
+  };
+  const comeBack = (): void => {
+    replica.activate(node.record('a'));
+    owners.returned('a');
+    owners.compare('a');
+  };
+  fail();
+  comeBack();
+  owners.whenShown('a', () => steps.push('receipt'));
+  const answer = (isMatch: boolean): void => {
+    for (const onAnswer of [...checks]) onAnswer({ spaces: isMatch ? [] : [{}] });
+  };
+  const isShown = (): boolean => isVisible(store.get(placeOf('k').space, 't', 'k'));
+  return { node, owners, steps, checks, syncs, answer, isShown, fail, comeBack };
+}
+
+test('after a false alarm one check shows the entries, and leaves no timer or request', () => {
+  const { node, owners, steps, checks, answer, isShown } = afterReturn();
+  assert.deepEqual([isShown(), steps], [false, ['check']]);
+  answer(true);
+  owners.whenShown('a', () => steps.push('later receipt'));
+  assert.deepEqual([isShown(), steps], [true, ['check', 'receipt', 'later receipt']]);
+  assert.deepEqual([checks.size, node.clock.pendingCount], [0, 0]);
+});
+
+test('sums that differ lead to one sync, and then to a repair with repeated checks', () => {
+  const { node, steps, checks, syncs, answer, isShown } = afterReturn();
+  answer(false);
+  node.run(300);
+  assert.deepEqual([steps.splice(0), checks.size], [['check', 'sync'], 0]);
+  syncs[0]?.();
+  answer(false);
+  node.run(100);
+  assert.deepEqual([steps, checks.size, isShown()], [['check', 'repair', 'check'], 1, false]);
+  answer(true);
+  assert.ok(isShown());
+});
+
+test('an owner that does not answer is asked for its entries, which are shown after a second anyway', () => {
+  const { node, steps, syncs, isShown } = afterReturn();
+  node.run(999);
+  assert.deepEqual([isShown(), steps], [false, ['check', 'sync']]);
+  node.run(1);
+  syncs[0]?.();
+  assert.deepEqual([isShown(), steps], [true, ['check', 'sync', 'receipt']]);
+});
+
+test('the entries of an owner that fails again stay hidden, and its next return gets its own second', () => {
+  const { node, steps, syncs, isShown, fail, comeBack } = afterReturn();
+  node.run(900);
+  fail();
+  assert.deepEqual([isShown(), steps.splice(0)], [false, ['check', 'sync', 'receipt']]);
+  comeBack();
+  syncs[0]?.();
+  node.run(900);
+  assert.deepEqual([isShown(), steps], [false, ['check', 'sync']]);
+});
+
+test('nothing waits for an owner that cannot compare, has only tombstones, or has left the network', () => {
+  const go = afterReturn(GO);
+  assert.deepEqual(
+    [go.isShown(), go.steps, afterReturn({}, true).steps],
+    [true, ['receipt'], ['receipt']],
+  );
+  const { node, owners, steps } = afterReturn();
+  node.state.replica.detach('a', 'prod', 2);
+  owners.compare('a');
+  assert.deepEqual(steps, ['check', 'receipt']);
+});
