@@ -133,7 +133,8 @@ export class Etcd implements AsyncDisposable {
    * Yields a term each time this process is elected. The term ends with the loop body or when it is lost.
    *
    * @param office - the name of the election; each office has one leader
-   * @throws StateError with `ERR_ARGUMENT_INVALID` or `ERR_CLOSED`; ConfigError; TransportError with `ERR_STORE_REFUSED`
+   * @throws StateError with `ERR_ARGUMENT_INVALID` or `ERR_CLOSED`; ConfigError; TransportError with `ERR_STORE_REFUSED`,
+   * or with `ERR_STORE_FAILED` if the names make a request larger than etcd accepts
    */
   lead(office: string, options: LeadOptions = {}): AsyncIterable<Term> {
     checkFields('lead', options, ['as', 'ttlMs', 'signal']);

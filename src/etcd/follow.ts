@@ -59,7 +59,8 @@ function cancelled(reason: string): TransportError {
 
 /** Whether the error is permanent, so retrying cannot help. */
 export function isRefused(error: unknown): boolean {
-  return codeOf(error) === null || codeOf(error) === 'ERR_STORE_REFUSED';
+  if (!(error instanceof GossipError)) return true;
+  return error.code === 'ERR_STORE_REFUSED' || error.fields['isTooLarge'] === true;
 }
 
 function codeOf(error: unknown): string | null {

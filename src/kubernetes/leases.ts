@@ -228,6 +228,11 @@ function isFromOldClient(error: unknown): boolean {
   return typeof statusCode === 'number' && response !== undefined;
 }
 
+/** The API server answers 413 above its own limit, and passes on the lower limit of its etcd with status 500. */
+function isTooLarge(status: number, error: unknown): boolean {
+  return status === 413 || /request is too large|message larger than max/.test(String(error));
+}
+
 /** The client's own error text holds the whole response, so only the cause has it. */
 function failure(
   what: string,
@@ -244,6 +249,11 @@ function failure(
     const isUntrusted = UNTRUSTED.test(String((reason as { code?: unknown } | null)?.code));
     const code = isUntrusted ? 'ERR_STORE_REFUSED' : 'ERR_STORE_UNREACHABLE';
     return new TransportError(code, text, { wasAccepted, cause });
+  }
+  if (isTooLarge(status, cause)) {
+    const text = `cannot ${what}: status ${status}; the Lease is too large, so shorten the candidate's name`;
+    // Earlier successes say nothing about a larger Lease.
+    return new TransportError('ERR_STORE_REFUSED', text, { status, wasAccepted: false, cause });
   }
   const advice = REFUSALS.get(status);
   const text = `cannot ${what}: status ${status}${advice === undefined ? '' : `; ${advice}`}`;

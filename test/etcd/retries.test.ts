@@ -1,8 +1,5 @@
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
-import type { ServerHttp2Stream } from 'node:http2';
-import { constants, createServer } from 'node:http2';
-import type { AddressInfo } from 'node:net';
+import { constants } from 'node:http2';
 import type { TestContext } from 'node:test';
 import { test } from 'node:test';
 import { setTimeout as wait } from 'node:timers/promises';
@@ -10,6 +7,8 @@ import { setTimeout as wait } from 'node:timers/promises';
 import { EtcdClient } from '../../src/etcd/grpc/client.ts';
 import type { GossipError } from '../../src/index.ts';
 import { nodeClock } from '../../src/runtime/node/index.ts';
+import type { Reply } from '../support/etcd/grpc-server.ts';
+import { begin, grpc, http, serve, succeed } from '../support/etcd/grpc-server.ts';
 import { slow } from '../support/slow.ts';
 
 /*
@@ -17,40 +16,13 @@ import { slow } from '../support/slow.ts';
  * and of gRPC (its mapping of HTTP statuses, and transparent retries).
  */
 
-type Reply = (stream: ServerHttp2Stream) => void;
-const GRPC = { 'content-type': 'application/grpc' };
-
-function begin(stream: ServerHttp2Stream): ServerHttp2Stream {
-  stream.respond(GRPC, { waitForTrailers: true });
-  return stream.on('wantTrailers', () => stream.sendTrailers({ 'grpc-status': '0' }));
-}
-
-const succeed: Reply = (stream) => begin(stream).end(Buffer.alloc(5));
-const http =
-  (code: number): Reply =>
-  (stream) => {
-    stream.respond({ ':status': code, 'content-type': 'text/html' });
-    stream.end('<p>no</p>');
-  };
-const grpc =
-  (code: number, text: string): Reply =>
-  (stream) => {
-    stream.respond({ ...GRPC, 'grpc-status': code, 'grpc-message': text }, { endStream: true });
-  };
-
 /** Two endpoints that succeed, except for the very first call. `seen` gets the name of each that is called. */
 async function pair(t: TestContext, first: Reply): Promise<{ rpc: EtcdClient; seen: string[] }> {
   const seen: string[] = [];
   const endpoints: string[] = [];
   for (const name of ['a', 'b']) {
-    const server = createServer().listen(0, '127.0.0.1');
-    server.on('stream', (stream: ServerHttp2Stream) => {
-      stream.on('error', () => undefined).resume();
-      (seen.push(name) === 1 ? first : succeed)(stream);
-    });
-    await once(server, 'listening');
-    t.after(() => server.close());
-    endpoints.push(`http://127.0.0.1:${(server.address() as AddressInfo).port}`);
+    const reply: Reply = (stream) => (seen.push(name) === 1 ? first : succeed)(stream);
+    endpoints.push((await serve(t, reply)).url);
   }
   const rpc = new EtcdClient(nodeClock(), { endpoints });
   t.after(() => rpc.close());

@@ -1,91 +1,16 @@
 // The rules of an election in virtual time. leaders/ has the tests with a real API server.
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
+import { getEventListeners, once } from 'node:events';
 import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
 
-import type { LeaseApi, Term } from '../../src/kubernetes/index.ts';
+import { Campaign } from '../../src/kubernetes/campaign.ts';
+import type { LeaseApi } from '../../src/kubernetes/index.ts';
 import { Kubernetes, kubernetes } from '../../src/kubernetes/index.ts';
 import { Leases } from '../../src/kubernetes/leases.ts';
 import { SeededRandom, sleep } from '../../src/runtime/index.ts';
 import { VirtualClock } from '../../src/simulator/index.ts';
-
-interface Stored {
-  metadata: Record<string, unknown>;
-  spec: Record<string, unknown>;
-}
-/** What becomes of a request: an HTTP status, no answer, or no answer although it took effect. */
-type Fault = number | 'lost' | 'answer lost' | null;
-
-/** One Lease with the API server's checks of versions, and its candidates. */
-class Election {
-  readonly clock = new VirtualClock();
-  lease: Stored | null = null;
-  #version = 100;
-
-  put({ metadata, spec }: Stored): Stored {
-    this.#version += 1;
-    return (this.lease = { metadata: { ...metadata, resourceVersion: `${this.#version}` }, spec });
-  }
-
-  stand(as: string, dateOffsetMs = 0) {
-    const { clock } = this;
-    const stop = new AbortController();
-    const one = {
-      fault: (() => null) as (verb: string) => Fault,
-      terms: [] as Term[],
-      error: null as unknown,
-      stop: () => stop.abort(),
-      leads: () => one.terms.some(({ signal }) => !signal.aborted),
-      store: new Kubernetes({
-        leases: new Leases(
-          this.#api((verb): Fault => one.fault(verb)),
-          'shop',
-          clock,
-        ),
-        clock,
-        random: new SeededRandom(as.length),
-        today: () => 1.8e12 + dateOffsetMs + clock.now(),
-        onProblem: () => undefined,
-      }),
-    };
-    void (async () => {
-      for await (const term of one.store.lead('jobs', { as, signal: stop.signal })) {
-        one.terms.push(term);
-        await new Promise((ended) => term.signal.addEventListener('abort', ended));
-      }
-    })().catch((error: unknown) => (one.error = error));
-    return one;
-  }
-
-  async pass(seconds: number): Promise<void> {
-    const end = { isOver: false };
-    this.clock.schedule(seconds * 1_000, () => (end.isOver = true));
-    do await turn();
-    while (!end.isOver && this.clock.runNext());
-  }
-
-  #api(faultOf: (verb: string) => Fault): LeaseApi {
-    const answer = async (verb: string, act: () => Stored | number): Promise<object> => {
-      const fault = faultOf(verb);
-      const result = fault === null || fault === 'answer lost' ? act() : fault;
-      if (typeof fault === 'string') await new Promise(() => undefined);
-      if (typeof result !== 'object') throw Object.assign(new Error('refused'), { code: result });
-      return structuredClone(result);
-    };
-    const isCurrent = ({ metadata }: Stored): boolean =>
-      metadata['resourceVersion'] === this.lease?.metadata['resourceVersion'];
-    return {
-      readNamespacedLease: () => answer('get', () => this.lease ?? 404),
-      createNamespacedLease: ({ body }) =>
-        answer('create', () => (this.lease ? 409 : this.put(body as Stored))),
-      replaceNamespacedLease: ({ body }) =>
-        answer('update', () =>
-          isCurrent(body as Stored) ? this.put(body as Stored) : this.lease ? 409 : 404,
-        ),
-    };
-  }
-}
+import { Election, reading } from '../support/kubernetes/election.ts';
 
 async function twoCandidates(second = 'b', dateOffsetMs = 0) {
   const election = new Election();
@@ -173,6 +98,94 @@ test('a missing permission ends a campaign at once, and a withdrawn one only if 
   assert.equal((c.error as { code: string }).code, 'ERR_STORE_REFUSED');
 });
 
+test('brief refusals do not add up across an outage or a term', async () => {
+  const { election, b } = await twoCandidates();
+  for (const [status, seconds] of [
+    [403, 5],
+    [503, 20],
+    [403, 5],
+  ] as const) {
+    b.fault = () => status;
+    await election.pass(seconds);
+  }
+  assert.equal(b.error, null);
+
+  const alone = new Election();
+  const c = alone.stand('c');
+  await alone.pass(1);
+  for (const round of [1, 2]) {
+    // The term runs out after 10 s, and the campaign meets the refusal afterwards.
+    c.fault = () => 403;
+    await alone.pass(16);
+    c.fault = () => null;
+    await alone.pass(30);
+    assert.deepEqual([c.error, c.terms.length], [null, round + 1]);
+  }
+});
+
+test('of two candidates that find the office free at once, one leads and the other waits', async () => {
+  const election = new Election();
+  const [a, b] = [election.stand('a'), election.stand('b')];
+  await election.pass(1);
+  assert.deepEqual(
+    [a.requests, b.requests],
+    [
+      ['get', 'create'],
+      ['get', 'create'],
+    ],
+  );
+  assert.deepEqual([a.leads(), b.terms, b.error], [true, [], null]);
+});
+
+test('a renewal costs one request and a release two; a candidate that never led ends with none', async () => {
+  const { election, a, b } = await twoCandidates();
+  a.requests.length = 0;
+  await election.pass(6);
+  assert.deepEqual(a.requests.splice(0), ['update', 'update', 'update']);
+  b.requests.length = 0;
+  b.stop();
+  a.stop();
+  await election.pass(1);
+  assert.deepEqual([a.requests, b.requests], [['get', 'update'], []]);
+});
+
+test('each end of the loop body frees the office, and leaves no listener behind', async () => {
+  const election = new Election();
+  const stop = new AbortController();
+  const candidacy = { office: 'jobs', as: 'a', ttlMs: 15_000 };
+  const terms = new Campaign(election.connect('a').parts, candidacy).terms(stop.signal);
+  await terms.next();
+  const next = terms.next();
+  await election.pass(1);
+  assert.equal(election.lease?.spec['holderIdentity'], '');
+  await election.pass(5);
+  await next;
+  await terms.return();
+  assert.deepEqual(getEventListeners(stop.signal, 'abort'), []);
+});
+
+test('a campaign that is stopped as it wins releases the Lease, and leaves no timer', async () => {
+  const election = new Election();
+  const a = election.stand('a');
+  a.fault = (verb) => {
+    if (verb === 'create') a.stop();
+    return null;
+  };
+  await election.pass(1);
+  assert.deepEqual([a.terms, election.lease?.spec['holderIdentity']], [[], '']);
+  assert.equal(election.clock.pendingCount, 0);
+});
+
+test('a renewal that meets conflicts is reported and tried again, and the term goes on', async () => {
+  const { election, a } = await twoCandidates();
+  a.fault = (verb) => (verb === 'update' ? 409 : null);
+  await election.pass(2);
+  a.fault = () => null;
+  await election.pass(20);
+  assert.match(a.problems.join(), /the Lease jobs keeps changing$/);
+  assert.deepEqual([a.terms.length, a.leads()], [1, true]);
+});
+
 test('close() resolves when the loop body has ended and the Lease is released', async () => {
   const election = new Election();
   const { store, stop } = election.stand('a');
@@ -202,37 +215,6 @@ test('close() inside a loop body resolves when the Lease has expired', async () 
   })();
   await election.pass(20);
   await loop;
-});
-
-/** An API whose reads do this. A campaign does not get as far as a write. */
-function reading(readNamespacedLease: LeaseApi['readNamespacedLease']): LeaseApi {
-  const unused = () => Promise.reject(new Error('unused'));
-  return { readNamespacedLease, createNamespacedLease: unused, replaceNamespacedLease: unused };
-}
-
-test('a request that is given up is cancelled', async () => {
-  const clock = new VirtualClock();
-  const signals: AbortSignal[] = [];
-  const api = reading((_, options) => {
-    const { middleware } = options as { middleware: { pre(request: object): unknown }[] };
-    middleware[0]!.pre({ setSignal: (signal: AbortSignal) => signals.push(signal) });
-    return new Promise(() => undefined);
-  });
-  const read = new Leases(api, 'shop', clock).read('jobs', { timeoutMs: 5_000 });
-  assert.equal(signals[0]?.aborted, false);
-  clock.runNext();
-  await assert.rejects(read, /no answer within 5000 ms/);
-  assert.equal(signals[0].aborted, true);
-});
-
-test('version 1.0 of the client, which takes no options, is called without them', async () => {
-  const api = reading((_, options) =>
-    options === undefined
-      ? Promise.resolve({ metadata: { resourceVersion: '7' } })
-      : Promise.reject(new TypeError('no baseServer')),
-  );
-  const lease = await new Leases(api, 'shop', new VirtualClock()).read('jobs', { timeoutMs: 1 });
-  assert.equal(lease?.revision, 7n);
 });
 
 test('a certificate that is not trusted ends the campaign, with the reason', async () => {
@@ -272,6 +254,7 @@ test('wrong arguments are refused at the call', () => {
   const store = kubernetes(api, { namespace: 'shop' });
   assert.throws(() => kubernetes({} as LeaseApi, { namespace: 'shop' }), /CoordinationV1Api/);
   assert.throws(() => kubernetes(api, undefined as never), /namespace must be/);
+  assert.throws(() => kubernetes(api, { namespace: 'shop', log: 1 } as never), /no option 'log'/);
   assert.throws(() => store.lead('Nightly jobs'), /office must be a Kubernetes name/);
   assert.throws(() => store.lead('jobs', { ttlMs: 15 }), /2000 or more/);
   assert.throws(() => store.lead('jobs', { ttl: 15 } as never), /no option 'ttl'/);

@@ -72,6 +72,11 @@ export const ELSEWHERE: Readonly<Record<string, readonly Test[]>> = {
   'An answer must begin within 3 s and end within 30 s': [
     ['etcd/client', 'an oversized response is rejected'],
   ],
+  // The same store then takes a lock with a shorter name.
+  "A request must fit into etcd's `--max-request-bytes`": [
+    ['etcd/with-etcd/store', 'a lock name is refused if etcd finds it too large'],
+    ['kubernetes/leases', 'a Lease that is too large is refused at once'],
+  ],
   // The next packet is delivered.
   packet: [['memberlist/cluster/upstream-bugs-unreported', 'a packet inflates to at most 1 MiB']],
   // The join works with a smaller state.

@@ -17,6 +17,8 @@ export interface Failure {
   readonly isSent: boolean;
   /** Whether the same endpoint will probably succeed if it is asked again at once. */
   readonly isPassing?: boolean;
+  /** Whether the request exceeds a size limit of the server, so that it can never succeed. */
+  readonly isTooLarge?: boolean;
   readonly cause?: unknown;
 }
 
@@ -74,6 +76,16 @@ const ETCD_ERRORS: readonly (readonly [RegExp, Pick<Failure, 'code'> & Partial<F
     },
   ],
   [/authentication failed|permission denied/, { code: 'ERR_STORE_REFUSED', isSent: false }],
+  [
+    // From etcd, from its gRPC server, and from a proxy.
+    /request is too large|received message larger than max|HTTP 413/,
+    {
+      code: 'ERR_STORE_FAILED',
+      text: "the request is too large: shorten its names, or raise etcd's --max-request-bytes and the limit of any proxy",
+      isSent: false,
+      isTooLarge: true,
+    },
+  ],
 ];
 
 /** Classifies a failed request. @throws the error itself unless it is a gRPC or codec error */
@@ -153,7 +165,9 @@ export function storeError(failures: readonly Failure[], isWrite: boolean): Tran
   const warning = mayHaveHappened ? ' (the write may have been applied)' : '';
   const message = `etcd at ${lines.join('; ')}${warning}`;
   const cause = failures.at(-1)?.cause;
-  return new TransportError(code ?? 'ERR_STORE_UNREACHABLE', message, { mayHaveHappened, cause });
+  const size = failures.some(({ isTooLarge }) => isTooLarge === true) ? { isTooLarge: true } : {};
+  const fields = { mayHaveHappened, ...size, cause };
+  return new TransportError(code ?? 'ERR_STORE_UNREACHABLE', message, fields);
 }
 
 const CODES: readonly StoreCode[] = [

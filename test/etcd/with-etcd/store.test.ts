@@ -244,6 +244,18 @@ withEtcd(
   },
 );
 
+withEtcd('a lock name is refused if etcd finds it too large, and only then', async (t) => {
+  const lock = (store: Etcd, bytes: number): Promise<string> =>
+    store.withLock('x'.repeat(bytes), () => 'done');
+  const usual = storeAt(t, (await EtcdServer.start(t)).url);
+  // etcd itself refuses the first size, and its gRPC server the second.
+  for (const bytes of [800_000, 3_000_000])
+    await assert.rejects(lock(usual, bytes), { code: 'ERR_STORE_FAILED', message: /too large/ });
+  assert.equal(await lock(usual, 750_000), 'done');
+  const roomy = await EtcdServer.start(t, undefined, ['--max-request-bytes', '2000000']);
+  assert.equal(await lock(storeAt(t, roomy.url), 800_000), 'done');
+});
+
 withEtcd('every lock whose key is deleted during the work is reported as lost', async (t) => {
   const server = await EtcdServer.start(t);
   const store = storeAt(t, server.url);

@@ -47,6 +47,7 @@ export class FakeEtcd {
   readonly #wakers = new Set<() => void>();
   #revision = 1n;
   #compacted = 0n;
+  #lastLease = 0n;
 
   constructor(clock: Clock, clusterId = 1n) {
     this.#clock = clock;
@@ -95,6 +96,11 @@ export class FakeEtcd {
     return true;
   }
 
+  /** Revokes all leases, as an operator can. */
+  revokeAll(): void {
+    for (const id of [...this.#leases.keys()]) this.#expire(id);
+  }
+
   /** Clears all state, like a restart with an empty disk. */
   wipe(): void {
     for (const { timer } of this.#leases.values()) timer.cancel();
@@ -133,7 +139,7 @@ export class FakeEtcd {
       case 'leaseGrant': {
         const asked = fields['ttl'] as bigint;
         const ttl = asked < 2n ? 2n : asked;
-        const lease = BigInt(this.#leases.size + 1) + (this.#revision << 40n);
+        const lease = (this.#lastLease += 1n);
         this.#leases.set(lease, { ttl, timer: this.#expireIn(lease, ttl) });
         return { id: lease, ttl };
       }
@@ -184,7 +190,10 @@ export class FakeEtcd {
       const { range, put, delete: gone } = operation as Record<string, Record<string, unknown>>;
       if (range !== undefined) return { range: this.#range(range) };
       if (put !== undefined) {
-        this.put(text(put['key']), text(put['value']), put['lease'] as bigint);
+        const lease = (put['lease'] ?? 0n) as bigint;
+        if (lease !== 0n && !this.#leases.has(lease))
+          throw new TransportError('ERR_STORE_FAILED', 'requested lease not found');
+        this.put(text(put['key']), text(put['value']), lease);
       }
       return {
         delete: { deleted: gone !== undefined && this.delete(text(gone['key'])) ? 1n : 0n },
