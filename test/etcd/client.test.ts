@@ -66,6 +66,7 @@ test('an endpoint that is not etcd is reported, and redirects are not followed',
     createHttpServer((_, response) => response.end('hello')),
   );
   await refused(store(t, web).nodes(), /does not speak HTTP\/2: this is not etcd/);
+  await refused(store(t, web.replace('http:', 'https:')).nodes(), /not speak TLS: use http:/);
   const other = await answering(t, new Uint8Array(0));
   const moved = createHttp2Server((_, response) => {
     const location = other.url;
@@ -119,7 +120,8 @@ test('node records encode to and decode from the golden sample', () => {
   const record = { role: 'member', address: '10.0.0.5:7946', since: 1_797_580_800_000 } as const;
   assert.equal(encodeNode(record), sample);
   assert.deepEqual(decodeNode(sample), record);
-  for (const foreign of ['', '[]', 'null', '{"version":1}', sample.replace('1', '2')]) {
+  const damaged = [sample.replace('1', '2'), sample.replace('address', 'host')];
+  for (const foreign of ['', '[]', 'null', '{"version":1}', ...damaged]) {
     assert.equal(decodeNode(foreign), null, foreign);
   }
 });

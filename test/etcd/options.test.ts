@@ -58,6 +58,10 @@ test('the ttl must exceed the heartbeat, and each defaults from the other', () =
   );
   assert.equal(problemsOf(() => store.seeds({ ttlMs: 10_000 })).length, 0);
   assert.equal(problemsOf(() => store.seeds({ ttlMs: 20_000, heartbeatMs: 0 })).length, 1);
+  for (const wrong of [{ ttlMs: Infinity }, { ttlMs: NaN }, { heartbeatMs: NaN }]) {
+    const paths = problemsOf(() => store.seeds(wrong)).map((problem) => problem.split(':')[0]);
+    assert.deepEqual(paths, Object.keys(wrong));
+  }
   assert.throws(() => store.seeds({ ttl: 5 } as never), { code: 'ERR_ARGUMENT_INVALID' });
   assert.throws(() => store.lead('jobs'), { message: /join with seeds\(\) of this store first/ });
 });
@@ -73,6 +77,7 @@ test('invalid store options are rejected immediately, without showing secrets', 
     ['http://127.0.0.1:2379', { password: 'geheim' }, /^user: given with a password/],
     ['http://127.0.0.1:2379', { prefix: 'shop' }, /^prefix: text that ends with a slash/],
     ['http://127.0.0.1:2379', { pasword: 'geheim' } as never, /^pasword: one of/],
+    ['http://127.0.0.1:2379', { ca: 'geheim' }, /^url: https: where certificates are given/],
     ['https://127.0.0.1:2379', { ca: 'geheim' }, /^ca: a certificate in PEM/],
     ['https://127.0.0.1:2379', { cert: 'geheim', key: 'geheim' }, /^cert, key: a certificate and/],
     ['https://127.0.0.1:2379', { cert: 'x' }, /^key: given, since cert and key go together/],

@@ -56,3 +56,13 @@ test('missing fields get defaults, and malformed bytes are rejected', () => {
     assert.throws(() => decode(shape, Uint8Array.from(junk)), Error);
   }
 });
+
+test('the content of an unknown field is not mistaken for known fields', () => {
+  const bytes = outer.encode({ count: 3, unknown: '\x20\x07' }).finish();
+  assert.equal(decode(shape, bytes).count, 3);
+});
+
+test('a list of more than 65,536 items is refused as too long', () => {
+  const bytes = Buffer.alloc(2 * 65_537, Uint8Array.of(10, 0));
+  assert.throws(() => decode({ items: [1, [{}]] }, bytes), { code: 'ERR_CODEC_LIMIT' });
+});

@@ -10,7 +10,7 @@ import { etcd } from '../../src/etcd/index.ts';
 import { Kubernetes, kubernetes } from '../../src/kubernetes/index.ts';
 import { Leases } from '../../src/kubernetes/leases.ts';
 import type { Term } from '../../src/leadership/index.ts';
-import { TermControl } from '../../src/leadership/index.ts';
+import { runLocked, TermControl } from '../../src/leadership/index.ts';
 import type { Clock } from '../../src/runtime/index.ts';
 import { SeededRandom, sleep } from '../../src/runtime/index.ts';
 import { VirtualClock } from '../../src/simulator/index.ts';
@@ -92,6 +92,39 @@ test('a suspension while a request is under way shortens the time that its answe
   term.lastUntil(10_000);
   host.block(4_000);
   assert.equal(term.signal.aborted, true);
+});
+
+test('a suspension that the term has survived does not shorten later renewals', () => {
+  const host = blockedHost();
+  const term = new TermControl(host);
+  term.lastUntil(10_000);
+  host.suspend(6_000);
+  term.lastUntil(10_000);
+  term.lastUntil(10_000);
+  host.block(9_999);
+  assert.equal(term.signal.aborted, false);
+});
+
+test('a term ends on time although nobody reads its signal, and a late renewal leaves no timer', () => {
+  const clock = new VirtualClock();
+  const term = new TermControl({ clock, today: () => clock.now() });
+  const endedAt: number[] = [];
+  term.signal.addEventListener('abort', () => endedAt.push(clock.now()));
+  term.lastUntil(10_000);
+  clock.runNext();
+  assert.deepEqual(endedAt, [10_000]);
+  term.lastUntil(20_000);
+  assert.equal(clock.pendingCount, 0);
+});
+
+test('withLock() waits for another term if the first has ended before the work could begin', async () => {
+  const isOnRecord = () => Promise.resolve(true);
+  async function* campaign() {
+    yield { revision: 1n, signal: AbortSignal.abort(), isOnRecord };
+    yield { revision: 2n, signal: new AbortController().signal, isOnRecord };
+  }
+  const request = { name: 'job', signal: undefined, campaign, warnings: undefined };
+  assert.equal(await runLocked(request, ({ revision }) => revision), 2n);
 });
 
 test('withLock() passes on the result or the error of its work, and releases the lock', async () => {
