@@ -68,7 +68,7 @@ export class Model {
   constructor(way: Way, size: number, rules: Rules = nextKeys) {
     this.#way = way;
     this.#rules = rules;
-    const file = way === 'file' || way === 'secret' ? FILES[0]! : null;
+    const file = this.isByEdits ? FILES[0]! : null;
     for (let at = 0; at < size; at += 1) {
       this.#members.push({ keys: NO_KEYS, step: 0, file, text: '' });
       this.restart(at);
@@ -126,13 +126,18 @@ export class Model {
     return reads(a, b) && reads(b, a);
   }
 
-  /** Takes the operator's next step on one member. */
-  step(at: number): void {
+  /** Whether the operator takes the steps in key files. */
+  get isByEdits(): boolean {
+    return this.#way === 'file' || this.#way === 'secret';
+  }
+
+  /** Takes the operator's next step on one member. @param isStopped - whether its key file is edited while it is stopped */
+  step(at: number, isStopped = false): void {
     const before = this.#members[at]!;
     const step = before.step + 1;
-    const isEdit = this.#way === 'file' || this.#way === 'secret';
-    this.#members[at] = { ...before, step, file: isEdit ? FILES[step]! : before.file };
-    if (isEdit) this.apply(at, { type: 'file', read: FILES[step]!, known: before.file! });
+    this.#members[at] = { ...before, step, file: this.isByEdits ? FILES[step]! : before.file };
+    if (this.isByEdits && !isStopped)
+      this.apply(at, { type: 'file', read: FILES[step]!, known: before.file! });
     else if (this.#way !== 'keyring') this.restart(at);
     else if (step === 3) this.apply(at, { type: 'remove', key: OLD });
     else this.apply(at, { type: step === 1 ? 'add' : 'use', key: NEW });
@@ -140,7 +145,7 @@ export class Model {
 
   restart(at: number): void {
     const { file, step } = this.#members[at]!;
-    const configured = this.#way === 'file' || this.#way === 'secret' ? [] : LISTS[step]!;
+    const configured = this.isByEdits ? [] : LISTS[step]!;
     this.apply(at, { type: 'start', configured, saved: file });
   }
 
@@ -259,13 +264,14 @@ function describe(keys: MemberKeys): string {
   const revoked = [...keys.revocations].map(([name, count]) => `${list([name])}:${count}`).sort();
   return (
     `ring=${list(keys.ring)} held=${held} sendable=${named(keys.sendable).sort().join()}` +
-    ` exposed=${named(keys.exposedTo).sort().join()} revoked=${revoked.join()} listed=${list(keys.lastEdit)}` +
+    ` exposed=${named(keys.exposedTo).sort().join()} revoked=${revoked.join()} relisted=${list(keys.relisted)} listed=${list(keys.lastEdit)}` +
     ` narrow=${named(keys.narrow).sort().join()} rotation=${rotation},${step},${list([newKey])} lineage=${keys.lineage.join()} members=${keys.members}` +
     flag('by-file', isByFile) +
     flag('given', isGiven) +
     flag('revoking', isRevoking) +
     flag('urgent', keys.isUrgent) +
     flag('by-hand', keys.isByHand) +
+    flag('hand-written', keys.hasHandWrittenStart) +
     flag('set-aside', keys.fallbackFile !== null)
   );
 }

@@ -17,6 +17,7 @@ import { Model, named, Violation } from './model.ts';
  * other events that happen anywhere between those steps. Such an event is one of these:
  *
  *   - a member restarts, begins a rotation, or begins a retirement that is due;
+ *   - the operator edits the key file of a member while that is stopped;
  *   - a member takes the next step of a rotation without waiting, as it does when it believes its peers dead;
  *   - one step, request or piece of news arrives, with or without its answer, at members that list each other or not;
  *   - all messages arrive until the members are at rest.
@@ -128,6 +129,8 @@ function eventsIn(model: Model): Event[] {
   for (const at of model.indexes) {
     const keys = model.keysOf(at);
     events.push([`m${at} restarts`, (next) => next.restart(at)]);
+    if (model.isByEdits && model.mayStep(at))
+      events.push([`m${at} takes its step while stopped`, (next) => next.step(at, true)]);
     if (isUnderWay(keys.state))
       events.push([`m${at} advances`, (next) => next.apply(at, { type: 'advance' })]);
     else events.push([`m${at} rotates`, (next) => next.rotate(at)]);

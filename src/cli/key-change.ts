@@ -42,6 +42,9 @@ export function readKeyChange(members: readonly Answered[], silent: readonly str
     steps: new Map(members.map(({ name, status }) => [name, stepOf(status.given, newKey)])),
   }));
   const isHalfDone = keys.length > 1 && new Set(lists.map((list) => list.join())).size > 1;
+  const progress = { isHalfDone, isRetirementDue: isRetirementDue(members) };
+  const removals = adviceOnReturned(members);
+  if (removals.length > 0) return { ...progress, readings: [], next: removals };
   const unknown = [...silent, ...members.flatMap(({ name, status }) => (status.given ? [] : name))];
   const next =
     readings.length === 0
@@ -51,7 +54,7 @@ export function readKeyChange(members: readonly Answered[], silent: readonly str
           const oldKey = keys.find((key) => key !== reading.newKey) ?? '';
           return `next${condition}: ${adviceFor(reading, oldKey, unknown)}`;
         });
-  return { readings, isHalfDone, isRetirementDue: isRetirementDue(members), next };
+  return { ...progress, readings, next };
 }
 
 /** Whether step 2 in a key file still waits: a member has put a new key first, but only decrypts with it so far. */
@@ -83,6 +86,16 @@ function adviceFor({ newKey, steps }: Reading, oldKey: string, unknown: readonly
   if (isAnyAhead) return `finish ${action}, on ${listed(late)}`;
   if (unknown.length === 0) return `take ${action}, on all members`;
   return `make sure that step ${reached} is done on ${listed(unknown)}; then take ${action}`;
+}
+
+/** A revoked key that is back is not taken for the new key of a change, until the operator puts it first somewhere. */
+function adviceOnReturned(members: readonly Answered[]): string[] {
+  const returned = new Set(members.flatMap(({ status }) => status.returned));
+  for (const { status } of members) returned.delete(status.given?.[0] ?? '');
+  return [...returned].sort().map((key) => {
+    const names = members.flatMap(({ name, status }) => (status.given?.includes(key) ? name : []));
+    return `next: remove ${key} on ${listed(names)}, because that key was revoked and has been added again`;
+  });
 }
 
 function adviceOutsideChange(

@@ -199,6 +199,11 @@ export class Warnings extends Warner {
     this.raise('WARN_KEY_WORN', text, fields);
   }
 
+  keyReturned(fingerprint: string): void {
+    const text = `the revoked key ${fingerprint} was added again, which lets its holders in: remove it, unless you mean to use it again`;
+    this.raise('WARN_KEY_ROTATION', text, { fingerprint });
+  }
+
   rotationFailed({ message, fields }: GossipError): void {
     this.throttled('WARN_KEY_ROTATION', message, { ...fields });
   }

@@ -30,6 +30,7 @@ type Head = Read<
   | 'timings'
   | 'keys'
   | 'added'
+  | 'returned'
   | 'exposedTo'
   | 'isRetiring',
   'lastMinute' | 'lastLong' | 'membersChecksum' | 'admits' | 'given'
@@ -160,6 +161,7 @@ const readHead = shape<Head>({
   admits: optional(listOf(text)),
   given: optional(listOf(text)),
   added: listOf(text),
+  returned: listOf(text),
   exposedTo: listOf(text),
   isRetiring: flag,
 });

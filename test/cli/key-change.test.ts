@@ -181,6 +181,23 @@ test('keys shows both readings if restarted members cannot know which key is new
   assert.match(whole.output, new RegExp(`^next, if ${NEW_NAME} is the new key: take step 3`, 'm'));
 });
 
+test('keys advises removing a revoked key that is back, until a member puts it first', async () => {
+  const shop = await Shop.of(2, { encryption: { keys: [KEY, NEW] } });
+  const keyrings = [1, 2].map((at) => shop.node(at).db.keyring);
+  for (const keyring of keyrings) keyring.use(NEW);
+  for (const keyring of keyrings) keyring.remove(KEY);
+  const args = ['keys', '--seed', shop.node(1).host, '--key-file', '-'];
+  const advice = async () =>
+    (await runCommand(shop, args, { piped: NEW })).output.match(/^next.*/gm);
+  keyrings[1]!.add(KEY);
+  assert.deepEqual(await advice(), [
+    `next: remove ${OLD_NAME} on d2, because that key was revoked and has been added again`,
+  ]);
+  keyrings[0]!.add(KEY);
+  keyrings[0]!.use(KEY);
+  assert.match(String(await advice()), new RegExp(`make ${OLD_NAME} the first key, on d2`));
+});
+
 slow('doctor gives no key to a process that was shut out', async () => {
   const shop = await Shop.of(3);
   shutOutD3(shop);

@@ -55,7 +55,13 @@ class Member {
       ports: { clock: { now: () => 0 }, logger: { info: ignore } },
       table: { memberCount: () => this.memberCount },
     };
-    const observer = { onChange: ignore, onStep: ignore, onNews: ignore, onOlder: ignore };
+    const observer = {
+      onChange: ignore,
+      onStep: ignore,
+      onNews: ignore,
+      onReturn: ignore,
+      onOlder: ignore,
+    };
     const shared = new SharedKeys(context as never, { configured, saved }, observer);
     const parts = {
       shared,

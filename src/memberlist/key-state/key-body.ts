@@ -23,7 +23,7 @@ import {
  *   301  revocations:           16 × fingerprint(4) count
  *   381  lineage:               16 × name(2)
  *   413  of the inventory: number of operator's keys, a bit for each key that could have fetched the sendable ones,
- *        and a bit for each that was added at run time
+ *        and a bit for each that was added at run time or relisted
  */
 
 /** Whether a body has this version. */
@@ -74,8 +74,10 @@ export function encodeKeyBody(message: KeyMessage): Uint8Array {
   }
   if (inventory !== undefined) {
     const own = inventory.operatorKeys.slice(0, MAX_SENT_OWN);
-    const gone = inventory.exposedTo.filter((name) => !inventory.operatorKeys.includes(name));
-    const names = [...own, ...gone].slice(0, INVENTORY_NAMES);
+    const others = [...new Set([...inventory.exposedTo, ...inventory.added])].filter(
+      (name) => !inventory.operatorKeys.includes(name),
+    );
+    const names = [...own, ...others].slice(0, INVENTORY_NAMES);
     for (const [i, name] of names.entries()) setName(INVENTORY_AT + i * 4, name);
     body.set(
       [own.length, bitsOf(names, inventory.exposedTo), bitsOf(names, inventory.added)],

@@ -69,7 +69,7 @@ export interface Side {
 export interface Inventory {
   /** The keys with the role own or added, in the operator's order. */
   readonly operatorKeys: readonly string[];
-  /** Those of them that have the role added (`key-table.ts`). */
+  /** Those of them that have the role added, and the relisted keys, which are not among them (`key-table.ts`). */
   readonly added: readonly string[];
   /** The keys that could have fetched the member's sendable keys. */
   readonly exposedTo: readonly string[];

@@ -34,7 +34,7 @@
  *             key, and was exposed to no other. The mark travels with the key. Any other sendable key is exposed to the
  *             old and the new key from its start, so all of its holders know that step 3 ends it.
  *
- * Three rules reach beyond the one key that a row changes:
+ * Four rules reach beyond the one member or the one key that a row changes:
  *
  *   target key  While an operator moves a member to a new key (`targetKey()`), only the keys in the keyring admit.
  *   retirement  Once no member has a key to which the sendable keys are exposed, the members rotate back to the
@@ -44,6 +44,8 @@
  *               key or a narrow key of the keyring (`isWithheld()`). If a process has none of those, the member rotates,
  *               and sends it the next key, which is not narrow. Noting the exposure would not do, because a restart can
  *               wipe out that note before any other member has heard of it. A key that is own or added is not withheld.
+ *   relisting   An edit of the key file that brings a revoked key may be an earlier text that has arrived late. So the key
+ *               is only noted as *relisted*, and stays revoked until all live members have relisted it (`reinstate()`).
  *
  * `nextKeys()` in `next-keys.ts` is the only way in which a member's keys change. It is a pure function. It picks the
  * rows and the keys that an event concerns, and `move()` in `moves.ts` looks up each new role here. Only
@@ -52,12 +54,10 @@
  * Invariants, which `sim/key-orders/` checks in every order of events:
  *
  *   1. A secret key is never part of a message.
- *   2. A revoked key does not admit. It stays revoked until an operator gives it to a running member again (the rows
- *      `add`, `choose` and `unrevoke`): a restart with the key in the configuration is not enough. It decrypts only while
+ *   2. A revoked key does not admit. It stays revoked until a call names it (the rows `add`, `choose` and `unrevoke`),
+ *      or all live members relist it. A restart with the key in the configuration is not enough. It decrypts only while
  *      it is still the member's primary key or its target key.
- *   3. Members that follow the procedure in `docs/keys.md` can read each other once messages arrive again. One
- *      exception is known: a member that starts at step 2 and joins a retirement to the old key encrypts with that key until
- *      its own step 3.
+ *   3. Members that follow the procedure in `docs/keys.md` can read each other once messages arrive again.
  *   4. When all members have taken step 3 and messages arrive, neither the old key nor any key that it could have
  *      fetched admits or decrypts.
  */
@@ -70,13 +70,16 @@ export type KeyRole = (typeof KEY_ROLES)[number];
 
 /** The rows of the table: what can happen to one key. */
 export type KeyCause =
-  /** `keyring.add()`, or an edit of the key file, brings a key that is not in the keyring. */
+  /** `keyring.add()` brings a key that is not in the keyring, or an edit of the key file brings one that is not revoked. */
   | 'add'
   /** `keyring.use()` or `replaceKeys()` makes the key the first, or `replaceKeys()` brings it. */
   | 'choose'
   /** `keyring.remove()`, or an edit of the key file, takes away a key that decrypts or admits. */
   | 'remove'
-  /** At a start, the configuration has gained the key, or the key file lists it as the operator's. */
+  /**
+   * At a start, the configuration has gained the key, or the key file lists it as the operator's. Or a relisted key is no
+   * longer revoked.
+   */
   | 'configure'
   /** At a start, the configuration has lost the key. The member drops it without revoking it. A retirement may follow. */
   | 'unconfigure'
@@ -99,8 +102,8 @@ export type KeyCause =
   /** A call or the end of a rotation replaces the key, or a peer or the key file says that it is revoked. */
   | 'revoke'
   /**
-   * A rotation to the key begins, or a peer says that its operator has added the key again. This only lifts the
-   * revocation: the key does not admit here until another row gives it a role, even if it is in `encryption.keys`.
+   * A rotation to the key begins, all live members have relisted it, or a peer says that its revocation is lifted. The key
+   * does not admit here until another row gives it a role, even if it is in `encryption.keys`.
    */
   | 'unrevoke';
 

@@ -18,6 +18,8 @@ export interface MemberKeys {
   /** The keys with a role other than absent or revoked. The operator's keys stand in the operator's order. */
   readonly held: readonly HeldKey[];
   readonly revocations: Revocations;
+  /** The revoked keys that an edit of the key file has brought again. `key-table.ts` says when they return. */
+  readonly relisted: readonly RingKey[];
   /** The keys that may be sent. They are compared by their bytes, so nobody who lacks a key can make it sendable. */
   readonly sendable: readonly RingKey[];
   /**
@@ -46,6 +48,8 @@ export interface MemberKeys {
   readonly configured: readonly string[];
   /** Fingerprints of the keys that the operator last wrote into the key file, which we may have overwritten since. */
   readonly lastEdit: readonly string[];
+  /** Whether the member has started from a hand-written key file, which does not say which of its keys is new. */
+  readonly hasHandWrittenStart: boolean;
   /**
    * The key file, if the member has started on its configuration instead. The member goes back to it if a seed accepts
    * only its keys. It is null if the member runs on the file, although the configured keys may then be spare.
@@ -68,6 +72,7 @@ export const NO_KEYS: MemberKeys = Object.freeze({
   ring: [],
   held: [],
   revocations: new Map(),
+  relisted: [],
   sendable: [],
   exposedTo: [],
   narrow: [],
@@ -80,6 +85,7 @@ export const NO_KEYS: MemberKeys = Object.freeze({
   isChosenAtRunTime: false,
   configured: [],
   lastEdit: [],
+  hasHandWrittenStart: false,
   fallbackFile: null,
 });
 

@@ -117,7 +117,7 @@ export function leaveFile(keys: MemberKeys): MemberKeys {
 
 /** Ends every change of a running member: draws the consequences that do not depend on the kind of change. */
 export function settle(before: MemberKeys, changed: MemberKeys): MemberKeys {
-  const tidied = tidy(before, changed);
+  const tidied = tidy(before, takeBackRelisted(changed));
   const keys = {
     ...tidied,
     isUrgent: tidied.isUrgent && isUnderWay(tidied.state),
@@ -125,6 +125,14 @@ export function settle(before: MemberKeys, changed: MemberKeys): MemberKeys {
   };
   const hasMovedOn = keys.state !== before.state || !isSameList(keys.ring, before.ring);
   return hasMovedOn ? leaveFile(keys) : keys;
+}
+
+/** A relisted key that is no longer revoked becomes the operator's, as the key file has asked. */
+function takeBackRelisted(keys: MemberKeys): MemberKeys {
+  const lifted = keys.relisted.filter(({ fingerprint }) => !isRevoked(keys, fingerprint));
+  if (lifted.length === 0) return keys;
+  const relisted = without(keys.relisted, lifted);
+  return move(lifted.reduce(addToRing, { ...keys, relisted }), 'configure', lifted);
 }
 
 /** Takes revoked keys out of the keyring, forgets sendable keys that are gone, and notes who can fetch new ones. */

@@ -10,10 +10,12 @@ import {
   isOutdatedFile,
   onFile,
   refuseEdit,
+  reinstate,
   revokedFirstKey,
+  takeMissedStep,
 } from './on-file.ts';
 import type { Heard, Reaction } from './on-message.ts';
-import { onAnswer, onMessage } from './on-message.ts';
+import { onAnswer, onMessage, returnToFirstKey } from './on-message.ts';
 import type { NewRotation } from './on-rotation.ts';
 import { advance, begin, retire, stop } from './on-rotation.ts';
 import type { Start } from './on-start.ts';
@@ -32,6 +34,8 @@ export type KeyEvent =
   | KeyringCall
   /** Somebody else has changed the key file. */
   | ({ readonly type: 'file' } & FileChange)
+  /** The key files of all live members have listed these revoked keys again. */
+  | { readonly type: 'reinstate'; readonly keys: readonly RingKey[] }
   /** This member begins a rotation. */
   | ({ readonly type: 'begin' } & NewRotation)
   /** The rotation that this member drives takes its next step, or is aborted. */
@@ -78,8 +82,10 @@ export function nextKeys(keys: MemberKeys, event: KeyEvent, moment: Moment): Out
       const refusedKey = revokedFirstKey(keys, event);
       if (refusedKey !== undefined)
         return { keys: refuseEdit(keys, refusedKey), isFileOutdated: true, refusedKey };
-      return { keys: onFile(keys, event, moment), isFileOutdated: erasesSavedState(keys, event) };
+      return { keys: onFile(keys, event, moment), isFileOutdated: erasesSavedState(event) };
     }
+    case 'reinstate':
+      return { keys: reinstate(keys, event.keys) };
     case 'begin':
       return { keys: begin(keys, event) };
     case 'advance':
@@ -89,9 +95,11 @@ export function nextKeys(keys: MemberKeys, event: KeyEvent, moment: Moment): Out
     case 'retire':
       return { keys: retire(keys, moment) };
     case 'message':
-      return onMessage(keys, event, moment);
-    case 'answer':
-      return onAnswer(keys, event, moment);
+    case 'answer': {
+      const hear = event.type === 'message' ? onMessage : onAnswer;
+      const outcome = hear(returnToFirstKey(keys, event, moment), event, moment);
+      return { ...outcome, keys: takeMissedStep(keys, outcome.keys) };
+    }
     case 'send': {
       const counted = { ...keys, members: Math.max(keys.members, moment.memberCount) };
       // Every message but a request holds our sendable keys, so whoever has the seal can read them.

@@ -9,9 +9,10 @@ import {
   namesOf,
   operatorKeys,
   primaryKey,
+  roleOf,
   without,
 } from './member-keys.ts';
-import { settle } from './moves.ts';
+import { move, settle } from './moves.ts';
 import { onCall } from './on-call.ts';
 import { begin, hurry, stop } from './on-rotation.ts';
 import { loadFile } from './on-start.ts';
@@ -27,6 +28,7 @@ import type { StoredKeys } from './stored-keys.ts';
  *   another first key                         begins a rotation to that key, which revokes all other keys at its end
  *   no longer the target key in first place   aborts that rotation, if the key is not in use yet
  *   a new key after the first                 acts as on `keyring.add()`
+ *   a revoked key anew, after the first       notes that the key is relisted, and warns
  *   lost a key                                acts as on `keyring.remove()`, or hurries the rotation that will revoke it
  */
 
@@ -59,12 +61,9 @@ export function isOutdatedFile(keys: MemberKeys, { known, read }: FileChange): b
   return isRotated && compareRotations(read.state, keys.state) < 0;
 }
 
-/** Whether the operator's plain list has replaced the revocations or the rotation in the file, which a restart would forget. */
-export function erasesSavedState(
-  { revocations, state }: MemberKeys,
-  { read }: FileChange,
-): boolean {
-  return read.version === 1 && (revocations.size > 0 || state.rotation > 0);
+/** Whether the operator's plain list has replaced what the member saved, which a restart would then forget. */
+export function erasesSavedState({ known, read }: FileChange): boolean {
+  return read.version === 1 && known?.version === 2;
 }
 
 /**
@@ -95,9 +94,33 @@ export function onFile(before: MemberKeys, change: FileChange, moment: Moment): 
     keys = begin(keys, { key: edit.first, source: 'file', isRevoking: true });
   else if (callsOff(keys, edit)) keys = stop(keys, moment);
   if (read.isUrgent || edit.dropped.length > 0) keys = hurry(keys, moment);
-  for (const key of addedBy(keys, edit)) keys = onCall(keys, { type: 'add', key }, moment);
+  const added = addedBy(keys, edit);
+  const relisted = edit.ring.filter(
+    (key) => isRevoked(keys, key.fingerprint) && includesKey([...keys.relisted, ...added], key),
+  );
+  keys = { ...keys, relisted };
+  for (const key of without(added, relisted)) keys = onCall(keys, { type: 'add', key }, moment);
   for (const key of removedBy(keys, edit)) keys = onCall(keys, { type: 'remove', key }, moment);
   return keys;
+}
+
+/** Lifts the revocation of the keys that all live members have relisted, unless our own file has lost them meanwhile. */
+export function reinstate(keys: MemberKeys, agreed: readonly RingKey[]): MemberKeys {
+  const lifted = agreed.filter((key) => includesKey(keys.relisted, key));
+  return settle(keys, move(keys, 'unrevoke', lifted));
+}
+
+/**
+ * Comes after every message. A member that starts with a hand-written `new,old` cannot tell step 2 from step 1. When a
+ * peer tells it that its first key is the added one, it begins the rotation that the edit begins on a running member.
+ */
+export function takeMissedStep(before: MemberKeys, keys: MemberKeys): MemberKeys {
+  const [key] = operatorKeys(keys);
+  if (key === undefined || !keys.hasHandWrittenStart || key.fingerprint !== keys.lastEdit[0])
+    return keys;
+  const isNews = roleOf(before, key) === 'own' && roleOf(keys, key) === 'added';
+  if (!isNews || targetKey(keys) !== undefined) return keys;
+  return begin(keys, { key, source: 'file', isRevoking: true });
 }
 
 function editOf(keys: MemberKeys, { known, read }: FileChange): Edit {

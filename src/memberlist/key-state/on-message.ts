@@ -23,7 +23,7 @@ import {
   primaryKey,
   roleOf,
 } from './member-keys.ts';
-import { addFetchedToRing, addToRing, allowSending, settle } from './moves.ts';
+import { addFetchedToRing, addToRing, allowSending, setRing, settle } from './moves.ts';
 import { hurry, outbid } from './on-rotation.ts';
 import { returnToFile } from './on-start.ts';
 
@@ -63,6 +63,23 @@ export interface Reaction {
 }
 
 type Result = Reaction & { readonly keys: MemberKeys };
+
+/**
+ * Comes before every message. A member that joins during a retirement can end up encrypting with the operator's second
+ * key. It goes to the first as soon as a peer encrypts with that one, because the peer may no longer read the second.
+ */
+export function returnToFirstKey(
+  keys: MemberKeys,
+  { message, seal }: Heard,
+  moment: Moment,
+): MemberKeys {
+  const [first, ...later] = operatorKeys(keys);
+  const ours = primaryKey(keys);
+  const isOnLaterKey = includesKey(later, ours) && !isSendable(keys, ours);
+  const isPeerOnFirst = isSameKey(seal, first) && message.primary.fingerprint === seal.fingerprint;
+  if (!isOnLaterKey || !isPeerOnFirst || targetKey(keys) !== undefined) return keys;
+  return settle(keys, setRing(keys, [seal, ...keys.ring], moment));
+}
 
 /** Handles every message but the answer to one of our requests. */
 export function onMessage(before: MemberKeys, heard: Heard, moment: Moment): Result {

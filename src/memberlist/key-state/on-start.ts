@@ -61,8 +61,10 @@ export function onStart({ configured, saved }: Start, moment: Moment): MemberKey
     keys = replaceSpareKeys(startFromFile(keys, saved, moment), configured);
     keys = followConfiguration(keys, saved.configured, configured, moment);
   }
-  const listed = namesOf(saved?.version === 1 ? saved.ring : operatorKeys(keys));
-  return tidy(NO_KEYS, { ...keys, lastEdit: [...listed, ...(saved?.listed ?? [])] });
+  const hasHandWrittenStart = saved?.version === 1;
+  const listed = namesOf(hasHandWrittenStart ? saved.ring : operatorKeys(keys));
+  const lastEdit = [...listed, ...(saved?.listed ?? [])];
+  return tidy(NO_KEYS, { ...keys, lastEdit, hasHandWrittenStart });
 }
 
 /** Goes back to the fallback file, because a seed has its keys and not the configured ones. */

@@ -48,7 +48,7 @@ export function messageOf(
   const other = state.step === 'added' ? findKey(keys, state.newKey) : ring[1];
   // While we have a target key, a thief of the old key may have put its own key among the learnt ones.
   const admitting = targetKey(keys) === undefined ? admittingKeys(keys).filter(isShown) : [];
-  const added = namesOf(keysWith(keys, 'added'));
+  const added = namesOf([...keysWith(keys, 'added'), ...keys.relisted]);
   const narrow = namesOf(keys.sendable.filter((key) => isNarrow(keys, key) && isShown(key)));
   return {
     kind,
@@ -111,18 +111,19 @@ export function newsSeals(keys: MemberKeys): readonly RingKey[] {
 
 /** What `networkdb keys` learns about a member, by fingerprint. `queries/lines.ts` describes the fields. */
 export function reportOf(keys: MemberKeys): Record<
-  'admits' | 'given' | 'added' | 'exposedTo',
+  'admits' | 'given' | 'added' | 'returned' | 'exposedTo',
   readonly string[]
 > & {
   readonly isRetiring: boolean;
 } {
-  const { exposedTo, ring, sendable, state } = keys;
+  const { exposedTo, revocations, ring, sendable, state } = keys;
   // After step 2 in a key file, the operator's first key is the one for which the rotation still waits.
   const target = isUnderWay(state) && state.isByFile && state.isRevoking ? [state.newKey] : [];
   return {
     admits: [...new Set(namesOf([...admittingKeys(keys), ...without(ring, sendable)]))],
     given: [...new Set([...target, ...namesOf(operatorKeys(keys))])],
     added: [...new Set([...target, ...namesOf(keysWith(keys, 'added'))])],
+    returned: namesOf(operatorKeys(keys)).filter((name) => revocations.has(name)),
     exposedTo,
     isRetiring: isRetiring(state) || retirementKey(keys) !== undefined,
   };

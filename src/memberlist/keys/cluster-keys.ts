@@ -22,6 +22,7 @@ import type { Envelope } from './key-post.ts';
 import { KeyPost } from './key-post.ts';
 import { KeyRenewal } from './key-renewal.ts';
 import { KeyRequests } from './key-requests.ts';
+import { Reinstatement } from './reinstatement.ts';
 import { Retirement } from './retirement.ts';
 import { randomKey } from './random-key.ts';
 import { RotationDriver } from './rotation-driver.ts';
@@ -52,7 +53,8 @@ export interface KeysContext {
  *   datagram ─▶ post ─▶ listener ─▶ shared-keys ─▶ nextKeys()
  *                ▲                    ▲    ▲
  *                ├──── driver ────────┤    ├── key-file
- *                ├──── retirement ────┘    └── ring-keys
+ *                ├──── retirement ────┤    └── ring-keys
+ *                ├──── reinstatement ─┘
  *                └──── requests
  * ```
  */
@@ -65,6 +67,7 @@ export class ClusterKeys {
   readonly post: KeyPost;
   readonly check: KeyCheck;
   readonly #context: Context;
+  readonly #reinstatement: Reinstatement;
   readonly #file: KeyFile | null;
   readonly #logKeys: (() => void) | null;
   readonly #schedule: Ticker | null = null;
@@ -86,7 +89,7 @@ export class ClusterKeys {
     const start = { configured: keys.map(ringKeyOf), saved: saved?.keys ?? null };
     this.shared = new SharedKeys(context, start, {
       onStep: () => {
-        this.driver.changed();
+        if (this.#isRunning) this.driver.changed();
         for (const host of this.#refusedAlone) context.journal.excuse(host);
         this.#refusedAlone.clear();
       },
@@ -95,16 +98,20 @@ export class ClusterKeys {
         this.#file?.save();
         this.#keepTelling();
         this.#checkFirstKey();
-        if (this.#isRunning) this.retirement.review();
+        if (!this.#isRunning) return;
+        this.retirement.review();
+        this.#reinstatement.review();
       },
       // Tell at once, because this member may be the only one that knows, and may be about to stop.
       onNews: () => this.#tellSome(TELLERS),
+      onReturn: ({ fingerprint }) => context.warn.keyReturned(fingerprint),
       onOlder: () => this.#file?.saveAge(),
     });
     this.post = new KeyPost(context, this.shared);
     this.driver = new RotationDriver(context, this.shared, this.post);
     this.requests = new KeyRequests(context, this.shared, this.post);
     this.retirement = new Retirement(context, this);
+    this.#reinstatement = new Reinstatement(context, this.shared, this.post);
     this.renewal = new KeyRenewal(context, this.shared, this.driver);
     this.check = new KeyCheck(context, this.shared);
     this.#file = keyFile === null ? null : new KeyFile(context, this.shared, keyFile, saved);
@@ -138,6 +145,7 @@ export class ClusterKeys {
     this.driver.stop();
     this.requests.stop();
     this.retirement.stop();
+    this.#reinstatement.stop();
     this.#schedule?.stop();
     this.#telling?.cancel();
     for (const { timer } of this.#pendingWarnings.values()) timer.cancel();
@@ -152,6 +160,7 @@ export class ClusterKeys {
     if (opened.message === null) return;
     this.#pendingWarnings.get(from.host)?.timer.cancel();
     this.#pendingWarnings.delete(from.host);
+    this.#reinstatement.heard(opened.message);
     hearKeyMessage(this, opened.message, { ...opened, carry }, from);
   }
 

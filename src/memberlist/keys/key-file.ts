@@ -1,3 +1,4 @@
+import type { RingKey } from '../../codec/index.ts';
 import { ringKeyOf, wireKeyLengths } from '../../codec/index.ts';
 import { GossipError, Ticker } from '../../runtime/index.ts';
 import { messageOf } from '../warner.ts';
@@ -64,14 +65,14 @@ export class KeyFile {
   #startupWarning: string | null;
   /** Whether `encryption.keys` has changed since the file was written, and we have yet to see if that took effect. */
   #hasNewConfiguration: boolean;
-  /** Whether the member has started from a hand-written file, and we have yet to see if that overrides configured keys. */
-  #hasHandWrittenStart: boolean;
+  /** Whether we have yet to see if a hand-written file overrides configured keys. */
+  #mayOverride: boolean;
   #isUnsaved: boolean;
   /** The volume is checked once, at the tick after the first write, when listeners can hear the warning. */
   #volumeCheck: 'unwritten' | 'due' | 'done' = 'unwritten';
   #isBusy = false;
   #onIdle: () => void = () => undefined;
-  #isOpen = true;
+  #isRunning = false;
 
   constructor(context: Context, shared: SharedKeys, path: string, saved: SavedKeys | null) {
     this.#context = context;
@@ -81,7 +82,7 @@ export class KeyFile {
     const isReconfigured = saved?.keys.configured.join() !== shared.keys.configured.join();
     this.#isUnsaved = saved === null || (saved.keys.version === 2 && isReconfigured);
     this.#hasNewConfiguration = isReconfigured && (saved?.keys.configured.length ?? 0) > 0;
-    this.#hasHandWrittenStart = saved?.keys.version === 1;
+    this.#mayOverride = shared.keys.hasHandWrittenStart;
     this.#startupWarning = saved?.warning ?? null;
     this.#ticker = new Ticker(context.ports, {
       intervalMs: () => POLL_MS,
@@ -94,28 +95,34 @@ export class KeyFile {
           checkVolume(context, 'key', path);
         }
         if (this.#hasNewConfiguration && shared.keys.fallbackFile === null) this.#warnIfIgnored();
-        if (this.#hasHandWrittenStart) this.#warnIfOverridden();
+        if (this.#mayOverride) this.#warnIfOverridden();
         this.#sync();
       },
     });
   }
 
   start(): void {
+    this.#isRunning = true;
     this.#ticker.start();
     if (this.#isUnsaved) this.#sync();
     else if (this.#known?.keys.usedAt === null) this.saveAge();
   }
 
-  /** Stops polling. @param done - called when any pending write finishes, or after a second */
+  /**
+   * Stops polling, and reads the file a last time, because an edit since the last poll may have erased what we saved.
+   *
+   * @param done - called when any pending write finishes, or after a second
+   */
   stop(done: () => void): void {
-    this.#isOpen = false;
+    if (!this.#isRunning) return done();
+    this.#isRunning = false;
     this.#ticker.stop();
-    if (!this.#isBusy) return done();
     const limit = this.#context.ports.clock.schedule(LAST_WRITE_MS, done);
     this.#onIdle = () => {
       limit.cancel();
       done();
     };
+    this.#sync();
   }
 
   /** Saves the current keys. A failed write raises a warning and is retried. */
@@ -152,12 +159,20 @@ export class KeyFile {
   /** Warns if a hand-written file lacks a configured key, because a step that the operator took there has no effect. */
   #warnIfOverridden(): void {
     const { config, warn } = this.#context;
-    this.#hasHandWrittenStart = false;
+    this.#mayOverride = false;
     const unused = without(config.encryption.keys.map(ringKeyOf), usableKeys(this.#shared.keys));
     if (unused.length === 0) return;
     warn.keyFile(
       this.#path,
       `the key ${namesOf(unused).join(' and ')} in encryption.keys is not used, because the hand-written key file ${this.#path} wins: change the key in that file`,
+    );
+  }
+
+  #warnIfRelisted(relisted: readonly RingKey[]): void {
+    if (relisted.length === 0) return;
+    this.#context.warn.keyFile(
+      this.#path,
+      `the key file ${this.#path} lists the revoked key ${namesOf(relisted).join(' and ')}, which returns only if you add it to the files of all members: unless you mean to, correct whatever wrote the file`,
     );
   }
 
@@ -167,7 +182,7 @@ export class KeyFile {
     this.#isBusy = true;
     const onRead = (error: GossipError | null, text: string | null): void => {
       if (error !== null) this.#context.warn.keyFile(this.#path, error.message);
-      else if (text === null) this.#isUnsaved = true;
+      else if (text === null && this.#isRunning) this.#isUnsaved = true;
       const isKnown = text === null || text === this.#known?.text || this.#follow(text);
       // While we may still go back to the keys in the file, it must stay as it is.
       const mayWrite = error === null && isKnown && this.#shared.keys.fallbackFile === null;
@@ -216,7 +231,6 @@ export class KeyFile {
 
   /** Applies an edit. @returns whether the file may be overwritten, which it may not if we could not apply the edit */
   #follow(text: string): boolean {
-    if (!this.#isOpen) return false;
     let read: StoredKeys;
     try {
       read = parse(text, this.#context);
@@ -226,9 +240,12 @@ export class KeyFile {
     }
     const known = this.#known?.keys;
     this.#known = { text, keys: read };
-    const { isFileOutdated, refusedKey } = this.#shared.apply({ type: 'file', read, known });
+    const { isFileOutdated, keys, refusedKey } = this.#shared.apply({ type: 'file', read, known });
     if (isFileOutdated === true) this.#isUnsaved = true;
-    if (refusedKey === undefined) return true;
+    if (refusedKey === undefined) {
+      this.#warnIfRelisted(keys.relisted);
+      return true;
+    }
     // The next edit is compared with the last one that took effect.
     this.#known = { text, keys: known ?? read };
     const reason = `its first key, ${refusedKey.fingerprint}, is revoked, so correct whatever wrote the file`;

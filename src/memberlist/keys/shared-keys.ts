@@ -10,6 +10,7 @@ import {
   keysWith,
   namesOf,
   NO_KEYS,
+  operatorKeys,
   without,
 } from '../key-state/member-keys.ts';
 import type { KeyEvent, Outcome } from '../key-state/next-keys.ts';
@@ -27,8 +28,10 @@ export interface KeysObserver {
   readonly onChange: () => void;
   /** The rotation has taken a step, here or at the peer that we follow. */
   readonly onStep: () => void;
-  /** A key was added at run time, or one more key could have fetched our sendable keys. */
+  /** A key was added at run time or has returned, or one more key could have fetched our sendable keys. */
   readonly onNews: () => void;
+  /** A revoked key has become one of the operator's keys again. */
+  readonly onReturn: (key: RingKey) => void;
   /** A peer has shown that the primary key is older than we knew. */
   readonly onOlder: () => void;
 }
@@ -122,7 +125,9 @@ export class SharedKeys {
     else if (keys.usedSince < before.usedSince - NOTABLE_AGE_MS) this.#observer.onOlder();
     const isExposed = keys.exposedTo.some((name) => !before.exposedTo.includes(name));
     const hasAdded = keysWith(keys, 'added').length > keysWith(before, 'added').length;
-    if (isExposed || hasAdded) this.#observer.onNews();
+    const returned = operatorKeys(keys).filter(({ fingerprint }) => isRevoked(before, fingerprint));
+    if (isExposed || hasAdded || returned.length > 0) this.#observer.onNews();
+    for (const key of returned) this.#observer.onReturn(key);
   }
 }
 
@@ -142,7 +147,8 @@ function summaryOf(keys: MemberKeys): string {
   const { exposedTo, held, isByHand, isUrgent, revocations, ring, sendable, fallbackFile } = keys;
   const roles = held.map(({ key, role }) => `${key.fingerprint} ${role}`);
   const lists = [namesOf(ring), roles, namesOf(sendable), exposedTo, [...revocations]];
-  return [...lists, keys.narrow, isByHand, isUrgent, fallbackFile === null].join('/');
+  const marks = [keys.narrow, namesOf(keys.relisted), isByHand, isUrgent, fallbackFile === null];
+  return [...lists, ...marks].join('/');
 }
 
 /** A smaller correction of the key's age is not worth a write of the key file. */

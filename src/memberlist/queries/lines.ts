@@ -33,6 +33,8 @@ export type StatusHead = Readonly<{
   given: readonly string[];
   /** Those of them that the member knows to be new in a change of key. */
   added: readonly string[];
+  /** Those of them that were revoked once, and have been added again. */
+  returned: readonly string[];
   /** The keys that could have fetched the member's rotated keys. */
   exposedTo: readonly string[];
   /** Whether the member is about to give up its rotated keys, because a removed key could have fetched them. */

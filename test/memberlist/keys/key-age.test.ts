@@ -76,6 +76,21 @@ for (const [origin, text, rotateEveryMs, isKept] of [
   });
 }
 
+test('writing the unchanged key into the key file before the first rotation keeps its age', async () => {
+  const cluster = new MemberCluster();
+  const files = new MemoryFiles();
+  files.set(PATH, KEY);
+  const encryption = { keyFile: PATH, rotateEveryMs: 600_000 };
+  const first = await cluster.spawn({ encryption }, { files });
+  cluster.runFor(50_000);
+  files.set(PATH, KEY);
+  cluster.runFor(5000);
+  await cluster.settle(first.member.close());
+  const second = await cluster.spawn({ encryption }, { files });
+  assert.ok(second.member.stats().keyAgeMs >= 55_000);
+  await cluster.close();
+});
+
 test('the golden key file of version 2.1 is read and written back, and its date counts only for its key', () => {
   const keys = parseKeyFile(SAMPLE, RULES);
   assert.equal(keys.usedAt, 1766293200000);

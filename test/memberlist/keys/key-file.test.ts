@@ -198,16 +198,15 @@ test('an edit that puts a revoked key first is refused with a warning', async ()
   await cluster.close();
 });
 
-test('a revocation outlasts step 3 in a key file and a restart', async () => {
+test('a revocation outlasts step 3 in a key file and a restart right after it', async () => {
   const cluster = new MemberCluster();
   const files = new MemoryFiles();
   files.set(PATH, `${A},${B}`);
   const node = await cluster.spawn({ encryption: { keyFile: PATH } }, { files });
   const [, newName] = memberlistsOf(node).split(',');
-  for (const keys of [[B, A], [B]]) {
-    files.set(PATH, keys.join());
-    cluster.runFor(15_000);
-  }
+  files.set(PATH, `${B},${A}`);
+  cluster.runFor(15_000);
+  files.set(PATH, B);
   await cluster.settle(node.member.close());
 
   const restarted = await cluster.spawn({ encryption: { keyFile: PATH } }, { files });

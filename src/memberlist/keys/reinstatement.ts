@@ -1,0 +1,97 @@
+import type { RingKey } from '../../codec/index.ts';
+import type { Timer } from '../../runtime/index.ts';
+import type { KeyMessage } from '../key-state/key-state.ts';
+import { primaryKey, without } from '../key-state/member-keys.ts';
+import type { Uses } from '../member-context.ts';
+import type { MemberRecord } from '../members/member.ts';
+import { isMember } from '../members/member.ts';
+import type { KeyPost } from './key-post.ts';
+import { newToken } from './key-requests.ts';
+import type { SharedKeys } from './shared-keys.ts';
+
+type Context = Uses<'ports' | 'table'>;
+
+/** One attempt to hear from all live members. */
+interface Poll {
+  /** The keys that every answer so far has listed. */
+  keys: readonly RingKey[];
+  /** By the token of the request. */
+  readonly asked: Map<number, MemberRecord>;
+  readonly answered: Set<MemberRecord>;
+  rounds: number;
+}
+
+/**
+ * Lifts the revocation of a key once the key files of all live members have listed it again (`key-table.ts`).
+ *
+ * A member asks the others once, when its own file gains the key, so the member whose file is edited last finds that all
+ * agree. It does not ask again later, because a member with an outdated file would then lift the revocation whenever it is
+ * cut off from the others.
+ */
+export class Reinstatement {
+  readonly #context: Context;
+  readonly #shared: SharedKeys;
+  readonly #post: KeyPost;
+  /** The relisted keys at the last review. */
+  #relisted: readonly RingKey[] = [];
+  #poll: Poll | null = null;
+  #timer: Timer | null = null;
+
+  constructor(context: Context, shared: SharedKeys, post: KeyPost) {
+    this.#context = context;
+    this.#shared = shared;
+    this.#post = post;
+  }
+
+  /** Call it after each change of the keys. */
+  review(): void {
+    const { relisted } = this.#shared.keys;
+    const hasGained = without(relisted, this.#relisted).length > 0;
+    this.#relisted = relisted;
+    if (!hasGained) return;
+    this.stop();
+    const poll: Poll = { keys: relisted, asked: new Map(), answered: new Set(), rounds: 0 };
+    this.#poll = poll;
+    this.#timer = this.#context.ports.clock.schedule(0, () => this.#round(poll));
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+    this.#poll = null;
+  }
+
+  /** Handles a key message, which may be the answer to one of our requests. */
+  heard({ inventory, kind, token }: KeyMessage): void {
+    const poll = this.#poll;
+    const member = poll?.asked.get(token);
+    if (poll === null || member === undefined || kind !== 'answer') return;
+    poll.answered.add(member);
+    poll.keys = poll.keys.filter(({ fingerprint }) => inventory?.added.includes(fingerprint));
+    if (poll.keys.length === 0) this.stop();
+  }
+
+  #round(poll: Poll): void {
+    const { ports, table } = this.#context;
+    const open = table
+      .all()
+      .filter((each) => isMember(each) && !each.isLocal && !poll.answered.has(each));
+    if (open.length === 0 || poll.rounds === MAX_ROUNDS) {
+      this.stop();
+      if (open.length === 0) this.#shared.apply({ type: 'reinstate', keys: poll.keys });
+      return;
+    }
+    const key = primaryKey(this.#shared.keys);
+    for (const record of open.slice(0, MAX_BATCH)) {
+      const token = newToken(ports.entropy, poll.asked);
+      poll.asked.set(token, record);
+      this.#post.send(record.address, { key, version: 2 }, 'ask', token);
+    }
+    poll.rounds += 1;
+    this.#timer = ports.clock.schedule(ROUND_MS, () => this.#round(poll));
+  }
+}
+
+const ROUND_MS = 250;
+/** Half a minute, in which a member that has crashed is declared dead. */
+const MAX_ROUNDS = 120;
+const MAX_BATCH = 64;
