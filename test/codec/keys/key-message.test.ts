@@ -39,3 +39,8 @@ test('a key datagram with any byte changed does not open', () => {
   assert.equal(codecOf().open(datagram.subarray(1), [OURS]), null);
   assert.equal(codecOf().open(new Uint8Array([0xe3]), [OURS]), null);
 });
+
+test('the same body never gives the same datagram twice', () => {
+  const codec = codecOf();
+  assert.notDeepEqual(codec.seal(BODY, OURS), codec.seal(BODY, OURS));
+});

@@ -109,3 +109,15 @@ test('replace() swaps all keys at once and changes nothing if it fails', () => {
     assert.deepEqual(shown(ring), before);
   }
 });
+
+test('a key outside the ring stops decrypting when it is withdrawn, and only a change gives a new list', () => {
+  const ring = ringOf(1);
+  const extra = ringOf(2).entries();
+  ring.alsoOpen(extra);
+  const openers = ring.openers();
+  assert.deepEqual(openers, [ring.primary, ...extra]);
+  ring.alsoOpen([...extra]);
+  assert.equal(ring.openers(), openers);
+  ring.alsoOpen([]);
+  assert.deepEqual(ring.openers(), [ring.primary]);
+});

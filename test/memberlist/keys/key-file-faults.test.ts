@@ -1,0 +1,218 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import type { Clock, FileStore } from '../../../src/runtime/index.ts';
+import { GossipError } from '../../../src/runtime/index.ts';
+import { MemoryFiles } from '../../../src/simulator/index.ts';
+import { assertRing, countOf, KEY_FILE, KeyCluster, listOf } from '../../support/key-cluster.ts';
+import { NEW, OLD, R1 } from '../../support/key-events.ts';
+import { slow } from '../../support/slow.ts';
+
+/* A key file on a disk that fails or is slow, or that disagrees with the configuration. */
+
+class Disk extends MemoryFiles {
+  /** The system's error code for each read, and for each write. */
+  readFault: string | null = null;
+  writeFault: string | null = null;
+  /** A warning that comes with each read. */
+  doubt: string | undefined;
+  /** How long the next writes take. Later ones take no time. */
+  writesMs: number[] = [];
+
+  constructor(text?: string) {
+    super();
+    if (text !== undefined) this.set(KEY_FILE, text);
+  }
+
+  get text(): string {
+    return this.get(KEY_FILE) ?? '';
+  }
+
+  override store(clock: Clock): FileStore {
+    const errorOf = (code: string | null) =>
+      code === null ? null : new GossipError('ERR_FILE', code);
+    return {
+      ...super.store(clock),
+      read: (path, done) => {
+        clock.schedule(0, () =>
+          done(
+            errorOf(this.readFault),
+            this.readFault === null ? this.get(path) : null,
+            this.doubt,
+          ),
+        );
+      },
+      write: (path, text, done) => {
+        clock.schedule(this.writesMs.shift() ?? 0, () => {
+          if (this.writeFault === null) this.set(path, text);
+          done(errorOf(this.writeFault));
+        });
+      },
+    };
+  }
+}
+
+/** Long enough for a warning to be raised again. */
+const OVER_A_MINUTE = 65_000;
+
+test('a member does not start on its configured keys if it cannot read its key file', async () => {
+  const files = new Disk(listOf(NEW));
+  files.readFault = 'EIO';
+  await assert.rejects(new KeyCluster().start([OLD], { files }), {
+    code: 'ERR_FILE',
+    message: /EIO/,
+  });
+});
+
+test('a member warns while it cannot read its key file, and saves its keys only when it can again', async () => {
+  const cluster = new KeyCluster();
+  const files = new Disk(listOf(OLD));
+  const node = await cluster.start([], { files });
+  files.readFault = 'EIO';
+  node.member.keyring.add(NEW.bytes);
+  cluster.runFor(3000);
+  assert.deepEqual([node.warnings, files.text], [['WARN_KEY_FILE EIO'], listOf(OLD)]);
+  files.readFault = null;
+  cluster.runFor(3000);
+  assert.ok(files.text.includes(listOf(NEW)));
+  await cluster.close();
+});
+
+test('a member writes a deleted key file again', async (t) => {
+  const cluster = new KeyCluster();
+  const files = new Disk(listOf(OLD));
+  await cluster.start([], { files });
+  const { mock } = t.mock.method(files, 'get', () => null);
+  cluster.runFor(3000);
+  mock.restore();
+  assert.match(files.text, /networkdb-keys/);
+  await cluster.close();
+});
+
+test('a failed write is reported and repeated, unless the file already starts with the key in use', async () => {
+  const cluster = new KeyCluster();
+  const files = new Disk(listOf(OLD));
+  const reports: (string | null)[] = [];
+  const delegates = {
+    onKeyFileWritten: (_: string, error: string | null) => void reports.push(error),
+  };
+  const node = await cluster.start([], { files, delegates });
+  files.writeFault = 'ENOSPC';
+  node.member.keyring.add(NEW.bytes);
+  cluster.runFor(100);
+  assert.deepEqual(node.warnings, []);
+  node.member.keyring.use(NEW.bytes);
+  cluster.runFor(100);
+  assert.equal(reports.at(-1), 'ENOSPC');
+  files.writeFault = null;
+  cluster.runFor(3000);
+  assert.equal(reports.at(-1), null);
+  assertRing(await cluster.start([], { files }), NEW, OLD);
+  await cluster.close();
+});
+
+test('close waits for a change that was made during a slow write, and for no longer', async () => {
+  const cluster = new KeyCluster();
+  const files = new Disk(listOf(OLD));
+  const { member, runtime } = await cluster.start([], { files });
+  files.writesMs = [300];
+  member.keyring.add(NEW.bytes);
+  cluster.runFor(100);
+  member.keyring.use(NEW.bytes);
+  const closedAt = cluster.clock.now();
+  await cluster.settle(member.close());
+  assert.ok(cluster.clock.now() - closedAt < 300);
+  assert.equal(runtime.held()['timers'], 0);
+  cluster.runFor(1000);
+  assertRing(await cluster.start([], { files }), NEW, OLD);
+  await cluster.close();
+});
+
+test('close does not wait for a key file that is up to date', async () => {
+  const cluster = new KeyCluster();
+  await cluster.start([OLD], { files: new Disk() });
+  cluster.runFor(100);
+  const closedAt = cluster.clock.now();
+  await cluster.close();
+  assert.ok(cluster.clock.now() - closedAt < 100);
+});
+
+test('an edit that arrives while a member closes stays in the file for the next start', async () => {
+  const cluster = new KeyCluster();
+  const files = new Disk(listOf(OLD));
+  const { member, runtime } = await cluster.start([], { files });
+  member.keyring.add(NEW.bytes);
+  files.set(KEY_FILE, listOf(R1));
+  await cluster.settle(member.close());
+  assert.deepEqual([files.text, runtime.held()['timers']], [listOf(R1), 0]);
+});
+
+test('a key from a refused edit of a read-only file is added once the edit is corrected', async () => {
+  const cluster = new KeyCluster();
+  const files = new Disk(listOf(NEW, OLD));
+  files.writeFault = 'EROFS';
+  const node = await cluster.start([], { files });
+  for (const text of [listOf(NEW), listOf(OLD, R1), listOf(NEW, R1)]) {
+    files.set(KEY_FILE, text);
+    cluster.runFor(3000);
+  }
+  assertRing(node, NEW, R1);
+  await cluster.close();
+});
+
+test('what a member finds wrong with its key file at the start, it says once', async () => {
+  const cluster = new KeyCluster();
+  const files = new Disk(listOf(OLD));
+  files.doubt = 'every user can read it';
+  const { warnings } = await cluster.start([NEW], { files });
+  cluster.runFor(OVER_A_MINUTE);
+  assert.deepEqual(
+    [/every user can read it/, /hand-written key file .* wins/].map((text) =>
+      countOf(warnings, text),
+    ),
+    [1, 1],
+  );
+  await cluster.close();
+});
+
+for (const [outcome, clusterKey, warningCount] of [
+  ['drops the old key from its file once a peer has the new one', NEW, 0],
+  ['warns once if the cluster still has the key of its file', OLD, 1],
+] as const) {
+  slow(`a member whose configured key was replaced ${outcome}`, async () => {
+    const cluster = new KeyCluster();
+    const files = new Disk();
+    await cluster.settle((await cluster.start([OLD], { files })).member.close());
+    const peer = await cluster.start([clusterKey]);
+    const node = await cluster.start([NEW], { files, seed: peer });
+    await cluster.settle(peer.member.leave());
+    await cluster.settle(peer.member.close());
+    cluster.runFor(OVER_A_MINUTE);
+    assert.equal(files.text.includes(listOf(OLD)), clusterKey === OLD);
+    assert.equal(
+      countOf(node.warnings, /encryption.keys has changed, but is not used/),
+      warningCount,
+    );
+    await cluster.close();
+  });
+}
+
+test("a member with a schedule saves the key's age into a hand-written file without meeting a peer", async () => {
+  const cluster = new KeyCluster();
+  const options = { files: new Disk(listOf(OLD)), encryption: { rotateEveryMs: 60_000 } };
+  const { member } = await cluster.start([], options);
+  cluster.runFor(5000);
+  await cluster.settle(member.close());
+  assert.ok((await cluster.start([], options)).member.stats().keyAgeMs >= 5000);
+  await cluster.close();
+});
+
+slow(
+  'a key file with over 1024 admitting keys is refused, and the error names the line',
+  async () => {
+    const files = new Disk(
+      `networkdb-keys 2\n${listOf(OLD)}\n${`admits ${listOf(NEW)}\n`.repeat(1025)}`,
+    );
+    await assert.rejects(new KeyCluster().start([], { files }), /line 1027 has one key too many/);
+  },
+);

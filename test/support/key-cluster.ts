@@ -1,0 +1,131 @@
+import assert from 'node:assert/strict';
+
+import type { RingKey } from '../../src/codec/index.ts';
+import { isKeyMessage, KeyMessageCodec, NO_BYTES, ringKeyOf } from '../../src/codec/index.ts';
+import type { MemberlistDelegates, MemberlistOptions } from '../../src/memberlist/index.ts';
+import { decodeKeyBody } from '../../src/memberlist/key-state/key-body.ts';
+import type { KeyMessage } from '../../src/memberlist/key-state/key-state.ts';
+import { decodeKeys } from '../../src/memberlist/older/key-body-1.ts';
+import { silentLogger } from '../../src/runtime/index.ts';
+import type { MemoryFiles } from '../../src/simulator/index.ts';
+import type { MemberNode } from '../../testkit/memberlists.ts';
+import { MemberCluster } from '../../testkit/memberlists.ts';
+import { NEW, OLD, R1, R2 } from './key-events.ts';
+
+export const KEY_FILE = '/etc/keys';
+
+/** A member, with the warnings that it has raised and the lines that it has logged. */
+export interface KeyNode extends MemberNode {
+  readonly warnings: string[];
+  readonly logged: string[];
+}
+
+export interface KeyNodeOptions {
+  readonly encryption?: MemberlistOptions['encryption'];
+  readonly delegates?: MemberlistDelegates;
+  /** A disk. The member keeps its keys there, in `KEY_FILE`. */
+  readonly files?: MemoryFiles;
+  /** The member joins this one. */
+  readonly seed?: MemberNode;
+}
+
+/** A key datagram between two hosts. */
+export interface KeyDatagram {
+  readonly from: string;
+  readonly to: string;
+  /** `version 1` stands for any message in the format of 0.2. */
+  readonly kind: KeyMessage['kind'] | 'version 1';
+}
+
+/** A cluster in virtual time that records its key datagrams, and can lose them while all other traffic arrives. */
+export class KeyCluster extends MemberCluster {
+  /** Returns true for a key datagram that must be lost. */
+  loses: (datagram: KeyDatagram) => boolean = () => false;
+  /** What every member believes of its peers. */
+  canRotate = true;
+  #sent: KeyDatagram[] = [];
+  readonly #codec = new KeyMessageCodec({ label: NO_BYTES, entropy: { fill: () => undefined } });
+  readonly #keys = new Map([OLD, NEW, R1, R2].map((key) => [key.fingerprint, key]));
+
+  constructor() {
+    super({ tellsStalls: true });
+    this.network.dropPacket = (from, to, bytes) => {
+      if (!isKeyMessage(bytes)) return false;
+      const datagram = { from: from.host, to: to.host, kind: this.#kindOf(bytes) };
+      this.#sent.push(datagram);
+      return this.loses(datagram);
+    };
+  }
+
+  async start(keys: readonly RingKey[], options: KeyNodeOptions = {}): Promise<KeyNode> {
+    const { files, seed } = options;
+    const [warnings, logged]: [string[], string[]] = [[], []];
+    const log = (_: unknown, line: string): void => void logged.push(line);
+    const encryption = {
+      ...(keys.length > 0 && { keys: keys.map(({ bytes }) => bytes) }),
+      ...(files && { keyFile: KEY_FILE }),
+      ...options.encryption,
+    };
+    const delegates = { user: { followsKeyRotation: () => this.canRotate }, ...options.delegates };
+    const node = await this.spawn(
+      { encryption, logger: { ...silentLogger, info: log, warn: log } },
+      { delegates, ...(files && { files }) },
+    );
+    node.member.on('warning', ({ code, message }) => warnings.push(`${code} ${message}`));
+    if (seed !== undefined) await this.settle(node.member.join([seed.host]));
+    return { ...node, warnings, logged };
+  }
+
+  /** Starts three members that know each other. */
+  async trio(keys: readonly RingKey[]): Promise<[KeyNode, KeyNode, KeyNode]> {
+    const seed = await this.start(keys);
+    const [b, c] = [await this.start(keys, { seed }), await this.start(keys, { seed })];
+    this.runFor(1000);
+    this.forgetSent();
+    return [seed, b, c];
+  }
+
+  /** The key datagrams with these fields, including lost ones. */
+  sent(fields: Partial<KeyDatagram> = {}): KeyDatagram[] {
+    const wanted = Object.entries(fields) as [keyof KeyDatagram, string][];
+    return this.#sent.filter((each) => wanted.every(([name, value]) => each[name] === value));
+  }
+
+  forgetSent(): void {
+    this.#sent = [];
+  }
+
+  #kindOf(datagram: Uint8Array): KeyDatagram['kind'] {
+    const opened = this.#codec.open(datagram, [...this.#keys.values()]);
+    assert.ok(opened !== null, 'a key datagram is sealed with a key that the test does not know');
+    const message = decodeKeyBody(opened.body, [32]);
+    for (const key of [message?.primary, message?.other]) {
+      if (key?.bytes) this.#keys.set(key.fingerprint, ringKeyOf(key.bytes));
+    }
+    assert.ok(message !== null || decodeKeys(opened.body, [32]) !== null);
+    return message?.kind ?? 'version 1';
+  }
+}
+
+/** The fingerprints of a member's keyring, the primary key first. */
+export function ringOf({ member }: MemberNode): string[] {
+  return member.keyring.list().map(({ fingerprint }) => fingerprint);
+}
+
+export function assertRing(node: MemberNode, ...keys: RingKey[]): void {
+  assert.deepEqual(
+    ringOf(node),
+    keys.map(({ fingerprint }) => fingerprint),
+    node.member.name,
+  );
+}
+
+/** How many of a member's warnings or log lines match. */
+export function countOf(lines: readonly string[], pattern: RegExp): number {
+  return lines.filter((line) => pattern.test(line)).length;
+}
+
+/** The text of a key file as an operator writes it. */
+export function listOf(...keys: RingKey[]): string {
+  return keys.map(({ bytes }) => Buffer.from(bytes).toString('hex')).join();
+}

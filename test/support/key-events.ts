@@ -1,0 +1,76 @@
+import type { RingKey } from '../../src/codec/index.ts';
+import { ringKeyOf, toHex } from '../../src/codec/index.ts';
+import type { KeyMessage } from '../../src/memberlist/key-state/key-state.ts';
+import { FIRST_REQUEST_TOKEN } from '../../src/memberlist/key-state/key-state.ts';
+import type { MemberKeys, Moment } from '../../src/memberlist/key-state/member-keys.ts';
+import { NO_KEYS } from '../../src/memberlist/key-state/member-keys.ts';
+import type { KeyEvent, Outcome } from '../../src/memberlist/key-state/next-keys.ts';
+import { nextKeys } from '../../src/memberlist/key-state/next-keys.ts';
+import { messageOf, storedOf } from '../../src/memberlist/key-state/outgoing.ts';
+import type { StoredKeys } from '../../src/memberlist/key-state/stored-keys.ts';
+import { parseKeyFile } from '../../src/memberlist/keys/key-file-text.ts';
+
+/* Builds the keys of a member from events, without a network or timers. A member is one of three, unless it is alone. */
+
+export const keyOf = (byte: number): RingKey => ringKeyOf(new Uint8Array(32).fill(byte));
+
+/** An operator's keys. */
+export const OLD: RingKey = keyOf(1);
+export const NEW: RingKey = keyOf(2);
+/** Keys that rotations make. */
+export const R1: RingKey = keyOf(3);
+export const R2: RingKey = keyOf(4);
+export const R3: RingKey = keyOf(5);
+
+export const MOMENT: Moment = { now: 0, date: 0, memberCount: 3 };
+export const ADVANCE: KeyEvent = { type: 'advance' };
+
+export function after(keys: MemberKeys, ...events: KeyEvent[]): MemberKeys {
+  return events.reduce((before, event) => nextKeys(before, event, MOMENT).keys, keys);
+}
+
+export function start(configured: RingKey[], saved: StoredKeys | null = null): MemberKeys {
+  return after(NO_KEYS, { type: 'start', configured, saved });
+}
+
+/** The key file as the member writes it. */
+export const saved = (keys: MemberKeys): StoredKeys => storedOf(keys, MOMENT);
+
+export function handWritten(...keys: RingKey[]): StoredKeys {
+  return parseKeyFile(keys.map(({ bytes }) => toHex(bytes)).join(), { label: '', lengths: [32] });
+}
+
+/** The first step of a rotation. One from the key file revokes the other keys at its end. */
+export function begin(key: RingKey, source: 'random' | 'user' | 'file' = 'random'): KeyEvent {
+  return { type: 'begin', key, source, isRevoking: source === 'file' };
+}
+
+/** All steps of a rotation. */
+export function rotation(key: RingKey, source: 'random' | 'user' | 'file' = 'random'): KeyEvent[] {
+  return [begin(key, source), ADVANCE, ADVANCE];
+}
+
+/** A message between two members. `answer` is the answer to a request for the current key. */
+export interface Sending {
+  readonly kind: KeyMessage['kind'];
+  readonly from: MemberKeys;
+  readonly seal: RingKey;
+  /** Replaces fields of the message. */
+  readonly fields?: Partial<KeyMessage>;
+  /** Whether the receiver has no other peer. */
+  readonly isAlone?: boolean;
+}
+
+export function hear(keys: MemberKeys, { fields, from, isAlone, kind, seal }: Sending): Outcome {
+  const token = kind === 'ask' || kind === 'answer' ? FIRST_REQUEST_TOKEN : 0;
+  const message = { ...messageOf(from, { kind, seal, token }, MOMENT), ...fields };
+  const heard = { message, seal, hasOnlyRotatedKeys: message.lineage !== null };
+  const moment = { ...MOMENT, memberCount: isAlone === true ? 1 : 3 };
+  return nextKeys(keys, { type: kind === 'answer' ? 'answer' : 'message', ...heard }, moment);
+}
+
+/** The member hears from a peer, under its own primary key, that a key is revoked. */
+export function toldRevoked(keys: MemberKeys, { fingerprint }: RingKey): MemberKeys {
+  const fields = { revocations: new Map([[fingerprint, 1]]) };
+  return hear(keys, { kind: 'tell', from: keys, seal: keys.ring[0]!, fields }).keys;
+}
