@@ -137,14 +137,18 @@ test('close does not wait for a key file that is up to date', async () => {
   assert.ok(cluster.clock.now() - closedAt < 100);
 });
 
-test('an edit that arrives while a member closes stays in the file for the next start', async () => {
+test('an edit that arrives while a member closes takes effect after the next start', async () => {
   const cluster = new KeyCluster();
   const files = new Disk(listOf(OLD));
   const { member, runtime } = await cluster.start([], { files });
   member.keyring.add(NEW.bytes);
   files.set(KEY_FILE, listOf(R1));
   await cluster.settle(member.close());
-  assert.deepEqual([files.text, runtime.held()['timers']], [listOf(R1), 0]);
+  assert.equal(runtime.held()['timers'], 0);
+  const restarted = await cluster.start([], { files });
+  cluster.runFor(8000);
+  assertRing(restarted, R1);
+  await cluster.close();
 });
 
 test('a key from a refused edit of a read-only file is added once the edit is corrected', async () => {
