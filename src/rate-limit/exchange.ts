@@ -76,7 +76,6 @@ export class Exchange {
   /** Stops sending and receiving. */
   end(): void {
     for (const remove of this.#listeners) remove();
-    this.#windows.onJump = null;
     this.sender.end(this.#network.node.isOpen);
     this.#stop.abort();
     this.#check.cancel();

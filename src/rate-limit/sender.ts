@@ -63,7 +63,6 @@ export class Sender {
 
   /** Publishes every change that has not left yet, in one step, because there may be no later one. */
   sendNow(): void {
-    if (!this.#isOpen) return;
     for (const [window, counters] of [...this.#underWay, ...this.#takeChanges()]) {
       const rows = [...counters].flatMap((counter) => window.counts.rowsOf(counter, this.#isOurs));
       for (let at = 0; at < rows.length; at += MAX_ROWS)
@@ -75,7 +74,7 @@ export class Sender {
   async answer(member: string, isWanted: (process: string) => boolean): Promise<void> {
     for (const window of this.#kept())
       await this.#sendRows({ member }, window, window.counts.counters(), isWanted);
-    if (this.#isOpen) await this.send({ member }, 'last');
+    await this.send({ member }, 'last');
   }
 
   /** Never rejects. A loss is repaired when the node reports it. */
@@ -85,6 +84,9 @@ export class Sender {
     rows: readonly Row[] = [],
     window: Window = this.#windows.current(),
   ): Promise<void> {
+    // After its last message, another one would make the others count this process as running again. They would then
+    // follow its date, and would not pass its hits on to new limiters.
+    if (!this.#isOpen) return;
     if (kind === 'news') this.#seq += 1;
     const [time, date] = [this.#windows.timeIn(window), this.#windows.date];
     await this.#post(to, { kind, process: this.process, seq: this.#seq, time, date, rows });
