@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { inspect } from 'node:util';
 
+import { sessionStore } from '../../src/express-session/index.ts';
 import { utf8 } from '../../src/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
 import { data, DAY_MS, fillBytes, storesOf, warningsOf } from './stores.ts';
@@ -92,5 +93,28 @@ test('at maxBytes, the logout of an unknown session is stored or fails', async (
     // At this limit a member has one slot, so it writes one such marker a day.
     await assert.rejects(a.destroy('another'), { code: 'ERR_TABLES_FULL' });
     await b.destroy('another');
+    for (const node of world.nodes) node.setDateOffset(DAY_MS + 1_000);
+    await a.destroy('the next day');
+  });
+});
+
+test('a save fails if its node closes before the others have it', async () => {
+  await simulate({ nodes: 2 }, async (world) => {
+    const [a] = await storesOf(world);
+    world.node('n2').pause(5_000);
+    const saving = assert.rejects(a.set(ID, data('ada')), { code: 'ERR_CLOSED' });
+    await world.sleep(100);
+    await Promise.all([world.node('n1').close(), saving]);
+  });
+});
+
+test('a call without a callback logs its failure', async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const store = sessionStore(await world.node('n1').db.joinNetwork('web'));
+    store.destroy(ID);
+    store.destroy(ID.repeat(200));
+    await world.sleep(10);
+    assert.equal(world.trace.lines({ text: 'a call without a callback failed' }).length, 1);
+    assert.doesNotMatch(world.trace.toText({ text: 'without a callback' }), /secret-id/);
   });
 });

@@ -50,7 +50,9 @@ test('a session of a later format is an error that says so', async () => {
   await simulate({ nodes: 1 }, async (world) => {
     const network = await world.node('n1').db.joinNetwork('web');
     network.table('sessions', utf8(), { lifetime: 'network', ttlMs: DAY_MS }).set('s', '3:{}');
-    await assert.rejects(promised(network).user('s'), /has format 3/);
+    await assert.rejects(promised(network).user('s'), {
+      message: /^sessions: a session has format 3/,
+    });
   });
 });
 

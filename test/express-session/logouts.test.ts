@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { simulate } from '../../src/simulator/index.ts';
-import { data, promised, storesOf, tableOf, usersAt, warningsOf } from './stores.ts';
+import { data, DAY_MS, promised, storesOf, tableOf, usersAt, warningsOf } from './stores.ts';
 
 const NOBODY = [undefined, undefined, undefined];
 
@@ -104,5 +104,58 @@ test('an id that no session can have is refused', async () => {
     const store = promised(await world.node('n1').db.joinNetwork('web'));
     await assert.rejects(store.destroy('x'.repeat(2_000)), { code: 'ERR_NAME_INVALID' });
     await assert.rejects(store.set('\ud800', data('ada')), { code: 'ERR_NAME_INVALID' });
+  });
+});
+
+test('a logout removes the data of its session, also if the member that saved it has gone', async () => {
+  await simulate({ nodes: 2 }, async (world) => {
+    const [a, b] = await storesOf(world);
+    await a.set('s', data('ada'));
+    await world.node('n1').stop();
+    await b.destroy('s');
+    assert.equal(tableOf(world, 'n2', 'sessions').size, 0);
+  });
+});
+
+test('saving with a maxAge of 0 is a logout, but a session whose cookie has only run out can be saved again', async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    warningsOf(world);
+    const [a] = await storesOf(world);
+    for (const [id, originalMaxAge, user] of [
+      ['logged out', 0, undefined],
+      ['run out', 10_000, 'again'],
+    ] as const) {
+      await a.set(id, data('ada'));
+      await a.set(id, { cookie: { maxAge: 0, originalMaxAge } });
+      assert.equal(await a.length(), 0);
+      await a.set(id, data('again'));
+      assert.equal(await a.user(id), user);
+    }
+  });
+});
+
+test('a request that changes only the cookie brings back no session that has expired or been logged out', async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const [a] = await storesOf(world);
+    await a.set('expired', data('ada', 100));
+    await a.set('ended', data('bob'));
+    const [expired, ended] = [await a.load('expired'), await a.load('ended')];
+    for (const { cookie } of [expired, ended]) cookie.maxAge = DAY_MS;
+    await world.sleep(200);
+    await Promise.all([a.touch('expired', expired), a.touch('ended', ended), a.destroy('ended')]);
+    assert.equal(await a.length(), 0);
+    assert.match(world.trace.toText(), /its session was logged out meanwhile/);
+  });
+});
+
+test('clear() lets other work run while it ends many sessions', async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const [a] = await storesOf(world);
+    const live = tableOf(world, 'n1', 'sessions');
+    for (let at = 0; at < 300; at += 1) live.set(`${at}`, '{}');
+    const leftMeanwhile = world.sleep(0).then(() => live.size);
+    await a.clear();
+    assert.ok((await leftMeanwhile) > 0);
+    assert.equal(live.size, 0);
   });
 });

@@ -80,12 +80,14 @@ test('a frozen member delays saves only until it is suspected', async () => {
     const [a, b] = await storesOf(world);
     const { node } = world.node('n1').db;
     world.node('n3').pause(60_000);
-    const first = a.set('first', data('ada'));
+    const frozenAt = world.now;
+    const first = a.set('first', data('ada')).then(() => world.now - frozenAt);
     await world.until(() => node.isSuspect('n3'));
     const startedAt = world.now;
     await a.set('second', data('bob'));
     assert.ok(world.now - startedAt < 100);
-    await first;
+    assert.equal(Math.round(await first), 1_000);
+    assert.match(world.trace.toText(), /a change was not confirmed in time/);
     assert.equal(await b.length(), 2);
   });
 });
@@ -172,6 +174,20 @@ test('wrong options throw, and failures reach the callback', async () => {
     const again = promised(await db.joinNetwork('web'));
     await again.set('s', data('bob'));
     assert.equal(await again.user('s'), 'bob');
+  });
+});
+
+test('a store says so if express-session calls it, but networkdb could not load that package', async (t) => {
+  const { prototype } = session.Store;
+  const method = Object.getOwnPropertyDescriptor(prototype, 'createSession')!;
+  Reflect.deleteProperty(prototype, 'createSession');
+  t.after(() => Object.defineProperty(prototype, 'createSession', method));
+  await simulate({ nodes: 1 }, async (world) => {
+    const store = sessionStore(await world.node('n1').db.joinNetwork('web'));
+    assert.throws(
+      () => store.createSession({} as never, data('ada')),
+      /install both in one project/,
+    );
   });
 });
 

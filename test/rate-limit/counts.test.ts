@@ -52,3 +52,50 @@ test('early keys stay exact in a flood, and refunds and resets of other keys low
     assert.equal(member.total('late0'), 0);
   }
 });
+
+/** Counts with room for some keys, all taken. The key `late` has 3 hits of this process, and shares its counter with 10 of another. */
+function overflowed(maxKeys: number): Counts {
+  const counts = new Counts(maxKeys);
+  for (let at = 0; at < maxKeys; at += 1) counts.hit(`early${at}`, 'here', 1);
+  counts.hit('late', 'here', 3);
+  counts.merge([[...counts.counters()].at(-1)!, 0, 'there', 10, 0]);
+  assert.equal(counts.total('late'), 13);
+  return counts;
+}
+
+test('a key in a shared counter gets back its own hits and no more, however busy the early keys are', () => {
+  const counts = overflowed(4_200);
+  for (let at = 0; at < 4_200; at += 1) counts.hit(`early${at}`, 'here', 1);
+  counts.refund('late', 'here', 2);
+  assert.equal(counts.total('late'), 11);
+  counts.refund('late', 'here', 5);
+  assert.equal(counts.total('late'), 10);
+});
+
+test('only the most recent keys in shared counters are remembered for refunds', () => {
+  const counts = overflowed(1);
+  for (let at = 0; at < 4_200; at += 1) counts.hit(`flood${at}`, 'here', 1);
+  const before = counts.total('late');
+  counts.refund('late', 'here', 3);
+  assert.equal(counts.total('late'), before);
+});
+
+test('a reset ends the hits that any process has in a shared counter, and those that arrive late', () => {
+  const counts = overflowed(1);
+  counts.reset('late', 'here');
+  counts.merge(['late', 0, 'slow', 5, 0]);
+  assert.equal(counts.total('late'), 0);
+});
+
+test('refunds of keys without hits use up no room', () => {
+  const counts = new Counts(1);
+  counts.refund('unknown', 'here', 1);
+  assert.ok(counts.hasRoomFor('ann'));
+});
+
+test("another member's hits count even if there is no room left for their key", () => {
+  const counts = new Counts(1);
+  for (let at = 0; at < 1_100; at += 1) counts.merge([`k${at}`, 0, 'there', 5, 1]);
+  assert.ok(![...counts.counters()].includes('k1099'));
+  assert.equal(counts.total('k1099'), 4);
+});

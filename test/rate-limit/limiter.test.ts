@@ -179,7 +179,13 @@ test('wrong options, costs and messages are refused, and a closed node still cou
   await simulate({ seed: 7, nodes: 2 }, async (world) => {
     const [a] = await limitersOf(world);
     const network = world.nodes[1]!.db.network('web')!;
-    for (const options of [{}, { name: 'a' }, { ...HOUR, windowMs: 0.5 }, { ...HOUR, limit: 5 }]) {
+    for (const options of [
+      {},
+      { name: 'a' },
+      { ...HOUR, name: '' },
+      { ...HOUR, windowMs: 0.5 },
+      { ...HOUR, limit: 5 },
+    ]) {
       assert.throws(() => rateLimiter(network, options as never), { code: 'ERR_CONFIG_INVALID' });
     }
     assert.throws(() => a.hit('a', -1), { code: 'ERR_ARGUMENT_INVALID' });

@@ -17,7 +17,8 @@ async function storeOf(
   init: Omit<Parameters<ExpressStore['init']>[0], 'windowMs'>,
   options: Partial<ExpressStoreOptions> = {},
 ): Promise<ExpressStore> {
-  const network = await world.node('n1').db.joinNetwork('web');
+  const { db } = world.node('n1');
+  const network = db.network('web') ?? (await db.joinNetwork('web'));
   const store = expressStore(network, { name: 'api', sliding: true, ...options });
   store.init({ windowMs: WINDOW_MS, ...init });
   return store;
@@ -112,6 +113,10 @@ test('a sliding store warns if it cannot know the limit', async () => {
   await simulate({ nodes: 1 }, async (world) => {
     const warnings: string[] = [];
     world.node('n1').db.on('warning', ({ message }) => warnings.push(message));
+    await storeOf(world, { limit: 1 });
+    await storeOf(world, { limit: () => 1 }, { limit: () => 1 });
+    await world.sleep(1);
+    assert.equal(warnings.length, 0);
     await storeOf(world, { limit: () => 1 });
     await world.sleep(1);
     assert.match(warnings.join(), /give expressStore\(\) the option limit/);
@@ -158,6 +163,48 @@ test('a success that overlapped a refusal is dropped on all members when its win
     assert.equal(other.get('ann'), 1);
     await world.sleep(200);
     assert.equal(other.get('ann'), 0);
+    // It is dropped once, so a later hit keeps its weight.
+    store.increment('ann');
+    await world.sleep(WINDOW_MS);
+    assert.equal(store.increment('ann').totalHits, 2);
+  });
+});
+
+test('a success that overlapped a refusal in the next window is taken back at once', async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const store = await storeOf(world, { limit: 1, skipSuccessfulRequests: true });
+    const limiter = await limiterOn(world.node('n1').db, SLIDING);
+    store.increment('ann');
+    await world.sleep(limiter.remainingMs + 100);
+    assert.equal(store.increment('ann').totalHits, 2);
+    store.decrement('ann');
+    assert.equal(limiter.get('ann'), 0);
+  });
+});
+
+test("taking back a hit of the previous window leaves another member's hit in this one", async () => {
+  await simulate({ nodes: 2 }, async (world) => {
+    const store = await storeOf(world, { limit: 3, skipSuccessfulRequests: true });
+    const other = await limiterOn(world.node('n2').db, SLIDING);
+    store.increment('ann');
+    await world.sleep(other.remainingMs + 100);
+    other.hit('ann');
+    await world.sleep(100);
+    store.decrement('ann');
+    // By now a hit of the previous window would weigh nothing.
+    await world.sleep(other.remainingMs - 100);
+    assert.equal(other.get('ann'), 1);
+  });
+});
+
+test("refused hits still count after their window's end, until their client may retry", async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const store = await storeOf(world, { limit: 1, skipSuccessfulRequests: true });
+    const limiter = await limiterOn(world.node('n1').db, SLIDING);
+    store.increment('ann');
+    store.increment('ann');
+    await world.sleep(limiter.remainingMs + 100);
+    assert.equal(store.increment('ann').totalHits, 3);
   });
 });
 

@@ -1,0 +1,67 @@
+// When a member answers from its own memory, and when it asks other members for a session.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import type { World } from '../../src/simulator/index.ts';
+import { simulate } from '../../src/simulator/index.ts';
+import type { Store } from './stores.ts';
+import { data, storesOf, warningsOf } from './stores.ts';
+
+/** A read from memory takes no virtual time. */
+async function timedRead(world: World, store: Store, id: string) {
+  const startedAt = world.now;
+  const user = await store.user(id);
+  return { user, ms: world.now - startedAt };
+}
+
+test('a member that is up to date reads sessions and logouts from its memory, also after idle seconds', async () => {
+  await simulate({ nodes: 2 }, async (world) => {
+    const [a, b] = await storesOf(world);
+    for (const id of ['active', 'ended']) await a.set(id, data('ada'));
+    await a.destroy('ended');
+    await world.sleep(3_000);
+    assert.deepEqual(await timedRead(world, b, 'active'), { user: 'ada', ms: 0 });
+    assert.deepEqual(await timedRead(world, b, 'ended'), { user: undefined, ms: 0 });
+  });
+});
+
+test('a member that lacks a session takes the first good answer, and waits for a frozen member only without one', async () => {
+  await simulate({ nodes: 3, config: { limits: { maxEntries: 5 } } }, async (world) => {
+    warningsOf(world);
+    const [a, b] = await storesOf(world);
+    for (const id of 'abcdes') await a.set(id, data('ada'));
+    assert.equal(await b.length(), 5);
+    world.node('n3').pause(5_000);
+    const found = await timedRead(world, b, 's');
+    assert.equal(found.user, 'ada');
+    assert.ok(found.ms < 100, `${found.ms} ms`);
+    const unknown = await timedRead(world, b, 'unknown');
+    assert.deepEqual([unknown.user, Math.round(unknown.ms / 100)], [undefined, 10]);
+  });
+});
+
+test('a member that was counted as failed asks the others for ten seconds after its return', async () => {
+  await simulate({ nodes: 2 }, async (world) => {
+    const [a, b] = await storesOf(world);
+    await a.set('s', data('ada'));
+    let isBack = false;
+    world.node('n2').db.node.onRejoin(() => (isBack = true));
+    world.partition([['n2']]);
+    await world.until(() => world.node('n1').db.members().length === 1);
+    world.heal();
+    await world.until(() => isBack);
+    await world.sleep(9_000);
+    assert.ok((await timedRead(world, b, 's')).ms > 0);
+    await world.sleep(2_000);
+    assert.deepEqual(await timedRead(world, b, 's'), { user: 'ada', ms: 0 });
+  });
+});
+
+test('a store leaves no timer behind when its node closes', async () => {
+  await simulate({ nodes: 1, checks: true }, async (world) => {
+    const [a] = await storesOf(world);
+    await a.set('s', data('ada'));
+    // The checkers fail the simulation if a closed node still has a timer.
+    await world.node('n1').close();
+  });
+});

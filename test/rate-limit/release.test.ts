@@ -1,0 +1,87 @@
+// What limiters and stores give back: timers, listeners and memory.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
+
+import { expressStore, rateLimiter } from '../../src/rate-limit/index.ts';
+import { simulate } from '../../src/simulator/index.ts';
+import { slow } from '../support/slow.ts';
+import { HOUR, limiterOn } from './limiters.ts';
+
+const SKIPPING = { windowMs: 5_000, limit: 1, skipSuccessfulRequests: true };
+
+function isFreed(reference: WeakRef<object>): boolean {
+  setFlagsFromString('--expose-gc');
+  (runInNewContext('gc') as () => void)();
+  return reference.deref() === undefined;
+}
+
+test('a store that is shut down leaves no timer, however many hits it had yet to drop', async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const { db, runtime } = world.node('n1');
+    const store = expressStore(await db.joinNetwork('web'), { name: 'api', sliding: true });
+    await world.sleep(100);
+    const before = runtime.held()['timers'];
+    store.init(SKIPPING);
+    for (const key of ['ann', 'bob']) {
+      store.increment(key);
+      store.increment(key);
+      store.decrement(key);
+    }
+    await store.shutdown();
+    await world.sleep(1);
+    assert.equal(runtime.held()['timers'], before);
+  });
+});
+
+test('a limiter leaves no timer behind when its node closes', async () => {
+  await simulate({ nodes: 1, checks: true }, async (world) => {
+    (await limiterOn(world.node('n1').db)).hit('ann');
+    // The checkers fail the simulation if a closed node still has a timer.
+    await world.node('n1').close();
+  });
+});
+
+slow('a node does not keep the counts of a closed limiter', async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const network = await world.node('n1').db.joinNetwork('web');
+    const useBriefly = (): WeakRef<object> => {
+      const limiter = rateLimiter(network, HOUR);
+      void limiter.close();
+      return new WeakRef(limiter.shared.windows);
+    };
+    const windows = useBriefly();
+    await world.sleep(2_000);
+    assert.ok(isFreed(windows));
+  });
+});
+
+slow('a refusal does not keep the counts of its window for longer than the next one', async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const { db } = world.node('n1');
+    const store = expressStore(await db.joinNetwork('web'), { name: 'api', sliding: true });
+    store.init(SKIPPING);
+    const limiter = await limiterOn(db, { name: 'api', windowMs: SKIPPING.windowMs });
+    const window = new WeakRef(limiter.shared.windows.current());
+    store.increment('ann');
+    store.increment('ann');
+    for (let count = 0; count < 3; count += 1) {
+      await world.sleep(SKIPPING.windowMs);
+      store.increment('bob');
+    }
+    assert.ok(isFreed(window));
+    await store.shutdown();
+  });
+});
+
+slow('a flood of refused keys makes a store forget the earliest refusals', async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const network = await world.node('n1').db.joinNetwork('web');
+    const store = expressStore(network, { name: 'api', sliding: true });
+    store.init({ ...SKIPPING, limit: 0 });
+    assert.deepEqual([store.increment('ann').totalHits, store.increment('ann').totalHits], [1, 2]);
+    for (let key = 0; key <= 200_000; key += 1) store.increment(`${key}`);
+    assert.equal(store.increment('ann').totalHits, 1);
+  });
+});
