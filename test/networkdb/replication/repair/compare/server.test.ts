@@ -1,0 +1,170 @@
+// How a node answers the comparisons of its peers, and what it learns of their lag.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import type { ComparedRange, ComparedSpace } from '../../../../../src/codec/index.ts';
+import {
+  listOf,
+  rangeTo,
+  summarizeSpace,
+  WHOLE_SPACE,
+} from '../../../../../src/networkdb/replication/repair/compare/ranges.ts';
+import { withDeadline } from '../../../../../src/networkdb/store/deadlines.ts';
+import { spaceOf } from '../../../../../src/networkdb/store/spaces.ts';
+import { FEATURE, LOCAL_FEATURES } from '../../../../../src/networkdb/older/capabilities.ts';
+import type { ScriptedNode } from '../scripted-node.ts';
+import { contentOf, LASTING, names, nodeWith, only, OWNED, peersOf } from '../scripted-node.ts';
+
+const NOTHING = rangeTo(WHOLE_SPACE.upTo, 'ids');
+const OTHER_SUM = { ...rangeTo(WHOLE_SPACE.upTo, 'sum'), hashes: [1, 1] };
+
+const whole = (range: ComparedRange, name = OWNED): ComparedSpace[] => [{ name, ranges: [range] }];
+
+/** A peer asks, in a repair that leaves out no write. */
+function ask(node: ScriptedNode, number: number, spaces = whole(NOTHING), peer = 'a'): void {
+  node.receiveComparison(peer, { number, spaces, settled: Number.MAX_SAFE_INTEGER });
+}
+
+const missingAt = (node: ScriptedNode): number | undefined =>
+  node.comparison.server.lag.snapshot()['a']?.missingEntries;
+
+test('a request gets its entries once, before its answer, and a restarted member may use its number again', () => {
+  const node = nodeWith(['a']);
+  node.put('key');
+  ask(node, 1);
+  const sync = only(node.syncs());
+  assert.deepEqual([contentOf(sync), node.comparisons()], [['@self', 'key'], []]);
+  sync.end(null);
+  ask(node, 1);
+  assert.deepEqual([only(node.comparisons()).hasEntries, node.syncs()], [true, []]);
+  node.remove('a');
+  node.state.replica.activate(node.record('a'));
+  ask(node, 1);
+  assert.deepEqual([node.syncs().length, node.count('comparisons.sent')], [1, 2]);
+});
+
+test('a member gets no further entries while others are on their way to it', () => {
+  const node = nodeWith(['a']);
+  node.put('key');
+  ask(node, 1);
+  ask(node, 2);
+  assert.deepEqual([node.syncs().length, only(node.comparisons()).hasEntries], [1, undefined]);
+});
+
+test('eight requests are compared at once, and none for a member that has failed meanwhile is answered', () => {
+  const node = nodeWith(names(9));
+  node.fill(130);
+  for (const peer of names(9)) ask(node, 1, whole(NOTHING), peer);
+  node.remove('m0');
+  assert.deepEqual(peersOf(node.syncs()).sort(), names(8).slice(1));
+  assert.equal(node.count('comparisons.refused'), 1);
+  assert.equal(node.comparison.server.lag.snapshot()['m0'], undefined);
+});
+
+test('a check is told that a network differs if this node is not on it, and a repair is told nothing', () => {
+  const node = nodeWith(['a']);
+  const spaces = whole(OTHER_SUM, spaceOf('elsewhere', 'owner'));
+  ask(node, 1, spaces);
+  node.receiveComparison('a', { number: 2, spaces });
+  const { number, spaces: differing } = only(node.comparisons());
+  assert.deepEqual([number, differing.length], [2, 1]);
+});
+
+test('a node that is leaving serves repairs, but confirms no check', () => {
+  const node = nodeWith(['a']);
+  node.state.life.beginLeave();
+  const spaces = [summarizeSpace(node.state.store, OWNED)];
+  ask(node, 1, spaces);
+  node.receiveComparison('a', { number: 2, spaces });
+  assert.equal(only(node.comparisons()).number, 1);
+});
+
+test('an answer marks equal ranges too, so that the range that differs has the right start', () => {
+  const node = nodeWith(['a']);
+  const equal = [1, 2].map((time) => rangeTo({ owner: 'a', time, hash: 0 }, 'same'));
+  ask(node, 1, [{ name: OWNED, ranges: [...equal, OTHER_SUM] }]);
+  const { ranges } = only(only(node.comparisons()).spaces);
+  assert.deepEqual([ranges.map(({ kind }) => kind), ranges[0]?.time], [['same', 'differs'], 2]);
+});
+
+test("a tombstone that has left a peer's sums leaves this node's too, and is not sent", () => {
+  const [node, peer] = [nodeWith(['a']), nodeWith([])];
+  node.put('key', { isDeleted: true });
+  const tombstone = peer.put('key', { isDeleted: true });
+  tombstone.group.entries.uncount(tombstone);
+  ask(node, 1, whole(listOf(peer.state.store, OWNED, WHOLE_SPACE)));
+  assert.deepEqual(
+    [node.state.store.sumOf(OWNED), node.syncs()],
+    [peer.state.store.sumOf(OWNED), []],
+  );
+});
+
+test('an expired entry leaves the sums once a member of 0.3, which keeps nothing of it, has been sent it', () => {
+  const space = spaceOf('prod', 'network', true);
+  for (const features of [LOCAL_FEATURES, LOCAL_FEATURES & ~FEATURE.touches]) {
+    const node = nodeWith(['a'], { features });
+    const value = withDeadline(new Uint8Array(1), node.state.expiry.now() - 1);
+    const [expired, deleted] = [
+      node.put('a', { space, value }),
+      node.put('b', { space, isDeleted: true }),
+    ];
+    ask(node, 1, whole(NOTHING, space));
+    assert.deepEqual([expired.isCounted, deleted.isCounted], [features === LOCAL_FEATURES, true]);
+  }
+});
+
+test('the memory of deletes is shared only for a lasting space of a joined network whose sum matches', () => {
+  const node = nodeWith(['a']);
+  const askFor = (spaces: ComparedSpace[]): unknown[] => {
+    node.receiveComparison('a', { number: 1, wantsMemory: true, spaces });
+    return node.comparisons().map(({ memories = [] }) => memories.map(({ space }) => space));
+  };
+  const spaces = [OWNED, LASTING, spaceOf('elsewhere', 'network')];
+  assert.deepEqual(askFor(spaces.map((it) => summarizeSpace(node.state.store, it))), [[LASTING]]);
+  assert.deepEqual(
+    [askFor(whole(OTHER_SUM, LASTING)), askFor([{ name: LASTING, ranges: [] }])],
+    [[], []],
+  );
+});
+
+test('a request that names a space twice, or a time that no entry can have, is malformed', () => {
+  const node = nodeWith(['a']);
+  for (const spaces of [
+    [...whole(NOTHING), ...whole(NOTHING)],
+    whole({ ...NOTHING, time: 2n ** 60n }),
+  ])
+    assert.throws(() => ask(node, 1, spaces), { code: 'ERR_CODEC_MALFORMED' });
+});
+
+test('lag comes only from a repair that was seen from its first request to its last', () => {
+  const node = nodeWith(['a']);
+  node.fill(2);
+  const fetch = (number: number): void => {
+    ask(node, number);
+    only(node.syncs()).end(null);
+  };
+  fetch(1);
+  node.receiveComparison('a', { number: 2, spaces: [summarizeSpace(node.state.store, OWNED)] });
+  assert.equal(missingAt(node), undefined);
+  ask(node, 3, whole(OTHER_SUM));
+  fetch(4);
+  assert.equal(missingAt(node), 2);
+  node.put('third');
+  fetch(5);
+  assert.equal(missingAt(node), 2);
+  ask(node, 6, whole(OTHER_SUM));
+  node.remove('a');
+  node.state.replica.activate(node.record('a'));
+  fetch(7);
+  assert.equal(missingAt(node), undefined);
+});
+
+test('a member with a matching sum has no lag, and one that shares no network any more is not listed', () => {
+  const node = nodeWith(['a']);
+  const seen = [true, false].map((isMember) => {
+    if (!isMember) node.state.replica.detach('a', 'prod', 2);
+    node.comparison.heardSum('a', node.comparison.sumFor('a'));
+    return missingAt(node);
+  });
+  assert.deepEqual(seen, [0, undefined]);
+});

@@ -1,0 +1,222 @@
+// Whom a joiner asks for what, in which order, and when its sync ends.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import type {
+  JoinKind,
+  JoinResult,
+} from '../../../../src/networkdb/replication/repair/join-sync.ts';
+import { StateError } from '../../../../src/runtime/index.ts';
+import type { ScriptedNode, SentSync } from './scripted-node.ts';
+import { names, nodeWith, OLD, only, OWNED, peersOf, UNREACHABLE } from './scripted-node.ts';
+
+const DIFFERENT = { spaces: [{ name: OWNED, ranges: [] }] };
+
+/** Starts the sync of a node that is not ready yet. */
+function join(node: ScriptedNode, kind: JoinKind = 'first') {
+  const [ends, results] = [[] as string[], [] as (JoinResult | null)[]];
+  const own = node.state.attachments.requireJoined('prod');
+  Object.assign(own, { readyAt: null, hasMetPeers: false, isSynced: false });
+  node.rounds.onSynced = (_, result) => void results.push(result);
+  node.rounds.joinSync('prod', (error) => ends.push(error?.message ?? 'ok'), kind);
+  return { ends, own, result: () => only(results) ?? assert.fail('no result') };
+}
+
+/** Adds members that are still joining themselves. */
+function addJoiners(node: ScriptedNode, joiners: readonly string[]): void {
+  for (const name of joiners) {
+    node.list(name);
+    node.state.replica.attach(name, 'prod', 1, { isJoining: true });
+  }
+}
+
+/** Lets a listed node announce that it is on the network. */
+function announce(node: ScriptedNode, name: string): void {
+  node.attach(name);
+  node.rounds.participantAdded('prod', name);
+}
+
+/** Answers the request for the full copy after 10 ms. @returns its sender */
+function sendCopy(node: ScriptedNode): string {
+  const copy = only(node.syncs(10));
+  assert.equal(scopeOf(copy), 'all');
+  node.answerSync(copy);
+  return copy.to;
+}
+
+const scopeOf = ({ ownOnly }: SentSync): string => (ownOnly === true ? 'own' : 'all');
+
+test('a ready member sends the copy, the others confirm it, and one that differs sends its own entries', () => {
+  const node = nodeWith(['ready']);
+  addJoiners(node, names(7));
+  const { ends, own, result } = join(node);
+  assert.deepEqual(node.comparisons(), []);
+  assert.equal(sendCopy(node), 'ready');
+  const [differing, ...matching] = node.comparisons();
+  assert.ok(differing);
+  for (const check of matching) node.answerComparison(check);
+  // The network may deliver a packet twice.
+  for (let copy = 0; copy < 2; copy += 1) node.answerComparison(differing, DIFFERENT);
+  const request = only(node.syncs());
+  assert.deepEqual([request.to, scopeOf(request), ends], [differing.to, 'own', []]);
+  node.answerSync(request);
+  assert.deepEqual([ends, own.hasMetPeers, node.clock.pendingCount], [['ok'], true, 0]);
+  assert.deepEqual([...result().asked].sort(), [...names(7), 'ready']);
+  assert.deepEqual([result().readySources, node.rounds.isSyncing('prod')], [['ready'], false]);
+});
+
+test('once a confirmation has timed out, the remaining members are asked by stream at once', () => {
+  const node = nodeWith(names(10));
+  join(node);
+  sendCopy(node);
+  const checked = peersOf(node.comparisons());
+  const requests = node.syncs(20);
+  assert.deepEqual([checked.length, peersOf(requests)], [8, checked]);
+  node.answerSync(requests[0]!);
+  assert.deepEqual([node.syncs().length, node.comparisons()], [1, []]);
+});
+
+test('a member that was away asks for no copy, only for confirmations', () => {
+  const node = nodeWith(['a', 'b']);
+  const { ends, own } = join(node, 'return');
+  own.readyAt = 0;
+  for (const check of node.comparisons()) node.answerComparison(check);
+  assert.deepEqual([ends, node.syncs()], [['ok'], []]);
+});
+
+test('the other members are not asked while the copy makes progress, but a second after it stalls', () => {
+  const node = nodeWith(['a', 'b']);
+  join(node);
+  const copy = only(node.syncs(500));
+  for (let chunk = 0; chunk < 3; chunk += 1) {
+    node.receiveSync(copy.to, { time: 0 });
+    assert.deepEqual(node.syncs(1_000), []);
+  }
+  assert.equal(scopeOf(only(node.syncs(500))), 'own');
+});
+
+test('if the copy fails, a member that has sent only its own entries is asked for it', () => {
+  const node = nodeWith(['a', 'b'], OLD);
+  const { ends, result } = join(node);
+  const [copy, other] = node.syncs();
+  assert.ok(copy && other);
+  node.answerSync(other);
+  copy.end(UNREACHABLE);
+  assert.equal(sendCopy(node), other.to);
+  const { silent, missed, ended } = result();
+  assert.deepEqual([ends, silent, missed, ended, node.warnings], [['ok'], [copy.to], [], [], []]);
+});
+
+test('a join that no member answers warns, names those whose port is closed, and is repeated after 5 s', () => {
+  const node = nodeWith(['dead', 'far'], OLD);
+  const { ends, result } = join(node);
+  const refused = new StateError('ERR_DIAL_FAILED', 'refused', { reason: 'refused' });
+  for (const { to, end } of node.syncs()) end(to === 'dead' ? refused : UNREACHABLE);
+  assert.deepEqual([ends, node.warnings], [['ok'], ['WARN_SYNC_INCOMPLETE']]);
+  assert.deepEqual([result().missed, result().ended], [['dead', 'far'], ['dead']]);
+  assert.deepEqual([node.syncs(4_999).length, node.syncs(1).length], [0, 2]);
+});
+
+test('nodes that may not be members are asked too, and awaited for under 2 s', () => {
+  for (const isAnswered of [true, false]) {
+    const node = nodeWith([]);
+    node.list('other');
+    const { ends } = join(node);
+    const request = only(node.syncs());
+    if (isAnswered) node.answerSync(request);
+    assert.deepEqual([ends.length, node.clock.pendingCount], isAnswered ? [1, 0] : [0, 1]);
+    node.run(1_900);
+    assert.deepEqual(ends, ['ok']);
+  }
+});
+
+test('a node that could not be reached is asked again when it announces that it is a member', () => {
+  const node = nodeWith([]);
+  for (const name of ['a', 'slow']) node.list(name);
+  join(node);
+  only(node.syncs().filter(({ to }) => to === 'a')).end(UNREACHABLE);
+  announce(node, 'a');
+  assert.deepEqual(peersOf(node.syncs()), ['a']);
+});
+
+test('in a large cluster, a joiner waits 300 ms for announcements instead of asking every node', () => {
+  const node = nodeWith([]);
+  for (const name of names(33)) node.list(name);
+  const { ends } = join(node);
+  assert.deepEqual(node.syncs(100), []);
+  announce(node, 'm7');
+  assert.equal(sendCopy(node), 'm7');
+  assert.deepEqual([node.syncs(189), ends], [[], []]);
+  assert.deepEqual([node.syncs(1), ends], [[], ['ok']]);
+});
+
+test('a join takes in 32 members that come later, so that a stream of newcomers cannot keep it from ending', () => {
+  const node = nodeWith(['first'], OLD);
+  const { ends } = join(node);
+  const asked: string[] = [];
+  for (const name of names(40)) {
+    node.list(name, OLD);
+    announce(node, 'first');
+    announce(node, name);
+  }
+  for (let sent = node.syncs(); sent.length > 0; sent = node.syncs()) {
+    asked.push(...peersOf(sent));
+    for (const request of sent) node.answerSync(request);
+  }
+  assert.deepEqual([asked, ends], [['first', ...names(32)], ['ok']]);
+});
+
+test('a member that waits for its turn is asked once, and not at all if it leaves the network meanwhile', () => {
+  const node = nodeWith(names(3));
+  join(node);
+  const copy = only(node.syncs(10));
+  const [leaver = '', stayer = ''] = names(3).filter((name) => name !== copy.to);
+  node.state.replica.detach(leaver, 'prod', 2);
+  announce(node, stayer);
+  node.answerSync(copy);
+  assert.deepEqual([peersOf(node.comparisons()), node.syncs()], [[stayer], []]);
+});
+
+for (const outcome of ['answers', 'fails', 'is not needed'] as const) {
+  test(`after a copy from a joiner, one member that has become ready is asked for another: it ${outcome}`, () => {
+    const node = nodeWith([]);
+    addJoiners(node, names(3));
+    const { ends, own, result } = join(node);
+    sendCopy(node);
+    for (const name of names(3)) node.state.replica.attach(name, 'prod', 2);
+    if (outcome === 'is not needed') own.readyAt = 0;
+    for (const check of node.comparisons()) node.answerComparison(check);
+    if (outcome === 'fails') only(node.syncs()).end(UNREACHABLE);
+    const sources = outcome === 'answers' ? [sendCopy(node)] : [];
+    assert.deepEqual([ends, result().readySources, node.syncs()], [['ok'], sources, []]);
+  });
+}
+
+test('closing a node ends its join once, and nobody else is asked', () => {
+  const node = nodeWith(names(12), OLD);
+  const { ends } = join(node);
+  assert.equal(node.syncs().length, 8);
+  node.close();
+  assert.deepEqual([ends, node.syncs()], [['the node was closed during the join'], []]);
+});
+
+test('a join that is closed before it has begun asks nobody', () => {
+  const node = nodeWith(['a']);
+  const starts: (() => void)[] = [];
+  node.rounds.beforeJoinSync = (start) => void starts.push(start);
+  join(node);
+  node.close();
+  only(starts)();
+  assert.deepEqual(node.syncs(), []);
+});
+
+test('a join does not wait for the copy of a member that has left the network, and leaves no timer', () => {
+  const node = nodeWith(['a', 'b'], OLD);
+  const { ends, own } = join(node);
+  own.readyAt = 0;
+  const [copy, other] = node.syncs();
+  assert.ok(copy && other);
+  node.state.replica.detach(copy.to, 'prod', 2);
+  node.answerSync(other);
+  assert.deepEqual([ends, node.clock.pendingCount], [['ok'], 0]);
+});
