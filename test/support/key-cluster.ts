@@ -68,7 +68,7 @@ export class KeyCluster extends MemberCluster {
     };
     const delegates = { user: { followsKeyRotation: () => this.canRotate }, ...options.delegates };
     const node = await this.spawn(
-      { encryption, logger: { ...silentLogger, info: log, warn: log } },
+      { encryption, logger: { ...silentLogger, info: log, warn: log, error: log } },
       { delegates, ...(files && { files }) },
     );
     node.member.on('warning', ({ code, message }) => warnings.push(`${code} ${message}`));

@@ -60,3 +60,13 @@ test('a member keeps the key of its file if a restart leaves only a revoked key 
   const keys = start([NEW], saved(after(start([OLD, NEW]), { type: 'remove', key: NEW })));
   assert.deepEqual([keys.ring, operatorKeys(keys)], [[OLD], [OLD]]);
 });
+
+test('a member that starts with new,old begins step 2 on the news of step 1 only if that list is in its key file', () => {
+  const news = {
+    kind: 'tell',
+    from: after(start([OLD]), { type: 'add', key: NEW }),
+    seal: OLD,
+  } as const;
+  assert.equal(hear(start([], handWritten(NEW, OLD)), news).keys.state.newKey, NEW.fingerprint);
+  assert.equal(hear(start([NEW, OLD]), news).keys.state.rotation, 0);
+});

@@ -220,3 +220,25 @@ slow(
     await assert.rejects(new KeyCluster().start([], { files }), /line 1027 has one key too many/);
   },
 );
+
+test('a member that closes does not bring back a key file that was just deleted', async (t) => {
+  const cluster = new KeyCluster();
+  const files = new Disk(listOf(OLD));
+  await cluster.start([], { files });
+  const { mock } = t.mock.method(files, 'get', () => null);
+  await cluster.close();
+  mock.restore();
+  assert.equal(files.text, listOf(OLD));
+});
+
+test('a member that cannot start creates no key file', async () => {
+  const cluster = new KeyCluster();
+  const { host } = await cluster.start([OLD]);
+  const files = new Disk();
+  await assert.rejects(
+    cluster.spawn({ encryption: { keys: [OLD.bytes], keyFile: KEY_FILE } }, { files, host }),
+  );
+  cluster.runFor(100);
+  assert.equal(files.text, '');
+  await cluster.close();
+});

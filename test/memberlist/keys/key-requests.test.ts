@@ -1,9 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { KEY_MESSAGE_BYTES, KeyMessageCodec, NO_BYTES } from '../../../src/codec/index.ts';
+import { FIRST_REQUEST_TOKEN, NO_ROTATION } from '../../../src/memberlist/key-state/key-state.ts';
 import { keyDatagramReader } from '../../../src/memberlist/keys/key-stream.ts';
-import { KEY_MESSAGE_BYTES } from '../../../src/codec/index.ts';
-import { countOf, KeyCluster, ringOf } from '../../support/key-cluster.ts';
+import { encodeKeys } from '../../../src/memberlist/older/key-body-1.ts';
+import { MemoryFiles } from '../../../src/simulator/index.ts';
+import { countOf, KEY_FILE, KeyCluster, listOf, ringOf } from '../../support/key-cluster.ts';
 import { NEW, OLD } from '../../support/key-events.ts';
 import { slow } from '../../support/slow.ts';
 
@@ -122,3 +125,39 @@ slow(
     await cluster.close();
   },
 );
+
+test('a join tries the configured key beside the key file, although a request without it is open', async () => {
+  const cluster = new KeyCluster();
+  const files = new MemoryFiles();
+  files.set(KEY_FILE, listOf(NEW));
+  const { member } = await cluster.start([OLD], { files, seed: await cluster.start([NEW]) });
+  const seed = await cluster.start([OLD]);
+  const sent = Promise.allSettled([member.sendReliable(seed.member.localMember, Uint8Array.of(1))]);
+  cluster.runFor(100);
+  await cluster.settle(member.join([seed.host]));
+  await cluster.close();
+  await sent;
+});
+
+test('a request of 0.2 gets no answer, and raises no error, if the answer would need a secret key', async () => {
+  const cluster = new KeyCluster();
+  const node = await cluster.start([OLD, NEW]);
+  const { runtime } = await cluster.spawn();
+  const codec = new KeyMessageCodec({ label: NO_BYTES, entropy: runtime.entropy });
+  const request = encodeKeys({
+    state: NO_ROTATION,
+    ring: [null],
+    admitting: [],
+    ageMs: 0,
+    token: FIRST_REQUEST_TOKEN,
+    wantsAnswer: true,
+  });
+  const logged = [...node.logged];
+  const answers = [NEW, OLD].map((seal) => {
+    runtime.transport.sendPacket(node.member.localMember, codec.seal(request, seal));
+    cluster.runFor(100);
+    return cluster.sent({ from: node.host }).length;
+  });
+  assert.deepEqual([answers, node.logged], [[0, 1], logged]);
+  await cluster.close();
+});
