@@ -59,8 +59,8 @@ test('after a false alarm one check shows the entries, and leaves no timer or re
 test('sums that differ lead to one sync, and then to a repair with repeated checks', () => {
   const { node, steps, checks, syncs, answer, isShown } = afterReturn();
   answer(false);
-  node.run(300);
   assert.deepEqual([steps.splice(0), checks.size], [['check', 'sync'], 0]);
+  node.run(300);
   syncs[0]?.();
   answer(false);
   node.run(100);

@@ -12,6 +12,7 @@ import {
   WITHOUT_FORWARDING,
   WITHOUT_LINKS,
 } from './bare-router.ts';
+import { isDirect } from './gossip/bare-road.ts';
 
 const ON_LINKS = { route: 'links' } as const;
 
@@ -69,6 +70,15 @@ test('a node that is alone queues no write, and keeps none for a flush', () => {
   const node = new BareRouter();
   node.set('k');
   assert.deepEqual([node.router.gossip.size.own, node.router.beforeFlush('prod', [])], [0, []]);
+});
+
+test('for 2 s after a member has arrived, writes go along the circle, which also reaches unknown members', () => {
+  const node = new BareRouter({}, ['a']);
+  node.set('early');
+  assert.deepEqual(node.run(1).map(isDirect), [false]);
+  node.run(2_000);
+  node.set('later');
+  assert.deepEqual(node.run(1).map(isDirect), [true]);
 });
 
 test('a write that takes links ends the gossip of an older write to its key', () => {
@@ -270,6 +280,8 @@ test('if streams fail too, a small write is gossiped and a large one is counted 
   node.refusing.add('a');
   node.set('small');
   node.set('large', LARGE);
+  node.run(1);
+  node.links.hear('a');
   node.links.unreachable.add('a');
   node.router.outboxes.dialFailed('a', 'prod');
   assert.deepEqual(
@@ -283,6 +295,14 @@ test('a write that no member can be asked to relay is gossiped', () => {
   for (const name of ['a', 'b']) node.links.mute.add(name);
   node.router.relay(node.received('k'), 'relay-link');
   assert.ok(node.waysOf('k', 3_000).includes('packets'));
+});
+
+test('a write is gossiped if the streams to all members that could relay it fail', () => {
+  const node = new BareRouter();
+  node.add(['a'], WITHOUT_LINKS);
+  node.refusing.add('a');
+  node.router.relay(node.received('k'), 'relay-link');
+  assert.deepEqual(node.waysOf('k', 1_000), ['packets', 'stream a']);
 });
 
 test('a member whose stream fails is passed over in the chain of relays', () => {

@@ -50,6 +50,21 @@ test('an audit sends only the entries that the member lacks, and counts them', (
   assert.deepEqual([verdicts, itemsOf(node, WRITES_KIND.direct)], [['holds'], [['y@1']]]);
   for (const name of ['tables.sent.overLinks', 'tables.sent.events'])
     assert.equal(node.state.counters.get(name), 1);
+  assert.equal(
+    node.state.counters.get('tables.sent.bytes'),
+    node.links.carried.at(-1)?.body.length,
+  );
+});
+
+test('a member with the same sum is offered nothing', () => {
+  const node = new BareOutboxes();
+  store(node, 'k');
+  const verdicts = audit(node);
+  node.run(100);
+  assert.deepEqual(
+    [verdicts, node.links.carried.length, node.state.counters.get('tables.audits')],
+    [['holds'], 1, 1],
+  );
 });
 
 test('a member that lacks none of the offered entries is sent nothing', () => {

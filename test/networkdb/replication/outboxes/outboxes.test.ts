@@ -19,6 +19,29 @@ test('a steady flow of writes leaves every 15 ms, and the first one at once', ()
   assert.deepEqual(departures(node), [0, 15, 30, 45]);
 });
 
+test('a write that is queued for its next recipient a moment later leaves at once too', () => {
+  const node = new BareOutboxes();
+  node.send('k');
+  node.run(0.125);
+  node.send('k', { to: 'b' });
+  node.run(100);
+  assert.deepEqual(departures(node), [0, 0.125]);
+});
+
+test('sending a batch wakes only the lanes that got writes since the last one', (t) => {
+  const node = new BareOutboxes({ batchMs: 10 });
+  const wake = t.mock.method(node.links, 'wake');
+  node.links.clogged.add('a');
+  for (const to of ['a', 'b', 'b']) {
+    node.send('k', { to });
+    node.run(20);
+  }
+  assert.deepEqual(
+    wake.mock.calls.map((call) => call.arguments[0]),
+    ['a', 'b', 'b'],
+  );
+});
+
 test('a lane that has filled up leaves at once, unless batchMs is set', () => {
   for (const [batchMs, expected] of [
     [null, [0, 1]],

@@ -18,7 +18,7 @@ import {
 import type { TablesOptions } from '../../../../src/networkdb/index.ts';
 import { DEFAULT_TABLES_OPTIONS } from '../../../../src/networkdb/index.ts';
 import { messageOf } from '../../../../src/networkdb/replica/write.ts';
-import { digestOf } from '../../../../src/networkdb/replication/outboxes/audit.ts';
+import { digestOf, sumFor } from '../../../../src/networkdb/replication/outboxes/audit.ts';
 import { WriteReceiver } from '../../../../src/networkdb/replication/outboxes/receiver.ts';
 import { withDeadline } from '../../../../src/networkdb/store/deadlines.ts';
 import type { StoredEntry } from '../../../../src/networkdb/store/entry.ts';
@@ -165,6 +165,20 @@ test('an offer is judged by its digest, and is never applied', () => {
   ];
   assert.deepEqual(node.lacking({ kind: WRITES_KIND.offer, body: bodyOf(...offers) }), [1, 2, 3]);
   assert.deepEqual(node.applied, []);
+});
+
+test('a sum is confirmed only while the entries that it covers are the same', () => {
+  const node = new Receiving();
+  const sums = [WRITES_KIND.sumOfAll, WRITES_KIND.sumOfLasting].map((kind) => ({
+    kind,
+    body: sumFor(node.state, 'prod', kind),
+  }));
+  const lacking = () => sums.map((sum) => node.lacking(sum));
+  assert.deepEqual(lacking(), [[], []]);
+  node.store({});
+  assert.deepEqual(lacking(), [[0], []]);
+  node.store(LASTING);
+  assert.deepEqual(lacking(), [[0], [0]]);
 });
 
 test('only the stored version of a write is forwarded, and a refused one is reported', () => {

@@ -23,7 +23,7 @@ export interface Carried extends WritesItem {
 }
 
 /**
- * Links without connections. A member takes every item at once, is heard 1 ms later, and holds all writes, unless a
+ * Links without connections. A member takes every item at once, is heard `answerMs` later, and holds all writes, unless a
  * test names it in one of the sets.
  */
 export class ScriptedLinks {
@@ -40,6 +40,7 @@ export class ScriptedLinks {
   readonly receipts: Receipt[] = [];
   /** The number of lanes that this node has paused. */
   heldCount = 0;
+  answerMs = 1;
   /** Returns how a member's receipt for an item differs from the usual one, or null if it sends none. */
   receiptFor: (item: Carried) => Partial<Receipt> | null = () => ({});
   readonly #state: TableContext;
@@ -82,6 +83,11 @@ export class ScriptedLinks {
     this.#heardAt.set(member, this.#state.clock.now());
   }
 
+  /** Ends a member's link, which also forgets when the member was heard. */
+  end(member: string): void {
+    this.#heardAt.delete(member);
+  }
+
   hold(): () => void {
     this.heldCount += 1;
     return () => void (this.heldCount -= 1);
@@ -104,7 +110,7 @@ export class ScriptedLinks {
     const writes = isSum || item.body.length === 0 ? [] : writesIn({ message: item.body });
     const carried = { ...item, to, at: clock.now(), lane, writes };
     this.carried.push(carried);
-    clock.schedule(1, () => {
+    clock.schedule(this.answerMs, () => {
       if (this.mute.has(to)) return;
       this.hear(to);
       const receipt = item.number === 0 ? null : this.receiptFor(carried);

@@ -34,16 +34,22 @@ test('a flush behind a backlog does not shorten the time that a member has to an
 });
 
 test('further writes do not put off the time at which a member counts as silent', () => {
-  const node = withMuteMember();
+  const node = new BareOutboxes();
+  node.send('answered');
+  node.run(2_000);
+  node.links.mute.add('a');
   node.send('first');
   node.run(1_000);
   node.send('second');
   assert.deepEqual([msUntilSilent(node), node.silent], [250, ['first', 'second']]);
 });
 
-test('an answer to an earlier write does not excuse a member from answering a later one', () => {
+test('writes that were answered before a pause are not handed back with a later one', () => {
   const node = new BareOutboxes();
+  node.links.answerMs = 100;
   node.send('answered');
+  node.run(1_200);
+  node.send('answered after the first check');
   node.run(2_000);
   node.links.mute.add('a');
   node.send('lost');
@@ -52,6 +58,7 @@ test('an answer to an earlier write does not excuse a member from answering a la
 
 test('when a steady flow of writes goes unanswered, all recent ones are handed back, and no old ones', () => {
   const node = new BareOutboxes();
+  node.links.answerMs = 70;
   let count = 0;
   for (; node.silent.length === 0 && count < 100; count += 1) {
     if (count === 50) node.links.mute.add('a');
@@ -96,6 +103,8 @@ test('a silent member is pinged once, and its writes are handed back once, until
   node.run(1_000);
   node.links.hear('a');
   assert.ok(!node.outboxes.isSilent('prod', 'a'));
+  node.links.end('a');
+  assert.ok(!node.outboxes.isSilent('prod', 'a'), 'an idle link may end');
   node.run(1);
   node.send('after');
   assert.deepEqual(node.silent.splice(0), ['before']);
