@@ -4,6 +4,9 @@ import { test } from 'node:test';
 
 import { FEATURE } from '../../../src/networkdb/older/capabilities.ts';
 import { Reaper } from '../../../src/networkdb/replication/reaper.ts';
+import { withDeadline } from '../../../src/networkdb/store/deadlines.ts';
+import type { LapsedEntry } from '../../../src/networkdb/store/entry.ts';
+import { spaceOf } from '../../../src/networkdb/store/spaces.ts';
 import { BareRouter, placeOf } from './bare-router.ts';
 
 const PERIOD_MS = 2_000;
@@ -118,4 +121,22 @@ test('tombstones are evicted without regard to their tables while a member of an
   state.replica.fail(node.record('older'));
   tick();
   assert.ok(!state.store.tombstones.ignoresTables);
+});
+
+test('after a date that ran ahead is set back, what it ended is fetched again and does not pass for deleted', () => {
+  const { node, state, tick } = withEntries(0);
+  const place = { ...placeOf('k'), space: spaceOf('prod', 'network', true) };
+  const value = withDeadline(new Uint8Array(1), 3_600_000);
+  const version = { time: 1, owner: 'a', isDeleted: false, value, serial: 5 };
+  const held = () => state.store.get(place.space, place.table, place.key);
+  let date = 3_601_000;
+  Object.assign(node.clock, { wallTime: () => date });
+  state.replica.write(place, version, 0, 'remote');
+  tick();
+  const wasEarly = (held() as LapsedEntry).isEarly;
+  date = 1_000;
+  tick();
+  assert.deepEqual([wasEarly, (held() as LapsedEntry).isEarly], [false, true]);
+  state.forgotten.adopt([{ space: place.space, table: 't', cutoff: 1, seen: [[5, 5]], date: 0 }]);
+  assert.equal(state.forgotten.judge(place, version), 'doubtful');
 });

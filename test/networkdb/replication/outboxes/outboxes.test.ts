@@ -1,8 +1,10 @@
 // When queued writes leave, what happens to them and to a flush when a link fails, and what is freed.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { queryObjects } from 'node:v8';
 
 import { DEFAULT_TABLES_OPTIONS } from '../../../../src/networkdb/index.ts';
+import { slow } from '../../../support/slow.ts';
 import { BareOutboxes } from './bare-outboxes.ts';
 
 /** The times at which items with writes have left. */
@@ -257,4 +259,15 @@ test('failed dials are reported after 15 s, counted from when the member was las
     if (what !== 'none') assert.deepEqual(warningsAfter(1_000), [], what);
     assert.deepEqual(warningsAfter(15_000), ['WARN_NO_LINK'], what);
   }
+});
+
+slow('nothing is kept for a network that the node has left', () => {
+  const { outboxes } = new BareOutboxes();
+  const before = queryObjects(Map, { format: 'count' });
+  for (let at = 0; at < 1_000; at += 1) {
+    outboxes.of(`network-${at}`, 'a');
+    outboxes.closeNetwork(`network-${at}`);
+  }
+  assert.ok(queryObjects(Map, { format: 'count' }) - before < 100);
+  assert.equal(outboxes.find('network-0', 'a'), undefined);
 });

@@ -97,7 +97,9 @@ test('the other members are not asked while the copy makes progress, but a secon
 
 test('if the copy fails, a member that has sent only its own entries is asked for it', () => {
   const node = nodeWith(['a', 'b'], OLD);
-  const { ends, result } = join(node);
+  const { ends, own, result } = join(node);
+  // A node that is not ready would ask a ready member once more in any case.
+  own.readyAt = 0;
   const [copy, other] = node.syncs();
   assert.ok(copy && other);
   node.answerSync(other);
@@ -219,4 +221,21 @@ test('a join does not wait for the copy of a member that has left the network, a
   node.state.replica.detach(copy.to, 'prod', 2);
   node.answerSync(other);
   assert.deepEqual([ends, node.clock.pendingCount], [['ok'], 0]);
+});
+
+test('a join ends once if the node is closed just as its sync is reported', () => {
+  const node = nodeWith(['a']);
+  const { ends } = join(node);
+  node.rounds.onSynced = () => node.close();
+  sendCopy(node);
+  assert.deepEqual(ends, ['the node was closed during the join']);
+});
+
+test('a copy is not taken for stalled while a chunk of it is being applied, but it is afterwards', () => {
+  const node = nodeWith(['a', 'b']);
+  join(node);
+  const endChunk = node.bulkSync.incoming.begin(only(node.syncs()).to);
+  assert.deepEqual(node.syncs(3_500), []);
+  endChunk(() => undefined);
+  assert.equal(scopeOf(only(node.syncs(1_000))), 'own');
 });

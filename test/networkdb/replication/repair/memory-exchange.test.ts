@@ -1,10 +1,12 @@
 // When a node adopts a peer's memory of deletes, and how often it asks for one.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { queryObjects } from 'node:v8';
 
 import type { Space, SpaceMemory } from '../../../../src/codec/index.ts';
 import { MemoryExchange } from '../../../../src/networkdb/replication/repair/memory-exchange.ts';
 import { spaceOf } from '../../../../src/networkdb/store/spaces.ts';
+import { slow } from '../../../support/slow.ts';
 import type { SentComparison } from './scripted-node.ts';
 import { LASTING, names, nodeWith, only } from './scripted-node.ts';
 
@@ -117,4 +119,13 @@ test("an adopted memory is dated, so that this node's wrong date cannot pass for
   node.run(1_000);
   exchange.synced('a', { counts: new Map(), memories: [memoryOf(10, 0, space)] }, true);
   assert.equal(only(node.state.forgotten.list(space)).date, node.state.expiry.now());
+});
+
+slow('questions that are never answered do not pile up', () => {
+  const { exchange, tick } = scene();
+  exchange.want(LASTING);
+  const before = queryObjects(Function, { format: 'count' });
+  for (let at = 0; at < 1_000; at += 1) only(tick());
+  assert.ok(queryObjects(Function, { format: 'count' }) - before < 500);
+  only(tick());
 });

@@ -1,11 +1,13 @@
 // How a node's bulk sync requests end, and what operators learn of that.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { queryObjects } from 'node:v8';
 
 import {
   MAX_PEER_SYNCS,
   PeerSyncs,
 } from '../../../../src/networkdb/replication/repair/sync-stats.ts';
+import { slow } from '../../../support/slow.ts';
 import type { ScriptedNode } from './scripted-node.ts';
 import { names, nodeWith, OLD, only, UNREACHABLE } from './scripted-node.ts';
 
@@ -149,4 +151,15 @@ test('the statistics keep the peers that have synced last', () => {
   for (const peer of [...names(MAX_PEER_SYNCS), 'm0', 'new']) syncs.note(peer, 'ok', 1);
   const kept = syncs.snapshot();
   assert.deepEqual([Object.keys(kept).length, kept['m0']?.ok, kept['m1']], [1_024, 2, undefined]);
+});
+
+slow('a node keeps nothing for the peers whose requests have ended', () => {
+  const node = nodeWith(names(200));
+  const before = queryObjects(Set, { format: 'count' });
+  for (const peer of names(200)) {
+    request(node, peer);
+    node.answerSync(only(node.syncs()));
+  }
+  assert.ok(queryObjects(Set, { format: 'count' }) - before < 50);
+  assert.deepEqual(node.syncs(), []);
 });

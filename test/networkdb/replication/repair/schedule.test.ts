@@ -2,8 +2,18 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { slow } from '../../../support/slow.ts';
 import type { ScriptedNode, SentSync } from './scripted-node.ts';
-import { contentOf, GO, nodeWith, OLD, only, peersOf, UNREACHABLE } from './scripted-node.ts';
+import {
+  contentOf,
+  GO,
+  names,
+  nodeWith,
+  OLD,
+  only,
+  peersOf,
+  UNREACHABLE,
+} from './scripted-node.ts';
 
 const EVERY_SECOND = { bulkSyncIntervalMs: 1_000 };
 
@@ -141,4 +151,13 @@ test('each round also visits a Go node, even if chance has picked another member
     }
     assert.equal(synced.filter((name) => name === 'go').length, 1);
   }
+});
+
+slow('a round gets through thousands of networks on which the node is alone', () => {
+  const node = nodeWith([], {}, EVERY_SECOND);
+  for (const network of [...names(10_000), 'shared']) node.join(network);
+  node.list('a', OLD);
+  node.attach('a', 'shared');
+  node.rounds.start();
+  assert.deepEqual(only(nextSyncs(node)).networks, ['shared']);
 });

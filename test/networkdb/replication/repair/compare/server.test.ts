@@ -89,14 +89,13 @@ test('an answer marks equal ranges too, so that the range that differs has the r
 
 test("a tombstone that has left a peer's sums leaves this node's too, and is not sent", () => {
   const [node, peer] = [nodeWith(['a']), nodeWith([])];
-  node.put('key', { isDeleted: true });
-  const tombstone = peer.put('key', { isDeleted: true });
+  const sumAt = ({ state }: ScriptedNode) => state.store.sumOf(LASTING);
+  node.put('key', { space: LASTING, isDeleted: true });
+  const tombstone = peer.put('key', { space: LASTING, isDeleted: true });
   tombstone.group.entries.uncount(tombstone);
-  ask(node, 1, whole(listOf(peer.state.store, OWNED, WHOLE_SPACE)));
-  assert.deepEqual(
-    [node.state.store.sumOf(OWNED), node.syncs()],
-    [peer.state.store.sumOf(OWNED), []],
-  );
+  assert.notDeepEqual(sumAt(node), sumAt(peer));
+  ask(node, 1, whole(listOf(peer.state.store, LASTING, WHOLE_SPACE), LASTING));
+  assert.deepEqual([sumAt(node), node.syncs()], [sumAt(peer), []]);
 });
 
 test('an expired entry leaves the sums once a member of 0.3, which keeps nothing of it, has been sent it', () => {
@@ -167,4 +166,15 @@ test('a member with a matching sum has no lag, and one that shares no network an
     return missingAt(node);
   });
   assert.deepEqual(seen, [0, undefined]);
+});
+
+test('the bytes of an answer are counted', () => {
+  const node = nodeWith(['a']);
+  const sizes: number[] = [];
+  node.state.membership.sender = {
+    ...node.state.membership.sender,
+    sendToMembers: (_members, message) => void sizes.push(message.length),
+  };
+  ask(node, 1, whole(OTHER_SUM));
+  assert.equal(node.count('comparisons.bytes'), only(sizes));
 });

@@ -236,3 +236,14 @@ test('refused entries count once per repair, and are warned of again only after 
   });
   assert.deepEqual(seen, ['1,1', '2,1', '3,2']);
 });
+
+test('one mismatch is put down to a write in flight, but a second starts a repair although the writes go on', () => {
+  const node = nodeWith(['a', 'b']);
+  const repairs = ['first', 'second'].map((key) => {
+    agree(node, 'b');
+    node.comparison.heardSum('a', OTHER_SUM);
+    node.put(key);
+    return peersOf(node.comparisons(500));
+  });
+  assert.deepEqual(repairs, [[], ['a']]);
+});
