@@ -9,7 +9,8 @@ slow('a process out of file descriptors warns and blames no other member', NEEDS
   const script = fileURLToPath(
     new URL('../support/programs/without-descriptors.js', import.meta.url),
   );
-  const command = 'ulimit -n 128; exec "$0" "$1"';
+  // Node opens the imported files side by side, so the limit must be above their number.
+  const command = 'ulimit -n 1024; exec "$0" "$1"';
   const options = { timeout: 20_000 };
   const run = promisify(execFile)('sh', ['-c', command, process.execPath, script], options);
   const { told, why } = JSON.parse((await run).stdout) as { told: string[]; why: string };
