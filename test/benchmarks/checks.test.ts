@@ -44,7 +44,7 @@ slow('every single-process benchmark reports figures for all its rows', async ()
   }
 });
 
-test('a benchmark fails if its function returns a wrong result', async () => {
+slow('a benchmark fails if its function returns a wrong result', async () => {
   let damages = 0;
   for (const bench of [...CODEC_BENCHES, ...TABLE_BENCHES]) {
     for (const [name, run] of Object.entries(bench.subject)) {

@@ -29,7 +29,7 @@ const flag = (key: string, value: unknown): object => ({
   value,
 });
 
-test('set and delete print the old and new value, and end when all members hold it', async () => {
+slow('set and delete print the old and new value, and end when all members hold it', async () => {
   const shop = await Shop.of(3);
   shop.flags(2).set('checkout', false);
   await shop.sleep(1_000);
@@ -82,7 +82,7 @@ test('a change that would do harm is refused with its cause', async () => {
   await shop.close();
 });
 
-test('an empty table keeps the kind with which any member has opened it', async () => {
+slow('an empty table keeps the kind with which any member has opened it', async () => {
   const shop = await Shop.of(2);
   for (const at of [1, 2]) {
     const network = shop.node(at).db.network('shop')!;
@@ -176,30 +176,33 @@ test('without a key, nobody on another machine can change anything', async () =>
   await cluster.close();
 });
 
-test('the sample of format 1 is restored with its bytes and expiry, and exported again unchanged', async () => {
-  const shop = await Shop.of(2);
-  const network = shop.node(2).db.network('shop')!;
-  network.table('services', json()).set('owned', 1);
-  const dry = await shop.run(['import', 'backup', '--dry-run'], { input: SAMPLE });
-  assert.equal(
-    dry.output,
-    'shop: 4 created, 0 updated, 0 deleted, 0 unchanged\ndry run: nothing was changed\n',
-  );
-  assert.equal(shop.flags(1).size, 0);
-  const real = await shop.run(['import', 'backup'], { input: SAMPLE });
-  assert.equal(
-    real.output,
-    'shop: 4 created, 0 updated, 0 deleted, 0 unchanged; 2 of 2 members hold them\n',
-  );
-  assert.equal(shop.flags(2).get('grüße'), '👋');
-  assert.deepEqual([...network.table('raw', bytes, lasting).get('a')!], [0xff, 0]);
-  const ban = network
-    .table('bans', json(), { ...lasting, ttlMs: 1_000 })
-    .get('ada', { detail: true });
-  assert.equal(ban?.expiresAt, 99_999_999_999_999);
-  assert.equal((await shop.run(['export'])).output, SAMPLE);
-  await shop.close();
-});
+slow(
+  'the sample of format 1 is restored with its bytes and expiry, and exported again unchanged',
+  async () => {
+    const shop = await Shop.of(2);
+    const network = shop.node(2).db.network('shop')!;
+    network.table('services', json()).set('owned', 1);
+    const dry = await shop.run(['import', 'backup', '--dry-run'], { input: SAMPLE });
+    assert.equal(
+      dry.output,
+      'shop: 4 created, 0 updated, 0 deleted, 0 unchanged\ndry run: nothing was changed\n',
+    );
+    assert.equal(shop.flags(1).size, 0);
+    const real = await shop.run(['import', 'backup'], { input: SAMPLE });
+    assert.equal(
+      real.output,
+      'shop: 4 created, 0 updated, 0 deleted, 0 unchanged; 2 of 2 members hold them\n',
+    );
+    assert.equal(shop.flags(2).get('grüße'), '👋');
+    assert.deepEqual([...network.table('raw', bytes, lasting).get('a')!], [0xff, 0]);
+    const ban = network
+      .table('bans', json(), { ...lasting, ttlMs: 1_000 })
+      .get('ada', { detail: true });
+    assert.equal(ban?.expiresAt, 99_999_999_999_999);
+    assert.equal((await shop.run(['export'])).output, SAMPLE);
+    await shop.close();
+  },
+);
 
 test('prune deletes only in the tables of the file, and expired entries stay out', async () => {
   const shop = await Shop.of(1);

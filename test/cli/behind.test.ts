@@ -68,7 +68,7 @@ test('a full export fails if a member does not answer, since it may be alone on 
   await shop.close();
 });
 
-test('import restores and prunes what the acting member has not heard of', async () => {
+slow('import restores and prunes what the acting member has not heard of', async () => {
   const shop = await withD1Behind();
   const input = fileOf({ key: 'a', value: '"old"' }, { key: 'b', value: '"old"' });
   const { output } = await shop.run(['import', 'backup', '--prune'], { input });
@@ -108,7 +108,7 @@ test('prune deletes a key whose line has expired', async () => {
   await shop.close();
 });
 
-test('no change or backup counts as complete while members are cut off', async () => {
+slow('no change or backup counts as complete while members are cut off', async () => {
   const shop = await Shop.of(2);
   shop.flags(1).set('a', 1);
   shop.node(2).runtime.pause(200_000);

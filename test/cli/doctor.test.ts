@@ -8,6 +8,7 @@ import { chooseForPaths } from '../../src/survey/index.ts';
 import { Cluster } from '../../testkit/cluster.ts';
 import { runCommand } from '../support/command.ts';
 import { MemberCluster } from '../../testkit/memberlists.ts';
+import { slow } from '../support/slow.ts';
 
 /*
  * Tests `networkdb doctor` and `networkdb reach` on simulated clusters with injected faults.
@@ -79,7 +80,7 @@ test('reach reports a small path MTU and one-way TCP', async () => {
   await cluster.close();
 });
 
-test('five staged faults are found, each with its fix', async () => {
+slow('five staged faults are found, each with its fix', async () => {
   const cluster = new Cluster();
   const limits = { maxEntries: 10 };
   const nodes = await cluster.spawnJoinedDbs(5, { encryption, limits });

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { metricsText } from '../../src/diagnostics/metrics.ts';
 import type { FlushOptions, FlushResult } from '../../src/index.ts';
 import { Shop } from '../support/shop.ts';
+import { slow } from '../support/slow.ts';
 
 /* When failed members block a majority, the flush, `status` and the metrics must say so. */
 
@@ -39,18 +40,23 @@ test('an old replica that is killed after its successor has started blocks a maj
   await shop.close();
 });
 
-test('status reports a lost majority if one member flushes and only another has seen the failures', async () => {
-  const shop = await Shop.of(4);
-  for (const member of [2, 3, 4]) await shop.kill(member);
-  await shop.sleep(30_000);
-  await shop.add();
-  await assert.rejects(flushOn(shop, 5), { message: /only 2 of 4 .*networkdb status names them/ });
-  assert.match((await shop.run(['status'])).output, /no majority on shop: only 2 of 4 members/);
-  await shop.add();
-  await flushOn(shop, 5);
-  assert.doesNotMatch((await shop.run(['status'])).output, /majority/);
-  await shop.close();
-});
+slow(
+  'status reports a lost majority if one member flushes and only another has seen the failures',
+  async () => {
+    const shop = await Shop.of(4);
+    for (const member of [2, 3, 4]) await shop.kill(member);
+    await shop.sleep(30_000);
+    await shop.add();
+    await assert.rejects(flushOn(shop, 5), {
+      message: /only 2 of 4 .*networkdb status names them/,
+    });
+    assert.match((await shop.run(['status'])).output, /no majority on shop: only 2 of 4 members/);
+    await shop.add();
+    await flushOn(shop, 5);
+    assert.doesNotMatch((await shop.run(['status'])).output, /majority/);
+    await shop.close();
+  },
+);
 
 test('a flush that times out names the members that have not confirmed', async () => {
   const shop = await Shop.of(3);

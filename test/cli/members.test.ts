@@ -93,7 +93,7 @@ test('without a key, members answer only their own machine, and the command says
   await cluster.close();
 });
 
-test('with a key, members answer only a command that has the key', async () => {
+slow('with a key, members answer only a command that has the key', async () => {
   for (const wire of ['protobuf', 'memberlist'] as const) {
     const cluster = new Cluster();
     await cluster.spawnJoinedDbs(2, { wire, encryption });
@@ -107,38 +107,41 @@ test('with a key, members answer only a command that has the key', async () => {
   }
 });
 
-test('a usage or configuration error prints its cause on one line and sets the exit code', async () => {
-  const cluster = new Cluster();
-  await cluster.spawnDb({ encryption });
-  await cluster.spawnDb({ label: 'prod' });
-  const cases: readonly [args: string[], input: string, exitCode: number, told: RegExp][] = [
-    [['members', '-s', '10.1.0.1'], '', 3, /encrypted: set CLUSTER_KEYS, or give --key-file/],
-    [['members', ...withKey], '08'.repeat(32), 3, /do not use this key/],
-    [['members', ...withKey], 'abc', 2, /no key from standard input: line 1 is not a key/],
-    [['members', ...withKey], '', 2, /no key from standard input: it holds no key/],
-    [['members', '-s', '10.1.0.2'], '', 3, /has a label: give it with --label/],
-    [['members', '-s', '10.1.0.2', '-l', 'test'], '', 3, /a label other than "test"/],
-    [['members', '-s', '10.1.0.77'], '', 3, /10\.1\.0\.77:7946/],
-    [['members', '-s', 'a:b'], '', 2, /"a:b" is not an address/],
-    [['members', '-s', ' '], '', 2, /--seed is empty/],
-    [['members', '-s', '10.1.0.1', '--wire', 'memberlist'], '', 3, /wire \(--wire\)/],
-    [['members', '--key-file', 'missing'], '', 2, /there is no file missing/],
-    [['members', '--key', KEY], '', 2, /do not pass a key as an argument/],
-    [['members', '--seeed', 'x'], '', 2, /Unknown option '--seeed'/],
-    [['set', 'shop', 'flags', 'n', '-1'], '', 2, /put -- before a negative number/],
-    [['members', 'x'], '', 2, /type: networkdb members/],
-    [['memebrs'], '', 2, /there is no command "memebrs"/],
-    [['members', '--wire', 'http'], '', 2, /--wire must be protobuf or memberlist/],
-  ];
-  for (const [args, input, exitCode, told] of cases) {
-    const result = await runCommand(cluster, args, { input });
-    assert.equal(result.told.length, 1, args.join(' '));
-    assert.match(result.told[0] ?? '', told);
-    assert.ok(!(result.told[0] ?? '').includes(KEY));
-    assert.deepEqual([result.exitCode, result.output], [exitCode, ''], args.join(' '));
-  }
-  await cluster.close();
-});
+slow(
+  'a usage or configuration error prints its cause on one line and sets the exit code',
+  async () => {
+    const cluster = new Cluster();
+    await cluster.spawnDb({ encryption });
+    await cluster.spawnDb({ label: 'prod' });
+    const cases: readonly [args: string[], input: string, exitCode: number, told: RegExp][] = [
+      [['members', '-s', '10.1.0.1'], '', 3, /encrypted: set CLUSTER_KEYS, or give --key-file/],
+      [['members', ...withKey], '08'.repeat(32), 3, /do not use this key/],
+      [['members', ...withKey], 'abc', 2, /no key from standard input: line 1 is not a key/],
+      [['members', ...withKey], '', 2, /no key from standard input: it holds no key/],
+      [['members', '-s', '10.1.0.2'], '', 3, /has a label: give it with --label/],
+      [['members', '-s', '10.1.0.2', '-l', 'test'], '', 3, /a label other than "test"/],
+      [['members', '-s', '10.1.0.77'], '', 3, /10\.1\.0\.77:7946/],
+      [['members', '-s', 'a:b'], '', 2, /"a:b" is not an address/],
+      [['members', '-s', ' '], '', 2, /--seed is empty/],
+      [['members', '-s', '10.1.0.1', '--wire', 'memberlist'], '', 3, /wire \(--wire\)/],
+      [['members', '--key-file', 'missing'], '', 2, /there is no file missing/],
+      [['members', '--key', KEY], '', 2, /do not pass a key as an argument/],
+      [['members', '--seeed', 'x'], '', 2, /Unknown option '--seeed'/],
+      [['set', 'shop', 'flags', 'n', '-1'], '', 2, /put -- before a negative number/],
+      [['members', 'x'], '', 2, /type: networkdb members/],
+      [['memebrs'], '', 2, /there is no command "memebrs"/],
+      [['members', '--wire', 'http'], '', 2, /--wire must be protobuf or memberlist/],
+    ];
+    for (const [args, input, exitCode, told] of cases) {
+      const result = await runCommand(cluster, args, { input });
+      assert.equal(result.told.length, 1, args.join(' '));
+      assert.match(result.told[0] ?? '', told);
+      assert.ok(!(result.told[0] ?? '').includes(KEY));
+      assert.deepEqual([result.exitCode, result.output], [exitCode, ''], args.join(' '));
+    }
+    await cluster.close();
+  },
+);
 
 test('keys are read from every key file format and from an environment file', async () => {
   const cluster = new Cluster();

@@ -67,18 +67,21 @@ slow('through a port forward, every member is checked and the commands work', as
   assert.deepEqual([backup.exitCode, /"key":"sale"/.test(backup.output)], [0, true]);
 });
 
-test('through a port forward, the configured key fetches a rotated one, and no other key does', async () => {
-  const shop = await Shop.of(3);
-  const seed = await portForward(shop);
-  await shop.settle(shop.node(2).db.rotateKey());
-  assert.equal((await shop.run(['rotate-key', ...seed])).exitCode, 0);
-  await shop.sleep(10_000);
-  assert.match((await shop.run(['status', ...seed])).output, /^shop: OK, 3 members\n/);
-  const wrong = await runCommand(shop, ['status', ...seed, '--key-file', '-'], {
-    piped: '09'.repeat(32),
-  });
-  assert.equal(wrong.exitCode, 3);
-});
+slow(
+  'through a port forward, the configured key fetches a rotated one, and no other key does',
+  async () => {
+    const shop = await Shop.of(3);
+    const seed = await portForward(shop);
+    await shop.settle(shop.node(2).db.rotateKey());
+    assert.equal((await shop.run(['rotate-key', ...seed])).exitCode, 0);
+    await shop.sleep(10_000);
+    assert.match((await shop.run(['status', ...seed])).output, /^shop: OK, 3 members\n/);
+    const wrong = await runCommand(shop, ['status', ...seed, '--key-file', '-'], {
+      piped: '09'.repeat(32),
+    });
+    assert.equal(wrong.exitCode, 3);
+  },
+);
 
 test('a key datagram on a stream is read once, however the stream is cut into pieces', () => {
   const bytes = Uint8Array.from({ length: 1_000 }, (_, at) => at);
@@ -104,7 +107,7 @@ test('doctor does not count a member that has left', async () => {
   assert.match((await shop.run(['doctor'])).output, /^2 members, 2 of them answered/);
 });
 
-test('through a port forward, faults of the other members are still found', async () => {
+slow('through a port forward, faults of the other members are still found', async () => {
   const shop = await Shop.of(4);
   const seed = await portForward(shop);
   shop.network.cut(shop.node(2).host, shop.node(3).host);
@@ -129,7 +132,7 @@ test('a member forwards nothing to an address that is no member, and nothing twi
   await assert.rejects(ask(again), /cannot be forwarded/);
 });
 
-test('processes that have ended behind their sidecars are dead, and no split', async () => {
+slow('processes that have ended behind their sidecars are dead, and no split', async () => {
   const shop = await Shop.of(4);
   for (const number of [3, 4]) {
     await shop.kill(number);
@@ -217,7 +220,7 @@ async function startOnlyReplica(
   return shop.clock.now() - startedAt;
 }
 
-test('a single replica that had to wait for DNS is OK', async (t) => {
+slow('a single replica that had to wait for DNS is OK', async (t) => {
   const shop = new Shop();
   assert.ok((await startOnlyReplica(t, shop, 25_000)) >= 25_000);
   await shop.sleep(30_000);

@@ -10,39 +10,42 @@ import { slow } from '../support/slow.ts';
  * A command says when it sees only a part of the cluster, and looking changes nothing.
  */
 
-test('every command that reads says that the cluster is split, and all call both sides alive', async () => {
-  const shop = await Shop.of(4);
-  shop.flags(1).set('checkout', 'old');
-  const whole = await shop.run(['get', 'shop', 'flags', '--json']);
-  assert.deepEqual([whole.told, 'split' in JSON.parse(whole.output)], [[], false]);
-  shop.split(2);
-  while (shop.node(1).db.stats().failed.length < 2) await shop.sleep(1_000);
-  await shop.sleep(10_000);
-  assert.deepEqual(await shop.run(['get', 'shop', 'flags', 'checkout']), {
-    exitCode: 0,
-    output: '"old"\n',
-    told: ['note: the cluster is split in 2 groups: this is what d1 sees'],
-  });
-  for (const line of [
-    'members',
-    'top',
-    'get shop flags',
-    'presence',
-    'presence shop room',
-    'cron',
-    'channels',
-    'keys',
-    'events',
-    'tables',
-  ]) {
-    const { output, told } = await shop.run([...line.split(' '), '--json']);
-    assert.match(output, /"split": ?"certain"/, line);
-    assert.equal(told.filter((note) => note.includes('is split')).length, 1, line);
-    if (line === 'members' || line === 'top')
-      assert.equal(output.match(/"state": "alive"/g)?.length, 4, line);
-  }
-  await shop.close();
-});
+slow(
+  'every command that reads says that the cluster is split, and all call both sides alive',
+  async () => {
+    const shop = await Shop.of(4);
+    shop.flags(1).set('checkout', 'old');
+    const whole = await shop.run(['get', 'shop', 'flags', '--json']);
+    assert.deepEqual([whole.told, 'split' in JSON.parse(whole.output)], [[], false]);
+    shop.split(2);
+    while (shop.node(1).db.stats().failed.length < 2) await shop.sleep(1_000);
+    await shop.sleep(10_000);
+    assert.deepEqual(await shop.run(['get', 'shop', 'flags', 'checkout']), {
+      exitCode: 0,
+      output: '"old"\n',
+      told: ['note: the cluster is split in 2 groups: this is what d1 sees'],
+    });
+    for (const line of [
+      'members',
+      'top',
+      'get shop flags',
+      'presence',
+      'presence shop room',
+      'cron',
+      'channels',
+      'keys',
+      'events',
+      'tables',
+    ]) {
+      const { output, told } = await shop.run([...line.split(' '), '--json']);
+      assert.match(output, /"split": ?"certain"/, line);
+      assert.equal(told.filter((note) => note.includes('is split')).length, 1, line);
+      if (line === 'members' || line === 'top')
+        assert.equal(output.match(/"state": "alive"/g)?.length, 4, line);
+    }
+    await shop.close();
+  },
+);
 
 slow('watch says when a split begins and ends', async () => {
   const shop = await Shop.of(2);

@@ -5,6 +5,7 @@ import type { Scratch } from '../../src/cli/spool.ts';
 import { byKey, paired, Spool } from '../../src/cli/spool.ts';
 import { SeededRandom, shuffle } from '../../src/runtime/index.ts';
 import { openScratchFile } from '../../src/runtime/node/scratch-file.ts';
+import { slow } from '../support/slow.ts';
 
 /** 7 MB, so several sorted runs. Each key occurs twice. */
 const ITEMS = shuffle(
@@ -12,7 +13,7 @@ const ITEMS = shuffle(
   Array.from({ length: 700 }, (_, at) => ({ key: `k${at % 350}`, at, text: 'ä\n'.repeat(3_300) })),
 );
 
-test('a long list goes to a temporary file, and comes back sorted and stable, twice', () => {
+slow('a long list goes to a temporary file, and comes back sorted and stable, twice', () => {
   let opened = 0;
   const scratch: Scratch = {
     tell: (note) => assert.fail(note),

@@ -40,23 +40,26 @@ test('one stall of 700 ms is a note, and one of 2.5 s is a problem', async () =>
 });
 
 for (const leavesAfterMs of [0, 500]) {
-  test(`a rollout is OK if DNS lists a stopped member, and the last old one leaves after ${leavesAfterMs} ms`, async () => {
-    const shop = await Shop.of(4);
-    const operator = '10.9.9.9';
-    const stop = async (number: number): Promise<void> => {
-      const { db, host } = shop.node(number);
-      await db.stop();
-      // The address of a removed pod does not even refuse.
-      for (const other of [operator, ...shop.dbs.map((node) => node.host)])
-        if (other !== host) shop.network.cut(host, other);
-    };
-    await shop.settle(stop(1));
-    shop.clock.schedule(leavesAfterMs, () => void stop(2));
-    const seeds = shop.dbs.flatMap(({ host }) => ['--seed', host]);
-    const { output, exitCode } = await shop.run(['status', ...seeds], { host: operator });
-    assert.deepEqual([output, exitCode], ['shop: OK, 2 members\n', 0]);
-    await shop.close();
-  });
+  slow(
+    `a rollout is OK if DNS lists a stopped member, and the last old one leaves after ${leavesAfterMs} ms`,
+    async () => {
+      const shop = await Shop.of(4);
+      const operator = '10.9.9.9';
+      const stop = async (number: number): Promise<void> => {
+        const { db, host } = shop.node(number);
+        await db.stop();
+        // The address of a removed pod does not even refuse.
+        for (const other of [operator, ...shop.dbs.map((node) => node.host)])
+          if (other !== host) shop.network.cut(host, other);
+      };
+      await shop.settle(stop(1));
+      shop.clock.schedule(leavesAfterMs, () => void stop(2));
+      const seeds = shop.dbs.flatMap(({ host }) => ['--seed', host]);
+      const { output, exitCode } = await shop.run(['status', ...seeds], { host: operator });
+      assert.deepEqual([output, exitCode], ['shop: OK, 2 members\n', 0]);
+      await shop.close();
+    },
+  );
 }
 
 slow('an even split is found from one seed, with its cause and the keys that differ', async () => {

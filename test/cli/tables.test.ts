@@ -53,7 +53,7 @@ test('tables shows entry and member counts, even if the seed is not on the netwo
   await cluster.close();
 });
 
-test('get reads a table or the value of a key from a member that has it', async () => {
+slow('get reads a table or the value of a key from a member that has it', async () => {
   const cluster = await shop();
   const table = await runCommand(cluster, ['get', 'shop', 'services', ...withKey], typed);
   assert.match(table.output, /^d2 +d2 +\{"port":80\}\nd3 +d3 +\{"port":80\}$/m);
@@ -78,32 +78,35 @@ test('get reads a table or the value of a key from a member that has it', async 
   await cluster.close();
 });
 
-test('watch prints current entries, then changes, and carries on until no member is left', async () => {
-  const cluster = await shop();
-  const [, second, third] = cluster.dbs;
-  assert.ok(second !== undefined && third !== undefined);
-  cluster.clock.schedule(5_000, () => {
-    second.db.network('shop')?.table('services', json()).delete('d2');
-  });
-  cluster.clock.schedule(10_000, () => void second.db.close());
-  cluster.clock.schedule(15_000, () => void third.db.close());
-  const args = ['watch', 'shop', 'services', ...withKey];
-  const { output, told, exitCode } = await runCommand(cluster, args, typed);
-  assert.deepEqual(output.replaceAll(/ +/g, ' ').split('\n'), [
-    '+ shop services d2 d2 {"port":80}',
-    '+ shop services d3 d3 {"port":80}',
-    '- shop services d2 d2',
-    '=',
-    '+ shop services d3 d3 {"port":80}',
-    '',
-  ]);
-  assert.equal(exitCode, 3);
-  assert.deepEqual(told, [
-    'note: d2 has stopped; watching at d3',
-    'networkdb: d3 has ended the watch, and no other member takes it',
-  ]);
-  await cluster.close();
-});
+slow(
+  'watch prints current entries, then changes, and carries on until no member is left',
+  async () => {
+    const cluster = await shop();
+    const [, second, third] = cluster.dbs;
+    assert.ok(second !== undefined && third !== undefined);
+    cluster.clock.schedule(5_000, () => {
+      second.db.network('shop')?.table('services', json()).delete('d2');
+    });
+    cluster.clock.schedule(10_000, () => void second.db.close());
+    cluster.clock.schedule(15_000, () => void third.db.close());
+    const args = ['watch', 'shop', 'services', ...withKey];
+    const { output, told, exitCode } = await runCommand(cluster, args, typed);
+    assert.deepEqual(output.replaceAll(/ +/g, ' ').split('\n'), [
+      '+ shop services d2 d2 {"port":80}',
+      '+ shop services d3 d3 {"port":80}',
+      '- shop services d2 d2',
+      '=',
+      '+ shop services d3 d3 {"port":80}',
+      '',
+    ]);
+    assert.equal(exitCode, 3);
+    assert.deepEqual(told, [
+      'note: d2 has stopped; watching at d3',
+      'networkdb: d3 has ended the watch, and no other member takes it',
+    ]);
+    await cluster.close();
+  },
+);
 
 test('keys shows fingerprints and reports differences between members', async () => {
   const cluster = await shop();
@@ -170,7 +173,7 @@ test('rotate-key asks a member that it cannot reach through others', async () =>
   await cluster.close();
 });
 
-test('rotate-key does not report success for a member that nobody can ask', async () => {
+slow('rotate-key does not report success for a member that nobody can ask', async () => {
   const cluster = await shop();
   const hosts = cluster.dbs.map(({ host }) => host);
   cluster.network.dropDial = (_from, to) => to.host === hosts[1];

@@ -52,7 +52,7 @@ slow('while one member is killed, one leaves and one joins, each run begins once
   }
 });
 
-test('a stalled member does not repeat a run that another has taken over', async () => {
+slow('a stalled member does not repeat a run that another has taken over', async () => {
   await simulate({ nodes: 3 }, async (world) => {
     const schedule = await scheduled(world);
     for (const blockedMs of [300, 700, 900, 2_500]) {
@@ -68,7 +68,7 @@ test('a stalled member does not repeat a run that another has taken over', async
   });
 });
 
-test('a run stays claimed for slower clocks after its member leaves', async () => {
+slow('a run stays claimed for slower clocks after its member leaves', async () => {
   await simulate({ nodes: 3 }, async (world) => {
     const schedule = await scheduled(world);
     const holder = world.node(schedule.holder);
@@ -105,7 +105,7 @@ slow('both sides of a partition run the task, or only the larger one with majori
   }
 });
 
-test('a job runs on one member, and the others skip it', async () => {
+slow('a job runs on one member, and the others skip it', async () => {
   await simulate({ nodes: 3 }, async (world) => {
     const coordinators = await Promise.all(
       world.nodes.map(async ({ db }) => cronCoordinator(await db.joinNetwork('prod'))),

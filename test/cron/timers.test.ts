@@ -79,7 +79,7 @@ function untilMultiple(node: SimNode): number {
   return PERIOD_MS - (node.runtime.clock.wallTime!() % PERIOD_MS);
 }
 
-test('interval timers give one run per period, whatever their phases and drift', async () => {
+slow('interval timers give one run per period, whatever their phases and drift', async () => {
   await simulate({ seed: 1, nodes: 4 }, async (world) => {
     const job = new Job(world);
     const phases = [1_300, 8_100, 12_700, 20_900];
@@ -240,7 +240,7 @@ test('a single call does not wait long for the next run of a daily task', async 
   });
 });
 
-test('members without the task do not delay a takeover', async () => {
+slow('members without the task do not delay a takeover', async () => {
   await simulate({ seed: 1, nodes: 12 }, async (world) => {
     const networks = await Promise.all(world.nodes.map(({ db }) => db.joinNetwork('jobs')));
     const workers = networks.slice(0, 2).map((network) => cronCoordinator(network));

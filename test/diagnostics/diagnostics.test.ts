@@ -14,6 +14,7 @@ import { json } from '../../src/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
 import { counterNames } from '../support/repo/counter-names.ts';
 import { readFiles } from '../support/repo/source-files.ts';
+import { slow } from '../support/slow.ts';
 
 interface Answered {
   readonly status: number;
@@ -62,7 +63,7 @@ async function withCluster(
   });
 }
 
-test('cluster.json shows members, tables and events', async () => {
+slow('cluster.json shows members, tables and events', async () => {
   await withCluster(async (handler, world, db) => {
     const lost = world.nodes[3]!;
     lost.crash();
@@ -215,7 +216,7 @@ test('every metric exists from the start, including those that the dashboard and
   });
 });
 
-test('the counters behind the metrics exist', () => {
+slow('the counters behind the metrics exist', () => {
   const counted = counterNames(readFiles(['src/memberlist', 'src/networkdb'], ['.ts']));
   const isCounted = (name: string): boolean =>
     name.endsWith('.') ? counted.some((each) => each.startsWith(name)) : counted.includes(name);

@@ -4,7 +4,6 @@ import assert from 'node:assert/strict';
 import { createSocket } from 'node:dgram';
 import type { Socket } from 'node:net';
 import { connect } from 'node:net';
-import { test } from 'node:test';
 
 import type { MemberlistOptions } from '../../src/memberlist/index.ts';
 import { Memberlist } from '../../src/memberlist/index.ts';
@@ -100,7 +99,7 @@ slow('a flood of junk and well-formed outsider packets fails no member', async (
   }
 });
 
-test('idle, slow and flooding outsider streams do not block a join', async () => {
+slow('idle, slow and flooding outsider streams do not block a join', async () => {
   const { members, lost } = await startCluster();
   const [target] = members as [Memberlist];
   const sockets: Socket[] = [];

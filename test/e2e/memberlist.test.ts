@@ -39,7 +39,7 @@ function handles(): Record<string, number> {
 }
 
 for (const host of HOSTS) {
-  test(`three sealed members on ${host} form a cluster, talk, and one leaves`, async () => {
+  slow(`three sealed members on ${host} form a cluster, talk, and one leaves`, async () => {
     const options = { encryption: { keys: [KEY] }, label: 'e2e' };
     const members = [await start(host, options), await start(host, options)] as const;
     const heard: string[] = [];

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { setTimeout as pause } from 'node:timers/promises';
 
 import { NetworkDB } from '../../src/networkdb/index.ts';
@@ -10,6 +9,7 @@ import {
   createBurst,
   entryCounts,
 } from '../../testkit/burst.ts';
+import { slow } from '../support/slow.ts';
 
 /*
  * Encrypted bursts over real sockets between five members in this process. Speed depends on the
@@ -39,24 +39,27 @@ async function startCluster(): Promise<NetworkDB[]> {
 }
 
 for (const creates of [200, 2_000]) {
-  void test(`a burst of ${creates} creates reaches all five members over real sockets`, async (t) => {
-    const dbs = await startCluster();
-    const [first] = await burstTables(dbs, async (promise) => promise);
-    assert.ok(first);
-    const startedAt = performance.now();
-    createBurst(first, creates);
-    const isThere = (): boolean => entryCounts(dbs).every((count) => count === creates);
-    while (!isThere() && performance.now() - startedAt < LIMIT_MS) await pause(5);
-    const tookMs = Math.round(performance.now() - startedAt);
-    const { events, packets, streams } = burstTotals(dbs);
-    const copies = (events / (creates * (MEMBERS - 1))).toFixed(1);
-    t.diagnostic(`${creates} creates, ${MEMBERS} members: ${tookMs} ms until all had all`);
-    t.diagnostic(`${copies} copies each, ${packets} packets, ${streams} streams`);
-    const counts = entryCounts(dbs);
-    await Promise.all(dbs.map(async (db) => db.close()));
-    assert.deepEqual(
-      counts,
-      dbs.map(() => creates),
-    );
-  });
+  void slow(
+    `a burst of ${creates} creates reaches all five members over real sockets`,
+    async (t) => {
+      const dbs = await startCluster();
+      const [first] = await burstTables(dbs, async (promise) => promise);
+      assert.ok(first);
+      const startedAt = performance.now();
+      createBurst(first, creates);
+      const isThere = (): boolean => entryCounts(dbs).every((count) => count === creates);
+      while (!isThere() && performance.now() - startedAt < LIMIT_MS) await pause(5);
+      const tookMs = Math.round(performance.now() - startedAt);
+      const { events, packets, streams } = burstTotals(dbs);
+      const copies = (events / (creates * (MEMBERS - 1))).toFixed(1);
+      t.diagnostic(`${creates} creates, ${MEMBERS} members: ${tookMs} ms until all had all`);
+      t.diagnostic(`${copies} copies each, ${packets} packets, ${streams} streams`);
+      const counts = entryCounts(dbs);
+      await Promise.all(dbs.map(async (db) => db.close()));
+      assert.deepEqual(
+        counts,
+        dbs.map(() => creates),
+      );
+    },
+  );
 }

@@ -85,7 +85,7 @@ test('the local cache loads a key once, and keeps neither a failure nor a load t
   });
 });
 
-test('the local cache clears itself when it has missed an invalidation', async () => {
+slow('the local cache clears itself when it has missed an invalidation', async () => {
   const faults: Record<string, (world: World) => void> = {
     partition: (world) => world.partition([['n2']]),
     'broken connections': (world) => world.cut('n1', 'n2', 'both', 'streams'),

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { IncomingMessage, ServerResponse } from 'node:http';
 import { Socket } from 'node:net';
-import { test } from 'node:test';
 import { promisify } from 'node:util';
 
 import session from 'express-session';
@@ -9,6 +8,7 @@ import fc from 'fast-check';
 
 import { sessionStore } from '../../src/express-session/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
+import { slow } from '../support/slow.ts';
 
 /*
  * Random scripts go through the real express-session, once with its MemoryStore and once with our store on three members.
@@ -158,7 +158,7 @@ async function play(
 const seed = Number(process.env['NETWORKDB_SEED'] ?? 1);
 
 for (const [at, [form, cookie]] of Object.entries(COOKIES).entries()) {
-  test(`three members answer as MemoryStore does, with the cookie: ${form}`, async (t) => {
+  slow(`three members answer as MemoryStore does, with the cookie: ${form}`, async (t) => {
     let date = (): number => 0;
     const { now } = Date;
     Date.now = () => Math.floor(date());

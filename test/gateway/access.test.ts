@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { SimFleet } from '../../sim/agents/fleet.ts';
 import { json } from '../../src/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
+import { slow } from '../support/slow.ts';
 import { gatewayOf } from './test-socket.ts';
 
 /*
@@ -82,31 +83,34 @@ test('disconnect overrules an authorize that is still running', async () => {
   });
 });
 
-test('an agent presents a fresh token before each expiry, loses no request and stays up', async () => {
-  await simulate({ nodes: 2 }, async (world) => {
-    const today = (): number => world.node('n1').runtime.clock.wallTime?.() ?? world.now;
-    const expiries: number[] = [];
-    const fleet = new SimFleet(world, {
-      authorize: ({ id = '', token }) => {
-        if (id === 'ann') assert.ok(today() < (expiries.at(-1) ?? Infinity));
-        if (id === 'ann') expiries.push(Number(token));
-        return { id, expiresAt: Number(token) };
-      },
-      onRequest: (_, body) => world.sleep(700).then(() => body),
+slow(
+  'an agent presents a fresh token before each expiry, loses no request and stays up',
+  async () => {
+    await simulate({ nodes: 2 }, async (world) => {
+      const today = (): number => world.node('n1').runtime.clock.wallTime?.() ?? world.now;
+      const expiries: number[] = [];
+      const fleet = new SimFleet(world, {
+        authorize: ({ id = '', token }) => {
+          if (id === 'ann') assert.ok(today() < (expiries.at(-1) ?? Infinity));
+          if (id === 'ann') expiries.push(Number(token));
+          return { id, expiresAt: Number(token) };
+        },
+        onRequest: (_, body) => world.sleep(700).then(() => body),
+      });
+      for (const node of world.nodes) await fleet.serve(node);
+      const ann = fleet.connect('', { id: 'ann', token: () => String(today() + 60_000) });
+      const bob = fleet.connect('', { id: 'bob', token: String(today() + 60_000) });
+      await world.sleep(2_000);
+      for (let step = 0; step < 200; step += 1) {
+        assert.equal(await ann.request(step), step);
+        assert.equal(fleet.gateways[0]?.gateway.agents.get('ann')?.status, 'up');
+        if (step === 75) assert.equal(bob.status, 'connected');
+      }
+      assert.equal(expiries.length, 5);
+      assert.equal(bob.status, 'closed');
     });
-    for (const node of world.nodes) await fleet.serve(node);
-    const ann = fleet.connect('', { id: 'ann', token: () => String(today() + 60_000) });
-    const bob = fleet.connect('', { id: 'bob', token: String(today() + 60_000) });
-    await world.sleep(2_000);
-    for (let step = 0; step < 200; step += 1) {
-      assert.equal(await ann.request(step), step);
-      assert.equal(fleet.gateways[0]?.gateway.agents.get('ann')?.status, 'up');
-      if (step === 75) assert.equal(bob.status, 'connected');
-    }
-    assert.equal(expiries.length, 5);
-    assert.equal(bob.status, 'closed');
-  });
-});
+  },
+);
 
 test('a hanging request does not keep a connection beyond its expiry', async () => {
   await simulate({ nodes: 1 }, async (world) => {

@@ -9,6 +9,7 @@ import type { Network } from '../../src/index.ts';
 import { json } from '../../src/index.ts';
 import type { World } from '../../src/simulator/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
+import { slow } from '../support/slow.ts';
 
 /*
  * Gateways and agents in virtual time.
@@ -73,34 +74,37 @@ test('agents see tables as live maps, and members see agents with their state', 
   });
 });
 
-test('agents of a killed gateway reconnect within a second, and none is reported down', async () => {
-  await simulate({ nodes: 3 }, async (world) => {
-    const { fleet, gateways } = await served(world);
-    const agents = Array.from({ length: 60 }, (_, at) => fleet.connect(`a${at}`));
-    await world.until(() => connected(agents));
-    const counts = gateways.map(({ gateway }) => gateway.stats().agents);
-    assert.ok(
-      counts.every((count) => count > 5),
-      counts.join(),
-    );
-    await world.sleep(2_000);
-    const reported = follow(world, gateways[1]!);
-    await world.sleep(100);
-    fleet.sockets.kill(gateways[0]!);
-    await world.sleep(10);
-    assert.ok(!connected(agents));
-    const since = world.now;
-    await world.until(() => connected(agents));
-    assert.ok(world.now - since < 1_000, String(world.now - since));
-    await world.sleep(60_000);
-    assert.deepEqual(
-      reported.filter((line) => line.endsWith('down')),
-      [],
-    );
-    assert.equal(gateways[1]!.gateway.agents.list().length, 60);
-    assert.ok(gateways[1]!.gateway.agents.list().every(({ status }) => status === 'up'));
-  });
-});
+slow(
+  'agents of a killed gateway reconnect within a second, and none is reported down',
+  async () => {
+    await simulate({ nodes: 3 }, async (world) => {
+      const { fleet, gateways } = await served(world);
+      const agents = Array.from({ length: 60 }, (_, at) => fleet.connect(`a${at}`));
+      await world.until(() => connected(agents));
+      const counts = gateways.map(({ gateway }) => gateway.stats().agents);
+      assert.ok(
+        counts.every((count) => count > 5),
+        counts.join(),
+      );
+      await world.sleep(2_000);
+      const reported = follow(world, gateways[1]!);
+      await world.sleep(100);
+      fleet.sockets.kill(gateways[0]!);
+      await world.sleep(10);
+      assert.ok(!connected(agents));
+      const since = world.now;
+      await world.until(() => connected(agents));
+      assert.ok(world.now - since < 1_000, String(world.now - since));
+      await world.sleep(60_000);
+      assert.deepEqual(
+        reported.filter((line) => line.endsWith('down')),
+        [],
+      );
+      assert.equal(gateways[1]!.gateway.agents.list().length, 60);
+      assert.ok(gateways[1]!.gateway.agents.list().every(({ status }) => status === 'up'));
+    });
+  },
+);
 
 test('a silent agent is down after three heartbeats, and up again when it reconnects', async () => {
   await simulate({ nodes: 2 }, async (world) => {
@@ -121,24 +125,27 @@ test('a silent agent is down after three heartbeats, and up again when it reconn
   });
 });
 
-test('the heartbeat interval applies to all gateways and outlives the gateway that set it', async () => {
-  await simulate({ nodes: 3 }, async (world) => {
-    const { fleet, gateways } = await served(world);
-    gateways[0]!.gateway.setHeartbeat(60_000);
-    await world.sleep(1_000);
-    fleet.sockets.kill(gateways[0]!);
-    await world.sleep(20_000);
-    const later = await fleet.serve(await world.spawn({ name: 'late' }));
-    const reported = follow(world, later);
-    fleet.connect('ann', { gateways: [later.url], allowedHosts: ['late.test'] });
-    await world.sleep(1_000);
-    fleet.sockets.cut.add(later.url);
-    await world.sleep(170_000);
-    assert.deepEqual(reported, ['ann up']);
-    await world.sleep(12_000);
-    assert.deepEqual(reported, ['ann up', 'ann down']);
-  });
-});
+slow(
+  'the heartbeat interval applies to all gateways and outlives the gateway that set it',
+  async () => {
+    await simulate({ nodes: 3 }, async (world) => {
+      const { fleet, gateways } = await served(world);
+      gateways[0]!.gateway.setHeartbeat(60_000);
+      await world.sleep(1_000);
+      fleet.sockets.kill(gateways[0]!);
+      await world.sleep(20_000);
+      const later = await fleet.serve(await world.spawn({ name: 'late' }));
+      const reported = follow(world, later);
+      fleet.connect('ann', { gateways: [later.url], allowedHosts: ['late.test'] });
+      await world.sleep(1_000);
+      fleet.sockets.cut.add(later.url);
+      await world.sleep(170_000);
+      assert.deepEqual(reported, ['ann up']);
+      await world.sleep(12_000);
+      assert.deepEqual(reported, ['ann up', 'ann down']);
+    });
+  },
+);
 
 test('a drained gateway loses its agents to the others, and gets none until its weight is back', async () => {
   await simulate({ nodes: 3 }, async (world) => {
@@ -240,7 +247,7 @@ test('a second agent with the same id replaces the first', async () => {
   });
 });
 
-test('a paused gateway reports no live agent down', async () => {
+slow('a paused gateway reports no live agent down', async () => {
   await simulate({ nodes: 2 }, async (world) => {
     const { fleet, gateways } = await served(world);
     const agents = Array.from({ length: 20 }, (_, at) => fleet.connect(`a${at}`));
@@ -303,7 +310,7 @@ test('a view that is too large is refused, and the others are sent', async () =>
   });
 });
 
-test('reconnecting agents choose gateways by their latest weights', async () => {
+slow('reconnecting agents choose gateways by their latest weights', async () => {
   await simulate({ nodes: 4 }, async (world) => {
     const { fleet, gateways } = await served(world);
     const agents = Array.from({ length: 200 }, (_, at) =>

@@ -67,7 +67,7 @@ test('version 1 agent records can be decoded', () => {
   }
 });
 
-test('the backlog of a store outage is capped, and stale records are corrected later', async () => {
+slow('the backlog of a store outage is capped, and stale records are corrected later', async () => {
   await simulate({ nodes: 1 }, async (world) => {
     const stored = new Map<string, string>();
     let isAway = false;
@@ -110,32 +110,36 @@ test('the backlog of a store outage is capped, and stale records are corrected l
   });
 });
 
-test('the store shows the agents of a lost gateway as unknown, then down, and up if it returns', async () => {
-  await simulate({ nodes: 3 }, async (world) => {
-    const fake = new FakeEtcd(world.network.clock);
-    const stores = world.nodes.map(({ runtime: { clock, random } }) => {
-      const parts = { clock, random, rpc: fake.connect(), prefix: 'networkdb/' };
-      return new Etcd({ ...parts, today: () => 0, onProblem: () => undefined });
+slow(
+  'the store shows the agents of a lost gateway as unknown, then down, and up if it returns',
+  async () => {
+    await simulate({ nodes: 3 }, async (world) => {
+      const fake = new FakeEtcd(world.network.clock);
+      const stores = world.nodes.map(({ runtime: { clock, random } }) => {
+        const parts = { clock, random, rpc: fake.connect(), prefix: 'networkdb/' };
+        return new Etcd({ ...parts, today: () => 0, onProblem: () => undefined });
+      });
+      const fleet = new SimFleet(world, { heartbeatMs: 60_000, graceMs: 30_000 });
+      for (const [at, node] of world.nodes.entries())
+        await fleet.serve(node, { store: stores[at]! });
+      const { url, node } = fleet.gateways[2]!;
+      fleet.connect('ann', { gateways: [url] });
+      const statusAfter = async (ms: number): Promise<unknown> => {
+        await world.sleep(ms);
+        return (await stores[0]!.nodes())[0]?.status;
+      };
+      assert.equal(await statusAfter(2_000), 'up');
+      node.pause(20_000);
+      assert.equal(await statusAfter(15_000), 'unknown');
+      assert.equal(fake.get('networkdb/lost/n3'), '{"version":1}');
+      assert.equal(await statusAfter(15_000), 'up');
+      world.partition([[node], world.nodes.slice(0, 2)]);
+      assert.equal(await statusAfter(50_000), 'down');
+      world.heal();
+      assert.equal(await statusAfter(70_000), 'up');
     });
-    const fleet = new SimFleet(world, { heartbeatMs: 60_000, graceMs: 30_000 });
-    for (const [at, node] of world.nodes.entries()) await fleet.serve(node, { store: stores[at]! });
-    const { url, node } = fleet.gateways[2]!;
-    fleet.connect('ann', { gateways: [url] });
-    const statusAfter = async (ms: number): Promise<unknown> => {
-      await world.sleep(ms);
-      return (await stores[0]!.nodes())[0]?.status;
-    };
-    assert.equal(await statusAfter(2_000), 'up');
-    node.pause(20_000);
-    assert.equal(await statusAfter(15_000), 'unknown');
-    assert.equal(fake.get('networkdb/lost/n3'), '{"version":1}');
-    assert.equal(await statusAfter(15_000), 'up');
-    world.partition([[node], world.nodes.slice(0, 2)]);
-    assert.equal(await statusAfter(50_000), 'down');
-    world.heal();
-    assert.equal(await statusAfter(70_000), 'up');
-  });
-});
+  },
+);
 
 test('a store that has lost its data, or went back to older data, is put right', async () => {
   await simulate({ nodes: 2 }, async (world) => {

@@ -50,7 +50,7 @@ test('a batch holds at most 100 changes, and a full batch does not wait', async 
   });
 });
 
-test('agents with their own prefixes share watches, which end with the last agent', async (t) => {
+slow('agents with their own prefixes share watches, which end with the last agent', async (t) => {
   await simulate({ nodes: 1 }, async (world) => {
     const table = (await world.node('n1').db.joinNetwork('prod')).table('news', json<number>());
     const watch = t.mock.method(table, 'watch');
@@ -184,7 +184,7 @@ test('agents follow a table after their gateway leaves its network and joins aga
   });
 });
 
-test('a view that is too large is encoded once, and arrives when it has shrunk', async (t) => {
+slow('a view that is too large is encoded once, and arrives when it has shrunk', async (t) => {
   await simulate({ nodes: 1 }, async (world) => {
     const table = (await world.node('n1').db.joinNetwork('prod')).table('news', json());
     for (let at = 0; at < 1_400; at += 1) table.set(`k${at}`, 'x'.repeat(800));

@@ -457,7 +457,7 @@ const BEHAVIOURS = {
 const request = new AsyncLocalStorage<string>();
 
 for (const [name, row] of Object.entries(ROWS)) {
-  test(`${name} keeps its context, and may throw, reject or hang`, async (t) => {
+  slow(`${name} keeps its context, and may throw, reject or hang`, async (t) => {
     t.after(() => request.disable());
     for (const [behaviour, behave] of Object.entries(BEHAVIOURS)) {
       await Stage.run(async (stage) => {

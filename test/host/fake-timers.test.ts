@@ -18,7 +18,7 @@ const EXCEPTIONS = {
 };
 
 for (const [name, call] of Object.entries(REAL_CALLS)) {
-  test(`fake timers do not hold up ${name}`, { timeout: 60_000 }, async (t) => {
+  slow(`fake timers do not hold up ${name}`, { timeout: 60_000 }, async (t) => {
     t.mock.timers.enable();
     await call();
   });

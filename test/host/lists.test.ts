@@ -100,7 +100,7 @@ const EXCEPTIONS = {
 };
 
 for (const [name, row] of Object.entries(ROWS)) {
-  test(`an empty list does not mean all in ${name}`, () => Stage.run(row));
+  slow(`an empty list does not mean all in ${name}`, () => Stage.run(row));
 }
 
 const ORIGINS = 'ServeAgentsOptions.origins';

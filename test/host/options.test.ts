@@ -159,12 +159,13 @@ const EXCEPTIONS = {
 const UNKNOWN = { unheardOf: 1 } as never;
 
 for (const [name, call] of Object.entries(REFUSING)) {
-  test(`${name} refuses an unknown option`, () =>
-    Stage.run((stage) => assert.rejects(async () => call(stage, UNKNOWN), /unheardOf/)));
+  slow(`${name} refuses an unknown option`, () =>
+    Stage.run((stage) => assert.rejects(async () => call(stage, UNKNOWN), /unheardOf/)),
+  );
 }
 
 for (const [name, call] of Object.entries(WARNING)) {
-  test(`${name} warns of an unknown option, and goes on`, (t) =>
+  slow(`${name} warns of an unknown option, and goes on`, (t) =>
     Stage.run(async (stage) => {
       t.mock.method(process, 'emitWarning', (text: string, { code }: { code: string }) =>
         stage.told.push(`${code} ${text}`),
@@ -172,7 +173,8 @@ for (const [name, call] of Object.entries(WARNING)) {
       await call(stage, UNKNOWN);
       assert.equal(stage.told.length, 1, stage.told.join('\n'));
       assert.match(stage.told.join(), /^(WARN_USAGE|printed) .*unheardOf/);
-    }));
+    }),
+  );
 }
 
 slow('every call that takes options has a row', () => {

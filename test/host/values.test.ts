@@ -187,7 +187,7 @@ async function assertArrives({ send, sizes }: Row): Promise<void> {
 }
 
 for (const [name, row] of Object.entries(ROWS)) {
-  test(`what is passed to ${name} is what is sent`, () => assertArrives(row));
+  slow(`what is passed to ${name} is what is sent`, () => assertArrives(row));
 }
 
 slow('every call that takes bytes or a value has a row', () => {

@@ -3,6 +3,7 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 
+import { slow } from '../support/slow.ts';
 import { compare } from './recorded/check.ts';
 import { CHECKS, reportOn } from './recorded/report.ts';
 
@@ -11,7 +12,7 @@ import { CHECKS, reportOn } from './recorded/report.ts';
  */
 
 for (const [file, check] of Object.entries(CHECKS)) {
-  test(`every vector of ${file} is equal, or differs as listed`, () => {
+  slow(`every vector of ${file} is equal, or differs as listed`, () => {
     const { checked, unexplained, stale } = reportOn(file, check());
     assert.ok(checked > 5);
     assert.deepEqual(unexplained, []);

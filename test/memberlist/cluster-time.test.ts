@@ -11,6 +11,7 @@ import { Cluster } from '../../testkit/cluster.ts';
 import { runtimeAhead, runtimeWithoutDate } from '../support/ports/dates.ts';
 import type { MemberNode } from '../../testkit/memberlists.ts';
 import { MemberCluster } from '../../testkit/memberlists.ts';
+import { slow } from '../support/slow.ts';
 
 const SEALED: MemberlistOptions = { encryption: { keys: [new Uint8Array(32).fill(9)] } };
 const MINUTE = 60_000;
@@ -50,17 +51,20 @@ for (const [what, aheadMs, warned] of [
   ['31 seconds ahead', [0, 31_000], ['WARN_CLOCK_BEHIND 0']],
   ['twenty seconds ahead', [0, 20_000, 0], []],
 ] as const) {
-  test(`an encrypted cluster forms with a clock that is ${what}, and warns only of large skew`, async () => {
-    const { group, nodes, warnings, lost } = await memberlistsOf(aheadMs);
-    group.runFor(5 * MINUTE);
-    assert.ok(nodes.every(({ member }) => member.memberCount === aheadMs.length));
-    assert.deepEqual(warnings.sort(), warned);
-    assert.deepEqual(lost, []);
-    for (const { member } of nodes) {
-      assert.equal(member.stats().counters['packets.dropped.ERR_REPLAYED'], undefined);
-    }
-    await group.close();
-  });
+  slow(
+    `an encrypted cluster forms with a clock that is ${what}, and warns only of large skew`,
+    async () => {
+      const { group, nodes, warnings, lost } = await memberlistsOf(aheadMs);
+      group.runFor(5 * MINUTE);
+      assert.ok(nodes.every(({ member }) => member.memberCount === aheadMs.length));
+      assert.deepEqual(warnings.sort(), warned);
+      assert.deepEqual(lost, []);
+      for (const { member } of nodes) {
+        assert.equal(member.stats().counters['packets.dropped.ERR_REPLAYED'], undefined);
+      }
+      await group.close();
+    },
+  );
 }
 
 test('a machine that slept for ten minutes corrects its time from the first packet it receives', async () => {
@@ -79,7 +83,7 @@ test('a machine that slept for ten minutes corrects its time from the first pack
   await group.close();
 });
 
-test('members with and without timestamps agree on membership and tables', async () => {
+slow('members with and without timestamps agree on membership and tables', async () => {
   const cluster = new Cluster();
   const nodes: ClusterNode[] = [];
   for (let i = 0; i < 6; i += 1) {

@@ -10,6 +10,7 @@ import { RawPeer } from '../../testkit/peers/raw-peer.ts';
 import { recordingLogger } from '../support/ports/recording-logger.ts';
 import { MemberCluster } from '../../testkit/memberlists.ts';
 import { alive, ClaimsBench } from '../support/claims-bench.ts';
+import { slow } from '../support/slow.ts';
 
 /** Formats a warning, for example `WARN_LIMIT limits.maxMembers`. */
 const shown = ({ code, fields: { option } }: Warning): string =>
@@ -66,7 +67,7 @@ test('a delegate that exceeds its byte limit causes a warning', () => {
   assert.equal(bench.parts.counters.snapshot()['hooks.oversizedBroadcasts'], 2);
 });
 
-test('user state above 60 % of the push/pull limit warns on both sides', async () => {
+slow('user state above 60 % of the push/pull limit warns on both sides', async () => {
   for (const [sizeBytes, expected] of [
     [12_582_912, []],
     [12_582_913, ['sent', 'received']],
@@ -104,7 +105,7 @@ test('a member table warns before it reaches its cap', async () => {
   await group.close();
 });
 
-test('on the memberlist wire, member records count towards the push/pull limit', () => {
+slow('on the memberlist wire, member records count towards the push/pull limit', () => {
   const nodes = Array.from({ length: 30_000 }, (_, i) => ({
     ...alive(`member-${i}`, 1, { metadata: new Uint8Array(400) }),
     name: `member-${i}`,

@@ -7,6 +7,7 @@ import { NonceSet, ReplayGuard, ClusterTime } from '../../src/memberlist/replay-
 import type { Clock } from '../../src/runtime/index.ts';
 import { randomBelow, SeededRandom } from '../../src/runtime/index.ts';
 import { seededEntropy, VirtualClock } from '../../src/simulator/index.ts';
+import { slow } from '../support/slow.ts';
 
 const FROM = { host: '10.0.0.2', port: 7946 };
 
@@ -183,7 +184,7 @@ test('nonces without a timestamp are rejected as replays only while cached', () 
   assert.ok(admits(go));
 });
 
-test('a nonce set contains exactly the added nonces', () => {
+slow('a nonce set contains exactly the added nonces', () => {
   const random = new SeededRandom(6);
   const set = new NonceSet();
   const model = new Set<number>();

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 
 import fc from 'fast-check';
 
 import { BroadcastQueue, retransmitLimit } from '../../src/memberlist/queues/broadcast-queue.ts';
+import { slow } from '../support/slow.ts';
 
 /*
  * Compares the queue with a naive model: one array, sorted before each use and searched linearly. The
@@ -98,7 +98,7 @@ const step = fc.oneof(
   { weight: 1, arbitrary: fc.record({ op: fc.constantFrom('clear', 'nothing') }) },
 );
 
-test('the queue agrees with a sorted array on every message, callback and count', () => {
+slow('the queue agrees with a sorted array on every message, callback and count', () => {
   fc.assert(
     fc.property(
       fc.integer({ min: 1, max: 3 }),

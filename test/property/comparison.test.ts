@@ -1,6 +1,5 @@
 // A known member sends well-formed comparisons and sums whose fields are extreme or inconsistent.
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 
 import type { ComparedRange, ComparedSpace, Comparison } from '../../src/codec/index.ts';
 import {
@@ -16,6 +15,7 @@ import { comparisonBytes } from '../../src/networkdb/replication/repair/compare/
 import { sample, SeededRandom } from '../../src/runtime/index.ts';
 import type { FakeNode } from '../../testkit/peers/fake-membership.ts';
 import { FakeCluster, view } from '../../testkit/peers/fake-membership.ts';
+import { slow } from '../support/slow.ts';
 
 const SEEDS = 6;
 const STEPS = 60;
@@ -105,7 +105,7 @@ function answerWithLies(liar: FakeNode, lies: Lies): { count: number } {
 }
 
 for (let seed = 1; seed <= SEEDS; seed += 1) {
-  test(`honest members keep their state and converge while a member lies, seed ${seed}`, () => {
+  slow(`honest members keep their state and converge while a member lies, seed ${seed}`, () => {
     const lies = new Lies(seed);
     const cluster = new FakeCluster({ seed });
     const nodes = cluster.startOn('prod', ['a', 'b', 'liar']) as [FakeNode, FakeNode, FakeNode];

@@ -9,13 +9,14 @@ import { sizeOf } from '../fuzz/sizes.ts';
 import type { FuzzTarget } from '../fuzz/target.ts';
 import { allTargets } from '../fuzz/targets.ts';
 import { CodecError } from '../../src/runtime/errors.ts';
+import { slow } from '../support/slow.ts';
 
 const now = (): number => performance.now();
 const slice = { count: 1000, seed: 1, now };
 const seeds = [Uint8Array.of(1, 2, 3, 4, 5, 6, 7, 8), new Uint8Array(100).fill(7)];
 
 for (const target of allTargets()) {
-  test(`mutated input is decoded or rejected: ${target.name}`, async () => {
+  slow(`mutated input is decoded or rejected: ${target.name}`, async () => {
     const report = await runTarget(target, slice);
     // The machine may be busy, so only the full run judges speed.
     const failures = report.failures.filter(({ why }) => why !== 'slow');

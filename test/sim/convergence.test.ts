@@ -15,7 +15,7 @@ const play = async (change: string, nodes = 3): Promise<ConvergenceOutcome> =>
   playConvergence({ change, nodes, seed: 2 });
 
 for (const { name, key } of CHANGES) {
-  test(`${name} reaches all three nodes promptly, counted as gossip or sync`, async () => {
+  slow(`${name} reaches all three nodes promptly, counted as gossip or sync`, async () => {
     const { reachedMs, behind, byGossip, bySync } = await play(name);
     assert.equal(behind, 0);
     assert.equal(reachedMs.length, 3);

@@ -20,6 +20,7 @@ import { shareOf } from '../../testkit/report/statistics.ts';
 import { histogramMean } from '../../sim/tables/histogram.ts';
 import { quantileInterval } from '../../sim/tables/interval.ts';
 import { PACKET_KINDS, PacketReader } from '../../sim/tables/packets.ts';
+import { slow } from '../support/slow.ts';
 
 const wireOptions = {
   keyring: new Keyring([], [32]),
@@ -81,7 +82,7 @@ test('copies are counted by event and sender, including nodes that sent none', (
   assert.deepEqual(copies.close(), [3, 2, 0, 1]);
 });
 
-test("Go's rules miss one of nine nodes as often as the model predicts", async () => {
+slow("Go's rules miss one of nine nodes as often as the model predicts", async () => {
   const { events, missed, copies, allMs } = await playDelivery({
     ...{ way: 'go', wire: 'memberlist', nodes: 9, lossPercent: 0, seed: 4, events: 300 },
   });
@@ -93,7 +94,7 @@ test("Go's rules miss one of nine nodes as often as the model predicts", async (
   assert.ok(mean > 3.95 && mean < 4, `${mean}`);
 });
 
-test('table events reach every node at 25 % loss, and arrive promptly without loss', async () => {
+slow('table events reach every node at 25 % loss, and arrive promptly without loss', async () => {
   const cluster = { way: 'tables', wire: 'protobuf', nodes: 5, seed: 1, events: 15 } as const;
   const lossy = await playDelivery({ ...cluster, lossPercent: 25 });
   assert.deepEqual([lossy.missed, lossy.allMs.length], [0, 15]);

@@ -217,7 +217,7 @@ slow('the hint about missed updates roughly matches the simulation', async () =>
   assert.ok((await missedClaims(0.05, 2)) < 0.2);
 });
 
-test('a forecast reports crash detection time, write latency and traffic', async () => {
+slow('a forecast reports crash detection time, write latency and traffic', async () => {
   const input: ForecastInput = {
     ...{ ...CALM, nodes: 5, entries: 10, minutes: 0.2, seed: 1 },
     name: 'mine',

@@ -55,7 +55,7 @@ slow(
   },
 );
 
-test('a frozen event loop causes no false alarm about healthy members, even in SWIM', async () => {
+slow('a frozen event loop causes no false alarm about healthy members, even in SWIM', async () => {
   const outcome = await playDistress({ ...CELL, fault: 'loop', configuration: 'SWIM' });
   assert.equal(outcome.aboutHealthy, 0);
   assert.ok(outcome.all > 0);

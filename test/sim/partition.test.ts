@@ -9,7 +9,7 @@ import { slow } from '../support/slow.ts';
 
 const RUN = { wire: 'protobuf', nodes: 6, apartMs: 0, isHealing: true, seed: 1 } as const;
 
-test('after a partition of minutes, both halves merge their members and changes', async () => {
+slow('after a partition of minutes, both halves merge their members and changes', async () => {
   const outcome = await playPartition({ ...RUN, trouble: 'split', apartMs: 120_000 });
   assert.ok((outcome.curve[0]?.[1] ?? 1) < 1, 'the partition should have split the membership');
   assert.ok(outcome.membersMs !== null && outcome.membersMs > 0 && outcome.membersMs < 30_000);
@@ -24,17 +24,20 @@ slow('with rejoining off, a long partition never heals, as in Go', async () => {
   assert.equal(outcome.curve.at(-1)?.[1], 0.5);
 });
 
-test('after all nodes restart, only the new writes are visible', async () => {
+slow('after all nodes restart, only the new writes are visible', async () => {
   const outcome = await playPartition({ ...RUN, trouble: 'restart' });
   assert.ok(outcome.tablesMs !== null && outcome.tablesMs < 30_000);
 });
 
-test('a node that changes address keeps its name, but takes longer on the memberlist wire', async () => {
-  const ours = await playPartition({ ...RUN, trouble: 'move' });
-  const beside = await playPartition({ ...RUN, trouble: 'move', wire: 'memberlist' });
-  assert.ok(ours.membersMs !== null && ours.membersMs < 10_000);
-  assert.ok(beside.membersMs !== null && beside.membersMs > 30_000 && beside.membersMs < 150_000);
-});
+slow(
+  'a node that changes address keeps its name, but takes longer on the memberlist wire',
+  async () => {
+    const ours = await playPartition({ ...RUN, trouble: 'move' });
+    const beside = await playPartition({ ...RUN, trouble: 'move', wire: 'memberlist' });
+    assert.ok(ours.membersMs !== null && ours.membersMs < 10_000);
+    assert.ok(beside.membersMs !== null && beside.membersMs > 30_000 && beside.membersMs < 150_000);
+  },
+);
 
 test('convergence requires every member pair and exactly the expected entries', async () => {
   const cluster = await RevivingCluster.start({ nodes: 3, seed: 1, config: {} });

@@ -6,11 +6,12 @@ import { playQuiet } from '../../sim/boards/quiet/play.ts';
 import { quiet } from '../../sim/boards/quiet/index.ts';
 import { entryBytes } from '../../sim/tables/entries.ts';
 import { quietReport } from '../../sim/boards/quiet/report.ts';
+import { slow } from '../support/slow.ts';
 
 const cluster = async (wire: QuietInput['wire']): Promise<QuietOutcome> =>
   playQuiet({ wire, nodes: 3, entries: 60, seed: 1, seconds: 30 });
 
-test('no table is sent while nothing changes, whatever the wire', async () => {
+slow('no table is sent while nothing changes, whatever the wire', async () => {
   for (const wire of ['memberlist', 'protobuf'] as const) {
     const { traffic, syncBytes } = await cluster(wire);
     assert.equal(syncBytes, 0);

@@ -24,7 +24,7 @@ test('processes that start within a second soon form a cluster, in any seed orde
   assert.ok(outcome.traffic.received.mean > 0 && outcome.traffic.sent.max < 100);
 });
 
-test('crashed members are removed soon, and healthy ones stay', async () => {
+slow('crashed members are removed soon, and healthy ones stay', async () => {
   const outcome = await playFault({
     ...{
       kind: 'fault',

@@ -9,7 +9,7 @@ import type { World } from '../../src/simulator/index.ts';
 import { CheckError, simulate } from '../../src/simulator/index.ts';
 import { slow } from '../support/slow.ts';
 
-test('a cluster passes the checks while it fails, heals, writes and closes', async () => {
+slow('a cluster passes the checks while it fails, heals, writes and closes', async () => {
   const { value } = await simulate({ seed: 5, nodes: 4, checks: true }, async (world) => {
     for (const { name, db } of world.nodes) {
       const table = (await db.joinNetwork('prod')).table('t', json<number>());

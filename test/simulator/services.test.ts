@@ -5,6 +5,7 @@ import { Memberlist } from '../../src/memberlist/index.ts';
 import { json, NetworkDB } from '../../src/networkdb/index.ts';
 import type { CheckError, SimProcess, World } from '../../src/simulator/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
+import { slow } from '../support/slow.ts';
 
 /*
  * Tests custom processes whose members join the world's nodes. The checkers cannot see inside them,
@@ -42,22 +43,25 @@ async function publish(world: World): Promise<void> {
   }
 }
 
-test('a service with its own node passes the checks as it joins, writes, pauses and leaves', async () => {
-  await simulate({ seed: 42, ...CHECKED }, async (world) => {
-    await publish(world);
-    const service = await serve(world, 'dispatcher');
-    assert.ok((await world.converge()) < 60_000);
-    assert.ok(world.hasOneView());
-    service.write('n2', 7);
-    service.self.pause(20_000);
-    await world.sleep(60_000);
-    assert.ok((await world.converge()) < 60_000, 'the service should refute and rejoin');
-    await service.db.leave();
-    await service.db.close();
-    assert.ok((await world.converge()) < 60_000);
-    assert.ok(world.hasOneView());
-  });
-});
+slow(
+  'a service with its own node passes the checks as it joins, writes, pauses and leaves',
+  async () => {
+    await simulate({ seed: 42, ...CHECKED }, async (world) => {
+      await publish(world);
+      const service = await serve(world, 'dispatcher');
+      assert.ok((await world.converge()) < 60_000);
+      assert.ok(world.hasOneView());
+      service.write('n2', 7);
+      service.self.pause(20_000);
+      await world.sleep(60_000);
+      assert.ok((await world.converge()) < 60_000, 'the service should refute and rejoin');
+      await service.db.leave();
+      await service.db.close();
+      assert.ok((await world.converge()) < 60_000);
+      assert.ok(world.hasOneView());
+    });
+  },
+);
 
 test('a crashed service prevents convergence until the nodes drop it', async () => {
   await simulate({ seed: 43, ...CHECKED }, async (world) => {
@@ -88,7 +92,7 @@ test('hasOneView() is false when only some nodes see a service', async () => {
   });
 });
 
-test("a service may reuse a node's name, which is then no longer checked", async () => {
+slow("a service may reuse a node's name, which is then no longer checked", async () => {
   await simulate({ seed: 45, ...CHECKED }, async (world) => {
     await publish(world);
     const node = world.node('n3');

@@ -283,7 +283,7 @@ test('a place is a process, its name or an address; anything else is refused', a
   });
 });
 
-test('when a timer fires, a skewed clock reads its due time or later', () => {
+slow('when a timer fires, a skewed clock reads its due time or later', () => {
   const clock = new VirtualClock();
   const view = clock.view();
   let early = 0;

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 
 import type { Server } from 'socket.io';
 
@@ -117,7 +116,7 @@ function routed(seed: number, at: number): Adapter.SocketIoAdapterOptions {
   return { route: [false, true, at > 0][seed % 3] === true ? 'watchers' : 'all' };
 }
 
-test('three servers behave like one with the built-in adapter', async () => {
+slow('three servers behave like one with the built-in adapter', async () => {
   for (const seed of [1, 2, 3]) await compare(seed, (world, at) => ours(world, routed(seed, at)));
 });
 

@@ -8,6 +8,7 @@ import { GossipError } from '../../src/index.ts';
 import type { SimNode, World } from '../../src/simulator/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
 import { createAdapter } from '../../src/socket.io/index.ts';
+import { slow } from '../support/slow.ts';
 
 /* Servers are killed, frozen, closed or cut off in virtual time. Each has one socket, named after its node. */
 
@@ -70,7 +71,7 @@ test('no request fails when a server is killed, and none waits for it once that 
   });
 });
 
-test('no request fails while a server is frozen, and it counts again afterwards', async () => {
+slow('no request fails while a server is frozen, and it counts again afterwards', async () => {
   await simulate({ seed: 1, nodes: 3 }, async (world) => {
     const [io] = await serveAll(world);
     const asked = askOften(world, io, 20_000);

@@ -1,7 +1,6 @@
 // An eavesdropper replays the packets of an encrypted cluster at a high rate. Answering replayed pings
 // would use up the gossip that piggybacks on acks, and amplify traffic.
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 
 import type { Memberlist } from '../../src/memberlist/index.ts';
 import { createMemoryRuntime } from '../../src/simulator/index.ts';
@@ -84,26 +83,29 @@ slow('replayed pings are not answered and do not slow down gossip', async () => 
   await close();
 });
 
-test('a packet replayed to a different member is accepted once, and never after two minutes', async () => {
-  const { cluster, victim, packets, recorded, outsider, close } = await recordedCluster();
-  const heard = new Set(recorded.map(({ bytes }) => toHexText(bytes)));
-  const elsewhere = packets.filter(({ bytes }) => !heard.has(toHexText(bytes))).slice(-40);
-  const play = (): number => {
-    const before = counter(victim, 'packets.dropped.ERR_REPLAYED');
-    for (const { bytes } of elsewhere) outsider.sendBytes(victim, bytes);
+slow(
+  'a packet replayed to a different member is accepted once, and never after two minutes',
+  async () => {
+    const { cluster, victim, packets, recorded, outsider, close } = await recordedCluster();
+    const heard = new Set(recorded.map(({ bytes }) => toHexText(bytes)));
+    const elsewhere = packets.filter(({ bytes }) => !heard.has(toHexText(bytes))).slice(-40);
+    const play = (): number => {
+      const before = counter(victim, 'packets.dropped.ERR_REPLAYED');
+      for (const { bytes } of elsewhere) outsider.sendBytes(victim, bytes);
+      cluster.runFor(20);
+      return counter(victim, 'packets.dropped.ERR_REPLAYED') - before;
+    };
+    assert.equal(play(), 0);
+    assert.equal(play(), 40);
+    const restarted = await cluster.spawn(SEALED);
+    await cluster.settle(restarted.member.join([victim.host]));
+    cluster.runFor(121_000);
+    for (const { bytes } of elsewhere) outsider.sendBytes(restarted, bytes);
     cluster.runFor(20);
-    return counter(victim, 'packets.dropped.ERR_REPLAYED') - before;
-  };
-  assert.equal(play(), 0);
-  assert.equal(play(), 40);
-  const restarted = await cluster.spawn(SEALED);
-  await cluster.settle(restarted.member.join([victim.host]));
-  cluster.runFor(121_000);
-  for (const { bytes } of elsewhere) outsider.sendBytes(restarted, bytes);
-  cluster.runFor(20);
-  assert.equal(counter(restarted, 'packets.dropped.ERR_REPLAYED'), 40);
-  await close();
-});
+    assert.equal(counter(restarted, 'packets.dropped.ERR_REPLAYED'), 40);
+    await close();
+  },
+);
 
 for (const release of RELEASES) {
   slow(

@@ -1,7 +1,6 @@
 // An eavesdropper records an 81-byte stream request that makes a member send its whole table.
 // Replaying it, immediately or later, must have no effect.
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 
 import type { WireName } from '../../src/codec/index.ts';
 import { bytes } from '../../src/networkdb/index.ts';
@@ -65,6 +64,9 @@ slow('a replayed request for a full table is rejected', async () => {
   await playBack('protobuf', [0, 1000, 90_000, 600_000]);
 });
 
-test('on the memberlist wire a replayed request is rejected for a minute, and served after two', async () => {
-  await playBack('memberlist', [0, 1000, 54_000], 60_000);
-});
+slow(
+  'on the memberlist wire a replayed request is rejected for a minute, and served after two',
+  async () => {
+    await playBack('memberlist', [0, 1000, 54_000], 60_000);
+  },
+);

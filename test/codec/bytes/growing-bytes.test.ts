@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { GrowingBytes } from '../../../src/codec/bytes/growing-bytes.ts';
+import { slow } from '../../support/slow.ts';
 import { noise } from '../support.ts';
 
 function fill(length: number, piece: (at: number) => number): GrowingBytes {
@@ -12,7 +13,7 @@ function fill(length: number, piece: (at: number) => number): GrowingBytes {
   return growing;
 }
 
-test('chunks of any size are stored in order', () => {
+slow('chunks of any size are stored in order', () => {
   const sizes = [0, 1, 4096, 65_536, 65_537, 262_143, 262_144, 262_145, 1_000_001, 5_000_000];
   for (const length of sizes) {
     for (const piece of [1000, 65_536, 1_500_000]) {

@@ -233,7 +233,7 @@ slow('a multi-megabyte message is sealed and opened in steps of at most 64 KiB',
   }
 });
 
-test('secondary keys are also tried in steps, and a corrupt message releases no bytes', () => {
+slow('secondary keys are also tried in steps, and a corrupt message releases no bytes', () => {
   const old = new Uint8Array(32).fill(1);
   const keyring = new Keyring([new Uint8Array(32).fill(2), old], [32]);
   const wire = wireOf();

@@ -96,7 +96,7 @@ const MESSAGES: readonly StreamMessage[] = [
   { type: 'error', reason: 'unknown', text: 'no' },
 ];
 
-test('every message round-trips under any settings and chunk size', () => {
+slow('every message round-trips under any settings and chunk size', () => {
   for (const keys of [[], [keyOf(16)], [keyOf(32)]]) {
     for (const compression of [false, true]) {
       for (const label of [NO_BYTES, utf8('blue')]) {

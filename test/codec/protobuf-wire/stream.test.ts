@@ -12,6 +12,7 @@ import type {
 } from '../../../src/codec/index.ts';
 import { compressLzw, Keyring, StreamCodec } from '../../../src/codec/index.ts';
 import { CodecError, CryptoError } from '../../../src/runtime/errors.ts';
+import { slow } from '../../support/slow.ts';
 import {
   countingEntropy,
   decodesOrRefuses,
@@ -449,7 +450,7 @@ test('input that inflates to megabytes yields at most 128 KiB per call', () => {
   assert.equal(opener.isComplete, false);
 });
 
-test('all frames of a stream together inflate to no more than the largest message', () => {
+slow('all frames of a stream together inflate to no more than the largest message', () => {
   const { request: opener } = sideOf().codec.accept();
   const bytes = bombs(1537);
   let total = 0;

@@ -14,6 +14,7 @@ import {
   encodePacketMessage,
   MESSAGE_TYPE,
 } from '../../../src/codec/index.ts';
+import { slow } from '../../support/slow.ts';
 import { decodesOrRefuses } from '../support.ts';
 
 const RUNS = { numRuns: 500 };
@@ -56,7 +57,7 @@ test('probes encode to the same bytes as with the generated code, and decode aga
   );
 });
 
-test('mutated probes that are accepted decode as with the plain reader', () => {
+slow('mutated probes that are accepted decode as with the plain reader', () => {
   const changes = fc.array(fc.record({ at: fc.nat(60), byte: fc.nat(255) }), { maxLength: 2 });
   fc.assert(
     fc.property(fc.oneof(pings, acks), changes, fc.nat(80), (message, changed, cut) => {

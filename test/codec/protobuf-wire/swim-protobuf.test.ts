@@ -17,6 +17,7 @@ import {
   encodeStreamMessage,
   MESSAGE_TYPE,
 } from '../../../src/codec/index.ts';
+import { slow } from '../../support/slow.ts';
 import {
   decodesOrRefuses,
   fromHex,
@@ -160,7 +161,7 @@ const anyAlive: fc.Arbitrary<AliveMessage> = fc.record(
   { noNullPrototype: true },
 );
 
-test('any alive round-trips, and mutated messages or junk throw only typed errors', () => {
+slow('any alive round-trips, and mutated messages or junk throw only typed errors', () => {
   const change = fc.tuple(fc.nat(), fc.nat(255));
   fc.assert(
     fc.property(anyAlive, fc.uint8Array({ maxLength: 60 }), change, (message, junk, [at, byte]) => {
@@ -214,7 +215,7 @@ test('every stream message round-trips in chunks of any size', () => {
   }
 });
 
-test('a large push/pull is encoded in pieces of at most 64 KiB and read in one pass', () => {
+slow('a large push/pull is encoded in pieces of at most 64 KiB and read in one pass', () => {
   const message = pushPullOf(5000, noise(200_000));
   const pieces = [...encodeStreamMessage(message)];
   assert.ok(pieces.length >= 7);

@@ -22,6 +22,7 @@ import {
   GOSSIP_TYPE,
   wrapGossip,
 } from '../../../src/codec/index.ts';
+import { slow } from '../../support/slow.ts';
 import { decodesOrRefuses, fromHex, joinBytes } from '../support.ts';
 
 const TABLE_KINDS = ['invalid', 'create', 'update', 'delete'] as const;
@@ -112,7 +113,7 @@ test('a compound is decoded lazily, so parts before a corrupt one are returned',
   assert.equal([...compoundParts(unknownField)].length, 2);
 });
 
-test('the number of empty entries that a peer can send is bounded', () => {
+slow('the number of empty entries that a peer can send is bounded', () => {
   const entries = new Uint8Array(2 * 524_289);
   for (let i = 0; i < entries.length; i += 2) entries[i] = 0x12;
   assert.throws(() => decodeNetworkPushPull(entries), { code: 'ERR_CODEC_LIMIT' });
@@ -139,7 +140,7 @@ const tableEvent: fc.Arbitrary<TableEvent> = fc.record(
   { noNullPrototype: true },
 );
 
-test('table events round-trip, and invalid input throws a typed error', () => {
+slow('table events round-trip, and invalid input throws a typed error', () => {
   const decoders = [
     decodeGossip,
     decodeNodeEvent,

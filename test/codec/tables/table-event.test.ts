@@ -21,6 +21,7 @@ import {
   wrapGossip,
 } from '../../../src/codec/index.ts';
 import { TableEventReader } from '../../../src/codec/tables/table-event.ts';
+import { slow } from '../../support/slow.ts';
 
 const KINDS = ['invalid', 'create', 'update', 'delete'] as const;
 const text = new TextEncoder();
@@ -226,7 +227,7 @@ test('a reader exposes the last event, and earlier toEvent() results stay valid'
   assert.equal(reader.valueBytes, 9);
 });
 
-test('decoding an event does not keep its input alive', async () => {
+slow('decoding an event does not keep its input alive', async () => {
   const input = new WeakRef(Uint8Array.of(0x3a, 1, 7));
   const { value } = decodeTableEvent(input.deref()!);
   await new Promise(setImmediate);

@@ -187,25 +187,28 @@ test('a stale accuser is sent the refutation directly, up to a limit per probe i
 });
 
 for (const spokeAgoMs of [300, 700, 1_200]) {
-  test(`a member that refuted ${spokeAgoMs} ms ago answers an accuser that missed the refutation`, async () => {
-    const cluster = new MemberCluster();
-    const nodes = await cluster.spawnJoined(30);
-    cluster.runFor(10_000);
-    const asker = await RawPeer.start(cluster, { host: '10.0.9.1', name: 'asker' });
-    const [node] = nodes as [MemberNode];
-    asker.answerPings();
-    asker.send(node, asker.alive());
-    cluster.runFor(5_000);
-    const { incarnation } = node.member.localMember;
-    asker.send(node, { type: 'suspect', node: 'n1', incarnation, from: 'other' });
-    cluster.runFor(spokeAgoMs);
-    asker.heard.length = 0;
-    asker.send(node, { type: 'suspect', node: 'n1', incarnation, from: 'asker' });
-    cluster.runFor(10);
-    assert.ok(asker.heard.some((heard) => heard.type === 'alive' && heard.node === 'n1'));
-    await cluster.close();
-    await cluster.settle(asker.close());
-  });
+  slow(
+    `a member that refuted ${spokeAgoMs} ms ago answers an accuser that missed the refutation`,
+    async () => {
+      const cluster = new MemberCluster();
+      const nodes = await cluster.spawnJoined(30);
+      cluster.runFor(10_000);
+      const asker = await RawPeer.start(cluster, { host: '10.0.9.1', name: 'asker' });
+      const [node] = nodes as [MemberNode];
+      asker.answerPings();
+      asker.send(node, asker.alive());
+      cluster.runFor(5_000);
+      const { incarnation } = node.member.localMember;
+      asker.send(node, { type: 'suspect', node: 'n1', incarnation, from: 'other' });
+      cluster.runFor(spokeAgoMs);
+      asker.heard.length = 0;
+      asker.send(node, { type: 'suspect', node: 'n1', incarnation, from: 'asker' });
+      cluster.runFor(10);
+      assert.ok(asker.heard.some((heard) => heard.type === 'alive' && heard.node === 'n1'));
+      await cluster.close();
+      await cluster.settle(asker.close());
+    },
+  );
 }
 
 for (const wire of ['protobuf', 'memberlist'] as const) {

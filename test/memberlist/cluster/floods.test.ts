@@ -238,7 +238,7 @@ slow('members refute a flood of accusations from a key holder, and none fails', 
   await close(raw);
 });
 
-test('live members refute false dead messages from a key holder', async () => {
+slow('live members refute false dead messages from a key holder', async () => {
   const { cluster, nodes, own, close } = await watchedCluster(4, SEALED);
   const raw = await RawPeer.start(cluster, { host: '10.9.0.1', keys: [KEY] });
   for (let round = 0; round < 20; round += 1) {
@@ -254,7 +254,7 @@ test('live members refute false dead messages from a key holder', async () => {
   await close(raw);
 });
 
-test('a relay sends fewer bytes to an unlisted address than it receives', async () => {
+slow('a relay sends fewer bytes to an unlisted address than it receives', async () => {
   const options = limited({ maxRelayedProbes: 100 });
   const { cluster, nodes, own, lost, close } = await watchedCluster(3, options);
   const [relay] = nodes as [MemberNode];
@@ -359,52 +359,58 @@ function phantoms(raw: RawPeer, count: number): PushPullNode[] {
   });
 }
 
-test('a huge push/pull is merged in slices up to the cap, or rejected if it has too many records', async () => {
-  const { cluster, nodes, own, lost, close } = await watchedCluster(
-    3,
-    limited({ maxMembers: 3000 }),
-  );
-  const [target] = nodes as [MemberNode];
-  const raw = await RawPeer.start(cluster, { host: '10.9.0.1' });
-  const slicesBefore = counter(target, 'pushPulls.slices');
-  const answer = await cluster.settle(raw.request(target, raw.pushPull(phantoms(raw, 6000))));
-  assert.equal(answer?.type, 'pushPull');
-  cluster.runFor(1000);
-  assert.equal(target.member.stats().knownNodes, 3000);
-  // The members' own exchanges may add a slice or two.
-  const slices = counter(target, 'pushPulls.slices') - slicesBefore - Math.ceil(6000 / 128);
-  assert.ok(slices >= 0 && slices <= 2, `${slices} more than expected`);
-  const refused = await cluster.settle(
-    raw.request(target, raw.pushPull(phantoms(raw, 6001))).catch(() => null),
-  );
-  assert.notEqual(refused?.type, 'pushPull');
-  assert.equal(counter(target, 'streams.rejected.ERR_CODEC_LIMIT'), 1);
-  assert.deepEqual(lost, []);
-  assert.ok(isWhole(nodes, own));
-  await close(raw);
-});
+slow(
+  'a huge push/pull is merged in slices up to the cap, or rejected if it has too many records',
+  async () => {
+    const { cluster, nodes, own, lost, close } = await watchedCluster(
+      3,
+      limited({ maxMembers: 3000 }),
+    );
+    const [target] = nodes as [MemberNode];
+    const raw = await RawPeer.start(cluster, { host: '10.9.0.1' });
+    const slicesBefore = counter(target, 'pushPulls.slices');
+    const answer = await cluster.settle(raw.request(target, raw.pushPull(phantoms(raw, 6000))));
+    assert.equal(answer?.type, 'pushPull');
+    cluster.runFor(1000);
+    assert.equal(target.member.stats().knownNodes, 3000);
+    // The members' own exchanges may add a slice or two.
+    const slices = counter(target, 'pushPulls.slices') - slicesBefore - Math.ceil(6000 / 128);
+    assert.ok(slices >= 0 && slices <= 2, `${slices} more than expected`);
+    const refused = await cluster.settle(
+      raw.request(target, raw.pushPull(phantoms(raw, 6001))).catch(() => null),
+    );
+    assert.notEqual(refused?.type, 'pushPull');
+    assert.equal(counter(target, 'streams.rejected.ERR_CODEC_LIMIT'), 1);
+    assert.deepEqual(lost, []);
+    assert.ok(isWhole(nodes, own));
+    await close(raw);
+  },
+);
 
-test('push/pulls above the concurrency limit, which includes merging, are rejected as busy', async () => {
-  const { cluster, nodes, own, lost, close } = await watchedCluster(
-    3,
-    limited({ maxConcurrentPushPulls: 4 }),
-  );
-  const [target] = nodes as [MemberNode];
-  const raw = await RawPeer.start(cluster, { host: '10.9.0.1' });
-  const requests = Array.from({ length: 40 }, () => {
-    return raw.request(target, raw.pushPull(phantoms(raw, 500), false));
-  });
-  const answers = await cluster.settle(Promise.all(requests));
-  const busy = answers.filter((answer) => answer?.type === 'error' && answer.reason === 'busy');
-  assert.ok(busy.length > 0 && busy.length < 40, `${busy.length} were refused`);
-  assert.equal(counter(target, 'pushPulls.refused'), busy.length);
-  cluster.runFor(1000);
-  const afterwards = await cluster.settle(raw.request(target, raw.pushPull([], false)));
-  assert.equal(afterwards?.type, 'pushPull');
-  assert.deepEqual(lost, []);
-  assert.ok(isWhole(nodes, own));
-  await close(raw);
-});
+slow(
+  'push/pulls above the concurrency limit, which includes merging, are rejected as busy',
+  async () => {
+    const { cluster, nodes, own, lost, close } = await watchedCluster(
+      3,
+      limited({ maxConcurrentPushPulls: 4 }),
+    );
+    const [target] = nodes as [MemberNode];
+    const raw = await RawPeer.start(cluster, { host: '10.9.0.1' });
+    const requests = Array.from({ length: 40 }, () => {
+      return raw.request(target, raw.pushPull(phantoms(raw, 500), false));
+    });
+    const answers = await cluster.settle(Promise.all(requests));
+    const busy = answers.filter((answer) => answer?.type === 'error' && answer.reason === 'busy');
+    assert.ok(busy.length > 0 && busy.length < 40, `${busy.length} were refused`);
+    assert.equal(counter(target, 'pushPulls.refused'), busy.length);
+    cluster.runFor(1000);
+    const afterwards = await cluster.settle(raw.request(target, raw.pushPull([], false)));
+    assert.equal(afterwards?.type, 'pushPull');
+    assert.deepEqual(lost, []);
+    assert.ok(isWhole(nodes, own));
+    await close(raw);
+  },
+);
 
 test('concurrent requests buffer at most four times the maximum message size', async () => {
   const options = limited({ maxStreamMessageBytes: 1_048_576 });
@@ -435,7 +441,7 @@ test('concurrent requests buffer at most four times the maximum message size', a
   await close(raw);
 });
 
-test('a gossip flood fills the queue to its cap, and the cluster stays intact', async () => {
+slow('a gossip flood fills the queue to its cap, and the cluster stays intact', async () => {
   const options = limited({ maxQueuedBroadcasts: 64, maxMembers: 5000 });
   const { cluster, nodes, own, lost, close } = await watchedCluster(4, options);
   const raw = await RawPeer.start(cluster, { host: '10.9.0.1' });

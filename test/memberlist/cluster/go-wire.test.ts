@@ -8,6 +8,7 @@ import { Memberlist } from '../../../src/memberlist/index.ts';
 import { resolveMemberlistConfig } from '../../../src/memberlist/config/config.ts';
 import type { MemberNode } from '../../../testkit/memberlists.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';
+import { slow } from '../../support/slow.ts';
 
 const GO: MemberlistOptions = { wire: 'memberlist' };
 
@@ -23,7 +24,7 @@ for (const [name, options] of Object.entries({
   'labelled and not compressed': { label: 'blue', compression: false },
   'padded, of protocol 1': { encryption: { keys: [keyOf(16)] }, protocolVersion: 1 },
 }) satisfies [string, MemberlistOptions][]) {
-  test(`a cluster forms and detects a crash (${name})`, async () => {
+  slow(`a cluster forms and detects a crash (${name})`, async () => {
     const cluster = new MemberCluster();
     const nodes = await cluster.spawnJoined(5, { ...GO, ...options });
     const [first, ...others] = nodes;
@@ -45,7 +46,7 @@ for (const [name, options] of Object.entries({
   });
 }
 
-test('no packet exceeds the cap, including all overhead', async () => {
+slow('no packet exceeds the cap, including all overhead', async () => {
   let largest = 0;
   const cluster = new MemberCluster();
   const options = {

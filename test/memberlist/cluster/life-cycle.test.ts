@@ -8,6 +8,7 @@ import { createMemoryRuntime } from '../../../src/simulator/index.ts';
 import { RawPeer } from '../../../testkit/peers/raw-peer.ts';
 import type { MemberNode } from '../../../testkit/memberlists.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';
+import { slow } from '../../support/slow.ts';
 
 test('a leave completes within a second and emits a leave event on every member', async () => {
   const cluster = new MemberCluster();
@@ -109,7 +110,7 @@ test('a leave times out if its broadcast has not finished', async () => {
   await cluster.close();
 });
 
-test('a leave with an undefined timeout uses the default of 5 s', async () => {
+slow('a leave with an undefined timeout uses the default of 5 s', async () => {
   const cluster = new MemberCluster();
   const [a] = await cluster.spawnJoined(12, {
     label: 'x'.repeat(255),
@@ -227,7 +228,7 @@ test('every public method of a closed member throws ERR_CLOSED', async () => {
   assert.equal(member.name, 'n1');
 });
 
-test('close cancels all pending operations and timers', async () => {
+slow('close cancels all pending operations and timers', async () => {
   const cluster = new MemberCluster({ lossRate: 0.2 });
   const delegates: MemberlistDelegates = { user: { localState: () => new Uint8Array(500_000) } };
   const nodes: MemberNode[] = [];

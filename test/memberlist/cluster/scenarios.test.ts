@@ -19,7 +19,7 @@ function isWhole(nodes: readonly MemberNode[], count: number = nodes.length): bo
   return nodes.every(({ member }) => member.memberCount === count);
 }
 
-test('fifty members form a cluster within seconds, then send only probes', async () => {
+slow('fifty members form a cluster within seconds, then send only probes', async () => {
   const cluster = new MemberCluster();
   const nodes: MemberNode[] = [];
   for (let i = 0; i < 50; i += 1) nodes.push(await cluster.spawn());
@@ -44,43 +44,46 @@ test('fifty members form a cluster within seconds, then send only probes', async
   await cluster.close();
 });
 
-test('a crash is suspected within two rounds and declared dead within the bound, at any size', async () => {
-  for (const [size, seed, isMachineUp] of [
-    [2, 1, true],
-    [3, 1, true],
-    [3, 1, false],
-    [5, 2, true],
-    [5, 3, false],
-    [10, 4, true],
-    [20, 5, true],
-    [20, 5, false],
-  ] as const) {
-    const cluster = new MemberCluster({ seed });
-    const nodes = await cluster.spawnJoined(size);
-    cluster.runFor(10_000);
-    const start = cluster.clock.now();
-    const crashed = nodes.at(-1)!;
-    crashed.runtime.crash();
-    if (!isMachineUp) cluster.network.dropDial = (_from, to) => to.host === crashed.host;
-    const others = nodes.slice(0, -1);
-    const state = ({ member }: MemberNode): string | undefined =>
-      member.member(crashed.member.name)?.state;
-    assert.ok(cluster.runUntil(() => others.some((node) => state(node) === 'suspect'), 60_000));
-    const suspectedMs = cluster.clock.now() - start;
-    // Two shuffled rounds at most between two probes by one node, and one interval for the verdict.
-    assert.ok(suspectedMs <= 2 * size * 1000 + 1000, `${size}: suspected after ${suspectedMs}`);
-    assert.ok(cluster.runUntil(() => others.every((node) => state(node) === 'dead'), 60_000));
-    const took = cluster.clock.now() - start;
-    const maxDoubtMs = size < 4 ? 4000 : 24_000 * Math.max(1, Math.log10(size));
-    assert.ok(took <= suspectedMs + maxDoubtMs + 1000, `${size}: ${took} ms`);
-    // A running host refuses connections to the dead process, which shortens the suspicion.
-    if (isMachineUp) assert.ok(took - suspectedMs < 500, `${size}: ${took - suspectedMs} ms`);
-    else assert.ok(took - suspectedMs >= 3990);
-    await cluster.close();
-  }
-});
+slow(
+  'a crash is suspected within two rounds and declared dead within the bound, at any size',
+  async () => {
+    for (const [size, seed, isMachineUp] of [
+      [2, 1, true],
+      [3, 1, true],
+      [3, 1, false],
+      [5, 2, true],
+      [5, 3, false],
+      [10, 4, true],
+      [20, 5, true],
+      [20, 5, false],
+    ] as const) {
+      const cluster = new MemberCluster({ seed });
+      const nodes = await cluster.spawnJoined(size);
+      cluster.runFor(10_000);
+      const start = cluster.clock.now();
+      const crashed = nodes.at(-1)!;
+      crashed.runtime.crash();
+      if (!isMachineUp) cluster.network.dropDial = (_from, to) => to.host === crashed.host;
+      const others = nodes.slice(0, -1);
+      const state = ({ member }: MemberNode): string | undefined =>
+        member.member(crashed.member.name)?.state;
+      assert.ok(cluster.runUntil(() => others.some((node) => state(node) === 'suspect'), 60_000));
+      const suspectedMs = cluster.clock.now() - start;
+      // Two shuffled rounds at most between two probes by one node, and one interval for the verdict.
+      assert.ok(suspectedMs <= 2 * size * 1000 + 1000, `${size}: suspected after ${suspectedMs}`);
+      assert.ok(cluster.runUntil(() => others.every((node) => state(node) === 'dead'), 60_000));
+      const took = cluster.clock.now() - start;
+      const maxDoubtMs = size < 4 ? 4000 : 24_000 * Math.max(1, Math.log10(size));
+      assert.ok(took <= suspectedMs + maxDoubtMs + 1000, `${size}: ${took} ms`);
+      // A running host refuses connections to the dead process, which shortens the suspicion.
+      if (isMachineUp) assert.ok(took - suspectedMs < 500, `${size}: ${took - suspectedMs} ms`);
+      else assert.ok(took - suspectedMs >= 3990);
+      await cluster.close();
+    }
+  },
+);
 
-test('the survivors agree on membership after half the cluster crashes at once', async () => {
+slow('the survivors agree on membership after half the cluster crashes at once', async () => {
   const cluster = new MemberCluster();
   const nodes = await cluster.spawnJoined(12);
   cluster.runFor(5000);
@@ -133,7 +136,7 @@ test('a member that briefly cannot send refutes the suspicion and stays', async 
   await cluster.close();
 });
 
-test('a partition of twenty seconds heals by itself', async () => {
+slow('a partition of twenty seconds heals by itself', async () => {
   for (const seed of [1, 2, 3]) {
     const cluster = new MemberCluster({ seed });
     const nodes = await cluster.spawnJoined(8);
@@ -227,7 +230,7 @@ test('a rolling restart under the same names at new addresses replaces each proc
   await cluster.close();
 });
 
-test('a cluster re-forms after a mass restart despite high old incarnations', async () => {
+slow('a cluster re-forms after a mass restart despite high old incarnations', async () => {
   const cluster = new MemberCluster();
   let nodes = await cluster.spawnJoined(8);
   // Raise every incarnation so that restarted members begin far below the recorded value.

@@ -80,7 +80,7 @@ test('a listener may call members() (237)', async () => {
   await cluster.close();
 });
 
-test('a long partition heals without configuration (222)', async () => {
+slow('a long partition heals without configuration (222)', async () => {
   const cluster = new MemberCluster();
   const nodes = await cluster.spawnJoined(6);
   const hosts = nodes.map(({ host }) => host);
@@ -269,7 +269,7 @@ slow('an update that gossip misses still reaches every member (209, 247)', async
   assert.ok(missedByGossip > 0, 'gossip must miss at least once for the test to be meaningful');
 });
 
-test('a leave completes quickly in a large, busy cluster (8435)', async () => {
+slow('a leave completes quickly in a large, busy cluster (8435)', async () => {
   const cluster = new MemberCluster();
   const fill = (overhead: number, limit: number, freshOnly: boolean): Uint8Array[] =>
     freshOnly ? [] : [new Uint8Array(limit - overhead)];

@@ -6,6 +6,7 @@ import type { MemberlistDelegates } from '../../../src/memberlist/index.ts';
 import { RawPeer } from '../../../testkit/peers/raw-peer.ts';
 import type { MemberNode } from '../../../testkit/memberlists.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';
+import { slow } from '../../support/slow.ts';
 
 /** Members that do nothing but gossip. */
 const QUIET = { probe: { intervalMs: false }, pushPull: { intervalMs: false } } as const;
@@ -72,7 +73,7 @@ test('a new broadcast to several members is encrypted once', async () => {
   await cluster.close();
 });
 
-test('a change reaches a cluster of fifty within a few hops of a millisecond each', async () => {
+slow('a change reaches a cluster of fifty within a few hops of a millisecond each', async () => {
   const cluster = new MemberCluster();
   const nodes = await cluster.spawnJoined(50, { ...QUIET, gossip: { intervalMs: 200 } });
   cluster.runFor(5000);

@@ -6,6 +6,7 @@ import type { MemberlistOptions } from '../../../src/memberlist/index.ts';
 import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
 import { RawPeer } from '../../../testkit/peers/raw-peer.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';
+import { slow } from '../../support/slow.ts';
 
 /*
  * No network input may throw or remove a member, and every rejection is counted by reason.
@@ -25,7 +26,7 @@ function refusals(counters: Readonly<Record<string, number>>, prefix: string): n
 }
 
 for (const [kind, options] of CLUSTERS) {
-  test(`a ${kind} cluster survives random and corrupt datagrams`, async () => {
+  slow(`a ${kind} cluster survives random and corrupt datagrams`, async () => {
     const cluster = new MemberCluster();
     const nodes = await cluster.spawnJoined(4, options);
     const random = new SeededRandom(7);
@@ -143,7 +144,7 @@ test('foreign traffic warns once per source per minute, and noise never warns', 
 });
 
 for (const [kind, options] of CLUSTERS) {
-  test(`a ${kind} cluster survives random and corrupt streams`, async () => {
+  slow(`a ${kind} cluster survives random and corrupt streams`, async () => {
     const cluster = new MemberCluster();
     const nodes = await cluster.spawnJoined(3, options);
     const random = new SeededRandom(11);
@@ -180,7 +181,7 @@ for (const [kind, options] of CLUSTERS) {
   });
 }
 
-test('random claims from a peer keep the member table and health score within bounds', async () => {
+slow('random claims from a peer keep the member table and health score within bounds', async () => {
   const cluster = new MemberCluster();
   const nodes = await cluster.spawnJoined(3, { limits: { maxMembers: 20 } });
   const raw = await RawPeer.start(cluster, { host: '10.0.9.9' });

@@ -58,7 +58,7 @@ slow(
   },
 );
 
-test('the share is the fraction of packets that user broadcasts fill first', () => {
+slow('the share is the fraction of packets that user broadcasts fill first', () => {
   for (const [userBroadcastShare, expected] of [
     [0, 0],
     [0.25, 100],

@@ -4,6 +4,7 @@ import { describe, test } from 'node:test';
 import { LoopHealth, observedClock } from '../../../src/memberlist/health/loop-health.ts';
 import { VirtualClock } from '../../../src/simulator/index.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';
+import { slow } from '../../support/slow.ts';
 
 /*
  * A process whose event loop stalls must not blame other members. In virtual time, a paused process
@@ -45,32 +46,35 @@ describe('late timers', () => {
 
 describe('a stalled member', () => {
   for (const pauseMs of [600, 2000, 5000, 20_000]) {
-    test(`suspects no healthy member after ${pauseMs} ms, and is back within 2 s of waking`, async () => {
-      const cluster = new MemberCluster();
-      const nodes = await cluster.spawnJoined(10);
-      const blocked = nodes.slice(0, 3);
-      const healthy = new Set(nodes.slice(3).map(({ member }) => member.name));
-      const blamed: string[] = [];
-      for (const { member } of nodes) {
-        member.on('suspect', ({ name }) => blamed.push(`${member.name} suspects ${name}`));
-        member.on('fail', ({ name }) => blamed.push(`${member.name} lost ${name}`));
-      }
-      cluster.runFor(3210);
-      for (const { runtime } of blocked) runtime.pause(pauseMs);
-      cluster.runFor(pauseMs);
-      const back = cluster.runUntil(
-        () =>
-          nodes.every(({ member }) => {
-            return member.members().filter(({ state }) => state === 'alive').length === 10;
-          }),
-        2000,
-      );
-      cluster.runFor(30_000);
-      const wrong = blamed.filter((line) => healthy.has(line.split(' ')[2] ?? ''));
-      assert.deepEqual(wrong, []);
-      assert.ok(back, 'all ten are alive everywhere within 2 s');
-      await cluster.close();
-    });
+    slow(
+      `suspects no healthy member after ${pauseMs} ms, and is back within 2 s of waking`,
+      async () => {
+        const cluster = new MemberCluster();
+        const nodes = await cluster.spawnJoined(10);
+        const blocked = nodes.slice(0, 3);
+        const healthy = new Set(nodes.slice(3).map(({ member }) => member.name));
+        const blamed: string[] = [];
+        for (const { member } of nodes) {
+          member.on('suspect', ({ name }) => blamed.push(`${member.name} suspects ${name}`));
+          member.on('fail', ({ name }) => blamed.push(`${member.name} lost ${name}`));
+        }
+        cluster.runFor(3210);
+        for (const { runtime } of blocked) runtime.pause(pauseMs);
+        cluster.runFor(pauseMs);
+        const back = cluster.runUntil(
+          () =>
+            nodes.every(({ member }) => {
+              return member.members().filter(({ state }) => state === 'alive').length === 10;
+            }),
+          2000,
+        );
+        cluster.runFor(30_000);
+        const wrong = blamed.filter((line) => healthy.has(line.split(' ')[2] ?? ''));
+        assert.deepEqual(wrong, []);
+        assert.ok(back, 'all ten are alive everywhere within 2 s');
+        await cluster.close();
+      },
+    );
   }
 
   test('raises its health score during repeated stalls, then recovers', async () => {

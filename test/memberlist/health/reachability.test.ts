@@ -93,27 +93,33 @@ for (const [size, minutes, options] of [
   );
 }
 
-test('a member with an unreachable advertised address warns within minutes, then every minute', async () => {
-  for (const wire of ['protobuf', 'memberlist'] as const) {
-    const cluster = new MemberCluster();
-    await cluster.spawnJoined(3, { wire });
-    const lost = await cluster.spawn({ wire, advertiseAddress: '10.9.9.9' });
-    const { told, warnings } = listen(cluster.nodes);
-    await cluster.settle(lost.member.join(['10.0.0.1']));
-    cluster.runFor(50_000);
-    assert.deepEqual(told, [], 'it has just joined');
-    assert.ok(cluster.runUntil(() => told.length > 0, 3 * MINUTE));
-    assert.equal(told[0], 'n4 WARN_ADVERTISE_MISMATCH packets');
-    assert.match(warnings[0]?.message ?? '', /10\.9\.9\.9:7946, .* \(10\.0\.0\.4\): set advertise/);
-    cluster.runFor(2.5 * MINUTE);
-    assert.ok(told.length >= 2 && told.length <= 4, told.join());
-    assert.deepEqual(new Set(told), new Set(['n4 WARN_ADVERTISE_MISMATCH packets']));
-    assert.equal(lost.member.stats().counters['warnings.WARN_ADVERTISE_MISMATCH'], told.length);
-    await cluster.close();
-  }
-});
+slow(
+  'a member with an unreachable advertised address warns within minutes, then every minute',
+  async () => {
+    for (const wire of ['protobuf', 'memberlist'] as const) {
+      const cluster = new MemberCluster();
+      await cluster.spawnJoined(3, { wire });
+      const lost = await cluster.spawn({ wire, advertiseAddress: '10.9.9.9' });
+      const { told, warnings } = listen(cluster.nodes);
+      await cluster.settle(lost.member.join(['10.0.0.1']));
+      cluster.runFor(50_000);
+      assert.deepEqual(told, [], 'it has just joined');
+      assert.ok(cluster.runUntil(() => told.length > 0, 3 * MINUTE));
+      assert.equal(told[0], 'n4 WARN_ADVERTISE_MISMATCH packets');
+      assert.match(
+        warnings[0]?.message ?? '',
+        /10\.9\.9\.9:7946, .* \(10\.0\.0\.4\): set advertise/,
+      );
+      cluster.runFor(2.5 * MINUTE);
+      assert.ok(told.length >= 2 && told.length <= 4, told.join());
+      assert.deepEqual(new Set(told), new Set(['n4 WARN_ADVERTISE_MISMATCH packets']));
+      assert.equal(lost.member.stats().counters['warnings.WARN_ADVERTISE_MISMATCH'], told.length);
+      await cluster.close();
+    }
+  },
+);
 
-test('a forwarded address causes a warning only after the forwarding stops', async () => {
+slow('a forwarded address causes a warning only after the forwarding stops', async () => {
   const cluster = new MemberCluster();
   await cluster.spawnJoined(3);
   const end = await forward(cluster, '10.9.9.9', '10.0.0.4');
@@ -160,7 +166,7 @@ test('a firewall that blocks inbound streams causes a warning within half an hou
   await cluster.close();
 });
 
-test('partitions, crashes, leaves and pauses cause no reachability warning', async () => {
+slow('partitions, crashes, leaves and pauses cause no reachability warning', async () => {
   const cluster = new MemberCluster();
   const nodes = await cluster.spawnJoined(4);
   const { told } = listen(nodes);

@@ -7,6 +7,7 @@ import { GossipError } from '../../../src/runtime/index.ts';
 import { RawPeer } from '../../../testkit/peers/raw-peer.ts';
 import type { MemberNode } from '../../../testkit/memberlists.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';
+import { slow } from '../../support/slow.ts';
 
 const KEY = new Uint8Array(32).fill(1);
 const OTHER_KEY = new Uint8Array(32).fill(2);
@@ -116,7 +117,7 @@ test('listing the local node as a seed causes no warning, even if it is unreacha
   await cluster.close();
 });
 
-test('a join retries a seed that is busy or at its stream limit', async () => {
+slow('a join retries a seed that is busy or at its stream limit', async () => {
   for (const limits of [{ maxConcurrentPushPulls: 2 }, { maxInboundStreams: 8 }]) {
     const cluster = new MemberCluster();
     const seed = await cluster.spawn({ limits });

@@ -5,6 +5,7 @@ import type { MemberlistOptions } from '../../../src/memberlist/index.ts';
 import { RawPeer } from '../../../testkit/peers/raw-peer.ts';
 import type { MemberNode } from '../../../testkit/memberlists.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';
+import { slow } from '../../support/slow.ts';
 
 /*
  * A process that left rejoins without restarting. For stale state from an earlier run, see
@@ -15,7 +16,7 @@ const stateAt = (node: MemberNode, name: string): string | undefined =>
   node.member.member(name)?.state;
 
 for (const wire of ['protobuf', 'memberlist'] as const) {
-  test(`a member that left rejoins without seeds and is probed again (${wire})`, async () => {
+  slow(`a member that left rejoins without seeds and is probed again (${wire})`, async () => {
     const cluster = new MemberCluster();
     const nodes = await cluster.spawnJoined(5, { wire });
     const [a, , , , e] = nodes as [MemberNode, MemberNode, MemberNode, MemberNode, MemberNode];

@@ -29,7 +29,7 @@ describe('a partition', () => {
     ['5 minutes', 300_000, 10],
     ['1 hour', 3_600_000, 4],
   ] as const) {
-    test(`of ${label} heals by itself within 30 s`, async () => {
+    slow(`of ${label} heals by itself within 30 s`, async () => {
       const cluster = new MemberCluster();
       const nodes = await cluster.spawnJoined(count);
       const halves = [nodes.slice(0, count / 2), nodes.slice(count / 2)];
@@ -44,7 +44,7 @@ describe('a partition', () => {
     });
   }
 
-  test('heals in the pause between two attempts, through the dial that is still open', async () => {
+  slow('heals in the pause between two attempts, through the dial that is still open', async () => {
     const cluster = new MemberCluster();
     const nodes = await cluster.spawnJoined(2, { rejoin: { bootstrapIntervalMs: false } });
     for (let round = 0; round < 4; round += 1) {
@@ -56,7 +56,7 @@ describe('a partition', () => {
     await cluster.close();
   });
 
-  test('never heals when rejoining is off, as in Go', async () => {
+  slow('never heals when rejoining is off, as in Go', async () => {
     const cluster = new MemberCluster();
     const off = { rejoin: { reconnectIntervalMs: false, bootstrapIntervalMs: false } } as const;
     const nodes = await cluster.spawnJoined(6, off);
@@ -146,7 +146,7 @@ describe('lost members', () => {
     await cluster.close();
   });
 
-  test('are contacted without backoff once a packet comes from their address', async () => {
+  slow('are contacted without backoff once a packet comes from their address', async () => {
     const cluster = new MemberCluster();
     const nodes = await cluster.spawnJoined(2, { rejoin: { bootstrapIntervalMs: false } });
     const [a, b] = nodes;

@@ -5,6 +5,7 @@ import type { NetworkDBOptions } from '../../../src/index.ts';
 import { NetworkDB } from '../../../src/index.ts';
 import { createMemoryRuntime } from '../../../src/simulator/index.ts';
 import { Cluster } from '../../../testkit/cluster.ts';
+import { slow } from '../../support/slow.ts';
 
 const bindPorts = { from: 7946, to: 7953 };
 const [ONE, TWO] = ['10.3.0.1', '10.3.0.2'];
@@ -89,7 +90,7 @@ test('a shared name, a full range and a fixed port each get a clear error', asyn
   await cluster.close();
 });
 
-test('a worker whose neighbours refuse its key stays joining, until they have gone', async () => {
+slow('a worker whose neighbours refuse its key stays joining, until they have gone', async () => {
   const cluster = new Cluster();
   const start = async (digit: string): Promise<NetworkDB> => {
     const encryption = { keys: [digit.repeat(64)] };

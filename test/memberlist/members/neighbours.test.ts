@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 
 import fc from 'fast-check';
 
 import { isMember } from '../../../src/memberlist/members/member.ts';
 import { alive, dead, ClaimsBench } from '../../support/claims-bench.ts';
+import { slow } from '../../support/slow.ts';
 
-test('the cached neighbours follow any sequence of joins and deaths', () => {
+slow('the cached neighbours follow any sequence of joins and deaths', () => {
   const step = fc.tuple(fc.constantFrom('a', 'b', 'c', 'x', 'y', 'z'), fc.boolean());
   fc.assert(
     fc.property(fc.array(step, { minLength: 20 }), (steps) => {

@@ -5,6 +5,7 @@ import { encodeCompound, MESSAGE_TYPE, splitCompound } from '../../../src/codec/
 import type { MemberlistDelegates, MemberlistOptions } from '../../../src/memberlist/index.ts';
 import { RawPeer } from '../../../testkit/peers/raw-peer.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';
+import { slow } from '../../support/slow.ts';
 
 const KEY = new Uint8Array(32).fill(3);
 
@@ -41,27 +42,31 @@ const CLUSTERS: [string, MemberlistOptions][] = [
 ];
 
 for (const [kind, options] of CLUSTERS) {
-  test(`in a busy ${kind} cluster every datagram fills its budget and none exceeds it`, async () => {
-    for (const maxPacketBytes of [512, 777, 1400]) {
-      const cluster = new MemberCluster({ lossRate: 0.1 });
-      const sizes: number[] = [];
-      cluster.network.onPacket = (_from, _to, bytes) => sizes.push(bytes.length);
-      const all = { ...options, maxPacketBytes };
-      const nodes = [];
-      for (let i = 0; i < 5; i += 1) nodes.push(await cluster.spawn(all, { delegates: chatty() }));
-      for (const { member } of nodes) await cluster.settle(member.join(['10.0.0.1']));
-      nodes[4]!.runtime.crash();
-      cluster.runFor(9000);
-      await cluster.settle(nodes[3]!.member.leave());
-      cluster.runFor(1000);
-      assert.ok(nodes.slice(0, 3).every(({ member }) => member.memberCount === 3));
-      assert.ok(sizes.length > 300);
-      const largest = sizes.reduce((a, b) => Math.max(a, b), 0);
-      assert.ok(largest <= maxPacketBytes, `${largest} of ${maxPacketBytes}`);
-      assert.ok(largest > maxPacketBytes - 8, `${largest} of ${maxPacketBytes} wastes room`);
-      await cluster.close();
-    }
-  });
+  slow(
+    `in a busy ${kind} cluster every datagram fills its budget and none exceeds it`,
+    async () => {
+      for (const maxPacketBytes of [512, 777, 1400]) {
+        const cluster = new MemberCluster({ lossRate: 0.1 });
+        const sizes: number[] = [];
+        cluster.network.onPacket = (_from, _to, bytes) => sizes.push(bytes.length);
+        const all = { ...options, maxPacketBytes };
+        const nodes = [];
+        for (let i = 0; i < 5; i += 1)
+          nodes.push(await cluster.spawn(all, { delegates: chatty() }));
+        for (const { member } of nodes) await cluster.settle(member.join(['10.0.0.1']));
+        nodes[4]!.runtime.crash();
+        cluster.runFor(9000);
+        await cluster.settle(nodes[3]!.member.leave());
+        cluster.runFor(1000);
+        assert.ok(nodes.slice(0, 3).every(({ member }) => member.memberCount === 3));
+        assert.ok(sizes.length > 300);
+        const largest = sizes.reduce((a, b) => Math.max(a, b), 0);
+        assert.ok(largest <= maxPacketBytes, `${largest} of ${maxPacketBytes}`);
+        assert.ok(largest > maxPacketBytes - 8, `${largest} of ${maxPacketBytes} wastes room`);
+        await cluster.close();
+      }
+    },
+  );
 }
 
 test('members with long names are probed within small packets', async () => {

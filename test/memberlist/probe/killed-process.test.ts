@@ -36,7 +36,7 @@ slow('all members detect a killed process in under two seconds on average', asyn
   }
 });
 
-test('a firewall that rejects streams causes no false failure, even with packet loss', async () => {
+slow('a firewall that rejects streams causes no false failure, even with packet loss', async () => {
   const cluster = new MemberCluster({ seed: 5 });
   const nodes = await cluster.spawnJoined(6);
   const [a, b] = nodes as [MemberNode, MemberNode];
@@ -51,7 +51,7 @@ test('a firewall that rejects streams causes no false failure, even with packet 
   await cluster.close();
 });
 
-test('a paused member refuses no connections and gets the full suspicion timeout', async () => {
+slow('a paused member refuses no connections and gets the full suspicion timeout', async () => {
   const suspicionMs = async (seed: number, stop: (node: MemberNode) => void): Promise<number> => {
     const cluster = new MemberCluster({ seed });
     const [victim, ...others] = (await cluster.spawnJoined(5)) as [MemberNode, ...MemberNode[]];

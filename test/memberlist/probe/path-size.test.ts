@@ -50,7 +50,7 @@ function sendLarge(from: MemberNode, to: MemberNode): void {
 }
 
 describe('a path that drops full packets', () => {
-  it('makes each member shrink its packets and warn once with the option to set', async () => {
+  slow('makes each member shrink its packets and warn once with the option to set', async () => {
     for (const wire of ['protobuf', 'memberlist'] as const) {
       const cluster = new MemberCluster(NARROW);
       const { nodes, warnings } = await start(cluster, 5, { wire });

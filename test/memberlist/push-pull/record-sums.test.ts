@@ -21,6 +21,7 @@ import { loadRelease } from '../../../testkit/released.ts';
 import type { ClaimsBench as Bench } from '../../support/claims-bench.ts';
 import { alive, ClaimsBench, dead, startId, suspect } from '../../support/claims-bench.ts';
 import { needs } from '../../support/releases.ts';
+import { slow } from '../../support/slow.ts';
 
 const MEMBERS = 250;
 
@@ -104,7 +105,7 @@ const EACH: readonly Step[] = [
   ] as const),
 ];
 
-test('the index agrees with a scan, and sums change exactly when the members do', () => {
+slow('the index agrees with a scan, and sums change exactly when the members do', () => {
   const random = fc.array(
     fc.tuple(
       fc.constantFrom(...EACH.map(([kind]) => kind)),

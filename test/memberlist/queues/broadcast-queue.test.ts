@@ -3,6 +3,7 @@ import { test } from 'node:test';
 
 import { BroadcastQueue, retransmitLimit } from '../../../src/memberlist/queues/broadcast-queue.ts';
 import { readVectors } from '../../../testkit/peers/vectors.ts';
+import { slow } from '../../support/slow.ts';
 
 const text = new TextDecoder();
 const utf8 = new TextEncoder();
@@ -218,7 +219,7 @@ test('an exception in a finished callback goes to onError, and other callbacks s
   assert.deepEqual(finished, ['older']);
 });
 
-test('queueing costs the same whether 100 or 100,000 messages are queued', () => {
+slow('queueing costs the same whether 100 or 100,000 messages are queued', () => {
   const { queue } = queueFor(1000, 4, 200_000);
   const create = (count: number): number => {
     const before = queue.work;
@@ -234,7 +235,7 @@ test('queueing costs the same whether 100 or 100,000 messages are queued', () =>
   assert.ok(few < 300 && many < 300, `${few} and ${many} steps each`);
 });
 
-test('filling packets and replacing cost a bounded number of steps at 100,000 messages', () => {
+slow('filling packets and replacing cost a bounded number of steps at 100,000 messages', () => {
   const { queue } = queueFor(1000);
   for (let i = 0; i < 100_000; i += 1) {
     queue.queue({ message: new Uint8Array(40 + (i % 60)), key: `${i}` });

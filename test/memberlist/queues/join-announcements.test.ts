@@ -8,6 +8,7 @@ import { JoinAnnouncements } from '../../../src/memberlist/queues/join-announcem
 import { SeededRandom } from '../../../src/runtime/index.ts';
 import { RawPeer } from '../../../testkit/peers/raw-peer.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';
+import { slow } from '../../support/slow.ts';
 
 const QUIET = { probe: { intervalMs: false }, pushPull: { intervalMs: false } } as const;
 const ROOM = 1000;
@@ -210,7 +211,7 @@ describe('a newcomer announcement', () => {
 });
 
 describe('a forming cluster', () => {
-  test('converges by gossip alone at 25 % packet loss', async () => {
+  slow('converges by gossip alone at 25 % packet loss', async () => {
     for (const seed of [1, 2]) {
       const cluster = new MemberCluster({ seed, lossRate: 0.25 });
       await cluster.spawnJoined(40, QUIET);
@@ -229,7 +230,7 @@ describe('a forming cluster', () => {
     ],
   ];
   for (const [besides, metadataBytes, delegates] of costs) {
-    test(`costs each member about three packets for each newcomer${besides}`, async () => {
+    slow(`costs each member about three packets for each newcomer${besides}`, async () => {
       const cluster = new MemberCluster();
       const nodes = [];
       for (let i = 0; i < 30; i += 1) nodes.push(await cluster.spawn(QUIET, { delegates }));

@@ -6,8 +6,9 @@ import { utf8 } from '../../../src/networkdb/index.ts';
 import { createMemoryRuntime } from '../../../src/simulator/index.ts';
 import { Cluster } from '../../../testkit/cluster.ts';
 import { MovingTransport } from '../../support/ports/moving-transport.ts';
+import { slow } from '../../support/slow.ts';
 
-test('a node whose address changes keeps its entries and can still write', async () => {
+slow('a node whose address changes keeps its entries and can still write', async () => {
   const cluster = new Cluster();
   const others = await cluster.spawnJoinedDbs(3);
   const host = '10.2.0.1';

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
-import { test } from 'node:test';
 
 import type { Network } from '../../../src/networkdb/index.ts';
 import { utf8 } from '../../../src/networkdb/index.ts';
@@ -112,11 +111,14 @@ slow('another seed gives another run', async () => {
   assert.notEqual(one.hash, other.hash);
 });
 
-void test('no datagram of a sealed and labelled cluster exceeds its cap, and room is not wasted', async () => {
-  const { largestBytes } = await firstRun(7);
-  assert.ok(largestBytes <= MAX_PACKET_BYTES, `${largestBytes} bytes`);
-  assert.ok(
-    largestBytes > MAX_PACKET_BYTES - 40,
-    `the largest packet has only ${largestBytes} bytes`,
-  );
-});
+void slow(
+  'no datagram of a sealed and labelled cluster exceeds its cap, and room is not wasted',
+  async () => {
+    const { largestBytes } = await firstRun(7);
+    assert.ok(largestBytes <= MAX_PACKET_BYTES, `${largestBytes} bytes`);
+    assert.ok(
+      largestBytes > MAX_PACKET_BYTES - 40,
+      `the largest packet has only ${largestBytes} bytes`,
+    );
+  },
+);

@@ -22,6 +22,7 @@ import {
   view,
 } from '../../../testkit/peers/fake-membership.ts';
 import { MixedCluster } from '../../../testkit/peers/go-node.ts';
+import { slow } from '../../support/slow.ts';
 
 const at = (key: string) => ({ space: asSpace('prod'), table: 't', key });
 
@@ -64,7 +65,7 @@ test('a write right after a join reaches all of our nodes', () => {
   for (const node of nodes) assert.deepEqual(view(node), { k: 'v' });
 });
 
-test('a healed partition needs at most one sync per node instead of one per pair', () => {
+slow('a healed partition needs at most one sync per node instead of one per pair', () => {
   const cluster = new FakeCluster({
     features: FIRST_FEATURES,
     tables: { bulkSyncIntervalMs: false },

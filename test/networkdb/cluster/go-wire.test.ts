@@ -1,12 +1,12 @@
 // Tables over the memberlist wire, in virtual time.
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 
 import { Cluster } from '../../../testkit/cluster.ts';
+import { slow } from '../../support/slow.ts';
 
 for (const length of [0, 16, 24, 32]) {
   const name = length === 0 ? 'in the clear' : `under a key of ${length} bytes`;
-  test(`tables replicate on the memberlist wire ${name}`, async () => {
+  slow(`tables replicate on the memberlist wire ${name}`, async () => {
     const cluster = new Cluster();
     const key = new Uint8Array(length).fill(5);
     const encryption = length === 0 ? {} : { encryption: { keys: [key] } };

@@ -1,14 +1,14 @@
 // A crashed process restarts under the same name at a new address while its peers still have the old
 // one. Its initial sync must not wait for replies that go to the old address.
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 
 import { utf8 } from '../../../src/networkdb/index.ts';
 import { Cluster } from '../../../testkit/cluster.ts';
+import { slow } from '../../support/slow.ts';
 
 for (const isAddressTaken of [false, true]) {
   const where = isAddressTaken ? 'an old address where another node is now' : 'a dead old address';
-  test(`a joiner whose peers know ${where} has its tables within 1.5 s`, async () => {
+  slow(`a joiner whose peers know ${where} has its tables within 1.5 s`, async () => {
     const cluster = new Cluster();
     const [a, b, c] = await cluster.spawnJoinedDbs(3);
     assert.ok(a && b && c);

@@ -2,10 +2,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { simulate } from '../../../src/simulator/index.ts';
+import { slow } from '../../support/slow.ts';
 
 const config = { encryption: { keys: [new Uint8Array(32).fill(1)] } };
 
-test('a rotation names the members behind a partition as missing', async () => {
+slow('a rotation names the members behind a partition as missing', async () => {
   await simulate({ nodes: 3, config }, async (world) => {
     const { db } = world.node('n1');
     world.partition([['n1'], ['n2', 'n3']]);

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { LANE, laneId } from '../../../src/codec/index.ts';
 import type { Parcel } from '../../../src/networkdb/links/lane.ts';
 import { randomBelow } from '../../../src/runtime/index.ts';
+import { slow } from '../../support/slow.ts';
 import type { End } from './wires.ts';
 import { Wires } from './wires.ts';
 
@@ -32,7 +33,7 @@ function pair(seed?: number): [Wires, End, End] {
 
 for (const isForgetful of [false, true]) {
   const outcome = isForgetful ? 'and ends forget, or is reported' : 'and none is lost';
-  test(`each item arrives once and in order while connections break ${outcome}`, async () => {
+  slow(`each item arrives once and in order while connections break ${outcome}`, async () => {
     for (let seed = 1; seed <= 10; seed += 1) {
       const [wires, a, b] = pair(seed);
       wires.maxDelayMs = 40;

@@ -4,8 +4,9 @@ import { test } from 'node:test';
 import { json } from '../../../src/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
 import { talker, talkers } from '../../support/channels.ts';
+import { slow } from '../../support/slow.ts';
 
-test('open links leave the inbound streams free for joins and syncs', async () => {
+slow('open links leave the inbound streams free for joins and syncs', async () => {
   const config = { limits: { maxInboundStreams: 3 } };
   await simulate({ seed: 1, nodes: 6, config }, async (world) => {
     const [hub, ...others] = await talkers(world);
@@ -20,7 +21,7 @@ test('open links leave the inbound streams free for joins and syncs', async () =
   });
 });
 
-test('calls do not fail because their dials met at a member with few inbound streams', async () => {
+slow('calls do not fail because their dials met at a member with few inbound streams', async () => {
   const config = { limits: { maxInboundStreams: 3 } };
   await simulate({ seed: 1, nodes: 6, config, network: { latencyMs: 10 } }, async (world) => {
     const [hub, ...others] = (await talkers(world)).map(({ node }) =>

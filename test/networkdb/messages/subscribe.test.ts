@@ -6,6 +6,7 @@ import type { Change } from '../../../src/index.ts';
 import { bytes, json, utf8 } from '../../../src/index.ts';
 import type { World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
+import { slow } from '../../support/slow.ts';
 
 async function setUp(world: World) {
   const [a, b] = await Promise.all(world.nodes.map(({ db }) => db.joinNetwork('n')));
@@ -116,7 +117,7 @@ test("with overflow: 'end' a burst ends a table's subscription with a warning, a
   });
 });
 
-test("a channel's subscription goes on after an overflow, with a warning", async () => {
+slow("a channel's subscription goes on after an overflow, with a warning", async () => {
   await simulate({ nodes: 2 }, async (world) => {
     const { a, warnings } = await setUp(world);
     const channel = a.channel('c', bytes);

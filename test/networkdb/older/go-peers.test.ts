@@ -11,6 +11,7 @@ import type { FakeNode } from '../../../testkit/peers/fake-membership.ts';
 import { encode, FIRST_FEATURES, view } from '../../../testkit/peers/fake-membership.ts';
 import type { GoNode } from '../../../testkit/peers/go-node.ts';
 import { MixedCluster } from '../../../testkit/peers/go-node.ts';
+import { slow } from '../../support/slow.ts';
 
 const at = (key: string) => ({ space: asSpace('prod'), table: 't', key });
 const LARGE = 'L'.repeat(5_000);
@@ -176,7 +177,7 @@ test('an oversized write from Go is relayed to all by the first of our nodes to 
   assert.ok(back.every(isSync), 'its writer has it');
 });
 
-test('packets to a Go node are limited to its queue size, and the rest goes by stream', () => {
+slow('packets to a Go node are limited to its queue size, and the rest goes by stream', () => {
   const all = scene(['a'], ['g1']);
   const [a] = all.ours as [FakeNode];
   const perBurst = 500;

@@ -97,7 +97,7 @@ test('draining never empties the list, and leaves the majority alone', async () 
   a.db.drain();
 });
 
-test('a member that is cut off loses its keys to the majority, and gets them back', async () => {
+slow('a member that is cut off loses its keys to the majority, and gets them back', async () => {
   const cluster = new Cluster();
   const start = (): Promise<Worker> => startWorker(cluster, {}, { majorityOf: 3 });
   const workers = [await start(), await start(), await start()] as const;

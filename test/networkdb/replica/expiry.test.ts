@@ -8,33 +8,37 @@ import fc from 'fast-check';
 import { utf8 } from '../../../src/index.ts';
 import { DeadlineQueue } from '../../../src/networkdb/store/deadlines.ts';
 import { MemoryFiles, simulate } from '../../../src/simulator/index.ts';
+import { slow } from '../../support/slow.ts';
 import { LIFETIMES, open, openAll, PATH, tables, total } from './expiring-tables.ts';
 
 for (const lifetime of LIFETIMES) {
-  test(`an entry ends everywhere at once, without a write, and is freed later: ${lifetime}`, async () => {
-    await simulate({ nodes: 3, config: { tables }, checks: true }, async (world) => {
-      const all = await openAll(world, { lifetime });
-      const watch = all[1]!.watch();
-      all[0]!.set('short', 'a');
-      all[0]!.set('long', 'b', { ttlMs: 3_600_000 });
-      const { expiresAt } = all[0]!.get('short', { detail: true })!;
-      await world.sleep(4_999);
-      assert.equal(all[2]!.get('short', { detail: true })?.expiresAt, expiresAt);
-      const accepted = total(world, 'tables.accepted');
-      await world.sleep(2);
-      for (const table of all) assert.deepEqual([table.size, [...table.keys()]], [1, ['long']]);
-      const seen = [await watch.next(), await watch.next(), await watch.next()];
-      assert.deepEqual(seen[2]?.value, {
-        ...{ kind: 'delete', network: 'prod', table: 'deny', key: 'short' },
-        ...{ owner: 'n1', previous: 'a', isExpired: true },
+  slow(
+    `an entry ends everywhere at once, without a write, and is freed later: ${lifetime}`,
+    async () => {
+      await simulate({ nodes: 3, config: { tables }, checks: true }, async (world) => {
+        const all = await openAll(world, { lifetime });
+        const watch = all[1]!.watch();
+        all[0]!.set('short', 'a');
+        all[0]!.set('long', 'b', { ttlMs: 3_600_000 });
+        const { expiresAt } = all[0]!.get('short', { detail: true })!;
+        await world.sleep(4_999);
+        assert.equal(all[2]!.get('short', { detail: true })?.expiresAt, expiresAt);
+        const accepted = total(world, 'tables.accepted');
+        await world.sleep(2);
+        for (const table of all) assert.deepEqual([table.size, [...table.keys()]], [1, ['long']]);
+        const seen = [await watch.next(), await watch.next(), await watch.next()];
+        assert.deepEqual(seen[2]?.value, {
+          ...{ kind: 'delete', network: 'prod', table: 'deny', key: 'short' },
+          ...{ owner: 'n1', previous: 'a', isExpired: true },
+        });
+        assert.equal(world.node('n2').db.stats().tables.entries, 2);
+        await world.sleep(32_000);
+        for (const { db } of world.nodes) assert.equal(db.stats().tables.entries, 1);
+        assert.equal(total(world, 'tables.accepted'), accepted);
+        assert.equal(total(world, 'tables.comparisons.sent'), 0);
       });
-      assert.equal(world.node('n2').db.stats().tables.entries, 2);
-      await world.sleep(32_000);
-      for (const { db } of world.nodes) assert.equal(db.stats().tables.entries, 1);
-      assert.equal(total(world, 'tables.accepted'), accepted);
-      assert.equal(total(world, 'tables.comparisons.sent'), 0);
-    });
-  });
+    },
+  );
 
   test(`an unchanged value renews an entry, and a joiner gets the new deadline: ${lifetime}`, async () => {
     await simulate({ nodes: 2, checks: true }, async (world) => {
@@ -56,19 +60,22 @@ for (const lifetime of LIFETIMES) {
     });
   });
 
-  test(`a write that expired during a partition still replaces the older one: ${lifetime}`, async () => {
-    await simulate({ nodes: 3, checks: true }, async (world) => {
-      const [a, , c] = await openAll(world, { lifetime });
-      a!.set('k', 'old', { ttlMs: 3_600_000 });
-      await world.sleep(1_000);
-      world.partition([['n3']]);
-      a!.set('k', 'brief');
-      await world.sleep(20_000);
-      world.heal();
-      await world.sleep(45_000);
-      assert.deepEqual([a!.has('k'), c!.has('k')], [false, false]);
-    });
-  });
+  slow(
+    `a write that expired during a partition still replaces the older one: ${lifetime}`,
+    async () => {
+      await simulate({ nodes: 3, checks: true }, async (world) => {
+        const [a, , c] = await openAll(world, { lifetime });
+        a!.set('k', 'old', { ttlMs: 3_600_000 });
+        await world.sleep(1_000);
+        world.partition([['n3']]);
+        a!.set('k', 'brief');
+        await world.sleep(20_000);
+        world.heal();
+        await world.sleep(45_000);
+        assert.deepEqual([a!.has('k'), c!.has('k')], [false, false]);
+      });
+    },
+  );
 }
 
 test("an owner's expiring entries go with it, and lasting ones end on time without their writer", async () => {

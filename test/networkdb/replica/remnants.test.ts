@@ -17,7 +17,7 @@ function fill(table: Table<string> | undefined, count: number): void {
 }
 
 for (const lifetime of LIFETIMES) {
-  test(`a joiner is sent no expired value, and finds nothing to repair: ${lifetime}`, async () => {
+  slow(`a joiner is sent no expired value, and finds nothing to repair: ${lifetime}`, async () => {
     await simulate({ nodes: 2, checks: true }, async (world) => {
       const [a] = await openAll(world, { lifetime });
       fill(a, 50);
@@ -32,40 +32,46 @@ for (const lifetime of LIFETIMES) {
     });
   });
 
-  test(`a member that first hears of an entry from a wrong clock gets its value later: ${lifetime}`, async () => {
-    await simulate({ nodes: 3, checks: true }, async (world) => {
-      const [a, , c] = await openAll(world, { lifetime, ttlMs: 300_000 });
-      a!.set('k', 'old', { ttlMs: 3_600_000 });
-      world.node('n2').setDateOffset(600_000);
-      await world.sleep(1_000);
-      world.partition([['n3']]);
-      a!.set('k', 'new');
-      await world.sleep(30_000);
-      world.heal();
-      world.cut('n1', 'n3');
-      await world.until(() => world.hasOneView() && !c!.has('k'), { withinMs: 90_000 });
-      await world.sleep(10_000);
-      assert.equal(a!.get('k'), 'new');
-      world.mend('n1', 'n3');
-      await world.until(() => c!.get('k') === 'new', { withinMs: 60_000 });
-    });
-  });
-
-  test(`a writer's wrong clock deletes nothing for the others, and its correction brings the entry back: ${lifetime}`, async () => {
-    for (const aheadMs of [310_000, 7_200_000]) {
-      await simulate({ nodes: 2, config: { tables } }, async (world) => {
-        const [a, b] = await openAll(world, { lifetime, ttlMs: 300_000 });
-        a!.set('k', 'v');
+  slow(
+    `a member that first hears of an entry from a wrong clock gets its value later: ${lifetime}`,
+    async () => {
+      await simulate({ nodes: 3, checks: true }, async (world) => {
+        const [a, , c] = await openAll(world, { lifetime, ttlMs: 300_000 });
+        a!.set('k', 'old', { ttlMs: 3_600_000 });
+        world.node('n2').setDateOffset(600_000);
         await world.sleep(1_000);
-        world.node('n1').setDateOffset(aheadMs);
-        await world.sleep(aheadMs > 400_000 ? 60_000 : 3_000);
-        assert.deepEqual([a!.get('k'), b!.get('k')], [undefined, 'v']);
-        world.node('n1').setDateOffset(0);
-        await world.sleep(45_000);
-        assert.deepEqual([a!.get('k'), b!.get('k')], ['v', 'v']);
+        world.partition([['n3']]);
+        a!.set('k', 'new');
+        await world.sleep(30_000);
+        world.heal();
+        world.cut('n1', 'n3');
+        await world.until(() => world.hasOneView() && !c!.has('k'), { withinMs: 90_000 });
+        await world.sleep(10_000);
+        assert.equal(a!.get('k'), 'new');
+        world.mend('n1', 'n3');
+        await world.until(() => c!.get('k') === 'new', { withinMs: 60_000 });
       });
-    }
-  });
+    },
+  );
+
+  slow(
+    `a writer's wrong clock deletes nothing for the others, and its correction brings the entry back: ${lifetime}`,
+    async () => {
+      for (const aheadMs of [310_000, 7_200_000]) {
+        await simulate({ nodes: 2, config: { tables } }, async (world) => {
+          const [a, b] = await openAll(world, { lifetime, ttlMs: 300_000 });
+          a!.set('k', 'v');
+          await world.sleep(1_000);
+          world.node('n1').setDateOffset(aheadMs);
+          await world.sleep(aheadMs > 400_000 ? 60_000 : 3_000);
+          assert.deepEqual([a!.get('k'), b!.get('k')], [undefined, 'v']);
+          world.node('n1').setDateOffset(0);
+          await world.sleep(45_000);
+          assert.deepEqual([a!.get('k'), b!.get('k')], ['v', 'v']);
+        });
+      }
+    },
+  );
 }
 
 test('a member whose clock is behind stops repairing once its clock reaches the deadline', async () => {
@@ -88,28 +94,31 @@ const SHORTENINGS: Record<string, (table: Table<string>) => void> = {
 };
 
 for (const [how, shorten] of Object.entries(SHORTENINGS)) {
-  test(`a shortened deadline holds against a file that missed it, even after a deploy: ${how}`, async () => {
-    const config = { tables: { ...tables, file: PATH } };
-    await simulate({ nodes: 2, config }, async (world) => {
-      const [writer, stale] = [world.node('n1'), world.node('n2')];
-      const [table] = await openAll(world);
-      table!.set('k', 'long', { ttlMs: 200_000 });
-      await world.sleep(1_000);
-      await stale.stop();
-      shorten(table!);
-      const heir = await world.spawn();
-      await open(heir.db);
-      await writer.stop();
-      await world.sleep(90_000);
-      await heir.stop();
-      const all = [await open((await world.restart(heir, { join: false })).db)];
-      all.push(await open((await world.restart(stale, { join: [world.node(heir.name)] })).db));
-      await world.sleep(5_000);
-      for (const each of all) assert.equal(each.has('k'), false);
-      await world.sleep(150_000);
-      for (const { db } of world.nodes) assert.equal(db.stats().tables.entries, 0);
-    });
-  });
+  slow(
+    `a shortened deadline holds against a file that missed it, even after a deploy: ${how}`,
+    async () => {
+      const config = { tables: { ...tables, file: PATH } };
+      await simulate({ nodes: 2, config }, async (world) => {
+        const [writer, stale] = [world.node('n1'), world.node('n2')];
+        const [table] = await openAll(world);
+        table!.set('k', 'long', { ttlMs: 200_000 });
+        await world.sleep(1_000);
+        await stale.stop();
+        shorten(table!);
+        const heir = await world.spawn();
+        await open(heir.db);
+        await writer.stop();
+        await world.sleep(90_000);
+        await heir.stop();
+        const all = [await open((await world.restart(heir, { join: false })).db)];
+        all.push(await open((await world.restart(stale, { join: [world.node(heir.name)] })).db));
+        await world.sleep(5_000);
+        for (const each of all) assert.equal(each.has('k'), false);
+        await world.sleep(150_000);
+        for (const { db } of world.nodes) assert.equal(db.stats().tables.entries, 0);
+      });
+    },
+  );
 }
 
 /** Starts a member of 0.3 that has joined the first node. */

@@ -3,47 +3,54 @@ import { test } from 'node:test';
 
 import type { Table } from '../../../src/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
+import { slow } from '../../support/slow.ts';
 import { LIFETIMES, open, openAll, PATH, total } from './expiring-tables.ts';
 
 const detail = (table: Table<string> | undefined) => table?.get('k', { detail: true });
 
 for (const lifetime of LIFETIMES) {
-  test(`a touch by any member moves the deadline everywhere, and nothing else: ${lifetime}`, async () => {
-    await simulate({ nodes: 3, checks: true }, async (world) => {
-      const all = await openAll(world, { lifetime });
-      assert.equal(all[1]!.touch('k'), false);
-      all[0]!.set('k', 'v'.repeat(3_000));
-      await world.sleep(4_000);
-      const expected = { ...detail(all[0]), expiresAt: world.date + 20_000 };
-      assert.equal(all[1]!.touch('k', { ttlMs: 20_000 }), true);
-      assert.equal(all[1]!.touch('k', { ttlMs: 1 }), true);
-      await world.sleep(19_000);
-      for (const table of all) assert.deepEqual(detail(table), expected);
-      await world.sleep(1_001);
-      for (const table of all) assert.equal(table.touch('k'), false);
-      assert.equal(total(world, 'tables.ghosts.entries'), 0);
-    });
-  });
-
-  test(`a touch is void once a write or delete has replaced its version, whatever the clocks say: ${lifetime}`, async () => {
-    for (const value of ['new', undefined]) {
+  slow(
+    `a touch by any member moves the deadline everywhere, and nothing else: ${lifetime}`,
+    async () => {
       await simulate({ nodes: 3, checks: true }, async (world) => {
-        const all = await openAll(world, { lifetime, ttlMs: 600_000 });
-        all[0]!.set('k', 'old');
-        await world.sleep(1_000);
-        world.node('n2').setDateOffset(-120_000);
-        world.node('n3').setDateOffset(120_000);
-        world.partition([['n3']]);
-        if (value === undefined) all[1]!.delete('k');
-        else all[1]!.set('k', value);
-        await world.sleep(500);
-        assert.equal(all[2]!.touch('k', { ttlMs: 3_600_000 }), true);
-        world.heal();
-        await world.sleep(10_000);
-        for (const table of all) assert.equal(table.get('k'), value);
+        const all = await openAll(world, { lifetime });
+        assert.equal(all[1]!.touch('k'), false);
+        all[0]!.set('k', 'v'.repeat(3_000));
+        await world.sleep(4_000);
+        const expected = { ...detail(all[0]), expiresAt: world.date + 20_000 };
+        assert.equal(all[1]!.touch('k', { ttlMs: 20_000 }), true);
+        assert.equal(all[1]!.touch('k', { ttlMs: 1 }), true);
+        await world.sleep(19_000);
+        for (const table of all) assert.deepEqual(detail(table), expected);
+        await world.sleep(1_001);
+        for (const table of all) assert.equal(table.touch('k'), false);
+        assert.equal(total(world, 'tables.ghosts.entries'), 0);
       });
-    }
-  });
+    },
+  );
+
+  slow(
+    `a touch is void once a write or delete has replaced its version, whatever the clocks say: ${lifetime}`,
+    async () => {
+      for (const value of ['new', undefined]) {
+        await simulate({ nodes: 3, checks: true }, async (world) => {
+          const all = await openAll(world, { lifetime, ttlMs: 600_000 });
+          all[0]!.set('k', 'old');
+          await world.sleep(1_000);
+          world.node('n2').setDateOffset(-120_000);
+          world.node('n3').setDateOffset(120_000);
+          world.partition([['n3']]);
+          if (value === undefined) all[1]!.delete('k');
+          else all[1]!.set('k', value);
+          await world.sleep(500);
+          assert.equal(all[2]!.touch('k', { ttlMs: 3_600_000 }), true);
+          world.heal();
+          await world.sleep(10_000);
+          for (const table of all) assert.equal(table.get('k'), value);
+        });
+      }
+    },
+  );
 
   test(`of two touches the later deadline wins, without a conflict: ${lifetime}`, async () => {
     await simulate({ nodes: 3, checks: true }, async (world) => {
@@ -60,22 +67,25 @@ for (const lifetime of LIFETIMES) {
     });
   });
 
-  test(`a touch that arrives after the old deadline brings the entry back: ${lifetime}`, async () => {
-    await simulate({ nodes: 3, checks: true }, async (world) => {
-      const all = await openAll(world, { lifetime });
-      all[0]!.set('k', 'v');
-      await world.sleep(4_000);
-      world.partition([['n3']]);
-      all[2]!.touch('k', { ttlMs: 600_000 });
-      await world.sleep(20_000);
-      assert.equal(all[0]!.has('k'), false);
-      world.heal();
-      await world.until(() => all.every((table) => table.get('k') === 'v'), { withinMs: 60_000 });
-    });
-  });
+  slow(
+    `a touch that arrives after the old deadline brings the entry back: ${lifetime}`,
+    async () => {
+      await simulate({ nodes: 3, checks: true }, async (world) => {
+        const all = await openAll(world, { lifetime });
+        all[0]!.set('k', 'v');
+        await world.sleep(4_000);
+        world.partition([['n3']]);
+        all[2]!.touch('k', { ttlMs: 600_000 });
+        await world.sleep(20_000);
+        assert.equal(all[0]!.has('k'), false);
+        world.heal();
+        await world.until(() => all.every((table) => table.get('k') === 'v'), { withinMs: 60_000 });
+      });
+    },
+  );
 }
 
-test("a flush covers the touch of another member's entry, also if it was lost", async () => {
+slow("a flush covers the touch of another member's entry, also if it was lost", async () => {
   await simulate({ nodes: 3 }, async (world) => {
     const [a, b, c] = await openAll(world, { ttlMs: 600_000 });
     const keys = Array.from({ length: 300 }, (_, at) => `k${at}`);

@@ -21,24 +21,27 @@ test('occasional small writes open no connection', async () => {
   });
 });
 
-test('at 100 writes a second from all members together, each receiver gets about one copy', async () => {
-  await withMembers(5, async (world, members) => {
-    for (let at = 0; at < 500; at += 1) {
-      members[at % 5]?.table.set(`key-${at}`, 'x');
-      await world.sleep(10);
-    }
-    await world.sleep(2_000);
-    for (const { table } of members) assert.equal(table.size, 500);
-    const copies = counted(members, 'tables.sent.events') / 500 / 4;
-    assert.ok(copies <= 1.2, `${copies}`);
-    const overLinks = counted(members, 'tables.sent.overLinks');
-    members[0].table.set('later', 'x');
-    await world.until(() => members[1].table.has('later'));
-    assert.equal(counted(members, 'tables.sent.overLinks'), overLinks, 'packets again');
-  });
-});
+slow(
+  'at 100 writes a second from all members together, each receiver gets about one copy',
+  async () => {
+    await withMembers(5, async (world, members) => {
+      for (let at = 0; at < 500; at += 1) {
+        members[at % 5]?.table.set(`key-${at}`, 'x');
+        await world.sleep(10);
+      }
+      await world.sleep(2_000);
+      for (const { table } of members) assert.equal(table.size, 500);
+      const copies = counted(members, 'tables.sent.events') / 500 / 4;
+      assert.ok(copies <= 1.2, `${copies}`);
+      const overLinks = counted(members, 'tables.sent.overLinks');
+      members[0].table.set('later', 'x');
+      await world.until(() => members[1].table.has('later'));
+      assert.equal(counted(members, 'tables.sent.overLinks'), overLinks, 'packets again');
+    });
+  },
+);
 
-test('a small write to another table passes large values on a slow path', async () => {
+slow('a small write to another table passes large values on a slow path', async () => {
   await withMembers(3, async (world, [a, b]) => {
     a.table.set('first', 'x'.repeat(2_000));
     await a.network.flush();
@@ -65,60 +68,69 @@ test('a member that is behind gets only the newest write of a key', async () => 
   });
 });
 
-test('a byte rate that the user has set holds on links, and a member that falls behind is reported', async () => {
-  const config = { gossip: { maxBytesPerSecond: 100_000 } };
-  const run: Parameters<typeof withMembers>[1] = async (world, [a, b]) => {
-    fill(a.table, 100, 'x'.repeat(10_000));
-    await world.sleep(4_000);
-    assert.ok(counted([a], 'tables.sent.bytes') < 450_000);
-    assert.deepEqual(a.warnings, []);
-    await a.network.flush();
-    assert.equal(b.table.size, 100);
-    assert.deepEqual([...new Set(a.warnings)], ['WARN_MEMBER_BEHIND']);
-  };
-  await withMembers(3, run, config);
-});
+slow(
+  'a byte rate that the user has set holds on links, and a member that falls behind is reported',
+  async () => {
+    const config = { gossip: { maxBytesPerSecond: 100_000 } };
+    const run: Parameters<typeof withMembers>[1] = async (world, [a, b]) => {
+      fill(a.table, 100, 'x'.repeat(10_000));
+      await world.sleep(4_000);
+      assert.ok(counted([a], 'tables.sent.bytes') < 450_000);
+      assert.deepEqual(a.warnings, []);
+      await a.network.flush();
+      assert.equal(b.table.size, 100);
+      assert.deepEqual([...new Set(a.warnings)], ['WARN_MEMBER_BEHIND']);
+    };
+    await withMembers(3, run, config);
+  },
+);
 
-test('sustained writes and a burst arrive, and are confirmed, when no connection can be opened', async () => {
-  await withMembers(3, async (world, members) => {
-    const [a] = members;
-    world.partition([[a.node], [members[1].node], [members[2].node]], 'streams');
-    for (let at = 0; at < 100; at += 1) {
-      a.lasting.set(`key-${at}`, 'x');
-      await world.sleep(5);
-    }
-    await world.sleep(500);
-    for (const { lasting } of members) assert.equal(lasting.size, 100);
-    assert.ok((await a.network.flush()).tookMs < 1_000);
-    fill(a.table, 1_000);
-    const { holders } = await a.network.flush({ timeoutMs: 120_000 });
-    assert.equal(holders.length, 2);
-    for (const { table } of members) assert.equal(table.size, 1_000);
-  });
-});
+slow(
+  'sustained writes and a burst arrive, and are confirmed, when no connection can be opened',
+  async () => {
+    await withMembers(3, async (world, members) => {
+      const [a] = members;
+      world.partition([[a.node], [members[1].node], [members[2].node]], 'streams');
+      for (let at = 0; at < 100; at += 1) {
+        a.lasting.set(`key-${at}`, 'x');
+        await world.sleep(5);
+      }
+      await world.sleep(500);
+      for (const { lasting } of members) assert.equal(lasting.size, 100);
+      assert.ok((await a.network.flush()).tookMs < 1_000);
+      fill(a.table, 1_000);
+      const { holders } = await a.network.flush({ timeoutMs: 120_000 });
+      assert.equal(holders.length, 2);
+      for (const { table } of members) assert.equal(table.size, 1_000);
+    });
+  },
+);
 
-test('a write that waited in a queue does not bring back a key that was deleted meanwhile', async () => {
-  const config = { tables: { reapPeriodMs: 500, reapEntryMs: 2_000 } };
-  const run: Parameters<typeof withMembers>[1] = async (world, [a, b, c]) => {
-    await a.network.flush();
-    world.cut(a.node, c.node, 'both', 'streams');
-    a.table.set('fills the window', 'x'.repeat(1_048_000));
-    await world.sleep(10);
-    a.table.set('doomed', 'x'.repeat(2_000));
-    await world.until(() => b.table.has('doomed'));
-    b.table.delete('doomed');
-    await world.sleep(4_000);
-    assert.equal(c.node.db.stats().tables.tombstones, 0);
-    const seen: string[] = [];
-    void (async () => {
-      for await (const change of c.table.watch()) if ('key' in change) seen.push(change.key);
-    })();
-    world.heal();
-    await a.network.flush();
-    assert.deepEqual(seen, ['fills the window']);
-  };
-  await withMembers(3, run, config);
-});
+slow(
+  'a write that waited in a queue does not bring back a key that was deleted meanwhile',
+  async () => {
+    const config = { tables: { reapPeriodMs: 500, reapEntryMs: 2_000 } };
+    const run: Parameters<typeof withMembers>[1] = async (world, [a, b, c]) => {
+      await a.network.flush();
+      world.cut(a.node, c.node, 'both', 'streams');
+      a.table.set('fills the window', 'x'.repeat(1_048_000));
+      await world.sleep(10);
+      a.table.set('doomed', 'x'.repeat(2_000));
+      await world.until(() => b.table.has('doomed'));
+      b.table.delete('doomed');
+      await world.sleep(4_000);
+      assert.equal(c.node.db.stats().tables.tombstones, 0);
+      const seen: string[] = [];
+      void (async () => {
+        for await (const change of c.table.watch()) if ('key' in change) seen.push(change.key);
+      })();
+      world.heal();
+      await a.network.flush();
+      assert.deepEqual(seen, ['fills the window']);
+    };
+    await withMembers(3, run, config);
+  },
+);
 
 test('a flush does not bring back a gossiped write whose key was deleted long ago', async () => {
   const run: Parameters<typeof withMembers>[1] = async (world, [a, b]) => {
@@ -205,18 +217,21 @@ const LOADS: Readonly<Record<string, Load & { readonly firstMs: number }>> = {
   large: { count: 12, everyMs: 300, bytes: 5_000, firstMs: 1_500 },
 };
 
-test('occasional, flushed, sustained and large writes get around a cut between two members', async () => {
-  for (const [name, load] of Object.entries(LOADS)) {
-    await withMembers(3, async (world, [a, b]) => {
-      await delays(world, a, b, { ...load, count: load.count / 4 });
-      await world.sleep(1_500);
-      world.cut(a.node, b.node);
-      const took = await delays(world, a, b, load);
-      assert.ok(Math.max(...took) <= load.firstMs, `${name}: ${Math.max(...took)} ms at first`);
-      assert.ok((took.at(-1) ?? NaN) <= 30, `${name}: ${took.at(-1)} ms later on`);
-    });
-  }
-});
+slow(
+  'occasional, flushed, sustained and large writes get around a cut between two members',
+  async () => {
+    for (const [name, load] of Object.entries(LOADS)) {
+      await withMembers(3, async (world, [a, b]) => {
+        await delays(world, a, b, { ...load, count: load.count / 4 });
+        await world.sleep(1_500);
+        world.cut(a.node, b.node);
+        const took = await delays(world, a, b, load);
+        assert.ok(Math.max(...took) <= load.firstMs, `${name}: ${Math.max(...took)} ms at first`);
+        assert.ok((took.at(-1) ?? NaN) <= 30, `${name}: ${took.at(-1)} ms later on`);
+      });
+    }
+  },
+);
 
 async function blockPackets(world: World, [a, b]: [Member, Member, ...Member[]]): Promise<void> {
   world.partition([[b.node]], 'packets');

@@ -120,7 +120,7 @@ const SMALL: readonly (readonly [Board, Record<string, string>])[] = [
   [rapid, { nodes: '4', faults: 'crash', rules: 'ours', seeds: '1' }],
 ];
 
-test('the progress of each board rises in steps from 0 to 1', async () => {
+slow('the progress of each board rises in steps from 0 to 1', async () => {
   for (const [board, values] of SMALL) {
     for (const { title, input } of board.plan(values, 1).slice(0, 1)) {
       const shares: number[] = [];

@@ -75,7 +75,7 @@ for (const [way, { answer, count }] of Object.entries(WAYS)) {
   );
 }
 
-test('three members in a ring that answer on another channel do not block each other', async () => {
+slow('three members in a ring that answer on another channel do not block each other', async () => {
   await simulate({ seed: 1, nodes: 3 }, async (world) => {
     let answers = 0;
     const play = async (network: Network, at: number): Promise<void> => {
@@ -111,7 +111,7 @@ test('a reader that publishes to its own full watch goes on', async () => {
   });
 });
 
-test('two publishers still wait for readers that are merely slow', async () => {
+slow('two publishers still wait for readers that are merely slow', async () => {
   await simulate({ seed: 1, nodes: 2 }, async (world) => {
     let mostBytes = 0;
     const play = async (network: Network): Promise<void> => {

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import type { NetworkDBOptions } from '../../../../src/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import { gather, talkers } from '../../../support/channels.ts';
+import { slow } from '../../../support/slow.ts';
 
 const KEY = new Uint8Array(32).fill(7);
 
@@ -14,22 +15,25 @@ const CLUSTERS: Readonly<Record<string, NetworkDBOptions>> = {
 };
 
 for (const [cluster, config] of Object.entries(CLUSTERS)) {
-  test(`${cluster} every other member gets each message once, in order, with its sender`, async () => {
-    await simulate({ seed: 1, nodes: 3, config }, async (world) => {
-      const [first, second, third] = await talkers(world);
-      await first!.channel.publish('a');
-      await first!.channel.send('n3', 'b');
-      await first!.channel.publish('c');
-      await second!.channel.publish('d');
-      await world.until(() => third!.heard.length === 4);
-      await world.sleep(1_000);
-      assert.deepEqual(first!.heard, ['n2: d']);
-      assert.deepEqual(second!.heard, ['n1: a', 'n1: c']);
-      const ofFirst = third!.heard.filter((line) => line.startsWith('n1'));
-      assert.deepEqual(ofFirst, ['n1: a', 'n1: b', 'n1: c']);
-      assert.equal(third!.heard.length, 4);
-    });
-  });
+  slow(
+    `${cluster} every other member gets each message once, in order, with its sender`,
+    async () => {
+      await simulate({ seed: 1, nodes: 3, config }, async (world) => {
+        const [first, second, third] = await talkers(world);
+        await first!.channel.publish('a');
+        await first!.channel.send('n3', 'b');
+        await first!.channel.publish('c');
+        await second!.channel.publish('d');
+        await world.until(() => third!.heard.length === 4);
+        await world.sleep(1_000);
+        assert.deepEqual(first!.heard, ['n2: d']);
+        assert.deepEqual(second!.heard, ['n1: a', 'n1: c']);
+        const ofFirst = third!.heard.filter((line) => line.startsWith('n1'));
+        assert.deepEqual(ofFirst, ['n1: a', 'n1: b', 'n1: c']);
+        assert.equal(third!.heard.length, 4);
+      });
+    },
+  );
 }
 
 test('multi-megabyte messages arrive intact and in order with small ones', async () => {

@@ -9,6 +9,7 @@ import { encodeCapabilities } from '../../../../src/networkdb/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import { Cluster } from '../../../../testkit/cluster.ts';
 import { gather, talkers } from '../../../support/channels.ts';
+import { slow } from '../../../support/slow.ts';
 
 const NO_BYTES = new Uint8Array(0);
 
@@ -83,7 +84,7 @@ test('a stalled member blocks no one, and both sides report the lost messages', 
   });
 });
 
-test('a slow reader makes its sender wait, and loses nothing', async () => {
+slow('a slow reader makes its sender wait, and loses nothing', async () => {
   await simulate({ seed: 1, nodes: 2 }, async (world) => {
     const [first, second] = await talkers(world);
     const files = first!.node.db.network('n')!.channel('files');

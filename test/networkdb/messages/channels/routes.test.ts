@@ -10,6 +10,7 @@ import { LANE, laneId } from '../../../../src/codec/index.ts';
 import type { SimNode } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import { gather, talker, talkers } from '../../../support/channels.ts';
+import { slow } from '../../../support/slow.ts';
 
 function routed({ db }: SimNode): Channel<string> {
   return db.network('n')!.channel('news', json<string>(), { route: 'watchers' });
@@ -77,7 +78,7 @@ test('topics choose the receivers and the watches, and keep one order', async ()
   });
 });
 
-test('a list of thousands of topics arrives whole', async () => {
+slow('a list of thousands of topics arrives whole', async () => {
   await simulate({ seed: 1, nodes: 2 }, async (world) => {
     const [a, b] = (await talkers(world)).map(({ node }) => node);
     const topics = Array.from({ length: 2_048 }, (_, i) => `room-${i}`);

@@ -7,6 +7,7 @@ import { json } from '../../../../src/index.ts';
 import type { World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import { talkers } from '../../../support/channels.ts';
+import { slow } from '../../../support/slow.ts';
 
 /* Calls whose reply or cancellation is lost, or whose one side counts the other as failed. */
 
@@ -132,7 +133,7 @@ for (const cutMs of [16_000, 60_000]) {
   });
 }
 
-test('a reply to a frozen caller arrives, or is reported as lost when it wakes', async () => {
+slow('a reply to a frozen caller arrives, or is reported as lost when it wakes', async () => {
   for (const frozenMs of [6_000, 9_000, 30_000]) {
     await withPair(async (a, b, world) => {
       b.serve(async () => world.sleep(1_000).then(() => 'done'));

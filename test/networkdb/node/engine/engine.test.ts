@@ -13,6 +13,7 @@ import {
   FIRST_FEATURES,
   view,
 } from '../../../../testkit/peers/fake-membership.ts';
+import { slow } from '../../../support/slow.ts';
 
 /*
  * Several engines exchange encoded messages in virtual time. The tests cover the guarantees that
@@ -266,7 +267,7 @@ test('five nodes converge at 10 % packet loss', () => {
   for (const node of nodes) assert.equal(Object.keys(view(node)).length, 200);
 });
 
-test('a burst of 2,500 entries reaches five nodes within about a second', () => {
+slow('a burst of 2,500 entries reaches five nodes within about a second', () => {
   const cluster = new FakeCluster();
   const nodes = cluster.startOn('prod', ['a', 'b', 'c', 'd', 'e']);
   const [a] = nodes;
@@ -279,7 +280,7 @@ test('a burst of 2,500 entries reaches five nodes within about a second', () => 
   for (const node of nodes) assert.ok(node.engine.stats().slices.largestItems <= 128);
 });
 
-test('a late joiner gets 5,000 entries in slices of at most 128', () => {
+slow('a late joiner gets 5,000 entries in slices of at most 128', () => {
   const cluster = new FakeCluster();
   const [a] = cluster.startOn('prod', ['a']);
   assert.ok(a);
@@ -501,25 +502,28 @@ test('the same seed gives the same run', () => {
   assert.equal(run(), run());
 });
 
-test('leaving a network with many own entries is done in slices, and a quick return is consistent', () => {
-  const cluster = new FakeCluster();
-  const [a, b] = cluster.startOn('prod', ['a', 'b']);
-  assert.ok(a !== undefined && b !== undefined);
-  for (let i = 0; i < 2_000; i += 1) a.engine.writer.create(at(`k${i}`), encode('v'));
-  cluster.clock.runFor(5_000);
-  assert.equal(Object.keys(view(b)).length, 2_000);
-  a.engine.leaveNetwork('prod');
-  assert.deepEqual(view(a), {});
-  cluster.clock.runFor(10);
-  assert.equal(a.engine.stats().tombstones, 2_000);
-  a.engine.joinNetwork('prod');
-  cluster.clock.runFor(2_000);
-  for (let i = 0; i < 2_000; i += 1) a.engine.writer.create(at(`k${i}`), encode('w'));
-  a.engine.leaveNetwork('prod');
-  a.engine.joinNetwork('prod');
-  assert.deepEqual(view(a), {});
-  a.engine.writer.create(at('k1'), encode('x'));
-  cluster.clock.runFor(65_000);
-  assert.deepEqual(view(a), { k1: 'x' });
-  assert.deepEqual(view(b), { k1: 'x' });
-});
+slow(
+  'leaving a network with many own entries is done in slices, and a quick return is consistent',
+  () => {
+    const cluster = new FakeCluster();
+    const [a, b] = cluster.startOn('prod', ['a', 'b']);
+    assert.ok(a !== undefined && b !== undefined);
+    for (let i = 0; i < 2_000; i += 1) a.engine.writer.create(at(`k${i}`), encode('v'));
+    cluster.clock.runFor(5_000);
+    assert.equal(Object.keys(view(b)).length, 2_000);
+    a.engine.leaveNetwork('prod');
+    assert.deepEqual(view(a), {});
+    cluster.clock.runFor(10);
+    assert.equal(a.engine.stats().tombstones, 2_000);
+    a.engine.joinNetwork('prod');
+    cluster.clock.runFor(2_000);
+    for (let i = 0; i < 2_000; i += 1) a.engine.writer.create(at(`k${i}`), encode('w'));
+    a.engine.leaveNetwork('prod');
+    a.engine.joinNetwork('prod');
+    assert.deepEqual(view(a), {});
+    a.engine.writer.create(at('k1'), encode('x'));
+    cluster.clock.runFor(65_000);
+    assert.deepEqual(view(a), { k1: 'x' });
+    assert.deepEqual(view(b), { k1: 'x' });
+  },
+);

@@ -9,6 +9,7 @@ import { encodeCapabilities, Network, utf8 } from '../../../../src/networkdb/ind
 import { FEATURE } from '../../../../src/networkdb/older/capabilities.ts';
 import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
 import { FakeCluster } from '../../../../testkit/peers/fake-membership.ts';
+import { slow } from '../../../support/slow.ts';
 
 const LASTS = { lifetime: 'network' } as const;
 const NO_BYTES = new Uint8Array(0);
@@ -63,7 +64,7 @@ test('members of 0.1 and Go members receive no lasting entries and keep working'
     assert.equal(engine.stats().counters['tables.dropped.type'], undefined);
 });
 
-test('a joiner gets every lasting entry even if nearly all other members are new too', () => {
+slow('a joiner gets every lasting entry even if nearly all other members are new too', () => {
   const cluster = new FakeCluster({ tables: { bulkSyncIntervalMs: false } });
   const [admin, old] = cluster.startAll(['admin', 'old']);
   assert.ok(admin && old);
@@ -187,7 +188,7 @@ test('leaving a network drops its lasting entries locally, and rejoining restore
   assert.equal(again.get('dark'), 'on');
 });
 
-test('a joiner does not fetch the lasting entries from every member', () => {
+slow('a joiner does not fetch the lasting entries from every member', () => {
   const cluster = new FakeCluster({ tables: { bulkSyncIntervalMs: false } });
   const nodes = cluster.startAll(['a', 'b', 'c', 'd', 'e', 'f', 'g']);
   const [table] = nodes.map(flagsOf);

@@ -35,7 +35,7 @@ for (const [nodes, apart] of [
   });
 }
 
-test('a member that is first asked for a majority after it was cut off has none', async () => {
+slow('a member that is first asked for a majority after it was cut off has none', async () => {
   await simulate({ seed: 1, nodes: 8 }, async (world) => {
     const [network] = await joinAll(world);
     world.partition([['n1']]);
@@ -44,7 +44,7 @@ test('a member that is first asked for a majority after it was cut off has none'
   });
 });
 
-test('a healthy cluster calls no roll, and a bare majority survives 10 % packet loss', async () => {
+slow('a healthy cluster calls no roll, and a bare majority survives 10 % packet loss', async () => {
   await simulate({ seed: 1, nodes: 3 }, async (world) => {
     const owned = (await joinAll(world)).map((network) => ownedBy(network, 5));
     await world.sleep(30_000);
@@ -60,24 +60,27 @@ for (const [what, awayMs] of [
   ['frozen', 20_000],
   ['cut off', 120_000],
 ] as const) {
-  test(`a member that was ${what} and counted as failed says so once, and gains its keys anew`, async () => {
-    await simulate({ seed: 1, nodes: 3 }, async (world) => {
-      const [, , network] = await joinAll(world);
-      const owned = ownedBy(network as Network, 3);
-      let rejoins = 0;
-      world.node('n3').db.on('rejoin', () => (rejoins += 1));
-      await world.sleep(1_000);
-      const { size } = owned.keys;
-      if (what === 'frozen') world.node('n3').pause(awayMs);
-      else world.partition([['n3']]);
-      await world.sleep(awayMs);
-      world.heal();
-      await world.sleep(30_000);
-      assert.equal(rejoins, 1);
-      assert.deepEqual(owned.changes.slice(0, 2), [`+${size} -0`, `+0 -${size}`]);
-      assert.equal(owned.keys.size, size);
-    });
-  });
+  slow(
+    `a member that was ${what} and counted as failed says so once, and gains its keys anew`,
+    async () => {
+      await simulate({ seed: 1, nodes: 3 }, async (world) => {
+        const [, , network] = await joinAll(world);
+        const owned = ownedBy(network as Network, 3);
+        let rejoins = 0;
+        world.node('n3').db.on('rejoin', () => (rejoins += 1));
+        await world.sleep(1_000);
+        const { size } = owned.keys;
+        if (what === 'frozen') world.node('n3').pause(awayMs);
+        else world.partition([['n3']]);
+        await world.sleep(awayMs);
+        world.heal();
+        await world.sleep(30_000);
+        assert.equal(rejoins, 1);
+        assert.deepEqual(owned.changes.slice(0, 2), [`+${size} -0`, `+0 -${size}`]);
+        assert.equal(owned.keys.size, size);
+      });
+    },
+  );
 }
 
 test('a restart under the name of a failed member is no rejoin, and neither is a refuted suspicion', async () => {

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 
 import { metrics } from '../../../../src/diagnostics/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
+import { slow } from '../../../support/slow.ts';
 import { hostOf, ownedBy, reasonOf, SHARDS, startReplica } from './replicas.ts';
 
 const RANGE = { bindPorts: { from: 7946, to: 7949 } };
@@ -14,36 +15,39 @@ for (const [members, doubles] of [
   [3, 1],
   [2, 2],
 ] as const) {
-  test(`${doubles} of ${members} names are used again by processes that are among their own seeds`, async () => {
-    await simulate({ seed: 1 }, async (world) => {
-      const firsts = [];
-      for (let at = 1; at <= members; at += 1)
-        firsts.push(await startReplica(world, at, at === 1 ? [] : [hostOf(1)]));
-      firsts[0]?.settings.set('checkout', 'on');
-      await world.sleep(2_000);
-      const owned = firsts.map(({ network }) => ownedBy(network));
-      const places = [11, 12].slice(0, doubles);
-      const seeds = [...firsts.map(({ process }) => process.host), ...places.map(hostOf)];
-      const seconds = await Promise.all(
-        places.map((at) => startReplica(world, at, seeds, { nodeName: `r${at - 10}` })),
-      );
-      await world.sleep(25_000);
-      for (const second of seconds) assert.match(reasonOf(second), /has its name/);
-      for (const { changes } of owned) assert.equal(changes.length, 1);
-      for (const [at, second] of seconds.entries()) {
-        // A process that has left still answers.
-        await firsts[at]?.db.leave();
-        await second.network.ready({ timeoutMs: 30_000 });
-        if (members > 1) assert.equal(second.settings.get('checkout'), 'on');
-      }
-      await world.sleep(2_000);
-      for (const { network } of seconds) assert.equal(network.membersFor('key').length, members);
-    });
-  });
+  slow(
+    `${doubles} of ${members} names are used again by processes that are among their own seeds`,
+    async () => {
+      await simulate({ seed: 1 }, async (world) => {
+        const firsts = [];
+        for (let at = 1; at <= members; at += 1)
+          firsts.push(await startReplica(world, at, at === 1 ? [] : [hostOf(1)]));
+        firsts[0]?.settings.set('checkout', 'on');
+        await world.sleep(2_000);
+        const owned = firsts.map(({ network }) => ownedBy(network));
+        const places = [11, 12].slice(0, doubles);
+        const seeds = [...firsts.map(({ process }) => process.host), ...places.map(hostOf)];
+        const seconds = await Promise.all(
+          places.map((at) => startReplica(world, at, seeds, { nodeName: `r${at - 10}` })),
+        );
+        await world.sleep(25_000);
+        for (const second of seconds) assert.match(reasonOf(second), /has its name/);
+        for (const { changes } of owned) assert.equal(changes.length, 1);
+        for (const [at, second] of seconds.entries()) {
+          // A process that has left still answers.
+          await firsts[at]?.db.leave();
+          await second.network.ready({ timeoutMs: 30_000 });
+          if (members > 1) assert.equal(second.settings.get('checkout'), 'on');
+        }
+        await world.sleep(2_000);
+        for (const { network } of seconds) assert.equal(network.membersFor('key').length, members);
+      });
+    },
+  );
 }
 
 for (const places of [[2], [2, 3]]) {
-  test(`${places.length} newcomers wait for a frozen seed`, async () => {
+  slow(`${places.length} newcomers wait for a frozen seed`, async () => {
     for (const seeds of [['members'], [1, ...places].map(hostOf)]) {
       await simulate({ seed: 1 }, async (world) => {
         const old = await startReplica(world, 1, [], RANGE);
@@ -62,7 +66,7 @@ for (const places of [[2], [2, 3]]) {
   });
 }
 
-test('newcomers that share a wrong key stay joining, also through a failure of DNS', async () => {
+slow('newcomers that share a wrong key stay joining, also through a failure of DNS', async () => {
   for (const places of [[2], [2, 3]]) {
     await simulate({ seed: 1 }, async (world) => {
       await startReplica(world, 1, [], keyed('a'));
@@ -88,35 +92,38 @@ for (const [members, fault, awayMs] of [
   [3, 'cut off', 3_000],
   [3, 'cut off', 90_000],
 ] as const) {
-  test(`one of ${members} that was ${fault} for ${awayMs} ms and lost its name gives way, and takes over later`, async () => {
-    await simulate({ seed: 1 }, async (world) => {
-      const first = await startReplica(world, 1, []);
-      const rest = [];
-      for (let at = 2; at <= members; at += 1)
-        rest.push(await startReplica(world, at, [hostOf(1)]));
-      await world.sleep(2_000);
-      const second = await startReplica(world, 11, [hostOf(1)], { nodeName: 'r1' });
-      const owned = [first, second, ...rest].map(({ network }) => ownedBy(network));
-      const allKeys = (): string[] => owned.flatMap(({ keys }) => [...keys]).sort();
-      await world.sleep(2_000);
-      if (fault === 'frozen') first.process.pause(awayMs);
-      else world.partition([[hostOf(1)]]);
-      await world.sleep(awayMs);
-      assert.equal(second.network.standing, 'ready');
-      world.heal();
-      await world.sleep(members === 1 ? 60_000 : 5_000);
-      // With nobody to ask, the one that started later gives way.
-      const [holder, waiter] = members === 1 ? [first, second] : [second, first];
-      assert.match(reasonOf(waiter), /has its name/);
-      assert.deepEqual(allKeys(), SHARDS.toSorted());
-      holder.settings.set('by', 'the holder');
-      await holder.db.stop();
-      await waiter.network.ready({ timeoutMs: 5_000 });
-      await world.sleep(2_000);
-      assert.deepEqual(allKeys(), SHARDS.toSorted());
-      if (members > 1) assert.equal(waiter.settings.get('by'), 'the holder');
-    });
-  });
+  slow(
+    `one of ${members} that was ${fault} for ${awayMs} ms and lost its name gives way, and takes over later`,
+    async () => {
+      await simulate({ seed: 1 }, async (world) => {
+        const first = await startReplica(world, 1, []);
+        const rest = [];
+        for (let at = 2; at <= members; at += 1)
+          rest.push(await startReplica(world, at, [hostOf(1)]));
+        await world.sleep(2_000);
+        const second = await startReplica(world, 11, [hostOf(1)], { nodeName: 'r1' });
+        const owned = [first, second, ...rest].map(({ network }) => ownedBy(network));
+        const allKeys = (): string[] => owned.flatMap(({ keys }) => [...keys]).sort();
+        await world.sleep(2_000);
+        if (fault === 'frozen') first.process.pause(awayMs);
+        else world.partition([[hostOf(1)]]);
+        await world.sleep(awayMs);
+        assert.equal(second.network.standing, 'ready');
+        world.heal();
+        await world.sleep(members === 1 ? 60_000 : 5_000);
+        // With nobody to ask, the one that started later gives way.
+        const [holder, waiter] = members === 1 ? [first, second] : [second, first];
+        assert.match(reasonOf(waiter), /has its name/);
+        assert.deepEqual(allKeys(), SHARDS.toSorted());
+        holder.settings.set('by', 'the holder');
+        await holder.db.stop();
+        await waiter.network.ready({ timeoutMs: 5_000 });
+        await world.sleep(2_000);
+        assert.deepEqual(allKeys(), SHARDS.toSorted());
+        if (members > 1) assert.equal(waiter.settings.get('by'), 'the holder');
+      });
+    },
+  );
 }
 
 test('replicas that start together from one list do not warn, and nobody claims to have joined itself', async () => {

@@ -9,6 +9,7 @@ import { planCluster } from '../../../../src/networkdb/node/one-call/cluster-opt
 import { readClusterEnvironment } from '../../../../src/networkdb/node/one-call/environment.ts';
 import type { SimProcess, World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
+import { slow } from '../../../support/slow.ts';
 import { hostOf } from './replicas.ts';
 
 const KEY = 'ab'.repeat(32);
@@ -141,22 +142,25 @@ test('the option seeds is refused if it is no list of addresses, or if there is 
   }
 });
 
-test("a member that another service's cluster on its host refuses names the cure, which works", async (t) => {
-  useEnvironment(t, { CLUSTER_KEYS: KEY });
-  await simulate({ seed: 1 }, async (world) => {
-    await joinCluster('blog', { ...(await optionsAt(world, 1)), label: 'blog' });
-    const warnings: string[] = [];
-    const quiet = (): void => undefined;
-    const warn = (_: unknown, message: string): void => void warnings.push(message);
-    const logger = { debug: quiet, info: quiet, warn, error: quiet };
-    const own = await optionsAt(world, 1);
-    const options = { ...own, runtime: { ...own.runtime, logger }, timeoutMs: 15_000 };
-    await assert.rejects(joinCluster('shop', options), { code: 'ERR_TIMEOUT' });
-    assert.match(warnings.join('\n'), /still joining shop.*bindPorts: { from: 8000, to: 8031 }/);
-    const bindPorts = { from: 8000, to: 8031 };
-    await joinCluster('shop', { ...(await optionsAt(world, 1)), bindPorts, timeoutMs: 5_000 });
-  });
-});
+slow(
+  "a member that another service's cluster on its host refuses names the cure, which works",
+  async (t) => {
+    useEnvironment(t, { CLUSTER_KEYS: KEY });
+    await simulate({ seed: 1 }, async (world) => {
+      await joinCluster('blog', { ...(await optionsAt(world, 1)), label: 'blog' });
+      const warnings: string[] = [];
+      const quiet = (): void => undefined;
+      const warn = (_: unknown, message: string): void => void warnings.push(message);
+      const logger = { debug: quiet, info: quiet, warn, error: quiet };
+      const own = await optionsAt(world, 1);
+      const options = { ...own, runtime: { ...own.runtime, logger }, timeoutMs: 15_000 };
+      await assert.rejects(joinCluster('shop', options), { code: 'ERR_TIMEOUT' });
+      assert.match(warnings.join('\n'), /still joining shop.*bindPorts: { from: 8000, to: 8031 }/);
+      const bindPorts = { from: 8000, to: 8031 };
+      await joinCluster('shop', { ...(await optionsAt(world, 1)), bindPorts, timeoutMs: 5_000 });
+    });
+  },
+);
 
 test('a call that times out says why, and leaves no node behind', async (t) => {
   useEnvironment(t, { CLUSTER_KEY: KEY, NETWORKDB_SEEDS: 'balancer' });
@@ -172,26 +176,29 @@ test('a call that times out says why, and leaves no node behind', async (t) => {
   });
 });
 
-test('without waitForReady, the call returns a member that is joining, and still says why', async (t) => {
-  useEnvironment(t, {
-    CLUSTER_KEYS: KEY,
-    NETWORKDB_SEEDS: 'members',
-    NETWORKDB_SILENT_SEEDS: 'wait',
-  });
-  await simulate({ seed: 1 }, async (world) => {
-    world.names.set('members', [hostOf(1), hostOf(2)]);
-    world.network.cut(hostOf(1), hostOf(2));
-    const options = await optionsAt(world, 1);
-    const { db, network } = await joinCluster('shop', { ...options, waitForReady: false });
-    const messages: string[] = [];
-    db.on('warning', ({ message }) => messages.push(message));
-    await world.sleep(12_000);
-    assert.equal(network.standing, 'joining');
-    assert.match(
-      messages.join(),
-      /still joining shop, because the seed 10.1.0.2 .*silentSeeds is 'wait'/,
-    );
-    await Promise.all([assert.rejects(network.ready(), { code: 'ERR_LEFT' }), db.stop()]);
-    await assert.rejects(joinCluster('shop', { waitForReady: 0 as never }), /waitForReady/);
-  });
-});
+slow(
+  'without waitForReady, the call returns a member that is joining, and still says why',
+  async (t) => {
+    useEnvironment(t, {
+      CLUSTER_KEYS: KEY,
+      NETWORKDB_SEEDS: 'members',
+      NETWORKDB_SILENT_SEEDS: 'wait',
+    });
+    await simulate({ seed: 1 }, async (world) => {
+      world.names.set('members', [hostOf(1), hostOf(2)]);
+      world.network.cut(hostOf(1), hostOf(2));
+      const options = await optionsAt(world, 1);
+      const { db, network } = await joinCluster('shop', { ...options, waitForReady: false });
+      const messages: string[] = [];
+      db.on('warning', ({ message }) => messages.push(message));
+      await world.sleep(12_000);
+      assert.equal(network.standing, 'joining');
+      assert.match(
+        messages.join(),
+        /still joining shop, because the seed 10.1.0.2 .*silentSeeds is 'wait'/,
+      );
+      await Promise.all([assert.rejects(network.ready(), { code: 'ERR_LEFT' }), db.stop()]);
+      await assert.rejects(joinCluster('shop', { waitForReady: 0 as never }), /waitForReady/);
+    });
+  },
+);

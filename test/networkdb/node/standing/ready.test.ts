@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { cronCoordinator } from '../../../../src/cron/index.ts';
 import { every } from '../../../../src/discovery/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
+import { slow } from '../../../support/slow.ts';
 import { hostOf, ownedBy, reasonOf, SHARDS, startReplica } from './replicas.ts';
 
 const PLACES = [1, 2, 3, 4, 5, 6, 7, 8];
@@ -13,7 +14,7 @@ for (const [what, seeds] of [
   ['a list of addresses', PLACES.map(hostOf)],
   ['a function', every(30_000, () => PLACES.map(hostOf))],
 ] as const) {
-  test(`eight replicas that start together with ${what} are ready within a second`, async () => {
+  slow(`eight replicas that start together with ${what} are ready within a second`, async () => {
     await simulate({ seed: 1 }, async (world) => {
       world.names.set('members', PLACES.map(hostOf));
       const all = await Promise.all(PLACES.map((at) => startReplica(world, at, seeds)));
@@ -127,29 +128,32 @@ test('the latest call of a task waits while its member is joining', async () => 
 });
 
 for (const others of [0, 2]) {
-  test(`a second process of a name waits in silence, and then takes over, beside ${others} others`, async () => {
-    await simulate({ seed: 1 }, async (world) => {
-      const first = await startReplica(world, 1, []);
-      const rest = [];
-      for (let at = 0; at < others; at += 1)
-        rest.push(await startReplica(world, 5 + at, [hostOf(1)]));
-      await world.sleep(2_000);
-      const owned = ownedBy(first.network);
-      const mistake = await startReplica(world, 2, [hostOf(1)], { nodeName: 'r1' });
-      await mistake.db.stop();
-      const second = await startReplica(world, 3, [hostOf(1)], { nodeName: 'r1' });
-      second.settings.set('by', 'second');
-      await world.sleep(45_000);
-      assert.match(reasonOf(second), /the process at 10.1.0.1:7946 has its name/);
-      assert.equal(owned.changes.length, 1);
-      assert.equal(first.settings.get('by'), undefined);
-      await first.db.stop();
-      await second.network.ready({ timeoutMs: 5_000 });
-      await world.sleep(2_000);
-      for (const { network, settings } of rest) {
-        assert.deepEqual(network.membersFor('key').toSorted(), ['r1', 'r5', 'r6']);
-        assert.equal(settings.get('by'), 'second');
-      }
-    });
-  });
+  slow(
+    `a second process of a name waits in silence, and then takes over, beside ${others} others`,
+    async () => {
+      await simulate({ seed: 1 }, async (world) => {
+        const first = await startReplica(world, 1, []);
+        const rest = [];
+        for (let at = 0; at < others; at += 1)
+          rest.push(await startReplica(world, 5 + at, [hostOf(1)]));
+        await world.sleep(2_000);
+        const owned = ownedBy(first.network);
+        const mistake = await startReplica(world, 2, [hostOf(1)], { nodeName: 'r1' });
+        await mistake.db.stop();
+        const second = await startReplica(world, 3, [hostOf(1)], { nodeName: 'r1' });
+        second.settings.set('by', 'second');
+        await world.sleep(45_000);
+        assert.match(reasonOf(second), /the process at 10.1.0.1:7946 has its name/);
+        assert.equal(owned.changes.length, 1);
+        assert.equal(first.settings.get('by'), undefined);
+        await first.db.stop();
+        await second.network.ready({ timeoutMs: 5_000 });
+        await world.sleep(2_000);
+        for (const { network, settings } of rest) {
+          assert.deepEqual(network.membersFor('key').toSorted(), ['r1', 'r5', 'r6']);
+          assert.equal(settings.get('by'), 'second');
+        }
+      });
+    },
+  );
 }

@@ -10,6 +10,7 @@ import { withVariables } from '../../../../src/networkdb/node/seeds/seeds-variab
 import { TransportError } from '../../../../src/runtime/index.ts';
 import type { World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
+import { slow } from '../../../support/slow.ts';
 import { hostOf, reasonOf, startReplica } from './replicas.ts';
 
 const CACHE_MS = 12_000;
@@ -65,23 +66,26 @@ const SITUATIONS: readonly (readonly [string, Stage, readonly [Fate, Fate, Fate]
 ];
 
 for (const [situation, stage, fates] of SITUATIONS) {
-  test(`if ${situation}, a new member ${fates.join(', ')} with silentSeeds ignore, unset and wait`, async () => {
-    const seen: Fate[] = [];
-    for (const options of [{ ...SHORT, silentSeeds: 'ignore' } as const, SHORT, WAITING]) {
-      await simulate({ seed: 1 }, async (world) => {
-        world.start('idle', () => world.sleep(1), { host: hostOf(3) });
-        world.network.cut(hostOf(1), hostOf(2));
-        const { db, network, warnings } = await startReplica(world, 1, stage(world), options);
-        await world.sleep(3 * CACHE_MS);
-        const isAlone = warnings.includes('WARN_READY_ALONE');
-        const waits = network.standing === 'joining';
-        seen.push(waits ? 'waits' : isAlone ? 'alone' : 'ready');
-        assert.equal(warnings.includes('WARN_JOINING'), waits);
-        assert.ok(metricsText(db).includes(`\nnetworkdb_ready_alone_total ${Number(isAlone)}\n`));
-      });
-    }
-    assert.deepEqual(seen, fates);
-  });
+  slow(
+    `if ${situation}, a new member ${fates.join(', ')} with silentSeeds ignore, unset and wait`,
+    async () => {
+      const seen: Fate[] = [];
+      for (const options of [{ ...SHORT, silentSeeds: 'ignore' } as const, SHORT, WAITING]) {
+        await simulate({ seed: 1 }, async (world) => {
+          world.start('idle', () => world.sleep(1), { host: hostOf(3) });
+          world.network.cut(hostOf(1), hostOf(2));
+          const { db, network, warnings } = await startReplica(world, 1, stage(world), options);
+          await world.sleep(3 * CACHE_MS);
+          const isAlone = warnings.includes('WARN_READY_ALONE');
+          const waits = network.standing === 'joining';
+          seen.push(waits ? 'waits' : isAlone ? 'alone' : 'ready');
+          assert.equal(warnings.includes('WARN_JOINING'), waits);
+          assert.ok(metricsText(db).includes(`\nnetworkdb_ready_alone_total ${Number(isAlone)}\n`));
+        });
+      }
+      assert.deepEqual(seen, fates);
+    },
+  );
 }
 
 test('a member that outlasts a failure of DNS names it, and then fetches the tables over a slow path', async () => {
@@ -127,22 +131,25 @@ test('only a tables file with entries ends the wait for DNS, and none does with 
 });
 
 for (const end of ['is no longer listed', 'refuses connections']) {
-  test(`with wait, a ready member that fell silent before it sent the tables blocks until it ${end}`, async () => {
-    await simulate({ seed: 1 }, async (world) => {
-      const old = await startReplica(world, 1, []);
-      world.names.set('members', [1, 2].map(hostOf));
-      const fresh = await startReplica(world, 2, ['members'], WAITING);
-      world.partition([[hostOf(1)]]);
-      await world.sleep(90_000);
-      assert.match(reasonOf(fresh), /the seed 10.1.0.1 has not answered.*delete its pod/);
-      if (end === 'is no longer listed') world.names.set('members', [hostOf(2)]);
-      else {
-        old.process.crash();
-        world.heal();
-      }
-      await fresh.network.ready({ timeoutMs: 3 * CACHE_MS });
-    });
-  });
+  slow(
+    `with wait, a ready member that fell silent before it sent the tables blocks until it ${end}`,
+    async () => {
+      await simulate({ seed: 1 }, async (world) => {
+        const old = await startReplica(world, 1, []);
+        world.names.set('members', [1, 2].map(hostOf));
+        const fresh = await startReplica(world, 2, ['members'], WAITING);
+        world.partition([[hostOf(1)]]);
+        await world.sleep(90_000);
+        assert.match(reasonOf(fresh), /the seed 10.1.0.1 has not answered.*delete its pod/);
+        if (end === 'is no longer listed') world.names.set('members', [hostOf(2)]);
+        else {
+          old.process.crash();
+          world.heal();
+        }
+        await fresh.network.ready({ timeoutMs: 3 * CACHE_MS });
+      });
+    },
+  );
 }
 
 test('with wait, a dead host beside a ready member delays nothing', async () => {
@@ -171,22 +178,25 @@ for (const [end, afterMs] of [
   ['the partition heals', 0],
   ['they are no longer listed', 30_000],
 ] as const) {
-  test(`with wait, a member on the smaller side waits for the silent seeds until ${end}`, async () => {
-    await simulate({ seed: 1 }, async (world) => {
-      for (const at of [1, 2, 3]) await startReplica(world, at, at === 1 ? [] : [hostOf(1)]);
-      await world.sleep(2_000);
-      world.names.set('members', [1, 2, 3, 4].map(hostOf));
-      world.partition([[1, 2].map(hostOf)]);
-      await world.sleep(afterMs);
-      const fresh = await startReplica(world, 4, ['members'], WAITING);
-      await world.sleep(3 * CACHE_MS);
-      assert.match(reasonOf(fresh), /^more seeds are silent \(10.1.0.1, 10.1.0.2\) than ready/);
-      assert.ok(fresh.warnings.includes('WARN_JOINING'));
-      if (end === 'the partition heals') world.heal();
-      else world.names.set('members', [3, 4].map(hostOf));
-      await fresh.network.ready({ timeoutMs: 2 * CACHE_MS });
-    });
-  });
+  slow(
+    `with wait, a member on the smaller side waits for the silent seeds until ${end}`,
+    async () => {
+      await simulate({ seed: 1 }, async (world) => {
+        for (const at of [1, 2, 3]) await startReplica(world, at, at === 1 ? [] : [hostOf(1)]);
+        await world.sleep(2_000);
+        world.names.set('members', [1, 2, 3, 4].map(hostOf));
+        world.partition([[1, 2].map(hostOf)]);
+        await world.sleep(afterMs);
+        const fresh = await startReplica(world, 4, ['members'], WAITING);
+        await world.sleep(3 * CACHE_MS);
+        assert.match(reasonOf(fresh), /^more seeds are silent \(10.1.0.1, 10.1.0.2\) than ready/);
+        assert.ok(fresh.warnings.includes('WARN_JOINING'));
+        if (end === 'the partition heals') world.heal();
+        else world.names.set('members', [3, 4].map(hostOf));
+        await fresh.network.ready({ timeoutMs: 2 * CACHE_MS });
+      });
+    },
+  );
 }
 
 test('NETWORKDB_SILENT_SEEDS fills in the option, and a wrong value is refused by name', async (t) => {

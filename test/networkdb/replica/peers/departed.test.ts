@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 
 import type { SimNode, World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
+import { slow } from '../../../support/slow.ts';
 import { joinAll } from '../../node/standing/replicas.ts';
 
 const config = { limits: { maxNodes: 4 }, tables: { reapEntryMs: 60_000 } };
@@ -17,41 +17,47 @@ function peersOf({ db }: SimNode): string[] {
   return db.peers('prod').map(({ name }) => name);
 }
 
-test('at maxNodes, members that have left make room, and a failed one is still remembered', async () => {
-  await simulate({ nodes: 3, config, checks: true }, async (world) => {
-    await joinAll(world);
-    const first = world.node('n1');
-    world.node('n3').crash();
-    await world.sleep(70_000);
-    for (const name of ['a', 'b', 'c']) {
-      const job = await enter(await world.spawn({ name }));
-      await world.sleep(1_000);
-      assert.deepEqual(peersOf(first), [name, 'n1', 'n2']);
-      await job.stop();
-      await world.sleep(3_000);
-    }
-    assert.deepEqual(
-      first.db.stats().failed.map(({ name }) => name),
-      ['n3'],
-    );
-  });
-});
+slow(
+  'at maxNodes, members that have left make room, and a failed one is still remembered',
+  async () => {
+    await simulate({ nodes: 3, config, checks: true }, async (world) => {
+      await joinAll(world);
+      const first = world.node('n1');
+      world.node('n3').crash();
+      await world.sleep(70_000);
+      for (const name of ['a', 'b', 'c']) {
+        const job = await enter(await world.spawn({ name }));
+        await world.sleep(1_000);
+        assert.deepEqual(peersOf(first), [name, 'n1', 'n2']);
+        await job.stop();
+        await world.sleep(3_000);
+      }
+      assert.deepEqual(
+        first.db.stats().failed.map(({ name }) => name),
+        ['n3'],
+      );
+    });
+  },
+);
 
-test('at maxNodes, a failed member makes room once its entries have expired, also for one that was refused', async () => {
-  await simulate({ nodes: 4, config, checks: true }, async (world) => {
-    await joinAll(world);
-    const first = world.node('n1');
-    world.node('n4').crash();
-    await world.sleep(20_000);
-    const late = await enter(await world.spawn());
-    await world.sleep(20_000);
-    assert.deepEqual(peersOf(first), ['n1', 'n2', 'n3']);
-    await world.until(() => first.db.stats().failed.length === 0, { withinMs: 60_000 });
-    await world.sleep(1_000);
-    assert.deepEqual(peersOf(first), ['n1', 'n2', 'n3', 'n5']);
-    await late.db.network('prod')!.ready();
-  });
-});
+slow(
+  'at maxNodes, a failed member makes room once its entries have expired, also for one that was refused',
+  async () => {
+    await simulate({ nodes: 4, config, checks: true }, async (world) => {
+      await joinAll(world);
+      const first = world.node('n1');
+      world.node('n4').crash();
+      await world.sleep(20_000);
+      const late = await enter(await world.spawn());
+      await world.sleep(20_000);
+      assert.deepEqual(peersOf(first), ['n1', 'n2', 'n3']);
+      await world.until(() => first.db.stats().failed.length === 0, { withinMs: 60_000 });
+      await world.sleep(1_000);
+      assert.deepEqual(peersOf(first), ['n1', 'n2', 'n3', 'n5']);
+      await late.db.network('prod')!.ready();
+    });
+  },
+);
 
 type Step = 'leave' | 'fail' | 'return' | 'newcomer';
 
@@ -68,7 +74,7 @@ async function unreplacedAfter(world: World, steps: readonly Step[]): Promise<st
   return first.db.stats().failed.flatMap(({ name, isReplaced }) => (isReplaced ? [] : [name]));
 }
 
-test('a member that takes the place of one that left hides no failure', async () => {
+slow('a member that takes the place of one that left hides no failure', async () => {
   const cases: [Step[], string[]][] = [
     [['leave', 'return', 'fail'], ['n2']],
     [['leave', 'newcomer', 'fail'], ['n2']],
@@ -85,7 +91,7 @@ test('a member that takes the place of one that left hides no failure', async ()
   }
 });
 
-test('a member that restarts around a failure does not shrink the majority', async () => {
+slow('a member that restarts around a failure does not shrink the majority', async () => {
   for (const name of ['n4', 'successor']) {
     await simulate({ nodes: 4 }, async (world) => {
       const [network] = await joinAll(world);

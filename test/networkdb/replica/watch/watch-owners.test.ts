@@ -7,6 +7,7 @@ import type { Change } from '../../../../src/networkdb/index.ts';
 import { Network, utf8 } from '../../../../src/networkdb/index.ts';
 import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
 import { encode, FakeCluster } from '../../../../testkit/peers/fake-membership.ts';
+import { slow } from '../../../support/slow.ts';
 
 /*
  * When an owner fails, returns or leaves, reads change atomically and watches are notified in slices.
@@ -39,27 +40,30 @@ const find = ({ a, b }: { a: FakeNode; b: FakeNode }): void => {
   b.engine.state.replica.show(a.localName);
 };
 
-test('an owner of 3,000 entries fails and returns atomically, and watches are notified in slices', () => {
-  const { cluster, a, b } = withEntries(COUNT);
-  const watch = b.watch();
-  const { slices } = b.engine.stats();
-  for (const [change, size] of [
-    [lose, 0],
-    [find, COUNT],
-  ] as const) {
-    const told = watch.bufferedCount;
-    change({ a, b });
-    // Reads see the whole change, while the watch has only the first slice.
-    assert.equal(b.tableSize('n', 't'), size);
-    assert.equal([...b.entries('n', 't')].length, size);
-    assert.equal(watch.bufferedCount - told, 128);
-    cluster.clock.runFor(0);
-    assert.equal(watch.bufferedCount - told, COUNT);
-  }
-  const after = b.engine.stats().slices;
-  assert.ok(after.largestItems <= 128);
-  assert.ok(after.slices - slices.slices >= (2 * (COUNT - 128)) / 128);
-});
+slow(
+  'an owner of 3,000 entries fails and returns atomically, and watches are notified in slices',
+  () => {
+    const { cluster, a, b } = withEntries(COUNT);
+    const watch = b.watch();
+    const { slices } = b.engine.stats();
+    for (const [change, size] of [
+      [lose, 0],
+      [find, COUNT],
+    ] as const) {
+      const told = watch.bufferedCount;
+      change({ a, b });
+      // Reads see the whole change, while the watch has only the first slice.
+      assert.equal(b.tableSize('n', 't'), size);
+      assert.equal([...b.entries('n', 't')].length, size);
+      assert.equal(watch.bufferedCount - told, 128);
+      cluster.clock.runFor(0);
+      assert.equal(watch.bufferedCount - told, COUNT);
+    }
+    const after = b.engine.stats().slices;
+    assert.ok(after.largestItems <= 128);
+    assert.ok(after.slices - slices.slices >= (2 * (COUNT - 128)) / 128);
+  },
+);
 
 test('a slice covers fewer entries when there are many watchers', () => {
   const { cluster, a, b } = withEntries(COUNT);
@@ -75,7 +79,7 @@ test('a slice covers fewer entries when there are many watchers', () => {
   assert.ok(largestBytes <= 65_536);
 });
 
-test('changes made while a failure is being reported are delivered after it', async () => {
+slow('changes made while a failure is being reported are delivered after it', async () => {
   const { cluster, a, b } = withEntries(COUNT);
   const watch = b.watch({}, { local: true });
   lose({ a, b });
@@ -100,7 +104,7 @@ test('changes made while a failure is being reported are delivered after it', as
   );
 });
 
-test('closing while a failure is being reported still delivers every change', async () => {
+slow('closing while a failure is being reported still delivers every change', async () => {
   const { cluster, a, b } = withEntries(COUNT);
   const watch = b.watch();
   lose({ a, b });
@@ -108,7 +112,7 @@ test('closing while a failure is being reported still delivers every change', as
   assert.equal((await readAll(cluster, watch)).length, 2 * COUNT);
 });
 
-test('a flapping node cannot grow the notification backlog without bound', () => {
+slow('a flapping node cannot grow the notification backlog without bound', () => {
   const { cluster, a, b } = withEntries(COUNT);
   const watch = b.watch({}, { overflow: 'resync' });
   // 400 times 3,000 changes, without a turn of the loop in between.

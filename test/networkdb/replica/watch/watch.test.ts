@@ -9,6 +9,7 @@ import { json } from '../../../../src/networkdb/index.ts';
 import type { SimNode } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import { decode, encode, FakeCluster } from '../../../../testkit/peers/fake-membership.ts';
+import { slow } from '../../../support/slow.ts';
 import { pair } from './pair.ts';
 
 /*
@@ -168,7 +169,7 @@ test('in resync mode, a slow reader gets a resync and then the current entries',
   ]);
 });
 
-test('each resync delivers every entry, however fast the entries change', async () => {
+slow('each resync delivers every entry, however fast the entries change', async () => {
   const { cluster, a, b } = pair('prod');
   const keys = Array.from({ length: 20 }, (_, i) => `k${i}`);
   for (const key of keys) a.engine.writer.create(at(key), encode('0'));

@@ -68,7 +68,7 @@ for (const [deed, name] of [
   ['sets', 'all members see an older write of a newcomer to a key that a failed node wrote'],
   ['deletes', 'all members see an older write of a newcomer to a key that a failed node deleted'],
 ] as const) {
-  test(name, () => {
+  slow(name, () => {
     const { cluster, witnesses, newcomer } = scene(deed);
     cluster.join(newcomer);
     cluster.clock.runFor(3_000);
@@ -209,7 +209,7 @@ slow('notices to an owner beyond 100 a second are skipped, and later syncs bring
   assert.equal(count(newcomer, 'tables.rewrites.written'), keys.length);
 });
 
-test('forwarding many large skipped writes to their owner respects the rate limit', () => {
+slow('forwarding many large skipped writes to their owner respects the rate limit', () => {
   const keys = Array.from({ length: 100 }, (_, i) => `k${i}`);
   const large = new Uint8Array(4_000);
   const { cluster, witnesses, newcomer } = scene('sets', keys, {

@@ -30,19 +30,22 @@ for (const { gapMs, acks } of [
   { gapMs: 100, acks: 2 },
   { gapMs: 500, acks: 4 },
 ]) {
-  test(`a write every ${gapMs} ms fires no timer, and costs five members ${4 + acks} packets`, async () => {
-    await withMembers(5, async (world, [writer]) => {
-      await world.sleep(10_000);
-      const count = 20_000 / gapMs;
-      const idle = await costOf(world, () => world.sleep(20_000));
-      const busy = await costOf(world, () => write(world, writer, count, gapMs));
-      const per = (what: 'packets' | 'timers' | 'turns'): number =>
-        (busy[what] - idle[what]) / count;
-      assert.equal(Math.round(per('packets')), 4 + acks);
-      assert.ok(per('timers') < 0.4, `${per('timers')} timers`);
-      assert.ok(per('turns') < 1.7, `${per('turns')} turns`);
-    });
-  });
+  slow(
+    `a write every ${gapMs} ms fires no timer, and costs five members ${4 + acks} packets`,
+    async () => {
+      await withMembers(5, async (world, [writer]) => {
+        await world.sleep(10_000);
+        const count = 20_000 / gapMs;
+        const idle = await costOf(world, () => world.sleep(20_000));
+        const busy = await costOf(world, () => write(world, writer, count, gapMs));
+        const per = (what: 'packets' | 'timers' | 'turns'): number =>
+          (busy[what] - idle[what]) / count;
+        assert.equal(Math.round(per('packets')), 4 + acks);
+        assert.ok(per('timers') < 0.4, `${per('timers')} timers`);
+        assert.ok(per('turns') < 1.7, `${per('turns')} turns`);
+      });
+    },
+  );
 }
 
 slow('slight loss costs slightly more packets, and heavy loss delays few writes', async () => {
@@ -76,23 +79,26 @@ test('writes take detours at once for as long as a path is broken, and no longer
   });
 });
 
-test('an acknowledgement returns by both third members, although the packet came straight too', async () => {
-  for (const blocked of [0, 1]) {
-    await withMembers(4, async (world, [a, b, ...thirds]) => {
-      for (const { node } of [a, thirds[blocked] as Member]) {
-        world.network.cut(b.node.host, node.host, 'oneWay', 'packets');
-      }
-      await world.sleep(5_000);
-      await write(world, a, 10, 150);
-      const before = counted([a], 'tables.sent.packets');
-      await write(world, a, 20, 150);
-      // One packet to each member and two detours, without a retransmission.
-      assert.equal(counted([a], 'tables.sent.packets') - before, 20 * 5);
-    });
-  }
-});
+slow(
+  'an acknowledgement returns by both third members, although the packet came straight too',
+  async () => {
+    for (const blocked of [0, 1]) {
+      await withMembers(4, async (world, [a, b, ...thirds]) => {
+        for (const { node } of [a, thirds[blocked] as Member]) {
+          world.network.cut(b.node.host, node.host, 'oneWay', 'packets');
+        }
+        await world.sleep(5_000);
+        await write(world, a, 10, 150);
+        const before = counted([a], 'tables.sent.packets');
+        await write(world, a, 20, 150);
+        // One packet to each member and two detours, without a retransmission.
+        assert.equal(counted([a], 'tables.sent.packets') - before, 20 * 5);
+      });
+    }
+  },
+);
 
-test('one path that loses much gets detours, although the others lose nothing', async () => {
+slow('one path that loses much gets detours, although the others lose nothing', async () => {
   await withMembers(8, async (world, [a, b]) => {
     world.network.setLink(a.node.host, b.node.host, { lossRate: 0.25 });
     await write(world, a, 40, 100);

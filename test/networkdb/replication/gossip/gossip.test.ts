@@ -49,25 +49,28 @@ test('without loss each member sends a write to three peers, and only its owner 
   killAll(nodes);
 });
 
-test('an owner retransmits less in a stable circle without loss, if all members compare tables', () => {
-  const copiesOfLaterWrite = (options: { features?: number }, isLost = false): number => {
-    const cluster = new FakeCluster({ features: NO_DIRECT, ...options, tables: OFF });
-    const nodes = cluster.startOn('prod', NAMES);
-    const [a] = nodes;
-    assert.ok(a);
-    a.engine.writer.create(at('first'), encode('v'));
-    cluster.clock.runFor(10_000);
-    const before = sent([a]);
-    if (isLost) cluster.packet = () => undefined;
-    a.engine.writer.create(at('later'), encode('v'));
-    cluster.clock.runFor(5_000);
-    killAll(nodes);
-    return sent([a]) - before;
-  };
-  assert.equal(copiesOfLaterWrite({}), 3 * 3);
-  assert.equal(copiesOfLaterWrite({}, true), 3 * 4 + 2 * 4, 'four more for each neighbour');
-  assert.equal(copiesOfLaterWrite({ features: FIRST_FEATURES }), 3 * 4);
-});
+slow(
+  'an owner retransmits less in a stable circle without loss, if all members compare tables',
+  () => {
+    const copiesOfLaterWrite = (options: { features?: number }, isLost = false): number => {
+      const cluster = new FakeCluster({ features: NO_DIRECT, ...options, tables: OFF });
+      const nodes = cluster.startOn('prod', NAMES);
+      const [a] = nodes;
+      assert.ok(a);
+      a.engine.writer.create(at('first'), encode('v'));
+      cluster.clock.runFor(10_000);
+      const before = sent([a]);
+      if (isLost) cluster.packet = () => undefined;
+      a.engine.writer.create(at('later'), encode('v'));
+      cluster.clock.runFor(5_000);
+      killAll(nodes);
+      return sent([a]) - before;
+    };
+    assert.equal(copiesOfLaterWrite({}), 3 * 3);
+    assert.equal(copiesOfLaterWrite({}, true), 3 * 4 + 2 * 4, 'four more for each neighbour');
+    assert.equal(copiesOfLaterWrite({ features: FIRST_FEATURES }), 3 * 4);
+  },
+);
 
 test('the first write after a pause is sent within 1 ms, and the next ones are batched', () => {
   const cluster = new FakeCluster({ tables: OFF });
@@ -82,7 +85,7 @@ test('the first write after a pause is sent within 1 ms, and the next ones are b
   killAll([a, b]);
 });
 
-test('at 25 % packet loss every member gets every write, at under ten copies each', () => {
+slow('at 25 % packet loss every member gets every write, at under ten copies each', () => {
   // Without links, so that packets alone must do it: in direct packets, and along the circle.
   for (const [seed, features] of [LOCAL_FEATURES, LOCAL_FEATURES, NO_DIRECT].entries()) {
     const cluster = new FakeCluster({ seed, features, links: false, loss: 0.25, tables: OFF });
@@ -139,7 +142,7 @@ test('a newer write replaces one that is still queued', () => {
   killAll(nodes);
 });
 
-test('a backlog received by stream is relayed by stream to two peers', () => {
+slow('a backlog received by stream is relayed by stream to two peers', () => {
   const cluster = new FakeCluster({ features: NO_LINKS, tables: OFF });
   const nodes = cluster.startOn('prod', NAMES);
   const [a] = nodes;

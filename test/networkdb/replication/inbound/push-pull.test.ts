@@ -45,7 +45,7 @@ function told(node: FakeNode): readonly AttachmentEntry[] {
   return decodeNetworkPushPull(decodeGossip(node.engine.events.localState(false)).data).networks;
 }
 
-test('thousands of attachments are merged in slices, and a join waits for them', () => {
+slow('thousands of attachments are merged in slices, and a join waits for them', () => {
   const cluster = new FakeCluster();
   const [self, seed] = cluster.startAll(['self', 'seed']);
   assert.ok(self !== undefined && seed !== undefined);

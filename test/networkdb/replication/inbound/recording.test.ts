@@ -10,6 +10,7 @@ import type { ClusterNode } from '../../../../testkit/cluster.ts';
 import { Cluster } from '../../../../testkit/cluster.ts';
 import { FakeCluster, encode, view } from '../../../../testkit/peers/fake-membership.ts';
 import { RawPeer } from '../../../../testkit/peers/raw-peer.ts';
+import { slow } from '../../../support/slow.ts';
 
 const NAMES = ['a', 'b', 'c'];
 const hostOf = (name: string): string => `10.7.0.${NAMES.indexOf(name) + 1}`;
@@ -39,52 +40,56 @@ async function startAll(cluster: Cluster): Promise<Life> {
   };
 }
 
-test('traffic replayed after a full cluster restart overwrites no live entry and leaves no trace', async () => {
-  const cluster = new Cluster();
-  const earlier = await startAll(cluster);
-  const [, b] = earlier.tables as [Table<string>, Table<string>];
-  for (let i = 0; i < 200; i += 1) b.set('busy', `x${i}`);
-  cluster.runFor(500);
-  const recorded: Uint8Array[] = [];
-  cluster.network.onPacket = (_from, _to, bytes) => recorded.push(bytes.slice());
-  b.set('replaced', 'old value of b');
-  b.set('deleted', 'old value of b');
-  cluster.runFor(300);
-  b.delete('deleted');
-  cluster.runFor(500);
-  earlier.leaveNetwork(1);
-  cluster.runFor(500);
-  cluster.network.onPacket = null;
-  await earlier.stop();
-  assert.ok(recorded.length > 10);
+slow(
+  'traffic replayed after a full cluster restart overwrites no live entry and leaves no trace',
+  async () => {
+    const cluster = new Cluster();
+    const earlier = await startAll(cluster);
+    const [, b] = earlier.tables as [Table<string>, Table<string>];
+    for (let i = 0; i < 200; i += 1) b.set('busy', `x${i}`);
+    cluster.runFor(500);
+    const recorded: Uint8Array[] = [];
+    cluster.network.onPacket = (_from, _to, bytes) => recorded.push(bytes.slice());
+    b.set('replaced', 'old value of b');
+    b.set('deleted', 'old value of b');
+    cluster.runFor(300);
+    b.delete('deleted');
+    cluster.runFor(500);
+    earlier.leaveNetwork(1);
+    cluster.runFor(500);
+    cluster.network.onPacket = null;
+    await earlier.stop();
+    assert.ok(recorded.length > 10);
 
-  const today = await startAll(cluster);
-  const [first, second] = today.tables as [Table<string>, Table<string>];
-  const expected = { replaced: 'value of a', deleted: 'value of a', own: 'value of b' };
-  first.set('replaced', expected.replaced);
-  first.set('deleted', expected.deleted);
-  second.set('own', expected.own);
-  cluster.runFor(500);
-  const raw = await RawPeer.start(cluster, { host: '10.9.0.1' });
-  const all = (table: Table<string>): object =>
-    Object.fromEntries([...table.entries()].map(({ key, value }) => [key, value]));
-  // A replayed key with no newer write is visible until its owner corrects it.
-  const checkLive = (): void => {
-    for (const table of today.tables) assert.deepEqual({ ...all(table), ...expected }, all(table));
-  };
-  for (const datagram of recorded) {
-    for (const name of NAMES) raw.sendBytes({ host: hostOf(name) }, datagram);
-    cluster.runFor(5);
-    checkLive();
-  }
-  for (let i = 0; i < 30; i += 1) {
-    cluster.runFor(1_000);
-    checkLive();
-  }
-  for (const table of today.tables) assert.deepEqual(all(table), expected);
-  await cluster.close();
-  await cluster.settle(raw.close());
-});
+    const today = await startAll(cluster);
+    const [first, second] = today.tables as [Table<string>, Table<string>];
+    const expected = { replaced: 'value of a', deleted: 'value of a', own: 'value of b' };
+    first.set('replaced', expected.replaced);
+    first.set('deleted', expected.deleted);
+    second.set('own', expected.own);
+    cluster.runFor(500);
+    const raw = await RawPeer.start(cluster, { host: '10.9.0.1' });
+    const all = (table: Table<string>): object =>
+      Object.fromEntries([...table.entries()].map(({ key, value }) => [key, value]));
+    // A replayed key with no newer write is visible until its owner corrects it.
+    const checkLive = (): void => {
+      for (const table of today.tables)
+        assert.deepEqual({ ...all(table), ...expected }, all(table));
+    };
+    for (const datagram of recorded) {
+      for (const name of NAMES) raw.sendBytes({ host: hostOf(name) }, datagram);
+      cluster.runFor(5);
+      checkLive();
+    }
+    for (let i = 0; i < 30; i += 1) {
+      cluster.runFor(1_000);
+      checkLive();
+    }
+    for (const table of today.tables) assert.deepEqual(all(table), expected);
+    await cluster.close();
+    await cluster.settle(raw.close());
+  },
+);
 
 test('each write beats those its writer has seen, even if wall clocks are years apart or unset', () => {
   const dates: Record<string, number> = {

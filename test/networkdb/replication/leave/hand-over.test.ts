@@ -2,9 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { slow } from '../../../support/slow.ts';
 import { fill, memberOf, withMembers } from '../outboxes/members.ts';
 
-test('lasting writes and deletes made just before leaving reach the others', async () => {
+slow('lasting writes and deletes made just before leaving reach the others', async () => {
   await withMembers(3, async (world, [a, b, c]) => {
     b.lasting.set('old', 'x');
     await b.network.flush();

@@ -66,7 +66,7 @@ function joinWhole(cluster: FakeCluster, node: FakeNode): void {
   assert.ok(cluster.clock.runUntil(() => isDone, 120_000));
 }
 
-test('a joiner fetches a full table from one peer and only their own writes from the rest', () => {
+slow('a joiner fetches a full table from one peer and only their own writes from the rest', () => {
   const cluster = new FakeCluster({ tables: OFF, features: FIRST_FEATURES });
   const nodes = cluster.startOn('prod', ['a', 'b', 'c', 'd', 'e']);
   for (const node of nodes) {
@@ -128,7 +128,7 @@ test('a failed full sync is retried with another member', () => {
   }
 });
 
-test('a joiner receives every write of live members despite crashes and packet loss', () => {
+slow('a joiner receives every write of live members despite crashes and packet loss', () => {
   for (let seed = 1; seed <= 8; seed += 1) {
     const tables = { bulkSyncTimeoutMs: 3_000 };
     const cluster = new FakeCluster({ seed, loss: 0.3, detectMs: 1_000, tables });

@@ -1,6 +1,5 @@
 // Thousands of syncs may complete synchronously. Starting each from the last must not overflow the stack.
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 
 import { FakeCluster, FIRST_FEATURES } from '../../../../testkit/peers/fake-membership.ts';
 import { slow } from '../../../support/slow.ts';
@@ -23,7 +22,7 @@ slow('sync rounds keep running on a node that is alone on thousands of networks'
   assert.ok((counters['tables.sync.ok'] ?? 0) > 1, 'rounds go on');
 });
 
-test('thousands of returning members that share no network are skipped', () => {
+slow('thousands of returning members that share no network are skipped', () => {
   const cluster = new FakeCluster();
   const [node] = cluster.startOn('prod', ['a']);
   assert.ok(node !== undefined);
@@ -40,7 +39,7 @@ test('thousands of returning members that share no network are skipped', () => {
   assert.equal(node.engine.stats().counters['tables.sync.failed'] ?? 0, 0);
 });
 
-test('an initial sync finishes even if thousands of members disappear during it', () => {
+slow('an initial sync finishes even if thousands of members disappear during it', () => {
   const cluster = new FakeCluster();
   const { engine } = cluster.start('a');
   const others = Array.from({ length: 5_000 }, (_, i) => {

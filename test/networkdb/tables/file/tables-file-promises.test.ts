@@ -77,7 +77,7 @@ slow('a burst of 45 MB is saved, and so is a delete after it', async () => {
 
 for (const end of ['close', 'crash'] as const) {
   for (const downMs of [0, 2 * HOUR_MS]) {
-    test(`forgotten deletes hold after a ${end} and ${downMs} ms without a process`, async () => {
+    slow(`forgotten deletes hold after a ${end} and ${downMs} ms without a process`, async () => {
       await simulate({ nodes: 0 }, async (world) => {
         const [newer, older] = [new Disk(), new Disk()];
         const a = await start(world, newer);

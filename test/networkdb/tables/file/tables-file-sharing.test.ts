@@ -8,6 +8,7 @@ import type { Clock, FileStore } from '../../../../src/runtime/index.ts';
 import { TransportError } from '../../../../src/runtime/index.ts';
 import type { SimNode, World } from '../../../../src/simulator/index.ts';
 import { MemoryFiles, simulate } from '../../../../src/simulator/index.ts';
+import { slow } from '../../../support/slow.ts';
 
 const PATH = '/data/tables';
 
@@ -178,32 +179,35 @@ class LingeringLocks extends MemoryFiles {
 }
 
 for (const expires of [true, false]) {
-  test(`stop() after the holder's crash ${expires ? 'waits for its lock' : 'warns if its lock stays'}`, async () => {
-    for (const writeAfterMs of [0, 3_000, 8_000]) {
-      await simulate({ nodes: 0 }, async (world) => {
-        const files = new LingeringLocks();
-        const [holder, heir] = [
-          await start(world, files, 'prod'),
-          await start(world, files, 'prod'),
-        ];
-        holder.table.set('before', 'v');
-        await world.sleep(5_000);
-        holder.node.crash();
-        await world.sleep(writeAfterMs);
-        heir.table.set('last', 'v');
-        await world.sleep(9_000 - writeAfterMs);
-        const stopped = heir.node.stop();
-        await world.sleep(1_000);
-        if (expires) files.expire();
-        await stopped;
-        assert.equal(files.get(PATH)?.includes('"last"'), expires);
-        assert.equal(
-          heir.warnings.some((text) => text.includes('changes are not in')),
-          !expires,
-        );
-      });
-    }
-  });
+  slow(
+    `stop() after the holder's crash ${expires ? 'waits for its lock' : 'warns if its lock stays'}`,
+    async () => {
+      for (const writeAfterMs of [0, 3_000, 8_000]) {
+        await simulate({ nodes: 0 }, async (world) => {
+          const files = new LingeringLocks();
+          const [holder, heir] = [
+            await start(world, files, 'prod'),
+            await start(world, files, 'prod'),
+          ];
+          holder.table.set('before', 'v');
+          await world.sleep(5_000);
+          holder.node.crash();
+          await world.sleep(writeAfterMs);
+          heir.table.set('last', 'v');
+          await world.sleep(9_000 - writeAfterMs);
+          const stopped = heir.node.stop();
+          await world.sleep(1_000);
+          if (expires) files.expire();
+          await stopped;
+          assert.equal(files.get(PATH)?.includes('"last"'), expires);
+          assert.equal(
+            heir.warnings.some((text) => text.includes('changes are not in')),
+            !expires,
+          );
+        });
+      }
+    },
+  );
 }
 
 test("stop() after the holder's crash does not warn if another replica takes the file over", async () => {

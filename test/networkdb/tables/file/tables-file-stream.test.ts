@@ -14,6 +14,7 @@ import type { Clock, FileStore } from '../../../../src/runtime/index.ts';
 import { FILE_STREAMS } from '../../../../src/runtime/index.ts';
 import type { World } from '../../../../src/simulator/index.ts';
 import { MemoryFiles, simulate } from '../../../../src/simulator/index.ts';
+import { slow } from '../../../support/slow.ts';
 
 const PATH = '/data/tables';
 const LARGE = 'x'.repeat(600_000);
@@ -137,22 +138,29 @@ test('a store of whole texts is never given more than it can read back', async (
   await assert.rejects(file.append('ab'), { code: 'ERR_FILE', message: /would be larger than/ });
 });
 
-test('a real file of several pieces opens whole in UTF-16 with CRLF, and has no limit', async (t) => {
-  const folder = mkdtempSync(join(tmpdir(), 'networkdb-'));
-  t.after(() => rmSync(folder, { recursive: true }));
-  const file = join(folder, 'tables');
-  const value = 'ä😀'.repeat(60_000);
-  for (let round = 0; round < 3; round += 1) {
-    const db = await NetworkDB.create({ bindAddress: '127.0.0.1', bindPort: 0, tables: { file } });
-    const table = await tableOf(db);
-    const held = [...table.entries()].map((entry) => entry.value === value);
-    for (const key of ['a', 'b', 'c']) table.set(`${key}${round}`, value);
-    const { limits } = db.stats().tables;
-    await db.close();
-    assert.deepEqual(held, Array<boolean>(3 * round).fill(true));
-    assert.ok(!('tablesFileBytes' in limits));
-    assert.deepEqual(readdirSync(folder), ['tables']);
-    const text = readFileSync(file, 'utf8').replaceAll('\n', '\r\n');
-    writeFileSync(file, `\ufeff${text}`, round === 0 ? 'utf16le' : 'utf8');
-  }
-});
+slow(
+  'a real file of several pieces opens whole in UTF-16 with CRLF, and has no limit',
+  async (t) => {
+    const folder = mkdtempSync(join(tmpdir(), 'networkdb-'));
+    t.after(() => rmSync(folder, { recursive: true }));
+    const file = join(folder, 'tables');
+    const value = 'ä😀'.repeat(60_000);
+    for (let round = 0; round < 3; round += 1) {
+      const db = await NetworkDB.create({
+        bindAddress: '127.0.0.1',
+        bindPort: 0,
+        tables: { file },
+      });
+      const table = await tableOf(db);
+      const held = [...table.entries()].map((entry) => entry.value === value);
+      for (const key of ['a', 'b', 'c']) table.set(`${key}${round}`, value);
+      const { limits } = db.stats().tables;
+      await db.close();
+      assert.deepEqual(held, Array<boolean>(3 * round).fill(true));
+      assert.ok(!('tablesFileBytes' in limits));
+      assert.deepEqual(readdirSync(folder), ['tables']);
+      const text = readFileSync(file, 'utf8').replaceAll('\n', '\r\n');
+      writeFileSync(file, `\ufeff${text}`, round === 0 ? 'utf16le' : 'utf8');
+    }
+  },
+);

@@ -176,7 +176,7 @@ test('an old file cannot bring back an entry that a newer file has dropped', asy
   assert.equal(read(damaged).records.size, 0, 'a damaged file may lack entries');
 });
 
-test('a clean close saves every entry, and a restart loads them without peers', async () => {
+slow('a clean close saves every entry, and a restart loads them without peers', async () => {
   await simulate({ nodes: 1, config }, async (world) => {
     const [node] = world.nodes;
     assert.ok(node);

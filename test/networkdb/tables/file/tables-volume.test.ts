@@ -16,6 +16,7 @@ import type { Clock, FileStore } from '../../../../src/runtime/index.ts';
 import { randomBelow, SeededRandom } from '../../../../src/runtime/index.ts';
 import type { World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
+import { slow } from '../../../support/slow.ts';
 import { SmallVolume } from '../../../support/small-volume.ts';
 import { NEEDS_UNIX } from '../../../support/systems.ts';
 
@@ -105,41 +106,44 @@ for (const [how, end] of Object.entries(ENDS)) {
   });
 }
 
-test('a power cut at any moment of shrinking loses no saved entry, and brings back no older value', async () => {
-  let cuts = 0;
-  for (let seed = 1; seed <= 4; seed += 1) {
-    await simulate({ seed, nodes: 0 }, async (world) => {
-      const [files, random] = [new SmallVolume(12_000), new SeededRandom(seed)];
-      const { table, node } = await start(world, files);
-      for (let round = 0; round < 40; round += 1) {
-        const saved = read(files.get(PATH)).values;
-        for (let change = 0; change < 4; change += 1) {
-          const key = `k${randomBelow(random, 20)}`;
-          if (randomBelow(random, 4) === 0) table.delete(key, { ifPresent: true });
-          else table.set(key, `${round}`.padEnd(randomBelow(random, 500), '.'));
-        }
-        const texts: string[] = [];
-        files.onCut = (text) => texts.push(text);
-        await world.sleep(6_000);
-        cuts += texts.length;
-        for (const { values } of texts.map(read)) {
-          for (const key of saved.keys()) {
-            const allowed = [saved.get(key), table.get(key) ?? null];
-            assert.ok(
-              allowed.includes(values.get(key) ?? null),
-              `seed ${seed}, round ${round}, ${key}`,
-            );
+slow(
+  'a power cut at any moment of shrinking loses no saved entry, and brings back no older value',
+  async () => {
+    let cuts = 0;
+    for (let seed = 1; seed <= 4; seed += 1) {
+      await simulate({ seed, nodes: 0 }, async (world) => {
+        const [files, random] = [new SmallVolume(12_000), new SeededRandom(seed)];
+        const { table, node } = await start(world, files);
+        for (let round = 0; round < 40; round += 1) {
+          const saved = read(files.get(PATH)).values;
+          for (let change = 0; change < 4; change += 1) {
+            const key = `k${randomBelow(random, 20)}`;
+            if (randomBelow(random, 4) === 0) table.delete(key, { ifPresent: true });
+            else table.set(key, `${round}`.padEnd(randomBelow(random, 500), '.'));
+          }
+          const texts: string[] = [];
+          files.onCut = (text) => texts.push(text);
+          await world.sleep(6_000);
+          cuts += texts.length;
+          for (const { values } of texts.map(read)) {
+            for (const key of saved.keys()) {
+              const allowed = [saved.get(key), table.get(key) ?? null];
+              assert.ok(
+                allowed.includes(values.get(key) ?? null),
+                `seed ${seed}, round ${round}, ${key}`,
+              );
+            }
           }
         }
-      }
-      assert.equal(node.db.stats().files[0]?.error ?? null, null);
-      const { values, damaged } = read(files.get(PATH));
-      assert.deepEqual(damaged, []);
-      for (const key of values.keys()) assert.equal(values.get(key), table.get(key) ?? null);
-    });
-  }
-  assert.ok(cuts > 200, `${cuts} cuts`);
-});
+        assert.equal(node.db.stats().files[0]?.error ?? null, null);
+        const { values, damaged } = read(files.get(PATH));
+        assert.deepEqual(damaged, []);
+        for (const key of values.keys()) assert.equal(values.get(key), table.get(key) ?? null);
+      });
+    }
+    assert.ok(cuts > 200, `${cuts} cuts`);
+  },
+);
 
 test('an unfinished last line is no damage, also once other lines follow it', async () => {
   await simulate({ seed: 1, nodes: 0 }, async (world) => {
@@ -297,28 +301,31 @@ test('a node warns when changes wait for seconds to be saved, but not under stea
   });
 });
 
-test('tombstones give way on a full volume, and their entries stay deleted beside an older file', async () => {
-  await simulate({ seed: 1, nodes: 0 }, async (world) => {
-    const [files, older] = [new SmallVolume(10_000), new SmallVolume()];
-    const first = await start(world, files);
-    first.table.set('kept', 'v');
-    for (let round = 0; round < 10; round += 1) {
-      for (const key of BURST) first.table.set(`${round}-${key}`, 'v');
+slow(
+  'tombstones give way on a full volume, and their entries stay deleted beside an older file',
+  async () => {
+    await simulate({ seed: 1, nodes: 0 }, async (world) => {
+      const [files, older] = [new SmallVolume(10_000), new SmallVolume()];
+      const first = await start(world, files);
+      first.table.set('kept', 'v');
+      for (let round = 0; round < 10; round += 1) {
+        for (const key of BURST) first.table.set(`${round}-${key}`, 'v');
+        await world.sleep(1_000);
+        if (round === 0) older.set(PATH, files.get(PATH) ?? '');
+        for (const key of BURST) first.table.delete(`${round}-${key}`);
+        await world.sleep(1_000);
+      }
+      first.table.set('last', 'v');
       await world.sleep(1_000);
-      if (round === 0) older.set(PATH, files.get(PATH) ?? '');
-      for (const key of BURST) first.table.delete(`${round}-${key}`);
-      await world.sleep(1_000);
-    }
-    first.table.set('last', 'v');
-    await world.sleep(1_000);
-    assert.equal(first.node.db.stats().files[0]?.error ?? null, null);
-    first.node.crash();
-    assert.doesNotMatch(files.get(PATH) ?? '', /"0-burst/);
-    const both = [await start(world, files), await start(world, older)];
-    await world.sleep(60_000);
-    for (const { table } of both) assert.deepEqual([...table.keys()], ['kept', 'last']);
-  });
-});
+      assert.equal(first.node.db.stats().files[0]?.error ?? null, null);
+      first.node.crash();
+      assert.doesNotMatch(files.get(PATH) ?? '', /"0-burst/);
+      const both = [await start(world, files), await start(world, older)];
+      await world.sleep(60_000);
+      for (const { table } of both) assert.deepEqual([...table.keys()], ['kept', 'last']);
+    });
+  },
+);
 
 test('a replica that takes over a file on a full volume saves what it lacks without room for a copy', async () => {
   await simulate({ seed: 1, nodes: 0 }, async (world) => {

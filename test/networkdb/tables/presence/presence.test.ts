@@ -5,6 +5,7 @@ import type { Network, Presence, PresenceEntry } from '../../../../src/index.ts'
 import { json, utf8 } from '../../../../src/index.ts';
 import type { World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
+import { slow } from '../../../support/slow.ts';
 
 /*
  * Presence in a cluster whose members join and leave.
@@ -141,7 +142,7 @@ test('a process that restarts under its name leaves its entries unknown, and tak
   });
 });
 
-test('a slow reader gets the net changes since its last read', async () => {
+slow('a slow reader gets the net changes since its last read', async () => {
   await simulate({ nodes: 1 }, async (world) => {
     const [presence] = online(await joined(world));
     const watch = presence!.watch();

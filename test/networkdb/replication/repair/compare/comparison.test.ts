@@ -63,7 +63,7 @@ function killAll(nodes: readonly FakeNode[]): void {
   for (const node of nodes) node.kill();
 }
 
-test('a member fetches only the entries it lacks', () => {
+slow('a member fetches only the entries it lacks', () => {
   for (const count of [1, 40, 300]) {
     const cluster = new FakeCluster({ ...NO_LINKS, seed: count });
     const nodes = cluster.startOn('prod', ['a', 'b', 'c']);
@@ -90,7 +90,7 @@ test('a member fetches only the entries it lacks', () => {
   }
 });
 
-test('writes on both sides of a partition reach every member', () => {
+slow('writes on both sides of a partition reach every member', () => {
   const cluster = new FakeCluster(NO_LINKS);
   const nodes = cluster.startOn('prod', ['a', 'b', 'c', 'd', 'e']);
   const [a, , , d] = nodes;
@@ -109,7 +109,7 @@ test('writes on both sides of a partition reach every member', () => {
   killAll(nodes);
 });
 
-test('expiring tombstones cause no traffic', () => {
+slow('expiring tombstones cause no traffic', () => {
   const cluster = new FakeCluster({ ...NO_LINKS, tables: { reapEntryMs: 120_000 } });
   const nodes = cluster.startOn('prod', ['a', 'b', 'c', 'd', 'e', 'f']);
   for (const { engine, localName } of nodes) {
@@ -262,7 +262,7 @@ test('false checksums cost one comparison at a time and change no entry', () => 
   for (const node of nodes) assert.deepEqual(view(node), { k: 'x' });
 });
 
-test('a joiner receives one copy of the tables, plus the ranges that the copy lacked', () => {
+slow('a joiner receives one copy of the tables, plus the ranges that the copy lacked', () => {
   for (const hasUnspreadWrites of [false, true]) {
     const cluster = new FakeCluster({ ...NO_LINKS, tables: { bulkSyncIntervalMs: false } });
     const nodes = cluster.startOn('prod', ['a', 'b', 'c', 'd']);

@@ -16,6 +16,7 @@ import {
   FakeCluster,
   FIRST_FEATURES,
 } from '../../../../../testkit/peers/fake-membership.ts';
+import { slow } from '../../../../support/slow.ts';
 
 const at = (key: string) => ({ space: asSpace('prod'), table: 't', key });
 
@@ -86,7 +87,7 @@ test('Go members and members on 0.1 are unverified and have no lag', () => {
   assert.deepEqual(Object.keys(a.engine.stats().lag), ['b']);
 });
 
-test('many networks converge with at most 32 requests per tick', () => {
+slow('many networks converge with at most 32 requests per tick', () => {
   const cluster = new FakeCluster();
   const nodes = cluster.startAll(['a', 'b']);
   for (let i = 0; i < 100; i += 1) for (const { engine } of nodes) engine.joinNetwork(`n${i}`);
@@ -118,7 +119,7 @@ test('a member that keeps lacking entries has a growing lag and prevents converg
   assert.deepEqual([missingEntries, behindMs, events.length], [0, 0, 1]);
 });
 
-test('writes in flight are not lag', () => {
+slow('writes in flight are not lag', () => {
   const cluster = new FakeCluster({ delayMs: 50 });
   const [a] = cluster.startOn('prod', ['a', 'b']) as [FakeNode];
   for (let i = 0; i < 1_000; i += 1) {

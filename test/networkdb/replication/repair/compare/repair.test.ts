@@ -19,6 +19,7 @@ import {
 } from '../../../../../src/networkdb/replication/repair/sync-content.ts';
 import type { FakeClusterOptions, FakeNode } from '../../../../../testkit/peers/fake-membership.ts';
 import { encode, FakeCluster, view } from '../../../../../testkit/peers/fake-membership.ts';
+import { slow } from '../../../../support/slow.ts';
 
 const at = (key: string) => ({ space: asSpace('prod'), table: 't', key });
 
@@ -69,16 +70,19 @@ function joinLate(cluster: FakeCluster): FakeNode {
   return late;
 }
 
-test('one repair spreads to all members without further probes, and each gets the entry once', () => {
-  const { cluster, nodes, total, settle } = scene(12);
-  // As after a partition, the write is ahead of the other members' clocks.
-  nodes[0].engine.state.tableClock.witness(10_000);
-  store([nodes[0]], 'k');
-  settle();
-  probe(nodes[1], nodes[0]);
-  cluster.clock.runFor(800);
-  assert.deepEqual([total('fetched'), total('sent')], [11, 11]);
-});
+slow(
+  'one repair spreads to all members without further probes, and each gets the entry once',
+  () => {
+    const { cluster, nodes, total, settle } = scene(12);
+    // As after a partition, the write is ahead of the other members' clocks.
+    nodes[0].engine.state.tableClock.witness(10_000);
+    store([nodes[0]], 'k');
+    settle();
+    probe(nodes[1], nodes[0]);
+    cluster.clock.runFor(800);
+    assert.deepEqual([total('fetched'), total('sent')], [11, 11]);
+  },
+);
 
 test('a member that returns during a repair is compared right after it', () => {
   const { cluster, nodes, settle } = scene(3, { delayMs: 10 });
