@@ -226,6 +226,18 @@ slow('watch follows its key file, and shows nothing of a process that was shut o
   assert.doesNotMatch(output(), /forged/);
 });
 
+slow('a running watch gets no write that follows the removal of its key', async () => {
+  const shop = await Shop.of(2);
+  const { ended, output } = startWithFile(shop, ['watch', 'shop']);
+  shop.flags(1).set('before', true);
+  await shop.sleep(2_000);
+  for (const { db } of shop.dbs) db.keyring.replaceKeys([NEW], NEW);
+  shop.flags(1).set('after', true);
+  assert.equal(await settleFully(shop, ended), 3);
+  assert.match(output(), /before/);
+  assert.doesNotMatch(output(), /after/);
+});
+
 for (const args of [
   ['watch', 'shop'],
   ['events', '--follow'],
@@ -323,4 +335,18 @@ slow('an import survives rotations, and a change of key in its key file', async 
   const [exitCode] = await settleFully(shop, Promise.all([ended, disturb()]));
   assert.deepEqual([exitCode, shop.flags(2).size], [0, 4_500], told.join('\n'));
   assert.ok(rotations > 1);
+});
+
+slow('a later rotation does not hide a warning about a process with a wrong key', async () => {
+  const shop = await Shop.of(1);
+  const { db, host } = shop.node(1);
+  const stranger = await shop.spawnDb({ encryption: { keys: [NEW] } });
+  // The first rotation withdraws what a lone member has warned of. Members repeat a warning only after a minute.
+  for (const waitMs of [0, 61_000]) {
+    await shop.sleep(waitMs);
+    await assert.rejects(shop.settle(stranger.db.join([host])));
+    await shop.sleep(4_000);
+    await shop.settle(db.rotateKey());
+  }
+  assert.match((await shop.run(['status'])).output, /WARN_FOREIGN_TRAFFIC/);
 });

@@ -64,3 +64,10 @@ test('a compactor that waits for another one can be stopped', async (t) => {
   stop.abort();
   await at.settle(second);
 });
+
+test('an error that is not one of the store ends a compactor, and is passed on as it is', async () => {
+  const at = new VirtualStore();
+  const bug = new RangeError('a bug');
+  at.fault = (call) => (call === 'compact' ? bug : null);
+  await assert.rejects(at.settle(at.store.compact({ everyMs })), bug);
+});

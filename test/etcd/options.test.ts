@@ -58,6 +58,7 @@ test('the ttl must exceed the heartbeat, and each defaults from the other', () =
   );
   assert.equal(problemsOf(() => store.seeds({ ttlMs: 10_000 })).length, 0);
   assert.equal(problemsOf(() => store.seeds({ ttlMs: 20_000, heartbeatMs: 0 })).length, 1);
+  assert.equal(problemsOf(() => store.seeds({ ttlMs: Infinity, heartbeatMs: 1_000 })).length, 1);
   for (const wrong of [{ ttlMs: Infinity }, { ttlMs: NaN }, { heartbeatMs: NaN }]) {
     const paths = problemsOf(() => store.seeds(wrong)).map((problem) => problem.split(':')[0]);
     assert.deepEqual(paths, Object.keys(wrong));

@@ -98,13 +98,27 @@ test('at maxBytes, the logout of an unknown session is stored or fails', async (
   });
 });
 
-test('a save fails if its node closes before the others have it', async () => {
+test('a save or a logout fails if its node closes before the others have it', async () => {
+  await simulate({ nodes: 2 }, async (world) => {
+    const [a] = await storesOf(world);
+    await a.set('other', data('bob'));
+    world.node('n2').pause(5_000);
+    const calls = [a.set(ID, data('ada')), a.destroy('other')].map((call) =>
+      assert.rejects(call, { code: 'ERR_CLOSED' }),
+    );
+    await world.sleep(100);
+    await Promise.all([world.node('n1').close(), ...calls]);
+  });
+});
+
+test('a save waits a second for a frozen member, and then succeeds with a line in the log', async () => {
   await simulate({ nodes: 2 }, async (world) => {
     const [a] = await storesOf(world);
     world.node('n2').pause(5_000);
-    const saving = assert.rejects(a.set(ID, data('ada')), { code: 'ERR_CLOSED' });
-    await world.sleep(100);
-    await Promise.all([world.node('n1').close(), saving]);
+    const startedAt = world.now;
+    await a.set(ID, data('ada'));
+    assert.equal(Math.round((world.now - startedAt) / 100), 10);
+    assert.equal(world.trace.lines({ text: 'a change was not confirmed in time' }).length, 1);
   });
 });
 

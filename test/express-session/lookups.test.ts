@@ -65,3 +65,13 @@ test('a store leaves no timer behind when its node closes', async () => {
     await world.node('n1').close();
   });
 });
+
+test('a member asks the others if a request is the first thing that it runs after a suspension', async () => {
+  await simulate({ nodes: 2 }, async (world) => {
+    const [a, b] = await storesOf(world);
+    await a.set('s', data('ada'));
+    assert.equal((await timedRead(world, b, 's')).ms, 0);
+    world.node('n2').setDateOffset(5_000);
+    assert.ok((await timedRead(world, b, 's')).ms > 0);
+  });
+});

@@ -2,7 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { MAX_SHARES } from '../../src/rate-limit/counts.ts';
 import { simulate } from '../../src/simulator/index.ts';
+import { slow } from '../support/slow.ts';
 import { HOUR, limiterOn } from './limiters.ts';
 import { keysIn, kindsOf, limiterAndPeer, scriptedPeer } from './scripted-peer.ts';
 
@@ -90,3 +92,22 @@ test('a limiter whose watch has failed asks again, and goes on counting the hits
     assert.equal(limiter.get('ann'), 5);
   });
 });
+
+slow(
+  'past the limit of processes for one key, a limiter warns and counts only the known ones',
+  async () => {
+    await simulate({ nodes: 2 }, async (world) => {
+      const { limiter, peer } = await limiterAndPeer(world);
+      const warnings: string[] = [];
+      world.node('n1').db.on('warning', ({ code, message }) => warnings.push(`${code} ${message}`));
+      const rowOf = (process: number, hits: number) => ['ann', 0, `p${process}`, hits, 0] as const;
+      peer.say({ seq: 1, rows: Array.from({ length: MAX_SHARES }, (_, at) => rowOf(at, 1)) });
+      await world.sleep(100);
+      assert.deepEqual([limiter.get('ann'), warnings], [MAX_SHARES, []]);
+      peer.say({ seq: 2, rows: [rowOf(MAX_SHARES, 100), rowOf(0, 2)] });
+      await world.sleep(100);
+      assert.equal(limiter.get('ann'), MAX_SHARES + 1);
+      assert.match(warnings.join(), /^WARN_LIMIT rate limit: over 4096 processes/);
+    });
+  },
+);

@@ -188,6 +188,7 @@ test('wrong options, costs and messages are refused, and a closed node still cou
     ]) {
       assert.throws(() => rateLimiter(network, options as never), { code: 'ERR_CONFIG_INVALID' });
     }
+    assert.throws(() => rateLimiter(network, undefined as never), /options: must be an object/);
     assert.throws(() => a.hit('a', -1), { code: 'ERR_ARGUMENT_INVALID' });
     const raw = network.channel('rate-limit:3600000:api', json());
     const head = { kind: 'news', process: 'p', seq: 1, time: 0 };

@@ -1,19 +1,17 @@
 // What limiters and stores give back: timers, listeners and memory.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 
 import { expressStore, rateLimiter } from '../../src/rate-limit/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
+import { collectGarbage } from '../support/garbage.ts';
 import { slow } from '../support/slow.ts';
 import { HOUR, limiterOn } from './limiters.ts';
 
 const SKIPPING = { windowMs: 5_000, limit: 1, skipSuccessfulRequests: true };
 
 function isFreed(reference: WeakRef<object>): boolean {
-  setFlagsFromString('--expose-gc');
-  (runInNewContext('gc') as () => void)();
+  collectGarbage();
   return reference.deref() === undefined;
 }
 

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import type { RateLimiter } from '../../src/rate-limit/index.ts';
 import { rateLimiter } from '../../src/rate-limit/index.ts';
 import type { World } from '../../src/simulator/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
@@ -11,10 +12,14 @@ import { keysIn, kindsOf, limiterAndPeer } from './scripted-peer.ts';
 const MANY = 1_500;
 
 /** Hits so many keys that sending them takes several turns, and returns after the first. */
-async function midSend(world: World) {
-  const { limiter, peer } = await limiterAndPeer(world);
+async function sendFirstSlice(world: World, limiter: RateLimiter): Promise<void> {
   for (let key = 0; key < MANY; key += 1) limiter.hit(key);
   await new Promise<void>((resolve) => world.node('n1').db.node.clock.afterPendingInput(resolve));
+}
+
+async function midSend(world: World) {
+  const { limiter, peer } = await limiterAndPeer(world);
+  await sendFirstSlice(world, limiter);
   return { limiter, peer };
 }
 
@@ -43,9 +48,15 @@ test('a large batch takes few turns, and a hit that comes meanwhile follows it',
 
 test('the rest of a batch is not sent once its window has ended', async () => {
   await simulate({ nodes: 2 }, async (world) => {
-    const { peer } = await midSend(world);
-    world.node('n1').setDateOffset(2 * HOUR.windowMs);
-    assert.ok(keysIn(await peer.hear(200)).length < MANY / 2);
+    const { limiter, peer } = await limiterAndPeer(world);
+    const node = world.node('n1');
+    const nearEndMs = HOUR.windowMs - (Math.floor(world.date) % HOUR.windowMs) - 100;
+    node.setDateOffset(nearEndMs);
+    await sendFirstSlice(world, limiter);
+    // A larger step would count as a jump of the date, which ends the batch for another reason.
+    node.setDateOffset(nearEndMs + 200);
+    const { length } = keysIn(await peer.hear(200));
+    assert.ok(length > 0 && length < MANY / 2, `${length} keys`);
   });
 });
 
@@ -95,5 +106,13 @@ test('an answer that cannot be delivered raises no warning of a limit', async ()
     await limiter.shared.exchange.sender.answer('gone', () => true);
     await world.sleep(10);
     assert.deepEqual(warnings, []);
+  });
+});
+
+test('a refund for a key without hits sends nothing', async () => {
+  await simulate({ nodes: 2 }, async (world) => {
+    const { limiter, peer } = await limiterAndPeer(world);
+    limiter.refund('ann');
+    assert.deepEqual(await peer.hear(), []);
   });
 });

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { sendDisclaimer } from '../../../src/memberlist/streams/disclaimer.ts';
 import { MemoryFiles } from '../../../src/simulator/index.ts';
 import { KeyCluster } from '../../support/key-cluster.ts';
 import { NEW, OLD, R1 } from '../../support/key-events.ts';
@@ -59,4 +60,18 @@ test("a member keeps no timer after close, just after it has admitted a process 
   assert.equal(seed.runtime.held()['timers'], 0);
   await cluster.close();
   await rotated;
+});
+
+test('a member keeps no timer after close, just after a command has owned up to a wrong key', async () => {
+  const cluster = new KeyCluster();
+  const { member, runtime } = await cluster.start([OLD]);
+  await cluster.settle(member.rotateKey());
+  const command = await cluster.start([R1]);
+  command.member.sendBestEffort(member.localMember, Uint8Array.of(1));
+  cluster.runFor(100);
+  const ports = { clock: cluster.clock, transport: command.runtime.transport };
+  await cluster.settle(sendDisclaimer({ ports } as never, member.localMember));
+  await cluster.settle(member.close());
+  assert.equal(runtime.held()['timers'], 0);
+  await cluster.close();
 });

@@ -14,6 +14,9 @@ async function afterRevocations() {
   const files = new MemoryFiles();
   const node = await cluster.start([NEW, OLD, R1], { files });
   node.member.keyring.replaceKeys([NEW.bytes], NEW.bytes);
+  // A key counts as listed again only after an edit that has left it out.
+  files.set(KEY_FILE, listOf(NEW));
+  cluster.runFor(2100);
   const peer = await cluster.start([NEW], { seed: node });
   return { cluster, files, node, peer };
 }
@@ -36,6 +39,7 @@ slow(
     cluster.loses = () => true;
     files.set(KEY_FILE, listOf(NEW, OLD));
     cluster.runFor(33_000);
+    assert.notDeepEqual(cluster.sent({ kind: 'ask' }), []);
     cluster.forgetSent();
     cluster.runFor(2000);
     assert.deepEqual(cluster.sent({ kind: 'ask' }), []);
@@ -56,4 +60,14 @@ test('a member keeps no timer after close, whether revoked keys were listed befo
     assert.equal(node.runtime.held()['timers'], 0);
     await cluster.close();
   }
+});
+
+test('a member stops asking a silent peer once another has turned the key down', async () => {
+  const { cluster, files, node } = await afterRevocations();
+  const { host } = await cluster.start([NEW], { seed: node });
+  cluster.loses = ({ to }) => to === host;
+  files.set(KEY_FILE, listOf(NEW, OLD));
+  cluster.runFor(4000);
+  assert.equal(cluster.sent({ kind: 'ask', to: host }).length, 1);
+  await cluster.close();
 });

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import type { RingKey } from '../../../src/codec/index.ts';
+import { sealForVersion1 } from '../../../src/memberlist/older/keys.ts';
 import {
   ADVANCE,
   after,
@@ -67,3 +68,8 @@ for (const [fault, at, value] of [
     assert.equal(readVersion1(body, [32]), null);
   });
 }
+
+test("a member of 0.2 gets a step under the operator's key in use, however long that step takes", () => {
+  const keys = after(start([OLD]), begin(R1));
+  assert.deepEqual([sealForVersion1(keys, 0), sealForVersion1(keys, 60_000)], [OLD, OLD]);
+});
