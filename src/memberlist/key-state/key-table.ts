@@ -18,7 +18,7 @@
  *   spare    no              The key file and the configuration disagreed at the start, and this key is from the side
  *                            that lost. The member may ask others under it, and answers nobody who asks under it.
  *   learnt   yes             A rotation made the key one that new members may join with, as `rotateKey({ key })` does.
- *   own      yes             The operator gave the key to this member.
+ *   own      yes             The operator gave the key to this member, or it is a learnt key that has replaced those.
  *   added    yes             Like own, but the key came at run time. It becomes own when it is the operator's first key
  *                            and the operator removes another, so `keyring.use()` alone leaves it added. Until then,
  *                            removing it is a rollback if it is secret: this member drops it, and nobody revokes it.
@@ -97,7 +97,10 @@ export type KeyCause =
   | 'makeAdmitting'
   /** The key file, or a peer with the same operator's keys, says that the key was added at run time. */
   | 'markAdded'
-  /** The key is the first of the operator's keys, and another of them has just been taken away, or there is no other. */
+  /**
+   * The key is the first of the operator's keys, and another of them has just been taken away, or there is no other. Or the
+   * operator has no key left, as after `rotateKey({ key, revoke: true })`, and this is the newest learnt one.
+   */
   | 'confirm'
   /** A call or the end of a rotation replaces the key, or a peer or the key file says that it is revoked. */
   | 'revoke'
@@ -125,7 +128,7 @@ const TABLE: Readonly<Record<KeyCause, readonly [Cell, Cell, Cell, Cell, Cell, C
   // Rotations, news from peers, and consequences of the rows above
   makeAdmitting: [['own', 'learnt'], ['own', 'learnt'], 'learnt',  'own',     'added',               'revoked'],
   markAdded:     ['absent',          'spare',           'learnt',  'added',   'added',               'revoked'],
-  confirm:       ['absent',          'spare',           'learnt',  'own',     'own',                 'revoked'],
+  confirm:       ['absent',          'spare',           'own',     'own',     'own',                 'revoked'],
   revoke:        ['revoked',         'revoked',         'revoked', 'revoked', 'revoked',             'revoked'],
   unrevoke:      ['absent',          'spare',           'learnt',  'own',     'added',               'absent' ],
 };

@@ -135,6 +135,15 @@ function takeBackRelisted(keys: MemberKeys): MemberKeys {
   return move(lifted.reduce(addToRing, { ...keys, relisted }), 'configure', lifted);
 }
 
+/**
+ * If the operator's keys are all gone, the newest learnt key takes their place. Processes join with that key, so it is the
+ * old key of the next change. Without an operator's key, step 1 would make the new key the first, as only step 2 may.
+ */
+function keepOperatorKey(keys: MemberKeys): MemberKeys {
+  if (operatorKeys(keys).length > 0) return keys;
+  return move(keys, 'confirm', keysWith(keys, 'learnt').slice(-1));
+}
+
 /** Takes revoked keys out of the keyring, forgets sendable keys that are gone, and notes who can fetch new ones. */
 export function tidy(before: MemberKeys, changed: MemberKeys): MemberKeys {
   const target = targetKey(changed);
@@ -145,7 +154,7 @@ export function tidy(before: MemberKeys, changed: MemberKeys): MemberKeys {
   const usable = usableKeys({ ...changed, ring });
   const sendable = changed.sendable.filter((key) => includesKey(usable, key));
   const exposedTo = sendable.length === 0 ? [] : changed.exposedTo;
-  const keys = markNarrow({ ...changed, ring, sendable, exposedTo });
+  const keys = keepOperatorKey(markNarrow({ ...changed, ring, sendable, exposedTo }));
   if (without(changed.sendable, before.sendable).length === 0) return keys;
   return expose(keys, namesOf(without(operatorKeys(keys), sendable)));
 }

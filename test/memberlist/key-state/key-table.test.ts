@@ -87,7 +87,7 @@ const CAUSES: Record<KeyCause, readonly [secret: string, sendable?: string]> = {
   makeAdmitting: ['own     own     learnt  own     added   revoked',
                   'learnt  learnt  learnt  own     added   revoked'],
   markAdded:     ['absent  spare   learnt  added   added   revoked'],
-  confirm:       ['absent  spare   learnt  own     own     revoked'],
+  confirm:       ['absent  spare   own     own     own     revoked'],
   revoke:        ['revoked revoked revoked revoked revoked revoked'],
   unrevoke:      ['absent  spare   learnt  own     added   absent'],
 };

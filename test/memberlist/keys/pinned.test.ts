@@ -8,6 +8,8 @@ import { walkKeys } from '../../support/key-walk.ts';
 const CORRECTED_AT = new Map([
   // An edit that put a revoked key first began a rotation to it.
   [1, 17],
+  // A revoking rotation left the member without an operator's key, so the next added key became the first.
+  [5, 7],
   // An edit that moved the key of a waiting rotation back dropped that key.
   [7, 20],
   [9, 19],
