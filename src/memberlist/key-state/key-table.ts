@@ -78,7 +78,7 @@ export type KeyCause =
   | 'remove'
   /**
    * At a start, the configuration has gained the key, or the key file lists it as the operator's. Or a relisted key is no
-   * longer revoked.
+   * longer revoked. Or step 1 in the key file names a learnt key as the old one.
    */
   | 'configure'
   /** At a start, the configuration has lost the key. The member drops it without revoking it. A retirement may follow. */

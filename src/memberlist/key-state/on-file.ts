@@ -12,7 +12,7 @@ import {
   roleOf,
   without,
 } from './member-keys.ts';
-import { move, settle } from './moves.ts';
+import { move, putFirst, settle } from './moves.ts';
 import { onCall } from './on-call.ts';
 import { begin, hurry, stop } from './on-rotation.ts';
 import { loadFile } from './on-start.ts';
@@ -25,6 +25,7 @@ import type { StoredKeys } from './stored-keys.ts';
  *   the file has                              the member
  *   a later step of a rotation                takes the whole file, which another member has written
  *   a revoked key as its new first key        refuses the edit, and warns
+ *   a learnt key first, and a new key         takes the learnt key for the operator's first, because this is step 1
  *   another first key                         begins a rotation to that key, which revokes all other keys at its end
  *   no longer the target key in first place   aborts that rotation, if the key is not in use yet
  *   a new key after the first                 acts as on `keyring.add()`
@@ -89,7 +90,8 @@ export function onFile(before: MemberKeys, change: FileChange, moment: Moment): 
   if (compareRotations(read.state, before.state) > 0)
     return settle(before, loadFile(before, read, moment));
   const edit = editOf(before, change);
-  let keys = edit.isPlain ? { ...before, lastEdit: namesOf(edit.ring) } : before;
+  let keys = takeLearntAsOld(before, edit);
+  if (edit.isPlain) keys = { ...keys, lastEdit: namesOf(edit.ring) };
   if (hasNewFirst(keys, edit))
     keys = begin(keys, { key: edit.first, source: 'file', isRevoking: true });
   else if (callsOff(keys, edit)) keys = stop(keys, moment);
@@ -131,6 +133,13 @@ function editOf(keys: MemberKeys, { known, read }: FileChange): Edit {
   const wasThere = ({ fingerprint }: RingKey): boolean => earlier.includes(fingerprint);
   const dropped = wasThere(first) ? unlisted.filter(wasThere) : [];
   return { first, ring, isPlain, before, earlier, dropped };
+}
+
+/** The old key of step 1 may be one from `rotateKey({ key })`. A rotation to that key would revoke the new one. */
+function takeLearntAsOld(keys: MemberKeys, { first, isPlain, ring }: Edit): MemberKeys {
+  const bringsKey = isPlain && ring.some((key) => roleOf(keys, key) === 'absent');
+  if (!bringsKey || roleOf(keys, first) !== 'learnt') return keys;
+  return putFirst(move(keys, 'configure', [first]), first);
 }
 
 /** The key to which a rotation by file is going. */
