@@ -6,4 +6,4 @@ export * from './public.ts';
 
 export { always, sourcesIn } from './env.ts';
 export { openEtcd } from './etcd-urls.ts';
-export { portMistake, splitSeeds } from './written-seeds.ts';
+export { maySecretBeIn, portMistake, splitSeeds } from './written-seeds.ts';

@@ -76,3 +76,11 @@ function isV6(host: string): boolean {
 }
 
 const SCOPE = { private: 0, public: 1, bridge: 2, local: 3 };
+
+/**
+ * The address at which a node looks for the other workers on its host. Loopback is the surest way: an advertised address
+ * may not lead back here, and Windows takes 2 s to refuse a connection on any other.
+ */
+export function workersHost({ bindAddress }: { readonly bindAddress: string | null }): string {
+  return bindAddress === null || isWildcard(bindAddress) ? '127.0.0.1' : bindAddress;
+}

@@ -1,6 +1,6 @@
 import type { Address } from '../../runtime/index.ts';
 import { ConfigError, formatAddress } from '../../runtime/index.ts';
-import { isWildcard } from '../config/choose-address.ts';
+import { workersHost } from '../config/choose-address.ts';
 import { portsOf } from '../config/port-range.ts';
 import type { Uses } from '../member-context.ts';
 import { withoutMembers } from '../members/endpoint-index.ts';
@@ -28,10 +28,7 @@ export function emptyLocalPorts({
     table,
     portsOf(config.bindPorts).map((port) => ({ host, port })),
   );
-  // Loopback is the surest way: an advertised address may not lead back here, and Windows takes 2 s to refuse on any other.
-  const { bindAddress } = config;
-  const bound = bindAddress === null || isWildcard(bindAddress) ? '127.0.0.1' : bindAddress;
-  return free.map(({ port }) => ({ host: bound, port }));
+  return free.map(({ port }) => ({ host: workersHost(config), port }));
 }
 
 /**

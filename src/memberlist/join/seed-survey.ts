@@ -1,5 +1,6 @@
 import type { Address, GossipError } from '../../runtime/index.ts';
 import { canonicalHost, formatAddress, isLocalScope, isOutage } from '../../runtime/index.ts';
+import { workersHost } from '../config/choose-address.ts';
 import { portsOf } from '../config/port-range.ts';
 import type { SeedDoubt } from '../delegates/bearings.ts';
 import { isClosedPort, isRefusal } from '../health/refusals.ts';
@@ -19,11 +20,18 @@ import type { ListOrigin } from './seed-source.ts';
 type Context = Uses<'config' | 'delegates' | 'local' | 'ports'>;
 
 /**
- * How the latest contact with an address ended. `unclear` is something that listens, but gave no member list.
- * `outdated` is an answer from before a member failed.
+ * How the latest contact with an address ended. `frozen` accepted the connection and then said nothing, as the system does
+ * for a frozen process. `unclear` is anything else that listens but gave no member list. `outdated` is an answer from before
+ * a member failed.
  */
 type Outcome =
-  'answered' | 'outdated' | 'closed' | 'silent' | 'unclear' | { readonly refusal: string };
+  | 'answered'
+  | 'outdated'
+  | 'closed'
+  | 'silent'
+  | 'frozen'
+  | 'unclear'
+  | { readonly refusal: string };
 
 /** The oldest outcomes are forgotten beyond this. They would be asked again. */
 const MAX_OUTCOMES = 8_192;
@@ -183,11 +191,7 @@ export class SeedSurvey {
     const { bindPorts } = this.#context.config;
     const { host: written, port } = this.#endpointOf(target);
     const ports = bindPorts === null || hasPort(target) ? [port] : portsOf(bindPorts);
-    const outcomes = ports.map((each) => {
-      const address = { host, port: each };
-      const isOurs = isOwnAddress(this.#context, address);
-      return isOurs ? 'closed' : this.#outcomes.get(formatAddress(address));
-    });
+    const outcomes = ports.map((each) => this.#outcomeAt({ host, port: each }, ports.length > 1));
     // One worker of a host knows the others.
     if (outcomes.includes('answered')) return null;
     const refused = outcomes.find((outcome) => typeof outcome === 'object');
@@ -198,12 +202,23 @@ export class SeedSurvey {
         text: `the seed ${host} has not answered since a member failed`,
         silentHost: host,
       };
-    // A sidecar accepts connections to empty ports. The workers on this host were looked for on loopback, which it leaves alone.
-    const isSearched = ports.length > 1 && host === this.#context.local.address.host;
-    const isOpen = outcomes.includes(undefined) || (outcomes.includes('unclear') && !isSearched);
+    const isOpen = outcomes.some((it) => it === undefined || it === 'frozen' || it === 'unclear');
     if (!isOpen && outcomes.includes('closed')) return null;
     const kind = isOpen || isDnsName(written) ? 'silent' : 'timedOut';
     return { kind, text: `the seed ${host} has not answered`, silentHost: host };
+  }
+
+  /** @param isInRange - whether the address is one of a host's `bindPorts` */
+  #outcomeAt(address: Address, isInRange: boolean): Outcome | undefined {
+    const { config, local } = this.#context;
+    if (isOwnAddress(this.#context, address)) return 'closed';
+    const outcome = this.#outcomes.get(formatAddress(address));
+    if (!isInRange || address.host !== local.address.host) return outcome;
+    if (outcome !== 'frozen' && outcome !== 'unclear') return outcome;
+    // A sidecar accepts connections to empty ports too, but it leaves loopback alone. So on this node's own host, a port
+    // hides a worker only if the search for local workers has found a frozen process there.
+    const searched = formatAddress({ host: workersHost(config), port: address.port });
+    return this.#outcomes.get(searched) === 'frozen' ? 'frozen' : 'closed';
   }
 
   #hostsOf(target: JoinTarget): readonly string[] {
@@ -241,9 +256,8 @@ function isDnsName(host: string): boolean {
 function outcomeOf(error: GossipError | null): Outcome {
   if (error === null) return 'answered';
   if (isRefusal(error)) return { refusal: error.message };
-  // The system accepts connections for a frozen process.
   if (error.code === 'ERR_TIMEOUT')
-    return error.fields['isConnected'] === true ? 'unclear' : 'silent';
+    return error.fields['isConnected'] === true ? 'frozen' : 'silent';
   if (isClosedPort(error)) return 'closed';
   const isUnreached = error.code === 'ERR_DIAL_FAILED' && error.fields['reason'] !== 'descriptors';
   return isUnreached ? 'silent' : 'unclear';

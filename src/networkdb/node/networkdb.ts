@@ -232,6 +232,8 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
       await memberlist.joinSameHost();
       await joinSeeds(db);
     } catch (error) {
+      // The node may have joined the workers on its host already. Without a leave, they would count it as failed.
+      await db.leave().catch(() => undefined);
       await db.close();
       throw error;
     }

@@ -1,8 +1,8 @@
 import { readKey, wireKeyLengths } from '../../../codec/index.ts';
-import { always, env } from '../../../discovery/index.ts';
+import { always, env, maySecretBeIn, splitSeeds } from '../../../discovery/index.ts';
 import type { JoinTarget, Seeds } from '../../../memberlist/index.ts';
 import { parseJoinTarget } from '../../../memberlist/index.ts';
-import { ConfigError, rule, Validator } from '../../../runtime/index.ts';
+import { ConfigError, rule, StateError, Validator } from '../../../runtime/index.ts';
 import type { NetworkDBOptions } from '../../config.ts';
 import type { ClusterEnvironment } from './environment.ts';
 import { DEFAULT_PORTS, SEEDS_VARIABLE } from './environment.ts';
@@ -80,9 +80,29 @@ function seedsOfOption(seeds: readonly JoinTarget[] | Seeds): Seeds | null {
   const expected = "a list such as ['shop.internal'], or a source from networkdb/discovery";
   validator.checkSecret(Array.isArray(seeds), 'seeds', seeds, expected);
   validator.throwIfAny();
-  for (const target of seeds) parseJoinTarget(target, DEFAULT_PORTS.from);
+  for (const target of seeds) checkSeed(target);
   const copies = seeds.map((target) => (typeof target === 'string' ? target : { ...target }));
   return copies.length === 0 ? null : always(copies);
+}
+
+/** Refuses a whole list in one string too, which would otherwise count as a host name that DNS does not know. */
+function checkSeed(target: JoinTarget): void {
+  const text = typeof target === 'string' ? target : '';
+  if (splitSeeds(text).length <= 1 && isTarget(target)) return;
+  const written = typeof (target as unknown) === 'function' ? 'a function' : JSON.stringify(target);
+  const shown = maySecretBeIn(text) ? 'a URL' : written;
+  const expected =
+    'one host name or address, with or without a port; for SRV records, etcd or a file, pass a source from networkdb/discovery in place of the list';
+  throw new StateError('ERR_ARGUMENT_INVALID', `seeds: ${shown} is not ${expected}`, {});
+}
+
+function isTarget(target: JoinTarget): boolean {
+  try {
+    parseJoinTarget(target, DEFAULT_PORTS.from);
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 /** Keys in the options replace all of the environment's. */

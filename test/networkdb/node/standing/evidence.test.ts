@@ -66,6 +66,21 @@ for (const places of [[2], [2, 3]]) {
   });
 }
 
+test('a newcomer waits for a frozen worker on its own host, if that host is a seed', async () => {
+  await simulate({ seed: 1 }, async (world) => {
+    const old = await startReplica(world, 1, [], RANGE);
+    old.settings.set('checkout', 'on');
+    old.process.pause(90_000);
+    const { network, settings } = await startReplica(world, 1, [hostOf(1)], {
+      ...RANGE,
+      nodeName: 'new',
+      silentSeeds: 'wait',
+    });
+    await network.ready();
+    assert.equal(settings.get('checkout'), 'on');
+  });
+});
+
 slow('newcomers that share a wrong key stay joining, also through a failure of DNS', async () => {
   for (const places of [[2], [2, 3]]) {
     await simulate({ seed: 1 }, async (world) => {

@@ -136,10 +136,32 @@ test('the option seeds is refused if it is no list of addresses, or if there is 
   for (const [seeds, code, message] of [
     ['shop.internal', 'ERR_CONFIG_INVALID', /seeds: must be a list/],
     [['shop.internal:port'], 'ERR_ARGUMENT_INVALID', /shop.internal:port/],
+    [
+      ['10.0.0.1,10.0.0.2'],
+      'ERR_ARGUMENT_INVALID',
+      /"10.0.0.1,10.0.0.2".*one host name or address/,
+    ],
+    [['srv:shop.internal'], 'ERR_ARGUMENT_INVALID', /^seeds: .*networkdb\/discovery/],
+    [['etcd:https://api:secret@etcd'], 'ERR_ARGUMENT_INVALID', /^seeds: a URL (?!.*secret)/],
     [['shop.internal'], 'ERR_CONFIG_INVALID', /CLUSTER_KEYS: must be set with the option seeds/],
   ] as const) {
     await assert.rejects(joinCluster('shop', { seeds: seeds as never }), { code, message });
   }
+});
+
+test('a call that rejects for its seed source leaves no failed member on its host', async (t) => {
+  useEnvironment(t, { CLUSTER_KEYS: KEY });
+  await simulate({ seed: 1 }, async (world) => {
+    const { db } = await joinCluster('shop', await optionsAt(world, 1));
+    const states: string[] = [];
+    db.on('leave', ({ state }) => states.push(state));
+    const seeds = (() => [hostOf(1)]) as never;
+    await assert.rejects(joinCluster('shop', { ...(await optionsAt(world, 1)), seeds }), {
+      code: 'ERR_ARGUMENT_INVALID',
+    });
+    await world.sleep(10_000);
+    assert.deepEqual(states, ['left']);
+  });
 });
 
 slow(

@@ -34,7 +34,7 @@ export async function startReplica(
       const settings = network.table('settings', utf8(), { lifetime: 'network' });
       resolve({ process, db, network, settings, warnings });
     };
-    world.start(`process ${at}`, main, { host: hostOf(at), ...disk });
+    world.start(`process ${options.nodeName ?? ''}${at}`, main, { host: hostOf(at), ...disk });
   });
 }
 
