@@ -91,6 +91,7 @@ const MAX_RELAYED_ON_SYNC = 16_384;
 /**
  * When a link falls silent and no third member can help, the unanswered writes of a lane are gossiped instead, but
  * only if there are at most this many. The member may be silent from overload, which more packets would worsen.
+ * So a longer burst is gossiped only once a dial has failed too.
  */
 const MAX_GOSSIPED_INSTEAD = 250;
 
@@ -125,6 +126,7 @@ export class Router {
     });
     this.outboxes = new Outboxes(state, links, {
       silent: (member, errand, places) => this.#linkSilent(member, errand, places),
+      lost: (member, places) => this.#linkLost(member, places),
       refused: (member, errand, writes) => this.#linkRefused(member, errand, writes),
     });
     this.streams = new OneWayStreams(state, (writes, isRelayed) =>
@@ -348,6 +350,14 @@ export class Router {
         detourBytes += write.message.length;
         this.#detour(member, write, circle);
       }
+    });
+  }
+
+  /** A silent link cannot be opened again, so its writes go by way of a third member, or else in packets. */
+  #linkLost(member: string, places: readonly EntryPlace[]): void {
+    this.#resend(places, (write, circle) => {
+      if (this.#thirdFor(member, circle) !== undefined) this.#detour(member, write, circle);
+      else if (this.#isSmall(write)) this.gossip.retry('own', write);
     });
   }
 

@@ -39,6 +39,8 @@ type Context = Uses<
 export interface LinkHandBack {
   /** The member does not answer. Writes with the errand `keep` also stay queued, in case it answers again. */
   silent(member: string, errand: Errand, places: readonly EntryPlace[]): void;
+  /** A silent member cannot be dialled either. These writes with the errand `keep` were never answered. */
+  lost(member: string, places: readonly EntryPlace[]): void;
   /** The link cannot be opened, or the member is gone. */
   refused(member: string, errand: Errand, writes: readonly Write[]): void;
 }
@@ -144,6 +146,18 @@ export class Outbox implements LaneOwner {
     }
     this.breakOff();
     handBack.refused(this.member, lane.kind.errand, lane.queue.clear());
+  }
+
+  /** Hands back what the link has taken since the member was last heard. Call this when a dial has failed. */
+  handBackLost(): void {
+    const places = this.#silence
+      .takeUnanswered()
+      .flatMap((byLane) => [...byLane])
+      .filter(([{ kind }]) => kind.errand === 'keep')
+      .flatMap(([{ kind }, keys]) =>
+        keys.map((key) => ({ space: kind.space, table: kind.table, key })),
+      );
+    if (places.length > 0) this.#owner.handBack.lost(this.member, places);
   }
 
   /** Drops all writes, because the member is gone. Those that it should have passed on are handed back. */

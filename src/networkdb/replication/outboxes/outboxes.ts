@@ -127,6 +127,7 @@ export class Outboxes implements OutboxOwner {
     } else if (now - first >= NO_LINK_MS && !membership.isSuspect(member)) {
       warn.noLink(this.#state.localName, member);
     }
+    this.find(network, member)?.handBackLost();
     this.linkFailed(member, network);
   }
 

@@ -5,7 +5,8 @@ import type { TableLane } from './table-lane.ts';
 
 /*
  * Notices that a member no longer answers on its link, long before the link gives up. It remembers the keys that were
- * written since the member was last heard, so that their writes can go another way.
+ * written since the member was last heard, so that their writes can go another way. It reports them when the member
+ * falls silent, and keeps them until it is heard again, in case the link turns out to be broken for good.
  */
 
 type Context = Uses<'clock' | 'life'>;
@@ -13,8 +14,11 @@ type Context = Uses<'clock' | 'life'>;
 /** By lane. */
 export type LaneKeys = Map<TableLane, string[]>;
 
-/** Keys beyond this are left to comparison. */
-const MAX_KEYS = 4_096;
+/**
+ * The most keys that are remembered per lane. A lane sends no more writes than this without an answer, because its
+ * window is full by then. The later ones are still in its queue.
+ */
+const MAX_KEYS = 32_768;
 
 /** Watches the link to one member. */
 export class SilenceWatch {
@@ -25,6 +29,8 @@ export class SilenceWatch {
   /** The keys written before the last check, and since. */
   #older: LaneKeys = new Map();
   #newer: LaneKeys = new Map();
+  /** While the member is silent: the keys that have been reported, and those written since. */
+  #reported: LaneKeys[] = [];
   /** An answer is expected to what was sent at this time. */
   #askedAt = 0;
   #lastSentAt = 0;
@@ -49,15 +55,15 @@ export class SilenceWatch {
     if (this.#silentSince === null) return false;
     if (this.#links.heardAt(this.#member) < this.#silentSince) return true;
     this.#silentSince = null;
+    this.#reported = [];
     return false;
   }
 
   /** Remembers a key until the member is heard. */
   note(lane: TableLane, key: string): void {
-    // The router has other ways for the writes to a member that it knows to be silent.
-    if (this.isSilent) return;
-    const keys = this.#newer.get(lane);
-    if (keys === undefined) this.#newer.set(lane, [key]);
+    const byLane = this.isSilent ? (this.#reported[0] ??= new Map() as LaneKeys) : this.#newer;
+    const keys = byLane.get(lane);
+    if (keys === undefined) byLane.set(lane, [key]);
     else if (keys.length < MAX_KEYS) keys.push(key);
   }
 
@@ -70,6 +76,11 @@ export class SilenceWatch {
     if (this.#check !== null && this.#check.at <= now + withinMs) return;
     this.#askedAt = now;
     this.#checkIn(withinMs);
+  }
+
+  /** Returns and forgets all keys that a silent member may lack. Returns none if the member is not silent. */
+  takeUnanswered(): readonly LaneKeys[] {
+    return this.isSilent ? this.#reported.splice(0) : [];
   }
 
   /** Ends the watch. @returns the keys that it remembered */
@@ -109,7 +120,9 @@ export class SilenceWatch {
       this.#checkIn(Math.max(0, this.#askedAt + this.#patienceMs - clock.now()));
     } else {
       this.#silentSince = clock.now();
-      this.#onSilent(this.stop());
+      const unanswered = this.stop();
+      this.#reported = [new Map(), ...unanswered];
+      this.#onSilent(unanswered);
     }
   }
 }

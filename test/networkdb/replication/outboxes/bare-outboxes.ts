@@ -24,6 +24,7 @@ export class BareOutboxes extends BareNode {
   readonly outboxes: Outboxes;
   /** The keys that were handed back, by reason. */
   readonly silent: string[] = [];
+  readonly lost: string[] = [];
   readonly refused: string[] = [];
 
   constructor(options: Partial<TablesOptions> = {}) {
@@ -31,6 +32,7 @@ export class BareOutboxes extends BareNode {
     this.add(['a', 'b']);
     this.outboxes = new Outboxes(this.state, this.links.asLinks, {
       silent: (_member, _errand, places) => this.silent.push(...places.map(({ key }) => key)),
+      lost: (_member, places) => this.lost.push(...places.map(({ key }) => key)),
       refused: (_member, _errand, writes) => this.refused.push(...writes.map(({ key }) => key)),
     });
   }

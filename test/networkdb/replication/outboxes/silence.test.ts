@@ -140,17 +140,31 @@ slow(
   'of a long burst to a silent member, only the first keys are remembered, unless it should pass them on',
   () => {
     for (const [errand, count] of [
-      ['keep', 4_096],
-      ['relay', 4_100],
+      ['keep', 32_768],
+      ['relay', 32_800],
     ] as const) {
       const node = withMuteMember();
       node.links.clogged.add('a');
-      for (let at = 0; at < 4_100; at += 1) node.send(`${at}`, { errand });
+      for (let at = 0; at < 32_800; at += 1) node.send(`${at}`, { errand });
       node.run(1_300);
       assert.equal(node.silent.length, count);
     }
   },
 );
+
+test('a failed dial hands back, once, what was sent since a silent member was last heard', () => {
+  const node = withMuteMember();
+  node.send('answered late');
+  node.run(1_300);
+  node.links.hear('a');
+  node.run(1);
+  node.send('before');
+  node.run(1_300);
+  node.send('during');
+  node.send('relayed', { errand: 'relay' });
+  for (let dial = 0; dial < 2; dial += 1) node.outboxes.dialFailed('a', 'prod');
+  assert.deepEqual(node.lost.sort(), ['before', 'during']);
+});
 
 test('a member that is gone is not watched any longer', () => {
   const node = withMuteMember();
