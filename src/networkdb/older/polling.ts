@@ -19,9 +19,11 @@ type Context = StoreContext & Uses<'clock' | 'nodes' | 'tableClock'>;
 
 /** The writes that a poll confirms. */
 export interface Polled {
-  readonly spaces: readonly Space[];
-  readonly owners: readonly string[];
-  /** Writes that may still be on their way. They travel with the query too. */
+  /** By space: the owners whose sums are compared. */
+  readonly owners: ReadonlyMap<Space, readonly string[]>;
+  /** Keys that the sums do not cover. A member holds the writes only once queries have carried their values to it. */
+  readonly required: readonly EntryPlace[];
+  /** Writes that the sums cover, but that may still be on their way. They travel with the first queries. */
   readonly latest: readonly EntryPlace[];
 }
 
@@ -31,7 +33,15 @@ const CARRIED_BYTES = 1_048_576;
 /** An answer to an older query is ignored. */
 const MAX_OPEN_QUERIES = 8;
 
+/**
+ * Only so many queries carry the latest writes. With them, a query may need a stream, and would never reach a member
+ * whose TCP is blocked.
+ */
+const QUERIES_WITH_LATEST = 3;
+
 interface Progress {
+  /** Whether the member has answered a query. */
+  hasAnswered: boolean;
   /** How many of the carried keys the member has received. */
   delivered: number;
   readonly requests: Query[];
@@ -43,50 +53,64 @@ export class Poll {
   readonly #client: Queries;
   readonly #polled: Polled;
   readonly #time: number;
+  /** The latest writes, each key once. */
+  readonly #latest: readonly EntryPlace[];
   /** The keys whose values go with the queries. Only ever appended to. */
   readonly #carried = new Map<string, EntryPlace>();
-  readonly #progress = new Map<string, Progress>();
+  readonly #progress = new Map<object, Progress>();
 
   constructor(state: Context, client: Queries, polled: Polled) {
     this.#state = state;
     this.#client = client;
     this.#polled = polled;
     this.#time = state.tableClock.time;
-    for (const address of polled.latest) this.#carried.set(placeKey(address), address);
+    this.#latest = [...new Map(polled.latest.map((it) => [placeKey(it), it])).values()];
+    for (const address of polled.required) this.#carried.set(placeKey(address), address);
   }
 
   /** Must be called for every entry that is overwritten while the poll runs. */
   overwritten({ space, table, key, owner, time }: StoredEntry): void {
-    const { spaces, owners } = this.#polled;
-    if (time > this.#time || !spaces.includes(space) || !owners.includes(owner)) return;
+    if (time > this.#time || this.#polled.owners.get(space)?.includes(owner) !== true) return;
     const address = { space, table, key };
     this.#carried.set(placeKey(address), address);
   }
 
-  /** Sends one query. @param onHeld - called if its answer shows that the member holds the writes */
-  ask(member: string, onHeld: () => void): void {
+  /**
+   * Sends one query.
+   *
+   * @param stay - a new object if the member may have lost what earlier queries have carried
+   * @param onHeld - called if the answer shows that the member holds the writes
+   */
+  ask(member: string, stay: object, onHeld: () => void): void {
     const state = this.#state;
-    const progress = this.#progress.get(member) ?? { delivered: 0, requests: [] };
-    this.#progress.set(member, progress);
+    const progress = this.#progress.get(stay) ?? { hasAnswered: false, delivered: 0, requests: [] };
+    this.#progress.set(stay, progress);
     const writes: Write[] = [];
     let [upTo, bytes] = [progress.delivered, 0];
+    const carry = (address: EntryPlace): void => {
+      const write = currentWrite(state, address, state.clock.now());
+      if (write === null || !knowsSpace(state, member, address.space)) return;
+      writes.push(write);
+      bytes += write.message.length;
+    };
+    if (!progress.hasAnswered && progress.requests.length < QUERIES_WITH_LATEST) {
+      for (const address of this.#latest) carry(address);
+    }
     for (const address of [...this.#carried.values()].slice(upTo)) {
       if (bytes >= CARRIED_BYTES) break;
       upTo += 1;
-      const write = currentWrite(state, address, state.clock.now());
-      if (write === null || !knowsSpace(state, member, address.space)) continue;
-      writes.push(write);
-      bytes += write.message.length;
+      carry(address);
     }
     const isComplete = upTo === this.#carried.size;
     const request = this.#client.open(({ spaces }) => {
+      progress.hasAnswered = true;
       progress.delivered = Math.max(progress.delivered, upTo);
       if (isComplete && spaces.length === 0) onHeld();
     });
     if (progress.requests.push(request) > MAX_OPEN_QUERIES) progress.requests.shift()?.cancel();
-    const sums = this.#polled.spaces
-      .filter((space) => knowsSpace(state, member, space))
-      .map((space) => this.#client.summarize(space, this.#polled.owners, this.#time));
+    const sums = [...this.#polled.owners]
+      .filter(([space]) => knowsSpace(state, member, space))
+      .map(([space, owners]) => this.#client.summarize(space, owners, this.#time));
     const events = writes.map(({ message }) => message);
     request.sendBehind(member, events, sums);
   }

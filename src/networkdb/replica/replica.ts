@@ -90,6 +90,8 @@ export class Replica {
   onParticipant: ((network: string, node: string) => void) | null = null;
   /** Set by the engine. Called when another participant has left a network, or the cluster. */
   onParticipantLeft: ((network: string, node: string) => void) | null = null;
+  /** Called when a tombstone that has ended older writes is evicted to make room. */
+  onEvicted: ((tombstone: StoredEntry) => void) | null = null;
   readonly #services: Services;
 
   constructor(services: Services) {
@@ -419,7 +421,9 @@ export class Replica {
     store.remove(next);
     // A remnant with `outlasts` has ended an older write before that one's deadline, as a delete does.
     const hasEndedOthers = next.isDeleted || next.outlasts > 0;
-    if (hasEndedOthers && isLasting(next.space)) this.forgotten.forget(next, next.time);
+    if (!hasEndedOthers) return;
+    if (isLasting(next.space)) this.forgotten.forget(next, next.time);
+    this.onEvicted?.(next);
   }
 
   #isGone(owner: string): boolean {

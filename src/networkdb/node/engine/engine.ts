@@ -101,6 +101,7 @@ export class TableEngine {
     state.replica.onParticipant = (network, node) => {
       this.vacancies.participantAdded(network, node);
       this.router.participantAdded(network, node);
+      this.confirmations.participantAdded(network, node);
       this.joiners.participantAdded(network, node);
       this.rounds.participantAdded(network, node);
     };

@@ -1,17 +1,21 @@
 import type { Timer } from '../../../runtime/index.ts';
-import { compares, hasLinks, Poll } from '../../older/index.ts';
-import type { Polled, Queries } from '../../older/index.ts';
+import { compares } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { StoredEntry } from '../../store/entry.ts';
-import { isLasting, spacesOf } from '../../store/spaces.ts';
+import { isLasting } from '../../store/spaces.ts';
 import type { Router } from '../router.ts';
-import { summarizeOwners } from '../repair/compare/ranges.ts';
 import type { TableComparison } from '../repair/compare/comparison.ts';
 import { Audit } from '../outboxes/audit.ts';
 import type { AuditRecord, Verdict } from '../outboxes/evidence.ts';
 import type { Outbox } from '../outboxes/outbox.ts';
 import type { Outboxes } from '../outboxes/outboxes.ts';
 import type { OnReceipt } from '../outboxes/table-lane.ts';
+import { EvictedDeletes } from './evicted-deletes.ts';
+import { OwnWrites } from './own-writes.ts';
+import type { PollSubject } from './polls.ts';
+import { Polls } from './polls.ts';
+import type { Stay } from './stays.ts';
+import { Stays } from './stays.ts';
 
 /*
  * Finds out which members hold our writes, and sends them what they lack. A member holds a write if it has
@@ -20,14 +24,16 @@ import type { OnReceipt } from '../outboxes/table-lane.ts';
  * Over a link, that takes one round trip. This node queues a mark (a request for a receipt) behind the writes in each
  * lane, and the member answers once it has applied them. If the lanes have not carried every write since the last
  * audit (`outboxes/evidence.ts`), a new audit checks the member's entries against ours. A member without a link is
- * polled instead: this node asks it repeatedly whether its checksum matches. Go and 0.1 cannot confirm and are never
- * asked. Whatever fails is tried again, at growing intervals, until the caller stops the confirmation.
+ * polled instead (`polls.ts`). Go and 0.1 cannot confirm and are never asked. Whatever fails is tried again, at growing
+ * intervals, until the caller stops the confirmation. A member that may have dropped its tables since it answered is
+ * asked again too (`stays.ts`).
  *
  * Lanes, audits and polls all take the writes from the store. Once this node has left the network and dropped
  * them, every member would seem to hold them. So leaving ends the network's confirmations.
  */
 
 type Context = Uses<
+  | 'attachments'
   | 'clock'
   | 'countdown'
   | 'counters'
@@ -36,6 +42,7 @@ type Context = Uses<
   | 'nodes'
   | 'options'
   | 'pacer'
+  | 'replica'
   | 'slices'
   | 'store'
   | 'tableClock'
@@ -60,8 +67,8 @@ export interface Task {
 
 /** A running confirmation. */
 export interface Confirmation {
-  /** The final verdicts, by member. A member that has one is not asked again. */
-  readonly verdicts: ReadonlyMap<string, Exclude<Verdict, 'unknown'>>;
+  /** The verdicts, by member. A member is not asked again while it has one, which ends with its stay. */
+  readonly verdicts: Pick<ReadonlyMap<string, Exclude<Verdict, 'unknown'>>, 'get' | 'has'>;
   /** The greatest size of the network that a member gave with its verdict, or 0. */
   reportedSize(): number;
   start(): void;
@@ -74,9 +81,6 @@ const MAX_BACKOFF_MS = 1_000;
 /** A member whose link has not opened by then is polled too, because a dial can hang for long. */
 const OPENING_MS = 300;
 
-/** A query has room for the sums of this many owners. */
-const MAX_POLLED_OWNERS = 500;
-
 /** Audits of single tables that are remembered per member and network. */
 const MAX_PASSED_AUDITS = 256;
 
@@ -86,19 +90,26 @@ export class Confirmations {
   readonly #router: Router;
   readonly #outboxes: Outboxes;
   readonly #comparison: TableComparison;
-  readonly #polls = new Set<Poll>();
+  readonly #polls = new Set<Polls>();
   readonly #running = new Map<Confirmation, Task>();
-  /** Other members' entries that have overwritten a write of ours. A holder must have these in its place. */
-  readonly #overwrites = new WeakSet<StoredEntry>();
+  readonly #ownWrites: OwnWrites;
+  readonly #stays: Stays;
+  readonly #evicted: EvictedDeletes;
 
   constructor(state: Context, router: Router, comparison: TableComparison) {
     this.#state = state;
     this.#router = router;
     this.#outboxes = router.outboxes;
     this.#comparison = comparison;
+    this.#ownWrites = new OwnWrites(state);
+    this.#stays = new Stays(state);
+    this.#evicted = new EvictedDeletes(comparison);
     state.store.onReplace = (replaced, entry) => {
-      if (entry.owner !== state.localName && this.#isOurs(replaced)) this.#overwrites.add(entry);
-      for (const poll of this.#polls) poll.overwritten(replaced);
+      this.#ownWrites.replaced(replaced, entry);
+      for (const polls of this.#polls) polls.overwritten(replaced);
+    };
+    state.replica.onEvicted = (tombstone) => {
+      if (this.#ownWrites.includes(tombstone)) this.#evicted.add(tombstone);
     };
   }
 
@@ -113,18 +124,22 @@ export class Confirmations {
     const { clock, life } = this.#state;
     const { links } = this.#outboxes;
     const startedAt = clock.now();
-    const verdicts = new Map<string, Exclude<Verdict, 'unknown'>>();
+    const heard = new WeakMap<Stay, Exclude<Verdict, 'unknown'>>();
+    const verdicts: Confirmation['verdicts'] = {
+      get: (member) => heard.get(this.#stays.of(network, member)),
+      has: (member) => heard.has(this.#stays.of(network, member)),
+    };
     const asking = new Set<string>();
-    const run: { timer: Timer | null; poll: Poll | null; isOver: boolean } = {
+    const run: { timer: Timer | null; polls: Polls | null; isOver: boolean } = {
       timer: null,
-      poll: null,
+      polls: null,
       isOver: false,
     };
     let reportedSize = 0;
-    let upTo = 0;
-    const hear = (member: string, verdict: Verdict): void => {
+    let [upTo, startTime] = [0, 0];
+    const hear = (stay: Stay, verdict: Verdict): void => {
       if (run.isOver || verdict === 'unknown') return;
-      verdicts.set(member, verdict);
+      heard.set(stay, verdict);
       onProgress();
     };
     const round = (backoffMs: number): void => {
@@ -135,6 +150,7 @@ export class Confirmations {
       const latest = isFirst ? this.#router.beforeFlush(network, open) : [];
       const isLate = clock.now() - startedAt >= OPENING_MS;
       for (const member of open) {
+        const stay = this.#stays.of(network, member);
         const isLinked = links.isUsable(member);
         if (isLinked && !asking.has(member)) {
           asking.add(member);
@@ -142,12 +158,17 @@ export class Confirmations {
           this.#confirm(outbox, task, upTo, (verdict) => {
             asking.delete(member);
             if (verdict === 'holds') reportedSize = Math.max(reportedSize, outbox.fullSize);
-            hear(member, verdict);
+            hear(stay, verdict);
           });
         }
         if (isLinked && (!isLate || links.isOpen(member))) continue;
-        run.poll ??= this.#startPoll(network, scope, latest);
-        run.poll.ask(member, () => hear(member, 'holds'));
+        run.polls ??= this.#startPolls({ network, isHandOver: scope === 'lasting', latest });
+        const done = (verdict: Verdict): void => hear(stay, verdict);
+        const polled =
+          scope === 'lasting'
+            ? done
+            : this.#evicted.checkAfter({ network, member, stay }, startTime, done);
+        run.polls.ask(member, stay, () => polled('holds'));
         // Entries of other writers are not on their way, so the member has to fetch them.
         if (scope === 'lasting' && !isFirst) this.#comparison.handOverTo(member);
       }
@@ -155,6 +176,7 @@ export class Confirmations {
     };
     const start = (): void => {
       upTo = this.#router.numbers.latest(network);
+      startTime = this.#state.tableClock.time;
       this.#running.set(confirmation, task);
       round(MIN_BACKOFF_MS);
     };
@@ -162,8 +184,8 @@ export class Confirmations {
       this.#running.delete(confirmation);
       run.isOver = true;
       run.timer?.cancel();
-      run.poll?.stop();
-      if (run.poll !== null) this.#polls.delete(run.poll);
+      run.polls?.stop();
+      if (run.polls !== null) this.#polls.delete(run.polls);
     };
     const confirmation: Confirmation = { verdicts, reportedSize: () => reportedSize, start, stop };
     return confirmation;
@@ -174,6 +196,11 @@ export class Confirmations {
     for (const task of this.#running.values()) if (task.network === network) task.onProgress();
   }
 
+  /** Call this when a member has joined a network anew, or has returned. */
+  participantAdded(network: string, member: string): void {
+    this.#stays.participantAdded(network, member);
+  }
+
   /** Ends the confirmations of a network. Call this before its entries are dropped. */
   leaveNetwork(network: string): void {
     for (const [confirmation, task] of [...this.#running]) {
@@ -181,6 +208,7 @@ export class Confirmations {
       confirmation.stop();
       task.onLeft();
     }
+    this.#evicted.leaveNetwork(network);
   }
 
   /** Makes one attempt over a link. @param upTo - the number of the latest write to confirm */
@@ -235,39 +263,22 @@ export class Confirmations {
     const waiting = [done];
     const record: AuditRecord = { upTo: this.#router.numbers.latest(outbox.network), waiting };
     audits.set(name, record);
-    const includes = (entry: StoredEntry): boolean => this.#isOurs(entry);
-    new Audit(this.#state, outbox, { isLastingOnly: false, table, includes }, (verdict) => {
+    const { network, member } = outbox;
+    const asked = { network, member, stay: this.#stays.of(network, member) };
+    const coveredTime = table === undefined ? this.#state.tableClock.time : 0;
+    const audited = this.#evicted.checkAfter(asked, coveredTime, (verdict) => {
       if (verdict === 'holds' && audits.size <= MAX_PASSED_AUDITS) record.waiting = null;
       else if (audits.get(name) === record) audits.delete(name);
       for (const each of waiting) each(verdict);
     });
+    const includes = (entry: StoredEntry): boolean => this.#ownWrites.includes(entry);
+    new Audit(this.#state, outbox, { isLastingOnly: false, table, includes }, audited);
   }
 
-  #isOurs(entry: StoredEntry): boolean {
-    return (
-      entry.owner === this.#state.localName || entry.isTouchedHere || this.#overwrites.has(entry)
-    );
-  }
-
-  #startPoll(network: string, scope: Scope, latest: Polled['latest']): Poll {
-    const { localName, nodes, store } = this.#state;
-    const spaces = spacesOf(network).filter((space) => scope !== 'lasting' || isLasting(space));
-    const owners = new Set([localName]);
-    // For a hand-over, the poll also covers the entries of writers that are gone, and of writers with links, because
-    // those may be leaving too. This delays nothing if such a writer stays: it can then confirm over its own link.
-    const groups = scope === 'lasting' ? spaces.flatMap((it) => [...store.presentGroups(it)]) : [];
-    const writers = groups.map(({ owner }) => owner);
-    const gone = writers.filter((name) => !nodes.isActive(name));
-    for (const owner of [...gone, ...writers.filter((name) => hasLinks(this.#state, name))]) {
-      if (owners.size < MAX_POLLED_OWNERS) owners.add(owner);
-    }
-    const queries: Queries = {
-      open: (onAnswer) => this.#comparison.client.open(onAnswer),
-      summarize: (...range) => summarizeOwners(store, ...range),
-    };
-    const poll = new Poll(this.#state, queries, { spaces, owners: [...owners], latest });
-    this.#polls.add(poll);
-    return poll;
+  #startPolls(subject: PollSubject): Polls {
+    const polls = new Polls(this.#state, this.#comparison.client, this.#ownWrites, subject);
+    this.#polls.add(polls);
+    return polls;
   }
 }
 

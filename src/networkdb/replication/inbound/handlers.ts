@@ -232,6 +232,7 @@ function mergeOwn(parts: HandlerParts, write: Write, source: Source): void {
   if (order === 0 && source.from !== undefined) return acknowledge(parts, write, source);
   const isOurs =
     held === undefined ? expiry.mayHaveFreed(space, write) : isSameWrite(space, write, held);
+  if (held === undefined && !isOurs && !write.isDeleted) parts.comparison.receivedDeleted();
   if (!isOurs) return parts.refuter.refuteWrite(write.toEvent(), write.time);
   if (order <= 0 || expiry.isOver(space, write) || !attachments.joined(networkOf(space))) return;
   // Mark the change as local although a peer sent it. A watch without the option `local` has never
@@ -316,8 +317,8 @@ function mergeLasting(parts: HandlerParts, write: Write, source: Source): boolea
  * that has no room, an entry that expired long ago, and an entry that we remember as deleted. In
  * the last case we also publish a new tombstone, so that the sender deletes it too.
  */
-function isOutdated({ state, writer }: HandlerParts, write: Write, version: EntryVersion): boolean {
-  const { attachments, expiry, forgotten, options, store, warn } = state;
+function isOutdated(parts: HandlerParts, write: Write, version: EntryVersion): boolean {
+  const { attachments, expiry, forgotten, options, store, warn } = parts.state;
   const { space, table, key, time } = write;
   if (version.isDeleted) {
     const tombstone = { space, table, key, time, expiresAt: NEVER };
@@ -327,8 +328,10 @@ function isOutdated({ state, writer }: HandlerParts, write: Write, version: Entr
   }
   if (isExpiring(space) && expiry.hasEnded(version)) return expiry.isOver(space, version);
   const absence = forgotten.judge(write, version);
-  if (absence === 'deleted') writer.deleteAgain(write, version);
-  else if (absence === 'doubtful') {
+  if (absence === 'deleted') {
+    parts.comparison.receivedDeleted();
+    parts.writer.deleteAgain(write, version);
+  } else if (absence === 'doubtful') {
     const network = networkOf(space);
     // If the first sync brings more tombstones than fit, we evict some, and older entries of the
     // same sync then look doubtful. That is no reason to warn, unless our tables file shows that

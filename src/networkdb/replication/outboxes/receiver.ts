@@ -36,7 +36,15 @@ import type { Outboxes } from './outboxes.ts';
  */
 
 type Context = Uses<
-  'attachments' | 'clock' | 'drop' | 'expiry' | 'life' | 'options' | 'slices' | 'store'
+  | 'attachments'
+  | 'clock'
+  | 'countdown'
+  | 'drop'
+  | 'expiry'
+  | 'life'
+  | 'options'
+  | 'slices'
+  | 'store'
 >;
 
 /** Merges a write into the tables. */
@@ -209,7 +217,7 @@ export class WriteReceiver {
   /** Applies an event, unless it is only offered. @returns whether we now have it, or a write that beats it */
   #isHeld(from: string, event: TableEventReader, kind: WritesItem['kind']): boolean {
     const isOffer = kind === WRITES_KIND.offer;
-    const { attachments, expiry, options, store } = this.#state;
+    const { attachments, countdown, expiry, options, store } = this.#state;
     if (!isOffer) {
       const { putCount } = store;
       this.#hooks.apply(
@@ -231,18 +239,19 @@ export class WriteReceiver {
     // A write that expired long ago by our clock counts as held, unless we still have an older version of the key. An
     // offer cannot be judged in this way, because it does not carry the deadline.
     if (held === undefined && !isOffer && expiry.isOver(space, event)) return true;
-    if (isLasting(space)) {
+    const retentionMs = event.residualReapSeconds * 1_000;
+    if (held === undefined && isDeleted) {
       // A delete of something that we lack counts as held if we would evict its tombstone at once.
-      if (held !== undefined || !isDeleted) return false;
-      const tombstone = { space, table, key, time, expiresAt: NEVER };
-      return !store.tombstones.hasRoomFor(tombstone, options.limits.maxTombstones);
+      const expiresAt = isLasting(space) ? NEVER : countdown.after(retentionMs);
+      const tombstone = { space, table, key, time, expiresAt };
+      if (!store.tombstones.hasRoomFor(tombstone, options.limits.maxTombstones)) return true;
     }
+    if (isLasting(space)) return false;
     // An entry that beat the sender's write is gone here, together with its owner.
     if (owner !== from && attachments.peer(owner, networkOf(space))?.isLeaving !== false)
       return true;
     // The tombstone has been reaped here already.
-    const isExpiring = event.residualReapSeconds * 1_000 <= options.reapPeriodMs;
-    return held === undefined && isDeleted && isExpiring;
+    return held === undefined && isDeleted && retentionMs <= options.reapPeriodMs;
   }
 }
 

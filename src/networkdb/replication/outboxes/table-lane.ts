@@ -34,6 +34,8 @@ export interface LaneOwner {
   expect(onReceipt: OnReceipt): number;
   /** Wakes the lane again once the pace allows. */
   pause(lane: TableLane): void;
+  /** Makes the next flush audit the member. */
+  discardEvidence(): void;
 }
 
 interface Mark {
@@ -92,7 +94,10 @@ export class TableLane implements LaneSource {
         this.#owner.pause(this);
         return null;
       }
+      const { taken } = this.queue;
       const writes = this.queue.take(ITEM_BYTES);
+      // The queue skips a write that is no longer stored, such as a delete whose tombstone has been evicted.
+      if (writes.length < this.queue.taken - taken) this.#owner.discardEvidence();
       if (writes.length > 0) return this.#itemOf(writes);
     }
   }

@@ -108,6 +108,20 @@ test('a member that is leaving is no holder, although it has passed an audit', (
   assert.equal(confirm(), 'leaving');
 });
 
+test('a member that returns after a failure may be a new process, so its verdict ends before it announces itself', () => {
+  const { cluster, a } = pair();
+  const confirmation = a.engine.confirmations.create(TASK);
+  confirmation.start();
+  cluster.clock.runFor(500);
+  assert.equal(confirmation.verdicts.get('b'), 'holds');
+  const { nodes, replica } = a.engine.state;
+  replica.fail(nodes.get('b')!);
+  replica.activate(nodes.get('b')!);
+  assert.equal(confirmation.verdicts.get('b'), undefined);
+  cluster.clock.runFor(1_000);
+  assert.equal(confirmation.verdicts.get('b'), 'holds');
+});
+
 test('a flush asks for one receipt, however many tables earlier flushes have confirmed', (t) => {
   const { a, write, confirm } = pair();
   for (let at = 0; at < 10; at += 1) write(`table-${at}`, 'x'.repeat(3_000));

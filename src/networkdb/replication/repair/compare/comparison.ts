@@ -20,6 +20,7 @@ import { ComparisonServer } from './server.ts';
  *   the sum in a peer's ack differs from ours    compare half a second later; during writes, await a second one
  *   a peer returns, or invites us                compare at once
  *   a peer hands its entries over to us          compare at once, even during a backoff
+ *   a flush looks for entries that we deleted    compare thoroughly at once, even during a backoff
  *   a repair fetched entries                     invite a few members, which may lack them too
  *   a repair fetched nothing                     back off; if it skipped ranges, repeat it thoroughly
  *   no acks arrive                               compare thoroughly once a round, by stream
@@ -83,6 +84,9 @@ const EMPTY_SUM = Uint8Array.of(0);
 
 type Cause = 'mismatch' | 'urgent' | 'thorough';
 
+/** Hears whether a peer has been shown to hold no entry that we have deleted. */
+type OnSearched = (hasNone: boolean) => void;
+
 /** Compares table checksums with peers and fetches missing entries. */
 export class TableComparison {
   readonly client: ComparisonClient;
@@ -91,6 +95,8 @@ export class TableComparison {
   readonly #backoffs = new Map<string, { readonly lengthMs: number; readonly endsAt: number }>();
   /** Members that probably hold entries that we lack. */
   #urgent = new Set<string>();
+  /** By peer: the callers of `searchForDeleted` whose repair has not begun. */
+  readonly #searches = new Map<string, OnSearched[]>();
   #repair: Repair | null = null;
   /** Starts the next repair. */
   #timer: Timer | null = null;
@@ -98,6 +104,8 @@ export class TableComparison {
   readonly #winners: StoredEntry[] = [];
   /** Whether a fetched entry has been stored since the latest repair began. */
   #hasFetched = false;
+  /** Whether an entry that we had deleted has arrived since then. */
+  #hasReceivedDeleted = false;
   /** Whether a limit has refused an entry since then, and whether that has been reported. */
   #refusal: 'none' | 'new' | 'reported' = 'reported';
   /** The peer named in the warning about refused entries, until our sums match or it is gone. */
@@ -165,6 +173,17 @@ export class TableComparison {
     this.client.invite(peer, this.#settled);
   }
 
+  /**
+   * Fetches all entries that a peer holds and we lack. Those that we had deleted are deleted again as they arrive.
+   *
+   * @param done - called once, with true if the repair was complete and brought no such entry
+   */
+  searchForDeleted(peer: string, done: OnSearched): void {
+    if (!compares(this.#state, peer)) return done(false);
+    this.#searches.set(peer, [...(this.#searches.get(peer) ?? []), done]);
+    this.hurry(peer);
+  }
+
   /** Runs periodically. If no ack has carried a sum since the last round, compares with one peer by stream. */
   round(): void {
     const state = this.#state;
@@ -179,6 +198,7 @@ export class TableComparison {
 
   peerGone(peer: string): void {
     this.#urgent.delete(peer);
+    for (const done of this.#takeSearches(peer)) done(false);
     if (this.#repair?.peer === peer) this.#repair.finish();
     this.#forgive(peer);
     this.server.peerGone(peer);
@@ -216,6 +236,11 @@ export class TableComparison {
   fetched(): void {
     this.#hasFetched = true;
     this.#state.counters.add('tables.comparisons.fetched');
+  }
+
+  /** Records that a peer has sent a live entry that we had deleted, and have no tombstone for. */
+  receivedDeleted(): void {
+    this.#hasReceivedDeleted = true;
   }
 
   /** Records that a limit refused an entry. */
@@ -268,24 +293,36 @@ export class TableComparison {
   #planUrgent(): void {
     this.#plan(GATHER_MS, () => {
       const [peer, ...later] = sample(this.#state.random, [...this.#urgent], MAX_URGENT);
-      this.#urgent = new Set(later);
+      this.#urgent = new Set([...later, ...this.#searches.keys()].filter((it) => it !== peer));
       if (peer !== undefined) this.#begin(peer, 'urgent');
     });
   }
 
   #begin(peer: string, cause: Cause): void {
     this.#hasFetched = false;
+    this.#hasReceivedDeleted = false;
     this.#refusal = 'none';
-    // Without packets no gossip is in flight. A time of 0 would only ask for a check of the sums.
-    const hasGossip = this.client.route === 'packets';
+    const searches = this.#takeSearches(peer);
+    // A search also asks for the latest writes, and without packets no gossip is in flight. A time of 0 would only ask
+    // for a check of the sums.
+    const awaitsGossip = this.client.route === 'packets' && searches.length === 0;
     const repair = new Repair(this.#state, this.client, {
       peer,
-      settled: hasGossip ? Math.max(1, this.#settled) : Number.MAX_SAFE_INTEGER,
-      isThorough: cause === 'thorough',
-      done: () => this.#ended(repair, cause),
+      settled: awaitsGossip ? Math.max(1, this.#settled) : Number.MAX_SAFE_INTEGER,
+      isThorough: cause === 'thorough' || searches.length > 0,
+      done: () => {
+        this.#ended(repair, cause);
+        for (const done of searches) done(repair.isComplete && !this.#hasReceivedDeleted);
+      },
     });
     this.#repair = repair;
     repair.start();
+  }
+
+  #takeSearches(peer: string): readonly OnSearched[] {
+    const searches = this.#searches.get(peer) ?? [];
+    this.#searches.delete(peer);
+    return searches;
   }
 
   #ended({ peer, isAnswered, hasDiffered, isPartial, isPeerBehind }: Repair, cause: Cause): void {

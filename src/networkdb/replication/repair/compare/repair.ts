@@ -75,6 +75,8 @@ export class Repair {
   hasDiffered = false;
   /** Whether some differences were left unexamined. */
   isPartial = false;
+  /** Whether it has examined every difference, and has received what the peer sent for it. */
+  isComplete = false;
   /** Whether a space was skipped because the peer should fetch first. */
   isPeerBehind = false;
   readonly #state: Context;
@@ -122,6 +124,7 @@ export class Repair {
 
   #ask(spaces: readonly ComparedSpace[]): void {
     if (this.#isOver) return;
+    this.isComplete = spaces.length === 0 && this.isAnswered && !this.isPartial;
     if (spaces.length === 0 || this.#rounds === MAX_ROUNDS) return this.finish();
     this.#rounds += 1;
     const request = this.#client.open((answer) => {

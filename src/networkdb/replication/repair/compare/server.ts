@@ -97,7 +97,10 @@ export class ComparisonServer {
       this.#running.delete(id);
       if (!state.nodes.isActive(node)) return;
       if (missing.length > 0) this.#lastServed.set(node, number);
-      this.send(node, missing, (isSent) => reply(differing, isSent));
+      // If the entries cannot be sent, give no answer. One without entries would say that the peer lacks none.
+      this.send(node, missing, (isSent) => {
+        if (isSent || missing.length === 0) reply(differing, isSent);
+      });
       if (!isRepair) return;
       const isFirst = spaces.every(
         ({ ranges }) => ranges.length === 1 && ranges[0]?.kind === 'sum',

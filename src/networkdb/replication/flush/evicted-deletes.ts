@@ -1,0 +1,58 @@
+import type { StoredEntry } from '../../store/entry.ts';
+import { networkOf } from '../../store/spaces.ts';
+import type { Verdict } from '../outboxes/evidence.ts';
+import type { TableComparison } from '../repair/compare/comparison.ts';
+import type { Stay } from './stays.ts';
+
+/*
+ * Audits and polls check the entries that this node stores. So they miss a delete whose tombstone has been evicted, and
+ * the member may still serve the deleted entry. After such an eviction, a member must also pass a comparison in which
+ * it turns out to hold no entry that we have deleted. If it holds one, we delete that again (`inbound/handlers.ts`),
+ * and the confirmation starts over.
+ *
+ * Only the tombstones of deletes that the member had not confirmed yet matter. A full store evicts old tombstones all
+ * the time, and those cost one comparison for each stay of a member.
+ */
+
+/** The deletes of this node that it no longer has a tombstone for. */
+export class EvictedDeletes {
+  readonly #comparison: TableComparison;
+  /** By network: the Lamport time of the newest one. */
+  readonly #newest = new Map<string, number>();
+
+  constructor(comparison: TableComparison) {
+    this.#comparison = comparison;
+  }
+
+  /** Records the eviction of a tombstone that stood for a write of this node. */
+  add({ space, time }: StoredEntry): void {
+    const network = networkOf(space);
+    this.#newest.set(network, Math.max(time, this.#newest.get(network) ?? 0));
+  }
+
+  /**
+   * Adds the check of evicted deletes to an audit or a poll.
+   *
+   * @param time - the Lamport time up to which that covers all our writes to the network, or 0 if only some tables
+   * @returns a function that takes its verdict, and passes it on to `done` once the evicted deletes are checked too
+   */
+  checkAfter(
+    { network, member, stay }: { network: string; member: string; stay: Stay },
+    time: number,
+    done: (verdict: Verdict) => void,
+  ): (verdict: Verdict) => void {
+    const finish = (isDeleted: boolean): void => {
+      if (isDeleted) stay.deletedUpTo = Math.max(stay.deletedUpTo, time);
+      done(isDeleted ? 'holds' : 'unknown');
+    };
+    return (verdict) => {
+      if (verdict !== 'holds') done(verdict);
+      else if ((this.#newest.get(network) ?? 0) <= stay.deletedUpTo) finish(true);
+      else this.#comparison.searchForDeleted(member, finish);
+    };
+  }
+
+  leaveNetwork(network: string): void {
+    this.#newest.delete(network);
+  }
+}

@@ -1,0 +1,49 @@
+import type { Space } from '../../../codec/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import type { OwnerGroup, StoredEntry } from '../../store/entry.ts';
+
+/*
+ * Tells which stored entries stand for this node's writes, and so must be on a member that a flush names as a holder.
+ * Besides our own entries, those are two kinds that have another owner: an entry that we have touched, and one that has
+ * overwritten a write of ours.
+ */
+
+type Context = Uses<'localName' | 'store'>;
+
+/** The entries that a flush is about. */
+export class OwnWrites {
+  readonly #state: Context;
+  readonly #overwrites = new WeakSet<StoredEntry>();
+  /** The groups of other owners that have had such an entry. */
+  readonly #groups = new WeakSet<OwnerGroup>();
+
+  constructor(state: Context) {
+    this.#state = state;
+  }
+
+  includes(entry: StoredEntry): boolean {
+    return (
+      entry.owner === this.#state.localName || entry.isTouchedHere || this.#overwrites.has(entry)
+    );
+  }
+
+  /** Must be called whenever an entry takes the place of another. A touch does that too. */
+  replaced(former: StoredEntry, entry: StoredEntry): void {
+    if (entry.owner === this.#state.localName) return;
+    if (this.includes(former)) this.#overwrites.add(entry);
+    else if (!entry.isTouchedHere) return;
+    this.#groups.add(entry.group);
+  }
+
+  /** The groups of other owners that may have some of these entries. */
+  foreignGroups(space: Space): OwnerGroup[] {
+    return this.#state.store.groupsOf(space).filter((group) => this.#groups.has(group));
+  }
+
+  /** Those of the entries that have another owner. */
+  foreignEntries(space: Space): StoredEntry[] {
+    return this.foreignGroups(space).flatMap(({ entries }) =>
+      entries.toArray().filter((entry) => this.includes(entry)),
+    );
+  }
+}

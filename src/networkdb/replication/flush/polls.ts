@@ -1,0 +1,119 @@
+import type { Space } from '../../../codec/index.ts';
+import type { Polled, Queries } from '../../older/index.ts';
+import { hasLinks, Poll } from '../../older/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import type { EntryPlace, StoredEntry } from '../../store/entry.ts';
+import { isLasting, spacesOf } from '../../store/spaces.ts';
+import type { ComparisonClient } from '../repair/compare/client.ts';
+import { summarizeOwners } from '../repair/compare/ranges.ts';
+import type { OwnWrites } from './own-writes.ts';
+
+/*
+ * Chooses what a confirmation asks the members without a link (`older/polling.ts`). A poll compares sums by owner, but
+ * a flush is also about some entries of other owners (`own-writes.ts`). Either of two polls covers them all:
+ *
+ *   1. The first compares the sums of those owners too. It needs few bytes, and usually matches at once.
+ *   2. Those sums can differ for long, because they include entries that are not our concern. For example, members do
+ *      not fetch the entries of a failed owner. So after a while, a second poll compares only our own sum, and carries
+ *      the entries of the other owners along.
+ */
+
+type Context = Uses<
+  'clock' | 'countdown' | 'localName' | 'nodes' | 'options' | 'store' | 'tableClock'
+>;
+
+/** What is to be confirmed. */
+export interface PollSubject {
+  readonly network: string;
+  /** Whether it is every member's lasting entries, and not this node's writes. */
+  readonly isHandOver: boolean;
+  /** Writes that may still be on their way. */
+  readonly latest: readonly EntryPlace[];
+}
+
+/** A query has room for the sums of this many owners. */
+const MAX_POLLED_OWNERS = 500;
+
+/** The second poll starts after this long. Writes that were only on their way have arrived by then. */
+const SECOND_POLL_MS = 500;
+
+/** The polls of one confirmation. */
+export class Polls {
+  readonly #state: Context;
+  readonly #queries: Queries;
+  readonly #ownWrites: OwnWrites;
+  readonly #subject: PollSubject;
+  readonly #spaces: readonly Space[];
+  readonly #polls: Poll[] = [];
+  /** When the second poll is due. Infinity if it is not needed, or has started. */
+  #secondAt = Infinity;
+
+  constructor(
+    state: Context,
+    client: ComparisonClient,
+    ownWrites: OwnWrites,
+    subject: PollSubject,
+  ) {
+    const { clock, localName, store } = state;
+    const { network, isHandOver, latest } = subject;
+    this.#state = state;
+    this.#ownWrites = ownWrites;
+    this.#subject = subject;
+    this.#queries = {
+      open: (onAnswer) => client.open(onAnswer),
+      summarize: (...range) => summarizeOwners(store, ...range),
+    };
+    this.#spaces = spacesOf(network).filter((space) => !isHandOver || isLasting(space));
+    if (isHandOver) {
+      const owners = this.#handOverOwners();
+      this.#start(() => owners, { latest, required: [] });
+      return;
+    }
+    const othersIn = (space: Space): string[] =>
+      ownWrites.foreignGroups(space).map(({ owner }) => owner);
+    const mostOthers = Math.max(...this.#spaces.map((space) => othersIn(space).length));
+    if (mostOthers > 0) this.#secondAt = clock.now() + SECOND_POLL_MS;
+    if (mostOthers >= MAX_POLLED_OWNERS) this.#startSecond();
+    else this.#start((space) => [localName, ...othersIn(space)], { latest, required: [] });
+  }
+
+  /** Sends one query of each poll. See {@link Poll.ask}. */
+  ask(member: string, stay: object, onHeld: () => void): void {
+    if (this.#state.clock.now() >= this.#secondAt) this.#startSecond();
+    for (const poll of this.#polls) poll.ask(member, stay, onHeld);
+  }
+
+  /** Must be called for every entry that is overwritten while the polls run. */
+  overwritten(entry: StoredEntry): void {
+    if (!this.#subject.isHandOver && !this.#ownWrites.includes(entry)) return;
+    for (const poll of this.#polls) poll.overwritten(entry);
+  }
+
+  stop(): void {
+    for (const poll of this.#polls) poll.stop();
+  }
+
+  #startSecond(): void {
+    this.#secondAt = Infinity;
+    const required = this.#spaces.flatMap((space) => this.#ownWrites.foreignEntries(space));
+    this.#start(() => [this.#state.localName], { latest: [], required });
+  }
+
+  #start(ownersOf: (space: Space) => readonly string[], carried: Omit<Polled, 'owners'>): void {
+    const owners = new Map(this.#spaces.map((space) => [space, ownersOf(space)]));
+    this.#polls.push(new Poll(this.#state, this.#queries, { owners, ...carried }));
+  }
+
+  /**
+   * A hand-over also covers the entries of writers that are gone, and of writers with links, because those may be
+   * leaving too. This delays nothing if such a writer stays: it can then confirm over its own link.
+   */
+  #handOverOwners(): string[] {
+    const { localName, nodes, store } = this.#state;
+    const groups = this.#spaces.flatMap((space) => [...store.presentGroups(space)]);
+    const writers = groups.map(({ owner }) => owner);
+    const gone = writers.filter((name) => !nodes.isActive(name));
+    const linked = writers.filter((name) => hasLinks(this.#state, name));
+    return [...new Set([localName, ...gone, ...linked])].slice(0, MAX_POLLED_OWNERS);
+  }
+}
