@@ -43,12 +43,12 @@ test('a request gets its entries once, before its answer, and a restarted member
   assert.deepEqual([node.syncs().length, node.count('comparisons.sent')], [1, 2]);
 });
 
-test('a member gets no further entries while others are on their way to it', () => {
+test('a member gets no further entries, and no answer that says it lacks none, while others are on their way to it', () => {
   const node = nodeWith(['a']);
   node.put('key');
   ask(node, 1);
   ask(node, 2);
-  assert.deepEqual([node.syncs().length, only(node.comparisons()).hasEntries], [1, undefined]);
+  assert.deepEqual([node.syncs().length, node.comparisons()], [1, []]);
 });
 
 test('eight requests are compared at once, and none for a member that has failed meanwhile is answered', () => {
