@@ -30,7 +30,8 @@ export class SilenceWatch {
   #older: LaneKeys = new Map();
   #newer: LaneKeys = new Map();
   /** While the member is silent: the keys that have been reported, and those written since. */
-  #reported: LaneKeys[] = [];
+  #reported: readonly LaneKeys[] = [];
+  #whileSilent: LaneKeys = new Map();
   /** An answer is expected to what was sent at this time. */
   #askedAt = 0;
   #lastSentAt = 0;
@@ -55,13 +56,13 @@ export class SilenceWatch {
     if (this.#silentSince === null) return false;
     if (this.#links.heardAt(this.#member) < this.#silentSince) return true;
     this.#silentSince = null;
-    this.#reported = [];
+    this.#forgetUnanswered();
     return false;
   }
 
   /** Remembers a key until the member is heard. */
   note(lane: TableLane, key: string): void {
-    const byLane = this.isSilent ? (this.#reported[0] ??= new Map() as LaneKeys) : this.#newer;
+    const byLane = this.isSilent ? this.#whileSilent : this.#newer;
     const keys = byLane.get(lane);
     if (keys === undefined) byLane.set(lane, [key]);
     else if (keys.length < MAX_KEYS) keys.push(key);
@@ -80,7 +81,9 @@ export class SilenceWatch {
 
   /** Returns and forgets all keys that a silent member may lack. Returns none if the member is not silent. */
   takeUnanswered(): readonly LaneKeys[] {
-    return this.isSilent ? this.#reported.splice(0) : [];
+    const unanswered = this.isSilent ? [...this.#reported, this.#whileSilent] : [];
+    this.#forgetUnanswered();
+    return unanswered;
   }
 
   /** Ends the watch. @returns the keys that it remembered */
@@ -109,6 +112,11 @@ export class SilenceWatch {
     this.#check = check;
   }
 
+  #forgetUnanswered(): void {
+    this.#reported = [];
+    this.#whileSilent = new Map();
+  }
+
   #judge(): void {
     const { clock, life } = this.#state;
     const heardAt = this.#links.heardAt(this.#member);
@@ -120,9 +128,8 @@ export class SilenceWatch {
       this.#checkIn(Math.max(0, this.#askedAt + this.#patienceMs - clock.now()));
     } else {
       this.#silentSince = clock.now();
-      const unanswered = this.stop();
-      this.#reported = [new Map(), ...unanswered];
-      this.#onSilent(unanswered);
+      this.#reported = this.stop();
+      this.#onSilent(this.#reported);
     }
   }
 }
