@@ -83,7 +83,12 @@ test('calls on records refuse wrong arguments and a closed store, before any req
 test('a node is not its own seed, and is deregistered when it stops reading its seeds', async () => {
   const at = new VirtualStore();
   at.fake.put('db/live/seeker', '10.0.0.1:7946');
-  const node = { name: 'seeker', host: '10.0.0.1', port: 7946, warn: assert.fail };
+  const node = {
+    name: 'seeker',
+    host: '10.0.0.1',
+    port: 7946,
+    warn: (text: string) => assert.fail(text),
+  };
   const seeker = { ...node, pause: () => Promise.resolve() };
   const { signal } = new AbortController();
   const seeds = at.store.seeds();

@@ -126,7 +126,8 @@ test('saving with a maxAge of 0 is a logout, but a session whose cookie has only
       ['run out', 10_000, 'again'],
     ] as const) {
       await a.set(id, data('ada'));
-      await a.set(id, { cookie: { maxAge: 0, originalMaxAge } });
+      const { cookie } = data('ada', 0);
+      await a.set(id, { cookie: Object.assign(cookie, { originalMaxAge }) });
       assert.equal(await a.length(), 0);
       await a.set(id, data('again'));
       assert.equal(await a.user(id), user);
