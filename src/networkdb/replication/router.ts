@@ -353,7 +353,10 @@ export class Router {
     });
   }
 
-  /** A silent link cannot be opened again, so its writes go by way of a third member, or else in packets. */
+  /**
+   * Handles a silent link whose new connection has failed too. Its unanswered writes go by way of a third member. If
+   * there is none, the small ones are gossiped.
+   */
   #linkLost(member: string, places: readonly EntryPlace[]): void {
     this.#resend(places, (write, circle) => {
       if (this.#thirdFor(member, circle) !== undefined) this.#detour(member, write, circle);

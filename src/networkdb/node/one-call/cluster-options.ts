@@ -85,7 +85,10 @@ function seedsOfOption(seeds: readonly JoinTarget[] | Seeds): Seeds | null {
   return copies.length === 0 ? null : always(copies);
 }
 
-/** Refuses a whole list in one string too, which would otherwise count as a host name that DNS does not know. */
+/**
+ * Throws unless the seed is one address. A list in one string, such as `'a,b'`, is refused too, because it would
+ * otherwise be taken for a host name that DNS does not know.
+ */
 function checkSeed(target: JoinTarget): void {
   const text = typeof target === 'string' ? target : '';
   if (splitSeeds(text).length <= 1 && isTarget(target)) return;

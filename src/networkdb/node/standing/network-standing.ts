@@ -246,7 +246,8 @@ export class NetworkStanding {
     const { membership, nodes, options } = this.#parts.state;
     if (options.silentSeeds !== 'wait') return null;
     const readyHosts = this.#readyOthers().flatMap((name) => nodes.get(name)?.address.host ?? []);
-    // The other ports of this host may not have answered yet, but no partition lies between them and this node.
+    // Ignore silent seeds on this node's own host. They may not have answered yet, but they cannot be behind a
+    // partition.
     const ownHost = membership.bearings?.ownAddress().host;
     const doubts = membership.bearings?.seedDoubts().filter((it) => it.silentHost !== ownHost);
     const silence = outnumberingSilence(doubts ?? [], readyHosts);

@@ -57,10 +57,12 @@ export function longestSilence(
 }
 
 /**
- * With `silentSeeds: 'wait'`, even a ready member's tables are not enough while more hosts are silent than ready. This
- * may be the smaller side of a partition, and a deploy would go on to stop the members that have the latest writes.
+ * With `silentSeeds: 'wait'`, a node does not become ready while more hosts are silent than ready, even if a ready
+ * member has sent it the tables. The node may be on the smaller side of a partition. If it reported ready there, a
+ * rolling deploy would go on, and would stop the members that have the latest writes.
  *
  * @param readyHosts - the hosts of the ready members that this node lists. It may list some that it cannot reach
+ * @returns the reason to wait, or null if there is none
  */
 export function outnumberingSilence(
   doubts: readonly SeedDoubt[],
@@ -68,7 +70,7 @@ export function outnumberingSilence(
 ): Silence | null {
   const silent = new Set(doubts.flatMap(({ silentHost }) => silentHost ?? []));
   const inReach = new Set(readyHosts.filter((host) => !silent.has(host)));
-  // The member that sent the tables counts, also if it has left since.
+  // At least one host counts as ready: that of the member which sent the tables, even if it has left since.
   if (silent.size <= Math.max(1, inReach.size)) return null;
   const text = `more seeds are silent (${listed([...silent])}) than ready, so this may be the smaller side of a partition; ${AFTER_OUTNUMBERED}`;
   return { wait: 'always', text };

@@ -67,7 +67,10 @@ export interface Task {
 
 /** A running confirmation. */
 export interface Confirmation {
-  /** The verdicts, by member. A member is not asked again while it has one, which ends with its stay. */
+  /**
+   * The verdicts, by member. A member that has a verdict is not asked again. The verdict is dropped when the member's
+   * stay ends (`stays.ts`).
+   */
   readonly verdicts: Pick<ReadonlyMap<string, Exclude<Verdict, 'unknown'>>, 'get' | 'has'>;
   /** The greatest size of the network that a member gave with its verdict, or 0. */
   reportedSize(): number;

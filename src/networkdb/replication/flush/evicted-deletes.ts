@@ -33,8 +33,10 @@ export class EvictedDeletes {
   /**
    * Adds the check of evicted deletes to an audit or a poll.
    *
-   * @param time - the Lamport time up to which that covers all our writes to the network, or 0 if only some tables
-   * @returns a function that takes its verdict, and passes it on to `done` once the evicted deletes are checked too
+   * @param time - the Lamport time up to which the audit or poll covers all our writes to the network. Pass 0 if it
+   * covers only some tables
+   * @returns a function that takes the verdict of the audit or poll, and calls `done` once the evicted deletes are
+   * checked too
    */
   checkAfter(
     { network, member, stay }: { network: string; member: string; stay: Stay },

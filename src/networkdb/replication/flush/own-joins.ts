@@ -137,7 +137,8 @@ export class OwnJoins {
   #close(network: string, join: Join, done: () => void): void {
     const { attachments, life, options, warn } = this.#state;
     const { flushers, time } = join;
-    // Counted in rounds, so that a freeze of this node does not use up the flushers' time.
+    // The time that we have waited for the flushing members. It adds up the rounds instead of reading the clock, so
+    // that time in which this process was frozen does not count towards the timeout.
     let waitedMs = 0;
     let timer: Timer | null = null;
     const proceed = (): void => {

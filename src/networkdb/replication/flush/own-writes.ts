@@ -14,7 +14,9 @@ type Context = Uses<'localName' | 'store'>;
 export class OwnWrites {
   readonly #state: Context;
   readonly #overwrites = new WeakSet<StoredEntry>();
-  /** The groups of other owners that have had such an entry. */
+  /**
+   * The groups of other owners in which we have touched an entry, or in which an entry has overwritten a write of ours.
+   */
   readonly #groups = new WeakSet<OwnerGroup>();
 
   constructor(state: Context) {
@@ -35,12 +37,12 @@ export class OwnWrites {
     this.#groups.add(entry.group);
   }
 
-  /** The groups of other owners that may have some of these entries. */
+  /** The groups of other owners that may hold an entry which stands for a write of ours. */
   foreignGroups(space: Space): OwnerGroup[] {
     return this.#state.store.groupsOf(space).filter((group) => this.#groups.has(group));
   }
 
-  /** Those of the entries that have another owner. */
+  /** The entries that stand for a write of ours, but have another owner. */
   foreignEntries(space: Space): StoredEntry[] {
     return this.foreignGroups(space).flatMap(({ entries }) =>
       entries.toArray().filter((entry) => this.includes(entry)),

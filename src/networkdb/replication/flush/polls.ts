@@ -105,8 +105,9 @@ export class Polls {
   }
 
   /**
-   * A hand-over also covers the entries of writers that are gone, and of writers with links, because those may be
-   * leaving too. This delays nothing if such a writer stays: it can then confirm over its own link.
+   * The owners whose entries a hand-over polls for: this node, the writers that are gone, and the writers that support
+   * links. The last kind is included because such a writer may be leaving too. If it stays, including it causes no
+   * delay, because it can then confirm the hand-over itself, over its link.
    */
   #handOverOwners(): string[] {
     const { localName, nodes, store } = this.#state;

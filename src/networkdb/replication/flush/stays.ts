@@ -36,7 +36,10 @@ export class Stays {
     return stay;
   }
 
-  /** A member that had failed keeps its attachment, although it may return as a new process. */
+  /**
+   * Begins a new stay. The attachment alone would not show that one is needed: a member that had failed keeps its
+   * attachment, although it may return as a new process without the tables.
+   */
   participantAdded(network: string, member: string): void {
     const attachment = this.#state.attachments.peer(member, network);
     if (attachment !== undefined) this.#stays.delete(attachment);

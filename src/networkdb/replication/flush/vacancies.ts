@@ -131,7 +131,10 @@ export class Vacancies {
     return size > this.#state.attachments.participantCount(network) ? size : 0;
   }
 
-  /** A flush relies on the count, so `status` and the metrics must report when the network has no majority. */
+  /**
+   * Records that a flush has relied on the estimated size of the network. From then on, `status` and the metrics report
+   * it when failed members leave the network without a majority.
+   */
   noteUse(network: string): void {
     const seats = this.#current(network);
     if (seats !== undefined) seats.isUsed = true;

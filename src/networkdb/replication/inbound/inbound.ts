@@ -137,7 +137,10 @@ export class Inbound {
     }
   }
 
-  /** Handles a message now. Only a compound can be too long for that, and then continues in slices. */
+  /**
+   * Handles a message at once. A compound may have too many parts for one turn of the event loop, so it is handled in
+   * slices.
+   */
   #handle(bytes: Uint8Array, source: Source): void {
     const message = this.#open(bytes, source);
     if (message?.type !== GOSSIP_TYPE.compound) return;

@@ -39,7 +39,10 @@ type Context = Uses<
 export interface LinkHandBack {
   /** The member does not answer. Writes with the errand `keep` also stay queued, in case it answers again. */
   silent(member: string, errand: Errand, places: readonly EntryPlace[]): void;
-  /** A silent member cannot be dialled either. These writes with the errand `keep` were never answered. */
+  /**
+   * The member is silent, and a new connection to it has failed too. `places` are the writes with the errand `keep`
+   * that the member has not acknowledged.
+   */
   lost(member: string, places: readonly EntryPlace[]): void;
   /** The link cannot be opened, or the member is gone. */
   refused(member: string, errand: Errand, writes: readonly Write[]): void;

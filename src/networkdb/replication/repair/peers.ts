@@ -32,7 +32,10 @@ export function comparedSpaces(state: Context, peer: string): Space[] {
   return comparedNetworks(state, peer).flatMap((name) => spacesWith(state, peer, name));
 }
 
-/** The checksum of the spaces of some networks that a peer knows. Every probe needs it, and most spaces are empty. */
+/**
+ * The checksum of these networks, over the spaces that the peer's release knows. Every probe needs it, so it skips the
+ * empty spaces, which are the majority.
+ */
 export function comparedSum(
   state: Context & Uses<'store'>,
   peer: string,

@@ -17,7 +17,7 @@ import { ComparisonServer } from './server.ts';
  * Decides when to compare tables, and with which peer. A node runs one repair (`repair.ts`) at a time,
  * so it receives nothing twice.
  *
- *   the sum in a peer's ack differs from ours    compare half a second later; during writes, await a second one
+ *   the sum in a peer's ack differs from ours    compare half a second later; during writes, only at the second mismatch
  *   a peer returns, or invites us                compare at once
  *   a peer hands its entries over to us          compare at once, even during a backoff
  *   a flush looks for entries that we deleted    compare thoroughly at once, even during a backoff
@@ -84,7 +84,7 @@ const EMPTY_SUM = Uint8Array.of(0);
 
 type Cause = 'mismatch' | 'urgent' | 'thorough';
 
-/** Hears whether a peer has been shown to hold no entry that we have deleted. */
+/** Receives the result of `searchForDeleted`: true if the peer was shown to hold no entry that we have deleted. */
 type OnSearched = (hasNone: boolean) => void;
 
 /** Compares table checksums with peers and fetches missing entries. */
@@ -303,8 +303,9 @@ export class TableComparison {
     this.#hasReceivedDeleted = false;
     this.#refusal = 'none';
     const searches = this.#takeSearches(peer);
-    // A search also asks for the latest writes, and without packets no gossip is in flight. A time of 0 would only ask
-    // for a check of the sums.
+    // A repair usually leaves out the latest writes, because gossip is still delivering them. It asks for all writes if
+    // it serves `searchForDeleted`, which must miss nothing, or if packets do not get through, so that no gossip is in
+    // flight. `settled` is at least 1, because 0 would ask the peer only to check the sums.
     const awaitsGossip = this.client.route === 'packets' && searches.length === 0;
     const repair = new Repair(this.#state, this.client, {
       peer,

@@ -97,7 +97,8 @@ export class ComparisonServer {
       this.#running.delete(id);
       if (!state.nodes.isActive(node)) return;
       if (missing.length > 0) this.#lastServed.set(node, number);
-      // If the entries cannot be sent, give no answer. One without entries would say that the peer lacks none.
+      // If the missing entries cannot be sent, do not answer. An answer without entries would tell the peer that it
+      // lacks nothing.
       this.send(node, missing, (isSent) => {
         if (isSent || missing.length === 0) reply(differing, isSent);
       });
