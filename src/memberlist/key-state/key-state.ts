@@ -69,7 +69,10 @@ export interface Side {
 export interface Inventory {
   /** The keys with the role own or added, in the operator's order. */
   readonly operatorKeys: readonly string[];
-  /** Those of them that have the role added, and the relisted keys, which are not among them (`key-table.ts`). */
+  /**
+   * The operator's keys that have the role added, followed by the relisted keys (`key-table.ts`). A relisted key is
+   * still revoked, so it is not in `operatorKeys`.
+   */
   readonly added: readonly string[];
   /** The keys that could have fetched the member's sendable keys. */
   readonly exposedTo: readonly string[];

@@ -42,8 +42,9 @@
  *               and `unconfigure` can end other keys on all members, some seconds later.
  *   withholding During a change, a member sends a narrow key only under the operator's first key, an added key, the target
  *               key or a narrow key of the keyring (`isWithheld()`). If a process has none of those, the member rotates,
- *               and sends it the next key, which is not narrow. Noting the exposure would not do, because a restart can
- *               wipe out that note before any other member has heard of it. A key that is own or added is not withheld.
+ *               and sends it the next key, which is not narrow. It is not enough to send the narrow key and record that it
+ *               is exposed: the member could restart and forget that before it has told any other, and step 3 would then
+ *               leave the key in use. A key that is own or added is not withheld.
  *   relisting   An edit of the key file that brings a revoked key may be an earlier text that has arrived late. So the key
  *               is only noted as *relisted*, and stays revoked until all live members have relisted it (`reinstate()`).
  *

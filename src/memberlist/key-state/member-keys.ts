@@ -46,7 +46,10 @@ export interface MemberKeys {
   readonly isChosenAtRunTime: boolean;
   /** Fingerprints of `encryption.keys`. The key file keeps them, so that the next start can tell what has changed. */
   readonly configured: readonly string[];
-  /** Fingerprints of the keys that the operator last wrote into the key file, which we may have overwritten since. */
+  /**
+   * Fingerprints of the keys that the operator last wrote into the key file, which we may have overwritten since. The
+   * first key of a refused edit is appended (`refuseEdit()`).
+   */
   readonly lastEdit: readonly string[];
   /** Whether the member has started from a hand-written key file, which does not say which of its keys is new. */
   readonly hasHandWrittenStart: boolean;
@@ -157,7 +160,10 @@ export function isNarrow(keys: MemberKeys, key: RingKey): boolean {
   return keys.narrow.includes(key.fingerprint) && isSendable(keys, key);
 }
 
-/** Whether the member knows of a change of key: it has several of the operator's keys, or is exposed to several. */
+/**
+ * Whether the member knows of a change of key: it has several of the operator's keys, or its sendable keys are exposed
+ * to several.
+ */
 export function knowsOfChange(keys: MemberKeys): boolean {
   return operatorKeys(keys).length > 1 || keys.exposedTo.length > 1;
 }

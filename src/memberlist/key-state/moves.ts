@@ -136,8 +136,9 @@ function takeBackRelisted(keys: MemberKeys): MemberKeys {
 }
 
 /**
- * If the operator's keys are all gone, the newest learnt key takes their place. Processes join with that key, so it is the
- * old key of the next change. Without an operator's key, step 1 would make the new key the first, as only step 2 may.
+ * If the operator's keys are all gone, the newest learnt key takes their place. Processes join with that key, so it is
+ * the old key of the next change. Otherwise the key that step 1 adds would become the operator's first key, which must
+ * not happen before step 2.
  */
 function keepOperatorKey(keys: MemberKeys): MemberKeys {
   if (operatorKeys(keys).length > 0) return keys;

@@ -79,7 +79,10 @@ export function revokedFirstKey(keys: MemberKeys, change: FileChange): RingKey |
     : undefined;
 }
 
-/** Keeps the keys as they are. If the operator's next list has the refused key further back, that does not install it. */
+/**
+ * Refuses an edit that puts a revoked key first. It only adds that key to `lastEdit`, so that the key does not count as
+ * newly listed if the operator's next list has it further back.
+ */
 export function refuseEdit(keys: MemberKeys, { fingerprint }: RingKey): MemberKeys {
   return { ...keys, lastEdit: [...new Set([...keys.lastEdit, fingerprint])] };
 }
@@ -135,7 +138,11 @@ function editOf(keys: MemberKeys, { known, read }: FileChange): Edit {
   return { first, ring, isPlain, before, earlier, dropped };
 }
 
-/** The old key of step 1 may be one from `rotateKey({ key })`. A rotation to that key would revoke the new one. */
+/**
+ * Recognises step 1 (`old,new`) if the old key is a learnt one from `rotateKey({ key })`, and makes that key the
+ * operator's first. Otherwise the edit would look like step 2, and would begin a rotation to the old key, which revokes
+ * the new one.
+ */
 function takeLearntAsOld(keys: MemberKeys, { first, isPlain, ring }: Edit): MemberKeys {
   const bringsKey = isPlain && ring.some((key) => roleOf(keys, key) === 'absent');
   if (!bringsKey || roleOf(keys, first) !== 'learnt') return keys;

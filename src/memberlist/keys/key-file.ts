@@ -65,7 +65,10 @@ export class KeyFile {
   #startupWarning: string | null;
   /** Whether `encryption.keys` has changed since the file was written, and we have yet to see if that took effect. */
   #hasNewConfiguration: boolean;
-  /** Whether we have yet to see if a hand-written file overrides configured keys. */
+  /**
+   * Whether the member has started from a hand-written file, and has yet to warn of configured keys that the file
+   * lacks.
+   */
   #mayOverride: boolean;
   #isUnsaved: boolean;
   /** The volume is checked once, at the tick after the first write, when listeners can hear the warning. */

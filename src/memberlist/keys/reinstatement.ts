@@ -92,6 +92,9 @@ export class Reinstatement {
 }
 
 const ROUND_MS = 250;
-/** Half a minute, in which a member that has crashed is declared dead. */
+/**
+ * The poll gives up after half a minute. That is long enough for a crashed member to be declared dead, so that the poll
+ * stops waiting for it.
+ */
 const MAX_ROUNDS = 120;
 const MAX_BATCH = 64;

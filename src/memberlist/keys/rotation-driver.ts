@@ -315,7 +315,10 @@ const LATE_MS = 30_000;
 const URGENT_MS = 10_000;
 /** A retirement waits less, because it has just asked all members. */
 const RETIRING_MS = 1500;
-/** A process that waits for the new key (`key-renewal.ts`) gives up after 1.6 s, before a dead member is detected. */
+/**
+ * How long the first step waits for a member if a joining process needs the new key (`key-renewal.ts`). That process
+ * gives up after 1.6 s, so the rotation cannot wait until a crashed member is declared dead.
+ */
 const REQUESTED_MS = 600;
 /** Members contacted per turn of the event loop, and the delay between those batches. */
 const BATCH_MEMBERS = 64;

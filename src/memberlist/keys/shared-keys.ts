@@ -28,7 +28,10 @@ export interface KeysObserver {
   readonly onChange: () => void;
   /** The rotation has taken a step, here or at the peer that we follow. */
   readonly onStep: () => void;
-  /** A key was added at run time or has returned, or one more key could have fetched our sendable keys. */
+  /**
+   * Called when we know something that other members should hear: a key was added at run time, a revoked key has
+   * returned, or one more key could have fetched our sendable keys.
+   */
   readonly onNews: () => void;
   /** A revoked key has become one of the operator's keys again. */
   readonly onReturn: (key: RingKey) => void;
