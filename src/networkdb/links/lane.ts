@@ -72,6 +72,8 @@ export interface Frame extends OutgoingFrame {
   readonly isLast: boolean;
   /** Where the frame ended when it was last written, in the count of bytes that `Uplink` keeps for all links. */
   position: number;
+  /** Whether it is a small item that was sent although the node's window was full. */
+  isExempt: boolean;
 }
 
 /** What one lane of one link has to send. */
@@ -87,7 +89,9 @@ export class Lane {
   costBytes = 0;
   /** Cost of the unacknowledged frames. */
   flightBytes = 0;
-  /** Whether it is in the line of lanes that take turns. */
+  /** Size of the unacknowledged frames. */
+  sentBytes = 0;
+  /** Whether it has the turn, or waits in line for it. */
   isInLine = false;
   /** Callers that wait for `costBytes` to fall. */
   waiters: Set<Waiter<boolean>> | null = null;
@@ -109,7 +113,7 @@ export class Lane {
   /** Starts afresh after everything that was on its way has been given up. */
   forgetSent(): void {
     this.unfinished = null;
-    this.flightBytes = this.#cutBytes = 0;
+    this.flightBytes = this.sentBytes = this.#cutBytes = 0;
   }
 
   /** Returns the frame for a whole parcel, or for its next piece if it is larger than `maxBytes`. */
@@ -123,6 +127,7 @@ export class Lane {
       parcel,
       isLast: true,
       position: 0,
+      isExempt: false,
     };
     parcel.isSent = true;
     if (this.unfinished === null && itemBytes <= maxBytes) return frame;
@@ -162,4 +167,4 @@ export const WINDOW_BYTES = 1_048_576;
 export const MAX_UNFINISHED = 16;
 export const HUGE_BYTES = 2_097_152;
 const HIGH_WATER_BYTES = 4_194_304;
-const PIECE_BYTES = 32_768;
+export const PIECE_BYTES = 32_768;

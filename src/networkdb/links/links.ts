@@ -83,6 +83,11 @@ export class Links {
     };
   }
 
+  /** The bytes that members have acknowledged on all links so far. */
+  get acknowledgedBytes(): number {
+    return this.#owner.uplink.acknowledgedBytes;
+  }
+
   /** Names the part that uses a kind of lane. */
   handle(kind: LaneKind, handler: LaneHandler): void {
     this.#handlers.set(kind, handler);
@@ -101,6 +106,13 @@ export class Links {
   /** Whether there is a connection that has not fallen silent. */
   isOpen(member: string): boolean {
     return this.#links.get(member)?.connections.isWorking ?? false;
+  }
+
+  /** Whether a member's link works, but table writes have been waiting for it, as they do on a slow uplink. */
+  isBehindWithWrites(member: string): boolean {
+    const link = this.#links.get(member);
+    if (link?.connections.isWorking !== true) return false;
+    return link.outgoing.hasUnsentFrom(LANE.writes, this.#state.clock.now() - BEHIND_MS);
   }
 
   /** When anything last arrived on a member's link. */
@@ -399,4 +411,5 @@ const UNREACHABLE_MS = 10_000;
  * keeps some links waiting for longer than they may usually be silent.
  */
 const SLOW_UPLINK_MS = 15_000;
+const BEHIND_MS = 500;
 const LEAVING_MS = 2_000;

@@ -3,14 +3,26 @@ import { LANE, MAX_LINK_FRAME_BYTES } from '../../codec/index.ts';
 import type { Clock } from '../../runtime/index.ts';
 import { CodecError, Fifo } from '../../runtime/index.ts';
 import type { Frame, Item, LaneSource } from './lane.ts';
-import { HUGE_BYTES, ITEM_COST_BYTES, Lane, MAX_UNFINISHED, Parcel, WINDOW_BYTES } from './lane.ts';
+import {
+  HUGE_BYTES,
+  ITEM_COST_BYTES,
+  Lane,
+  MAX_UNFINISHED,
+  Parcel,
+  PIECE_BYTES,
+  WINDOW_BYTES,
+} from './lane.ts';
 import type { Uplink } from './uplink.ts';
 import { OWN_BYTES } from './uplink.ts';
 
 /*
- * The sending half of a link. Lanes with credit take turns, one frame each:
+ * The sending half of a link. Lanes with credit take turns. A turn is one piece of a large item, or as
+ * many whole items as would fill a piece:
  *
  *   lanes ─▶ [ frames written to the connection | frames to write ] ─▶ removed when acknowledged
+ *
+ * While the node's window is full, a turn can take long to come. So the small items of a lane that has little in
+ * flight are exempt from the window, up to `OWN_BYTES` for the whole link.
  *
  * Invariant: a frame keeps its number and stays here until it is acknowledged. A new connection repeats all
  * of them, and the receiver skips those that it has.
@@ -26,6 +38,11 @@ export class Outgoing {
   readonly #uplink: Uplink;
   readonly #line = new Fifo<Lane>();
   readonly #unfinished = new Set<Parcel>();
+  /** The lane that is in the middle of its turn, and what it has sent in it. */
+  #turn: Lane | null = null;
+  #turnBytes = 0;
+  /** Size of the unacknowledged frames that were exempt from the window. */
+  #exemptBytes = 0;
   #frames: Frame[] = [];
   /** Number of `#frames[0]`. */
   #first = 0;
@@ -46,7 +63,7 @@ export class Outgoing {
 
   /** Whether frames or lanes wait for their turn. After `nextRecord` has returned null, they wait for the window. */
   get hasSendable(): boolean {
-    return this.#line.length > 0 || this.#writtenCount < this.#frames.length;
+    return this.#turn !== null || this.#line.length > 0 || this.#writtenCount < this.#frames.length;
   }
 
   get hasUnacknowledged(): boolean {
@@ -84,6 +101,10 @@ export class Outgoing {
       if (frame === null) break;
       sizeBytes += frame.sizeBytes + frame.laneId.bytes.length;
     }
+    if (roomBytes <= 0 && end === this.#frames.length) {
+      this.#cutExempt();
+      end = this.#frames.length;
+    }
     if (this.#writtenCount >= Math.min(end, this.#frames.length)) return null;
     writer.begin(this.#first + this.#writtenCount);
     for (; this.#writtenCount < end; this.#writtenCount += 1) {
@@ -107,7 +128,9 @@ export class Outgoing {
     this.#first = arrived;
     const frames = this.#frames.splice(0, count);
     this.#leaveWindow(frames.slice(0, this.#writtenCount));
-    for (const { parcel, sizeBytes, isLast } of frames) {
+    for (const { parcel, sizeBytes, isLast, isExempt } of frames) {
+      if (isExempt) this.#exemptBytes -= sizeBytes;
+      parcel.lane.sentBytes -= sizeBytes;
       parcel.lane.flightBytes -= sizeBytes + ITEM_COST_BYTES;
       if (!isLast) continue;
       this.#settle(parcel);
@@ -126,6 +149,15 @@ export class Outgoing {
     for (const { parcel } of this.#frames) note(parcel);
     for (const lane of this.lanes.values()) note(lane.unfinished ?? lane.queue.peek());
     return oldest;
+  }
+
+  /** Whether a lane of a kind, which is not held, has yet to send something that was queued before a time. */
+  hasUnsentFrom(kind: LaneKind, before: number): boolean {
+    return [...this.lanes.values()].some((lane) => {
+      if (lane.id.kind !== kind || this.isHeld(lane)) return false;
+      const parcel = lane.unfinished ?? lane.queue.peek();
+      return Math.min(parcel?.queuedAt ?? before, lane.source?.backlog().since ?? before) < before;
+    });
   }
 
   /** Drops the unsent parcels of the lane that costs most. @returns that lane */
@@ -171,7 +203,7 @@ export class Outgoing {
     }
     this.#unfinished.clear();
     this.#frames = [];
-    this.#first = this.#writtenCount = this.#writtenBytes = 0;
+    this.#first = this.#writtenCount = this.#writtenBytes = this.#exemptBytes = 0;
     this.#held = NONE;
     this.#reviewLanes();
     return lanes;
@@ -229,34 +261,63 @@ export class Outgoing {
   }
 
   /**
-   * Makes the next frame from the first lane in line that may send, or returns null if none may.
+   * Makes the next frame from the lane whose turn it is or the next that may send, or returns null if none may.
    *
    * @param roomBytes - the room in the node's window. A parcel that exceeds both this and `OWN_BYTES` goes in pieces,
    * unless too many already do
    */
   #cutNext(roomBytes: number): Frame | null {
-    for (let lane = this.#line.take(); lane !== undefined; lane = this.#line.take()) {
+    for (let lane = this.#turn ?? this.#line.take(); lane !== undefined; lane = this.#line.take()) {
+      if (lane !== this.#turn) this.#turnBytes = 0;
+      this.#turn = null;
       lane.isInLine = false;
       if (lane.flightBytes >= WINDOW_BYTES) continue;
-      const parcel = lane.unfinished ?? this.#startParcel(lane);
+      const parcel = lane.unfinished ?? this.#startParcel(lane, Infinity);
       if (parcel === null) continue;
       const mayCut = lane.unfinished !== null || this.#unfinished.size < MAX_UNFINISHED;
       const maxBytes = mayCut ? Math.max(roomBytes, OWN_BYTES) : Infinity;
       const frame = lane.cut(parcel, Math.min(maxBytes, MAX_LINK_FRAME_BYTES));
       this.#frames.push(frame);
       lane.flightBytes += frame.sizeBytes + ITEM_COST_BYTES;
+      lane.sentBytes += frame.sizeBytes;
+      this.#turnBytes += frame.sizeBytes;
       if (!frame.isLast) this.#unfinished.add(parcel);
       else if (this.#unfinished.delete(parcel)) this.#reviewLanes();
-      if (lane.hasUnsent) this.#getInLine(lane);
+      if (lane.hasUnsent) this.#continueTurn(lane, frame.isLast && this.#turnBytes < PIECE_BYTES);
       return frame;
     }
     return null;
   }
 
-  #startParcel(lane: Lane): Parcel | null {
+  /** Lets a lane keep its turn, or puts it at the end of the line. Its source may have done the latter already. */
+  #continueTurn(lane: Lane, mayKeep: boolean): void {
+    if (lane.isInLine) return;
+    lane.isInLine = true;
+    if (mayKeep) this.#turn = lane;
+    else this.#line.push(lane);
+  }
+
+  /** Makes the frames that need not wait for the window. Their lanes keep their places in the line. */
+  #cutExempt(): void {
+    for (const lane of this.lanes.values()) {
+      while (lane.unfinished === null && lane.flightBytes < WINDOW_BYTES) {
+        const maxBytes = OWN_BYTES - Math.max(lane.sentBytes, this.#exemptBytes);
+        const parcel = maxBytes > 0 ? this.#startParcel(lane, maxBytes) : null;
+        if (parcel === null) break;
+        this.#frames.push({ ...lane.cut(parcel, maxBytes), isExempt: true });
+        lane.flightBytes += parcel.sizeBytes + ITEM_COST_BYTES;
+        lane.sentBytes += parcel.sizeBytes;
+        this.#exemptBytes += parcel.sizeBytes;
+      }
+    }
+  }
+
+  /** Takes the lane's next parcel, unless it must wait or is larger than `maxBytes`. */
+  #startParcel(lane: Lane, maxBytes: number): Parcel | null {
     if (this.isHeld(lane)) return null;
     for (let parcel = this.#peek(lane); parcel !== null; parcel = this.#peek(lane)) {
-      if (!parcel.isWithdrawn && !this.#mayStart(parcel)) return null;
+      if (!parcel.isWithdrawn && (parcel.sizeBytes > maxBytes || !this.#mayStart(parcel)))
+        return null;
       lane.queue.take();
       if (!parcel.isWithdrawn) return parcel;
       this.#settle(parcel);

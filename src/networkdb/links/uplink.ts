@@ -12,6 +12,10 @@ import type { Frame } from './lane.ts';
  * - The rate at which they have acknowledged the current burst. After a pause, this opens the window of a fast path
  *   within a round trip or two.
  *
+ * After a pause, both are zero, so the window has a floor. That is `START_BYTES`, or what the uplink carried when it was
+ * last busy if that is less. A short probe timeout lowers the floor and the advance in proportion, because members then
+ * lose patience sooner.
+ *
  * Nothing can be measured in the first round trip of a burst, and on a long path that wait is costly. So links get
  * an advance, which grows with the round trip and stands in for the window while it is larger. The uplink may turn out
  * to be slow. Therefore links take turns to use the advance in small pieces, so that every receiver keeps getting some,
@@ -31,6 +35,8 @@ export interface ProbeTimes {
 
 /** The window of a node's links. Positions count the bytes that all links have written. */
 export class Uplink {
+  /** All that members have acknowledged so far. */
+  acknowledgedBytes = 0;
   readonly #clock: Clock;
   readonly #probes: ProbeTimes;
   #writtenTo = 0;
@@ -43,6 +49,8 @@ export class Uplink {
   #carriedAt = 0;
   /** `#carriedBytes` when the uplink was last busy, or its highest value since. It does not decay in a pause. */
   #rememberedBytes = Infinity;
+  /** The least window, and the most advance. Null until first used, because the probes are set up after the links. */
+  #bounds: Bounds | null = null;
   /** A burst begins with a large frame, and is measured for one probe timeout. */
   #burst = { position: 0, beganAt: -Infinity, acknowledgedBytes: 0 };
 
@@ -87,16 +95,27 @@ export class Uplink {
   /** Takes acknowledged frames out of the window. @returns their size */
   acknowledged(frames: readonly Pick<Frame, 'position' | 'sizeBytes'>[]): number {
     const [now, burst] = [this.#clock.now(), this.#burst];
-    const wasBusy = this.#flightBytes >= MIN_WINDOW_BYTES;
+    const { probeTimeoutMs } = this.#probes;
+    const { floorBytes } = (this.#bounds ??= boundsFor(probeTimeoutMs, Infinity));
+    // The first acknowledgements of a burst cover only part of it, so they would understate a fast uplink.
+    const wasBusy =
+      this.#flightBytes + OWN_BYTES >= floorBytes && 2 * (now - burst.beganAt) >= probeTimeoutMs;
     let totalBytes = 0;
     for (const { position, sizeBytes } of frames) {
       totalBytes += sizeBytes;
       if (position > burst.position) burst.acknowledgedBytes += sizeBytes;
       this.#passedTo = Math.max(this.#passedTo, position);
     }
-    this.#carriedBytes = Math.max(this.#carriedBy(now) + totalBytes, this.#burstWindowBytes(now));
+    this.#carriedBytes = Math.max(
+      this.#carriedBy(now) + totalBytes,
+      this.#burstWindowBytes(now, probeTimeoutMs),
+    );
     this.#carriedAt = now;
-    this.#rememberedBytes = Math.max(this.#carriedBytes, wasBusy ? 0 : this.#rememberedBytes);
+    if (wasBusy || this.#carriedBytes > this.#rememberedBytes) {
+      this.#rememberedBytes = this.#carriedBytes;
+      this.#bounds = boundsFor(probeTimeoutMs, this.#rememberedBytes);
+    }
+    this.acknowledgedBytes += totalBytes;
     return totalBytes;
   }
 
@@ -107,19 +126,20 @@ export class Uplink {
   }
 
   #advanceBytes(): number {
-    const assumedBytes = this.#probes.roundTripMs * ASSUMED_BYTES_PER_MS;
-    return Math.min(assumedBytes, this.#rememberedBytes, MAX_ADVANCE_BYTES);
+    const { advanceBytes } = (this.#bounds ??= boundsFor(this.#probes.probeTimeoutMs, Infinity));
+    return Math.min(this.#probes.roundTripMs * ASSUMED_BYTES_PER_MS, advanceBytes);
   }
 
   /** What the uplink would carry in a probe timeout at the rate of the current burst, or 0 if there is none. */
-  #burstWindowBytes(now: number): number {
-    const growth = this.#probes.probeTimeoutMs / (now - this.#burst.beganAt);
+  #burstWindowBytes(now: number, probeTimeoutMs: number): number {
+    const growth = probeTimeoutMs / (now - this.#burst.beganAt);
     return growth < 1 ? 0 : Math.min(growth, MAX_GROWTH) * this.#burst.acknowledgedBytes;
   }
 
   #windowBytes(): number {
-    if (this.#carriedBytes <= MIN_WINDOW_BYTES) return MIN_WINDOW_BYTES;
-    return Math.max(MIN_WINDOW_BYTES, this.#carriedBy(this.#clock.now()));
+    const { floorBytes } = (this.#bounds ??= boundsFor(this.#probes.probeTimeoutMs, Infinity));
+    if (this.#carriedBytes <= floorBytes) return floorBytes;
+    return Math.max(floorBytes, this.#carriedBy(this.#clock.now()));
   }
 
   #carriedBy(now: number): number {
@@ -127,13 +147,34 @@ export class Uplink {
   }
 }
 
+interface Bounds {
+  readonly floorBytes: number;
+  readonly advanceBytes: number;
+}
+
+/** @param rememberedBytes - what the uplink carries in a probe timeout, or Infinity if it has never been busy */
+function boundsFor(probeTimeoutMs: number, rememberedBytes: number): Bounds {
+  const share = Math.min(1, probeTimeoutMs / USUAL_PROBE_TIMEOUT_MS);
+  const startBytes = Math.max(share * START_BYTES, 2 * OWN_BYTES);
+  return {
+    floorBytes: Math.min(
+      startBytes,
+      Math.max(rememberedBytes, startBytes / MAX_GROWTH, 2 * OWN_BYTES),
+    ),
+    advanceBytes: Math.min(share * MAX_ADVANCE_BYTES, rememberedBytes),
+  };
+}
+
 /** What a link may have in flight even when the window is full. */
 export const OWN_BYTES = 4_096;
-/** The window after a pause. An uplink of 1 Mbit/s needs a second for it. */
-const MIN_WINDOW_BYTES = 131_072;
+/** The window until the uplink has proved slow. An uplink of 1 Mbit/s needs a second for it. */
+const START_BYTES = 131_072;
+/** The probe timeout for which `START_BYTES` and `MAX_ADVANCE_BYTES` are chosen. */
+const USUAL_PROBE_TIMEOUT_MS = 500;
 /**
  * The window is at most this multiple of what a burst has delivered. A traffic shaper lets its first bytes through at
- * full speed, so a short sample can overstate the rate.
+ * full speed, so a short sample can overstate the rate. The floor shrinks by at most this factor, so that one round
+ * trip restores it if the measurement was too low.
  */
 const MAX_GROWTH = 4;
 /** The advance assumes an uplink of 200 Mbit/s. So it exceeds the window only if a round trip takes over 5 ms. */
