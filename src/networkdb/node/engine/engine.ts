@@ -117,7 +117,7 @@ export class TableEngine {
     this.vacancies = new Vacancies(state);
     this.links = new Links(state);
     this.bulkSync = new BulkSync(state);
-    this.comparison = new TableComparison(state, this.bulkSync);
+    this.comparison = new TableComparison(state, this.bulkSync, this.links);
     this.convergence = new ConvergenceMonitor(state, this.comparison.client);
     this.memoryExchange = new MemoryExchange(state, this.comparison.client);
     this.router = new Router(state, this.links, new LateJoiners(state, this.bulkSync));

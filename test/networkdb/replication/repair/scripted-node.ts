@@ -54,7 +54,9 @@ export interface SentComparison extends Comparison {
 /** A node that syncs and compares. The test plays its peers, and decides when and how each write ends. */
 export class ScriptedNode extends BareNode {
   readonly bulkSync: BulkSync = new BulkSync(this.state);
-  readonly comparison: TableComparison = new TableComparison(this.state, this.bulkSync);
+  readonly comparison: TableComparison = new TableComparison(this.state, this.bulkSync, {
+    isBehindWithWrites: () => false,
+  });
   readonly rounds: SyncRounds = new SyncRounds({
     state: this.state,
     bulkSync: this.bulkSync,

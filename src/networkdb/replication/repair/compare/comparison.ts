@@ -11,6 +11,7 @@ import type { Route } from './client.ts';
 import { ComparisonClient } from './client.ts';
 import { isInOrder } from './ranges.ts';
 import { Repair } from './repair.ts';
+import type { LinkBacklogs } from './server.ts';
 import { ComparisonServer } from './server.ts';
 
 /*
@@ -117,10 +118,10 @@ export class TableComparison {
   /** The latest sample of the table clock. It counts as settled at the next sample. */
   #sample = { time: 0, at: 0 };
 
-  constructor(state: Context, bulkSync: BulkSync) {
+  constructor(state: Context, bulkSync: BulkSync, links: LinkBacklogs) {
     this.#state = state;
     this.client = new ComparisonClient(state);
-    this.server = new ComparisonServer(state, bulkSync);
+    this.server = new ComparisonServer(state, bulkSync, links);
   }
 
   /** Returns the checksum of the networks shared with a peer, for our ack to its probe. */

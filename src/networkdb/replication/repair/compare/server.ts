@@ -1,5 +1,6 @@
 import type { ComparedRange, ComparedSpace, Comparison } from '../../../../codec/index.ts';
 import { knowsTouches } from '../../../older/index.ts';
+import type { Links } from '../../../links/links.ts';
 import type { Uses } from '../../../replica/context.ts';
 import type { StoredEntry } from '../../../store/entry.ts';
 import { LapsedEntry } from '../../../store/entry.ts';
@@ -34,6 +35,9 @@ type Context = Uses<
   | 'store'
 >;
 
+/** What comparisons need to know of the links. */
+export type LinkBacklogs = Pick<Links, 'isBehindWithWrites'>;
+
 /** Maximum number of requests handled concurrently. Other peers retry later. */
 const MAX_CONCURRENT_REQUESTS = 8;
 
@@ -45,6 +49,7 @@ export class ComparisonServer {
   readonly lag: LagTracker;
   readonly #state: Context;
   readonly #bulkSync: BulkSync;
+  readonly #links: LinkBacklogs;
   /** Members that we are sending entries to. */
   readonly #receivers = new Set<string>();
   /** By member: the request that last got entries. A resent copy must not get them again. */
@@ -52,9 +57,10 @@ export class ComparisonServer {
   /** The requests being compared, by number and member. Their resent copies are ignored. */
   readonly #running = new Set<string>();
 
-  constructor(state: Context, bulkSync: BulkSync) {
+  constructor(state: Context, bulkSync: BulkSync, links: LinkBacklogs) {
     this.#state = state;
     this.#bulkSync = bulkSync;
+    this.#links = links;
     this.lag = new LagTracker(state.clock);
   }
 
@@ -122,9 +128,13 @@ export class ComparisonServer {
       sendComparison(this.#state, node, route, { isAnswer: true, number, memories });
   }
 
-  /** Sends entries to a member, unless others are still on their way to it. */
+  /**
+   * Sends entries to a member, unless others are still on their way to it, from an earlier repair or on its link. The
+   * member probably lacks just those, and a second copy would take the uplink away from the first.
+   */
   send(peer: string, entries: readonly StoredEntry[], done?: (isSent: boolean) => void): void {
-    if (entries.length === 0 || this.#receivers.has(peer)) return done?.(false);
+    if (entries.length === 0) return done?.(false);
+    if (this.#receivers.has(peer) || this.#links.isBehindWithWrites(peer)) return done?.(false);
     this.#receivers.add(peer);
     this.#state.counters.add('tables.comparisons.sent', entries.length);
     this.#bulkSync.tell({ peer, networks: [], entries }, (error) => {
