@@ -24,6 +24,7 @@ import {
   checkWait,
   closedError,
   StateError,
+  TimeoutError,
   tolerateFields,
   Waiters,
   waitFields,
@@ -524,7 +525,8 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
    * Use this to end a node. It drains, awaits the callback and running cron jobs, leaves and closes, in that order.
    * Each step runs even if an earlier one fails. Call it from your signal handler; the library installs none.
    *
-   * Jobs get 10 s. While a member is joining, the leave gets 15 s more to hand over the lasting entries.
+   * Jobs get 10 s. The leave gets 15 s more to hand over the lasting entries if a member is joining, or if links are
+   * still carrying data.
    *
    * A second call joins the same stop. Its callback runs too, and the leave waits for it unless it has begun. A call from
    * inside a callback ends the wait for that callback.
@@ -544,7 +546,7 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
       warnLater: () => life.after(SLOW_STOP_MS, () => warn.stopHangs(SLOW_STOP_MS)),
       finishJobs: () => life.jobs.finish(STOP_JOBS_MS, () => warn.jobsHang(STOP_JOBS_MS)),
       leave: async () => {
-        if (this.node.isOpen) await (this.#leaving ??= this.#leave({}, STOP_JOINERS_MS));
+        if (this.node.isOpen) await (this.#leaving ??= this.#leave({}, STOP_EXTRA_MS));
       },
       close: () => this.close(),
     });
@@ -593,9 +595,9 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
     };
   }
 
-  /** @param joinersMs - extra time for a hand-over to a network with a joining member */
-  async #leave(wait: WaitOptions, joinersMs = 0): Promise<void> {
-    const { confirmations, services, state } = this.#engine;
+  /** @param spareMs - extra time for a hand-over that waits for a joining member or for a slow uplink */
+  async #leave(wait: WaitOptions, spareMs = 0): Promise<void> {
+    const { confirmations, links, services, state } = this.#engine;
     const { timeoutMs = LEAVE_TIMEOUT_MS } = wait;
     let endsAt = state.clock.now() + timeoutMs;
     const within = (share: number): WaitOptions & { readonly timeoutMs: number } => {
@@ -612,11 +614,20 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
     const networks = lastingNetworks(state);
     if (networks.length === 0) return this.#announceLeave(within(1));
     const share = within(HAND_OVER_SHARE);
-    const extraMs = networks.some((name) => hasJoiner(state, name)) ? joinersMs : 0;
+    const extraMs = networks.some((name) => hasJoiner(state, name)) ? spareMs : 0;
     const limit = { ...share, timeoutMs: share.timeoutMs + extraMs };
     endsAt += extraMs;
-    const handedOver = networks.map((name) => handOver(state, confirmations, name, limit));
+    const [bytesBefore, laterMs] = [links.acknowledgedBytes, spareMs - extraMs];
+    const isSlow = (): boolean =>
+      laterMs > 0 && links.acknowledgedBytes - bytesBefore >= PROGRESS_BYTES;
+    const handedOver = networks.map((name) =>
+      handOver(state, confirmations, name, limit).catch((error: unknown) => {
+        if (!(error instanceof TimeoutError) || !isSlow()) throw error;
+        return handOver(state, confirmations, name, { ...wait, timeoutMs: laterMs });
+      }),
+    );
     await Promise.allSettled(handedOver);
+    if (isSlow()) endsAt += laterMs;
     // Even after a failed hand-over, the others should not take this node for failed.
     const announced = this.#announceLeave(within(1));
     await announced.catch(ignore);
@@ -679,7 +690,9 @@ const JOIN_NETWORK_FIELDS = { what: 'joinNetwork', known: ['signal', 'timeoutMs'
 /** `stop()` warns if its callbacks take this long. By default Kubernetes kills a pod after 30 s, so warn earlier. */
 const SLOW_STOP_MS = 20_000;
 const STOP_JOBS_MS = 10_000;
-const STOP_JOINERS_MS = 15_000;
+const STOP_EXTRA_MS = 15_000;
+/** A hand-over during which members have acknowledged this much is slow rather than stuck. */
+const PROGRESS_BYTES = 16_384;
 const LEAVE_TIMEOUT_MS = 5000;
 /** The fraction of the leave's timeout that running calls may use. */
 const CALLS_SHARE = 0.5;
