@@ -4,11 +4,11 @@ import { test } from 'node:test';
 
 import { Uplink } from '../../../src/networkdb/links/uplink.ts';
 import type { World } from '../../../src/simulator/index.ts';
-import { VirtualClock } from '../../../src/simulator/index.ts';
+import { simulate, VirtualClock } from '../../../src/simulator/index.ts';
 import { atMost, timeUntil } from '../../support/costs.ts';
 import { slow } from '../../support/slow.ts';
 import type { Member } from '../replication/outboxes/members.ts';
-import { withMembers } from '../replication/outboxes/members.ts';
+import { counted, withMembers } from '../replication/outboxes/members.ts';
 
 function sentBytes({ node }: Member): number {
   return node.db.stats().membership.counters['streams.sentBytes'] ?? 0;
@@ -195,5 +195,102 @@ test('a member that hears a link does not believe one that hears nothing', async
     await world.sleep(20_000);
     assert.ok(failedThere.includes(talker.node.name));
     assert.deepEqual(failedHere, []);
+  });
+});
+
+/** Publishes `count` tiny messages every 100 ms for six seconds of a large publish. @returns the longest delay */
+async function longestDelayBesideFile(bytesPerSecond: number, count: number): Promise<number> {
+  let longestMs = 0;
+  await withMembers(3, async (world, [sender, receiver]) => {
+    const watch = receiver.network.channel('ticks').watch();
+    await chat(world, sender, 1);
+    world.network.setBandwidth(sender.node.host, bytesPerSecond);
+    await sender.network.channel('files').publish(new Uint8Array(4 * bytesPerSecond));
+    const [ticks, sentAt] = [sender.network.channel('ticks'), [] as number[]];
+    for (let step = 0; step < 60; step += 1) {
+      for (let at = 0; at < count; at += 1) {
+        sentAt.push(world.now);
+        await ticks.publish(new Uint8Array(100));
+        await world.sleep(100 / count);
+      }
+      // Skip the first burst, which is sent before the uplink's speed is known.
+      if (step >= 20)
+        longestMs = Math.max(longestMs, world.now - (sentAt[watch.bufferedCount] ?? world.now));
+    }
+  });
+  return longestMs;
+}
+
+test('beside a large message, occasional small ones wait only for the queue of the uplink', async () => {
+  atMost(await longestDelayBesideFile(125_000, 1), 1_000, 'ms');
+});
+
+slow('beside a large message, a lane of many small ones gets an equal share', async () => {
+  atMost(await longestDelayBesideFile(250_000, 20), 2_000, 'ms');
+});
+
+slow('once an uplink has proved slow, a transfer gets nobody suspected', async () => {
+  await withMembers(5, async (world, members) => {
+    const [sender] = members;
+    world.network.setBandwidth(sender.node.host, 100_000);
+    for (const { network } of members) network.channel('files').watch();
+    await sender.network.channel('files').publish(new Uint8Array(500_000));
+    await world.sleep(5_000);
+    const unanswered = (): number[] =>
+      members.map(({ node }) => {
+        const { counters } = node.db.stats().membership;
+        return (counters['probes.failed'] ?? 0) + (counters['probes.answeredByLink'] ?? 0);
+      });
+    const before = unanswered();
+    await world.sleep(12_000);
+    assert.deepEqual(unanswered(), before);
+  });
+});
+
+for (const latencyMs of [1, 10]) {
+  slow(
+    `with quick probes and a latency of ${latencyMs} ms, a large publish at 1 Mbit/s gets nobody failed`,
+    async () => {
+      const config = { probe: { intervalMs: 250 } };
+      for (const seed of [1, 2, 3]) {
+        await simulate({ seed, nodes: 5, config, network: { latencyMs } }, async (world) => {
+          const networks = await Promise.all(world.nodes.map(({ db }) => db.joinNetwork('n')));
+          const [sender, ...others] = networks.map((each) => each.channel('files'));
+          const watches = others.map((channel) => channel.watch());
+          const failed: string[] = [];
+          for (const { db } of world.nodes) db.on('fail', ({ name }) => failed.push(name));
+          await world.sleep(2_000);
+          world.network.setBandwidth(world.node('n1').host, 125_000);
+          await sender?.publish(new Uint8Array(200_000));
+          await world.sleep(8_000);
+          assert.deepEqual(failed, []);
+          assert.ok(watches.every(({ bufferedCount }) => bufferedCount === 1));
+        });
+      }
+    },
+  );
+}
+
+test('stop() waits for a lasting write that a slow uplink is still carrying', async () => {
+  await withMembers(5, async (world, members) => {
+    const [writer, ...others] = members.map(({ lasting }) => lasting);
+    const [{ node }] = members;
+    world.network.setBandwidth(node.host, 125_000);
+    writer?.set('large', 'x'.repeat(200_000));
+    await node.db.stop();
+    assert.ok(others.some((table) => table.size === 1));
+  });
+});
+
+slow('repairs send no second copy of a write that a slow uplink is still carrying', async () => {
+  await withMembers(4, async (world, [writer, ...others]) => {
+    world.network.setBandwidth(writer.node.host, 125_000);
+    writer.lasting.set('large', 'x'.repeat(600_000));
+    writer.node.every(250, () => writer.table.set('time', String(world.now)));
+    // The uplink needs 14.4 s.
+    await world.sleep(13_000);
+    assert.equal(counted([writer], 'tables.comparisons.sent'), 0);
+    await world.sleep(7_000);
+    assert.ok(others.every(({ lasting }) => lasting.size === 1));
   });
 });
