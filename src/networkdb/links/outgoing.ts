@@ -151,7 +151,10 @@ export class Outgoing {
     return oldest;
   }
 
-  /** Whether a lane of a kind, which is not held, has yet to send something that was queued before a time. */
+  /**
+   * Whether any lane of this kind has an unsent item that was queued earlier than `before`. Lanes that the receiver
+   * holds do not count.
+   */
   hasUnsentFrom(kind: LaneKind, before: number): boolean {
     return [...this.lanes.values()].some((lane) => {
       if (lane.id.kind !== kind || this.isHeld(lane)) return false;
@@ -289,7 +292,10 @@ export class Outgoing {
     return null;
   }
 
-  /** Lets a lane keep its turn, or puts it at the end of the line. Its source may have done the latter already. */
+  /**
+   * Lets a lane keep its turn, or puts it at the end of the line. Does nothing if the lane's source has put it in line
+   * already.
+   */
   #continueTurn(lane: Lane, mayKeep: boolean): void {
     if (lane.isInLine) return;
     lane.isInLine = true;

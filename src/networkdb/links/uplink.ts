@@ -49,7 +49,9 @@ export class Uplink {
   #carriedAt = 0;
   /** `#carriedBytes` when the uplink was last busy, or its highest value since. It does not decay in a pause. */
   #rememberedBytes = Infinity;
-  /** The least window, and the most advance. Null until first used, because the probes are set up after the links. */
+  /**
+   * The window's floor, and the largest advance. Null until first used, because the probes are set up after the links.
+   */
   #bounds: Bounds | null = null;
   /** A burst begins with a large frame, and is measured for one probe timeout. */
   #burst = { position: 0, beganAt: -Infinity, acknowledgedBytes: 0 };
@@ -69,7 +71,7 @@ export class Uplink {
     return this.#advanceBytes() > this.#windowBytes();
   }
 
-  /** Whether the window has room for more than a link may write anyway. */
+  /** Whether the window has room for at least `OWN_BYTES`, the amount that a link may write even when it is full. */
   get hasRoom(): boolean {
     return this.#sharedRoomBytes() >= OWN_BYTES;
   }
@@ -180,8 +182,8 @@ const MAX_GROWTH = 4;
 /** The advance assumes an uplink of 200 Mbit/s. So it exceeds the window only if a round trip takes over 5 ms. */
 const ASSUMED_BYTES_PER_MS = 25_000;
 /**
- * An uplink of 1 Mbit/s carries this much before a member that receives none of
- * it can count this node as failed, which takes five seconds by default.
+ * The largest advance. An uplink of 1 Mbit/s carries it in just under five seconds. By default, that is how long a
+ * member which hears nothing from this node meanwhile takes to declare it failed.
  */
 const MAX_ADVANCE_BYTES = 589_824;
 const ADVANCE_PIECE_BYTES = 8_192;
