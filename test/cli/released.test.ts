@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import type * as Run from '../../src/cli/run.ts';
 import type * as Cron from '../../src/cron/index.ts';
 import { NetworkDB } from '../../src/networkdb/index.ts';
+import { VERSION } from '../../src/runtime/index.ts';
 import { createMemoryRuntime } from '../../src/simulator/index.ts';
 import { Cluster } from '../../testkit/cluster.ts';
 import { loadRelease } from '../../testkit/released.ts';
@@ -43,7 +44,7 @@ for (const wire of ['protobuf', 'memberlist'] as const) {
       await runCommand(cluster, ['tables', ...asked], { input: KEY }),
     ];
     assert.match(members.output, /^n0 +10\.2\.0\.1:7946 +alive +- +[\d.]+( +-){5}$/m);
-    assert.match(members.output, /^n2 .* 0\.4\.0 /m);
+    assert.match(members.output, new RegExp(`^n2 .* ${VERSION} `, 'm'));
     assert.match(doctor.output, /^3 members, 1 of them answered queries: nothing is wrong$/m);
     assert.match(tables.output, /^shop +- +0 +1 +0 +-$/m);
     assert.deepEqual([members.exitCode, doctor.exitCode, tables.exitCode], [0, 0, 0]);
