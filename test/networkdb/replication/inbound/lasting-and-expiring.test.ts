@@ -46,6 +46,14 @@ const endingIn = (ms: number): Uint8Array => withDeadline(encode('v'), DATE + ms
 const bodiesOf = ({ sent }: Bench, type: number): Uint8Array[] =>
   sent.map(({ bytes }) => decodeGossip(bytes)).flatMap((it) => (it.type === type ? [it.data] : []));
 
+/** Lets a tick pass. @returns whether the node has asked a peer for its memory of deletes */
+function asksForMemory(node: Bench): boolean {
+  node.cluster.clock.runFor(6_000);
+  return bodiesOf(node, GOSSIP_TYPE.comparison).some(
+    (it) => decodeComparison(it).wantsMemory === true,
+  );
+}
+
 test('a deleted entry does not return after its tombstone is evicted, in whichever order the two arrived', () => {
   const write = lasting({ time: 10, serial: 7 });
   const deletion = lasting({ kind: 'delete', time: 11 });
@@ -74,18 +82,24 @@ test('an entry whose delete found no room is reported as possibly returned', () 
 
 test('a node that has missed a lasting write asks a peer for its memory of deletes', () => {
   const node = start();
-  const asksWithinTick = (): boolean => {
-    node.cluster.clock.runFor(6_000);
-    return bodiesOf(node, GOSSIP_TYPE.comparison).some(
-      (it) => decodeComparison(it).wantsMemory === true,
-    );
-  };
   node.self.engine.state.forgotten.see({ space: LASTING, table: 't' }, 6);
   receive(node.self, lasting({ time: 10, serial: 7 }));
-  assert.ok(!asksWithinTick());
+  assert.ok(!asksForMemory(node));
   receive(node.self, lasting({ time: 12, serial: 9 }));
-  assert.ok(asksWithinTick());
+  assert.ok(asksForMemory(node));
   node.self.kill();
+});
+
+test('a node that hears of a delete, but never held the entry, asks a peer which write was deleted', () => {
+  const node = start();
+  receive(node.self, lasting({ time: 10 }));
+  receive(node.self, lasting({ kind: 'delete', time: 11 }));
+  assert.ok(!asksForMemory(node));
+  node.self.kill();
+  const other = start();
+  receive(other.self, lasting({ kind: 'delete', time: 11 }));
+  assert.ok(asksForMemory(other));
+  other.self.kill();
 });
 
 test('a blind write is reported whether it arrives before or after the value that it replaces', () => {
