@@ -322,8 +322,9 @@ export class Replica {
 
   /**
    * Leaves a network. All its entries disappear immediately. Local entries then gradually become
-   * tombstones with new times, so that after a quick rejoin they delete any copies that peers still
-   * hold. A key that has an entry by then was written after the rejoin and is skipped.
+   * tombstones, so that after a quick rejoin they delete any copies that peers still hold. Each is only
+   * one tick later than its entry, so that it does not delete what another member has written since.
+   * A key that has an entry by then was written after the rejoin and is skipped.
    *
    * @returns a job that creates one tombstone per step
    */
@@ -351,7 +352,8 @@ export class Replica {
       const value = tombstoneValue(this.#services.options, entry.value);
       if (this.store.get(space, table, key) === undefined) {
         const group = this.store.group(space, owner, 'present');
-        const time = this.tableClock.increment();
+        const time = entry.time + 1;
+        this.tableClock.witness(entry.time);
         if (entry.isDeleted) this.#put(group, entry, entry, entry.expiresAt);
         else this.#put(group, entry, { time, value, isDeleted: true }, expiresAt);
       }

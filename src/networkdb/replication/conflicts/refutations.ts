@@ -16,6 +16,9 @@ import type { Writer } from '../local-writes/writer.ts';
  * the first new writes. An old write with the same time as a current one is also answered, because this
  * library keeps the greater of the two and Go keeps the first.
  *
+ * The answer to an entry is only one tick later than that entry. A member that has seen the entry writes at least two
+ * ticks later (`LamportClock.witness`), so its write beats the answer too, whenever the answer is made.
+ *
  * Answers are rate-limited because a peer could forge such events. The next sync repeats any unanswered
  * event. Nothing is answered while another process claims our name, or the two would correct each other
  * forever. Around a join, answers are deferred until the membership layer has had time to check for that.
@@ -95,11 +98,12 @@ export class StaleStateRefuter {
       if (!isFromBeforeRestart || compareVersions(claimed, held) === 0) return;
     }
     state.tableClock.witness(time);
-    if (claimed.isDeleted && held === undefined) return this.#keepTombstone(event, claimed);
+    const hasNoValue = held === undefined || (isOurs && held.isDeleted);
+    if (claimed.isDeleted && hasNoValue) return this.#keepTombstone(event, claimed);
     if (claimed.isDeleted && !isOurs) return;
     if (!this.#mayAnswer()) return;
     const isDeleted = !isOurs || !held.isLive;
-    this.#writer.rewrite(event, { isDeleted, value: isOurs ? held.value : value });
+    this.#writer.supersede(event, claimed, { isDeleted, value: isOurs ? held.value : value });
     state.counters.add('tables.ghosts.entries');
   }
 
@@ -126,7 +130,7 @@ export class StaleStateRefuter {
     const { countdown, options, replica } = this.#state;
     const leftMs = Math.min(1_000 * event.residualReapSeconds, options.reapEntryMs);
     if (leftMs <= options.reapPeriodMs) return;
-    replica.write(event, tombstone, countdown.after(leftMs), 'remote', null);
+    replica.write(event, tombstone, countdown.after(leftMs), 'remote');
   }
 
   #isHeld(bytes: number, answer: () => void): boolean {

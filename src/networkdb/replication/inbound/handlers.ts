@@ -330,7 +330,7 @@ function isOutdated(parts: HandlerParts, write: Write, version: EntryVersion): b
   const absence = forgotten.judge(write, version);
   if (absence === 'deleted') {
     parts.comparison.receivedDeleted();
-    parts.writer.deleteAgain(write, version);
+    parts.writer.supersede(write, version, { isDeleted: true, value: '' });
   } else if (absence === 'doubtful') {
     const network = networkOf(space);
     // If the first sync brings more tombstones than fit, we evict some, and older entries of the

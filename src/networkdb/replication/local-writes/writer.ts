@@ -142,15 +142,22 @@ export class Writer {
   }
 
   /**
-   * Repeats the delete of a lasting version whose tombstone has been evicted. The new tombstone takes the least
-   * time that beats this version, so that it cannot delete a later write that we have not heard of.
+   * Replaces a version that should no longer exist: a deleted entry that has come back, or one that an earlier process
+   * with our name left behind. The replacement takes the least time that beats this version. With a new time, it would
+   * also beat later writes that we have not heard of.
    */
-  deleteAgain({ space, table, key }: EntryPlace, deleted: EntryVersion): void {
-    const { localName: owner, replica } = this.#state;
+  supersede(
+    { space, table, key }: EntryPlace,
+    outdated: EntryVersion,
+    { isDeleted, value }: Pick<EntryVersion, 'isDeleted' | 'value'>,
+  ): void {
+    const { countdown, localName: owner, options, replica, tableClock } = this.#state;
     const address = { space, table, key };
-    const version = { time: deleted.time + 1, owner, isDeleted: true, value: '' };
-    replica.write(address, version, NEVER, 'local', null);
-    this.#router.publish(address, this.encode('delete', address, version));
+    tableClock.witness(outdated.time);
+    const version = { time: outdated.time + 1, owner, isDeleted, value };
+    const expiry = isLasting(space) ? NEVER : countdown.after(options.reapEntryMs);
+    replica.write(address, version, isDeleted ? expiry : 0, 'local');
+    this.#router.publish(address, this.encode(isDeleted ? 'delete' : 'update', address, version));
   }
 
   /** @throws StateError `ERR_VALUE_TOO_LARGE` if writing the value would */

@@ -467,13 +467,13 @@ test('wrong events in the name of the local node are corrected', () => {
   self.engine.writer.create({ space: asSpace('prod'), table: 't', key: 'mine' }, encode('now'));
   receive(self, tableEvent({ owner: 'self', key: 'mine', time: 70 }));
   assert.equal(view(self)['mine'], 'now');
-  assert.equal(self.get({ space: asSpace('prod'), table: 't', key: 'mine' })?.time, 72);
+  assert.equal(self.get({ space: asSpace('prod'), table: 't', key: 'mine' })?.time, 71);
   receive(self, tableEvent({ owner: 'self', key: 'ghost', time: 80 }));
   assert.equal(self.engine.stats().tombstones, 1);
-  assert.equal(self.engine.stats().clocks.table, 82);
+  assert.equal(self.engine.stats().clocks.table, 81);
   // Echoes of stored entries change nothing.
-  receive(self, tableEvent({ owner: 'self', key: 'mine', time: 72, value: encode('now') }));
-  assert.equal(self.engine.stats().clocks.table, 82);
+  receive(self, tableEvent({ owner: 'self', key: 'mine', time: 71, value: encode('now') }));
+  assert.equal(self.engine.stats().clocks.table, 81);
   self.engine.refuter.suspend(Infinity);
   receive(self, tableEvent({ owner: 'self', key: 'ghost2', time: 90 }));
   assert.equal(self.engine.stats().tombstones, 1);

@@ -76,7 +76,11 @@ test("a write beats the version that an operator names, also if this node's cloc
 
 test('a repeated delete is stored and sent with the least time that beats the returned entry', () => {
   const node = new BareRouter({}, ['a']);
-  node.writer.deleteAgain(LASTING, { time: 7, owner: 'a', isDeleted: false, value: 'v' });
+  node.writer.supersede(
+    LASTING,
+    { time: 7, owner: 'a', isDeleted: false, value: 'v' },
+    { isDeleted: true, value: '' },
+  );
   const { time, isDeleted } = heldAt(node, LASTING) ?? {};
   assert.deepEqual([time, isDeleted, node.waysOf('k')], [8, true, ['packets']]);
 });
