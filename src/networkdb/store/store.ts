@@ -80,6 +80,8 @@ export class EntryStore {
   readonly watchers: StoreWatcher[] = [];
   /** Called when an entry has taken the place of an earlier one. */
   onReplace: ((replaced: StoredEntry, entry: StoredEntry) => void) | null = null;
+  /** Called when all entries of a group have been dropped. */
+  onDrop: ((group: OwnerGroup) => void) | null = null;
   /** How many writes have been stored. */
   putCount = 0;
   /** Live entries in memory, including hidden ones and those awaiting the sweep. */
@@ -168,6 +170,7 @@ export class EntryStore {
       this.#dropGroup(group);
       if (this.#retired.size === 0) this.#slices?.run(this.sweep());
       this.#retired.add(group);
+      this.onDrop?.(group);
     }
     for (const watcher of this.watchers) watcher.groupChanged?.(group);
   }

@@ -2,7 +2,7 @@ import type { Timer } from '../../../runtime/index.ts';
 import { compares } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { StoredEntry } from '../../store/entry.ts';
-import { isLasting } from '../../store/spaces.ts';
+import { isLasting, networkOf } from '../../store/spaces.ts';
 import type { Router } from '../router.ts';
 import type { TableComparison } from '../repair/compare/comparison.ts';
 import { Audit } from '../outboxes/audit.ts';
@@ -111,6 +111,11 @@ export class Confirmations {
       this.#ownWrites.replaced(replaced, entry);
       for (const polls of this.#polls) polls.overwritten(replaced);
     };
+    state.store.onDrop = (group) => {
+      const [network, time] = [networkOf(group.space), this.#ownWrites.latestOverwriteIn(group)];
+      if (time > 0 && state.attachments.joined(network) !== undefined)
+        this.#evicted.addDeparted(network, time);
+    };
     state.replica.onEvicted = (tombstone) => {
       if (this.#ownWrites.includes(tombstone)) this.#evicted.add(tombstone);
     };
@@ -170,7 +175,7 @@ export class Confirmations {
         const polled =
           scope === 'lasting'
             ? done
-            : this.#evicted.checkAfter({ network, member, stay }, startTime, done);
+            : this.#evicted.checkAfter('poll', { network, member, stay }, startTime, done);
         run.polls.ask(member, stay, () => polled('holds'));
         // Entries of other writers are not on their way, so the member has to fetch them.
         if (scope === 'lasting' && !isFirst) this.#comparison.handOverTo(member);
@@ -269,7 +274,7 @@ export class Confirmations {
     const { network, member } = outbox;
     const asked = { network, member, stay: this.#stays.of(network, member) };
     const coveredTime = table === undefined ? this.#state.tableClock.time : 0;
-    const audited = this.#evicted.checkAfter(asked, coveredTime, (verdict) => {
+    const audited = this.#evicted.checkAfter('audit', asked, coveredTime, (verdict) => {
       if (verdict === 'holds' && audits.size <= MAX_PASSED_AUDITS) record.waiting = null;
       else if (audits.get(name) === record) audits.delete(name);
       for (const each of waiting) each(verdict);

@@ -12,6 +12,9 @@ import type { Stay } from './stays.ts';
  *
  * Only the tombstones of deletes that the member had not confirmed yet matter. A full store evicts old tombstones all
  * the time, and those cost one comparison for each stay of a member.
+ *
+ * An audit has the same gap when a member overwrites our write and then leaves, because its entry leaves with it. Another
+ * member may still serve our earlier value of the key. A poll notices that, since the value is in the sum of our entries.
  */
 
 /** The deletes of this node that it no longer has a tombstone for. */
@@ -19,6 +22,8 @@ export class EvictedDeletes {
   readonly #comparison: TableComparison;
   /** By network: the Lamport time of the newest one. */
   readonly #newest = new Map<string, number>();
+  /** By network: the Lamport time of the newest entry that overwrote a write of ours, and has left with its owner. */
+  readonly #newestDeparted = new Map<string, number>();
 
   constructor(comparison: TableComparison) {
     this.#comparison = comparison;
@@ -30,6 +35,11 @@ export class EvictedDeletes {
     this.#newest.set(network, Math.max(time, this.#newest.get(network) ?? 0));
   }
 
+  /** Records that entries which overwrote writes of this node, up to a Lamport time, have left with their owner. */
+  addDeparted(network: string, time: number): void {
+    this.#newestDeparted.set(network, Math.max(time, this.#newestDeparted.get(network) ?? 0));
+  }
+
   /**
    * Adds the check of evicted deletes to an audit or a poll.
    *
@@ -39,6 +49,7 @@ export class EvictedDeletes {
    * checked too
    */
   checkAfter(
+    kind: 'audit' | 'poll',
     { network, member, stay }: { network: string; member: string; stay: Stay },
     time: number,
     done: (verdict: Verdict) => void,
@@ -48,13 +59,16 @@ export class EvictedDeletes {
       done(isDeleted ? 'holds' : 'unknown');
     };
     return (verdict) => {
+      const departed = kind === 'audit' ? (this.#newestDeparted.get(network) ?? 0) : 0;
+      const newest = Math.max(departed, this.#newest.get(network) ?? 0);
       if (verdict !== 'holds') done(verdict);
-      else if ((this.#newest.get(network) ?? 0) <= stay.deletedUpTo) finish(true);
+      else if (newest <= stay.deletedUpTo) finish(true);
       else this.#comparison.searchForDeleted(member, finish);
     };
   }
 
   leaveNetwork(network: string): void {
     this.#newest.delete(network);
+    this.#newestDeparted.delete(network);
   }
 }

@@ -18,6 +18,7 @@ export class OwnWrites {
    * The groups of other owners in which we have touched an entry, or in which an entry has overwritten a write of ours.
    */
   readonly #groups = new WeakSet<OwnerGroup>();
+  readonly #latestOverwrites = new WeakMap<OwnerGroup, number>();
 
   constructor(state: Context) {
     this.#state = state;
@@ -32,9 +33,17 @@ export class OwnWrites {
   /** Must be called whenever an entry takes the place of another. A touch does that too. */
   replaced(former: StoredEntry, entry: StoredEntry): void {
     if (entry.owner === this.#state.localName) return;
-    if (this.includes(former)) this.#overwrites.add(entry);
-    else if (!entry.isTouchedHere) return;
-    this.#groups.add(entry.group);
+    const { group, time } = entry;
+    if (this.includes(former)) {
+      this.#overwrites.add(entry);
+      this.#latestOverwrites.set(group, Math.max(time, this.latestOverwriteIn(group)));
+    } else if (!entry.isTouchedHere) return;
+    this.#groups.add(group);
+  }
+
+  /** The Lamport time of the latest entry in a group that has overwritten a write of ours, or 0. */
+  latestOverwriteIn(group: OwnerGroup): number {
+    return this.#latestOverwrites.get(group) ?? 0;
   }
 
   /** The groups of other owners that may hold an entry which stands for a write of ours. */

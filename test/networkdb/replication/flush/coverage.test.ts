@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import { programOf } from '../../../../sim/campaign/run/released.ts';
 import type { Table } from '../../../../src/networkdb/index.ts';
 import { utf8 } from '../../../../src/networkdb/index.ts';
+import { simulate } from '../../../../src/simulator/index.ts';
 import { needs } from '../../../support/releases.ts';
 import { slow } from '../../../support/slow.ts';
 import { BareOutboxes } from '../outboxes/bare-outboxes.ts';
@@ -170,4 +171,25 @@ test('members that keep different tombstones confirm, and evictions of confirmed
     assert.deepEqual([b.lasting.size, counted([a], 'tables.comparisons.begun')], [5, before]);
   };
   await withMembers(1, run, { ...BULK_ONLY, limits: { maxTombstones: 5 } });
+});
+
+test('a holder no longer serves our earlier value after the member that overwrote our write has left', async () => {
+  await simulate({ seed: 2, nodes: 3 }, async (world) => {
+    const a = await memberOf(world.node('n1'));
+    const b = await memberOf(world.node('n2'));
+    const c = await memberOf(world.node('n3'));
+    await world.sleep(1_000);
+    a.table.set('key', 'earlier');
+    await a.network.flush();
+    world.partition([[c.node]]);
+    a.table.set('key', 'later');
+    await world.sleep(100);
+    b.table.set('key', 'of b');
+    await world.sleep(100);
+    b.network.leave();
+    await world.sleep(2_500);
+    world.heal();
+    assert.deepEqual((await a.network.flush()).holders, [c.node.name]);
+    assert.equal(c.table.get('key'), undefined);
+  });
 });
