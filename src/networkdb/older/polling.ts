@@ -23,6 +23,8 @@ export interface Polled {
   readonly owners: ReadonlyMap<Space, readonly string[]>;
   /** Keys that the sums do not cover. A member holds the writes only once queries have carried their values to it. */
   readonly required: readonly EntryPlace[];
+  /** Whether a member is known to have a required key's value already. Queries then do not carry it. */
+  readonly isHeld?: (stay: object, address: EntryPlace) => boolean;
   /** Writes that the sums cover, but that may still be on their way. They travel with the first queries. */
   readonly latest: readonly EntryPlace[];
 }
@@ -99,7 +101,7 @@ export class Poll {
     for (const address of [...this.#carried.values()].slice(upTo)) {
       if (bytes >= CARRIED_BYTES) break;
       upTo += 1;
-      carry(address);
+      if (this.#polled.isHeld?.(stay, address) !== true) carry(address);
     }
     const isComplete = upTo === this.#carried.size;
     const request = this.#client.open(({ spaces }) => {

@@ -6,6 +6,7 @@ import type { EntryPlace, StoredEntry } from '../../store/entry.ts';
 import { isLasting, spacesOf } from '../../store/spaces.ts';
 import type { ComparisonClient } from '../repair/compare/client.ts';
 import { summarizeOwners } from '../repair/compare/ranges.ts';
+import { EntryChecks } from './entry-checks.ts';
 import type { OwnWrites } from './own-writes.ts';
 
 /*
@@ -15,7 +16,7 @@ import type { OwnWrites } from './own-writes.ts';
  *   1. The first compares the sums of those owners too. It needs few bytes, and usually matches at once.
  *   2. Those sums can differ for long, because they include entries that are not our concern. For example, members do
  *      not fetch the entries of a failed owner. So after a while, a second poll compares only our own sum, and carries
- *      the entries of the other owners along.
+ *      the entries of the other owners along, unless the member shows that it has them (`entry-checks.ts`).
  */
 
 type Context = Uses<
@@ -40,6 +41,7 @@ const SECOND_POLL_MS = 500;
 /** The polls of one confirmation. */
 export class Polls {
   readonly #state: Context;
+  readonly #client: ComparisonClient;
   readonly #queries: Queries;
   readonly #ownWrites: OwnWrites;
   readonly #subject: PollSubject;
@@ -47,6 +49,7 @@ export class Polls {
   readonly #polls: Poll[] = [];
   /** When the second poll is due. Infinity if it is not needed, or has started. */
   #secondAt = Infinity;
+  #checks: EntryChecks | null = null;
 
   constructor(
     state: Context,
@@ -57,6 +60,7 @@ export class Polls {
     const { clock, localName, store } = state;
     const { network, isHandOver, latest } = subject;
     this.#state = state;
+    this.#client = client;
     this.#ownWrites = ownWrites;
     this.#subject = subject;
     this.#queries = {
@@ -80,6 +84,7 @@ export class Polls {
   /** Sends one query of each poll. See {@link Poll.ask}. */
   ask(member: string, stay: object, onHeld: () => void): void {
     if (this.#state.clock.now() >= this.#secondAt) this.#startSecond();
+    this.#checks?.ask(member, stay);
     for (const poll of this.#polls) poll.ask(member, stay, onHeld);
   }
 
@@ -90,13 +95,18 @@ export class Polls {
   }
 
   stop(): void {
+    this.#checks?.stop();
     for (const poll of this.#polls) poll.stop();
   }
 
   #startSecond(): void {
     this.#secondAt = Infinity;
     const required = this.#spaces.flatMap((space) => this.#ownWrites.foreignEntries(space));
-    this.#start(() => [this.#state.localName], { latest: [], required });
+    const groups = this.#spaces.flatMap((space) => this.#ownWrites.foreignGroups(space));
+    const checks = new EntryChecks(this.#client, groups, (it) => this.#ownWrites.includes(it));
+    this.#checks = checks;
+    const isHeld = (stay: object, address: EntryPlace): boolean => checks.isHeld(stay, address);
+    this.#start(() => [this.#state.localName], { latest: [], required, isHeld });
   }
 
   #start(ownersOf: (space: Space) => readonly string[], carried: Omit<Polled, 'owners'>): void {
