@@ -12,6 +12,7 @@ import {
   admittingKeys,
   targetKey,
   findKey,
+  includesKey,
   isNarrow,
   isRevoked,
   isSendable,
@@ -56,13 +57,22 @@ export function messageOf(
     state,
     primary: named(primaryKey(keys)),
     other: other === undefined || !isUnderWay(state) || kind === 'ask' ? null : named(other),
-    admitting: newest(admitting, MAX_SENT_KEYS - 1),
+    admitting: shortList(admitting, seal),
     inventory: { operatorKeys: namesOf(operatorKeys(keys)), added, exposedTo, narrow },
     revocations: new Map(newest([...keys.revocations], MAX_SENT_REVOCATIONS)),
     lineage,
     members,
     ageMs: now - keys.usedSince,
   };
+}
+
+/**
+ * The admitting keys that fit into a message. If the seal is one of them, it stays. A process that joins with that key
+ * would otherwise take it for a secret one, and the members would take that for a removed key and begin a retirement.
+ */
+function shortList(admitting: readonly RingKey[], seal: RingKey): readonly RingKey[] {
+  const kept = newest(admitting, MAX_SENT_KEYS - 1);
+  return includesKey(without(admitting, kept), seal) ? [seal, ...kept.slice(1)] : kept;
 }
 
 /** The keys with which we open key messages. The target key is first, so that it wins if fingerprints collide. */

@@ -2,8 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { MemoryFiles } from '../../../src/simulator/index.ts';
+import { MemberCluster } from '../../../testkit/memberlists.ts';
 import { assertRing, countOf, KeyCluster, ringOf } from '../../support/key-cluster.ts';
-import { NEW, OLD, R1 } from '../../support/key-events.ts';
+import { NEW, OLD, R1, R2 } from '../../support/key-events.ts';
 import { slow } from '../../support/slow.ts';
 
 /* Members give up a rotated key that a removed key could have fetched. Most tests roll step 1 back to get there. */
@@ -97,5 +98,20 @@ test("a retirement still waits if the operator's first key changes while the mem
   a.member.keyring.remove(OLD.bytes);
   cluster.runFor(4000);
   assert.equal(countOf(a.logged, RETIRING), 0);
+  await cluster.close();
+});
+
+test('a join with an early one of many chosen keys leaves the current key in use', async () => {
+  const cluster = new MemberCluster();
+  const seed = await cluster.spawn({ encryption: { keys: [OLD.bytes] } });
+  const others = [101, 102, 103].map((byte) => new Uint8Array(32).fill(byte));
+  for (const key of [R1.bytes, R2.bytes, ...others, NEW.bytes])
+    await cluster.settle(seed.member.rotateKey({ key }));
+  const { member } = await cluster.spawn({ encryption: { keys: [R2.bytes] } });
+  await cluster.settle(member.join([seed.host]));
+  cluster.runFor(1000);
+  await cluster.settle(member.leave());
+  cluster.runFor(10_000);
+  assertRing(seed, NEW);
   await cluster.close();
 });
