@@ -395,6 +395,7 @@ export class ClaimHandler {
     if (wasGone) this.#absences.joined(record);
     if (wasGone) events.joined(record);
     else if (hasChanged) events.updated(record);
+    if (isNewcomer && !wasGone) events.onRestart(record);
   }
 
   /** Handles a duplicate that the fast path missed, because of an admission hook or the form of its address. */

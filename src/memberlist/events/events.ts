@@ -134,6 +134,8 @@ interface Context {
 /** Reports each change after it takes effect: first to the observer, then to listeners. */
 export class MemberEvents {
   readonly listeners: Listeners<MemberEventMap>;
+  /** Called when a new process takes a member's place before that member has failed or left, which raises no `join`. */
+  onRestart: (record: MemberRecord) => void = () => undefined;
   readonly #context: Context;
   readonly #warnings: Logger;
 

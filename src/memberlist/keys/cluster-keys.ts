@@ -10,6 +10,7 @@ import {
   operatorKeys,
 } from '../key-state/member-keys.ts';
 import { newsSeals } from '../key-state/outgoing.ts';
+import type { LostMembers } from '../join/lost-members.ts';
 import type { Uses } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { isMember } from '../members/member.ts';
@@ -38,7 +39,10 @@ type Context = Uses<
   | 'ports'
   | 'table'
   | 'warn'
-> & { readonly journal: { excuse(host: string): void } };
+> & {
+  readonly journal: { excuse(host: string): void };
+  readonly rejoin: { readonly lost: LostMembers };
+};
 
 /** The context of a component that needs the cluster's keys. */
 export interface KeysContext {
@@ -153,6 +157,12 @@ export class ClusterKeys {
     else this.#file.stop(done);
   }
 
+  /** Writes the key file, if there is one. @param done - gets the error if the write fails */
+  tryKeyFile(done: (error: GossipError | null) => void): void {
+    if (this.#file === null) done(null);
+    else this.#file.trySave(done);
+  }
+
   /** Handles a key datagram. @param carry - takes the answer, if the datagram came over a stream */
   receive(datagram: Uint8Array, from: Address, carry?: Envelope['carry']): void {
     const opened = this.post.open(datagram);
@@ -220,8 +230,8 @@ export class ClusterKeys {
   }
 
   /**
-   * Tells a random member about our keys now and then, and each new member at once. A member that joins with the
-   * current key would otherwise learn neither how old that key is, nor which of its other keys are revoked.
+   * Tells a random member about our keys now and then, and each new process at once. A process that joins with the
+   * current key would otherwise not learn how old that key is, nor which of its keys are new or revoked.
    */
   #keepTelling(): void {
     if (!this.#isRunning || this.#telling !== null || this.shared.keys.ring.length === 0) return;
@@ -231,11 +241,13 @@ export class ClusterKeys {
       this.#tellSome(1);
     };
     this.#telling = ports.clock.schedule(TELL_MS * randomFraction(ports.random), tellOne);
-    events.listeners.on('join', ({ name }) => {
+    const tellNewProcess = ({ name }: { readonly name: string }): void => {
       const isOurTurn = randomFraction(ports.random) * table.memberCount() < TELLERS;
       if (isOurTurn)
         for (const record of this.#peers()) if (record.name === name) this.#tell(record);
-    });
+    };
+    events.listeners.on('join', tellNewProcess);
+    events.onRestart = tellNewProcess;
   }
 
   /**

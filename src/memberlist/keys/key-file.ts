@@ -75,6 +75,8 @@ export class KeyFile {
   #volumeCheck: 'unwritten' | 'due' | 'done' = 'unwritten';
   #isBusy = false;
   #onIdle: () => void = () => undefined;
+  /** The callers of `trySave()` that wait for the write. */
+  readonly #tries: ((error: GossipError | null) => void)[] = [];
   #isRunning = false;
 
   constructor(context: Context, shared: SharedKeys, path: string, saved: SavedKeys | null) {
@@ -132,6 +134,12 @@ export class KeyFile {
   save(): void {
     this.#isUnsaved = true;
     this.#sync();
+  }
+
+  /** Saves the current keys. @param done - gets the error if the write fails, even if the file is meant to be read-only */
+  trySave(done: (error: GossipError | null) => void): void {
+    this.#tries.push(done);
+    this.save();
   }
 
   /**
@@ -207,7 +215,7 @@ export class KeyFile {
         this.#isUnsaved = true;
         warn.keyFileNotWritten(this.#path, fault);
       }
-      if (error !== null) return this.#rest();
+      if (error !== null) return this.#rest(error);
       this.#known = { text, keys: stored };
       if (this.#volumeCheck === 'unwritten') this.#volumeCheck = 'due';
       this.#isBusy = false;
@@ -227,8 +235,9 @@ export class KeyFile {
     return isReadOnly && inFile.some((key) => includesKey(usableKeys(keys), key));
   }
 
-  #rest(): void {
+  #rest(writeError: GossipError | null = null): void {
     this.#isBusy = false;
+    for (const done of this.#tries.splice(0)) done(writeError);
     this.#onIdle();
   }
 

@@ -1,5 +1,6 @@
 import type { RingKey } from '../../codec/index.ts';
 import type { Timer } from '../../runtime/index.ts';
+import type { LostMembers } from '../join/lost-members.ts';
 import type { KeyMessage } from '../key-state/key-state.ts';
 import { primaryKey, without } from '../key-state/member-keys.ts';
 import type { Uses } from '../member-context.ts';
@@ -9,7 +10,7 @@ import type { KeyPost } from './key-post.ts';
 import { newToken } from './key-requests.ts';
 import type { SharedKeys } from './shared-keys.ts';
 
-type Context = Uses<'ports' | 'table'>;
+type Context = Uses<'ports' | 'table'> & { readonly rejoin: { readonly lost: LostMembers } };
 
 /** One attempt to hear from all live members. */
 interface Poll {
@@ -25,8 +26,8 @@ interface Poll {
  * Lifts the revocation of a key once the key files of all live members have listed it again (`key-table.ts`).
  *
  * A member asks the others once, when its own file gains the key, so the member whose file is edited last finds that all
- * agree. It does not ask again later, because a member with an outdated file would then lift the revocation whenever it is
- * cut off from the others.
+ * agree. The live members must outnumber the failed ones. Otherwise a member with an outdated file could lift the
+ * revocation while it is cut off from the others.
  */
 export class Reinstatement {
   readonly #context: Context;
@@ -71,13 +72,14 @@ export class Reinstatement {
   }
 
   #round(poll: Poll): void {
-    const { ports, table } = this.#context;
+    const { ports, rejoin, table } = this.#context;
     const open = table
       .all()
       .filter((each) => isMember(each) && !each.isLocal && !poll.answered.has(each));
     if (open.length === 0 || poll.rounds === MAX_ROUNDS) {
       this.stop();
-      if (open.length === 0) this.#shared.apply({ type: 'reinstate', keys: poll.keys });
+      if (open.length === 0 && table.memberCount() > rejoin.lost.size)
+        this.#shared.apply({ type: 'reinstate', keys: poll.keys });
       return;
     }
     const key = primaryKey(this.#shared.keys);

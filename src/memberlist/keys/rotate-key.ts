@@ -1,5 +1,5 @@
 import { readKey, ringKeyOf, wireKeyLengths } from '../../codec/index.ts';
-import type { Waiters, WaitOptions } from '../../runtime/index.ts';
+import type { GossipError, Waiters, WaitOptions } from '../../runtime/index.ts';
 import {
   checkFields,
   checkWait,
@@ -23,7 +23,8 @@ export interface RotateKeyOptions extends WaitOptions {
   readonly key?: Uint8Array | string;
   /**
    * Whether to revoke all older keys once the new key is in use. Otherwise, a new member with an old key can
-   * still fetch the current keys. Requires `key` or `encryption.keyFile`, or no new member could join.
+   * still fetch the current keys. Requires `key`, or an `encryption.keyFile` that this member can write, because
+   * no new member could join otherwise.
    *
    * @defaultValue false
    */
@@ -44,7 +45,10 @@ export async function rotateKey(
   checkFields('rotateKey', options, ['key', 'revoke', 'signal', 'timeoutMs']);
   const { signal, timeoutMs = DEFAULT_TIMEOUT_MS } = options;
   const { driver } = context.clusterKeys;
-  const order = driver.order(newRotation(context, options), (error) => {
+  const rotation = newRotation(context, options);
+  if (rotation.isRevoking && rotation.source === 'random')
+    await requireWritableKeyFile(context, waiters, { signal, timeoutMs });
+  const order = driver.order(rotation, (error) => {
     if (error === null) waiter.resolve(driver.resultOf(order));
     else waiter.reject(error);
   });
@@ -53,9 +57,9 @@ export async function rotateKey(
     const { missing } = driver.resultOf(order);
     const who =
       missing.length === 0
-        ? 'another rotation is under way'
-        : `${listed(missing)} did not confirm the new key`;
-    const text = `the key was not rotated within ${timeoutMs} ms: ${who}; the old key stays in use`;
+        ? 'another rotation is under way; the old key stays in use'
+        : `${listed(missing)} did not confirm the new key; the old key stays in use, unless a member misses that news and finishes the rotation, so check with networkdb keys`;
+    const text = `the key was not rotated within ${timeoutMs} ms: ${who}`;
     waiter.reject(new TimeoutError('ERR_TIMEOUT', text, { timeoutMs, missing }));
   });
   const waiter = waiters.create<KeyRotationResult>('a key rotation', { signal }, () => {
@@ -63,6 +67,20 @@ export async function rotateKey(
     driver.cancel(order);
   });
   return waiter.promise;
+}
+
+/** Rejects if the key file cannot take a random key, which would then be the only one that admits and be stored nowhere. */
+async function requireWritableKeyFile(
+  { clusterKeys }: KeysContext,
+  waiters: Waiters,
+  wait: WaitOptions,
+): Promise<void> {
+  const waiter = waiters.create<GossipError | null>('a write of the key file', wait);
+  clusterKeys.tryKeyFile((error) => waiter.resolve(error));
+  const error = await waiter.promise;
+  if (error === null) return;
+  const text = `rotateKey: revoke needs a key or a writable key file, or new members would have no key to join with: ${error.message}`;
+  throw new StateError('ERR_ARGUMENT_INVALID', text, { argument: 'key' });
 }
 
 /** Validates the options and chooses the key. @throws StateError, CryptoError */

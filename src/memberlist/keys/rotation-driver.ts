@@ -85,7 +85,10 @@ export class RotationDriver {
   /** Stops waiting, and aborts the rotation if its key is not in use yet. */
   cancel(order: Order): void {
     this.#orders.delete(order);
-    if (this.#isOurs(order)) this.#stopRotation();
+    if (!this.#isOurs(order) || this.#shared.keys.state.step !== 'added') return;
+    this.#stopRotation();
+    // Tell the members now, because the caller may exit on its error, and they would then finish the rotation.
+    this.#drive();
   }
 
   /** Returns the result so far. */

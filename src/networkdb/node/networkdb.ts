@@ -350,7 +350,7 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
    * have not switched, including failed ones that no new member has replaced
    * @throws StateError with `ERR_ROTATION_BLOCKED` if the members in `fields.members` cannot switch; TimeoutError
    * with `ERR_TIMEOUT` and `fields.missing`; the signal's reason. The old key stays in use, unless the new one
-   * was already in use when the signal aborted
+   * was already in use when the signal aborted, or a member does not hear of the abort and finishes the rotation
    * @throws StateError with `ERR_ARGUMENT_INVALID`, `ERR_LEFT` or `ERR_CLOSED`; CryptoError with `ERR_KEY_INVALID`
    */
   async rotateKey(options: RotateKeyOptions = {}): Promise<KeyRotationResult> {

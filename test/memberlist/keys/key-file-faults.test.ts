@@ -242,3 +242,21 @@ test('a member that cannot start creates no key file', async () => {
   assert.equal(files.text, '');
   await cluster.close();
 });
+
+test('a rotation that revokes all keys for a random one begins only if the key file can store that one', async () => {
+  const cluster = new KeyCluster();
+  const files = new Disk(listOf(OLD));
+  files.writeFault = 'EROFS';
+  const node = await cluster.start([], { files });
+  await assert.rejects(cluster.settle(node.member.rotateKey({ revoke: true })), {
+    code: 'ERR_ARGUMENT_INVALID',
+    message: /writable key file.*EROFS/,
+  });
+  assertRing(node, OLD);
+  files.writeFault = null;
+  const { fingerprint } = await cluster.settle(node.member.rotateKey({ revoke: true }));
+  cluster.runFor(100);
+  const copy = await cluster.start([], { files: new Disk(files.text), seed: node });
+  assert.equal(copy.member.keyring.list()[0]?.fingerprint, fingerprint);
+  await cluster.close();
+});

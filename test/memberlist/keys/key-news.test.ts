@@ -49,3 +49,21 @@ test('a member that got its first key at run time tells a new member which keys 
   assertRing(joined, NEW);
   await cluster.close();
 });
+
+test('a member that restarts before it is missed learns at once which key is new, so that a rollback revokes nothing', async () => {
+  const cluster = new KeyCluster();
+  const [a, b] = await cluster.trio([OLD]);
+  for (const { member } of cluster.nodes) member.keyring.add(NEW.bytes);
+  cluster.runFor(100);
+  await cluster.settle(b.member.close());
+  const options = { nodeName: b.member.name, encryption: { keys: [OLD.bytes, NEW.bytes] } };
+  const delegates = { user: { followsKeyRotation: () => true } };
+  const { member } = await cluster.spawn(options, { host: b.host, delegates });
+  await cluster.settle(member.join([a.host]));
+  cluster.runFor(500);
+  member.keyring.remove(NEW.bytes);
+  const later = await cluster.start([OLD, NEW], { seed: { ...b, member } });
+  cluster.runFor(1000);
+  assertRing(later, OLD, NEW);
+  await cluster.close();
+});

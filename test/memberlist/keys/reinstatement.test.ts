@@ -71,3 +71,13 @@ test('a member stops asking a silent peer once another has turned the key down',
   assert.equal(cluster.sent({ kind: 'ask', to: host }).length, 1);
   await cluster.close();
 });
+
+test('a member that has lost its peers keeps a key revoked, although its own file lists it again', async () => {
+  const { cluster, files, node, peer } = await afterRevocations();
+  await cluster.settle(peer.member.close());
+  assert.ok(cluster.runUntil(() => node.member.memberCount === 1, 60_000));
+  files.set(KEY_FILE, listOf(NEW, OLD));
+  cluster.runFor(3000);
+  assertRing(node, NEW);
+  await cluster.close();
+});

@@ -164,7 +164,7 @@ test('an aborted or timed-out rotation leaves the old key in use everywhere', as
   await assert.rejects(cluster.settle(first.member.rotateKey({ timeoutMs: 500 })), {
     code: 'ERR_TIMEOUT',
     message:
-      'the key was not rotated within 500 ms: n4 did not confirm the new key; the old key stays in use',
+      'the key was not rotated within 500 ms: n4 did not confirm the new key; the old key stays in use, unless a member misses that news and finishes the rotation, so check with networkdb keys',
   });
   const stop = new AbortController();
   const aborted = first.member.rotateKey({ signal: stop.signal });
@@ -173,6 +173,19 @@ test('an aborted or timed-out rotation leaves the old key in use everywhere', as
   await assert.rejects(aborted, { message: 'enough' });
   cluster.runFor(30_000);
   assert.deepEqual([...clustersOf(nodes)], [before]);
+  await cluster.close();
+});
+
+test('the members do not finish a timed-out rotation if its caller closes at once', async () => {
+  const cluster = new MemberCluster();
+  const nodes = await cluster.spawnJoined(3, SEALED);
+  const [caller, , paused] = nodes as [MemberNode, MemberNode, MemberNode];
+  const before = clustersOf(nodes);
+  paused.runtime.pause(2000);
+  const rotation = caller.member.rotateKey({ timeoutMs: 500 });
+  await cluster.settle(rotation.catch(async () => caller.member.close()));
+  cluster.runFor(30_000);
+  assert.deepEqual(clustersOf(nodes.slice(1)), before);
   await cluster.close();
 });
 
