@@ -107,7 +107,8 @@ function adviceOutsideChange(
     return 'turn on encryption, as docs/keys.md describes';
   if (keys.length > 2)
     return `the members were given ${keys.length} keys; put the one to keep first on all members, and then remove the others`;
-  if (unknown.length > 0) return `check the keys of ${listed(unknown)}, which did not report them`;
+  if (unknown.length > 0)
+    return `check the keys of ${listed(unknown)}, which did not report them, or run networkdb forget for a member that is gone or shut out`;
   if (isRetirementDue(members))
     return 'wait half a minute, in which the members give up that key, and check again';
   // The key that was fetched came from `rotateKey()` and is the only way in, so the members cannot give it up.
