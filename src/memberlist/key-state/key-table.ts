@@ -47,7 +47,7 @@
  *               leave the key in use. A key that is own or added is not withheld.
  *   relisting   An edit of the key file that brings a revoked key may be an earlier text that has arrived late. So the key
  *               is only noted as *relisted*, and stays revoked until all live members have relisted it (`reinstate()`).
- *               They must outnumber the failed members, so that a member which is cut off does not decide alone.
+ *               No member may count as failed then, so that one side of a partition does not decide alone.
  *
  * `nextKeys()` in `next-keys.ts` is the only way in which a member's keys change. It is a pure function. It picks the
  * rows and the keys that an event concerns, and `move()` in `moves.ts` looks up each new role here. Only

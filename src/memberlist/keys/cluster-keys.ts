@@ -10,7 +10,6 @@ import {
   operatorKeys,
 } from '../key-state/member-keys.ts';
 import { newsSeals } from '../key-state/outgoing.ts';
-import type { LostMembers } from '../join/lost-members.ts';
 import type { Uses } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { isMember } from '../members/member.ts';
@@ -41,7 +40,7 @@ type Context = Uses<
   | 'warn'
 > & {
   readonly journal: { excuse(host: string): void };
-  readonly rejoin: { readonly lost: LostMembers };
+  readonly rejoin: { readonly lost: { readonly size: number } };
 };
 
 /** The context of a component that needs the cluster's keys. */

@@ -1,6 +1,5 @@
 import type { RingKey } from '../../codec/index.ts';
 import type { Timer } from '../../runtime/index.ts';
-import type { LostMembers } from '../join/lost-members.ts';
 import type { KeyMessage } from '../key-state/key-state.ts';
 import { primaryKey, without } from '../key-state/member-keys.ts';
 import type { Uses } from '../member-context.ts';
@@ -10,7 +9,9 @@ import type { KeyPost } from './key-post.ts';
 import { newToken } from './key-requests.ts';
 import type { SharedKeys } from './shared-keys.ts';
 
-type Context = Uses<'ports' | 'table'> & { readonly rejoin: { readonly lost: LostMembers } };
+type Context = Uses<'ports' | 'table'> & {
+  readonly rejoin: { readonly lost: { readonly size: number } };
+};
 
 /** One attempt to hear from all live members. */
 interface Poll {
@@ -26,8 +27,8 @@ interface Poll {
  * Lifts the revocation of a key once the key files of all live members have listed it again (`key-table.ts`).
  *
  * A member asks the others once, when its own file gains the key, so the member whose file is edited last finds that all
- * agree. The live members must outnumber the failed ones. Otherwise a member with an outdated file could lift the
- * revocation while it is cut off from the others.
+ * agree. It lifts nothing while it remembers a failed member, because that one may only be cut off, and may have the
+ * only file that is not outdated.
  */
 export class Reinstatement {
   readonly #context: Context;
@@ -78,7 +79,7 @@ export class Reinstatement {
       .filter((each) => isMember(each) && !each.isLocal && !poll.answered.has(each));
     if (open.length === 0 || poll.rounds === MAX_ROUNDS) {
       this.stop();
-      if (open.length === 0 && table.memberCount() > rejoin.lost.size)
+      if (open.length === 0 && rejoin.lost.size === 0)
         this.#shared.apply({ type: 'reinstate', keys: poll.keys });
       return;
     }
@@ -94,9 +95,6 @@ export class Reinstatement {
 }
 
 const ROUND_MS = 250;
-/**
- * The poll gives up after half a minute. That is long enough for a crashed member to be declared dead, so that the poll
- * stops waiting for it.
- */
+/** The poll gives up after half a minute. */
 const MAX_ROUNDS = 120;
 const MAX_BATCH = 64;

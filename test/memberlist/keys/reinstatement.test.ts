@@ -72,11 +72,15 @@ test('a member stops asking a silent peer once another has turned the key down',
   await cluster.close();
 });
 
-test('a member that has lost its peers keeps a key revoked, although its own file lists it again', async () => {
+test('a key stays revoked while a member counts as failed, although all other files list it again', async () => {
   const { cluster, files, node, peer } = await afterRevocations();
+  const second = new MemoryFiles();
+  await cluster.start([NEW], { files: second, seed: node });
+  cluster.runFor(1000);
   await cluster.settle(peer.member.close());
-  assert.ok(cluster.runUntil(() => node.member.memberCount === 1, 60_000));
-  files.set(KEY_FILE, listOf(NEW, OLD));
+  assert.ok(cluster.runUntil(() => node.member.memberCount === 2, 60_000));
+  cluster.runFor(1000);
+  for (const each of [files, second]) each.set(KEY_FILE, listOf(NEW, OLD));
   cluster.runFor(3000);
   assertRing(node, NEW);
   await cluster.close();
