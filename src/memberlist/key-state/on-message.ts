@@ -137,15 +137,29 @@ function decryptForPeer(before: MemberKeys, { message, seal }: Heard): Result {
   return { keys: settle(before, takeExposure(keys, inventory)), isShared: true };
 }
 
-/** A request holds no key, so it teaches us none. It can show that we are the side that must ask. */
+/**
+ * A request holds no key, so it teaches us none. It can show that we are the side that must ask: we lack the sender's
+ * key, or the sender will never take ours. A process that is joining has no other way to tell us that.
+ */
 function onRequest(keys: MemberKeys, heard: Heard, moment: Moment): Result {
-  const isApart = !namesOf(keys.ring).includes(heard.message.primary.fingerprint);
+  const { message } = heard;
+  const isApart = !namesOf(keys.ring).includes(message.primary.fingerprint);
+  // A rotation that is under way ends first, because it replaces our key or lifts the revocation.
+  const isCutOff = isApart || (!isUnderWay(keys.state) && isOnlyOursRevoked(keys, message));
   return {
     keys: showsLastStep(keys, heard) ? hurry(keys, moment) : keys,
-    asks: isApart && heeds(keys, heard) && yieldsTo(keys, heard.message, moment),
+    asks: isCutOff && heeds(keys, heard) && yieldsTo(keys, message, moment),
     answers: true,
     withholds: isApart && isWithheld(keys, primaryKey(keys), heard.seal),
   };
+}
+
+/** Whether our primary key is revoked, and the sender's is not. If both are, the two would ask each other for ever. */
+function isOnlyOursRevoked(keys: MemberKeys, { primary, revocations }: KeyMessage): boolean {
+  return (
+    isRevoked(keys, primaryKey(keys).fingerprint, revocations) &&
+    !isRevoked(keys, primary.fingerprint, revocations)
+  );
 }
 
 /** Handles a message from a member with which we share a current key. */

@@ -66,6 +66,17 @@ test('after keyring.use, a member decrypts with a rotated key that it missed, un
   assert.ok(!refused.isShared, 'the request must not end as a success');
 });
 
+test('a member asks back if a request revokes its primary key, unless the sender uses that key too', () => {
+  const rotated = after(STEP_1, ...rotation(R1));
+  const readsNew = after(rotated, { type: 'refused', lacking: NEW });
+  const chosen = after(rotated, { type: 'use', key: NEW });
+  const asksBack = (from: typeof rotated): boolean | undefined =>
+    hear(readsNew, { kind: 'ask', from, seal: NEW }).asks;
+  assert.equal(asksBack(chosen), false);
+  assert.equal(asksBack(after(chosen, { type: 'remove', key: OLD })), true);
+  assert.equal(asksBack(toldRevoked(rotated, R1)), false);
+});
+
 test('a member that waits at step 2 of its key file leaves the rotation to a peer that drives it', () => {
   const waiting = after(STEP_1, begin(NEW, 'file'));
   assert.ok(hear(waiting, { kind: 'step', from: waiting, seal: NEW }).hasDriver);
