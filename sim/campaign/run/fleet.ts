@@ -1,5 +1,5 @@
 import { keyFingerprint } from '../../../src/codec/public.ts';
-import type { Memberlist } from '../../../src/memberlist/index.ts';
+import type { JoinAttempt, Memberlist } from '../../../src/memberlist/index.ts';
 import type { SimNode, World } from '../../../src/simulator/index.ts';
 import type { Told } from '../history/events.ts';
 import { TODAY } from '../history/events.ts';
@@ -47,6 +47,8 @@ export interface Start {
 /** The name under which nodes look each other up. */
 const SEED_NAME = 'cluster.sim';
 const JOIN_AGAIN_MS = 1_000;
+/** Once partitions have ended for good, the seeds may refuse a process's keys for this long. */
+const MAX_REFUSED_MS = 300_000;
 const NARROW_BYTES_PER_SECOND = 1_000_000;
 
 /** The processes of a run, their history, and what was exercised. */
@@ -183,9 +185,15 @@ export class Fleet {
     if (keys.length > 0) this.record({ kind: 'given', keys: [...vessel.disk.keys] }, vessel);
   }
 
-  /** Joins the cluster, retrying until it succeeds or the process ends. @param from - chooses the seeds */
+  /**
+   * Joins the cluster, retrying until it succeeds or the process ends.
+   *
+   * @param from - chooses the seeds
+   * @throws the last error, if the seeds still refuse the process's keys minutes after the faults have ended
+   */
   async join(vessel: Vessel, from = 0): Promise<void> {
     const { world, settings, vessels } = this;
+    let refusedSince: number | null = null;
     for (let at = from; vessels.includes(vessel); at = 0) {
       const others = vessels.filter((other) => other !== vessel).map(({ node }) => node.host);
       vessel.seeds = [...new Set([0, 1, 2].flatMap((i) => nth(others, at + i) ?? []))];
@@ -196,8 +204,12 @@ export class Fleet {
         vessel.isMember = true;
         this.record({ kind: 'member' }, vessel);
         return;
-      } catch {
+      } catch (error) {
         this.count('joins that failed');
+        if (this.#isCalm && isRefusedForKey(error)) {
+          refusedSince ??= world.now;
+          if (world.now - refusedSince > MAX_REFUSED_MS) throw error;
+        }
         await world.sleep(JOIN_AGAIN_MS);
       }
     }
@@ -345,6 +357,12 @@ export class Fleet {
         network.setLink(host, node.host, { maxPacketBytes: this.settings.mtu });
     }
   }
+}
+
+/** Whether a seed has refused the keys of a join. The class of the error differs between releases. */
+function isRefusedForKey(error: unknown): boolean {
+  const { fields } = error as { readonly fields?: { readonly attempts?: readonly JoinAttempt[] } };
+  return fields?.attempts?.some(({ code }) => code === 'ERR_KEY_MISMATCH') === true;
 }
 
 /** Node counters, by their label in the report. */
