@@ -8,7 +8,7 @@ import { installPackages } from './framework/install.ts';
  *   npm run bench:import
  */
 
-const RUNS = 15;
+const RUNS = 75;
 const PROBE = `const before = process.cpuUsage();
 await import(process.argv[1]);
 const { user, system } = process.cpuUsage(before);
