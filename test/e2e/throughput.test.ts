@@ -39,27 +39,24 @@ async function startCluster(): Promise<NetworkDB[]> {
 }
 
 for (const creates of [200, 2_000]) {
-  void slow(
-    `a burst of ${creates} creates reaches all five members over real sockets`,
-    async (t) => {
-      const dbs = await startCluster();
-      const [first] = await burstTables(dbs, async (promise) => promise);
-      assert.ok(first);
-      const startedAt = performance.now();
-      createBurst(first, creates);
-      const isThere = (): boolean => entryCounts(dbs).every((count) => count === creates);
-      while (!isThere() && performance.now() - startedAt < LIMIT_MS) await pause(5);
-      const tookMs = Math.round(performance.now() - startedAt);
-      const { events, packets, streams } = burstTotals(dbs);
-      const copies = (events / (creates * (MEMBERS - 1))).toFixed(1);
-      t.diagnostic(`${creates} creates, ${MEMBERS} members: ${tookMs} ms until all had all`);
-      t.diagnostic(`${copies} copies each, ${packets} packets, ${streams} streams`);
-      const counts = entryCounts(dbs);
-      await Promise.all(dbs.map(async (db) => db.close()));
-      assert.deepEqual(
-        counts,
-        dbs.map(() => creates),
-      );
-    },
-  );
+  slow(`a burst of ${creates} creates reaches all five members over real sockets`, async (t) => {
+    const dbs = await startCluster();
+    const [first] = await burstTables(dbs, async (promise) => promise);
+    assert.ok(first);
+    const startedAt = performance.now();
+    createBurst(first, creates);
+    const isThere = (): boolean => entryCounts(dbs).every((count) => count === creates);
+    while (!isThere() && performance.now() - startedAt < LIMIT_MS) await pause(5);
+    const tookMs = Math.round(performance.now() - startedAt);
+    const { events, packets, streams } = burstTotals(dbs);
+    const copies = (events / (creates * (MEMBERS - 1))).toFixed(1);
+    t.diagnostic(`${creates} creates, ${MEMBERS} members: ${tookMs} ms until all had all`);
+    t.diagnostic(`${copies} copies each, ${packets} packets, ${streams} streams`);
+    const counts = entryCounts(dbs);
+    await Promise.all(dbs.map(async (db) => db.close()));
+    assert.deepEqual(
+      counts,
+      dbs.map(() => creates),
+    );
+  });
 }

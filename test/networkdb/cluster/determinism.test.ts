@@ -111,7 +111,7 @@ slow('another seed gives another run', async () => {
   assert.notEqual(one.hash, other.hash);
 });
 
-void slow(
+slow(
   'no datagram of a sealed and labelled cluster exceeds its cap, and room is not wasted',
   async () => {
     const { largestBytes } = await firstRun(7);

@@ -28,7 +28,7 @@ async function servicesOf(cluster: Cluster, count: number, options = {}) {
   return { nodes, tables };
 }
 
-void slow('the initial sync still runs with waitForSync off', async () => {
+slow('the initial sync still runs with waitForSync off', async () => {
   const cluster = new Cluster();
   const { nodes } = await servicesOf(cluster, 12);
   cluster.runFor(2_000);
@@ -90,7 +90,7 @@ void test('a write right after joining a network reaches every member', async ()
   await cluster.close();
 });
 
-void slow('a key rotates under writes without losing a member or a write', async () => {
+slow('a key rotates under writes without losing a member or a write', async () => {
   const cluster = new Cluster({ lossRate: 0.02 });
   const { nodes, tables } = await servicesOf(cluster, 5, { encryption: { keys: [KEY_A] } });
   let failures = 0;
@@ -277,29 +277,26 @@ void test('joinNetwork waits for the tables, and rejects on abort or if already 
   await cluster.close();
 });
 
-void slow(
-  'two processes with the same name are reported and do not fight over entries',
-  async () => {
-    const cluster = new Cluster();
-    const { nodes, tables } = await servicesOf(cluster, 3);
-    tables[1]?.create('mine', { port: 2 });
-    cluster.runFor(1000);
-    const conflicts: string[] = [];
-    for (const { db } of nodes) {
-      db.on('nameConflict', ({ existing, claimed }) => {
-        conflicts.push(`${existing.name} ${claimed.host}`);
-      });
-    }
-    const twin = await cluster.spawnDb({ nodeName: 'd2' });
-    await cluster.settle(twin.db.join([nodes[0]?.host ?? '']));
-    const joining = twin.db.joinNetwork('prod', { waitForSync: false });
-    await cluster.settle(joining);
-    const isLost = (): boolean => [tables[0], tables[2]].some((t) => t?.get('mine') === undefined);
-    assert.equal(cluster.runUntil(isLost, 60_000), false, 'the entries of the first stay');
-    assert.ok(conflicts.includes(`d2 ${twin.host}`), conflicts.join());
-    await cluster.close();
-  },
-);
+slow('two processes with the same name are reported and do not fight over entries', async () => {
+  const cluster = new Cluster();
+  const { nodes, tables } = await servicesOf(cluster, 3);
+  tables[1]?.create('mine', { port: 2 });
+  cluster.runFor(1000);
+  const conflicts: string[] = [];
+  for (const { db } of nodes) {
+    db.on('nameConflict', ({ existing, claimed }) => {
+      conflicts.push(`${existing.name} ${claimed.host}`);
+    });
+  }
+  const twin = await cluster.spawnDb({ nodeName: 'd2' });
+  await cluster.settle(twin.db.join([nodes[0]?.host ?? '']));
+  const joining = twin.db.joinNetwork('prod', { waitForSync: false });
+  await cluster.settle(joining);
+  const isLost = (): boolean => [tables[0], tables[2]].some((t) => t?.get('mine') === undefined);
+  assert.equal(cluster.runUntil(isLost, 60_000), false, 'the entries of the first stay');
+  assert.ok(conflicts.includes(`d2 ${twin.host}`), conflicts.join());
+  await cluster.close();
+});
 
 void test('nodes that leave at the same moment do not wait for one another', async () => {
   const cluster = new Cluster();
