@@ -258,6 +258,8 @@ function outcomeOf(error: GossipError | null): Outcome {
   if (isRefusal(error)) return { refusal: error.message };
   if (error.code === 'ERR_TIMEOUT')
     return error.fields['isConnected'] === true ? 'frozen' : 'silent';
+  // The transport's own timeout for a silent connection can end the exchange a moment before ours does.
+  if (error.fields['reason'] === 'idle') return 'frozen';
   if (isClosedPort(error)) return 'closed';
   const isUnreached = error.code === 'ERR_DIAL_FAILED' && error.fields['reason'] !== 'descriptors';
   return isUnreached ? 'silent' : 'unclear';
