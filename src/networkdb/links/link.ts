@@ -86,6 +86,8 @@ export class Link {
   /** Whether frames were written since the member was last asked for a status. */
   #hasUnasked = false;
   #isReceiving = false;
+  /** What the link has written since it last had nothing to write, or let the event loop run. */
+  #unbrokenBytes = 0;
   #idleTimer: Timer;
   #wasUsed = false;
   #isEnded = false;
@@ -139,8 +141,12 @@ export class Link {
     return this.outgoing.lanes.size > 0;
   }
 
-  /** Writes what the lanes have queued, and a status if one is due. */
-  flush(): void {
+  /**
+   * Writes what the lanes have queued, and a status if one is due.
+   *
+   * @param linkCount - how many links are about to write, including this one
+   */
+  flush(linkCount: number): void {
     if (this.#isEnded) return;
     const { connections, outgoing } = this;
     let isAsking = this.#drainers.size > 0;
@@ -151,22 +157,7 @@ export class Link {
     }
     // Send the status before the data. If the data filled the connection first, the status would never fit.
     if (this.#isStatusDue) this.#sendStatus();
-    for (let sentBytes = 0; connections.isWritable;) {
-      if (sentBytes >= TURN_BYTES && this.#state.clock.hasSpareTime?.() !== true) {
-        this.#state.clock.afterPendingInput(() => this.#owner.flushSoon(this));
-        break;
-      }
-      const record = outgoing.nextRecord(this.#owner.writer);
-      if (record !== null) {
-        sentBytes += record.length;
-        connections.write(record);
-        this.#hasUnasked = true;
-      }
-      if (record === null || this.#owner.uplink.needsTurns) {
-        if (outgoing.hasSendable) this.#owner.flushWithRoom(this);
-        break;
-      }
-    }
+    this.#writeRecords(linkCount);
     if (this.#hasUnasked && connections.isOpen && (isAsking || outgoing.needsAcknowledgement)) {
       this.#hasUnasked = false;
       this.#wantsStatus = true;
@@ -218,6 +209,33 @@ export class Link {
     this.#incoming.discard();
     this.#owner.ended(this, this.outgoing.restart('all'), reason, mark);
     for (const waiter of this.#drainers) waiter.resolve();
+  }
+
+  /** Writes until nothing is left, the connection or the window is full, or it is the turn of another link. */
+  #writeRecords(linkCount: number): void {
+    const { connections, outgoing } = this;
+    const { uplink, writer } = this.#owner;
+    const maxBytes = outgoing.hasSendable ? uplink.recordBytesFor(linkCount) : 0;
+    while (connections.isWritable && outgoing.hasSendable) {
+      if (this.#unbrokenBytes >= TURN_BYTES && this.#state.clock.hasSpareTime?.() !== true) {
+        this.#state.clock.afterPendingInput(() => this.#owner.flushSoon(this));
+        break;
+      }
+      const record = outgoing.nextRecord(writer, maxBytes);
+      if (record !== null) {
+        this.#unbrokenBytes += record.length;
+        connections.write(record);
+        this.#hasUnasked = true;
+      }
+      if (!outgoing.hasSendable) break;
+      const sharesRoom = linkCount > 1 && connections.isWritable && uplink.hasRoom;
+      if (record === null || uplink.needsTurns || sharesRoom) {
+        this.#owner.flushWithRoom(this);
+        if (record === null) break;
+        return;
+      }
+    }
+    this.#unbrokenBytes = 0;
   }
 
   /**

@@ -349,22 +349,23 @@ export class Links {
     const { life } = this.#state;
     while (!life.isClosed && life.death === null) {
       this.#runTasks();
-      this.#flushWaiting();
+      const linkCount = Math.min(this.#toFlush.size + this.#waiting.size, this.#links.size);
+      this.#flushWaiting(linkCount);
       for (const link of this.#toFlush) {
         this.#toFlush.delete(link);
-        link.flush();
+        link.flush(linkCount);
       }
-      this.#flushWaiting();
+      this.#flushWaiting(linkCount);
       if (this.#beforeFlush.size === 0) return;
     }
   }
 
   /** Gives the room in the window to the links that wait for it. A link that fills it goes to the end of the line. */
-  #flushWaiting(): void {
+  #flushWaiting(linkCount: number): void {
     for (const link of this.#waiting) {
       if (!this.#owner.uplink.hasRoom) return;
       this.#waiting.delete(link);
-      link.flush();
+      link.flush(linkCount);
     }
   }
 

@@ -91,10 +91,10 @@ export class Outgoing {
     this.#writtenCount = this.#writtenBytes = 0;
   }
 
-  /** Fills a record. @returns it, or null if there is nothing that may be sent */
-  nextRecord(writer: LinkRecordWriter): Uint8Array | null {
+  /** Fills a record with about `maxBytes` at most. @returns it, or null if there is nothing that may be sent */
+  nextRecord(writer: LinkRecordWriter, maxBytes: number): Uint8Array | null {
     // Sources run before the shared writer is used, since they may send on other links.
-    const roomBytes = this.#uplink.roomFor(this.#writtenBytes);
+    const roomBytes = Math.min(this.#uplink.roomFor(this.#writtenBytes), maxBytes);
     let end = this.#writtenCount;
     for (let sizeBytes = 0; sizeBytes < Math.min(roomBytes, MAX_LINK_FRAME_BYTES); end += 1) {
       const frame = this.#frames[end] ?? this.#cutNext(roomBytes - sizeBytes);

@@ -21,6 +21,10 @@ import type { Frame } from './lane.ts';
  * to be slow. Therefore links take turns to use the advance in small pieces, so that every receiver keeps getting some,
  * and the advance never exceeds what the uplink carried when it was last busy.
  *
+ * No measurement foresees that a fast uplink is about to slow down. The whole window then waits in its queue, and a member
+ * hears from this node only when a record of its own link arrives. So links that write at the same time always take
+ * turns, with records so small that one round of them passes a slow uplink before a member loses patience.
+ *
  * Bytes count as in flight until they, or any that were written after them on any link, are acknowledged: a queue
  * keeps its order. And each link may always have {@link OWN_BYTES} in flight. So members that have stopped reading
  * cannot hold up the others, and every receiver keeps getting bytes that prove this node alive.
@@ -83,6 +87,13 @@ export class Uplink {
   /** How much more a link may write. @param ownBytes - what it has in flight */
   roomFor(ownBytes: number): number {
     return Math.max(this.#sharedRoomBytes(), OWN_BYTES - ownBytes);
+  }
+
+  /** The most that a record should carry while so many links take turns. Infinity if full records are small enough. */
+  recordBytesFor(linkCount: number): number {
+    const roundBytes = patienceOf(this.#probes.probeTimeoutMs) * ROUND_BYTES;
+    const shareBytes = Math.floor(roundBytes / linkCount);
+    return shareBytes >= FULL_RECORD_BYTES ? Infinity : Math.max(shareBytes, MIN_RECORD_BYTES);
   }
 
   /** Counts bytes that a link has written. @returns the position of their end */
@@ -156,7 +167,7 @@ interface Bounds {
 
 /** @param rememberedBytes - what the uplink carries in a probe timeout, or Infinity if it has never been busy */
 function boundsFor(probeTimeoutMs: number, rememberedBytes: number): Bounds {
-  const share = Math.min(1, probeTimeoutMs / USUAL_PROBE_TIMEOUT_MS);
+  const share = patienceOf(probeTimeoutMs);
   const startBytes = Math.max(share * START_BYTES, 2 * OWN_BYTES);
   return {
     floorBytes: Math.min(
@@ -167,11 +178,16 @@ function boundsFor(probeTimeoutMs: number, rememberedBytes: number): Bounds {
   };
 }
 
+/** How long members wait for a silent node, as a share of what they wait by default. At most 1. */
+function patienceOf(probeTimeoutMs: number): number {
+  return Math.min(1, probeTimeoutMs / USUAL_PROBE_TIMEOUT_MS);
+}
+
 /** What a link may have in flight even when the window is full. */
 export const OWN_BYTES = 4_096;
 /** The window until the uplink has proved slow. An uplink of 1 Mbit/s needs a second for it. */
 const START_BYTES = 131_072;
-/** The probe timeout for which `START_BYTES` and `MAX_ADVANCE_BYTES` are chosen. */
+/** The probe timeout for which `START_BYTES`, `MAX_ADVANCE_BYTES` and `ROUND_BYTES` are chosen. */
 const USUAL_PROBE_TIMEOUT_MS = 500;
 /**
  * The window is at most this multiple of what a burst has delivered. A traffic shaper lets its first bytes through at
@@ -187,3 +203,8 @@ const ASSUMED_BYTES_PER_MS = 25_000;
  */
 const MAX_ADVANCE_BYTES = 589_824;
 const ADVANCE_PIECE_BYTES = 8_192;
+/** One record of each link that is writing. An uplink of 1 Mbit/s carries it in half of the shortest suspicion. */
+const ROUND_BYTES = 262_144;
+const FULL_RECORD_BYTES = 65_536;
+/** Smaller records would cost a fast path too much processor time. */
+const MIN_RECORD_BYTES = 8_192;
