@@ -195,9 +195,11 @@ export function unansweredOf({ members }: Survey): readonly string[] {
     .map(({ name }) => name);
 }
 
-/** Surveys the cluster before acting on it. */
-export function surveyToAct(sight: Sight): Promise<Survey> {
-  return sight.survey('this command works with the largest group only');
+/** Surveys the cluster before acting on some of its networks. */
+export async function surveyToAct(sight: Sight, networks: Iterable<string>): Promise<Survey> {
+  const survey = await sight.survey('this command works with the largest group only');
+  sight.checkReady(survey, networks);
+  return survey;
 }
 
 /** `3 of 4 members hold it`. */

@@ -16,6 +16,8 @@ import { EXIT, Failure } from './failure.ts';
 export interface Holder extends Traits {
   readonly name: string;
   readonly via: Address;
+  /** Whether it is still joining the network on which it was found. */
+  readonly isJoining?: boolean;
 }
 
 /** Returns the members that support queries, seed first. @throws Failure when there are none */
@@ -41,8 +43,8 @@ export function holdersOf({ nodes, seed }: Pick<Session, 'nodes' | 'seed'>): rea
 }
 
 /**
- * Finds a member that is on a network. If it can, it passes over those that may lack the table: one that still
- * fetches the tables, and one of 0.2 without entries in it, since these get no tables whose entries expire.
+ * Finds a member that is on a network. If it can, it passes over those that may lack the table: one that is still
+ * joining, and one of 0.2 without entries in it, since these get no tables whose entries expire.
  *
  * @throws Failure when none is, or none answers
  */
@@ -58,8 +60,9 @@ export async function findOnNetwork(
     try {
       for await (const line of askEntries(session, holder, { network, table, limit: 0 })) {
         if (line.isHere !== true) continue;
-        if ((line.isSynced ?? Number(line.entries) > 0) === true) return holder;
-        doubtful ??= holder;
+        const isJoining = line.isJoining === true;
+        if (!isJoining && (line.isSynced ?? Number(line.entries) > 0) === true) return holder;
+        doubtful ??= { ...holder, isJoining };
       }
     } catch (error) {
       refusal ??= (error as Error).message;

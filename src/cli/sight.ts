@@ -1,13 +1,15 @@
 import type { Terminal } from '../runtime/index.ts';
 import { printable } from '../runtime/index.ts';
 import type { Survey } from '../survey/index.ts';
-import { cutOffOf, isOutOfReach, named } from '../survey/index.ts';
+import { answeredOf, cutOffOf, isOutOfReach, named } from '../survey/index.ts';
 import type { Cluster } from './connect.ts';
 import { EXIT } from './failure.ts';
+import type { Holder } from './holders.ts';
 
 /**
  * What a command sees of the cluster. Commands survey through it, so that none shows one side of a split without
- * saying so: in a note whenever that changes, and in the field `split` of its JSON.
+ * saying so: in a note whenever that changes, and in the field `split` of its JSON. Nor does any take the tables
+ * of joining members for those of the cluster.
  */
 export class Sight {
   readonly #session: () => Promise<Cluster>;
@@ -15,6 +17,7 @@ export class Sight {
   #split: 'certain' | 'possible' | null = null;
   #told = '';
   #isDivided = false;
+  #lacksTables = false;
 
   constructor(session: () => Promise<Cluster>, terminal: Terminal) {
     this.#session = session;
@@ -28,7 +31,7 @@ export class Sight {
 
   /** The exit code of a command that needs the whole cluster. @param isDone - whether it succeeded where it could see */
   exitCode(isDone: boolean): number {
-    return isDone && !this.#isDivided ? EXIT.fine : EXIT.problem;
+    return isDone && !this.#isDivided && !this.#lacksTables ? EXIT.fine : EXIT.problem;
   }
 
   /** Asks all members. @param effect - what a split means for this command */
@@ -36,8 +39,28 @@ export class Sight {
     return this.#note(await (await this.#session()).surveyor.survey(), effect);
   }
 
-  /** Looks for a split, at the cost of a few queries, for a command that reads from one member. */
-  async readsFrom(member: string): Promise<void> {
+  /** Notes each network whose answering members are all still joining. No change or backup counts as complete then. */
+  checkReady(survey: Survey, networks: Iterable<string>): void {
+    for (const network of new Set(networks)) {
+      const copies = answeredOf(survey).flatMap(({ status }) =>
+        status.networks.filter((one) => one.network === network),
+      );
+      if (copies.length === 0 || copies.some(({ standing }) => standing !== 'joining')) continue;
+      this.#lacksTables = true;
+      const text = `no member that answers is ready on the network ${JSON.stringify(network)}`;
+      this.#terminal.tell(`note: ${printable(text)}, ${MAY_LACK}`);
+    }
+  }
+
+  /** For a command that reads from one member: says if that member is joining, and looks for a split. */
+  async readsFrom({ name, isJoining }: Holder): Promise<void> {
+    if (isJoining === true)
+      this.#terminal.tell(`note: ${printable(name)} is still joining, ${MAY_LACK}`);
+    await this.lookForSplit(name);
+  }
+
+  /** Looks for a split at the cost of a few queries. @param member - the one that the command reads from */
+  async lookForSplit(member: string): Promise<void> {
     const survey = await (await this.#session()).surveyor.glance();
     this.#note(survey, `this is what ${member} sees`);
   }
@@ -65,3 +88,5 @@ export class Sight {
     return survey;
   }
 }
+
+const MAY_LACK = 'so entries may be missing; networkdb status says why';

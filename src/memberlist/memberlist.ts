@@ -156,10 +156,10 @@ export class Memberlist implements AsyncDisposable {
   }
 
   /** Joins the workers at the other ports of `bindPorts`, if that is set. @internal */
-  async joinSameHost(): Promise<void> {
+  async joinSameHost(wait: WaitOptions = {}): Promise<void> {
     this.#assertOpen();
     if (this.#parts.config.bindPorts === null) return;
-    await this.#await('the workers on this host', {}, (done) => {
+    await this.#await('the workers on this host', wait, (done) => {
       joinSameHost(this.#parts, done);
       return null;
     });

@@ -29,6 +29,7 @@ export const exportTables: Command = {
     if (answered.length === 0) throw new Failure(EXIT.noAnswer, 'no member answers queries');
     const all = answered.flatMap(({ status }) => status.networks.map(({ network }) => network));
     const networks = only === undefined ? [...new Set(all)].sort() : [only];
+    sight.checkReady(survey, networks);
     const actors = networks.map((network) => new Actor(cluster, survey, network));
     const { rows, failures } = await countTables(cluster.client, answered.filter(reportsInFull));
     const tables = actors.flatMap((actor) =>

@@ -33,7 +33,7 @@ export const importTables: Command = {
     const plans: Plan[] = [];
     try {
       const cluster = await context.session();
-      const survey = await surveyToAct(context.sight);
+      const survey = await surveyToAct(context.sight, tables.keys());
       const saved = new Cursor(entries);
       for (const [network, named] of sortedByName(tables)) {
         const actor = new Actor(cluster, survey, network);

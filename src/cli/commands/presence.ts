@@ -46,7 +46,7 @@ async function listTopics(context: CommandContext, only: string | undefined): Pr
 async function listUsers(context: CommandContext, network: string, topic: string): Promise<number> {
   const session = await context.session();
   const holder = await findOnNetwork(session, network, PREFIX + topic);
-  await context.sight.readsFrom(holder.name);
+  await context.sight.readsFrom(holder);
   const users = new Spool<User>(context.terminal);
   const about = { network, table: PREFIX + topic, isWhole: true };
   for await (const { key, owner, value } of askEntries(session, holder, about)) {

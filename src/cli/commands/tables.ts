@@ -36,6 +36,10 @@ export const tables: Command = {
       );
     }
     tellNotes(context.terminal, [...failures, ...versionNotes(survey)]);
+    context.sight.checkReady(
+      survey,
+      rows.map(({ network }) => network),
+    );
     if (isUnanswered) return EXIT.noAnswer;
     return context.sight.exitCode(!differs && rows.every(({ missing }) => missing === 0));
   },

@@ -68,7 +68,7 @@ async function follow(
     over.abort();
   };
   // A member that has stopped is the guard's business.
-  const lookForSplit = (): Promise<void> => context.sight.readsFrom(name).catch(() => undefined);
+  const lookForSplit = (): Promise<void> => context.sight.lookForSplit(name).catch(() => undefined);
   const keepLooking = async (): Promise<void> => {
     for (;;) {
       await client.pause(GLANCE_MS);

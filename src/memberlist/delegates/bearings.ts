@@ -9,13 +9,15 @@ import type { Address } from '../../runtime/index.ts';
 export interface SeedDoubt {
   /**
    * - `refused`: a seed has refused this node, so there is a cluster, and waiting does not help.
+   * - `disputed`: one worker refuses this node, and another accepts it. Either the key of both is wrong, or two clusters
+   *   share a range of ports.
    * - `outage`: every lookup has failed, so this node has nobody to ask.
    * - `silent`: a host or a seed source has not answered, or some of the lookups have failed.
    * - `stale`: a DNS answer does not list this node, so it may lack others too.
    * - `timedOut`: a host that is given by its address has let a connection time out.
    * - `recheck`: a host had answered before a member failed, and has not been asked since.
    */
-  readonly kind: 'refused' | 'outage' | 'silent' | 'stale' | 'timedOut' | 'recheck';
+  readonly kind: 'refused' | 'disputed' | 'outage' | 'silent' | 'stale' | 'timedOut' | 'recheck';
   readonly text: string;
   /** The host that has not answered, if the doubt is about one. */
   readonly silentHost?: string;

@@ -15,6 +15,7 @@ import { LostMembers } from './lost-members.ts';
 import type { PeersFile } from './peers-file.ts';
 import { keepPeersFile } from './peers-file.ts';
 import { emptyLocalPorts } from './same-host.ts';
+import type { Guesses } from './seed-survey.ts';
 
 type Context = Uses<'delegates' | 'events' | 'warn'> &
   JoinContext &
@@ -127,10 +128,10 @@ export class Rejoin {
     for (const done of search?.waiting ?? []) done();
   }
 
-  /** Where a node that is alone looks beside its seeds: the saved peers, and the other ports of this host. */
-  guesses(): readonly Address[] {
+  /** Where this node looks beside its seeds. */
+  guesses(): Guesses {
     const isAlone = this.#context.table.memberCount() <= 1;
-    return isAlone ? [...this.#saved, ...emptyLocalPorts(this.#context)] : [];
+    return { savedPeers: isAlone ? this.#saved : [], localPorts: emptyLocalPorts(this.#context) };
   }
 
   /** See `Bearings.askSeedsAgain`. */
@@ -193,9 +194,8 @@ export class Rejoin {
 
   /** The seeds, the empty ports of `bindPorts` on this host and, if this node is alone, the saved peers. */
   #searchTargets(): JoinTarget[] {
-    const { seeds, table } = this.#context;
-    const saved = table.memberCount() <= 1 ? this.#saved : [];
-    return [...saved, ...seeds.targets, ...emptyLocalPorts(this.#context)];
+    const { savedPeers, localPorts } = this.guesses();
+    return [...savedPeers, ...this.#context.seeds.targets, ...localPorts];
   }
 
   /** Contacts those of them that are not members. */

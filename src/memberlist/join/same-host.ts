@@ -37,7 +37,7 @@ export function emptyLocalPorts({
  * @param done - gets an error if a worker has this node's name; nothing is joined then
  */
 export function joinSameHost(context: Context, done: (error: ConfigError | null) => void): void {
-  const { config, local, pinger, pushPull } = context;
+  const { config, local, pinger, pushPull, seeds } = context;
   const ports = emptyLocalPorts(context);
   const taken: Address[] = [];
   let namesake: Address | null = null;
@@ -61,7 +61,8 @@ export function joinSameHost(context: Context, done: (error: ConfigError | null)
       (outcome, error) => {
         const isEmpty = outcome === 'refused' || error?.fields['isConnected'] === false;
         if (outcome === 'answered') namesake = address;
-        else if (!isEmpty) taken.push(address);
+        else if (isEmpty) seeds.contacted(address, error);
+        else taken.push(address);
         open -= 1;
         if (open === 0) join();
       },

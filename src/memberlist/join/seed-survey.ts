@@ -17,7 +17,15 @@ import type { ListOrigin } from './seed-source.ts';
  * it lists this node, because it is then newer than the node, and every host in it must have replied in some way.
  */
 
-type Context = Uses<'config' | 'delegates' | 'local' | 'ports'>;
+type Context = Uses<'config' | 'delegates' | 'local' | 'ports' | 'table'>;
+
+/** The addresses that are searched beside the seeds. A refusal there counts like one from a seed. */
+export interface Guesses {
+  /** From the peers file, while the node is alone. */
+  readonly savedPeers: readonly Address[];
+  /** The ports of `bindPorts` on this host at which no member is known. */
+  readonly localPorts: readonly Address[];
+}
 
 /**
  * How the latest contact with an address ended. `frozen` accepted the connection and then said nothing, as the system does
@@ -105,13 +113,13 @@ export class SeedSurvey {
   }
 
   contacted(address: Address, error: GossipError | null): void {
-    const key = formatAddress(address);
-    this.#contacting.delete(key);
-    this.#outcomes.delete(key);
-    this.#outcomes.set(key, outcomeOf(error));
-    const [oldest = key] = this.#outcomes.keys();
-    if (this.#outcomes.size > MAX_OUTCOMES) this.#outcomes.delete(oldest);
-    this.#changed();
+    this.#contacting.delete(formatAddress(address));
+    this.#record(address, error);
+  }
+
+  /** A contact has met a refusal, and goes on. That counts at once, because an answer from elsewhere may cut the contact short. */
+  refusing(address: Address, error: GossipError): void {
+    if (this.isContacting(address)) this.#record(address, error);
   }
 
   /** The failed member may be any seed that has answered, because a seed need not advertise the address that we dial. */
@@ -127,18 +135,15 @@ export class SeedSurvey {
     return !isOwnAddress(this.#context, address);
   }
 
-  /**
-   * See `Bearings.seedDoubts`.
-   *
-   * @param others - addresses that are searched beside the seeds. Their silence means nothing, but a refusal counts
-   */
-  doubts(others: readonly Address[]): SeedDoubt[] {
-    const refusals = others.map(formatAddress).flatMap((address) => {
+  /** See `Bearings.seedDoubts`. */
+  doubts({ savedPeers, localPorts }: Guesses): SeedDoubt[] {
+    const isAlone = this.#context.table.memberCount() <= 1;
+    const refusals = [...savedPeers, ...localPorts].map(formatAddress).flatMap((address) => {
       const outcome = this.#outcomes.get(address);
-      return typeof outcome === 'object' ? refusedBy(address, outcome.refusal) : [];
+      return typeof outcome === 'object' ? refusedBy(address, outcome.refusal, !isAlone) : [];
     });
     const ofHosts = this.#targets.flatMap((target) =>
-      this.#hostsOf(target).flatMap((host) => this.#doubtAboutHost(target, host) ?? []),
+      this.#hostsOf(target).flatMap((host) => this.#doubtAboutHost(target, host, localPorts) ?? []),
     );
     return [...refusals, ...this.#failedLookups(), ...this.#staleNames(), ...ofHosts];
   }
@@ -151,6 +156,15 @@ export class SeedSurvey {
       return hosts.length > 0 && hosts.every((host) => host === own);
     };
     return this.#targets.length > 0 && this.#targets.every(isOurs);
+  }
+
+  #record(address: Address, error: GossipError | null): void {
+    const key = formatAddress(address);
+    this.#outcomes.delete(key);
+    this.#outcomes.set(key, outcomeOf(error));
+    const [oldest = key] = this.#outcomes.keys();
+    if (this.#outcomes.size > MAX_OUTCOMES) this.#outcomes.delete(oldest);
+    this.#changed();
   }
 
   /** The seed source and the names that have given no answer. */
@@ -187,15 +201,25 @@ export class SeedSurvey {
       }));
   }
 
-  #doubtAboutHost(target: JoinTarget, host: string): SeedDoubt | null {
-    const { bindPorts } = this.#context.config;
+  #doubtAboutHost(
+    target: JoinTarget,
+    host: string,
+    localPorts: readonly Address[],
+  ): SeedDoubt | null {
+    const { config, local } = this.#context;
     const { host: written, port } = this.#endpointOf(target);
-    const ports = bindPorts === null || hasPort(target) ? [port] : portsOf(bindPorts);
-    const outcomes = ports.map((each) => this.#outcomeAt({ host, port: each }, ports.length > 1));
-    // One worker of a host knows the others.
-    if (outcomes.includes('answered')) return null;
+    const ports = config.bindPorts === null || hasPort(target) ? [port] : portsOf(config.bindPorts);
+    const isOwnRange = ports.length > 1 && [local.address.host, workersHost(config)].includes(host);
+    const outcomes = ports.map((each) => this.#outcomeAt({ host, port: each }, isOwnRange));
+    const hasAnswered = outcomes.includes('answered');
     const refused = outcomes.find((outcome) => typeof outcome === 'object');
-    if (refused !== undefined) return refusedBy(host, refused.refusal);
+    if (refused !== undefined) return refusedBy(host, refused.refusal, hasAnswered);
+    const unheard = isOwnRange ? localPorts.find((it) => this.#mayHideWorker(it)) : undefined;
+    if (unheard !== undefined)
+      return { kind: 'silent', text: `the seed ${formatAddress(unheard)} has not answered` };
+    // A worker that answers searches the other ports of its host itself. From here, a firewall or a sidecar would make
+    // the empty ones look silent.
+    if (hasAnswered) return null;
     if (outcomes.includes('outdated'))
       return {
         kind: 'recheck',
@@ -208,17 +232,19 @@ export class SeedSurvey {
     return { kind, text: `the seed ${host} has not answered`, silentHost: host };
   }
 
-  /** @param isInRange - whether the address is one of a host's `bindPorts` */
-  #outcomeAt(address: Address, isInRange: boolean): Outcome | undefined {
-    const { config, local } = this.#context;
+  /** @param isOwnRange - whether the address is one of the `bindPorts` of this node's host */
+  #outcomeAt(address: Address, isOwnRange: boolean): Outcome | undefined {
     if (isOwnAddress(this.#context, address)) return 'closed';
     const outcome = this.#outcomes.get(formatAddress(address));
-    if (!isInRange || address.host !== local.address.host) return outcome;
-    if (outcome !== 'frozen' && outcome !== 'unclear') return outcome;
-    // A sidecar accepts connections to empty ports too, but it leaves loopback alone. So on this node's own host, a port
-    // hides a worker only if the search for local workers has found a frozen process there.
-    const searched = formatAddress({ host: workersHost(config), port: address.port });
-    return this.#outcomes.get(searched) === 'frozen' ? 'frozen' : 'closed';
+    // A sidecar accepts connections to empty ports too, but it leaves loopback alone. So on this node's own host, only the
+    // search for local workers can show a frozen one.
+    return isOwnRange && (outcome === 'frozen' || outcome === 'unclear') ? 'closed' : outcome;
+  }
+
+  /** Whether the search for local workers has yet to rule out a frozen one at an address. */
+  #mayHideWorker(address: Address): boolean {
+    const outcome = this.#outcomes.get(formatAddress(address));
+    return outcome === undefined || outcome === 'frozen' || outcome === 'outdated';
   }
 
   #hostsOf(target: JoinTarget): readonly string[] {
@@ -265,6 +291,8 @@ function outcomeOf(error: GossipError | null): Outcome {
   return isUnreached ? 'silent' : 'unclear';
 }
 
-function refusedBy(seed: string, message: string): SeedDoubt {
-  return { kind: 'refused', text: `the seed ${seed} refuses this member: ${message}` };
+/** @param hasCompany - whether another worker has accepted this node */
+function refusedBy(seed: string, message: string, hasCompany: boolean): SeedDoubt {
+  const kind = hasCompany ? 'disputed' : 'refused';
+  return { kind, text: `the seed ${seed} refuses this member: ${message}` };
 }

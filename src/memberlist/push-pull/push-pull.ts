@@ -40,6 +40,7 @@ type Context = Uses<'config' | 'counters' | 'delegates' | 'local' | 'ports' | 't
   readonly client: StreamClient;
   readonly claims: ClaimHandler;
   readonly namesake: Namesake;
+  readonly seeds: { refusing(address: Address, error: GossipError): void };
 };
 
 /**
@@ -290,7 +291,11 @@ export class PushPull {
     return this.#context.client.exchange(
       to,
       request,
-      { ...options, listsKeys: true },
+      {
+        ...options,
+        listsKeys: true,
+        onOtherKey: (error) => this.#context.seeds.refusing(to, error),
+      },
       (error, reply) => {
         if (error !== null) return onError(error);
         if (reply?.type === 'pushPull') return onReply(reply);

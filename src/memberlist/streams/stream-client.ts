@@ -30,6 +30,8 @@ export interface ExchangeOptions {
   readonly timeoutMs: number;
   /** Whether a push/pull lists our keys, so that a peer whose packets we could not read refuses it. */
   readonly listsKeys?: boolean;
+  /** Called when the peer refuses our key. The exchange goes on for some seconds, to ask the peer for a newer one. */
+  readonly onOtherKey?: (error: GossipError) => void;
   /** Takes over the connection if the peer agrees to keep it open. */
   readonly keepOpen?: (
     reply: StandingMessage,
@@ -78,6 +80,7 @@ export class StreamClient {
         } else if (error !== null && isOtherKey(error) && asksLeft > 0) {
           // We may have missed a key rotation, so ask the peer for the current key.
           asksLeft -= 1;
+          options.onOtherKey?.(error);
           clusterKeys.openLacking(error);
           this.disclaimers?.refused(to);
           const retry = (isShared: boolean): void => {

@@ -175,10 +175,17 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
     });
   }
 
-  /** Like `create`. @param joinSeeds - the last step; if it fails, the node is closed @internal */
+  /**
+   * Like `create`.
+   *
+   * @param joinSeeds - the last step; if it fails, the node is closed
+   * @param signal - ends the search for the workers on this host, which also closes the node
+   * @internal
+   */
   static async start(
     options: NetworkDBOptions,
     joinSeeds: (db: NetworkDB) => Promise<void>,
+    signal?: AbortSignal,
   ): Promise<NetworkDB> {
     const config = resolveNetworkDBConfig(options);
     const given = resolvePorts(runtimeOf(options), config.memberlist.dns);
@@ -230,7 +237,7 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
     };
     if (ports.hasLogger) startPeriodicLog(engine.state, logged, config.logging);
     try {
-      await memberlist.joinSameHost();
+      await memberlist.joinSameHost({ signal });
       await joinSeeds(db);
     } catch (error) {
       // The node may have joined the workers on its host already. Without a leave, they would count it as failed.

@@ -7,29 +7,31 @@ import { TimeoutError, TransportError } from '../../../src/runtime/index.ts';
 const OWN = { host: '10.0.0.1', port: 7947 };
 const timeout = new TimeoutError('ERR_TIMEOUT', 'timed out', { isConnected: true });
 
-for (const [what, onLoopback, silentHosts] of [
-  ['a frozen worker', timeout, [OWN.host]],
+for (const [what, onLoopback, kinds] of [
+  ['a frozen worker', timeout, ['silent']],
   [
     'a frozen worker whose connection the transport has ended as idle',
     new TransportError('ERR_STREAM_CLOSED', 'closed', { reason: 'idle' }),
-    [OWN.host],
+    ['silent'],
   ],
   ['only a sidecar', new TransportError('ERR_DIAL_FAILED', 'refused', { reason: 'refused' }), []],
 ] as const) {
-  const verdict = silentHosts.length > 0 ? 'a silent seed' : 'no silent seed';
+  const verdict = kinds.length > 0 ? 'a silent seed' : 'no silent seed';
   test(`a node's own host is ${verdict} if it has ${what}`, () => {
     const survey = new SeedSurvey({
       config: { bindAddress: null, bindPorts: { from: 7946, to: 7947 } },
       delegates: {},
       local: { address: OWN },
+      table: { memberCount: () => 1 },
       ports: { clock: { now: () => 0 } },
     } as unknown as ConstructorParameters<typeof SeedSurvey>[0]);
     survey.setTargets([OWN.host]);
     survey.contacted({ host: '127.0.0.1', port: 7946 }, onLoopback);
     survey.contacted({ host: OWN.host, port: 7946 }, timeout);
+    const guesses = { savedPeers: [], localPorts: [{ host: '127.0.0.1', port: 7946 }] };
     assert.deepEqual(
-      survey.doubts([]).map(({ silentHost }) => silentHost),
-      silentHosts,
+      survey.doubts(guesses).map(({ kind }) => kind),
+      kinds,
     );
   });
 }

@@ -16,6 +16,7 @@ import type { NetworkStats } from '../engine/stats.ts';
 import type { Network } from '../network.ts';
 import { NetworkDB } from '../networkdb.ts';
 import { withSilentSeedsVariable } from '../seeds/seeds-variable.ts';
+import { REFUSAL_CURE } from '../standing/silence.ts';
 import type { ClusterOptions } from './cluster-options.ts';
 import { planCluster } from './cluster-options.ts';
 import { readClusterEnvironment } from './environment.ts';
@@ -49,6 +50,8 @@ export interface JoinedCluster {
 interface SharedNode {
   readonly options: ReadonlyMap<string, string>;
   readonly started: Promise<NetworkDB>;
+  /** Cuts the start short. A node that another copy of the library has started may lack it. */
+  readonly starting?: AbortController;
   db: NetworkDB | null;
   /** The calls that wait for it or have returned it. When the last one gives up, the node stops. */
   users: number;
@@ -58,8 +61,6 @@ interface SharedNode {
 const FIRST_CONTACT_MS = 2_000;
 /** A member that is still joining after this long says why. */
 const EXPLAIN_AFTER_MS = 10_000;
-const REFUSAL_CURE =
-  'if that is your cluster, give this member the same CLUSTER_KEYS and NETWORKDB_LABEL; if it belongs to another service, give yours its own ports with the option bindPorts: { from: 8000, to: 8031 }';
 
 /**
  * Creates a node, joins its cluster and a network, and resolves when the member is ready. End it with `db.stop()`.
@@ -134,25 +135,27 @@ function nodeFor(given: ClusterOptions): SharedNode {
     const text = `joinCluster: this process has a node with other options (${differing.join(', ')}); pass the same ones, or stop() it first`;
     throw new StateError('ERR_ARGUMENT_INVALID', text, { options: differing });
   }
-  const start = starter(given);
+  const starting = new AbortController();
+  const start = starter(given, starting.signal);
   const started = former === undefined ? start() : stopped(former).then(start);
-  const shared: SharedNode = { options, started, db: null, users: 0 };
+  const shared: SharedNode = { options, started, starting, db: null, users: 0 };
   started.then((db) => (shared.db = db)).catch(() => undefined);
   nodes.set(host, shared);
   return shared;
 }
 
 /** Reads the environment now. @returns the function that creates the node */
-function starter(given: ClusterOptions): () => Promise<NetworkDB> {
+function starter(given: ClusterOptions, signal: AbortSignal): () => Promise<NetworkDB> {
   const { keyConflict, notice, options, seeds } = planCluster(
     withSilentSeedsVariable(given),
     readClusterEnvironment(),
   );
+  const joinSeeds = async (db: NetworkDB): Promise<void> => {
+    if (seeds === null) return;
+    await db.join(seeds, { signal, timeoutMs: FIRST_CONTACT_MS }).catch(unlessTimeout);
+  };
   return async () => {
-    const db = await NetworkDB.start(options, async (created) => {
-      if (seeds === null) return;
-      await created.join(seeds, { timeoutMs: FIRST_CONTACT_MS }).catch(unlessTimeout);
-    });
+    const db = await NetworkDB.start(options, joinSeeds, signal);
     if (notice !== null) db.warn('WARN_UNENCRYPTED', notice);
     if (keyConflict !== null) db.warn('WARN_USAGE', keyConflict);
     return db;
@@ -194,7 +197,8 @@ function progressOf(db: NetworkDB | null, name: string): NetworkStats | undefine
 }
 
 /** Resolves when a node is closed, or has failed to start. */
-async function stopped({ started }: SharedNode): Promise<void> {
+async function stopped({ started, starting }: SharedNode): Promise<void> {
+  starting?.abort();
   await started.then((db) => db.stop()).catch(() => undefined);
 }
 

@@ -126,7 +126,8 @@ function* entryLines(
   }
   const { attachments, store } = engine.state;
   const isSynced = attachments.joined(network)?.isSynced;
-  yield { isHere, isSynced, entries: store.visibleCounts(network).get(table) ?? 0 };
+  const isJoining = engine.standings.of(network)?.value === 'joining';
+  yield { isHere, isSynced, isJoining, entries: store.visibleCounts(network).get(table) ?? 0 };
   const range = { prefix: textOf(prefix) };
   const most = isWhole === true ? Infinity : MAX_ENTRIES;
   let left = Math.min(typeof limit === 'number' ? limit : most, most);

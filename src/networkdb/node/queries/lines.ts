@@ -66,6 +66,7 @@ export type TableLine = Readonly<
 export type EntriesHead = Readonly<{
   isHere: boolean;
   isSynced?: boolean | undefined;
+  isJoining?: boolean;
   entries?: number;
 }>;
 

@@ -27,6 +27,7 @@ export interface Silence {
 type Kind = Exclude<SeedDoubt['kind'], 'refused'>;
 
 const WAITS: Readonly<Record<Kind, Readonly<Record<SilentSeeds | 'unset', Wait>>>> = {
+  disputed: { ignore: 'cache', unset: 'cache', wait: 'always' },
   outage: { ignore: 'cache', unset: 'always', wait: 'always' },
   silent: { ignore: 'cache', unset: 'cache', wait: 'always' },
   stale: { ignore: 'cache', unset: 'cache', wait: 'cache' },
@@ -49,6 +50,7 @@ export function longestSilence(
   for (const wait of ['always', 'cache', 'over'] as const) {
     const doubt = doubts.find(({ kind }) => kind !== 'refused' && WAITS[kind][column] === wait);
     if (doubt === undefined) continue;
+    if (doubt.kind === 'disputed') return { wait, text: `${doubt.text}; ${REFUSAL_CURE}` };
     if (wait !== 'always') return { wait, text: doubt.text };
     const wayOut = doubt.kind === 'outage' ? AFTER_OUTAGE : AFTER_SILENCE;
     return { wait, text: `${doubt.text}; ${wayOut}` };
@@ -82,3 +84,7 @@ const AFTER_OUTAGE =
   "it waits until a lookup works (repair that, or set silentSeeds to 'ignore' to start without the cluster's tables)";
 const AFTER_SILENCE =
   "silentSeeds is 'wait', so it waits until that seed answers or a ready member does (if the seed is gone for good, delete its pod or take it off the seeds)";
+
+/** What to do about a seed that refuses this member. */
+export const REFUSAL_CURE =
+  'if that is your cluster, give this member the same CLUSTER_KEYS and NETWORKDB_LABEL; if it belongs to another service, give yours its own ports with the option bindPorts: { from: 8000, to: 8031 }';

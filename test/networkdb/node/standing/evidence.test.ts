@@ -3,8 +3,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { metrics } from '../../../../src/diagnostics/index.ts';
+import type { NetworkDBOptions } from '../../../../src/index.ts';
+import type { World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import { slow } from '../../../support/slow.ts';
+import type { Replica } from './replicas.ts';
 import { hostOf, ownedBy, reasonOf, SHARDS, startReplica } from './replicas.ts';
 
 const RANGE = { bindPorts: { from: 7946, to: 7949 } };
@@ -66,20 +69,60 @@ for (const places of [[2], [2, 3]]) {
   });
 }
 
-test('a newcomer waits for a frozen worker on its own host, if that host is a seed', async () => {
-  await simulate({ seed: 1 }, async (world) => {
-    const old = await startReplica(world, 1, [], RANGE);
-    old.settings.set('checkout', 'on');
-    old.process.pause(90_000);
-    const { network, settings } = await startReplica(world, 1, [hostOf(1)], {
-      ...RANGE,
-      nodeName: 'new',
-      silentSeeds: 'wait',
+/** Starts workers on one host, two seconds apart. */
+async function startWorkers(
+  world: World,
+  names: readonly string[],
+  seeds: readonly string[],
+  options: NetworkDBOptions,
+): Promise<Replica[]> {
+  const workers = [];
+  for (const nodeName of names) {
+    workers.push(await startReplica(world, 1, seeds, { ...options, nodeName }));
+    await world.sleep(2_000);
+  }
+  return workers;
+}
+
+for (const names of [['a'], ['a', 'b']]) {
+  test(`${names.length} newcomers wait for a frozen worker on their own host, if that host is a seed`, async () => {
+    await simulate({ seed: 1 }, async (world) => {
+      const old = await startReplica(world, 1, [], RANGE);
+      old.settings.set('checkout', 'on');
+      old.process.pause(90_000);
+      const options = { ...RANGE, silentSeeds: 'wait' } as const;
+      for (const { network, settings } of await startWorkers(world, names, [hostOf(1)], options)) {
+        await network.ready();
+        assert.equal(settings.get('checkout'), 'on');
+      }
     });
-    await network.ready();
-    assert.equal(settings.get('checkout'), 'on');
+  });
+}
+
+test('with `wait`, workers that share a wrong key stay joining beside the worker that refuses them', async () => {
+  await simulate({ seed: 1 }, async (world) => {
+    await startReplica(world, 1, [], keyed('a'));
+    const options = { ...keyed('b'), dns: { cacheMs: 5_000 }, silentSeeds: 'wait' } as const;
+    const workers = await startWorkers(world, ['a', 'b'], [hostOf(1)], options);
+    workers.push(await startReplica(world, 2, [hostOf(1)], options));
+    await world.sleep(10_000);
+    for (const each of workers) assert.match(reasonOf(each), /refuses this member.*CLUSTER_KEYS/);
   });
 });
+
+for (const seeds of [[], [hostOf(1)]]) {
+  test(`two workers with ${seeds.length} seeds in another cluster's range become ready alone, and warn`, async () => {
+    await simulate({ seed: 1 }, async (world) => {
+      await startReplica(world, 1, [], keyed('a'));
+      const options = { ...keyed('b'), dns: { cacheMs: 8_000 } };
+      const workers = await startWorkers(world, ['a', 'b'], seeds, options);
+      for (const each of workers) assert.match(reasonOf(each), /refuses this member/);
+      for (const { network } of workers) await network.ready({ timeoutMs: 10_000 });
+      await world.sleep(100);
+      assert.ok(workers.some(({ warnings }) => warnings.includes('WARN_READY_ALONE')));
+    });
+  });
+}
 
 slow('newcomers that share a wrong key stay joining, also through a failure of DNS', async () => {
   for (const places of [[2], [2, 3]]) {

@@ -3,7 +3,7 @@ import type { TestContext } from 'node:test';
 import { test } from 'node:test';
 
 import { every } from '../../../../src/discovery/index.ts';
-import type { JoinClusterOptions } from '../../../../src/index.ts';
+import type { GossipError, JoinClusterOptions } from '../../../../src/index.ts';
 import { joinCluster } from '../../../../src/index.ts';
 import { planCluster } from '../../../../src/networkdb/node/one-call/cluster-options.ts';
 import { readClusterEnvironment } from '../../../../src/networkdb/node/one-call/environment.ts';
@@ -195,6 +195,18 @@ test('a call that times out says why, and leaves no node behind', async (t) => {
       },
     );
     assert.equal(world.network.isBound({ host: hostOf(1), port: 7946 }), false);
+  });
+});
+
+test('a frozen worker does not delay the end of a call that times out', async (t) => {
+  useEnvironment(t, { CLUSTER_KEY: KEY });
+  await simulate({ seed: 1 }, async (world) => {
+    await joinCluster('shop', await optionsAt(world, 1));
+    world.processes[0]?.pause(60_000);
+    const options = { ...(await optionsAt(world, 1)), timeoutMs: 500 };
+    const outcome = joinCluster('shop', options).catch(({ code }: GossipError) => code);
+    assert.equal(await Promise.race([outcome, world.sleep(600)]), 'ERR_TIMEOUT');
+    assert.equal(world.network.isBound({ host: hostOf(1), port: 7947 }), false);
   });
 });
 
