@@ -98,17 +98,21 @@ export class Incoming {
     hold.lateBytes += itemBytes + ITEM_COST_BYTES;
   }
 
-  /** @returns the item once it is whole, null for one that is too large, else undefined */
+  /**
+   * Adds a piece to its item. An empty piece means that the sender has withdrawn the item, which is then discarded.
+   *
+   * @returns the item once it is whole, null for one that is too large, else undefined
+   */
   #addPiece({ lane, itemBytes, bytes }: IncomingFrame): Uint8Array | null | undefined {
     const item = this.#unfinished.get(lane) ?? this.#begin(lane, itemBytes);
     if (bytes.length > item.leftBytes)
       throw malformed('a piece is larger than the rest of its item');
     item.bytes?.take(bytes);
     item.leftBytes -= bytes.length;
-    if (item.leftBytes > 0) return undefined;
+    if (item.leftBytes > 0 && bytes.length > 0) return undefined;
     this.#unfinished.delete(lane);
     this.#reception.hugeBytes -= item.hugeBytes;
-    return item.bytes?.bytes ?? null;
+    return item.leftBytes > 0 ? undefined : (item.bytes?.bytes ?? null);
   }
 
   #begin(lane: string, leftBytes: number): Unfinished {

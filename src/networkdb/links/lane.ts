@@ -49,8 +49,10 @@ export class Parcel {
   /** Whether any of it may have reached the member. */
   isSent = false;
   isLost = false;
-  /** The code that queued the item sets this to cancel it. It has no effect once sending has begun. */
+  /** Whether the rest of it is not to be sent. `Links.withdraw` sets this. */
   isWithdrawn = false;
+  /** Called when the link lets go of it, because it was acknowledged, withdrawn or lost. */
+  onSettled: (() => void) | null = null;
   readonly lane: Lane;
   readonly parts: Item;
   readonly sizeBytes: number;
@@ -116,7 +118,10 @@ export class Lane {
     this.flightBytes = this.sentBytes = this.#cutBytes = 0;
   }
 
-  /** Returns the frame for a whole parcel, or for its next piece if it is larger than `maxBytes`. */
+  /**
+   * Returns the frame for a whole parcel, or for its next piece if it is larger than `maxBytes`. A parcel that was
+   * withdrawn half way ends with an empty piece.
+   */
   cut(parcel: Parcel, maxBytes: number): Frame {
     const { parts, sizeBytes: itemBytes } = parcel;
     const frame = {
@@ -132,8 +137,9 @@ export class Lane {
     parcel.isSent = true;
     if (this.unfinished === null && itemBytes <= maxBytes) return frame;
     const start = this.#cutBytes;
-    const end = Math.min(itemBytes, start + Math.min(PIECE_BYTES, maxBytes));
-    const isLast = end === itemBytes;
+    const pieceBytes = parcel.isWithdrawn ? 0 : Math.min(PIECE_BYTES, maxBytes);
+    const end = Math.min(itemBytes, start + pieceBytes);
+    const isLast = end === itemBytes || parcel.isWithdrawn;
     this.#cutBytes = isLast ? 0 : end;
     this.unfinished = isLast ? null : parcel;
     return { ...frame, parts: rangeOf(parts, start, end), sizeBytes: end - start, isLast };

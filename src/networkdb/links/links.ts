@@ -3,7 +3,7 @@ import { decodeLinkGreeting, LANE, LinkRecordWriter, parseLaneKey } from '../../
 import type { LongLivedAcceptor } from '../../memberlist/index.ts';
 import type { Timer, Waiter, WaitOptions } from '../../runtime/index.ts';
 import { formatAddress, randomBelow } from '../../runtime/index.ts';
-import { hasLinks } from '../older/index.ts';
+import { dropsHalfItems, hasLinks } from '../older/index.ts';
 import type { Uses } from '../replica/context.ts';
 import { FlushTimer } from './flush-timer.ts';
 import type { Item, Lane, LaneHandler, LaneSource, LinkLoss, Parcel } from './lane.ts';
@@ -130,6 +130,13 @@ export class Links {
     // Later, because a handler may answer a loss by sending.
     if (shed !== null) this.#state.life.after(0, () => this.#report(member, [shed], 'full'));
     return parcel;
+  }
+
+  /** Stops sending an item. One that is half sent is broken off, unless the member's release needs the rest of it. */
+  withdraw(member: string, parcel: Parcel): void {
+    if (!parcel.isSent) parcel.isWithdrawn = true;
+    else if (parcel.lane.unfinished === parcel)
+      parcel.isWithdrawn = dropsHalfItems(this.#state, member);
   }
 
   /** Says that a source has items. They are taken when the lane has credit and nothing queued. */

@@ -233,7 +233,8 @@ export class Outgoing {
     return parcel;
   }
 
-  #settle({ lane, sizeBytes }: Parcel): void {
+  #settle({ lane, sizeBytes, onSettled }: Parcel): void {
+    onSettled?.();
     lane.count -= 1;
     lane.costBytes -= sizeBytes + ITEM_COST_BYTES;
     this.costBytes -= sizeBytes + ITEM_COST_BYTES;

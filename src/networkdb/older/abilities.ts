@@ -116,6 +116,11 @@ export function takesJoinNotes(state: Context, peer: string): boolean {
   return has(state, peer, FEATURE.returns);
 }
 
+/** Whether it discards a half-received item of a link when the sender withdraws it. Since 0.5. */
+export function dropsHalfItems(state: Context, peer: string): boolean {
+  return has(state, peer, FEATURE.returns);
+}
+
 /** Whether it takes its share of the keys when all members drain. Since 0.5. */
 export function sharesWhenAllDrain(state: Context, peer: string): boolean {
   return has(state, peer, FEATURE.returns);

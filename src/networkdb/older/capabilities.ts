@@ -56,7 +56,10 @@ export const FEATURE = {
   standing: 4096,
   /** Remembers the serial numbers of lasting writes, and evicts tombstones by table: see `forgotten-deletes.ts`. */
   serials: 131072,
-  /** Answers questions about its networks, takes join notes in packets, and shares keys when all drain. */
+  /**
+   * Answers questions about its networks, takes join notes in packets, shares keys when all drain, and discards
+   * withdrawn items of a link.
+   */
   returns: 65536,
 } as const;
 

@@ -15,8 +15,13 @@ export interface ServiceLanes {
   readonly replies: LaneId;
 }
 
-/** Sends a message of a call. @returns null if the member is this node */
-export type Post = (member: string, lane: LaneId, message: CallMessage) => Parcel | null;
+/** How the messages of calls leave this node. */
+export interface CallPort {
+  /** Sends a message. @returns null if the member is this node */
+  post(member: string, lane: LaneId, message: CallMessage): Parcel | null;
+  /** Stops sending a message that nobody needs any more. */
+  withdraw(member: string, parcel: Parcel): void;
+}
 
 type Answer = Exclude<CallMessage['kind'], 'request' | 'cancel' | 'doubt' | 'waiting' | 'running'>;
 
@@ -30,13 +35,13 @@ interface Call extends CallTarget {
 /** The calls that this node waits for. */
 export class Callers {
   readonly #state: Context;
-  readonly #post: Post;
+  readonly #port: CallPort;
   readonly #calls = new Map<number, Call>();
   #lastId: number | null = null;
 
-  constructor(state: Context, post: Post) {
+  constructor(state: Context, port: CallPort) {
     this.#state = state;
-    this.#post = post;
+    this.#port = port;
   }
 
   /** @returns the reply, or null if the handler returned nothing */
@@ -53,7 +58,7 @@ export class Callers {
     this.#lastId = id;
     const service = lanes.calls.name;
     const request = { kind: 'request', id, timeoutMs: Math.ceil(timeoutMs), body } as const;
-    const parcel = this.#post(member, lanes.calls, request);
+    const parcel = this.#port.post(member, lanes.calls, request);
     const timer = clock.schedule(timeoutMs, () => {
       const text = `${member} did not answer a call of ${service} within ${timeoutMs} ms`;
       const fields = { ...fieldsOf(call, mayHaveRun(call)), timeoutMs };
@@ -62,11 +67,11 @@ export class Callers {
     const waiter: Call['waiter'] = waiters.create('a reply', { signal }, () => {
       timer.cancel();
       this.#calls.delete(id);
-      if (parcel !== null) parcel.isWithdrawn = true;
+      if (parcel !== null) this.#port.withdraw(member, parcel);
       if (call.isAnswered || !mayHaveRun(call) || life.isClosed) return;
-      // It would mean nothing if it passed the last piece of its own request.
+      // An earlier release still gets the rest of a half-sent request. The cancellation must follow it to have an effect.
       const isUnfinished = parcel !== null && parcel.lane.unfinished === parcel;
-      this.#post(member, isUnfinished ? lanes.calls : lanes.replies, callNotice('cancel', id));
+      this.#port.post(member, isUnfinished ? lanes.calls : lanes.replies, callNotice('cancel', id));
     });
     const call: Call = { member, service, lanes, waiter, parcel, isAnswered: false };
     this.#calls.set(id, call);
@@ -88,13 +93,13 @@ export class Callers {
   review(member: string): void {
     for (const [id, call] of this.#calls) {
       if (call.member !== member || !mayHaveRun(call)) continue;
-      this.#post(member, call.lanes.calls, callNotice('waiting', id));
+      this.#port.post(member, call.lanes.calls, callNotice('waiting', id));
     }
   }
 
   /** A member says that it runs a call. */
   running(from: string, lane: LaneId, id: number): void {
-    if (this.#calls.get(id)?.member !== from) this.#post(from, lane, callNotice('cancel', id));
+    if (this.#calls.get(id)?.member !== from) this.#port.post(from, lane, callNotice('cancel', id));
   }
 
   /** Fails the calls that now wait for a member, unless they are answered in time. @returns whether there are any */

@@ -5,8 +5,9 @@ import { closedError, inContext, StateError, TimeoutError } from '../../../runti
 import type { Uses } from '../../replica/context.ts';
 import { EarlyItems } from '../../links/early-items.ts';
 import { encodeError } from './call-errors.ts';
-import type { Post, ServiceLanes } from './callers.ts';
+import type { CallPort, ServiceLanes } from './callers.ts';
 import { HandlerLoad } from './handler-load.ts';
+import { LargeReplies, SMALL_REPLY_BYTES } from './large-replies.ts';
 
 type Context = Uses<'attachments' | 'clock' | 'counters' | 'life' | 'waiters' | 'warn'>;
 
@@ -50,6 +51,7 @@ class RunningCall implements CallContext {
   #reason: Error | null = null;
   #abortedAt = Infinity;
   #isFinished = false;
+  #isCancelled = false;
 
   constructor(state: Context, from: string, timeoutMs: number) {
     this.from = from;
@@ -85,9 +87,14 @@ class RunningCall implements CallContext {
     return call.#reason !== null;
   }
 
-  /** Whether the handler can have noticed an abort. */
-  static mayBeCutShort(call: RunningCall): boolean {
-    return call.#reason !== null && call.#controller !== null;
+  /** Whether the caller has said that it needs no reply, or the handler can have noticed an abort. */
+  static isOutcomeUseless(call: RunningCall): boolean {
+    return call.#isCancelled || (call.#reason !== null && call.#controller !== null);
+  }
+
+  static cancel(call: RunningCall): void {
+    call.#isCancelled = true;
+    call.abort(abandoned('the caller cancelled the call'));
   }
 
   abort(reason: Error): void {
@@ -117,7 +124,8 @@ export class Servers {
   /** Requests that arrive during a join wait here for `serve()`. */
   readonly early: EarlyItems<Request>;
   readonly #state: Context;
-  readonly #post: Post;
+  readonly #port: CallPort;
+  readonly #largeReplies: LargeReplies;
   /** By the key of the lane of calls. */
   readonly #servers = new Map<string, Served>();
   /** Unanswered calls: by caller, then by the number of the call. */
@@ -126,9 +134,10 @@ export class Servers {
   /** Set while a leave waits for the running calls. Called when one has ended. */
   #onEnded: (() => void) | null = null;
 
-  constructor(state: Context, post: Post) {
+  constructor(state: Context, port: CallPort) {
     this.#state = state;
-    this.#post = post;
+    this.#port = port;
+    this.#largeReplies = new LargeReplies(port);
     this.early = new EarlyItems(state, (request) => this.#beginLate(request));
   }
 
@@ -163,13 +172,15 @@ export class Servers {
   }
 
   cancel(from: string, id: number): void {
-    this.#running.get(from)?.get(id)?.abort(abandoned('the caller cancelled the call'));
+    const call = this.#running.get(from)?.get(id);
+    if (call === undefined) this.#largeReplies.withdraw(from, id);
+    else RunningCall.cancel(call);
   }
 
   /** Tells a member which of its calls still run for it. */
   review(member: string, lane: LaneId): void {
     for (const [id, call] of this.#running.get(member) ?? []) {
-      if (!RunningCall.isAborted(call)) this.#post(member, lane, callNotice('running', id));
+      if (!RunningCall.isAborted(call)) this.#port.post(member, lane, callNotice('running', id));
     }
   }
 
@@ -177,7 +188,8 @@ export class Servers {
   waiting(from: string, lane: LaneId, id: number): void {
     const call = this.#running.get(from)?.get(id);
     if (call !== undefined && !RunningCall.isAborted(call)) return;
-    this.#post(from, this.#repliesTo(lane), callNotice('lost', id));
+    const replies = this.#largeReplies.laneOf(from, id) ?? this.#repliesTo(lane);
+    this.#port.post(from, replies, callNotice('lost', id));
   }
 
   /** Aborts the calls of a member that has gone, or seems to have. @returns whether there were any */
@@ -257,7 +269,7 @@ export class Servers {
 
   /** A handler that was told to stop may have done half its work. A caller that still waits learns so in a review. */
   #conclude(request: Request, kind: CallMessage['kind'], body: Uint8Array): void {
-    if (RunningCall.mayBeCutShort(request.call)) this.#forget(request);
+    if (RunningCall.isOutcomeUseless(request.call)) this.#forget(request);
     else this.#answer(request, kind, body);
   }
 
@@ -268,7 +280,9 @@ export class Servers {
 
   #answer(request: Request, kind: CallMessage['kind'], body: Uint8Array): void {
     const { lane, id, call } = request;
-    this.#post(call.from, this.#repliesTo(lane), { kind, id, timeoutMs: 0, body });
+    const message = { kind, id, timeoutMs: 0, body };
+    if (body.length > SMALL_REPLY_BYTES) this.#largeReplies.send(call.from, lane, message);
+    else this.#port.post(call.from, this.#repliesTo(lane), message);
     this.#forget(request);
   }
 

@@ -9,6 +9,7 @@ import {
 import type { Uses } from '../../replica/context.ts';
 import type { LaneHandler, Parcel } from '../../links/lane.ts';
 import type { Links } from '../../links/links.ts';
+import type { CallPort } from './callers.ts';
 import { Callers } from './callers.ts';
 import { Reviews } from './reviews.ts';
 import { Servers } from './servers.ts';
@@ -41,8 +42,9 @@ export class Services {
   constructor(state: Context, links: Links) {
     this.#state = state;
     this.#links = links;
-    this.callers = new Callers(state, this.#post.bind(this));
-    this.servers = new Servers(state, this.#post.bind(this));
+    const port: CallPort = { post: this.#post.bind(this), withdraw: links.withdraw.bind(links) };
+    this.callers = new Callers(state, port);
+    this.servers = new Servers(state, port);
     this.#reviews = new Reviews(state, this.#review.bind(this));
     const handler: LaneHandler = {
       receive: (from, lane, item) => this.#receive(from, lane, decodeCallMessage(item)),

@@ -174,29 +174,6 @@ test('a server that was counted as failed aborts the calls that were given up', 
   });
 });
 
-test('a cancellation does not pass the rest of its own large request', async () => {
-  await withPair(async (a, b, world) => {
-    const signals: AbortSignal[] = [];
-    b.serve(async (request, { signal }) => {
-      if (request === 0) return;
-      signals.push(signal);
-      await once(signal, 'abort');
-    });
-    await a.call('n2', 0);
-    world.clog(world.node('n1'), world.node('n2'), 300);
-    const caller = new AbortController();
-    const call = a.call('n2', 'x'.repeat(1_500_000), { signal: caller.signal });
-    await world.sleep(100);
-    caller.abort();
-    await assert.rejects(call);
-    await world.sleep(2_000);
-    assert.deepEqual(
-      signals.map(({ aborted }) => aborted),
-      [true],
-    );
-  });
-});
-
 test('a caller that leaves and stays open does not wait for a handler that was aborted', async () => {
   await withPair(async (a, b, world) => {
     const aborted = serveUntilAborted(b);

@@ -1,0 +1,57 @@
+import type { CallMessage, LaneId } from '../../../codec/index.ts';
+import { LANE, laneId } from '../../../codec/index.ts';
+import type { Parcel } from '../../links/lane.ts';
+import type { CallPort } from './callers.ts';
+
+/*
+ * Replies have no order, so a reply need not wait for a much larger one. Each class of size has its own lane. Callers of
+ * every release match a reply to its call by number, on whichever lane of replies it comes.
+ *
+ * Requests cannot do the same, because `serve()` promises that calls begin in each caller's order.
+ */
+
+/** A larger reply leaves the service's usual lane of replies. */
+export const SMALL_REPLY_BYTES = 4_096;
+
+/** Sends large replies, and knows those that are still on their way. */
+export class LargeReplies {
+  readonly #port: CallPort;
+  /** The replies that are queued or unacknowledged, by `keyOf`. */
+  readonly #parcels = new Map<string, Parcel>();
+
+  constructor(port: CallPort) {
+    this.#port = port;
+  }
+
+  /** @param service - any lane of the service */
+  send(caller: string, service: LaneId, reply: CallMessage): void {
+    const parcel = this.#port.post(caller, laneFor(service, reply.body.length), reply);
+    if (parcel === null) return;
+    const key = keyOf(caller, reply.id);
+    this.#parcels.set(key, parcel);
+    parcel.onSettled = () => this.#parcels.delete(key);
+  }
+
+  /** Stops sending the reply to a call, if one is on its way. */
+  withdraw(caller: string, id: number): void {
+    const parcel = this.#parcels.get(keyOf(caller, id));
+    if (parcel !== undefined) this.#port.withdraw(caller, parcel);
+  }
+
+  /** The lane on which the reply to a call is on its way, if it is. */
+  laneOf(caller: string, id: number): LaneId | undefined {
+    return this.#parcels.get(keyOf(caller, id))?.lane.id;
+  }
+}
+
+function keyOf(caller: string, id: number): string {
+  return `${id} ${caller}`;
+}
+
+/** The class of size is only in the lane's key, so that the stats show the service's own name. */
+function laneFor({ network, name }: LaneId, sizeBytes: number): LaneId {
+  const sizeClass = CLASS_BOUNDS_BYTES.filter((boundBytes) => sizeBytes > boundBytes).length;
+  return { ...laneId(LANE.replies, network, `${name}\0${sizeClass}`), name };
+}
+
+const CLASS_BOUNDS_BYTES = [SMALL_REPLY_BYTES, 65_536, 1_048_576];
