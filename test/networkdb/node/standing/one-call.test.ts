@@ -204,7 +204,9 @@ test('a frozen worker does not delay the end of a call that times out', async (t
     await joinCluster('shop', await optionsAt(world, 1));
     world.processes[0]?.pause(60_000);
     const options = { ...(await optionsAt(world, 1)), timeoutMs: 500 };
-    const outcome = joinCluster('shop', options).catch(({ code }: GossipError) => code);
+    const outcome = joinCluster('shop', options).catch(
+      (error: unknown) => (error as GossipError).code,
+    );
     assert.equal(await Promise.race([outcome, world.sleep(600)]), 'ERR_TIMEOUT');
     assert.equal(world.network.isBound({ host: hostOf(1), port: 7947 }), false);
   });
