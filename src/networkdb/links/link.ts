@@ -86,7 +86,7 @@ export class Link {
   /** Whether frames were written since the member was last asked for a status. */
   #hasUnasked = false;
   #isReceiving = false;
-  /** What the link has written since it last had nothing to write, or let the event loop run. */
+  /** What the link has written since it last ran out of items, filled its connection or let the event loop run. */
   #unbrokenBytes = 0;
   #idleTimer: Timer;
   #wasUsed = false;
@@ -215,27 +215,29 @@ export class Link {
   #writeRecords(linkCount: number): void {
     const { connections, outgoing } = this;
     const { uplink, writer } = this.#owner;
-    const maxBytes = outgoing.hasSendable ? uplink.recordBytesFor(linkCount) : 0;
     while (connections.isWritable && outgoing.hasSendable) {
       if (this.#unbrokenBytes >= TURN_BYTES && this.#state.clock.hasSpareTime?.() !== true) {
         this.#state.clock.afterPendingInput(() => this.#owner.flushSoon(this));
         break;
       }
-      const record = outgoing.nextRecord(writer, maxBytes);
+      const record = outgoing.nextRecord(writer, uplink.recordBytesFor(linkCount));
       if (record !== null) {
         this.#unbrokenBytes += record.length;
         connections.write(record);
         this.#hasUnasked = true;
       }
-      if (!outgoing.hasSendable) break;
-      const sharesRoom = linkCount > 1 && connections.isWritable && uplink.hasRoom;
-      if (record === null || uplink.needsTurns || sharesRoom) {
-        this.#owner.flushWithRoom(this);
-        if (record === null) break;
-        return;
-      }
+      if (this.#mustWait(record === null, linkCount)) return this.#owner.flushWithRoom(this);
+      if (record === null) break;
     }
     this.#unbrokenBytes = 0;
+  }
+
+  /** Whether the link has more to write, but must wait for room in the window or for its next turn. */
+  #mustWait(isBlocked: boolean, linkCount: number): boolean {
+    const { uplink } = this.#owner;
+    if (!this.outgoing.hasSendable) return false;
+    if (isBlocked || uplink.needsTurns) return true;
+    return linkCount > 1 && this.connections.isWritable && uplink.hasRoom;
   }
 
   /**

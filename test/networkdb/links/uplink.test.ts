@@ -271,33 +271,31 @@ for (const latencyMs of [1, 10]) {
   );
 }
 
-for (const { count, config, check } of [
-  { count: 5, config: { probe: { intervalMs: 250 } }, check: test },
-  { count: 10, config: {}, check: slow },
-]) {
-  check(
-    `an uplink that slows down after a fast transfer gets none of ${count} members failed`,
-    () =>
-      withMembers(
-        count,
-        async (world, members) => {
-          const [sender, ...others] = members;
-          const failed = failuresAmong(members);
-          const watches = others.map(({ network }) => network.channel('files').watch());
-          const haveAll = (expected: number): boolean =>
-            watches.every(({ bufferedCount }) => bufferedCount === expected);
-          await sender.network.channel('files').publish(new Uint8Array(500_000));
-          await world.until(() => haveAll(1));
-          world.network.setBandwidth(sender.node.host, 125_000);
-          await sender.network.channel('files').publish(new Uint8Array(150_000));
-          await world.sleep(count * 1_300);
-          assert.deepEqual(failed, []);
-          assert.ok(haveAll(2));
-        },
-        config,
-      ),
-  );
+/** Publishes at full speed, and at once again at 1 Mbit/s. Nobody may fail, and all must get both messages. */
+async function slowDownAfterTransfer(world: World, members: [Member, ...Member[]]): Promise<void> {
+  const [sender, ...others] = members;
+  const failed = failuresAmong(members);
+  const watches = others.map(({ network }) => network.channel('files').watch());
+  const haveAll = (count: number): boolean => watches.every((each) => each.bufferedCount === count);
+  await sender.network.channel('files').publish(new Uint8Array(500_000));
+  await world.until(() => haveAll(1));
+  world.network.setBandwidth(sender.node.host, 125_000);
+  await sender.network.channel('files').publish(new Uint8Array(150_000));
+  await world.sleep(members.length * 1_300);
+  assert.deepEqual(failed, []);
+  assert.ok(haveAll(2));
 }
+
+test('with quick probes, an uplink that slows down after a fast transfer gets nobody failed', async () => {
+  await withMembers(5, slowDownAfterTransfer, { probe: { intervalMs: 250 } });
+});
+
+slow(
+  'with nine receivers, an uplink that slows down after a fast transfer gets nobody failed',
+  async () => {
+    await withMembers(10, slowDownAfterTransfer);
+  },
+);
 
 test('stop() waits for a lasting write that a slow uplink is still carrying', async () => {
   await withMembers(5, async (world, members) => {
