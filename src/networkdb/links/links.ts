@@ -120,6 +120,11 @@ export class Links {
     return this.#links.get(member)?.heardAt ?? -Infinity;
   }
 
+  /** How long the uplink's queue may have held up something that was sent at this time. */
+  uplinkDelayMs(sentAt: number): number {
+    return this.#owner.uplink.delay.msSince(sentAt);
+  }
+
   /** Queues an item, and opens the link if necessary. */
   send(member: string, lane: LaneId, item: Item): Parcel {
     const link = this.#linkTo(member);

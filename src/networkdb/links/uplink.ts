@@ -1,5 +1,6 @@
 import type { Clock } from '../../runtime/index.ts';
 import type { Frame } from './lane.ts';
+import { QueueDelay } from './queue-delay.ts';
 
 /*
  * A congestion window that all links of a node share. The links use the same uplink as the node's probes. Without a
@@ -41,6 +42,7 @@ export interface ProbeTimes {
 export class Uplink {
   /** All that members have acknowledged so far. */
   acknowledgedBytes = 0;
+  readonly delay: QueueDelay;
   readonly #clock: Clock;
   readonly #probes: ProbeTimes;
   #writtenTo = 0;
@@ -63,6 +65,7 @@ export class Uplink {
   constructor(clock: Clock, probes: ProbeTimes) {
     this.#clock = clock;
     this.#probes = probes;
+    this.delay = new QueueDelay(clock);
   }
 
   /** Whether so much is in flight that acknowledgements should not wait for their usual delay. */
@@ -102,7 +105,10 @@ export class Uplink {
     if (sizeBytes >= OWN_BYTES && this.#clock.now() - this.#burst.beganAt > probeTimeoutMs) {
       this.#burst = { position: this.#writtenTo, beganAt: this.#clock.now(), acknowledgedBytes: 0 };
     }
-    return (this.#writtenTo += sizeBytes);
+    this.#writtenTo += sizeBytes;
+    // Links ask for the acknowledgement of such a frame at once, so its delay is the uplink's.
+    if (sizeBytes >= OWN_BYTES && this.isHalfFull) this.delay.time(this.#writtenTo);
+    return this.#writtenTo;
   }
 
   /** Takes acknowledged frames out of the window. @returns their size */
@@ -118,6 +124,7 @@ export class Uplink {
       totalBytes += sizeBytes;
       if (position > burst.position) burst.acknowledgedBytes += sizeBytes;
       this.#passedTo = Math.max(this.#passedTo, position);
+      this.delay.acknowledged(position);
     }
     this.#carriedBytes = Math.max(
       this.#carriedBy(now) + totalBytes,

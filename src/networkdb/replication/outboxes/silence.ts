@@ -7,6 +7,9 @@ import type { TableLane } from './table-lane.ts';
  * Notices that a member no longer answers on its link, long before the link gives up. It remembers the keys that were
  * written since the member was last heard, so that their writes can go another way. It reports them when the member
  * falls silent, and keeps them until it is heard again, in case the link turns out to be broken for good.
+ *
+ * A member is not blamed for the time that this node's own uplink takes. Sending the writes another way would then only
+ * put more copies into the same queue.
  */
 
 type Context = Uses<'clock' | 'life'>;
@@ -19,6 +22,15 @@ export type LaneKeys = Map<TableLane, string[]>;
  * window is full by then. The later ones are still in its queue.
  */
 const MAX_KEYS = 32_768;
+
+/**
+ * A member gets at least this many times the delay of the uplink to answer. A dial passes the uplink's queue twice, and
+ * the delay varies.
+ */
+const UPLINK_DELAYS = 3;
+
+/** While the uplink excuses a member, the check is repeated this often, because the excuse can end at any time. */
+const RECHECK_MS = 50;
 
 /** Watches the link to one member. */
 export class SilenceWatch {
@@ -126,6 +138,11 @@ export class SilenceWatch {
       this.#newer = new Map();
       this.#askedAt = this.#lastSentAt;
       this.#checkIn(Math.max(0, this.#askedAt + this.#patienceMs - clock.now()));
+    } else if (
+      clock.now() - this.#askedAt <
+      UPLINK_DELAYS * this.#links.uplinkDelayMs(this.#askedAt)
+    ) {
+      this.#checkIn(RECHECK_MS);
     } else {
       this.#silentSince = clock.now();
       this.#reported = this.stop();

@@ -41,6 +41,8 @@ export class ScriptedLinks {
   /** The number of lanes that this node has paused. */
   heldCount = 0;
   answerMs = 1;
+  /** The delay of this node's uplink. */
+  uplinkMs = 0;
   /** Returns how a member's receipt for an item differs from the usual one, or null if it sends none. */
   receiptFor: (item: Carried) => Partial<Receipt> | null = () => ({});
   readonly #state: TableContext;
@@ -77,6 +79,10 @@ export class ScriptedLinks {
 
   heardAt(member: string): number {
     return this.#heardAt.get(member) ?? -Infinity;
+  }
+
+  uplinkDelayMs(): number {
+    return this.uplinkMs;
   }
 
   hear(member: string): void {

@@ -33,6 +33,15 @@ test('a flush behind a backlog does not shorten the time that a member has to an
   assert.equal(msUntilSilent(node), 1_250);
 });
 
+test('a member gets three times the delay of the uplink to answer, for as long as that delay lasts', () => {
+  const [fast, busy, drained] = [withMuteMember(), withMuteMember(), withMuteMember()];
+  fast.links.uplinkMs = 400;
+  busy.links.uplinkMs = drained.links.uplinkMs = 1_000;
+  drained.clock.schedule(1_980, () => (drained.links.uplinkMs = 0));
+  for (const node of [fast, busy, drained]) node.send('k');
+  assert.deepEqual([fast, busy, drained].map(msUntilSilent), [1_250, 3_000, 2_000]);
+});
+
 test('further writes do not put off the time at which a member counts as silent', () => {
   const node = new BareOutboxes();
   node.send('answered');

@@ -1,0 +1,65 @@
+import type { Clock } from '../../runtime/index.ts';
+import { Fifo } from '../../runtime/index.ts';
+
+/*
+ * Measures how long bytes wait in the queue of this node's uplink. Whatever the node sends waits there, so without this
+ * figure a member's late answer would be blamed on the path to that member.
+ *
+ * Only frames that members acknowledge at once can be timed. A frame that a later one overtakes gives no measurement:
+ * a queue keeps its order, so that frame was held up by its own path or receiver.
+ */
+
+interface Timed {
+  /** Where the frame ends, in the count of bytes that `Uplink` keeps for all links. */
+  readonly position: number;
+  readonly writtenAt: number;
+}
+
+/** The delay of the uplink's queue. */
+export class QueueDelay {
+  readonly #clock: Clock;
+  /** The timed frames that have not passed the uplink yet, oldest first. */
+  readonly #timed = new Fifo<Timed>();
+  #measuredMs = 0;
+  #measuredAt = -Infinity;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Starts to time a frame that has just been written. */
+  time(position: number): void {
+    if (this.#timed.length < MAX_TIMED)
+      this.#timed.push({ position, writtenAt: this.#clock.now() });
+  }
+
+  /** Notes that the frame which ends at this position has been acknowledged. */
+  acknowledged(position: number): void {
+    while ((this.#timed.peek()?.position ?? Infinity) <= position) {
+      const timed = this.#timed.take() as Timed;
+      if (timed.position < position) continue;
+      this.#measuredAt = this.#clock.now();
+      this.#measuredMs = this.#measuredAt - timed.writtenAt;
+    }
+  }
+
+  /**
+   * Returns the delay that may have held up something that was sent at `sentAt`, including a round trip. That is the
+   * latest measurement, or the age of the oldest timed frame while its acknowledgement can still be expected.
+   */
+  msSince(sentAt: number): number {
+    const now = this.#clock.now();
+    const writtenAt = this.#timed.peek()?.writtenAt ?? now;
+    const isExpected = now < Math.min(sentAt, writtenAt) + ACKNOWLEDGED_WITHIN_MS;
+    const isCurrent = now < this.#measuredAt + ACKNOWLEDGED_WITHIN_MS;
+    return Math.max(isExpected ? now - writtenAt : 0, isCurrent ? this.#measuredMs : 0);
+  }
+}
+
+/**
+ * While a busy uplink of 1 Mbit/s or more works, some member acknowledges a frame this often. A longer pause means that
+ * the uplink is idle, or that the paths of the frames in flight are broken.
+ */
+const ACKNOWLEDGED_WITHIN_MS = 1_250;
+/** Bounds the memory while no member acknowledges anything. */
+const MAX_TIMED = 4_096;
