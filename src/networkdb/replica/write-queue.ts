@@ -44,6 +44,10 @@ export class WriteQueue {
     return this.#writes.values().next().value?.at;
   }
 
+  has(key: string): boolean {
+    return this.#writes.has(key);
+  }
+
   /** @returns false if the queue is full, and has no place for this key */
   add(write: Write): boolean {
     const older = this.#writes.get(write.key);

@@ -230,8 +230,8 @@ export class Confirmations {
     const { evidence } = outbox;
     const lastHole = evidence.lastHole(upTo);
     const tables = scope === 'lasting' ? undefined : scope.tables;
-    const lanes = [...outbox.lanes.values()].filter(({ kind, isIdle }) => {
-      if (kind.errand !== 'keep' || isIdle) return false;
+    const lanes = [...outbox.lanes.values()].filter(({ kind, needsMark }) => {
+      if (kind.errand !== 'keep' || !needsMark) return false;
       return scope === 'lasting' ? isLasting(kind.space) : (tables?.includes(kind.table) ?? true);
     });
     const marked = collectVerdicts(Math.max(1, lanes.length), (verdict) => {

@@ -5,7 +5,8 @@ import { MAX_KEPT_WRITES } from './write-numbers.ts';
  * (`write-numbers.ts`), and only two things count as evidence:
  *
  *   - An audit (`audit.ts`) covers all writes up to the number that was the latest when it began.
- *   - A write that was queued on the member's own link is covered once the member answers a mark behind it.
+ *   - A write that was queued on the member's own link is covered once the member answers a mark behind it, or
+ *     behind a later write to its key.
  *
  * A member holds the writes up to a number if an audit covers the older ones, and its link took all the others.
  * A write that went any other way leaves a hole in the numbers, and a hole leads to an audit. So new ways to send a

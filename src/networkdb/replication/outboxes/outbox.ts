@@ -9,13 +9,17 @@ import type { EntryPlace } from '../../store/entry.ts';
 import { Evidence } from './evidence.ts';
 import type { LaneKeys } from './silence.ts';
 import { SilenceWatch } from './silence.ts';
-import type { Errand, LaneOwner, OnReceipt } from './table-lane.ts';
-import { TableLane } from './table-lane.ts';
+import type { Errand, LaneKind, LaneOwner, OnReceipt } from './table-lane.ts';
+import { ITEM_BYTES, TableLane } from './table-lane.ts';
 
 /*
  * What this node sends to one member on one network. There is one lane (an ordered queue on the link) for each table
  * and errand, so that no table waits for another. The errand says whether the member only stores the writes, or also
  * passes them on (`table-lane.ts`).
+ *
+ * An item that a link has begun to send holds up its lane to the end. So large writes get a second lane, and the
+ * table's other writes pass them. That is safe for one key too, because the member keeps the later write in whatever
+ * order the two arrive.
  *
  * The outbox also collects the evidence on which a flush names the member as a holder (`evidence.ts`). It starts
  * again without any when the link reports a loss, when the member says that it lacks something, and when this node
@@ -75,6 +79,9 @@ const ACKNOWLEDGEMENT_MS = LATE_STATUS_MS + RECEIPT_MS;
  */
 const PROMPT_BYTES = 32_768;
 
+/** Put before the name of a lane, it names the lane for the large writes with the same table and errand. */
+const LARGE = 'L';
+
 /** The lanes to one member on one network. */
 export class Outbox implements LaneOwner {
   readonly member: string;
@@ -90,6 +97,8 @@ export class Outbox implements LaneOwner {
   readonly #silence: SilenceWatch;
   readonly #awaited = new Map<number, OnReceipt>();
   #evidence = new Evidence();
+  /** Spares small writes the search for a lane of large ones, which most outboxes never have. */
+  #hadLargeLane = false;
   /** The attachment of this node under which the evidence was collected. Each `joinNetwork()` makes a new one. */
   #joined: OwnAttachment | undefined;
 
@@ -121,16 +130,14 @@ export class Outbox implements LaneOwner {
 
   /** Queues a write. @param name - the same for all writes with this space, table and errand */
   add(name: string, write: Write, errand: Errand): void {
-    const { space, table } = write;
-    let lane = this.lanes.get(name);
-    if (lane === undefined) {
-      // Recipients can have long names, and the member needs only to tell the lanes apart.
-      const shortName = typeof errand === 'string' ? name : `f${this.#owner.nextNumber()}:${table}`;
-      const id = laneId(LANE.writes, this.network, shortName);
-      lane = new TableLane(this.#state, this, id, { space, table, errand });
-      this.lanes.set(name, lane);
-    }
-    if (lane.queue.add(write)) {
+    const usual = this.lanes.get(name);
+    // If the key is queued in the usual lane, the write must take its place there: no queue may keep an outdated write.
+    const isForLarge = write.message.length > ITEM_BYTES && usual?.queue.has(write.key) !== true;
+    const known = isForLarge ? this.lanes.get(LARGE + name) : usual;
+    const lane =
+      known ?? this.#openLane(name, { space: write.space, table: write.table, errand, isForLarge });
+    if (lane.add(write)) {
+      if (this.#hadLargeLane && !isForLarge) this.lanes.get(LARGE + name)?.overtakenBy(write);
       if (errand === 'keep' && write.number !== undefined) this.#evidence.queued(write.number);
       if (write.isLastLeg !== true) this.#silence.note(lane, write.key);
       return this.#owner.schedule(this, lane);
@@ -255,6 +262,22 @@ export class Outbox implements LaneOwner {
         this.discardEvidence();
       }
     }
+  }
+
+  #openLane(usualName: string, kind: LaneKind): TableLane {
+    const name = kind.isForLarge ? LARGE + usualName : usualName;
+    // Recipients can have long names, and the member needs only to tell the lanes apart.
+    const shortName =
+      typeof kind.errand === 'string' ? name : `f${this.#owner.nextNumber()}:${kind.table}`;
+    const lane = new TableLane(
+      this.#state,
+      this,
+      laneId(LANE.writes, this.network, shortName),
+      kind,
+    );
+    this.lanes.set(name, lane);
+    this.#hadLargeLane ||= kind.isForLarge;
+    return lane;
   }
 
   #mark(lane: TableLane, onReceipt: OnReceipt): void {

@@ -26,6 +26,8 @@ export interface LaneKind {
   readonly space: Space;
   readonly table: string;
   readonly errand: Errand;
+  /** Whether it is the lane for writes above `ITEM_BYTES`. */
+  readonly isForLarge: boolean;
 }
 
 /** What a lane needs from its outbox. */
@@ -44,7 +46,8 @@ interface Mark {
   readonly onReceipt: OnReceipt;
 }
 
-const ITEM_BYTES = 32_768;
+/** Writes are sent together up to this size. A larger write is an item by itself. */
+export const ITEM_BYTES = 32_768;
 
 /** The queue of one table for one member, and the marks in it. */
 export class TableLane implements LaneSource {
@@ -61,6 +64,11 @@ export class TableLane implements LaneSource {
   readonly #state: Context;
   readonly #owner: LaneOwner;
   readonly #marks: Mark[] = [];
+  /**
+   * In a lane for large writes: the keys whose writes are neither settled nor overtaken, each with the value of
+   * `queue.added` after its latest write.
+   */
+  readonly #wanted = new Map<string, number>();
 
   constructor(state: Context, owner: LaneOwner, id: LaneId, kind: LaneKind) {
     this.#state = state;
@@ -73,6 +81,30 @@ export class TableLane implements LaneSource {
   /** Whether nothing is queued, and no receipt is due. */
   get isIdle(): boolean {
     return this.settled === this.queue.added && this.#marks.length === 0;
+  }
+
+  /**
+   * Whether a flush must wait for a mark in this lane. It need not if the lane's writes have all been overtaken: a
+   * member that holds a later write to a key counts as holding the earlier one.
+   */
+  get needsMark(): boolean {
+    return this.kind.isForLarge ? this.#wanted.size > 0 : !this.isIdle;
+  }
+
+  /** Queues a write. @returns false if the queue is full */
+  add(write: Write): boolean {
+    if (!this.queue.add(write)) return false;
+    if (this.kind.isForLarge) this.#wanted.set(write.key, this.queue.added);
+    return true;
+  }
+
+  /**
+   * Notes that the table's other lane has queued a later write to a key. If the earlier write is still queued here, the
+   * later one takes its place too, because a mark that is already behind that place must still vouch for the key.
+   */
+  overtakenBy(write: Write): void {
+    this.#wanted.delete(write.key);
+    if (this.queue.has(write.key)) this.queue.add(write);
   }
 
   /** Asks for a receipt behind all writes that are queued now. The lane must be woken. */
@@ -115,6 +147,7 @@ export class TableLane implements LaneSource {
     const due = this.#marks.splice(0, count < 0 ? this.#marks.length : count);
     const number = this.#owner.expect((receipt) => {
       this.settled = Math.max(this.settled, taken);
+      for (const [key, place] of this.#wanted) if (place <= taken) this.#wanted.delete(key);
       for (const { onReceipt } of due) onReceipt(receipt);
     });
     return encodeWritesItem({ kind: WRITES_KIND.direct, number, body: NO_BYTES });

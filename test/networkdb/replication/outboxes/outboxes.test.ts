@@ -271,3 +271,16 @@ slow('nothing is kept for a network that the node has left', () => {
   assert.ok(queryObjects(Map, { format: 'count' }) - before < 100);
   assert.equal(outboxes.find('network-0', 'a'), undefined);
 });
+
+test('a write takes the place of a queued one to its key, whichever of them is large', () => {
+  const node = new BareOutboxes();
+  node.links.clogged.add('a');
+  const queuedBytes = (): number[] => [...node.outbox.lanes.values()].map((l) => l.queue.bytes);
+  node.send('shrinks', { valueBytes: 40_000 });
+  node.send('shrinks');
+  assert.ok(queuedBytes().every((bytes) => bytes > 0 && bytes < 100));
+  node.send('grows');
+  node.send('grows', { valueBytes: 40_000 });
+  assert.deepEqual(node.outboxes.lengths, [1, 2]);
+  assert.ok((queuedBytes()[1] ?? 0) > 40_000);
+});
