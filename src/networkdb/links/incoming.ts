@@ -50,6 +50,11 @@ export class Incoming {
     return this.#unfinished.size > 0;
   }
 
+  /** The kinds of the lanes on which an item is half received. */
+  get unfinishedKinds(): ReadonlySet<number> {
+    return new Set([...this.#unfinished.keys()].map((key) => key.charCodeAt(0)));
+  }
+
   get isHolding(): boolean {
     return this.#holds.size > 0;
   }

@@ -38,6 +38,8 @@ export interface LaneHandler {
    * @param isFirst - false if this loss has been reported for another lane of the kind
    */
   lost?(member: string, lane: LaneId, reason: LinkLoss, isFirst: boolean): void;
+  /** A member has left or failed in the middle of an item of this kind. Called once, however many items there were. */
+  cutOff?(from: string): void;
   /** A dial failed while the lane waits. The link keeps trying until it gives up as `silent`. */
   unreachable?(member: string, lane: LaneId): void;
   /** A link ended other than by being idle, or its other end is new. */
@@ -77,6 +79,9 @@ export interface Frame extends OutgoingFrame {
   /** Whether it is a small item that was sent although the node's window was full. */
   isExempt: boolean;
 }
+
+/** Picks some of a link's lanes. */
+export type LaneFilter = (lane: Lane) => boolean;
 
 /** What one lane of one link has to send. */
 export class Lane {

@@ -6,7 +6,7 @@ import { Backoff } from './backoff.ts';
 import { Connections } from './connections.ts';
 import type { Reception } from './incoming.ts';
 import { Incoming } from './incoming.ts';
-import type { Lane, LinkLoss } from './lane.ts';
+import type { Lane, LaneFilter, LinkLoss } from './lane.ts';
 import { WINDOW_BYTES } from './lane.ts';
 import { Outgoing } from './outgoing.ts';
 import { Silence } from './silence.ts';
@@ -76,7 +76,8 @@ export class Link {
   readonly #state: LinkContext;
   readonly #owner: LinkOwner;
   readonly #since: number;
-  readonly #drainers = new Set<Waiter<void>>();
+  /** The callers of `drained`, with the lanes that each waits for. */
+  readonly #drainers = new Map<Waiter<void>, LaneFilter>();
   readonly #silence: Silence;
   #incoming: Incoming;
   #statusTimer: Timer | null = null;
@@ -137,6 +138,11 @@ export class Link {
     return !this.#hasWork && this.#statusTimer === null && !this.#isStatusDue;
   }
 
+  /** The kinds of the lanes on which an item is half received. */
+  get unfinishedKinds(): ReadonlySet<number> {
+    return this.#incoming.unfinishedKinds;
+  }
+
   get #hasWork(): boolean {
     return this.outgoing.lanes.size > 0;
   }
@@ -165,7 +171,9 @@ export class Link {
       // also wait for the connection to drain.
       this.#writeStatus();
     } else if (this.#isStatusDue) this.#sendStatus();
-    if (!this.#hasWork) for (const waiter of this.#drainers) waiter.resolve();
+    if (this.#drainers.size === 0) return;
+    for (const [waiter, isAwaited] of this.#drainers)
+      if (!outgoing.has(isAwaited)) waiter.resolve();
   }
 
   /** Stops the member from starting items on a lane. @returns the function that ends this hold */
@@ -183,16 +191,16 @@ export class Link {
     if (this.#statusTimer !== null) this.#sendStatus();
   }
 
-  /** Acknowledges what has arrived, and waits until everything queued is acknowledged or lost. */
-  async drained(wait: WaitOptions): Promise<void> {
+  /** Acknowledges what has arrived, and waits until the items of some lanes are acknowledged or lost. */
+  async drained(wait: WaitOptions, isAwaited: LaneFilter): Promise<void> {
     this.acknowledge();
-    if (!this.#hasWork) return;
+    if (!this.outgoing.has(isAwaited)) return;
     const waiter: Waiter<void> = this.#state.waiters.create(
       `${this.member} to acknowledge`,
       wait,
       () => this.#drainers.delete(waiter),
     );
-    this.#drainers.add(waiter);
+    this.#drainers.set(waiter, isAwaited);
     this.#wantsStatus = true;
     this.#statusSoon();
     return waiter.promise;
@@ -208,7 +216,7 @@ export class Link {
     const mark = this.#bookmark();
     this.#incoming.discard();
     this.#owner.ended(this, this.outgoing.restart('all'), reason, mark);
-    for (const waiter of this.#drainers) waiter.resolve();
+    for (const waiter of this.#drainers.keys()) waiter.resolve();
   }
 
   /** Writes until nothing is left, the connection or the window is full, or it is the turn of another link. */

@@ -6,7 +6,7 @@ import { formatAddress, randomBelow } from '../../runtime/index.ts';
 import { dropsHalfItems, hasLinks } from '../older/index.ts';
 import type { Uses } from '../replica/context.ts';
 import { FlushTimer } from './flush-timer.ts';
-import type { Item, Lane, LaneHandler, LaneSource, LinkLoss, Parcel } from './lane.ts';
+import type { Item, Lane, LaneFilter, LaneHandler, LaneSource, LinkLoss, Parcel } from './lane.ts';
 import type { LinkStats } from './link-stats.ts';
 import { statsOfLink } from './link-stats.ts';
 import type { Bookmark, LinkContext, LinkOwner } from './link.ts';
@@ -48,6 +48,7 @@ export class Links {
   #process: number | null = null;
   #serial = 0;
   #isRefusing = false;
+  #isPreferred: LaneFilter | null = null;
   #wasSlowAt = -Infinity;
 
   constructor(state: Context) {
@@ -86,6 +87,11 @@ export class Links {
   /** The bytes that members have acknowledged on all links so far. */
   get acknowledgedBytes(): number {
     return this.#owner.uplink.acknowledgedBytes;
+  }
+
+  /** What is queued or unacknowledged on all links. */
+  get backlogBytes(): number {
+    return [...this.#links.values()].reduce((sum, { outgoing }) => sum + outgoing.costBytes, 0);
   }
 
   /** Names the part that uses a kind of lane. */
@@ -190,19 +196,29 @@ export class Links {
     return hasRoom;
   }
 
-  /** Acknowledges what has arrived, and waits until all that is queued is acknowledged or lost. Never rejects. */
-  async drained(wait: WaitOptions): Promise<void> {
+  /**
+   * Acknowledges what has arrived, and waits until all that is queued is acknowledged or lost. Never rejects.
+   *
+   * @param isAwaited - the lanes to wait for; by default all
+   */
+  async drained(wait: WaitOptions, isAwaited: LaneFilter = () => true): Promise<void> {
     this.#runTasks();
-    await Promise.allSettled([...this.#links.values()].map((link) => link.drained(wait)));
+    const links = [...this.#links.values()];
+    await Promise.allSettled(links.map((link) => link.drained(wait, isAwaited)));
   }
 
-  /** Gives up the unsent items of a kind of lane, and reports them as lost. @returns whether there were any */
-  dropUnsent(kind: LaneKind): boolean {
+  /** From now on, each link sends these lanes before its others. Small items still pass a full window. */
+  prefer(isPreferred: LaneFilter): void {
+    this.#isPreferred = isPreferred;
+    for (const { outgoing } of this.#links.values()) outgoing.isPreferred = isPreferred;
+  }
+
+  /** Gives up the unsent items of a kind of lane, and reports them as lost. */
+  dropUnsent(kind: LaneKind): void {
     const losses = [...this.#links].map(
       ([member, l]) => [member, l.outgoing.dropUnsent(kind)] as const,
     );
     for (const [member, lanes] of losses) this.#report(member, lanes, 'closed');
-    return losses.some(([, lanes]) => lanes.length > 0);
   }
 
   /** Accepts a connection, also from a member that this node has not heard of yet. */
@@ -226,7 +242,12 @@ export class Links {
     for (const name of this.#bookmarks.keys()) {
       if (!this.#mayReturn(name)) this.#bookmarks.delete(name);
     }
-    const end = (): void => this.#links.get(member)?.end('gone');
+    const end = (): void => {
+      const link = this.#links.get(member);
+      const cutKinds = link?.unfinishedKinds ?? [];
+      link?.end('gone');
+      for (const kind of cutKinds) this.#handlers.get(kind)?.cutOff?.(member);
+    };
     if (hasLeft) this.#startTimer(this.#leaving, member, LEAVING_MS, end);
     else end();
   }
@@ -272,6 +293,7 @@ export class Links {
     this.#serial += 1;
     const own = { from, to, process: this.#process, serial: this.#serial };
     const link = new Link(this.#state, this.#owner, own, this.#bookmarks.get(to));
+    link.outgoing.isPreferred = this.#isPreferred;
     this.#bookmarks.delete(to);
     this.#links.set(to, link);
     return link;

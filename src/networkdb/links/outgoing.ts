@@ -2,7 +2,7 @@ import type { LaneId, LaneKind, LinkRecordWriter, LinkStatus } from '../../codec
 import { LANE, MAX_LINK_FRAME_BYTES } from '../../codec/index.ts';
 import type { Clock } from '../../runtime/index.ts';
 import { CodecError, Fifo } from '../../runtime/index.ts';
-import type { Frame, Item, LaneSource } from './lane.ts';
+import type { Frame, Item, LaneFilter, LaneSource } from './lane.ts';
 import {
   HUGE_BYTES,
   ITEM_COST_BYTES,
@@ -34,6 +34,8 @@ export class Outgoing {
   readonly lanes: Map<string, Lane> = new Map();
   /** Cost of the parcels of all lanes. */
   costBytes = 0;
+  /** If set, the other lanes pass their turns while one of these waits for its own. */
+  isPreferred: LaneFilter | null = null;
   readonly #clock: Clock;
   readonly #uplink: Uplink;
   readonly #line = new Fifo<Lane>();
@@ -68,6 +70,12 @@ export class Outgoing {
 
   get hasUnacknowledged(): boolean {
     return this.#frames.length > 0;
+  }
+
+  /** Whether any of these lanes has something queued or unacknowledged. */
+  has(isPicked: LaneFilter): boolean {
+    for (const lane of this.lanes.values()) if (isPicked(lane)) return true;
+    return false;
   }
 
   isHeld({ id }: Lane): boolean {
@@ -274,6 +282,10 @@ export class Outgoing {
     for (let lane = this.#turn ?? this.#line.take(); lane !== undefined; lane = this.#line.take()) {
       if (lane !== this.#turn) this.#turnBytes = 0;
       this.#turn = null;
+      if (this.isPreferred !== null && this.#mustYield(lane, this.isPreferred)) {
+        this.#line.push(lane);
+        continue;
+      }
       lane.isInLine = false;
       if (lane.flightBytes >= WINDOW_BYTES) continue;
       const parcel = lane.unfinished ?? this.#startParcel(lane, Infinity);
@@ -291,6 +303,10 @@ export class Outgoing {
       return frame;
     }
     return null;
+  }
+
+  #mustYield(lane: Lane, isPreferred: LaneFilter): boolean {
+    return !isPreferred(lane) && this.has((other) => other.isInLine && isPreferred(other));
   }
 
   /**

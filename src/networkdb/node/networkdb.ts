@@ -24,7 +24,6 @@ import {
   checkWait,
   closedError,
   StateError,
-  TimeoutError,
   tolerateFields,
   Waiters,
   waitFields,
@@ -54,6 +53,8 @@ import { FileHealth } from './queries/file-health.ts';
 import { SeedFollower } from './seeds/seed-follower.ts';
 import { seedsFromEnvironment, withVariables } from './seeds/seeds-variable.ts';
 import { takeLastItems } from './last-items.ts';
+import { deliverBacklog, finishMessages, handOverLasting } from './leave-steps.ts';
+import { LeaveTime } from './leave-time.ts';
 import { Stop } from './stop.ts';
 import type { Tags } from '../tags.ts';
 import { copyTags, TAGS } from '../tags.ts';
@@ -65,7 +66,6 @@ import type {
   FilteredWatchOptions,
 } from '../replica/watch/watch-options.ts';
 import type { Watch } from '../replica/watch/watch.ts';
-import { handOver, hasJoiner, lastingNetworks } from '../replication/leave/hand-over.ts';
 
 /** The result of {@link NetworkDB.stats}. */
 export interface NetworkDBStats {
@@ -495,8 +495,9 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
    * Leaves the cluster, but keeps the sockets open. To end a node, use {@link NetworkDB.stop}, which calls this.
    *
    * Refuses new calls, and gives the running ones up to half the timeout; their handlers can still write.
-   * Makes sure that a member that stays holds all lasting entries. Then announces that this node is leaving,
-   * and waits for the message to spread. Peers drop its other entries. The last member of a network raises
+   * Makes sure that a member that stays holds all lasting entries. Sends queued messages until half the timeout has
+   * passed. Then announces that this node is leaving, and waits for that to spread. Messages that are still unsent a
+   * second later are reported as lost. Peers drop this node's other entries. The last member of a network raises
    * `WARN_LASTING_LOST` unless it has a tables file. That file is brought up to date, or `WARN_TABLES_FILE` says why not.
    *
    * The node keeps responding until `close()`. A second call waits for the same leave. Leaving is final:
@@ -532,8 +533,7 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
    * Use this to end a node. It drains, awaits the callback and running cron jobs, leaves and closes, in that order.
    * Each step runs even if an earlier one fails. Call it from your signal handler; the library installs none.
    *
-   * Jobs get 10 s. The leave gets 15 s more to hand over the lasting entries if a member is joining, or if links are
-   * still carrying data.
+   * Jobs get 10 s. The leave waits for lasting entries and queued messages as long as they make progress, up to 20 s.
    *
    * A second call joins the same stop. Its callback runs too, and the leave waits for it unless it has begun. A call from
    * inside a callback ends the wait for that callback.
@@ -553,7 +553,7 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
       warnLater: () => life.after(SLOW_STOP_MS, () => warn.stopHangs(SLOW_STOP_MS)),
       finishJobs: () => life.jobs.finish(STOP_JOBS_MS, () => warn.jobsHang(STOP_JOBS_MS)),
       leave: async () => {
-        if (this.node.isOpen) await (this.#leaving ??= this.#leave({}, STOP_EXTRA_MS));
+        if (this.node.isOpen) await (this.#leaving ??= this.#leave({}, STOP_SENDING_MS));
       },
       close: () => this.close(),
     });
@@ -602,46 +602,29 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
     };
   }
 
-  /** @param spareMs - extra time for a hand-over that waits for a joining member or for a slow uplink */
-  async #leave(wait: WaitOptions, spareMs = 0): Promise<void> {
-    const { confirmations, links, services, state } = this.#engine;
-    const { timeoutMs = LEAVE_TIMEOUT_MS } = wait;
-    let endsAt = state.clock.now() + timeoutMs;
-    const within = (share: number): WaitOptions & { readonly timeoutMs: number } => {
-      const leftMs = Math.max(0, Math.ceil(endsAt - state.clock.now()));
-      return { ...wait, timeoutMs: share * Math.min(leftMs, timeoutMs) };
-    };
-    const calls = services.servers.finish(within(CALLS_SHARE));
+  /** @param sendingMs - see {@link LeaveTime} */
+  async #leave(wait: WaitOptions, sendingMs = 0): Promise<void> {
+    const { links, services, state } = this.#engine;
+    const time = new LeaveTime(state, links, wait, sendingMs);
+    const calls = services.servers.finish(time.within(CALLS_SHARE));
     if (calls !== null) {
       // Drain, so that other members stop choosing this node for their calls while the running ones finish.
       this.drain();
       await calls;
     }
     state.life.beginLeave();
-    const networks = lastingNetworks(state);
-    if (networks.length === 0) return this.#announceLeave(within(1));
-    const share = within(HAND_OVER_SHARE);
-    const extraMs = networks.some((name) => hasJoiner(state, name)) ? spareMs : 0;
-    const limit = { ...share, timeoutMs: share.timeoutMs + extraMs };
-    endsAt += extraMs;
-    const [bytesBefore, laterMs] = [links.acknowledgedBytes, spareMs - extraMs];
-    const isSlow = (): boolean =>
-      laterMs > 0 && links.acknowledgedBytes - bytesBefore >= PROGRESS_BYTES;
-    const handedOver = networks.map((name) =>
-      handOver(state, confirmations, name, limit).catch((error: unknown) => {
-        if (!(error instanceof TimeoutError) || !isSlow()) throw error;
-        return handOver(state, confirmations, name, { ...wait, timeoutMs: laterMs });
-      }),
-    );
-    await Promise.allSettled(handedOver);
-    if (isSlow()) endsAt += laterMs;
+    const handedOver = handOverLasting(this.#engine, time);
+    if (handedOver.length > 0) await Promise.allSettled(handedOver);
+    const delivered = deliverBacklog(this.#engine, time);
+    if (delivered !== null) await delivered;
     // Even after a failed hand-over, the others should not take this node for failed.
-    const announced = this.#announceLeave(within(1));
+    const announced = this.#announceLeave(time);
     await announced.catch(ignore);
     await Promise.all([...handedOver, announced]);
   }
 
-  async #announceLeave(limited: WaitOptions & { readonly timeoutMs: number }): Promise<void> {
+  async #announceLeave(time: LeaveTime): Promise<void> {
+    const limited = time.within(1);
     if (isNameHeld(this.#engine.state.membership)) {
       // Another process holds our name. If we gossiped a leave, the cluster would think that that process had left.
       this.#memberlist.giveUpName();
@@ -655,7 +638,7 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
         this.#engine.announceLeave(done);
       },
     });
-    const sent = this.#engine.channels.drained();
+    const sent = finishMessages(this.#engine, time);
     const saved = this.#file?.flush(this.#waiters, limited);
     await Promise.all([this.#memberlist.leave(limited), told, sent, this.#seeds?.end(true), saved]);
     await takeLastItems(this.#engine.state, this.#engine.links);
@@ -697,17 +680,9 @@ const JOIN_NETWORK_FIELDS = { what: 'joinNetwork', known: ['signal', 'timeoutMs'
 /** `stop()` warns if its callbacks take this long. By default Kubernetes kills a pod after 30 s, so warn earlier. */
 const SLOW_STOP_MS = 20_000;
 const STOP_JOBS_MS = 10_000;
-const STOP_EXTRA_MS = 15_000;
-/** A hand-over during which members have acknowledged this much is slow rather than stuck. */
-const PROGRESS_BYTES = 16_384;
-const LEAVE_TIMEOUT_MS = 5000;
+const STOP_SENDING_MS = 20_000;
 /** The fraction of the leave's timeout that running calls may use. */
 const CALLS_SHARE = 0.5;
-/**
- * The fraction of the leave's remaining time that the hand-over of lasting entries may use. The rest is kept for
- * announcing the leave.
- */
-const HAND_OVER_SHARE = 0.8;
 const DISPOSE_LEAVE_MS = 1000;
 /**
  * After another process has claimed our name, this node does not correct entries and attachments under that name for

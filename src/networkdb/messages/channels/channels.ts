@@ -68,6 +68,8 @@ export class Channels {
         losses.notRead(from);
         losses.missed(from);
       },
+      // A sender that has crashed or closed cannot send a notice.
+      cutOff: (from) => losses.missed(from),
       // One event stands for all channels that lost messages at once.
       lost: (member, _lane, reason, isFirst) => {
         if (isFirst) losses.notDelivered(member, reason);
@@ -87,16 +89,16 @@ export class Channels {
 
   /**
    * Acknowledges what has arrived, then waits up to a second until all that was sent is acknowledged or lost.
-   * What a slow reader has not taken by then is given up, while this node can still tell it so. The same goes for
+   * What has not been sent by then is given up, while this node can still tell its receivers so. The same goes for
    * what was kept for a watch that has not begun.
    */
-  async drained(): Promise<void> {
+  async finish(): Promise<void> {
     this.senders.closeAll();
     this.#losses.flushDrops();
     this.readers.early.end();
     const wait = { timeoutMs: DRAIN_MS };
     await Promise.all([this.#links.drained(wait), this.older.drained(wait)]);
-    if (this.#links.dropUnsent(LANE.channel)) await this.#links.drained({ timeoutMs: NOTICE_MS });
+    this.#links.dropUnsent(LANE.channel);
   }
 
   memberGone(member: string, hasLeft: boolean): void {
@@ -132,4 +134,3 @@ export class Channels {
 }
 
 const DRAIN_MS = 1_000;
-const NOTICE_MS = 250;

@@ -1,5 +1,5 @@
 import type { Space } from '../../../codec/index.ts';
-import type { WaitOptions } from '../../../runtime/index.ts';
+import type { Waiter } from '../../../runtime/index.ts';
 import { knowsSpace } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import { isLasting, spacesOf } from '../../store/spaces.ts';
@@ -13,9 +13,7 @@ import type { Confirmation, Confirmations } from '../flush/confirmations.ts';
  * not count for expiring entries.
  */
 
-type Context = Uses<
-  'attachments' | 'clock' | 'localName' | 'nodes' | 'options' | 'store' | 'waiters' | 'warn'
->;
+type Context = Uses<'attachments' | 'clock' | 'localName' | 'nodes' | 'options' | 'store' | 'warn'>;
 
 /** This many members are asked at first. One more is asked at every interval, in case they hang. */
 const FIRST_ASKED = 3;
@@ -35,15 +33,16 @@ export function hasJoiner(state: Context, network: string): boolean {
  * Waits until a member that stays holds the lasting entries of a network. If no such member is left, or this
  * node leaves the network meanwhile, it warns, unless a file keeps them.
  *
+ * @param createWaiter - sets the time limit
  * @throws TimeoutError `ERR_TIMEOUT`; the signal's reason
  */
 export async function handOver(
   state: Context,
   confirmations: Confirmations,
   network: string,
-  wait: WaitOptions,
+  createWaiter: (what: string, onEnd: () => void) => Waiter<undefined>,
 ): Promise<void> {
-  const { clock, localName, options, store, waiters, warn } = state;
+  const { clock, localName, options, store, warn } = state;
   const startedAt = clock.now();
   const spaces = lastingSpaces(network).filter((space) => store.sizeOf([space]) > 0);
   const takers = (space: Space, names: readonly string[]): string[] =>
@@ -84,7 +83,7 @@ export async function handOver(
     onLeft: finish,
   });
   const what = `another member to hold the lasting entries of network ${network}`;
-  const waiter = waiters.create<undefined>(what, wait, () => confirmation.stop());
+  const waiter = createWaiter(what, () => confirmation.stop());
   if (waiter.isOpen) confirmation.start();
   return waiter.promise;
 }

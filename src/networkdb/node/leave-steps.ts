@@ -1,0 +1,84 @@
+import { LANE } from '../../codec/index.ts';
+import type { LaneFilter } from '../links/lane.ts';
+import { handOver, hasJoiner, lastingNetworks } from '../replication/leave/hand-over.ts';
+import type { TableEngine } from './engine/engine.ts';
+import type { LeaveTime, StepLimit } from './leave-time.ts';
+
+/*
+ * What a leaving node still sends, most valuable first. Links prefer the lanes of the current step, so that a slow
+ * uplink is not spent on a later one.
+ *
+ *   lasting entries ─▶ a backlog of messages and replies ─▶ announce the leave ─▶ notices of lost messages
+ */
+
+type Parts = Pick<TableEngine, 'channels' | 'confirmations' | 'links' | 'state'>;
+
+/** The fractions of the leave's timeout by which these steps end. The rest is kept for announcing the leave. */
+const HAND_OVER_SHARE = 0.8;
+const BACKLOG_SHARE = 0.5;
+/** The first acknowledgements of a burst can take this long on a slow uplink. */
+const BACKLOG_MS = 2_500;
+const NOTICES_MS = 250;
+/** Even a slow uplink carries this much while the leave is being announced, so the announcement need not wait. */
+const SMALL_BACKLOG_BYTES = 32_768;
+
+const carriesWrites: LaneFilter = ({ id }) => id.kind === LANE.writes;
+const carriesMessages: LaneFilter = ({ id }) =>
+  id.kind === LANE.channel || id.kind === LANE.replies;
+/** A lane with a half-sent message has been reported as lost, so its notice stands in for it. */
+const carriesLastWords: LaneFilter = ({ id, unfinished }) =>
+  id.kind === LANE.notices || (id.kind === LANE.channel && unfinished === null);
+
+/** Starts a hand-over on each network that has lasting entries. */
+export function handOverLasting(parts: Parts, time: LeaveTime): Promise<void>[] {
+  const { confirmations, links, state } = parts;
+  links.prefer(carriesWrites);
+  const usualMs = time.within(HAND_OVER_SHARE).timeoutMs;
+  const endsAt = Math.max(state.clock.now() + usualMs, time.sendingEndsAt(HAND_OVER_SHARE));
+  return lastingNetworks(state).map((network) => {
+    // A joining member fetches the tables over streams, and perhaps from another member.
+    const limit = { usualMs, endsAt, isMoving: () => hasJoiner(state, network) };
+    return handOver(state, confirmations, network, (what, onEnd) =>
+      time.waiter(what, limit, onEnd),
+    );
+  });
+}
+
+/**
+ * Sends queued messages and replies before the leave is announced, because members read for only 2 s after they have
+ * heard of it. Never rejects.
+ *
+ * @returns null if there is no need to wait
+ */
+export function deliverBacklog(parts: Parts, time: LeaveTime): Promise<void> | null {
+  const { channels, links } = parts;
+  channels.senders.closeAll();
+  links.prefer(carriesMessages);
+  if (links.backlogBytes <= SMALL_BACKLOG_BYTES) return null;
+  const limit = { usualMs: BACKLOG_MS, endsAt: time.sendingEndsAt(BACKLOG_SHARE) };
+  return untilAcknowledged(parts, carriesMessages, time, limit);
+}
+
+/**
+ * Gives up the messages that stay unsent for another second. Then waits for the notices of that loss, and for the
+ * messages in flight, because closing a connection discards what is still in it. Never rejects.
+ */
+export async function finishMessages(parts: Parts, time: LeaveTime): Promise<void> {
+  const { channels, links, state } = parts;
+  await channels.finish();
+  links.prefer(carriesLastWords);
+  const endsAt = state.clock.now() + Math.max(NOTICES_MS, time.within(1).timeoutMs);
+  await untilAcknowledged(parts, carriesLastWords, time, { usualMs: NOTICES_MS, endsAt });
+}
+
+async function untilAcknowledged(
+  { links }: Parts,
+  isAwaited: LaneFilter,
+  time: LeaveTime,
+  limit: StepLimit,
+): Promise<void> {
+  const waiter = time.waiter('members to acknowledge', limit);
+  void links.drained({}, isAwaited).then(() => waiter.resolve(undefined));
+  // The links report what they could not deliver.
+  await waiter.promise.catch(() => undefined);
+}
