@@ -23,8 +23,8 @@ export interface Polled {
   readonly owners: ReadonlyMap<Space, readonly string[]>;
   /** Keys that the sums do not cover. A member holds the writes only once queries have carried their values to it. */
   readonly required: readonly EntryPlace[];
-  /** Whether a member is known to have a required key's value already. Queries then do not carry it. */
-  readonly isHeld?: (stay: object, address: EntryPlace) => boolean;
+  /** Whether a member is known to have the value at an index of `required` already. Queries then do not carry it. */
+  readonly isHeld?: (stay: object, index: number) => boolean;
   /** Writes that the sums cover, but that may still be on their way. They travel with the first queries. */
   readonly latest: readonly EntryPlace[];
 }
@@ -57,8 +57,9 @@ export class Poll {
   readonly #time: number;
   /** The latest writes, each key once. */
   readonly #latest: readonly EntryPlace[];
-  /** The keys whose values go with the queries. Only ever appended to. */
-  readonly #carried = new Map<string, EntryPlace>();
+  /** The keys whose values go with the queries: the required ones, and then those that were overwritten. */
+  readonly #carried: EntryPlace[];
+  readonly #overwrittenKeys = new Set<string>();
   readonly #progress = new Map<object, Progress>();
 
   constructor(state: Context, client: Queries, polled: Polled) {
@@ -67,14 +68,16 @@ export class Poll {
     this.#polled = polled;
     this.#time = state.tableClock.time;
     this.#latest = [...new Map(polled.latest.map((it) => [placeKey(it), it])).values()];
-    for (const address of polled.required) this.#carried.set(placeKey(address), address);
+    this.#carried = [...polled.required];
   }
 
   /** Must be called for every entry that is overwritten while the poll runs. */
   overwritten({ space, table, key, owner, time }: StoredEntry): void {
     if (time > this.#time || this.#polled.owners.get(space)?.includes(owner) !== true) return;
     const address = { space, table, key };
-    this.#carried.set(placeKey(address), address);
+    if (this.#overwrittenKeys.has(placeKey(address))) return;
+    this.#overwrittenKeys.add(placeKey(address));
+    this.#carried.push(address);
   }
 
   /**
@@ -98,12 +101,10 @@ export class Poll {
     if (!progress.hasAnswered && progress.requests.length < QUERIES_WITH_LATEST) {
       for (const address of this.#latest) carry(address);
     }
-    for (const address of [...this.#carried.values()].slice(upTo)) {
-      if (bytes >= CARRIED_BYTES) break;
-      upTo += 1;
-      if (this.#polled.isHeld?.(stay, address) !== true) carry(address);
+    for (; upTo < this.#carried.length && bytes < CARRIED_BYTES; upTo += 1) {
+      if (this.#polled.isHeld?.(stay, upTo) !== true) carry(this.#carried[upTo] as EntryPlace);
     }
-    const isComplete = upTo === this.#carried.size;
+    const isComplete = upTo === this.#carried.length;
     const request = this.#client.open(({ spaces }) => {
       progress.hasAnswered = true;
       progress.delivered = Math.max(progress.delivered, upTo);

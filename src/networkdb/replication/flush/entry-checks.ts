@@ -1,8 +1,7 @@
 import type { ComparedRange, Space } from '../../../codec/index.ts';
 import type { Place } from '../../store/entry-pages.ts';
 import { comparePlaces, LAST_PLACE } from '../../store/entry-pages.ts';
-import type { EntryPlace, OwnerGroup, StoredEntry } from '../../store/entry.ts';
-import { placeKey } from '../../store/map-keys.ts';
+import type { OwnerGroup, StoredEntry } from '../../store/entry.ts';
 import { addSum, noSum } from '../../store/sums.ts';
 import type { ComparisonClient, Request } from '../repair/compare/client.ts';
 import { rangeTo } from '../repair/compare/ranges.ts';
@@ -22,7 +21,14 @@ const QUERY_BYTES = 800;
 /** The size of a run's two ranges, without the owner's name in each. */
 const RUN_BYTES = 50;
 
+/** The chosen entries from one index up to, and excluding, another. */
 interface Run {
+  readonly from: number;
+  to: number;
+}
+
+/** How a query asks for a run. */
+interface RunRanges {
   /** The range before the run, which the member skips. */
   readonly gap: ComparedRange;
   readonly range: ComparedRange;
@@ -37,10 +43,12 @@ interface Progress {
 
 /** Checks a fixed set of entries with any number of members. */
 export class EntryChecks {
+  /** The entries that are checked. */
+  readonly chosen: StoredEntry[] = [];
   readonly #client: ComparisonClient;
   readonly #queries: { readonly space: Space; readonly runs: readonly Run[] }[] = [];
-  /** By key. */
-  readonly #runs = new Map<string, Run>();
+  /** The run of each chosen entry, at the same index. A map by key would block the event loop for long to build. */
+  readonly #runs: Run[] = [];
   readonly #progress = new Map<object, Progress>();
 
   /** @param isChosen - picks the entries to check from the groups */
@@ -51,16 +59,16 @@ export class EntryChecks {
   ) {
     this.#client = client;
     for (const { space, owner, entries } of groups) {
-      const runs = seriesOf(entries.toArray(), isChosen).map((series) => this.#addRun(series));
+      const runs = this.#addRuns(entries.toArray(), isChosen);
       const count = Math.ceil(QUERY_BYTES / (RUN_BYTES + 2 * owner.length));
       for (let at = 0; at < runs.length; at += count)
         this.#queries.push({ space, runs: runs.slice(at, at + count) });
     }
   }
 
-  /** Whether the member has shown, during this stay, that it has the chosen entry of a key. */
-  isHeld(stay: object, address: EntryPlace): boolean {
-    const run = this.#runs.get(placeKey(address));
+  /** Whether the member has shown, during this stay, that it has the entry at an index of `chosen`. */
+  isHeld(stay: object, index: number): boolean {
+    const run = this.#runs[index];
     return run !== undefined && this.#progress.get(stay)?.held.has(run) === true;
   }
 
@@ -76,12 +84,18 @@ export class EntryChecks {
       progress.next = 0;
       return;
     }
+    // The ranges are made for one query at a time, because there may be very many runs.
+    const asked = query.runs.map((run) => ({
+      run,
+      ...rangesOf(this.chosen.slice(run.from, run.to) as Series),
+    }));
     progress.request = this.#client.open(({ spaces: [differing] }) => {
-      for (const run of query.runs) if (matches(run, differing?.ranges)) progress.held.add(run);
+      for (const { run, range } of asked)
+        if (matches(range, differing?.ranges)) progress.held.add(run);
       progress.next += 1;
       this.ask(member, stay);
     });
-    const ranges = query.runs.flatMap(({ gap, range }) => [gap, range]);
+    const ranges = asked.flatMap(({ gap, range }) => [gap, range]);
     progress.request.send(member, [{ name: query.space, ranges }]);
   }
 
@@ -89,32 +103,34 @@ export class EntryChecks {
     for (const { request } of this.#progress.values()) request?.cancel();
   }
 
-  #addRun(series: Series): Run {
-    const [first] = series;
-    const { owner, time, hash } = series.at(-1) ?? first;
-    const sum = noSum();
-    for (const entry of series) addSum(sum, entry);
-    const run = {
-      gap: rangeTo({ owner, ...placeBefore(first) }, 'same'),
-      range: { ...rangeTo({ owner, time, hash }, 'sum'), hashes: [sum.hashA, sum.hashB] },
-    };
-    for (const entry of series) this.#runs.set(placeKey(entry), run);
-    return run;
+  /** Adds the chosen entries of one group. @returns their runs */
+  #addRuns(entries: readonly StoredEntry[], isChosen: (entry: StoredEntry) => boolean): Run[] {
+    const runs: Run[] = [];
+    let run: Run | null = null;
+    for (const entry of entries) {
+      if (!isChosen(entry)) {
+        run = null;
+        continue;
+      }
+      if (run === null) runs.push((run = { from: this.chosen.length, to: 0 }));
+      run.to = this.chosen.push(entry);
+      this.#runs.push(run);
+    }
+    return runs;
   }
 }
 
 type Series = [StoredEntry, ...StoredEntry[]];
 
-/** Returns the unbroken series of chosen entries. */
-function seriesOf(entries: StoredEntry[], isChosen: (entry: StoredEntry) => boolean): Series[] {
-  const all: Series[] = [];
-  let current: Series | null = null;
-  for (const entry of entries) {
-    if (!isChosen(entry)) current = null;
-    else if (current === null) all.push((current = [entry]));
-    else current.push(entry);
-  }
-  return all;
+function rangesOf(series: Series): RunRanges {
+  const [first] = series;
+  const { owner, time, hash } = series.at(-1) ?? first;
+  const sum = noSum();
+  for (const entry of series) addSum(sum, entry);
+  return {
+    gap: rangeTo({ owner, ...placeBefore(first) }, 'same'),
+    range: { ...rangeTo({ owner, time, hash }, 'sum'), hashes: [sum.hashA, sum.hashB] },
+  };
 }
 
 function placeBefore({ time, hash }: Place): Place {
@@ -126,7 +142,7 @@ function placeBefore({ time, hash }: Place): Place {
  *
  * @param answered - undefined if all runs match, and empty if the member does not compare the space with us
  */
-function matches({ range }: Run, answered: readonly ComparedRange[] | undefined): boolean {
+function matches(range: ComparedRange, answered: readonly ComparedRange[] | undefined): boolean {
   if (answered === undefined) return true;
   const placeOf = ({ time, hash }: ComparedRange): Place => ({ time: Number(time), hash });
   const covering = answered.find((it) => comparePlaces(placeOf(it), placeOf(range)) >= 0);

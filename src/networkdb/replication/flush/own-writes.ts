@@ -50,11 +50,4 @@ export class OwnWrites {
   foreignGroups(space: Space): OwnerGroup[] {
     return this.#state.store.groupsOf(space).filter((group) => this.#groups.has(group));
   }
-
-  /** The entries that stand for a write of ours, but have another owner. */
-  foreignEntries(space: Space): StoredEntry[] {
-    return this.foreignGroups(space).flatMap(({ entries }) =>
-      entries.toArray().filter((entry) => this.includes(entry)),
-    );
-  }
 }

@@ -101,12 +101,11 @@ export class Polls {
 
   #startSecond(): void {
     this.#secondAt = Infinity;
-    const required = this.#spaces.flatMap((space) => this.#ownWrites.foreignEntries(space));
     const groups = this.#spaces.flatMap((space) => this.#ownWrites.foreignGroups(space));
     const checks = new EntryChecks(this.#client, groups, (it) => this.#ownWrites.includes(it));
     this.#checks = checks;
-    const isHeld = (stay: object, address: EntryPlace): boolean => checks.isHeld(stay, address);
-    this.#start(() => [this.#state.localName], { latest: [], required, isHeld });
+    const isHeld = (stay: object, index: number): boolean => checks.isHeld(stay, index);
+    this.#start(() => [this.#state.localName], { latest: [], required: checks.chosen, isHeld });
   }
 
   #start(ownersOf: (space: Space) => readonly string[], carried: Omit<Polled, 'owners'>): void {
