@@ -107,6 +107,9 @@ async function followGuide(reader: Reader, language: Language): Promise<void> {
   // Notes follow the verdict.
   assert.equal(printed.slice(0, promised.length), promised, printed);
 
+  // A client that connects and sends nothing, as a browser may, must not keep a replica from stopping.
+  const idle = `node -e "net.connect(3001, '127.0.0.1', () => console.log('connected'))"`;
+  await reader.start(project, idle).prints(/^connected$/m, LIMIT_MS);
   await pressCtrlC(replicas[0]!);
   replicas[0] = await startReplica(starts[0]!);
   assert.equal(await reader.run(project, 'curl localhost:3001/theme'), 'dark\n');
@@ -122,6 +125,14 @@ async function followGuide(reader: Reader, language: Language): Promise<void> {
   assert.match(status, /^shop: OK, 3 members\n/);
   for (const replica of keyed) assert.doesNotMatch(replica.output, /WARN_UNENCRYPTED/);
   for (const replica of keyed) await pressCtrlC(replica);
+
+  // Nothing answers at this address of the namespace, so the replica stays joining.
+  const silent = { NETWORKDB_SEEDS: '192.168.77.3', NETWORKDB_SILENT_SEEDS: 'wait' };
+  const joining = reader.start(project, withKey, silent);
+  const probe = 'curl --retry 20 --retry-delay 1 --retry-connrefused -I localhost:3001/ready';
+  await reader.start(project, probe).prints(/^HTTP\S+ 503/m, LIMIT_MS);
+  await pressCtrlC(joining);
+  assert.doesNotMatch(joining.output, /^ +at /m, 'an orderly stop prints no stack');
 
   // The Compose suite of `npm run test:kubernetes` plays the last step.
   assert.match(guide.next('sh'), /^docker compose up/m);
