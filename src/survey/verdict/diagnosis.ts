@@ -9,6 +9,7 @@ import * as health from './health.ts';
 import { describeKeys } from './keys.ts';
 import { findStuckJoiners, joiningNotes } from './joining.ts';
 import * as reach from './reach.ts';
+import { findReadyAlone, readyAloneNotes } from './ready-alone.ts';
 import type { Pair } from '../paths.ts';
 import { chooseForPaths, tryPaths } from '../paths.ts';
 import type { Survey, Surveyed } from '../surveyed.ts';
@@ -37,7 +38,7 @@ export interface Diagnosis {
   readonly lastKnown: readonly (Finding & { readonly ageMs: number })[];
   /** Which keys admit members, unless that is only the key in use. It is no problem by itself. */
   readonly keys: readonly string[];
-  /** What could not be checked, the members that are joining, and short stalls. */
+  /** What could not be checked, the members that are joining or became ready alone, and short stalls. */
   readonly notes: readonly string[];
 }
 
@@ -77,6 +78,7 @@ export function diagnose(
     reach.findRefusals(survey),
     reach.findBadPaths(survey, pairs),
     findStuckJoiners(survey),
+    findReadyAlone(known),
     data.findDiffering(survey, differences, showsKeys),
     health.findUnwritable(members),
     data.findSlowReaders(known),
@@ -112,6 +114,7 @@ export function diagnose(
       ...sightNotes(survey),
       ...queryNotes(survey.members.filter(reach.isUnasked)),
       ...joiningNotes(survey),
+      ...readyAloneNotes(known),
       ...health.stallNotes(members),
       ...versionNotes(survey),
       ...health.exposureNotes(members),

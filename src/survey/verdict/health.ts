@@ -172,10 +172,6 @@ function isExposure({ warning, message, host }: PastWarning): boolean {
 
 function isOver(past: PastWarning, { status }: Answered, members: readonly Answered[]): boolean {
   const { warning, agoMs, host } = past;
-  // A member that is still joining says so in its status.
-  if (warning === 'WARN_JOINING') return true;
-  // If the member has missed a cluster, the survey finds the split.
-  if (warning === 'WARN_READY_ALONE') return true;
   if (warning === 'WARN_ALONE') return status.members > 1;
   const isRestarted = (sender: Answered): boolean =>
     sender.address.host === host && sender.status.uptimeMs < agoMs;
@@ -189,12 +185,17 @@ const FIXES = new Map([
   ['WARN_ALONE', 'if other members run, correct the seeds of this one, or repair its way to them'],
   ['WARN_FOREIGN_TRAFFIC', 'apply the advice in the message to the sender'],
 ]);
-/** The path probes cover the first three. An unreachable seed is not a cluster fault. */
+/**
+ * The path probes cover the first three. An unreachable seed is not a cluster fault. `joining.ts` and `ready-alone.ts`
+ * judge the last two.
+ */
 const COVERED = new Set([
   'WARN_ADVERTISE_GUESSED',
   'WARN_UDP_BLOCKED',
   'WARN_PATH_MTU',
   'WARN_JOIN_PARTIAL',
+  'WARN_JOINING',
+  'WARN_READY_ALONE',
 ]);
 /** Warnings that come back every minute while their cause lasts. The others count for ten minutes. */
 const REPEATED = new Set([
