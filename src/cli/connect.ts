@@ -46,6 +46,16 @@ interface Try {
   readonly wires: readonly WireName[];
 }
 
+/** Where a command looks for a member, and with what. */
+interface Whereabouts {
+  readonly targets: readonly JoinTarget[];
+  /** Whether to try this machine if no target answers. */
+  readonly mayTryHere: boolean;
+  readonly makeRuntime: MakeRuntime;
+  readonly ports: Ports;
+  readonly terminal: Terminal;
+}
+
 /** Creates separate runtime ports for each client. Omitted ports default to the real ones. */
 export type MakeRuntime = () => RuntimeOptions;
 
@@ -72,15 +82,32 @@ export async function connect(
   // A first seed that is no address is a mistake. A later one is, only if no other answers.
   targets.slice(0, 1).forEach(seedPortsOf);
   const failures: string[] = [];
+  const where = { targets, mayTryHere: options.seeds.length === 0, makeRuntime, ports, terminal };
+  const found = await findContact(where, tries, failures);
+  if (found !== null) return clusterOf(found.contact, found.seeds, where);
+  targets.forEach(seedPortsOf);
+  throw new Failure(EXIT.noAnswer, [...new Set(failures)].slice(0, MAX_SHOWN_FAILURES).join('\n'));
+}
+
+/**
+ * Tries the seeds, then their later ports, then this machine. Adds why each seed failed to `failures`.
+ *
+ * @returns the member that answered, and the seeds if it is one of them
+ */
+async function findContact(
+  { targets, mayTryHere, makeRuntime, ports, terminal }: Whereabouts,
+  tries: readonly Try[],
+  failures: string[] = [],
+): Promise<{ contact: Contact; seeds: readonly Address[] } | null> {
   const hosts = await resolveAll(targets, ports, failures);
   const seeds = addressesOf(hosts, 'ports');
   const search = (at: readonly Address[], how: readonly Try[], reasons: string[] = []) =>
     firstContact(at, how, { makeRuntime, ports, reasons });
   let contact = await search(seeds, tries, failures);
-  const named = contact === null ? [] : seeds;
+  if (contact !== null) return { contact, seeds };
   // The worker on a host's first port may have ended.
-  contact ??= await search(addressesOf(hosts, 'laterPorts'), tries);
-  if (contact === null && options.seeds.length === 0) {
+  contact = await search(addressesOf(hosts, 'laterPorts'), tries);
+  if (contact === null && mayTryHere) {
     // In a pod, DNS may still list only pods that are gone. The key shows that a member here is of the same cluster.
     const here = seedPortsOf('127.0.0.1');
     const keyed = tries.filter(({ secrets }) => secrets.keys.length > 0);
@@ -94,31 +121,38 @@ export async function connect(
         'note: no seed in NETWORKDB_SEEDS answers, so a member on this machine is asked',
       );
   }
-  if (contact !== null) return clusterOf(contact, named, terminal);
-  targets.forEach(seedPortsOf);
-  throw new Failure(EXIT.noAnswer, [...new Set(failures)].slice(0, MAX_SHOWN_FAILURES).join('\n'));
+  return contact && { contact, seeds: [] };
 }
 
 async function clusterOf(
   contact: Contact,
   seeds: readonly Address[],
-  terminal: Terminal,
+  where: Whereabouts,
 ): Promise<Cluster> {
-  const { client: direct, nodes, seed } = contact;
+  const { client: direct, nodes, seed, wire } = contact;
   const inOrder = [seed, ...seeds.filter((other) => other !== seed)] as const;
   const forwarded = await throughSeed(direct, inOrder, nodes);
   if (forwarded !== null) {
-    terminal.tell(
+    where.terminal.tell(
       `note: this machine reaches only ${formatAddress(seed)}, so that member asks the others`,
     );
   }
   const client = forwarded ?? direct;
   const surveyor = new Surveyor(client, () => inOrder, nodes);
+  let { secrets } = contact;
+  surveyor.findMember = async () => {
+    const found = await findContact(where, [{ secrets, wires: [wire] }]);
+    await found?.contact.client.close();
+    return found?.contact.seed ?? null;
+  };
   return {
     ...contact,
     client,
     surveyor,
-    useKeys: (keys) => direct.useKeys(keys),
+    useKeys: (keys) => {
+      direct.useKeys(keys);
+      secrets = { ...secrets, keys };
+    },
     close: () => direct.close(),
   };
 }

@@ -14,10 +14,12 @@ export interface KeySource {
   readonly onRefused: (error: GossipError) => void;
 }
 
-/** Surveys a cluster, once or again and again. If its seeds are gone, it turns to the members that it has seen. */
+/** Surveys a cluster, once or again and again. If its seeds are gone, it turns to the members that it has seen, and then to `findMember`. */
 export class Surveyor {
   readonly client: MemberQueries;
   keySource: KeySource | null = null;
+  /** Searches for a member anew. A deploy may have replaced all known ones by members at other addresses. */
+  findMember: (() => Promise<Address | null>) | null = null;
   readonly #seeds: () => readonly Address[];
   readonly #hearsay: HearsayBook;
   #former: readonly Address[] = [];
@@ -90,6 +92,10 @@ export class Surveyor {
       lists = former.lists;
       if (accepting.hasListed) [refusal] = refusalsOf(await former.all);
     }
+    if (lists.length === 0 && refusal === undefined) {
+      const found = (await this.findMember?.()) ?? null;
+      if (found !== null) ({ lists } = await this.#fetch([found]));
+    }
     if (refusal !== undefined) {
       await this.keySource?.reread();
       if (accepting !== this.#accepting) return this.lists();
@@ -102,7 +108,7 @@ export class Surveyor {
     accepting.hasListed ||= lists.length > 0;
     if (lists[0] === undefined) {
       const why = (await all).flatMap((result) => ('message' in result ? result.message : []));
-      throw new GossipError('ERR_REMOTE', ['no member answers', ...why.slice(0, 5)].join('\n'));
+      throw new GossipError('ERR_REMOTE', ['no member answers', ...why.slice(0, 5)].join('; '));
     }
     this.#remember(lists[0].nodes);
     return { lists, all };

@@ -5,6 +5,7 @@ import { answeredOf, pauseAfter, queryNotes, Timeline, versionNotes } from '../.
 import type { Command } from '../command.ts';
 import { EXIT, Failure } from '../failure.ts';
 import { dateText, jsonText, tellNotes } from '../output.ts';
+import { retryThroughRestart } from '../retry.ts';
 
 /** `networkdb events`: what happened, as all members saw it. */
 export const events: Command = {
@@ -31,7 +32,7 @@ export const events: Command = {
       await terminal.write(fresh.map((event) => `${lineOf(event)}\n`).join(''));
       if (options.flags.follow !== true) return EXIT.fine;
       await client.pause(pauseAfter(survey));
-      survey = await sight.survey();
+      survey = await retryThroughRestart(client, () => sight.survey());
     }
   },
 };

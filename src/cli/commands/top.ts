@@ -5,6 +5,7 @@ import { EXIT } from '../failure.ts';
 import { printJson } from '../output.ts';
 import type { Column } from '../columns.ts';
 import { tableText } from '../columns.ts';
+import { retryThroughRestart } from '../retry.ts';
 
 /** `networkdb top`: totals and the busiest members, refreshed every two seconds. Prints once in a pipe. */
 export const top: Command = {
@@ -16,7 +17,8 @@ export const top: Command = {
     let before = await sight.survey();
     for (;;) {
       await session.client.pause(isLive ? EVERY_MS : SAMPLE_MS);
-      const survey = await sight.survey();
+      const look = (): Promise<Survey> => sight.survey();
+      const survey = await (isLive ? retryThroughRestart(session.client, look) : look());
       const rows = describe(survey, before);
       before = survey;
       if (options.isJson) {

@@ -8,6 +8,7 @@ import { EXIT, Failure } from '../failure.ts';
 import type { Holder } from '../holders.ts';
 import { findOnNetwork, holdersOf, valueShown } from '../holders.ts';
 import { jsonText, tellNotes } from '../output.ts';
+import { isExpected, retryThroughRestart } from '../retry.ts';
 
 /** `networkdb watch`: prints the current entries, then every change until interrupted. */
 export const watch: Command = {
@@ -91,19 +92,16 @@ async function follow(
 /** Looks for another member for a while, since a deploy may be under way. */
 async function nextHolder(cluster: Cluster, scope: Scope, former: string): Promise<Holder> {
   const { client, surveyor } = cluster;
-  const endsAt = client.now() + SEARCH_MS;
-  while (client.now() < endsAt) {
-    await client.pause(RETRY_MS);
-    try {
+  await client.pause(PAUSE_MS);
+  try {
+    return await retryThroughRestart(client, async () => {
       const [list] = (await surveyor.lists()).lists;
-      if (list !== undefined) {
-        return await holderFor({ ...cluster, seed: list.from, nodes: list.nodes }, scope);
-      }
-    } catch (error) {
-      if (!(error instanceof GossipError) && !(error instanceof Failure)) throw error;
-    }
+      return holderFor({ ...cluster, ...(list && { seed: list.from, nodes: list.nodes }) }, scope);
+    });
+  } catch (error) {
+    if (!isExpected(error)) throw error;
+    throw new Failure(EXIT.noAnswer, `${former} has ended the watch, and no other member takes it`);
   }
-  throw new Failure(EXIT.noAnswer, `${former} has ended the watch, and no other member takes it`);
 }
 
 function print(
@@ -134,6 +132,6 @@ const MARKS = new Map<unknown, string>([
 ]);
 const CHECK_MS = 3_000;
 const MAX_MISSES = 2;
-const RETRY_MS = 250;
-const SEARCH_MS = 30_000;
+/** Keeps a member that ends every watch at once from causing a busy loop. */
+const PAUSE_MS = 250;
 const GLANCE_MS = 10_000;
