@@ -223,7 +223,11 @@ function isKeyRefused({ code, fields }: GossipError): boolean {
 }
 
 /** Picks the most useful error, since errors from the wrong wire format are misleading. */
-function explain(seed: Address, errors: readonly GossipError[], { keys, label }: Secrets): string {
+function explain(seed: Address, all: readonly GossipError[], { keys, label }: Secrets): string {
+  // A member without a key answers with a refusal. Other bytes in the clear, as from a web server, say nothing of keys.
+  const errors = all.filter(
+    ({ code, fields }) => code !== 'ERR_NOT_SEALED' || 'remoteText' in fields,
+  );
   const where = formatAddress(seed);
   const has = (...codes: readonly string[]): boolean =>
     errors.some(
@@ -246,7 +250,7 @@ function explain(seed: Address, errors: readonly GossipError[], { keys, label }:
   }
   const told = errors.find(({ code }) => code === 'ERR_REMOTE');
   if (told !== undefined) return told.message;
-  const wire = errors.length === 1 ? ', wire (--wire)' : '';
+  const wire = all.length === 1 ? ', wire (--wire)' : '';
   return `${where}: the process there is not a member, or has another label (--label)${wire} or key (--key-file)`;
 }
 

@@ -101,6 +101,27 @@ test('a wrong key in a variable is called wrong, and not missing', async (t) => 
   assert.doesNotMatch(told.join(), /set CLUSTER_KEY/);
 });
 
+test('a web server on the port is not taken for members with another key', async () => {
+  const shop = new Shop();
+  const onStream = (stream: StreamConnection) => ({
+    onData: () => {
+      stream.write(Buffer.from('HTTP/1.1 400 Bad Request\r\nConnection: close\r\n\r\n'));
+      stream.end();
+    },
+    onClose: () => undefined,
+  });
+  const transport = shop.network.transport({ host: '10.3.0.1' });
+  const options = { bindAddress: '10.3.0.1', bindPort: 8000, limits: LIMITS };
+  await shop.settle(
+    new Promise((done) => transport.listen(options, { onPacket: () => undefined, onStream }, done)),
+  );
+  await shop.spawnDb({}, '10.3.0.2');
+  const toldAbout = async (seed: string) =>
+    (await shop.run(['status', '--seed', seed])).told.join();
+  assert.match(await toldAbout('10.3.0.1:8000'), /the process there is not a member/);
+  assert.match(await toldAbout('10.3.0.2:7946'), /do not use this key, or use none/);
+});
+
 test('doctor does not count a member that has left', async () => {
   const shop = await Shop.of(3);
   await shop.settle(shop.node(3).db.stop());
