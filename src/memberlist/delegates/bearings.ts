@@ -13,11 +13,13 @@ export interface SeedDoubt {
    *   share a range of ports.
    * - `outage`: every lookup has failed, so this node has nobody to ask.
    * - `silent`: a host or a seed source has not answered, or some of the lookups have failed.
+   * - `unheard`: a process in this host's range of ports has not answered. It need not be a seed, or even a member.
    * - `stale`: a DNS answer does not list this node, so it may lack others too.
    * - `timedOut`: a host that is given by its address has let a connection time out.
    * - `recheck`: a host had answered before a member failed, and has not been asked since.
    */
-  readonly kind: 'refused' | 'disputed' | 'outage' | 'silent' | 'stale' | 'timedOut' | 'recheck';
+  readonly kind:
+    'refused' | 'disputed' | 'outage' | 'silent' | 'unheard' | 'stale' | 'timedOut' | 'recheck';
   readonly text: string;
   /** The host that has not answered, if the doubt is about one. */
   readonly silentHost?: string;

@@ -145,7 +145,9 @@ export class SeedSurvey {
     const ofHosts = this.#targets.flatMap((target) =>
       this.#hostsOf(target).flatMap((host) => this.#doubtAboutHost(target, host, localPorts) ?? []),
     );
-    return [...refusals, ...this.#failedLookups(), ...this.#staleNames(), ...ofHosts];
+    const ofWorkers = localPorts.filter((it) => this.#mayHideWorker(it)).map(unheardWorker);
+    const ofNames = [...this.#failedLookups(), ...this.#staleNames()];
+    return [...refusals, ...ofNames, ...ofHosts, ...ofWorkers];
   }
 
   /** See `Bearings.isOnlySeed`. */
@@ -295,4 +297,9 @@ function outcomeOf(error: GossipError | null): Outcome {
 function refusedBy(seed: string, message: string, hasCompany: boolean): SeedDoubt {
   const kind = hasCompany ? 'disputed' : 'refused';
   return { kind, text: `the seed ${seed} refuses this member: ${message}` };
+}
+
+function unheardWorker(address: Address): SeedDoubt {
+  const text = `the process at ${formatAddress(address)} has not answered, and may be a frozen worker`;
+  return { kind: 'unheard', text };
 }

@@ -139,7 +139,7 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
       new SeedFollower(
         ports,
         memberlist,
-        (targets) => this.#join(targets),
+        (targets, signal) => this.#join(targets, { signal }),
         () => engine.standings.isAnyJoining,
       );
     this.#waiters = new Waiters(ports.clock);

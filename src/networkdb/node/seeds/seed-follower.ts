@@ -11,6 +11,9 @@ import {
 import type { Clock, Random, Waiter } from '../../../runtime/index.ts';
 import { TableWarnings } from '../../warnings.ts';
 
+/** Contacts all targets. @returns how many answered */
+type Join = (targets: readonly JoinTarget[], signal: AbortSignal) => Promise<number>;
+
 /**
  * Follows a seed source for the lifetime of the node.
  *
@@ -25,7 +28,7 @@ export class SeedFollower {
   readonly #clock: Clock;
   readonly #random: Random;
   readonly #memberlist: Memberlist;
-  readonly #join: (targets: readonly JoinTarget[]) => Promise<number>;
+  readonly #join: Join;
   readonly #isJoining: () => boolean;
   readonly #warn: TableWarnings;
   readonly #stop = new AbortController();
@@ -36,14 +39,11 @@ export class SeedFollower {
   #isContacting = false;
   #looksByItself = false;
 
-  /**
-   * @param join - contacts all targets and returns how many answered
-   * @param isJoining - whether a network waits for the seeds, so that a source is polled every second
-   */
+  /** @param isJoining - whether a network waits for the seeds, so that a source is polled every second */
   constructor(
     { clock, random }: { readonly clock: Clock; readonly random: Random },
     memberlist: Memberlist,
-    join: (targets: readonly JoinTarget[]) => Promise<number>,
+    join: Join,
     isJoining: () => boolean,
   ) {
     this.#clock = clock;
@@ -127,7 +127,7 @@ export class SeedFollower {
   async #contact(targets: readonly JoinTarget[]): Promise<number> {
     this.#isContacting = true;
     try {
-      return await this.#join(targets);
+      return await this.#join(targets, this.#stop.signal);
     } catch (error) {
       if (!(error instanceof GossipError) || error.code !== 'ERR_JOIN_FAILED') throw error;
       this.#failure = error;

@@ -30,6 +30,7 @@ const WAITS: Readonly<Record<Kind, Readonly<Record<SilentSeeds | 'unset', Wait>>
   disputed: { ignore: 'cache', unset: 'cache', wait: 'always' },
   outage: { ignore: 'cache', unset: 'always', wait: 'always' },
   silent: { ignore: 'cache', unset: 'cache', wait: 'always' },
+  unheard: { ignore: 'cache', unset: 'cache', wait: 'cache' },
   stale: { ignore: 'cache', unset: 'cache', wait: 'cache' },
   timedOut: { ignore: 'over', unset: 'over', wait: 'always' },
   recheck: { ignore: 'none', unset: 'none', wait: 'always' },

@@ -99,6 +99,28 @@ for (const names of [['a'], ['a', 'b']]) {
   });
 }
 
+test('a newcomer without seeds waits for a worker that is blocked for 18 s', async () => {
+  await simulate({ seed: 1 }, async (world) => {
+    const old = await startReplica(world, 1, [], RANGE);
+    old.settings.set('checkout', 'on');
+    old.process.pause(18_000);
+    const { network, settings } = await startReplica(world, 1, [], { ...RANGE, nodeName: 'new' });
+    await network.ready();
+    assert.equal(settings.get('checkout'), 'on');
+  });
+});
+
+test('a newcomer without seeds gives up on a frozen worker, and warns', async () => {
+  await simulate({ seed: 1 }, async (world) => {
+    (await startReplica(world, 1, [], RANGE)).process.pause(90_000);
+    const options = { ...RANGE, nodeName: 'new', dns: { cacheMs: 5_000 } };
+    const { network, warnings } = await startReplica(world, 1, [], options);
+    await network.ready({ timeoutMs: 6_000 });
+    await world.sleep(100);
+    assert.ok(warnings.includes('WARN_READY_ALONE'));
+  });
+});
+
 test('with `wait`, workers that share a wrong key stay joining beside the worker that refuses them', async () => {
   await simulate({ seed: 1 }, async (world) => {
     await startReplica(world, 1, [], keyed('a'));

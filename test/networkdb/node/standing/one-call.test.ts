@@ -198,6 +198,19 @@ test('a call that times out says why, and leaves no node behind', async (t) => {
   });
 });
 
+test('a silent seed does not delay the end of a call that times out', async (t) => {
+  useEnvironment(t, { CLUSTER_KEY: KEY });
+  await simulate({ seed: 1 }, async (world) => {
+    await optionsAt(world, 2);
+    const options = { ...(await optionsAt(world, 1)), seeds: [hostOf(2)], timeoutMs: 500 };
+    world.partition([[hostOf(2)]]);
+    const outcome = joinCluster('shop', options).catch(
+      (error: unknown) => (error as GossipError).code,
+    );
+    assert.equal(await Promise.race([outcome, world.sleep(600)]), 'ERR_TIMEOUT');
+  });
+});
+
 test('a frozen worker does not delay the end of a call that times out', async (t) => {
   useEnvironment(t, { CLUSTER_KEY: KEY });
   await simulate({ seed: 1 }, async (world) => {
