@@ -139,7 +139,7 @@ export interface TableTimings {
   readonly bulkSyncIntervalMs: number | false;
   /**
    * Milliseconds to wait for a peer's half of a bulk sync before trying the next peer. Each further chunk
-   * (256 KiB to 4 MiB) restarts the timeout.
+   * (32 KiB to 4 MiB) restarts the timeout.
    *
    * @defaultValue 30000
    */

@@ -28,8 +28,8 @@ export interface MessageStreamEvents {
  *
  * It reads and writes one chunk per turn of the event loop and respects backpressure, so a large message neither
  * blocks the loop nor piles up in memory. The transport drops idle streams. The deadline here drops slow ones:
- * it allows a base time plus one second per MiB transferred. Stalls of this process are not the peer's fault,
- * and do not count.
+ * it allows a base time plus one second per MiB transferred. A user message carries tables, which may have to share a
+ * slow uplink, so it gets a minute per MiB. Stalls of this process are not the peer's fault, and do not count.
  */
 export class MessageStream {
   readonly reader: StreamReader;
@@ -42,6 +42,8 @@ export class MessageStream {
   readonly #reading: Task;
   #writing: Task | null = null;
   #sentBytes = 0;
+  /** The size of a user message that is being sent, or the authenticated part of one that is being received. */
+  #userBytes = 0;
   #deadline: Timer;
   #longLived: StreamHandlers | null = null;
   #isStopped = false;
@@ -112,6 +114,7 @@ export class MessageStream {
     done: (error: GossipError | null) => void,
   ): void {
     const { ports, wire } = this.#context;
+    if (message.type === 'user') this.#userBytes += message.payload.length;
     const chunks = sealInSteps(wire.encodeStreamMessage(message), sealer);
     this.#writing = new Task(ports.clock, this.#write(connection, chunks), done);
     if (!this.#isStopped) this.#writing.resume();
@@ -135,7 +138,7 @@ export class MessageStream {
    * stream in one turn. So a turn decrypts about 64 KiB and parses one piece. Small chunks share a turn.
    */
   *#read(opener: StreamOpener, { onRead }: MessageStreamEvents): Steps {
-    let pieceBytes = 0;
+    let type: number | undefined;
     let turnBytes = 0;
     for (;;) {
       while (opener.hasMore !== true && this.#arrived.length === 0) yield 'resume';
@@ -146,7 +149,9 @@ export class MessageStream {
       turnBytes += bytes.length;
       let parsedBytes = 0;
       for (const plaintext of plaintexts) {
-        pieceBytes ||= plaintext[0] === MESSAGE_TYPE.pushPull ? RECORDS_PIECE_BYTES : TURN_BYTES;
+        type ??= plaintext[0];
+        if (type === MESSAGE_TYPE.user) this.#userBytes += plaintext.length;
+        const pieceBytes = type === MESSAGE_TYPE.pushPull ? RECORDS_PIECE_BYTES : TURN_BYTES;
         for (let at = 0; at < plaintext.length;) {
           if (parsedBytes === pieceBytes) {
             yield 'nextTurn';
@@ -188,8 +193,9 @@ export class MessageStream {
 
   #armDeadline(baseAt: number, onTimeout: () => void): Timer {
     const { clock } = this.#context.ports;
-    const leftMs = (): number =>
-      baseAt + (this.receivedBytes + this.#sentBytes) * MS_PER_BYTE - this.#runningMs();
+    const extraMs = (): number =>
+      (this.receivedBytes + this.#sentBytes) * MS_PER_BYTE + this.#userBytes * MS_PER_USER_BYTE;
+    const leftMs = (): number => baseAt + extraMs() - this.#runningMs();
     return clock.schedule(Math.max(1, leftMs()), () => {
       if (leftMs() > 0) this.#deadline = this.#armDeadline(baseAt, onTimeout);
       else this.#deadline = clock.afterPendingInput(onTimeout);
@@ -207,6 +213,7 @@ function* sealInSteps(
 }
 
 const MS_PER_BYTE = 1000 / 2 ** 20;
+const MS_PER_USER_BYTE = 60_000 / 2 ** 20;
 /** A few hundred records, or about two milliseconds of work. Other bytes are only copied. */
 const RECORDS_PIECE_BYTES = 16_384;
 const TURN_BYTES = 65_536;

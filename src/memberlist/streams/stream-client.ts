@@ -26,7 +26,7 @@ export type ExchangeCallback = (error: GossipError | null, reply: StreamMessage 
 /** Options for one exchange. */
 export interface ExchangeOptions {
   readonly wantsReply: boolean;
-  /** Overall timeout, extended by one second per MiB transferred. */
+  /** Overall timeout, which `MessageStream` extends for the bytes transferred. */
   readonly timeoutMs: number;
   /** Whether a push/pull lists our keys, so that a peer whose packets we could not read refuses it. */
   readonly listsKeys?: boolean;

@@ -11,7 +11,7 @@ import type { LeaveTime, StepLimit } from './leave-time.ts';
  *   lasting entries ─▶ a backlog of messages and replies ─▶ announce the leave ─▶ notices of lost messages
  */
 
-type Parts = Pick<TableEngine, 'channels' | 'confirmations' | 'links' | 'state'>;
+type Parts = Pick<TableEngine, 'bulkSync' | 'channels' | 'confirmations' | 'links' | 'state'>;
 
 /** The fractions of the leave's timeout by which these steps end. The rest is kept for announcing the leave. */
 const HAND_OVER_SHARE = 0.8;
@@ -31,16 +31,14 @@ const carriesLastWords: LaneFilter = ({ id, unfinished }) =>
 
 /** Starts a hand-over on each network that has lasting entries. */
 export function handOverLasting(parts: Parts, time: LeaveTime): Promise<void>[] {
-  const { confirmations, links, state } = parts;
+  const { links, state } = parts;
   links.prefer(carriesWrites);
   const usualMs = time.within(HAND_OVER_SHARE).timeoutMs;
   const endsAt = Math.max(state.clock.now() + usualMs, time.sendingEndsAt(HAND_OVER_SHARE));
   return lastingNetworks(state).map((network) => {
     // A joining member fetches the tables over streams, and perhaps from another member.
     const limit = { usualMs, endsAt, isMoving: () => hasJoiner(state, network) };
-    return handOver(state, confirmations, network, (what, onEnd) =>
-      time.waiter(what, limit, onEnd),
-    );
+    return handOver(parts, network, (what, onEnd) => time.waiter(what, limit, onEnd));
   });
 }
 

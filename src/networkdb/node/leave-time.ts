@@ -67,7 +67,7 @@ export class LeaveTime {
   /** Creates a waiter that rejects with `ERR_TIMEOUT` at the step's limit, or with the reason of the leave's signal. */
   waiter(what: string, limit: StepLimit, onEnd?: () => void): Waiter<undefined> {
     const { clock, life, waiters } = this.#state;
-    const usualEndsAt = clock.now() + limit.usualMs;
+    let patientUntil = clock.now() + limit.usualMs;
     let timer: Timer | null = null;
     const checkLater = (): void => {
       const delayMs = Math.min(CHECK_MS, Math.max(0, Math.ceil(limit.endsAt - clock.now())));
@@ -75,8 +75,9 @@ export class LeaveTime {
     };
     const check = (): void => {
       const now = clock.now();
-      const isMoving = this.#hasRecentProgress() || limit.isMoving?.() === true;
-      if (now < limit.endsAt && (isMoving || now < usualEndsAt)) return checkLater();
+      if (limit.isMoving?.() === true) patientUntil = Math.max(patientUntil, now + STUCK_MS);
+      const isWorthWaiting = this.#hasRecentProgress() || now < patientUntil;
+      if (now < limit.endsAt && isWorthWaiting) return checkLater();
       const timeoutMs = Math.round(Math.min(now, limit.endsAt) - this.#startedAt);
       const text = `timed out after ${timeoutMs} ms waiting for ${what}`;
       waiter.reject(new TimeoutError('ERR_TIMEOUT', printable(text), { timeoutMs }));

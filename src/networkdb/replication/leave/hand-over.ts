@@ -5,6 +5,7 @@ import type { Uses } from '../../replica/context.ts';
 import { isLasting, spacesOf } from '../../store/spaces.ts';
 import { othersOn } from '../repair/peers.ts';
 import type { Confirmation, Confirmations } from '../flush/confirmations.ts';
+import type { BulkSync } from '../repair/bulk-sync.ts';
 
 /*
  * Before a node leaves, one member that stays must hold all its lasting entries, whoever wrote them. The
@@ -14,6 +15,12 @@ import type { Confirmation, Confirmations } from '../flush/confirmations.ts';
  */
 
 type Context = Uses<'attachments' | 'clock' | 'localName' | 'nodes' | 'options' | 'store' | 'warn'>;
+
+interface Parts {
+  readonly state: Context;
+  readonly confirmations: Confirmations;
+  readonly bulkSync: Pick<BulkSync, 'isAnswering'>;
+}
 
 /** This many members are asked at first. One more is asked at every interval, in case they hang. */
 const FIRST_ASKED = 3;
@@ -37,8 +44,7 @@ export function hasJoiner(state: Context, network: string): boolean {
  * @throws TimeoutError `ERR_TIMEOUT`; the signal's reason
  */
 export async function handOver(
-  state: Context,
-  confirmations: Confirmations,
+  { bulkSync, confirmations, state }: Parts,
   network: string,
   createWaiter: (what: string, onEnd: () => void) => Waiter<undefined>,
 ): Promise<void> {
@@ -75,7 +81,11 @@ export async function handOver(
   const confirmation: Confirmation = confirmations.create({
     network,
     scope: 'lasting',
-    members: () => candidates().slice(0, FIRST_ASKED + (clock.now() - startedAt) / WIDEN_MS),
+    // A member that is fetching our tables is asked afterwards. Otherwise it would get a second copy of what it lacks.
+    members: () =>
+      candidates()
+        .filter((name) => !bulkSync.isAnswering(name))
+        .slice(0, FIRST_ASKED + (clock.now() - startedAt) / WIDEN_MS),
     onProgress: () => {
       const staying = candidates();
       if (unheld(staying).every((space) => takers(space, staying).length === 0)) finish();

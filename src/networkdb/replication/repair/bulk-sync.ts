@@ -19,6 +19,7 @@ import {
 } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import { SPACES_PER_NETWORK, spacesOf } from '../../store/spaces.ts';
+import { ChunkPace, FIRST_CHUNK_BYTES } from './chunk-pace.ts';
 import { comparisonBytes } from './compare/client.ts';
 import { isInOrder, PARTS } from './compare/ranges.ts';
 import { OrderedCompletions } from './ordered-completions.ts';
@@ -61,19 +62,8 @@ type Context = Uses<
   | 'tableClock'
 >;
 
-/** Size of the first chunk. The peer applies it while the next one is in transit. */
-const FIRST_CHUNK_BYTES = 262_144;
-
-/** Later chunks double in size up to this, because each costs a round trip or two. */
-const CHUNK_BYTES = 4_194_304;
-
-/** A chunk must arrive within the timeout. So they stop growing once one takes this share of it. */
-const SLOW_CHUNK_SHARE = 1 / 8;
-
 /** Overall deadline for an answer, as a multiple of the chunk timeout. */
 const LONGEST_ANSWER_CHUNKS = 20;
-
-const ANSWERS_AT_ONCE = 8;
 
 /** How long a request is kept when its sender is unknown or is no longer at the known address. */
 const UNKNOWN_SENDER_MS = 5_000;
@@ -113,6 +103,7 @@ export class BulkSync {
   /** The messages that are being applied, by sender. */
   readonly incoming: OrderedCompletions = new OrderedCompletions();
   readonly #state: Context;
+  readonly #pace: ChunkPace;
   readonly #pending = new Map<string, Set<Pending>>();
   readonly #answers = new Map<string, QueuedAnswer>();
   /** The latest answer to each peer, oldest first. */
@@ -124,6 +115,7 @@ export class BulkSync {
 
   constructor(state: Context) {
     this.#state = state;
+    this.#pace = new ChunkPace(state);
   }
 
   /** Number of peers waiting for our answer. */
@@ -357,7 +349,7 @@ export class BulkSync {
   #pumpAnswers(): void {
     const { counters, nodes } = this.#state;
     for (const [peer, wanted] of this.#answers) {
-      if (this.#answering.size >= ANSWERS_AT_ONCE) return;
+      if (this.#answering.size >= this.#pace.answersAtOnce) return;
       if (this.#answering.has(peer) || wanted.expiry !== undefined) continue;
       this.#answers.delete(peer);
       this.#answering.add(peer);
@@ -404,14 +396,14 @@ export class BulkSync {
         const { isDone, memories } = walk;
         if (isDone && memories.length > 0) chunk.add(comparisonBytes(state, { memories }));
         if (isDone) return this.#sendLast(content, chunk, done);
-        const slowAt = state.clock.now() + SLOW_CHUNK_SHARE * state.options.bulkSyncTimeoutMs;
+        const sentAt = state.clock.now();
         this.#write(peer, chunk.finish({ time: 0, isRequest: false }), (error) => {
           if (error !== null) return done(error);
-          sendChunk(state.clock.now() < slowAt ? Math.min(2 * atMost, CHUNK_BYTES) : atMost);
+          sendChunk(this.#pace.nextBytes(atMost, state.clock.now() - sentAt));
         });
       });
     };
-    sendChunk(FIRST_CHUNK_BYTES);
+    sendChunk(this.#pace.firstBytes(this.#answering.size));
   }
 
   #sendLast(content: SyncContent, chunk: BulkSyncWriter, done: SyncDone): void {
@@ -436,10 +428,12 @@ export class BulkSync {
   }
 
   #write(peer: string, message: Uint8Array, done: SyncDone): void {
-    const { counters, membership, nodes } = this.#state;
+    const { clock, counters, membership, nodes } = this.#state;
+    const sentAt = clock.now();
     counters.add('tables.sync.bytes', message.length);
     const record = nodes.get(peer);
     membership.sendStream(record?.state === 'failed' ? record.address : peer, message, (error) => {
+      this.#pace.sent(clock.now() - sentAt, this.#answering.size);
       if (error === null) done(this.#state.life.isClosed ? closedError() : null);
       else if (error instanceof GossipError) done(error);
       else

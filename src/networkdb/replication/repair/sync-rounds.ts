@@ -158,12 +158,17 @@ export class SyncRounds {
   }
 
   #catchUp(network: string, delayMs: number): void {
-    const { attachments, life } = this.#parts.state;
+    const { bulkSync, state } = this.#parts;
+    const { attachments, life, store } = state;
     if (this.#catchUps.has(network)) return;
     this.#catchUps.add(network);
     life.after(delayMs, () => {
       this.#catchUps.delete(network);
       if (attachments.joined(network)?.hasMetPeers !== false) return this.onSynced(network, null);
+      // A request carries our entries, so it would send them a second time to a member that we are answering.
+      const isAnswering = othersOn(state, network).some((name) => bulkSync.isAnswering(name));
+      if (isAnswering && store.sizeOf(spacesOf(network)) > 0)
+        return this.#catchUp(network, CATCH_UP_HOLDING_MS);
       this.joinSync(network, () => undefined, 'catch-up');
     });
   }

@@ -129,12 +129,13 @@ export class ComparisonServer {
   }
 
   /**
-   * Sends entries to a member, unless others are still on their way to it, from an earlier repair or on its link. The
-   * member probably lacks just those, and a second copy would take the uplink away from the first.
+   * Sends entries to a member, unless others are still on their way to it, from a sync, an earlier repair or its link.
+   * The member probably lacks just those, and a second copy would take the uplink away from the first.
    */
   send(peer: string, entries: readonly StoredEntry[], done?: (isSent: boolean) => void): void {
     if (entries.length === 0) return done?.(false);
-    if (this.#receivers.has(peer) || this.#links.isBehindWithWrites(peer)) return done?.(false);
+    const isSending = this.#receivers.has(peer) || this.#bulkSync.isAnswering(peer);
+    if (isSending || this.#links.isBehindWithWrites(peer)) return done?.(false);
     this.#receivers.add(peer);
     this.#state.counters.add('tables.comparisons.sent', entries.length);
     this.#bulkSync.tell({ peer, networks: [], entries }, (error) => {

@@ -1,0 +1,67 @@
+import type { Uses } from '../../replica/context.ts';
+
+/*
+ * Fits bulk syncs to the uplink that they share. A peer waits `bulkSyncTimeoutMs` for each chunk, and then starts the
+ * whole sync over. So several syncs that overload the uplink together would never end.
+ *
+ * A chunk is therefore sized by the time that the one before it took. A large value cannot be divided, so if its chunk
+ * comes close to the timeout beside other answers, the node answers one peer at a time until the uplink has recovered.
+ */
+
+type Context = Uses<'clock' | 'options'>;
+
+/** Size of the first chunk. The peer applies it while the next one is in transit. */
+export const FIRST_CHUNK_BYTES = 262_144;
+const MIN_CHUNK_BYTES = 32_768;
+/** Chunks grow up to this, because each costs a round trip or two. */
+const MAX_CHUNK_BYTES = 4_194_304;
+
+/** A chunk that takes more than this share of `bulkSyncTimeoutMs` is slow. */
+const SLOW_SHARE = 1 / 12;
+/** One that takes more than this share shows that the answers overload the uplink. */
+const OVERLOAD_SHARE = 1 / 2;
+
+const ANSWERS_AT_ONCE = 8;
+
+/** Chooses the sizes of chunks, and how many answers run at once. */
+export class ChunkPace {
+  readonly #state: Context;
+  #overloadedUntil = -Infinity;
+
+  constructor(state: Context) {
+    this.#state = state;
+  }
+
+  get answersAtOnce(): number {
+    return this.#isOverloaded ? 1 : ANSWERS_AT_ONCE;
+  }
+
+  /** Each further answer starts with half as much, because the speed of the uplink is not known yet. */
+  firstBytes(answerCount: number): number {
+    return Math.max(FIRST_CHUNK_BYTES >> Math.max(0, answerCount - 1), MIN_CHUNK_BYTES);
+  }
+
+  /** Halves the size after a slow chunk, and doubles it if the next chunk should still not be slow. */
+  nextBytes(lastBytes: number, tookMs: number): number {
+    if (this.#isSlow(tookMs)) return Math.max(lastBytes / 2, MIN_CHUNK_BYTES);
+    return this.#isSlow(2 * tookMs) ? lastBytes : Math.min(2 * lastBytes, MAX_CHUNK_BYTES);
+  }
+
+  /** Notes how long a chunk took to arrive or to fail. @param answerCount - how many answers are running */
+  sent(tookMs: number, answerCount: number): void {
+    const { clock, options } = this.#state;
+    const isOverloaded = this.#isOverloaded
+      ? this.#isSlow(tookMs)
+      : answerCount > 1 && tookMs > OVERLOAD_SHARE * options.bulkSyncTimeoutMs;
+    // This outlasts the requests that have yet to time out, so that their retries do not all start together again.
+    if (isOverloaded) this.#overloadedUntil = clock.now() + 2 * options.bulkSyncTimeoutMs;
+  }
+
+  get #isOverloaded(): boolean {
+    return this.#state.clock.now() < this.#overloadedUntil;
+  }
+
+  #isSlow(tookMs: number): boolean {
+    return tookMs > SLOW_SHARE * this.#state.options.bulkSyncTimeoutMs;
+  }
+}
