@@ -29,7 +29,8 @@ export interface MessageStreamEvents {
  * It reads and writes one chunk per turn of the event loop and respects backpressure, so a large message neither
  * blocks the loop nor piles up in memory. The transport drops idle streams. The deadline here drops slow ones:
  * it allows a base time plus one second per MiB transferred. A user message carries tables, which may have to share a
- * slow uplink, so it gets a minute per MiB. Stalls of this process are not the peer's fault, and do not count.
+ * slow uplink, so it gets another minute per MiB, up to five. Stalls of this process are not the peer's fault, and do
+ * not count.
  */
 export class MessageStream {
   readonly reader: StreamReader;
@@ -194,7 +195,8 @@ export class MessageStream {
   #armDeadline(baseAt: number, onTimeout: () => void): Timer {
     const { clock } = this.#context.ports;
     const extraMs = (): number =>
-      (this.receivedBytes + this.#sentBytes) * MS_PER_BYTE + this.#userBytes * MS_PER_USER_BYTE;
+      (this.receivedBytes + this.#sentBytes) * MS_PER_BYTE +
+      Math.min(this.#userBytes * MS_PER_USER_BYTE, MAX_USER_MS);
     const leftMs = (): number => baseAt + extraMs() - this.#runningMs();
     return clock.schedule(Math.max(1, leftMs()), () => {
       if (leftMs() > 0) this.#deadline = this.#armDeadline(baseAt, onTimeout);
@@ -214,6 +216,7 @@ function* sealInSteps(
 
 const MS_PER_BYTE = 1000 / 2 ** 20;
 const MS_PER_USER_BYTE = 60_000 / 2 ** 20;
+const MAX_USER_MS = 300_000;
 /** A few hundred records, or about two milliseconds of work. Other bytes are only copied. */
 const RECORDS_PIECE_BYTES = 16_384;
 const TURN_BYTES = 65_536;

@@ -41,6 +41,9 @@ const MAX_OPEN_QUERIES = 8;
  */
 const QUERIES_WITH_LATEST = 3;
 
+/** While earlier values are on their way to a member, a query is sent only if it carries no more than this. */
+const LIGHT_BYTES = 1_024;
+
 interface Progress {
   /** Whether the member has answered a query. */
   hasAnswered: boolean;
@@ -81,7 +84,8 @@ export class Poll {
   }
 
   /**
-   * Sends one query.
+   * Sends one query. Values are not repeated while earlier ones are on their way to the member, because the copies would
+   * fill a slow uplink, and none would arrive in time.
    *
    * @param stay - a new object if the member may have lost what earlier queries have carried
    * @param onHeld - called if the answer shows that the member holds the writes
@@ -98,11 +102,13 @@ export class Poll {
       writes.push(write);
       bytes += write.message.length;
     };
-    if (!progress.hasAnswered && progress.requests.length < QUERIES_WITH_LATEST) {
+    const isBusy = this.#client.isBusy(member);
+    if (!isBusy && !progress.hasAnswered && progress.requests.length < QUERIES_WITH_LATEST) {
       for (const address of this.#latest) carry(address);
     }
     for (; upTo < this.#carried.length && bytes < CARRIED_BYTES; upTo += 1) {
       if (this.#polled.isHeld?.(stay, upTo) !== true) carry(this.#carried[upTo] as EntryPlace);
+      if (isBusy && bytes > LIGHT_BYTES) return;
     }
     const isComplete = upTo === this.#carried.length;
     const request = this.#client.open(({ spaces }) => {

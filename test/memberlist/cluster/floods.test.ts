@@ -135,27 +135,41 @@ test('the oldest unauthenticated stream is evicted first, even if it has just se
   await close(raw);
 });
 
-test('each MiB received extends the timeout of a stream by one second', async () => {
-  const { cluster, nodes, close } = await watchedCluster(1, {});
-  const raw = await RawPeer.start(cluster, { host: '10.9.0.1' });
-  const { request } = raw.wire.streams.initiate();
-  const message = { type: 'user', payload: noise(2 * 1_048_576) } as const;
-  const chunks = [...raw.wire.encodeStreamMessage(message)].flatMap((p) => request.push(p));
-  const whole = new Uint8Array(Buffer.concat([...chunks, ...request.finish()]));
-  const startedAt = cluster.clock.now();
-  let openMs = 0;
-  const connection = raw.transport.dial(
-    { host: nodes[0]!.host, port: 7946 },
-    { onData: () => undefined, onClose: () => (openMs = cluster.clock.now() - startedAt) },
+for (const [type, mebibytes, atLeastMs, belowMs] of [
+  ['pushPull', 2, 12_000, 12_100],
+  // The last record is incomplete, so it earns only the second per MiB.
+  ['user', 1, 67_000, 71_100],
+  ['user', 6, 316_000, 316_100],
+] as const) {
+  slow(
+    `${mebibytes} MiB of a ${type} message extend the timeout of its stream to ${atLeastMs} ms`,
+    async () => {
+      const { cluster, nodes, close } = await watchedCluster(1, {});
+      const raw = await RawPeer.start(cluster, { host: '10.9.0.1' });
+      const { request } = raw.wire.streams.initiate();
+      const bytes = noise(mebibytes * 1_048_576);
+      const message =
+        type === 'user'
+          ? { type, payload: bytes }
+          : { type, join: false, nodes: [], userState: bytes };
+      const chunks = [...raw.wire.encodeStreamMessage(message)].flatMap((p) => request.push(p));
+      const whole = new Uint8Array(Buffer.concat([...chunks, ...request.finish()]));
+      const startedAt = cluster.clock.now();
+      let openMs = 0;
+      const connection = raw.transport.dial(
+        { host: nodes[0]!.host, port: 7946 },
+        { onData: () => undefined, onClose: () => (openMs = cluster.clock.now() - startedAt) },
+      );
+      connection.write(whole.subarray(0, -60));
+      for (let at = -60; at < -1 && openMs === 0; at += 1) {
+        connection.write(whole.subarray(at, at + 1));
+        cluster.runFor(6_000);
+      }
+      assert.ok(openMs >= atLeastMs && openMs < belowMs, `${openMs} ms`);
+      await close(raw);
+    },
   );
-  connection.write(whole.subarray(0, -60));
-  for (let at = -60; at < -1 && openMs === 0; at += 1) {
-    connection.write(whole.subarray(at, at + 1));
-    cluster.runFor(500);
-  }
-  assert.ok(openMs >= 12_000 && openMs < 12_100, `${openMs} ms`);
-  await close(raw);
-});
+}
 
 test('a trickling stream is dropped at its timeout', async () => {
   const { cluster, nodes, lost, close } = await watchedCluster(2, {});

@@ -65,6 +65,7 @@ export class Polls {
     this.#subject = subject;
     this.#queries = {
       open: (onAnswer) => client.open(onAnswer),
+      isBusy: (peer) => client.isBusy(peer),
       summarize: (...range) => summarizeOwners(store, ...range),
     };
     this.#spaces = spacesOf(network).filter((space) => !isHandOver || isLasting(space));

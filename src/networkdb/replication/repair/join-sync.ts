@@ -69,7 +69,7 @@ export type JoinKind = 'first' | 'catch-up' | 'return';
 export interface JoinResult {
   /** The nodes that have answered, or failed to. */
   readonly asked: readonly string[];
-  /** The members that were asked in vain, unless another has sent a full copy. */
+  /** The members that were asked in vain, unless another has sent a full copy. A joining one cannot stand in for a ready one. */
   readonly missed: readonly string[];
   /** The members whose request has failed. */
   readonly silent: readonly string[];
@@ -93,6 +93,8 @@ export class JoinSync {
   readonly #answered: string[] = [];
   /** Members whose request failed. */
   readonly #silent = new Set<string>();
+  /** Those of them that were ready, and were asked for the full copy. */
+  readonly #silentSources = new Set<string>();
   readonly #readySources: string[] = [];
   readonly #ended: string[] = [];
   #hasCopy = false;
@@ -149,9 +151,10 @@ export class JoinSync {
   }
 
   get result(): JoinResult {
+    const unreplaced = this.#readySources.length > 0 ? [] : this.#silentSources;
     return {
       asked: [...this.#asked, ...this.#silent],
-      missed: this.#hasCopy ? [] : [...this.#silent].sort(),
+      missed: [...(this.#hasCopy ? unreplaced : this.#silent)].sort(),
       silent: [...this.#silent],
       ended: this.#ended,
       readySources: this.#readySources,
@@ -262,6 +265,7 @@ export class JoinSync {
       if (error !== null) {
         this.#asked.delete(peer);
         if (wasMember) this.#silent.add(peer);
+        if (isCopy && wasReady) this.#silentSources.add(peer);
         if (isPortClosed(error)) this.#ended.push(peer);
       } else if (this.#isMember(peer)) {
         const own = state.attachments.joined(this.#network);

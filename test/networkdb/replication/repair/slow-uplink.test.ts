@@ -86,3 +86,37 @@ slow(
     });
   },
 );
+
+slow(
+  'waiting flushes do not flood the uplink with copies of their values after a cut',
+  async () => {
+    await withSlowSource(async (world, source) => {
+      const other = await memberOf(await world.spawn());
+      await world.sleep(2_000);
+      const hosts = [source.node.host, other.node.host] as const;
+      world.cut(...hosts, 'both', 'streams');
+      const flushes = [];
+      for (let count = 0; count < 4; count += 1) {
+        write(source, 1, 300_000 + count);
+        flushes.push(source.network.flush({ timeoutMs: 90_000 }));
+        await world.sleep(4_000);
+      }
+      world.mend(...hosts, 'both', 'streams');
+      await Promise.all(flushes);
+      assert.equal(filesOf(other).get('file-0')?.length, 300_003);
+    });
+  },
+);
+
+slow('a member warns if only other joining members have sent it tables', async () => {
+  await withSlowSource(async (world, source) => {
+    write(source, 1, 1_000_000);
+    const joining = [memberOf(await world.spawn()), memberOf(await world.spawn())];
+    await world.sleep(1_000);
+    world.partition([[source.node.host]]);
+    for (const { warnings } of await Promise.all(joining)) {
+      await world.sleep(10);
+      assert.ok(warnings.includes('WARN_SYNC_INCOMPLETE'), warnings.join());
+    }
+  });
+});

@@ -3,6 +3,7 @@ import {
   encodeComparison,
   encodeCompoundMessage,
   GOSSIP_TYPE,
+  totalBytes,
   wrapGossip,
 } from '../../../../codec/index.ts';
 import type { Uses } from '../../../replica/context.ts';
@@ -35,21 +36,35 @@ export function comparisonBytes(state: Context, fields: Partial<Comparison>): Ui
   return wrapGossip(GOSSIP_TYPE.comparison, encodeComparison({ ...empty, ...fields }));
 }
 
+/** The table events that travel in front of a comparison. */
+interface Load {
+  readonly events: readonly Uint8Array[];
+  /** Called when the message has been sent, or has failed. */
+  readonly done: () => void;
+}
+
+const NO_LOAD: Load = { events: [], done: () => undefined };
+
+/** A peer counts as busy while streams carry this many bytes of events to it. */
+const BUSY_BYTES = 65_536;
+
 /** Sends a comparison message, by stream if it exceeds a packet. @returns whether it went by packet */
 export function sendComparison(
   state: Context,
   peer: string,
   route: Route,
   fields: Partial<Comparison>,
-  events: readonly Uint8Array[] = [],
+  { events, done }: Load = NO_LOAD,
 ): boolean {
   const { counters, membership } = state;
   const own = comparisonBytes(state, fields);
   const bytes = events.length === 0 ? own : encodeCompoundMessage([...events, own]);
   counters.add('tables.comparisons.bytes', bytes.length);
   const isPacket = route === 'packets' && bytes.length <= membership.sender.packetRoomBytes;
-  if (isPacket) membership.sender.sendToMembers([peer], bytes);
-  else membership.sendStream(peer, bytes, () => undefined);
+  if (isPacket) {
+    membership.sender.sendToMembers([peer], bytes);
+    done();
+  } else membership.sendStream(peer, bytes, done);
   return isPacket;
 }
 
@@ -63,6 +78,8 @@ export class ComparisonClient {
     number,
     { readonly asked: Set<string>; readonly onAnswer: OnAnswer }
   >();
+  /** By peer: the size of the events that streams are still carrying to it. */
+  readonly #loadBytes = new Map<string, number>();
   #number = 0;
 
   constructor(state: Context) {
@@ -81,7 +98,10 @@ export class ComparisonClient {
       },
       sendBehind: (peer, events, spaces) => {
         asked.add(peer);
-        sendComparison(this.#state, peer, this.route, { number, spaces }, events);
+        const sizeBytes = totalBytes(events);
+        this.#addLoad(peer, sizeBytes);
+        const done = (): void => this.#addLoad(peer, -sizeBytes);
+        sendComparison(this.#state, peer, this.route, { number, spaces }, { events, done });
       },
       askForMemory: (peer, spaces) => {
         asked.add(peer);
@@ -89,6 +109,11 @@ export class ComparisonClient {
       },
       cancel: () => this.#pending.delete(number),
     };
+  }
+
+  /** Whether the events of earlier requests are still on their way to a peer, and are enough to fill a slow path. */
+  isBusy(peer: string): boolean {
+    return (this.#loadBytes.get(peer) ?? 0) >= BUSY_BYTES;
   }
 
   /**
@@ -104,5 +129,11 @@ export class ComparisonClient {
   answered(answer: Comparison): void {
     const pending = this.#pending.get(answer.number);
     if (pending?.asked.has(answer.node) === true) pending.onAnswer(answer);
+  }
+
+  #addLoad(peer: string, changeBytes: number): void {
+    const loadBytes = (this.#loadBytes.get(peer) ?? 0) + changeBytes;
+    if (loadBytes > 0) this.#loadBytes.set(peer, loadBytes);
+    else this.#loadBytes.delete(peer);
   }
 }
