@@ -34,7 +34,8 @@ const INTRO = `# Options
 
 \`joinCluster()\` and \`NetworkDB.create()\` take these options. A dot stands for a nested object, so
 \`gossip.intervalMs\` is \`{ gossip: { intervalMs: 100 } }\`. Times are in milliseconds. The defaults are those of
-\`NetworkDB.create()\`; \`joinCluster()\` [fills in some more](starting.md). [Tuning](tuning.md) says which option to
+\`NetworkDB.create()\`; \`joinCluster()\` [fills in some more](starting.md), and also takes
+\`seeds\`, \`waitForReady\`, \`timeoutMs\` and \`signal\`. [Tuning](tuning.md) says which option to
 change for which goal, and [How it works](concepts.md#terms) explains terms such as claim and push/pull.`;
 
 /** A doc comment as Markdown, with the names that it links to as code. */
