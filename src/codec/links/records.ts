@@ -21,7 +21,10 @@ const STATUS = 2;
 const WANTS_STATUS = 1;
 const HOLDS_ALL = 2;
 const IS_RECEIVING = 4;
-const IS_SLOW = 8;
+/** The upper five bits of the flags hold the length of a stall, in steps. */
+const STALL_SHIFT = 3;
+const STALL_STEP_MS = 100;
+const MAX_STALL_STEPS = 31;
 
 /** The most that one frame carries of an item. */
 export const MAX_LINK_FRAME_BYTES = 66_560;
@@ -56,11 +59,11 @@ export interface LinkStatus {
   readonly wantsStatus: boolean;
   /** Whether part of a record has arrived since the previous status. */
   readonly isReceiving: boolean;
-  /** Whether the event loop of this end has stalled lately, so that its answers may be late. */
-  readonly isSlow: boolean;
+  /** The longest recent stall of this end's event loop, or 0. It travels rounded up to 0.1 s, and as 3.1 s at most. */
+  readonly stallMs: number;
 }
 
-type StatusFlags = Pick<LinkStatus, 'wantsStatus' | 'isReceiving' | 'isSlow'>;
+type StatusFlags = Pick<LinkStatus, 'wantsStatus' | 'isReceiving' | 'stallMs'>;
 
 /** A decoded record. */
 export type LinkRecord =
@@ -97,11 +100,14 @@ export class LinkRecordWriter {
   status(
     arrived: number,
     held: Iterable<LaneId>,
-    { wantsStatus, isReceiving, isSlow }: StatusFlags,
+    { wantsStatus, isReceiving, stallMs }: StatusFlags,
   ): Uint8Array {
     const bytes = this.#bytes;
+    const stallSteps = Math.min(Math.ceil(stallMs / STALL_STEP_MS), MAX_STALL_STEPS);
     const flags =
-      (wantsStatus ? WANTS_STATUS : 0) | (isReceiving ? IS_RECEIVING : 0) | (isSlow ? IS_SLOW : 0);
+      (wantsStatus ? WANTS_STATUS : 0) |
+      (isReceiving ? IS_RECEIVING : 0) |
+      (stallSteps << STALL_SHIFT);
     bytes[0] = STATUS;
     bytes[1] = flags;
     this.#at = writeVarint(bytes, 2, arrived);
@@ -163,8 +169,9 @@ function readStatus(record: Uint8Array): LinkRecord {
   while (reader.pos < reader.len) lanes.push(readLane(record));
   const held = (flags & HOLDS_ALL) === 0 ? lanes : 'all';
   const wantsStatus = (flags & WANTS_STATUS) !== 0;
-  const [isReceiving, isSlow] = [(flags & IS_RECEIVING) !== 0, (flags & IS_SLOW) !== 0];
-  return { kind: 'status', arrived, held, wantsStatus, isReceiving, isSlow };
+  const isReceiving = (flags & IS_RECEIVING) !== 0;
+  const stallMs = (flags >> STALL_SHIFT) * STALL_STEP_MS;
+  return { kind: 'status', arrived, held, wantsStatus, isReceiving, stallMs };
 }
 
 function readLane(record: Uint8Array): string {

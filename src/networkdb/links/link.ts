@@ -11,6 +11,7 @@ import { WINDOW_BYTES } from './lane.ts';
 import { Outgoing } from './outgoing.ts';
 import { Silence } from './silence.ts';
 import type { Stalls } from './stalls.ts';
+import { SLOW_MS } from './stalls.ts';
 import type { Uplink } from './uplink.ts';
 
 /*
@@ -76,8 +77,6 @@ export class Link {
   usedAt: number;
   /** When bytes last arrived. */
   heardAt: number = -Infinity;
-  /** When the member last said that it is slow, or its host accepted a dial that no status has followed yet. */
-  slowAt: number = -Infinity;
   readonly #state: LinkContext;
   readonly #owner: LinkOwner;
   readonly #since: number;
@@ -85,6 +84,8 @@ export class Link {
   readonly #drainers = new Map<Waiter<void>, LaneFilter>();
   readonly #silence: Silence;
   #incoming: Incoming;
+  /** What was last learnt of the member's stalls, and when. */
+  #memberStall = { ms: 0, at: -Infinity };
   #statusTimer: Timer | null = null;
   #statusDelayMs = 0;
   #statusAt = -Infinity;
@@ -120,7 +121,7 @@ export class Link {
         this.#statusIfSlow();
       },
       writable: () => owner.flushSoon(this),
-      connected: () => (this.slowAt = state.clock.now()),
+      connected: () => (this.#memberStall = { ms: Infinity, at: state.clock.now() }),
       dialFailed: () => {
         // On a slow uplink, a second dial times out because it waits behind the bytes of the open connection. That does
         // not mean that the member is unreachable, so do not report it.
@@ -150,6 +151,11 @@ export class Link {
   /** The kinds of the lanes on which an item is half received. */
   get unfinishedKinds(): ReadonlySet<number> {
     return this.#incoming.unfinishedKinds;
+  }
+
+  /** The stall that the member has lately reported. Infinity if its host has accepted a dial, and no status has followed. */
+  get memberStallMs(): number {
+    return this.#state.clock.now() - this.#memberStall.at < SLOW_MS ? this.#memberStall.ms : 0;
   }
 
   get #hasWork(): boolean {
@@ -290,7 +296,7 @@ export class Link {
     if (record.kind === 'status') {
       const { outgoing } = this;
       const hadBacklog = outgoing.costBytes >= BACKLOG_BYTES;
-      this.slowAt = record.isSlow ? this.heardAt : -Infinity;
+      this.#memberStall = { ms: record.stallMs, at: this.heardAt };
       // A status counts as progress if the member is receiving our frames, or has none left to acknowledge, as when it
       // holds a lane. A member that answers but takes none of the outstanding frames is stuck.
       const isTaking = outgoing.confirm(record) || record.isReceiving;
@@ -354,14 +360,14 @@ export class Link {
     this.#statusTimer = null;
     this.#isStatusDue = false;
     const { stalls, writer } = this.#owner;
-    const { isSlow } = stalls;
-    const flags = { wantsStatus: this.#wantsStatus, isReceiving: this.#isReceiving, isSlow };
+    const stallMs = stalls.longestMs;
+    const flags = { wantsStatus: this.#wantsStatus, isReceiving: this.#isReceiving, stallMs };
     connections.write(writer.status(incoming.arrived, incoming.heldLanes(), flags));
     this.#wantsStatus = this.#isReceiving = false;
     this.#statusAt = this.#state.clock.now();
     incoming.unconfirmedBytes = 0;
     // Repeat the status while a lane is held. Otherwise its sender would see no progress, and end the link.
-    if (incoming.isHolding) this.#statusWithin(isSlow ? STATUS_MS : LATE_STATUS_MS);
+    if (incoming.isHolding) this.#statusWithin(stallMs > 0 ? STATUS_MS : LATE_STATUS_MS);
   }
 
   #checkIdleLater(idleChecks = 0): Timer {

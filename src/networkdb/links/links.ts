@@ -11,7 +11,7 @@ import type { LinkStats } from './link-stats.ts';
 import { statsOfLink } from './link-stats.ts';
 import type { Bookmark, LinkContext, LinkOwner } from './link.ts';
 import { Link } from './link.ts';
-import { SLOW_MS, Stalls } from './stalls.ts';
+import { Stalls } from './stalls.ts';
 import { Uplink } from './uplink.ts';
 
 /*
@@ -129,12 +129,9 @@ export class Links {
     return this.#links.get(member)?.heardAt ?? -Infinity;
   }
 
-  /**
-   * Whether a late answer is probably due to the member, and not to the path: it has lately said that its event loop
-   * stalls, or its host has just accepted our dial.
-   */
-  isSlow(member: string): boolean {
-    return this.#state.clock.now() - (this.#links.get(member)?.slowAt ?? -Infinity) < SLOW_MS;
+  /** How long a stall of the member's event loop may hold up its answer. Infinity while it has yet to say. */
+  memberStallMs(member: string): number {
+    return this.#links.get(member)?.memberStallMs ?? 0;
   }
 
   /** How long a stall of this node's event loop may have held up something that was queued at this time. */

@@ -1,6 +1,6 @@
 import type { Clock } from '../../runtime/index.ts';
 
-/** A stall is remembered for this long. A member that says that it is slow counts as slow for as long. */
+/** A stall is remembered for this long. So is one that a member has reported. */
 export const SLOW_MS = 5_000;
 
 /** After a shorter stall, an answer still comes within the usual time. Only some clocks report those. */
@@ -26,6 +26,11 @@ export class Stalls {
   /** Whether the loop has stalled lately. Its timers are then likely to be late again. */
   get isSlow(): boolean {
     return this.#clock.now() - this.#endedAt < SLOW_MS;
+  }
+
+  /** The longest of the recent stalls, or 0. */
+  get longestMs(): number {
+    return this.isSlow ? this.#longest.stallMs : 0;
   }
 
   /**

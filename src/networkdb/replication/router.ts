@@ -292,7 +292,10 @@ export class Router {
   /** Sends an occasional write over each member's own link, where a flush needs it. */
   #inPlaceOfPackets(write: Write, circle: Circle): void {
     this.gossip.forget(write);
-    for (const member of circle.peers) this.outboxes.send(member, write, 'keep', true);
+    for (const member of circle.peers) {
+      this.gossip.direct.spared(member);
+      this.outboxes.send(member, write, 'keep', true);
+    }
   }
 
   /** Asks one member to serve a group. If none can, serves each of them. */
@@ -456,14 +459,18 @@ export class Router {
   }
 
   /**
-   * Whether each member has an open link that works, so that packets would add nothing. Just after a member has arrived
-   * they do: the circle also reaches members that we do not know yet.
+   * Whether each member has an open link that works and loses little, so that packets would add nothing. Just after a
+   * member has arrived they do: the circle also reaches members that we do not know yet.
    */
   #linksReplacePackets(circle: Circle): boolean {
+    const isSound = (member: string): boolean =>
+      this.#links.isOpen(member) &&
+      this.#linkWorks(member, circle) &&
+      !this.gossip.direct.isLossy(member);
     return (
       circle.allForward &&
       this.#state.clock.now() - circle.grewAt >= SETTLING_MS &&
-      circle.peers.every((name) => this.#links.isOpen(name) && this.#linkWorks(name, circle))
+      circle.peers.every(isSound)
     );
   }
 

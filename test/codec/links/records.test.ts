@@ -70,11 +70,12 @@ test('greetings and records keep their bytes', () => {
   writer.begin(300);
   writer.add({ laneId: lane, itemBytes: 9, parts: [Uint8Array.of(7)], sizeBytes: 1 });
   assert.equal(hex(writer.finish()), '01ac020501313a6e63090107');
-  const asking = { wantsStatus: true, isReceiving: false, isSlow: false };
+  const asking = { wantsStatus: true, isReceiving: false, stallMs: 0 };
   assert.equal(hex(writer.status(5, [lane], asking)), '0201050501313a6e63');
   const none = { ...asking, wantsStatus: false };
   assert.equal(hex(writer.status(5, [], { ...none, isReceiving: true })), '020405');
-  assert.equal(hex(writer.status(5, [], { ...none, isSlow: true })), '020805');
+  assert.equal(hex(writer.status(5, [], { ...none, stallMs: 101 })), '021005');
+  assert.equal(hex(writer.status(5, [], { ...none, stallMs: 60_000 })), '02f805');
 });
 
 test('the largest frame of the longest lane fits a record, and too many held lanes hold all', () => {
@@ -93,7 +94,7 @@ test('the largest frame of the longest lane fits a record, and too many held lan
     first: 2 ** 48,
     frames: [{ lane: lane.key, itemBytes: 2 ** 30, bytes }],
   });
-  const flags = { wantsStatus: false, isReceiving: true, isSlow: true };
+  const flags = { wantsStatus: false, isReceiving: true, stallMs: 700 };
   const status = decodeLinkRecord(
     writer.status(
       1,

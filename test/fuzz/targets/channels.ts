@@ -48,7 +48,7 @@ const packet = { type: 2, data: ['news', { deep: [new Uint8Array(9)] }, new Uint
 function linkRecords(): Uint8Array[] {
   const [writer, lane] = [new LinkRecordWriter(), laneId(LANE.channel, 'prod', 'chat')];
   const status = writer
-    .status(7, [lane, lane], { wantsStatus: true, isReceiving: true, isSlow: true })
+    .status(7, [lane, lane], { wantsStatus: true, isReceiving: true, stallMs: 100 })
     .slice();
   writer.begin(200);
   for (const itemBytes of [whole.length, 100_000]) {

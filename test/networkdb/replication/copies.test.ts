@@ -113,6 +113,62 @@ test('short turns of a busy member do not delay the healing of its path', async 
   });
 });
 
+for (const stallMs of [150, 500]) {
+  test(`a member's stall of ${stallMs} ms delays the healing of its path by about as much`, async () => {
+    await withMembers(3, async (world, [writer, stalled]) => {
+      await confirm(world, writer, 2);
+      stalled.node.pause(stallMs);
+      await world.sleep(stallMs);
+      await confirm(world, writer, 2);
+      world.cut(writer.node, stalled.node, 'both', 'streams');
+      writer.table.set('key', 'x');
+      await writer.network.flush({ members: 1 });
+      atMost(await timeUntil(world, () => stalled.table.has('key'), 2_000), stallMs + 310, 'ms');
+    });
+  });
+}
+
+/** Flushes a write whose segment to one member TCP has to repeat. @returns whether that member had to wait for it */
+async function loseSegment(world: World, writer: Member, member: Member): Promise<boolean> {
+  const key = `key-${writer.table.size}`;
+  world.cut(writer.node, member.node, 'both', 'streams');
+  writer.table.set(key, 'x');
+  const flushed = writer.network.flush();
+  await world.sleep(100);
+  const isLate = !member.table.has(key);
+  await world.sleep(110);
+  world.heal();
+  await flushed;
+  await world.sleep(1_000);
+  return isLate;
+}
+
+test('flushed writes also go in packets while loss is heavy', async () => {
+  await withMembers(3, async (world, members) => {
+    const [writer, lossy] = members;
+    await confirm(world, writer, 2);
+    for (let at = 0; at < 4; at += 1) await loseSegment(world, writer, lossy);
+    assert.equal(await loseSegment(world, writer, lossy), false);
+    await world.sleep(20_000);
+    const before = extraCopies(members, 0);
+    await confirm(world, writer, 5);
+    assert.equal(extraCopies(members, 5), before);
+  });
+});
+
+slow('under slight loss, only the flushed writes that are lost go in packets', async () => {
+  await withMembers(3, async (world, members) => {
+    const [writer, lossy] = members;
+    await confirm(world, writer, 2);
+    for (let at = 0; at < 6; at += 1) {
+      await loseSegment(world, writer, lossy);
+      const before = extraCopies(members, 0);
+      await confirm(world, writer, 25);
+      assert.equal(extraCopies(members, 25), before);
+    }
+  });
+});
+
 test('a slow member gets no detours of the writes that are flushed', async () => {
   await withMembers(3, async (world, members) => {
     makeSlow(members[1], 400);

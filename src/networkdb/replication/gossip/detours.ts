@@ -9,6 +9,7 @@ import type { Clock } from '../../../runtime/index.ts';
  *
  * Loss is judged by a score: a missed packet adds 1, and a packet that arrives without a detour takes a little off.
  * Occasional loss keeps the score near 0. Loss of more than about one packet or acknowledgement in twenty drives it up.
+ * A write that takes a link in place of a packet is scored like that packet.
  */
 
 interface Path {
@@ -29,9 +30,13 @@ export class Detours {
   }
 
   areNeeded(member: string): boolean {
+    return this.#paths.get(member)?.isProven === false || this.isLossy(member);
+  }
+
+  /** Whether loss is heavy, and the member has missed a packet lately. */
+  isLossy(member: string): boolean {
     const path = this.#paths.get(member);
     if (path === undefined) return false;
-    if (!path.isProven) return true;
     const excess = Math.max(path.lossScore, this.#lossScore) - SLIGHT_SCORE;
     return this.#clock.now() - path.missedAt < excess * DETOUR_MS_PER_POINT;
   }

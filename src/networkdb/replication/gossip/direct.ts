@@ -162,9 +162,22 @@ export class DirectPackets {
     return writes;
   }
 
-  /** Has a member's next packets go by way of others too, because its path may be broken. */
+  /** Whether the path to a member has lately lost much. */
+  isLossy(member: string): boolean {
+    return this.#detours.isLossy(member);
+  }
+
+  /** Notes that a write goes to a member by link, in place of a packet. It counts as arrived unless `doubt` follows. */
+  spared(member: string): void {
+    this.#detours.score(member, false);
+  }
+
+  /** Notes that such a write is overdue. The member's next packets go by way of others too, because its path may be broken. */
   doubt(member: string): void {
-    if (this.#state.nodes.isActive(member)) this.#detours.overdue(member);
+    if (!this.#state.nodes.isActive(member)) return;
+    const isNews = !this.#detours.areNeeded(member);
+    this.#detours.overdue(member);
+    if (isNews) this.#detours.score(member, true);
   }
 
   memberGone(member: string): void {

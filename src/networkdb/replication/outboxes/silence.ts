@@ -20,7 +20,8 @@ export type LaneKeys = Map<TableLane, string[]>;
 
 /**
  * A member counts as silent if it is not heard within these times: after a dial, after a write that would otherwise
- * have gone in a packet, after the mark of a flush, and after other writes on an open link. A slow member always has the longest of them.
+ * have gone in a packet, after the mark of a flush, and after other writes on an open link. The stall that a member
+ * reports is added, up to the longest of these times.
  */
 export const OPENING_MS = 500;
 export const PROMPT_MS = 200;
@@ -152,7 +153,8 @@ export class SilenceWatch {
   /** Until when something else than a broken path explains that the member has not been heard. */
   #excusedUntil(): number {
     const [links, askedAt] = [this.#links, this.#askedAt];
-    const patienceMs = links.isSlow(this.#member) ? ACKNOWLEDGEMENT_MS : this.#askedPatienceMs;
+    const answerMs = this.#askedPatienceMs + links.memberStallMs(this.#member);
+    const patienceMs = Math.min(answerMs, ACKNOWLEDGEMENT_MS);
     const uplinkMs = UPLINK_DELAYS * links.uplinkDelayMs(askedAt);
     return askedAt + Math.max(patienceMs + links.stallMs(askedAt), uplinkMs);
   }

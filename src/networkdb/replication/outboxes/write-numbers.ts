@@ -12,7 +12,7 @@ import { networkOf } from '../../store/spaces.ts';
 
 /** The key of a write that a flush can send again. */
 export interface KeptWrite extends EntryPlace {
-  readonly number: number | undefined;
+  readonly number: number;
 }
 
 /** At most this many writes are kept per network. Beyond that, a flush audits the members. */
@@ -32,8 +32,9 @@ export class WriteNumbers {
     return this.#networks.get(network)?.latest ?? 0;
   }
 
-  /** Keeps a small write for the next flush. */
+  /** Keeps a small write for the next flush. A repeat has no number, so sending it once more would prove nothing. */
   keep({ space, table, key, number }: Write): void {
+    if (number === undefined) return;
     const { kept } = this.#of(networkOf(space));
     // One write that is not kept forces an audit, which then covers the older ones too.
     if (kept.length === MAX_KEPT_WRITES) kept.length = 0;

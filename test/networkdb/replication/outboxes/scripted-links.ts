@@ -35,8 +35,6 @@ export class ScriptedLinks {
   readonly clogged: Set<string> = new Set();
   /** Members that are never heard. */
   readonly mute: Set<string> = new Set();
-  /** Members that have said that they are slow. */
-  readonly slow: Set<string> = new Set();
   readonly carried: Carried[] = [];
   /** The receipts that this node has sent. */
   readonly receipts: Receipt[] = [];
@@ -83,8 +81,8 @@ export class ScriptedLinks {
     return this.#heardAt.get(member) ?? -Infinity;
   }
 
-  isSlow(member: string): boolean {
-    return this.slow.has(member);
+  memberStallMs(): number {
+    return 0;
   }
 
   stallMs(): number {
