@@ -1,4 +1,4 @@
-import type { Clock } from '../../runtime/index.ts';
+import type { Clock, Timer } from '../../runtime/index.ts';
 
 /**
  * Decides when links write, trading delay against the number of writes.
@@ -12,6 +12,8 @@ export class FlushTimer {
   readonly #clock: Clock;
   readonly #flush: () => void;
   #isScheduled = false;
+  /** Set while the scheduled write waits for a turn of the event loop. */
+  #turnTimer: Timer | null = null;
   #queuedBytes = 0;
   #wroteAt = -Infinity;
   #wasBurst = false;
@@ -31,7 +33,27 @@ export class FlushTimer {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
     const wasQuiet = !this.#wasBurst && this.#clock.now() - this.#wroteAt >= QUIET_MS;
-    if (!wasQuiet) return this.#awaitTurn(1);
+    if (wasQuiet) this.#runAtOnce();
+    else this.#awaitTurn(1);
+  }
+
+  /** Moves a write that waits for a turn of the event loop into a microtask. */
+  hurry(): void {
+    if (this.#turnTimer === null) return;
+    this.#turnTimer.cancel();
+    this.#turnTimer = null;
+    this.#runAtOnce();
+  }
+
+  /**
+   * Call this when a call or a reply has arrived. A caller is probably waiting for what this node sends next, so the
+   * next write may use a microtask even if links have just written.
+   */
+  expectAnswer(): void {
+    this.#wroteAt = -Infinity;
+  }
+
+  #runAtOnce(): void {
     // Use both a microtask and a timer, and write at the first: a test can advance a virtual clock without letting
     // promises settle.
     let isDone = false;
@@ -45,17 +67,10 @@ export class FlushTimer {
     void Promise.resolve().then(runOnce);
   }
 
-  /**
-   * Call this when a call or a reply has arrived. A caller is probably waiting for what this node sends next, so the
-   * next write may use a microtask even if links have just written.
-   */
-  expectAnswer(): void {
-    this.#wroteAt = -Infinity;
-  }
-
   #awaitTurn(turn: number): void {
     const [before, since] = [this.#queuedBytes, this.#clock.now()];
-    this.#clock.afterPendingInput(() => {
+    this.#turnTimer = this.#clock.afterPendingInput(() => {
+      this.#turnTimer = null;
       const bytes = this.#queuedBytes;
       const isGrowing = bytes > before && bytes >= BURST_BYTES && bytes < FULL_BYTES;
       const isQuick = this.#clock.now() - since < LONG_TURN_MS;

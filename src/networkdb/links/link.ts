@@ -301,8 +301,9 @@ export class Link {
       // holds a lane. A member that answers but takes none of the outstanding frames is stuck.
       const isTaking = outgoing.confirm(record) || record.isReceiving;
       if (isTaking || !outgoing.hasUnacknowledged) this.#progress(hadBacklog);
-      if (record.wantsStatus) this.#statusSoon();
-      else if (this.#hasWork || this.#drainers.size > 0) this.#owner.flushSoon(this);
+      // The member's window may be waiting for this answer, so it does not wait for the end of the turn.
+      if (record.wantsStatus) this.#sendStatus();
+      if (this.#hasWork || this.#drainers.size > 0) this.#owner.flushSoon(this);
       return;
     }
     this.#receiving(isCurrent, record.frames.every(isReplication) ? LATE_STATUS_MS : STATUS_MS);

@@ -393,6 +393,8 @@ export class Links {
   #flushSoon(link: Link): void {
     this.#toFlush.add(link);
     this.#timer.request();
+    // Links that have waited for the window have nothing more to collect, and a turn is long on a busy host.
+    if (this.#waiting.size > 0 && this.#owner.uplink.hasRoom) this.#timer.hurry();
   }
 
   /** Runs the waiting tasks and lets the links write, including tasks and links that are added meanwhile. */

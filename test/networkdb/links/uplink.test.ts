@@ -100,6 +100,18 @@ slow('on a busy host, the window holds a burst up for one turn at most', async (
   });
 });
 
+test('room in the window is used in the turn in which it is acknowledged', async (t) => {
+  await withMembers(12, async (world, [writer, ...others]) => {
+    await chat(world, writer, 1);
+    // On a busy host, yielding to the event loop takes two long turns.
+    const { clock } = writer.node.runtime;
+    t.mock.method(clock, 'afterPendingInput', (run: () => void) => clock.schedule(100, run));
+    for (let at = 0; at < 3; at += 1) writer.table.set(`key-${at}`, 'x'.repeat(20_000));
+    const hasArrived = (): boolean => others.every(({ table }) => table.size === 3);
+    atMost(await timeUntil(world, hasArrived, 1_000), 50, 'ms');
+  });
+});
+
 /** Gives all paths a latency of 50 ms, and lets the probes notice it. */
 async function moveApart(world: World): Promise<void> {
   world.setLinks({ latencyMs: 50 });
