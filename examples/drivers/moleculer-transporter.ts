@@ -1,6 +1,10 @@
+import type { ServiceBroker } from 'moleculer';
 import { Transporters } from 'moleculer';
 import type { Channel, Network } from 'networkdb';
 import { bytes } from 'networkdb';
+
+/** The types of Moleculer 0.14 omit the discoverer, and a transporter's field `broker`. */
+type Broker = ServiceBroker & { registry: { discoverer: { sendLocalNodeInfo(): unknown } } };
 
 /** A transporter for Moleculer, in place of `'Redis'`. */
 export class NetworkTransporter extends Transporters.Base {
@@ -14,7 +18,14 @@ export class NetworkTransporter extends Transporters.Base {
     this.#channel = network.channel('moleculer', bytes, { route: 'watchers', onSlow: 'drop' });
   }
 
+  get #broker(): Broker {
+    return Reflect.get(this, 'broker') as Broker;
+  }
+
   override async connect(): Promise<void> {
+    // Moleculer would announce its services a second after start(), when a deploy may have stopped their old broker.
+    const { localBus, registry } = this.#broker;
+    localBus.once('$broker.started', () => void registry.discoverer.sendLocalNodeInfo());
     await this.onConnected();
   }
 
@@ -29,14 +40,26 @@ export class NetworkTransporter extends Transporters.Base {
     const commands = new Map(
       wanted.map(({ cmd, nodeID }) => [this.getTopicName(cmd, nodeID), cmd]),
     );
+    /** By the ID of a broker: the member on which it runs. */
+    const members = new Map<string, string>();
+    const forget = (gone: { node: { id: string } }) => void members.delete(gone.node.id);
+    this.#broker.localBus.on('$node.disconnected', forget);
     const subscription = this.#channel.subscribe(
-      ({ topics: [topic = ''], message }) =>
-        this.receive(commands.get(topic) ?? '', Buffer.from(message)),
+      ({ from, topics: [topic = '', sender = ''], message }) => {
+        const command = commands.get(topic) ?? '';
+        if (command === 'INFO') members.set(sender, from);
+        return this.receive(command, Buffer.from(message));
+      },
       { topics: [...commands.keys()], local: true },
     );
-    // A lost packet may have announced a service, so the broker asks all nodes again, as after a reconnect.
-    const stopRepairs = node.onMessagesLost(({ to }) => {
+    const stopRepairs = node.onMessagesLost(({ from, to, reason }) => {
+      if (reason === 'unread') return; // only send() causes that, so it concerns another channel
+      // A call whose request or reply was lost would wait for ever.
+      const other = to === node.name ? from : to;
+      for (const [id, member] of members)
+        if (member === other) this.#broker.transit?.removePendingRequestByNodeID(id);
       if (to !== node.name) return;
+      // A lost packet may have announced a service, so the broker asks all nodes again, as after a reconnect.
       this.onConnected(true).catch((error: unknown) =>
         node.logger.warn({ error }, 'Moleculer could not ask for services again'),
       );
@@ -44,11 +67,12 @@ export class NetworkTransporter extends Transporters.Base {
     this.#close = () => {
       subscription.close();
       stopRepairs();
+      this.#broker.localBus.off('$node.disconnected', forget);
     };
     await subscription.ready;
   }
 
   override send(topic: string, data: Buffer): Promise<void> {
-    return this.#channel.publish(data, { topics: [topic] });
+    return this.#channel.publish(data, { topics: [topic, this.#broker.nodeID] });
   }
 }

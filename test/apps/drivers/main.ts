@@ -55,6 +55,9 @@ export async function drivers(t: TestContext, tarball: string): Promise<void> {
   await t.test('a GraphQL trigger may be a number', async () => {
     assert.equal(await ours.a.do('graphql.echo', 7), 'echo');
   });
+  await t.test('a Moleculer broker announces its services as soon as it has started', async () => {
+    assert.equal(await ours.a.do('moleculer.knowsNewcomer'), true);
+  });
   await t.test('a Nest server closes only when its handlers of events have ended', async () => {
     assert.equal(await ours.a.do('nest.closeDuringEvent'), true);
   });

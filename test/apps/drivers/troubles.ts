@@ -80,7 +80,6 @@ export async function deploy(app: App, trio: Trio): Promise<number> {
       const [old, next] = [trio[role], await Replica.start(app, role)];
       await next.do('graphql.subscribe', 'news', 'news');
       await next.do('moleculer.waitFor', ROLES);
-      // Moleculer announces a service after a delay. Until then, only the old replica offers it.
       for (const replica of Object.values(trio)) await replica.reaches(2, 'moleculer.count', role);
       firstTurns.set(next, turn);
       trio[role] = next;
@@ -123,11 +122,13 @@ export async function freeze({ a, b, c }: Trio): Promise<void> {
   await untilBusIsRead(c, a, 'before the freeze');
   for (const replica of [a, c]) replica.heard('lost').splice(0);
   c.child.kill('SIGSTOP');
+  let lostCall: Promise<unknown>;
   try {
     await until(
       () => 'the frozen replica to count as failed',
       async () => !(await a.do<unknown[]>('node.peers')).includes(c.name),
     );
+    lostCall = a.do('moleculer.call', 'c.echo', { is: 'repeated' });
     for (const name of caches) await a.do('bento.set', name, 'price', 'new');
     await a.do('moleculer.addService', 'meanwhile');
     // Moleculer announces a service after a delay.
@@ -138,6 +139,8 @@ export async function freeze({ a, b, c }: Trio): Promise<void> {
   for (const replica of [a, c]) await untilReported(replica, a, c);
   for (const name of caches) await c.reaches(undefined, 'bento.get', name, 'price');
   await c.do('moleculer.waitFor', ['meanwhile']);
+  // The call has no timeout. The transporter rejects it, and the broker's retry succeeds.
+  assert.deepEqual(await lostCall, { is: 'repeated' });
   await a.reaches([1], 'nest.send', 'c.echo', 1);
 }
 
@@ -154,7 +157,7 @@ export async function kill({ a, b, c }: Trio): Promise<void> {
   await c.reaches(1, 'nest.openStreams');
   const served = c.do('nest.send', 'b.endless', 1).catch(() => undefined);
   await b.reaches(1, 'nest.openStreams');
-  const call = a.do<{ name: string }>('moleculer.call', 'c.hang', {}, 5_000);
+  const call = a.do<{ name: string }>('moleculer.call', 'c.hang', {}, 25_000);
   await c.hears('hanging', 'c');
   a.heard('lost').splice(0);
   await c.child.stop('SIGKILL');
@@ -169,7 +172,7 @@ export async function kill({ a, b, c }: Trio): Promise<void> {
   await b.hears('later', 1);
 
   assert.deepEqual(await stream, ['first', { error: 'ERR_CALL_LOST' }]);
-  assert.equal((await call).name, 'RequestTimeoutError');
+  assert.equal((await call).name, 'RequestRejectedError');
   await untilReported(a, a, c);
   await Promise.all([served, b.reaches(0, 'nest.openStreams')]);
   for (const data of [1, 2, 3])

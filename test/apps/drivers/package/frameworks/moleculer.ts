@@ -67,6 +67,17 @@ export async function startMoleculer({ role, network, redis, hear }: Host) {
       const answer = visitor.call(`${role}.echo`, 'hello', { retries: 0 });
       return answer.catch((error: unknown) => (error as Error).name).finally(() => visitor.stop());
     },
+    /** Starts another broker with a service. @returns whether this one knows the service once it has been called from there */
+    async knowsNewcomer() {
+      const newcomer = open();
+      newcomer.createService({ name: 'newcomer', actions });
+      await newcomer.start();
+      await newcomer.waitForServices(role, 0, 20);
+      for (const params of [1, 2]) await newcomer.call(`${role}.echo`, params);
+      const isKnown = broker.registry.getServiceList({}).some(({ name }) => name === 'newcomer');
+      await newcomer.stop();
+      return isKnown;
+    },
     close: () => broker.stop(),
   };
 }
