@@ -12,7 +12,7 @@ import { rollup } from 'rollup';
 const { bin, exports } = JSON.parse(readFileSync('package.json', 'utf8'));
 const paths = [
   ...Object.values(exports).flatMap((target) => target.default ?? []),
-  ...Object.values(bin),
+  ...Object.values(bin).map((path) => `./${path}`),
 ];
 const input = Object.fromEntries(
   paths.map((path) => [path.slice('./dist/'.length, -'.js'.length), path]),

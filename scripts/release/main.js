@@ -45,5 +45,7 @@ for (const problem of problems) console.error(`- ${problem}`);
 if (problems.length > 0) process.exitCode = 1;
 else if (values.check)
   console.log(`${version}: the version, changelog, samples and figures' commands are in order`);
-else if (isPreparing)
-  console.log(`${version} is prepared. Renew the figures, commit, and push the tag v${version}.`);
+else if (isPreparing) {
+  const next = version === release ? 'Renew the figures, commit' : 'Commit';
+  console.log(`${version} is prepared. ${next}, and push the tag v${version}.`);
+}
