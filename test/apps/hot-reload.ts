@@ -70,7 +70,7 @@ export async function hotReload(t: TestContext, tarball: string): Promise<void> 
     const skip =
       name.startsWith('bun') &&
       `${process.platform} ${process.arch}` !== 'linux x64' &&
-      'the locked Bun is for Linux on x64';
+      'SKIPPED: the locked Bun is for Linux on x64';
     await t.test(`under ${name}, only the newest code answers and listens`, { skip }, async (t) => {
       const saveVersion = (version: number): void => {
         const code = shop.replace('Hello', `Hello ${version}`);

@@ -5,6 +5,7 @@ import { pathToFileURL } from 'node:url';
 
 import type { Release } from '../../testkit/released.ts';
 import { extractRelease, hasRelease, RELEASES } from '../../testkit/released.ts';
+import type { TestNews } from '../runner/reporter.ts';
 import { runGroup } from '../runner/run-group.ts';
 
 /*
@@ -56,12 +57,19 @@ function checkOut(release: Release): string {
   return home;
 }
 
+/** Prints what a suite has left out, so that `.ci/run` calls the step partial. */
+function showSkipped({ test, name }: TestNews): void {
+  if (test === 'skipped') console.log(`SKIPPED: ${name}`);
+  else if (test === 'noted' && /SKIPPED:|NOT RUN/.test(name)) console.log(name);
+}
+
 /** @returns a text for each failure that is not expected */
 async function run(release: Release): Promise<string[]> {
   process.chdir(checkOut(release));
   const failures: string[] = [];
   for (const name of SUITES) {
-    const outcome = await runGroup({ name, module: join('.test-dist', name) }, [], PATIENCE);
+    const group = { name, module: join('.test-dist', name) };
+    const outcome = await runGroup(group, [], PATIENCE, showSkipped);
     console.log(`${name} of ${release}: ${outcome.passed} passed`);
     failures.push(...outcome.failures, ...(outcome.passed === 0 ? [`${name} ran no test`] : []));
   }

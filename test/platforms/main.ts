@@ -153,7 +153,7 @@ async function tunnel(t: TestContext): Promise<void> {
 
 if (spawnSync('unshare', ['--net', '--mount', 'true']).status !== 0) {
   console.log('NOT RUN: the networks of platforms, which need root for namespaces');
-  process.exit();
+  process.exit(2);
 }
 for (const name of Object.keys(process.env)) {
   if (/^(NETWORKDB_|CLUSTER_KEY)/.test(name)) Reflect.deleteProperty(process.env, name);
