@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { text } from 'node:stream/consumers';
+import { createInterface } from 'node:readline';
 import { test } from 'node:test';
 
 import { drivers } from './drivers/main.ts';
@@ -44,7 +44,7 @@ const AT_ONCE = 3;
 
 const NO_RUNTIMES =
   `${process.platform} ${process.arch}` !== 'linux x64' &&
-  'the locked runtimes are for Linux on x64';
+  'SKIPPED: the locked runtimes are for Linux on x64';
 
 const names = process.argv.slice(2);
 const unknown = names.filter((name) => !Object.hasOwn(APPS, name));
@@ -66,18 +66,29 @@ function pack(): string {
 const tarball = process.env['NETWORKDB_APP_TARBALL'] ?? pack();
 const chosen = Object.entries(APPS).filter(([name]) => names.length === 0 || names.includes(name));
 
+/** Set by a runner such as the step `behaviour`. It counts the tests, and takes a long silence for a hang. */
+const reporter = process.execArgv.find((flag) => flag.startsWith('--test-reporter='));
+
 /** Runs an application in a process of its own, where copying or deleting files delays no other's requests. */
 async function runApart(name: string): Promise<boolean> {
   const NETWORKDB_APP_NUMBER = `${Object.keys(APPS).indexOf(name)}`;
-  const child = spawn(process.execPath, ['--test-reporter=spec', process.argv[1]!, name], {
+  const args = [reporter ?? '--test-reporter=spec', process.argv[1]!, name];
+  const child = spawn(process.execPath, args, {
     env: { ...process.env, NETWORKDB_APP_TARBALL: tarball, NETWORKDB_APP_NUMBER },
-    stdio: ['ignore', 'pipe', 'inherit'],
+    stdio: ['ignore', 'pipe', 'pipe'],
+  });
+  // With an inherited pipe, a stuck child would keep a runner waiting after it has killed this process.
+  child.stderr.pipe(process.stderr);
+  const held: string[] = [];
+  createInterface({ input: child.stdout }).on('line', (line) => {
+    if (reporter === undefined) held.push(line);
+    else console.log(line);
   });
   const end = (): void => void child.kill('SIGTERM');
   process.on('exit', end);
-  const [output] = await Promise.all([text(child.stdout), once(child, 'exit')]);
+  await once(child, 'close');
   process.off('exit', end);
-  console.log(output);
+  console.log(held.join('\n'));
   return child.exitCode === 0;
 }
 

@@ -15,15 +15,13 @@ import { readFiles } from '../support/repo/source-files.ts';
  */
 
 const NAMES = 'test/golden/public-names.json';
-const TYPE_TEST = 'test/repo/released-types.test.ts';
-/** Type tests, and what examples import from outside their folder. */
-const EXTRAS = {
-  '0.1': [],
-  '0.2': [TYPE_TEST],
-  '0.3': [TYPE_TEST, 'testkit/child.ts'],
-  '0.4': [TYPE_TEST, 'testkit/child.ts'],
-  '0.5': [TYPE_TEST, 'testkit/child.ts'],
-};
+/** Type tests, and what examples import from outside their folder, each with the first release that needs it. */
+const EXTRAS = [
+  { path: 'test/repo/released-types.test.ts', since: '0.2' },
+  { path: 'testkit/child.ts', since: '0.3' },
+];
+/** These examples need packages of their own. The application tests compile them, in `released-behaviour.ts`. */
+const WITH_FRAMEWORKS = ['nestjs', 'drivers'];
 /** Exports that no release has declared in its types. */
 const UNTYPED = ['StreamCodec'];
 const COMPILER_OPTIONS = {
@@ -54,9 +52,11 @@ function importsOfAllNames(names: Names): string {
 function compiles(release: Release): boolean {
   const home = posix.join('.test-dist', `programs-${release}`);
   rmSync(home, { recursive: true, force: true });
-  extractRelease(release, ['examples', 'docs', 'README.md', NAMES, ...EXTRAS[release]], home);
-  // The NestJS example needs packages of its own. A manifest would hide this package from an example.
-  rmSync(join(home, 'examples', 'nestjs'), { recursive: true, force: true });
+  const extras = EXTRAS.filter(({ since }) => release >= since).map(({ path }) => path);
+  extractRelease(release, ['examples', 'docs', 'README.md', NAMES, ...extras], home);
+  for (const name of WITH_FRAMEWORKS)
+    rmSync(join(home, 'examples', name), { recursive: true, force: true });
+  // A manifest would hide this package from an example.
   for (const { path } of readFiles([home], ['package.json'])) rmSync(path);
   for (const { path, text } of readFiles([home], ['.ts'])) {
     const dist = posix.relative(posix.dirname(path), 'dist');

@@ -1,3 +1,5 @@
+import type { Release as Earlier } from '../../../testkit/released.ts';
+
 /*
  * What callers asked for and what they were told, as plain data. Simulated and real processes record the same
  * events, and the promises are checked against nothing else.
@@ -6,11 +8,11 @@
  * are recorded by their labels (`service/labels.ts`), keys of the cluster by their fingerprints.
  */
 
-/** The releases, oldest first. They compare as text. */
-export type Release = '0.1' | '0.2' | '0.3' | '0.4' | '0.5' | '1.0';
+/** The code in this checkout. It has no number, so it is never mistaken for the release that it started from. */
+export const TODAY = 'today';
 
-/** The release in this checkout. */
-export const TODAY = '1.0' satisfies Release;
+/** Releases compare as text, which puts {@link TODAY} last. */
+export type Release = Earlier | typeof TODAY;
 
 /** Where an entry is. */
 export interface Place {

@@ -10,7 +10,7 @@ import type { FrozenTable, StoreWatcher } from '../../../src/networkdb/store/sto
 import type * as RateLimit from '../../../src/rate-limit/index.ts';
 import { rateLimiter } from '../../../src/rate-limit/index.ts';
 import type { CreateDb } from '../../../src/simulator/process.ts';
-import { loadRelease } from '../../../testkit/released.ts';
+import { loadRelease, RELEASES } from '../../../testkit/released.ts';
 import type { Release } from '../history/events.ts';
 import { TODAY } from '../history/events.ts';
 import type { Settings } from './settings.ts';
@@ -32,14 +32,16 @@ type ReleasedHooks = Omit<Inspector, 'isOpen' | 'watchState'> & {
   watchState(watcher: object): void;
 };
 
+const LATEST = RELEASES.slice(-1);
+const OLDER_PAIRS = RELEASES.slice(0, -1).map((release): Release[] => [release, TODAY]);
+
+/** Today's code beside each release, and beside all at once. A seed picks by position, so keep the order. */
 const MIXES: readonly (readonly Release[])[] = [
-  ['0.5', TODAY],
-  ['0.1', TODAY],
-  ['0.2', TODAY],
-  ['0.3', TODAY],
-  ['0.1', TODAY, '0.2', '0.3', '0.4', '0.5'],
-  ['0.4', TODAY],
-  [TODAY, '0.5'],
+  [...LATEST, TODAY],
+  ...OLDER_PAIRS.slice(0, 3),
+  ['0.1', TODAY, ...RELEASES.slice(1)],
+  ...OLDER_PAIRS.slice(3),
+  [TODAY, ...LATEST],
 ];
 
 /** Every release that some run of a campaign uses. */

@@ -53,7 +53,8 @@ slow(
 slow('a mixed campaign runs all earlier releases in its workers', needs('0.1'), async () => {
   const variant = { ...PLAIN, releases: 'mixed' } as const;
   assert.match(replayLine(planOf(1, variant)), / --mixed/);
-  const { failures, counts } = await campaign({ seeds: [1, 2, 3, 4, 5, 7, 65], variant, jobs: 2 });
+  const oneOfEachMix = Array.from({ length: RELEASES.length + 2 }, (_, i) => i + 1);
+  const { failures, counts } = await campaign({ seeds: [...oneOfEachMix, 65], variant, jobs: 2 });
   assert.deepEqual(
     failures.map((each) => failureText(each)),
     [],
