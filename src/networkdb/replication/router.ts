@@ -104,6 +104,9 @@ const MAX_GOSSIPED_INSTEAD = 250;
  */
 const MAX_DETOUR_BYTES = 1_048_576;
 
+/** With more than this queued or unacknowledged, a link may hold a write up. Occasional writes alone stay below it. */
+const MAX_BYTES_AHEAD = 32_768;
+
 /** Decides how writes travel. */
 export class Router {
   readonly gossip: GossipRoad;
@@ -459,18 +462,24 @@ export class Router {
   }
 
   /**
-   * Whether each member has an open link that works and loses little, so that packets would add nothing. Just after a
-   * member has arrived they do: the circle also reaches members that we do not know yet.
+   * Whether packets would add nothing to links. Just after a member has arrived they do: the circle also reaches members
+   * that we do not know yet.
    */
   #linksReplacePackets(circle: Circle): boolean {
-    const isSound = (member: string): boolean =>
-      this.#links.isOpen(member) &&
-      this.#linkWorks(member, circle) &&
-      !this.gossip.direct.isLossy(member);
     return (
       circle.allForward &&
       this.#state.clock.now() - circle.grewAt >= SETTLING_MS &&
-      circle.peers.every(isSound)
+      circle.peers.every((name) => this.#linkIsPrompt(name, circle))
+    );
+  }
+
+  /** Whether a member's link would deliver a write as soon as a packet. */
+  #linkIsPrompt(member: string, circle: Circle): boolean {
+    return (
+      this.#links.isOpen(member) &&
+      this.#linkWorks(member, circle) &&
+      this.#links.queuedBytes(member) <= MAX_BYTES_AHEAD &&
+      !this.gossip.direct.isLossy(member)
     );
   }
 

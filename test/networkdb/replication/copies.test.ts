@@ -128,6 +128,18 @@ for (const stallMs of [150, 500]) {
   });
 }
 
+test('a flushed write does not wait behind an import that is stuck on its link', async () => {
+  await withMembers(3, async (world, [writer, cutOff]) => {
+    await confirm(world, writer, 2);
+    world.cut(writer.node, cutOff.node, 'both', 'streams');
+    fill(writer.lasting, 100, VALUE);
+    await world.sleep(50);
+    writer.table.set('key', 'x');
+    writer.network.flush().catch(() => undefined);
+    atMost(await timeUntil(world, () => cutOff.table.has('key'), 1_000), 20, 'ms');
+  });
+});
+
 /** Flushes a write whose segment to one member TCP has to repeat. @returns whether that member had to wait for it */
 async function loseSegment(world: World, writer: Member, member: Member): Promise<boolean> {
   const key = `key-${writer.table.size}`;
