@@ -36,8 +36,9 @@ export function seedDoubts(context: Context, joining?: Joining): SeedDoubt[] {
 
 /** See `Bearings.awaitedNeighbour`. */
 export function awaitedNeighbour(context: Context, network: string): string | null {
-  const { neighbours } = context;
-  for (const address of neighbours.awaited) {
+  const { neighbours, seeds } = context;
+  // The warning advises to end the process, so it must not name one that only has to answer once more.
+  for (const address of neighbours.awaited.filter((it) => !seeds.hasOutdatedAnswer(it))) {
     const doubt = doubtAbout(context, address, { network, isAlone: true, knowsReadyMember: false });
     if (doubt === null) continue;
     const isReplica = neighbours.kinshipOf(address, network) === 'replica';

@@ -219,6 +219,10 @@ export class SeedSurvey {
     return outcome === undefined || outcome === 'frozen' || outcome === 'outdated';
   }
 
+  hasOutdatedAnswer(address: Address): boolean {
+    return this.#outcomes.get(formatAddress(address)) === 'outdated';
+  }
+
   /** See `Bearings.isOnlySeed`. */
   listsOnlyUs(): boolean {
     const { host: own } = this.#context.local.address;

@@ -126,6 +126,25 @@ for (const [what, hadMet, seeds] of [
   });
 }
 
+slow(
+  'the warning names no replica that has answered, although a member fails meanwhile',
+  async () => {
+    for (const seed of [1, 2, 3, 4]) {
+      await simulate({ seed }, async (world) => {
+        await readyWorker(world, 'shop');
+        const paused = [await readyWorker(world, 'shop'), await readyWorker(world, 'shop')];
+        const blog = await readyWorker(world, 'blog');
+        for (const { process } of paused) process.pause(LONG_MS);
+        const fresh = new Worker(world, 'shop');
+        await world.sleep(200);
+        blog.process.crash();
+        await fresh.ready;
+        assert.match(fresh.log, /:794[78], which also called/, `seed ${seed}`);
+      });
+    }
+  },
+);
+
 slow('a replica that stays paused is given up after the full wait, with a warning', async () => {
   await play(async (world) => {
     (await readyWorker(world, 'shop')).process.pause(LONG_MS);
