@@ -11,6 +11,7 @@ export class Backoff {
   #dialledAt = -Infinity;
 
   dialled(now: number): void {
+    if (now - this.#dialledAt > FORGET_MS) this.reset();
     this.dialCount += 1;
     this.#dialledAt = now;
   }
@@ -29,3 +30,5 @@ export class Backoff {
 
 const MIN_DISTANCE_MS = 125;
 const MAX_DISTANCE_MS = 5_000;
+/** After this long without a dial, the earlier failures say nothing about the next one. */
+const FORGET_MS = 30_000;

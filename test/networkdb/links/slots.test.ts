@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { json } from '../../../src/index.ts';
+import { Backoff } from '../../../src/networkdb/links/backoff.ts';
 import { simulate } from '../../../src/simulator/index.ts';
 import { talker, talkers } from '../../support/channels.ts';
 import { slow } from '../../support/slow.ts';
@@ -32,6 +33,14 @@ slow('calls do not fail because their dials met at a member with few inbound str
     const replies = await Promise.all(others.map((service, at) => service.call('n1', at)));
     assert.deepEqual(replies, [0, 1, 2, 3, 4]);
   });
+});
+
+test('dials that failed long ago do not count against the next one', () => {
+  const backoff = new Backoff();
+  for (const now of [0, 5_000, 20_000, 35_000]) backoff.dialled(now);
+  assert.equal(backoff.dialCount, 4);
+  backoff.dialled(95_000);
+  assert.equal(backoff.dialCount, 1);
 });
 
 test('links beyond their own limit are refused until one closes', async () => {
