@@ -74,31 +74,35 @@ const FIRST_CONTACT_MS = 2_000;
 /** A member that is still joining after this long says why. */
 const EXPLAIN_AFTER_MS = 10_000;
 
-/**
- * Creates a node, joins its cluster and a network, and resolves when the member is ready. End it with `db.stop()`.
- *
- * It reads `CLUSTER_KEYS`, `NETWORKDB_KEY_FILE`, `NETWORKDB_SEEDS`, `NETWORKDB_SILENT_SEEDS`, `NETWORKDB_PORTS`,
- * `NETWORKDB_ADVERTISE`, `NETWORKDB_LABEL` and `NETWORKDB_TABLES_FILE`; an option wins over its variable.
- * By default it takes the first free port from 7946 to 7977, unless `bindPort` or `advertisePort` is given. Without a
- * key and seeds it listens on loopback only.
- *
- * Without seeds, it waits for the processes on this machine that called it with the same name, even if they are paused or
- * refuse its key. Others get two seconds to answer.
- *
- * Later calls in the process share the node, until it is stopped.
- *
- * @param name - the network
- * @param options - by default there is no timeout
- * @throws ConfigError with `ERR_CONFIG_INVALID`, also if a key is missing with seeds or with `NODE_ENV=production`
- * @throws StateError with `ERR_ARGUMENT_INVALID` if a seed is no address, or if the options differ from those of the
- * running node
- * @throws TimeoutError with `ERR_TIMEOUT`, which says why the member is not ready; the signal's reason; any error of
- * `NetworkDB.create()`. The node is then stopped, unless another call uses it
- */
-export function joinCluster(name: string, options: PlainJoinClusterOptions): Promise<JoinedCluster>;
-/** The same, without options or with the keys and seeds as lists. */
-export function joinCluster(name: string, options?: JoinClusterOptions): Promise<JoinedCluster>;
-export async function joinCluster(
+// The overloads are those of a method, so that a wrapper or mock that takes only `JoinClusterOptions` has this type too.
+/** @function */
+export const joinCluster: {
+  /**
+   * Creates a node, joins its cluster and a network, and resolves when the member is ready. End it with `db.stop()`.
+   *
+   * It reads `CLUSTER_KEYS`, `NETWORKDB_KEY_FILE`, `NETWORKDB_SEEDS`, `NETWORKDB_SILENT_SEEDS`, `NETWORKDB_PORTS`,
+   * `NETWORKDB_ADVERTISE`, `NETWORKDB_LABEL` and `NETWORKDB_TABLES_FILE`; an option wins over its variable.
+   * By default it takes the first free port from 7946 to 7977, unless `bindPort` or `advertisePort` is given. Without a
+   * key and seeds it listens on loopback only.
+   *
+   * Without seeds, it waits for the processes on this machine that called it with the same name, even if they are paused or
+   * refuse its key. Others get two seconds to answer.
+   *
+   * Later calls in the process share the node, until it is stopped.
+   *
+   * @param name - the network
+   * @param options - by default there is no timeout
+   * @throws ConfigError with `ERR_CONFIG_INVALID`, also if a key is missing with seeds or with `NODE_ENV=production`
+   * @throws StateError with `ERR_ARGUMENT_INVALID` if a seed is no address, or if the options differ from those of the
+   * running node
+   * @throws TimeoutError with `ERR_TIMEOUT`, which says why the member is not ready; the signal's reason; any error of
+   * `NetworkDB.create()`. The node is then stopped, unless another call uses it
+   */
+  call(name: string, options?: PlainJoinClusterOptions): Promise<JoinedCluster>;
+  /** The same, with the keys and seeds as lists. */
+  // eslint-disable-next-line @typescript-eslint/unified-signatures -- `Parameters<>` reads this one, and must not widen
+  call(name: string, options?: JoinClusterOptions): Promise<JoinedCluster>;
+}['call'] = async function joinCluster(
   name: string,
   plain: PlainJoinClusterOptions = {},
 ): Promise<JoinedCluster> {
@@ -148,7 +152,7 @@ export async function joinCluster(
     if (shared.users === 0) await stopped(shared);
     throw error;
   }
-}
+};
 
 /** Returns the process's node, and starts one if there is none that runs. */
 function nodeFor(name: string, given: ClusterOptions): SharedNode {
