@@ -11,7 +11,7 @@ const MAX_VALUE_BYTES = 64 * 1024;
 
 // The first process of a container ignores SIGTERM unless it listens, so listen before joining.
 const stopping = new AbortController();
-for (const name of ['SIGTERM', 'SIGINT']) process.once(name, () => stopping.abort());
+for (const name of ['SIGTERM', 'SIGINT']) process.on(name, () => stopping.abort());
 const { signal } = stopping;
 
 // The key, the seeds, the label and the tables file come from the environment.
