@@ -79,7 +79,7 @@ export class TableWarnings extends Warner {
   }
 
   tombstoneBytes(limit: number): void {
-    const text = `deleted and expired entries have used up their own ${limit} bytes: the oldest are forgotten early, so a member that was away may bring deleted entries back`;
+    const text = `deleted and expired entries have used up their own ${limit} bytes: the oldest are forgotten early, so a member that was away may bring deleted entries back; to keep them longer, raise the limit`;
     this.limit('maxBytes', text, { limit }, 'maxBytes of tombstones');
   }
 
