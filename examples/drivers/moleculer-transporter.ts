@@ -1,10 +1,26 @@
+import type { Readable } from 'node:stream';
+
 import type { ServiceBroker } from 'moleculer';
-import { Transporters } from 'moleculer';
+import { Errors, Transporters } from 'moleculer';
 import type { Channel, Network } from 'networkdb';
 import { bytes } from 'networkdb';
 
 /** The types of Moleculer 0.14 omit the discoverer, and a transporter's field `broker`. */
 type Broker = ServiceBroker & { registry: { discoverer: { sendLocalNodeInfo(): unknown } } };
+
+/** They also omit most of what `broker.transit` keeps by the ID of each open call. */
+interface Transit {
+  pendingRequests: Map<
+    string,
+    { nodeID: string; action: { name: string }; stream: unknown; reject(error: Error): void }
+  >;
+  pendingReqStreams: Map<string, { sender: string; stream: Readable }>;
+  pendingResStreams: Map<string, Readable>;
+  removePendingRequestByNodeID(nodeID: string): void;
+}
+
+/** `pipe()` does not listen for the errors of its source, and an error without a listener ends the process. */
+const ignore = (): void => undefined;
 
 /** A transporter for Moleculer, in place of `'Redis'`. */
 export class NetworkTransporter extends Transporters.Base {
@@ -42,7 +58,10 @@ export class NetworkTransporter extends Transporters.Base {
     );
     /** By the ID of a broker: the member on which it runs. */
     const members = new Map<string, string>();
-    const forget = (gone: { node: { id: string } }) => void members.delete(gone.node.id);
+    const forget = (gone: { node: { id: string } }) => {
+      members.delete(gone.node.id);
+      this.#failCalls(gone.node.id);
+    };
     this.#broker.localBus.on('$node.disconnected', forget);
     const subscription = this.#channel.subscribe(
       ({ from, topics: [topic = '', sender = ''], message }) => {
@@ -56,8 +75,7 @@ export class NetworkTransporter extends Transporters.Base {
       if (reason === 'unread') return; // only send() causes that, so it concerns another channel
       // A call whose request or reply was lost would wait for ever.
       const other = to === node.name ? from : to;
-      for (const [id, member] of members)
-        if (member === other) this.#broker.transit?.removePendingRequestByNodeID(id);
+      for (const [id, member] of members) if (member === other) this.#failCalls(id);
       if (to !== node.name) return;
       // A lost packet may have announced a service, so the broker asks all nodes again, as after a reconnect.
       this.onConnected(true).catch((error: unknown) =>
@@ -74,5 +92,20 @@ export class NetworkTransporter extends Transporters.Base {
 
   override send(topic: string, data: Buffer): Promise<void> {
     return this.#channel.publish(data, { topics: [topic, this.#broker.nodeID] });
+  }
+
+  /** Fails the open calls and streams between this broker and another. */
+  #failCalls(nodeID: string): void {
+    const transit = this.#broker.transit as unknown as Transit;
+    for (const { sender, stream } of transit.pendingReqStreams.values())
+      if (sender === nodeID) stream.on('error', ignore);
+    for (const [id, call] of transit.pendingRequests) {
+      if (call.nodeID !== nodeID) continue;
+      const error = new Errors.RequestRejectedError({ action: call.action.name, nodeID });
+      // A retry would send the rest of an upload as if it were the whole.
+      if (call.stream === true) call.reject(Object.assign(error, { retryable: false }));
+      transit.pendingResStreams.get(id)?.on('error', ignore).destroy(error);
+    }
+    transit.removePendingRequestByNodeID(nodeID);
   }
 }

@@ -35,6 +35,20 @@ const CENTURY_MS = 100 * 365 * 86_400_000;
 const ANNOUNCE_MS = 5_000;
 const CLOSE_MS = 2_000;
 const HANDLERS_MS = 10_000;
+/** Shorter, because a stream may never end. */
+const STREAMS_MS = 2_500;
+
+/** Work in progress, for which a closing server waits. */
+class Running extends Set<Promise<unknown>> {
+  track<T>(work: Promise<T>): Promise<T> {
+    this.add(work);
+    return work.finally(() => this.delete(work));
+  }
+
+  wait(limitMs: number): Promise<unknown> {
+    return Promise.race([Promise.allSettled(this), delay(limitMs, null, { ref: false })]);
+  }
+}
 
 function open(network: Network, name: string) {
   return {
@@ -62,7 +76,9 @@ export class NetworkServer extends Server implements CustomTransportStrategy {
   readonly #parts: ReturnType<typeof open>;
   readonly #id = randomUUID();
   readonly #closed = new AbortController();
-  readonly #runningEvents = new Set<Promise<unknown>>();
+  readonly #handlers = new Running();
+  /** A request lasts beyond its handler if that returns a stream. */
+  readonly #requests = new Running();
 
   constructor(network: Network, name = 'nestjs') {
     super();
@@ -74,18 +90,15 @@ export class NetworkServer extends Server implements CustomTransportStrategy {
     this.#start().then(() => callback(), callback);
   }
 
-  /** Takes no more work, and waits for the handlers of events. `db.stop()` lets the running requests finish. */
+  /** Takes no more work, and waits for what is running, because Nest calls the shutdown hooks next. */
   async close(): Promise<void> {
     this.#closed.abort();
     const { servers } = this.#parts;
     if (!this.#network.node.isOpen) return;
     for (const { key } of [...servers.ownEntries()])
       if (serverOf(key) === this.#id) servers.delete(key);
-    await Promise.race([
-      Promise.allSettled(this.#runningEvents),
-      delay(HANDLERS_MS, null, { ref: false }),
-    ]);
-    if (this.#runningEvents.size > 0) this.logger.warn('closed while handlers of events still ran');
+    await Promise.all([this.#handlers.wait(HANDLERS_MS), this.#requests.wait(STREAMS_MS)]);
+    if (this.#handlers.size > 0) this.logger.warn('closed while handlers still ran');
   }
 
   on(): never {
@@ -100,7 +113,10 @@ export class NetworkServer extends Server implements CustomTransportStrategy {
     const { events, servers, requestsOf, receiptsOf } = this.#parts;
     const { signal } = this.#closed;
     const topics = [...this.messageHandlers.keys()];
-    requestsOf(this.#id).serve((request, call) => this.#answer(request, call), { signal });
+    requestsOf(this.#id).serve(
+      (request, call) => this.#requests.track(this.#answer(request, call)),
+      { signal },
+    );
     const subscription = events.subscribe(
       ({ from, topics: [pattern], message }) =>
         pattern === undefined
@@ -119,15 +135,14 @@ export class NetworkServer extends Server implements CustomTransportStrategy {
   }
 
   async #hear(pattern: string, event: Event): Promise<void> {
-    const running = this.handleEvent(pattern, event, new RedisContext([pattern]));
-    this.#runningEvents.add(running);
-    await running.finally(() => this.#runningEvents.delete(running));
+    await this.#handlers.track(this.handleEvent(pattern, event, new RedisContext([pattern])));
   }
 
   async #answer({ pattern, data, client, id }: Request, call: CallContext): Promise<string> {
     const handler = this.getHandlerByPattern(pattern);
     if (handler === null) throw new Error(`this server has no handler of ${pattern}`);
-    const stream = this.transformToObservable(await handler(data, new RedisContext([pattern])));
+    const result = Promise.resolve(handler(data, new RedisContext([pattern])));
+    const stream = this.transformToObservable(await this.#handlers.track(result));
     return new Promise((resolve, reject) => {
       let hasFailed = false;
       const fail = (error: Error): void => {

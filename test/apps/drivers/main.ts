@@ -10,7 +10,16 @@ import { COMPARISONS } from './comparisons.ts';
 import { installDrivers, TSC } from './install.ts';
 import { runPrograms, savePrograms } from './pages.ts';
 import { startTrio } from './replica.ts';
-import { churnStreams, churnSubscriptions, deploy, exit, freeze, kill } from './troubles.ts';
+import {
+  breakDownloads,
+  breakUpload,
+  churnStreams,
+  churnSubscriptions,
+  deploy,
+  exit,
+  freeze,
+  kill,
+} from './troubles.ts';
 
 /** Runs the files of examples/drivers in their real frameworks, beside the Redis drivers that they replace. */
 export async function drivers(t: TestContext, tarball: string): Promise<void> {
@@ -61,6 +70,17 @@ export async function drivers(t: TestContext, tarball: string): Promise<void> {
   await t.test('a Nest server closes only when its handlers of events have ended', async () => {
     assert.equal(await ours.a.do('nest.closeDuringEvent'), true);
   });
+  await t.test(
+    "Nest's shutdown hooks wait for requests, but not long for an endless stream",
+    async () => {
+      const close = (kind: string) =>
+        ours.a.do<{ steps: string[]; ms: number }>('nest.closeDuringRequest', kind);
+      for (const kind of ['promise', 'stream'])
+        assert.deepEqual((await close(kind)).steps, ['handler', 'hook']);
+      const { ms } = await close('endless');
+      assert.ok(ms < 8_000, `closing took ${ms} ms`);
+    },
+  );
   await t.test('a Nest server starts although the tables are full', async () => {
     assert.equal(await ours.a.do('nest.listenWhenFull'), 'a');
   });
@@ -80,6 +100,13 @@ export async function drivers(t: TestContext, tarball: string): Promise<void> {
   await t.test('after a kill nothing hangs, and what was lost is reported', () => kill(ours));
   await t.test('the events of a Nest client have arrived when it has closed', () => exit(ours));
   await Promise.all(Object.values(ours).map(({ child }) => child.stop()));
+
+  const streaming = await startTrio(app);
+  await t.test('a loss fails the response streams of Moleculer', () => breakDownloads(streaming));
+  await t.test('a loss fails a Moleculer upload, and its receiver lives on', () =>
+    breakUpload(streaming),
+  );
+  await Promise.all(Object.values(streaming).map(({ child }) => child.stop()));
 
   await runPrograms(t, app);
   await t.test('the Keyv store passes @keyv/test-suite', async (t) => {

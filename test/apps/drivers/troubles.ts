@@ -144,6 +144,43 @@ export async function freeze({ a, b, c }: Trio): Promise<void> {
   await a.reaches([1], 'nest.send', 'c.echo', 1);
 }
 
+/** Freezes `to` until it counts as failed and has missed a packet of Moleculer. */
+async function losePacket(from: Replica, to: Replica): Promise<void> {
+  to.child.kill('SIGSTOP');
+  try {
+    await until(
+      () => 'the frozen replica to count as failed',
+      async () => !(await from.do<unknown[]>('node.peers')).includes(to.name),
+    );
+    await from.do('moleculer.broadcast', 'lost');
+  } finally {
+    to.child.kill('SIGCONT');
+  }
+  for (const replica of [from, to]) await untilReported(replica, from, to);
+}
+
+/** `b` misses a packet while it reads streams from `a`. */
+export async function breakDownloads({ a, b }: Trio): Promise<void> {
+  await b.do('moleculer.beginDownloads', 'a.endless');
+  await losePacket(a, b);
+  await b.hears('downloaded', 'RequestRejectedError');
+  assert.equal(await b.do('moleculer.call', 'a.echo', 'alive'), 'alive');
+}
+
+/** `c` misses a packet while it uploads to `a`, and then stops. */
+export async function breakUpload({ a, c }: Trio): Promise<void> {
+  await c.do('moleculer.beginUpload', 'a.save');
+  await a.hears('upload', 'began');
+  await losePacket(a, c);
+  await c.hears('uploaded', 'RequestRejectedError');
+  // From these chunks Moleculer makes a stream that no handler sees, and destroys it when their sender goes.
+  await c.do('moleculer.endUpload');
+  assert.equal(await c.do('moleculer.call', 'a.echo', 'alive'), 'alive');
+  await c.child.stop('SIGTERM', 60_000);
+  await a.reaches(0, 'moleculer.count', 'c');
+  assert.deepEqual(a.heard('upload'), ['began', 'closed']);
+}
+
 /** `a` emits events, closes its Nest client, and exits without stopping its node. */
 export async function exit({ a, b }: Trio): Promise<void> {
   const sent = Array.from({ length: 100 }, (_, at) => at);

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { Readable } from 'node:stream';
+import { PassThrough, Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 
 import type { Context } from 'moleculer';
@@ -20,11 +20,19 @@ export async function startMoleculer({ role, network, redis, hear }: Host) {
       transporter: network ? new NetworkTransporter(network) : { type: 'Redis', options: redis },
     });
   const broker = open();
+  const upload = new PassThrough();
   const actions = {
     echo: ({ params }: Context) => params,
     fail() {
       throw new Errors.MoleculerClientError('out of stock', 409, 'NO_STOCK', { sku: 7 });
     },
+    /** Like the upload in Moleculer's manual, it does not listen for errors of its stream. */
+    save({ params }: Context<Readable>) {
+      hear('upload', 'began');
+      params.on('close', () => hear('upload', 'closed'));
+      return new Promise((resolve) => params.pipe(new PassThrough().resume()).on('end', resolve));
+    },
+    endless: () => new PassThrough(),
     hang() {
       hear('hanging', role);
       return new Promise(() => {});
@@ -55,6 +63,21 @@ export async function startMoleculer({ role, network, redis, hear }: Host) {
         { objectMode: false },
       );
       return (await buffer(await broker.call<Readable, Readable>(action, stream))).toString('hex');
+    },
+    /** Begins an upload that lasts until `endUpload()`. The broker's retry policy applies. */
+    beginUpload(action: string) {
+      broker.call(action, upload).then(
+        () => hear('uploaded', 'saved'),
+        (error: unknown) => hear('uploaded', (error as Error).name),
+      );
+    },
+    endUpload: () => void upload.end('the rest'),
+    /** Opens two response streams. Only the second has a reader that takes errors. */
+    async beginDownloads(action: string) {
+      (await broker.call<Readable>(action)).pipe(new PassThrough());
+      buffer(await broker.call<Readable>(action)).catch((error: unknown) =>
+        hear('downloaded', (error as Error).name),
+      );
     },
     emit: (params: unknown) => broker.emit('ordered', params),
     broadcast: (params: unknown) => broker.broadcast('ordered', params),

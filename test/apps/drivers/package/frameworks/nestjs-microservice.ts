@@ -25,6 +25,7 @@ import {
   tap,
   throwError,
   timeout,
+  timer,
 } from 'rxjs';
 
 import { NetworkClient, NetworkServer } from '../examples/drivers/nestjs-transport.ts';
@@ -192,6 +193,31 @@ export async function startMicroservice({ role, network, redis, hear }: Host) {
       });
       await app.close();
       return handler.hasEnded;
+    },
+    /** Closes a second microservice while it handles a request. @returns what happened in order, and the time to close */
+    async closeDuringRequest(kind: 'promise' | 'stream' | 'endless') {
+      const steps: string[] = [];
+      let began = (): void => undefined;
+      @Controller()
+      class Busy {
+        @MessagePattern('busy.ask')
+        work() {
+          began();
+          const end = () => steps.push('handler');
+          if (kind === 'promise') return delay(3_000).then(end);
+          return kind === 'stream' ? concat(of(1), timer(300).pipe(tap(end))) : NEVER;
+        }
+        onModuleDestroy() {
+          steps.push('hook');
+        }
+      }
+      const app = await listen(Busy);
+      const request = client.send('busy.ask', 1).subscribe({ error: () => steps.push('error') });
+      await new Promise<void>((resolve) => (began = resolve));
+      const start = performance.now();
+      await app.close();
+      request.unsubscribe();
+      return { steps, ms: performance.now() - start };
     },
     async close() {
       await Promise.all(apps.map((app) => app.close()));
