@@ -51,7 +51,14 @@ class Walker {
     for (const declaration of this.#declarations(symbol)) {
       if (ts.isFunctionDeclaration(declaration)) this.#call(symbol.name, declaration);
       else if (ts.isClassDeclaration(declaration)) this.#handedOut(declaration);
+      else if (ts.isVariableDeclaration(declaration)) this.#constant(symbol.name, declaration);
     }
+  }
+
+  /** A constant may be a function. */
+  #constant(name: string, declaration: ts.VariableDeclaration): void {
+    for (const signature of this.#checker.getTypeAtLocation(declaration).getCallSignatures())
+      this.#call(name, signature.getDeclaration());
   }
 
   #call(name: string, { parameters, type }: ts.SignatureDeclaration): void {
