@@ -16,6 +16,7 @@ export const RELEASE_COMMITS = {
   '0.3': '0006b36',
   '0.4': '1e01fa7',
   '0.5': '07b4ca3',
+  '1.0': '418da2b',
 } as const;
 
 export type Release = keyof typeof RELEASE_COMMITS;
