@@ -34,7 +34,7 @@ export class TableKinds {
     const opened = this.#opened.get(network) ?? new Map<string, Space>();
     const known = opened.get(table) ?? this.#spaceWithEntries(network, table, wanted) ?? wanted;
     if (known === wanted) return void this.#opened.set(network, opened.set(table, wanted));
-    const text = `the table ${JSON.stringify(table)} has ${kindText(known, wanted)} in this network: to change that, use another name, or restart all members without its entries`;
+    const text = `the table ${JSON.stringify(table)} has ${kindText(known, wanted)} in this network: open it ${optionsText(known, wanted)}, also if you only read it. To change the table instead, use another name, or restart all members without its entries`;
     const lifetime = isLasting(known) ? 'network' : 'owner';
     const fields = { network, table, lifetime, ...(isExpiring(known) && { isExpiring: true }) };
     throw new StateError('ERR_TABLE_LIFETIME', text, fields);
@@ -75,4 +75,11 @@ export class TableKinds {
 function kindText(space: Space, other: Space): string {
   const ttl = isExpiring(space) ? ' and ttlMs' : isExpiring(other) ? ' and no ttlMs' : '';
   return `the lifetime '${isLasting(space) ? 'network' : 'owner'}'${ttl}`;
+}
+
+/** Says how a handle's options must change to open a space instead of another. */
+function optionsText(space: Space, other: Space): string {
+  const lifetime = `lifetime: '${isLasting(space) ? 'network' : 'owner'}'`;
+  if (isExpiring(space)) return `with { ${lifetime}, ttlMs }`;
+  return `with { ${lifetime} }${isExpiring(other) ? ' and without ttlMs' : ''}`;
 }

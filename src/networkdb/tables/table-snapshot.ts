@@ -88,6 +88,16 @@ export class TableSnapshot<T> {
     return this.#keys(range);
   }
 
+  /** Like `entries`, but yields only the values. */
+  values(range: KeyRange = {}): Generator<T, void> {
+    return valuesOf(this.entries(range));
+  }
+
+  /** Like `entries`, but yields `[key, value]` as a `Map` does. */
+  *[Symbol.iterator](): Generator<[key: string, value: T], void> {
+    for (const { key, value } of this.entries()) yield [key, value];
+  }
+
   *#keys(range: KeyRange): Generator<string, void> {
     let left = range.limit ?? Infinity;
     for (const entry of this.#table?.entries.range(range) ?? []) {
@@ -131,6 +141,10 @@ export function* readEntries<T>(
     left -= 1;
     yield entry;
   }
+}
+
+function* valuesOf<T>(entries: Iterable<TableEntry<T>>): Generator<T, void> {
+  for (const { value } of entries) yield value;
 }
 
 /** The options of `get`. */

@@ -1,17 +1,8 @@
 import type { Space } from '../../codec/index.ts';
 import { checkWait, guarded, StateError, tolerateFields } from '../../runtime/index.ts';
-import {
-  ANY,
-  checkArgument,
-  checkOptions,
-  CODEC,
-  either,
-  FLAG,
-  FUNCTION,
-  integer,
-} from '../arguments.ts';
+import { ANY, checkArgument, checkOptions, CODEC, either, FLAG, FUNCTION } from '../arguments.ts';
 import type { Uses } from '../replica/context.ts';
-import { MAX_DEADLINE, withDeadline } from '../store/deadlines.ts';
+import { withDeadline } from '../store/deadlines.ts';
 import type { EntryPlace, StoredEntry } from '../store/entry.ts';
 import { isVisible } from '../store/entry.ts';
 import { checkName } from '../store/names.ts';
@@ -35,7 +26,7 @@ import type { Writer, WritersPolicy } from '../replication/local-writes/writer.t
 import { cached } from './table-cache.ts';
 import type { KeyRange, TableEntry } from './table-snapshot.ts';
 import { checkRange, GET_FIELDS, readEntries, readEntry, TableSnapshot } from './table-snapshot.ts';
-import { checkPlainWrite, refuseBareTime } from './write-options.ts';
+import { checkPlainWrite, refuseBareTime, TTL, wholeTtl, WRITE_RULES } from './write-options.ts';
 
 type Context = Uses<
   | 'counters'
@@ -69,7 +60,7 @@ export interface TableOptions {
   /**
    * Makes entries expire this many milliseconds after their last write, unless the write says otherwise. The
    * moment travels with the entry, so members' clocks must agree. All handles of a table must have this option
-   * or lack it, but its value may differ.
+   * or lack it, but its value may differ. A fraction is rounded up, and `Infinity` means 100 years.
    *
    * @defaultValue entries do not expire
    */
@@ -100,7 +91,7 @@ export interface TableOptions {
 /** Options of a write or a touch in a table with `ttlMs`. Give at most one. Other tables refuse both. */
 export interface WriteOptions {
   /**
-   * Milliseconds until this entry expires.
+   * Milliseconds until this entry expires. A fraction is rounded up, and `Infinity` means 100 years.
    *
    * @defaultValue the table's `ttlMs`
    */
@@ -133,15 +124,10 @@ export interface TableWatchOptions extends WatchOptions {
 /** How to watch a table in batches. */
 export interface BatchTableWatchOptions extends TableWatchOptions, BatchWatchOptions {}
 
-/** A hundred years. */
-const TTL = integer(1, 3_155_760_000_000);
-
 /** March 1973 in milliseconds, and the year 5138 in seconds. */
 const EARLIEST_DATE = 1e11;
 /** September 2001 in seconds. */
 const EARLIEST_SECONDS = 1e9;
-
-const WRITE_RULES = { ttlMs: TTL, expiresAt: integer(0, MAX_DEADLINE) };
 
 const OPTION_RULES = {
   writers: either('any', 'owner'),
@@ -329,6 +315,24 @@ export class Table<T> {
   }
 
   /**
+   * Like `entries`, but yields only the values.
+   *
+   * @throws StateError `ERR_ARGUMENT_INVALID`, `ERR_CLOSED`
+   */
+  values(range: KeyRange = {}): Generator<T, void> {
+    return this.snapshot().values(range);
+  }
+
+  /**
+   * Like `entries`, but yields `[key, value]` as a `Map` does, so `new Map(table)` copies the table.
+   *
+   * @throws StateError `ERR_CLOSED`
+   */
+  [Symbol.iterator](): Generator<[key: string, value: T], void> {
+    return this.snapshot()[Symbol.iterator]();
+  }
+
+  /**
    * Like `entries`, but only the entries that this node wrote.
    *
    * @remarks Scans all of this node's entries in the network and sorts the matches.
@@ -460,14 +464,14 @@ export class Table<T> {
         `entries of the table ${JSON.stringify(this.name)} do not expire: open it with ttlMs`,
       );
     const now = expiry.now();
-    if (expiresAt === undefined) return now + (ttlMs ?? this.#ttlMs);
+    if (expiresAt === undefined) return now + wholeTtl(ttlMs ?? this.#ttlMs);
     if (ttlMs !== undefined) refuse(`${call}: give ttlMs or expiresAt, not both`);
-    if (expiresAt >= EARLIEST_DATE || now < EARLIEST_DATE) return expiresAt;
+    if (expiresAt >= EARLIEST_DATE || now < EARLIEST_DATE) return Math.ceil(expiresAt);
     if (expiresAt >= EARLIEST_SECONDS)
       refuse(`${call}: expiresAt seems to be in seconds, but must be in milliseconds since 1970`);
     const text = `an entry of the table ${JSON.stringify(this.name)} expires in 1970: expiresAt is a date, and a duration goes into ttlMs`;
     warn.usage(text, { table: this.name, expiresAt });
-    return expiresAt;
+    return Math.ceil(expiresAt);
   }
 
   #at(key: string): EntryPlace {

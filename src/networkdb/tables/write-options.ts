@@ -1,6 +1,29 @@
 import type { ToleratedFields, UsageWarner } from '../../runtime/index.ts';
 import { StateError, tolerateFields } from '../../runtime/index.ts';
 import { checkArgument, OBJECT } from '../arguments.ts';
+import type { Rule } from '../arguments.ts';
+import { MAX_DEADLINE } from '../store/deadlines.ts';
+
+/** A hundred years. */
+const MAX_TTL_MS = 3_155_760_000_000;
+
+export const TTL: Rule = [
+  (value) => value === Infinity || (typeof value === 'number' && value > 0 && value <= MAX_TTL_MS),
+  `a number above 0 and up to ${MAX_TTL_MS} (100 years), or Infinity`,
+];
+
+export const WRITE_RULES: Record<'ttlMs' | 'expiresAt', Rule> = {
+  ttlMs: TTL,
+  expiresAt: [
+    (value) => typeof value === 'number' && value >= 0 && value <= MAX_DEADLINE,
+    `a number from 0 to ${MAX_DEADLINE}`,
+  ],
+};
+
+/** Turns a checked `ttlMs` into whole milliseconds. */
+export function wholeTtl(ttlMs: number): number {
+  return Math.min(Math.ceil(ttlMs), MAX_TTL_MS);
+}
 
 const WRITE: ToleratedFields = {
   what: 'write',

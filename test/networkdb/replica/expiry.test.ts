@@ -191,7 +191,7 @@ test('expiry options are refused where they would be ignored or are invalid', as
     const plain = network.table('plain', utf8());
     for (const write of ['set', 'create', 'update'] as const)
       assert.throws(() => plain[write]('k', 'v', { ttlMs: 5 }), { ...wrong, message: /ttlMs/ });
-    for (const ttlMs of [0, -1, 1.5, NaN, Infinity, '5' as never]) {
+    for (const ttlMs of [0, -1, NaN, -Infinity, 4e12, '5' as never]) {
       assert.throws(() => table!.set('k', 'v', { ttlMs }), wrong);
       assert.throws(() => network.table('other', utf8(), { ttlMs }), wrong);
     }
@@ -229,4 +229,22 @@ test('the deadline queue always offers the earliest of its items', () => {
       }
     }),
   );
+});
+
+test('a fraction of a millisecond is rounded up, and a ttlMs of Infinity lasts 100 years', async () => {
+  await simulate({ nodes: 2 }, async (world) => {
+    const [ours, theirs] = await openAll(world, { ttlMs: Infinity });
+    const deadline = (key: string): number => ours!.get(key, { detail: true })!.expiresAt!;
+    ours!.set('whole', 'v', { ttlMs: 1 });
+    const now = deadline('whole') - 1;
+    ours!.set('fraction', 'v', { ttlMs: 0.2 });
+    ours!.set('date', 'v', { expiresAt: now + 7.1 });
+    ours!.set('endless', 'v');
+    ours!.touch('whole', { ttlMs: Infinity });
+    const century = 36_525 * 86_400_000;
+    const lives = ['fraction', 'date', 'endless', 'whole'].map((key) => deadline(key) - now);
+    assert.deepEqual(lives, [1, 8, century, century]);
+    await world.sleep(2_000);
+    assert.deepEqual([...theirs!.keys()], ['endless', 'whole']);
+  });
 });

@@ -37,3 +37,18 @@ test('a member is warned of entries that it cannot see because it opened the tab
 test('members that open a table alike are not warned', async () => {
   assert.deepEqual(await warningsOf({ ttlMs: 60_000 }, { ttlMs: 30_000 }), [[], []]);
 });
+
+test('the error for a second handle of another kind names the options to pass', async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const network = await world.node('n1').db.joinNetwork('prod');
+    const cases: [first: TableOptions, second: TableOptions, cure: RegExp][] = [
+      [{ lifetime: 'network' }, {}, /: open it with \{ lifetime: 'network' \},/],
+      [{ lifetime: 'network', ttlMs: 5 }, {}, /: open it with \{ lifetime: 'network', ttlMs \}/],
+      [{}, { ttlMs: 5 }, /: open it with \{ lifetime: 'owner' \} and without ttlMs/],
+    ];
+    for (const [at, [first, second, message]] of cases.entries()) {
+      network.table(`t${at}`, utf8(), first);
+      assert.throws(() => network.table(`t${at}`, utf8(), second), { message });
+    }
+  });
+});

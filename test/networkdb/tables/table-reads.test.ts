@@ -171,3 +171,14 @@ test('writing an equal value is a no-op unless another node owns the entry', () 
   assert.equal(theirs.get('k', { detail: true })?.owner, 'b');
   assert.throws(() => ours.create('k', 'v'), { code: 'ERR_ENTRY_EXISTS' });
 });
+
+test('a table and its snapshot iterate like a Map, and values() takes a range', () => {
+  const { ours } = pair();
+  for (const key of ['b', 'a', 'c']) ours.set(key, key.toUpperCase());
+  const [snapshot, earlier] = [ours.snapshot(), ours.values()];
+  ours.delete('c');
+  assert.deepEqual(new Map(ours), new Map(Object.entries({ a: 'A', b: 'B' })));
+  assert.deepEqual(Object.fromEntries(snapshot), { a: 'A', b: 'B', c: 'C' });
+  assert.deepEqual([...earlier], ['A', 'B', 'C']);
+  assert.deepEqual([...ours.values({ reverse: true, limit: 1 })], ['B']);
+});

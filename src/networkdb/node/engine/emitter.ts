@@ -1,7 +1,16 @@
 import { EventEmitter } from 'node:events';
 
 import type { Listener } from '../../../memberlist/index.ts';
-import { closedError, guarded, isObserver } from '../../../runtime/index.ts';
+import type { UsageWarner } from '../../../runtime/index.ts';
+import {
+  addAbortListener,
+  checkWait,
+  closedError,
+  guarded,
+  isObserver,
+  removeAbortListener,
+  tolerateFields,
+} from '../../../runtime/index.ts';
 import type { TableEngine } from './engine.ts';
 import type { NetworkDBEventMap } from './event-map.ts';
 import { checkListener } from './event-map.ts';
@@ -14,6 +23,8 @@ interface Subscription {
   readonly deliver: AnyListener;
   /** Each listener's guarded form. */
   readonly calls: WeakMap<object, AnyListener>;
+  /** For each listener that has a signal, what detaches it from that signal. */
+  readonly detachers: Map<object, () => void>;
 }
 
 /** Where an emitter's events come from. */
@@ -30,6 +41,7 @@ export interface EventSource {
   unsubscribe(name: Name, deliver: AnyListener): void;
   /** Reports an error that a listener threw. */
   threw(name: Name, error: unknown): void;
+  readonly warn: UsageWarner;
 }
 
 /** Connects an emitter to an engine, which checks for convergence only while that event has a listener. */
@@ -49,6 +61,7 @@ export function eventSource(engine: TableEngine): EventSource {
       if (name === 'converged') convergence.stop();
     },
     threw: (name, error) => state.listenerThrew(`on ${name}`, error),
+    warn: state.warn,
   };
 }
 
@@ -73,16 +86,29 @@ export class NodeEmitter extends EventEmitter {
   /**
    * Adds an event listener. See {@link NetworkDBEventMap}.
    *
+   * @param options - `signal` removes the listener when it aborts. If it has already aborted, nothing is added
    * @throws StateError with `ERR_ARGUMENT_INVALID` or `ERR_CLOSED`
    */
-  override on<N extends Name>(name: N, listener: Listener<NetworkDBEventMap[N]>): this {
-    return this.#add('on', name, listener as AnyListener);
+  override on<N extends Name>(
+    name: N,
+    listener: Listener<NetworkDBEventMap[N]>,
+    options?: { readonly signal?: AbortSignal | undefined },
+  ): this {
+    return this.#addUntilAborted('on', name, options, () =>
+      this.#add('on', name, listener as AnyListener),
+    );
   }
 
-  /** Adds a listener for the next such event only. @throws as {@link NodeEmitter.on} */
-  override once<N extends Name>(name: N, listener: Listener<NetworkDBEventMap[N]>): this {
+  /** Like {@link NodeEmitter.on}, for the next such event only. */
+  override once<N extends Name>(
+    name: N,
+    listener: Listener<NetworkDBEventMap[N]>,
+    options?: { readonly signal?: AbortSignal | undefined },
+  ): this {
     checkListener(name, listener);
-    return super.once(name, listener as AnyListener);
+    return this.#addUntilAborted('once', name, options, () =>
+      super.once(name, listener as AnyListener),
+    );
   }
 
   /** Removes an event listener. Safe to call after closing. */
@@ -91,8 +117,12 @@ export class NodeEmitter extends EventEmitter {
   }
 
   /** Another name for {@link NodeEmitter.on}. */
-  override addListener<N extends Name>(name: N, listener: Listener<NetworkDBEventMap[N]>): this {
-    return this.on(name, listener);
+  override addListener<N extends Name>(
+    name: N,
+    listener: Listener<NetworkDBEventMap[N]>,
+    options?: { readonly signal?: AbortSignal | undefined },
+  ): this {
+    return this.on(name, listener, options);
   }
 
   /** Like {@link NodeEmitter.on}, ahead of the other listeners. */
@@ -129,19 +159,41 @@ export class NodeEmitter extends EventEmitter {
     return this;
   }
 
+  /** Lets `add` append a listener, and removes that listener when the signal in the options aborts. */
+  #addUntilAborted(what: 'on' | 'once', name: Name, options: unknown, add: () => void): this {
+    tolerateFields({ what, known: ['signal'] }, options, this.#source.warn);
+    const { signal } = Object(options) as { readonly signal?: AbortSignal };
+    checkWait({ signal });
+    if (signal?.aborted === true) return this;
+    const position = this.listenerCount(name);
+    add();
+    if (signal === undefined) return this;
+    // `once` appends a wrapper, and `on` appends nothing if it already has the listener.
+    const added = this.rawListeners(name)[position] as AnyListener | undefined;
+    if (added === undefined) return this;
+    const remove = (): void => void this.removeListener(name, added);
+    addAbortListener(signal, remove);
+    this.#subscriptions.get(name)?.detachers.set(added, () => removeAbortListener(signal, remove));
+    return this;
+  }
+
   #subscribe(name: Name): Subscription {
     const calls = new WeakMap<object, AnyListener>();
     const deliver: AnyListener = (...args) => {
       for (const each of this.rawListeners(name)) calls.get(each)?.(...args);
     };
-    const subscription = { deliver, calls };
+    const subscription = { deliver, calls, detachers: new Map<object, () => void>() };
     this.#subscriptions.set(name, subscription);
     this.#source.subscribe(name, deliver, () => !this.rawListeners(name).every(isObserver));
     return subscription;
   }
 
   #dropUnused(): this {
-    for (const [name, { deliver }] of this.#subscriptions) {
+    for (const [name, { deliver, detachers }] of this.#subscriptions) {
+      const remaining = new Set<object>(detachers.size > 0 ? this.rawListeners(name) : []);
+      for (const [listener, detach] of detachers) {
+        if (!remaining.has(listener) && detachers.delete(listener)) detach();
+      }
       if (this.listenerCount(name) > 0) continue;
       this.#subscriptions.delete(name);
       this.#source.unsubscribe(name, deliver);

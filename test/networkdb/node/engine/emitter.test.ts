@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { on, once } from 'node:events';
+import { getEventListeners, on, once } from 'node:events';
 import { test } from 'node:test';
 
 import type { Member, Warning } from '../../../../src/index.ts';
@@ -126,4 +126,26 @@ test('statistics are logged for each network, and the health score only while it
   cluster.runFor(10_000);
   assert.ok(fieldsWith('healthScore').length > 0);
   await cluster.close();
+});
+
+test('a signal removes its own listeners, and is released by those that end otherwise', async () => {
+  const cluster = new Cluster();
+  const [a, b] = [await cluster.spawnDb(), await cluster.spawnDb()];
+  const heard: string[] = [];
+  const hear = (word: string) => (): number => heard.push(word);
+  const [reload, { signal }] = [new AbortController(), new AbortController()];
+  const again = hear('added again');
+  a.db.on('join', hear('aborted'), { signal: reload.signal });
+  a.db.once('join', hear('aborted'), { signal: reload.signal });
+  a.db.on('join', again, { signal: reload.signal }).off('join', again).on('join', again);
+  reload.abort();
+  a.db.on('join', hear('too late'), { signal: reload.signal });
+  a.db.once('join', hear('once'), { signal });
+  await cluster.settle(b.db.join([a.host]));
+  assert.deepEqual(heard, ['added again', 'once']);
+  assert.equal(getEventListeners(signal, 'abort').length, 0);
+  assert.throws(() => a.db.on('join', again, { signal: reload as never }), /an AbortSignal/);
+  a.db.on('leave', again, { signal });
+  await cluster.close();
+  assert.equal(getEventListeners(signal, 'abort').length, 0);
 });
