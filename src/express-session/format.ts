@@ -36,7 +36,7 @@ export function openTables(network: Network, name: string): SessionTables {
   return { live: open(name), ended: open(`${name}:ended`), unseen: open(`${name}:unseen`) };
 }
 
-/** An id from `genid` may contain a slash, which keys may not. @throws StateError `ERR_NAME_INVALID` */
+/** An id from `genid` may contain a slash, which keys may not on the memberlist wire. @throws StateError `ERR_NAME_INVALID` */
 export function keyOf(id: string): string {
   try {
     return encodeURIComponent(id);

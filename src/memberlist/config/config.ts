@@ -123,7 +123,9 @@ export interface MemberlistOptions {
   readonly requireNodeNames?: boolean;
   /**
    * Says that this node is meant to accept unencrypted traffic from the network, so that anyone who can reach
-   * its port is a member. It silences `WARN_UNENCRYPTED` and `WARN_PUBLIC_UNENCRYPTED`, and changes nothing else.
+   * its port is a member. It lets `joinCluster()` start without a key where it would otherwise refuse: with seeds, with
+   * `NODE_ENV=production`, or with a `NETWORKDB_ADVERTISE` that is not a loopback address. It also silences
+   * `WARN_UNENCRYPTED` and `WARN_PUBLIC_UNENCRYPTED`. A node that has keys still uses them.
    *
    * @defaultValue false
    */

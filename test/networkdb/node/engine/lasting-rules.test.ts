@@ -95,6 +95,26 @@ test('a joiner gets every lasting entry even if nearly all other members are new
   assert.equal(joined, fresh.length);
 });
 
+test('a join waits for thousands of lasting entries whose writer has gone', () => {
+  const cluster = new FakeCluster({ tables: { bulkSyncIntervalMs: false } });
+  const [admin, old] = cluster.startAll(['admin', 'old']);
+  assert.ok(admin && old);
+  const [written] = [flagsOf(admin), flagsOf(old)];
+  cluster.clock.runFor(1_000);
+  for (let at = 0; at < 2_000; at += 1) written.set(`flag-${at}`, 'on');
+  cluster.clock.runFor(2_000);
+  cluster.crash(admin);
+  cluster.clock.runFor(5_000);
+  const late = cluster.start('late');
+  cluster.join(late);
+  let heldAtJoin = 0;
+  late.engine.joinNetwork('prod', {
+    done: () => (heldAtJoin = late.engine.state.store.sizeOf([asSpace('prod\0')])),
+  });
+  cluster.clock.runFor(5_000);
+  assert.equal(heldAtJoin, 2_000);
+});
+
 test('a table has one lifetime per network, and lasting tables reject owner-only writes', () => {
   const cluster = new FakeCluster();
   const [a, b] = cluster.startAll(['a', 'b']);
