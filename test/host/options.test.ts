@@ -69,6 +69,7 @@ const REFUSING: Record<string, Call> = {
   'Channel.subscribe': ({ here }, o) => here.channel('c').subscribe(() => 1, o),
   'Service.serve': ({ here }, o) => here.service('s').serve(() => ONE, o),
   'Service.call': ({ here, db }, o) => here.service('s').call(db.name, ONE, o),
+  'Service.callAny': ({ here }, o) => here.service('s').callAny(ONE, o),
   'Presence.entries': (stage, o) => presence(stage).entries(o),
   'Presence.count': (stage, o) => presence(stage).count(o),
   'Presence.watch': (stage, o) => presence(stage).watch(o),

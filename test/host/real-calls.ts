@@ -54,10 +54,11 @@ export const REAL_CALLS: Record<string, () => Promise<unknown>> = {
   'Kubernetes.close': () => kubernetes(NO_API, { namespace: 'default' }).close(),
   'Kubernetes.[Symbol.asyncDispose]': () =>
     kubernetes(NO_API, { namespace: 'default' })[Symbol.asyncDispose](),
-  'Service.call': alone(async (network, db) => {
+  'Service.call Service.callAny': alone(async (network, db) => {
     network.service('s', utf8()).serve((text) => text);
     for (const text of ['a', 'b', 'c']) {
       assert.equal(await network.service('s', utf8()).call(db.name, text), text);
+      assert.equal(await network.service('s', utf8()).callAny(text), text);
     }
   }),
   'Channel.publish Channel.send ChannelWatch.addTopic FeedIterator.*': alone(

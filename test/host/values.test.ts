@@ -114,6 +114,13 @@ const ROWS: Record<string, Row> = {
       return pass((buffer) => here.service('s').call(peer.name, buffer));
     },
   },
+  'Service.callAny(request)': {
+    sizes: STREAM,
+    send({ here, there }, pass) {
+      there.service('s').serve((request) => request);
+      return pass((buffer) => here.service('s').callAny(buffer));
+    },
+  },
   'Presence.track(state) Tracked.update(state)': {
     sizes: PACKET,
     async send({ here, there }, pass) {

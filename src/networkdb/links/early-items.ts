@@ -85,6 +85,7 @@ export class EarlyItems<T> {
   }
 }
 
-const CHANCE_MS = 1_000;
+/** How long after a join its items are still kept. */
+export const CHANCE_MS = 1_000;
 /** The most that one `KeptItems` should hold. All lanes of one kind on a network share this limit. */
 const MAX_KEPT_BYTES = 8_388_608;

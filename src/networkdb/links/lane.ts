@@ -55,7 +55,8 @@ export class Parcel {
   isLost = false;
   /** Whether the rest of it is not to be sent. `Links.withdraw` sets this. */
   isWithdrawn = false;
-  /** Called when the link lets go of it, because it was acknowledged, withdrawn or lost. */
+  /** Whether the link has let go of it, because it was acknowledged, withdrawn or lost. */
+  isSettled = false;
   onSettled: (() => void) | null = null;
   readonly lane: Lane;
   readonly parts: Item;

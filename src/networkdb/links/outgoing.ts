@@ -241,8 +241,10 @@ export class Outgoing {
     return parcel;
   }
 
-  #settle({ lane, sizeBytes, onSettled }: Parcel): void {
-    onSettled?.();
+  #settle(parcel: Parcel): void {
+    const { lane, sizeBytes } = parcel;
+    parcel.isSettled = true;
+    parcel.onSettled?.();
     lane.count -= 1;
     lane.costBytes -= sizeBytes + ITEM_COST_BYTES;
     this.costBytes -= sizeBytes + ITEM_COST_BYTES;

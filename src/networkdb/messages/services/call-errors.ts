@@ -29,6 +29,12 @@ export function refusedError(
   return new StateError('ERR_CALL_REFUSED', text, { ...fieldsOf(to, false), reason, cause });
 }
 
+/** Every member has said that it does not serve. */
+export function noServerError(service: string): StateError {
+  const fields = { service, mayHaveRun: false, reason: 'unserved' };
+  return new StateError('ERR_CALL_REFUSED', `cannot call ${service}: no member serves it`, fields);
+}
+
 export function lostError(to: CallTarget): StateError {
   const text = `lost contact with ${to.member} during a call of ${to.service}`;
   return new StateError('ERR_CALL_LOST', text, fieldsOf(to, true));

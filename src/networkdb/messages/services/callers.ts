@@ -4,6 +4,7 @@ import type { Waiter, WaitOptions } from '../../../runtime/index.ts';
 import { randomBelow, TimeoutError } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { Parcel } from '../../links/lane.ts';
+import { tally } from '../../store/map-keys.ts';
 import type { CallTarget } from './call-errors.ts';
 import { decodeError, failedError, fieldsOf, lostError, refusedError } from './call-errors.ts';
 
@@ -23,6 +24,15 @@ export interface CallPort {
   withdraw(member: string, parcel: Parcel): void;
 }
 
+/** One of several tries of a call. */
+interface Attempt {
+  /** What remains of the call's timeout. */
+  readonly leftMs: number;
+  /** If the request is still unsent after this time and `skips` returns true, the attempt ends as refused. */
+  readonly unsentMs: number;
+  readonly skips: () => boolean;
+}
+
 type Answer = Exclude<CallMessage['kind'], 'request' | 'cancel' | 'doubt' | 'waiting' | 'running'>;
 
 interface Call extends CallTarget {
@@ -37,6 +47,8 @@ export class Callers {
   readonly #state: Context;
   readonly #port: CallPort;
   readonly #calls = new Map<number, Call>();
+  /** By the key of the lane of calls, then by member. */
+  readonly #unanswered = new Map<string, Map<string, number>>();
   #lastId: number | null = null;
 
   constructor(state: Context, port: CallPort) {
@@ -50,23 +62,35 @@ export class Callers {
     lanes: ServiceLanes,
     body: Uint8Array,
     wait: WaitOptions,
+    attempt?: Attempt,
   ): Promise<Uint8Array | null> {
     const { clock, life, random, waiters } = this.#state;
     const { signal, timeoutMs = DEFAULT_TIMEOUT_MS } = wait;
+    const leftMs = attempt?.leftMs ?? timeoutMs;
     // A random start keeps a late answer to an earlier process of this name from matching a call.
     const id = (this.#lastId ?? randomBelow(random, 2 ** 24) * 2 ** 24) + 1;
     this.#lastId = id;
     const service = lanes.calls.name;
-    const request = { kind: 'request', id, timeoutMs: Math.ceil(timeoutMs), body } as const;
+    const request = { kind: 'request', id, timeoutMs: Math.ceil(leftMs), body } as const;
     const parcel = this.#port.post(member, lanes.calls, request);
-    const timer = clock.schedule(timeoutMs, () => {
+    this.#count(lanes.calls, member, 1);
+    const skipTimer =
+      attempt &&
+      clock.schedule(attempt.unsentMs, () => {
+        if (!mayHaveRun(call) && attempt.skips()) waiter.reject(refusedError(call, 'unreachable'));
+      });
+    const timer = clock.schedule(leftMs, () => {
       const text = `${member} did not answer a call of ${service} within ${timeoutMs} ms`;
       const fields = { ...fieldsOf(call, mayHaveRun(call)), timeoutMs };
       waiter.reject(new TimeoutError('ERR_TIMEOUT', text, fields));
     });
     const waiter: Call['waiter'] = waiters.create('a reply', { signal }, () => {
       timer.cancel();
+      skipTimer?.cancel();
       this.#calls.delete(id);
+      if (call.isAnswered || parcel === null || parcel.isSettled)
+        this.#count(lanes.calls, member, -1);
+      else parcel.onSettled = () => this.#count(lanes.calls, member, -1);
       if (parcel !== null) this.#port.withdraw(member, parcel);
       if (call.isAnswered || !mayHaveRun(call) || life.isClosed) return;
       // An earlier release still gets the rest of a half-sent request. The cancellation must follow it to have an effect.
@@ -76,6 +100,14 @@ export class Callers {
     const call: Call = { member, service, lanes, waiter, parcel, isAnswered: false };
     this.#calls.set(id, call);
     return waiter.promise;
+  }
+
+  /**
+   * How many calls of a service a member has yet to answer. A call that was given up counts until the member
+   * acknowledges the request, so that a frozen member does not look idle after each timeout.
+   */
+  unanswered(lane: LaneId, member: string): number {
+    return this.#unanswered.get(lane.key)?.get(member) ?? 0;
   }
 
   answered(from: string, kind: Answer, { id, body }: CallMessage): void {
@@ -124,10 +156,17 @@ export class Callers {
     }
     return this.#calls.size < size;
   }
+
+  #count({ key }: LaneId, member: string, change: 1 | -1): void {
+    const counts = this.#unanswered.get(key) ?? new Map<string, number>();
+    tally(counts, member, change);
+    if (counts.size === 0) this.#unanswered.delete(key);
+    else this.#unanswered.set(key, counts);
+  }
 }
 
 function mayHaveRun({ parcel }: Call): boolean {
   return parcel?.isSent ?? true;
 }
 
-const DEFAULT_TIMEOUT_MS = 30_000;
+export const DEFAULT_TIMEOUT_MS = 30_000;

@@ -157,6 +157,10 @@ export class Servers {
     return () => this.#servers.delete(key);
   }
 
+  serves(lane: LaneId): boolean {
+    return this.#servers.has(lane.key);
+  }
+
   request(from: string, lane: LaneId, { id, timeoutMs, body }: CallMessage): void {
     const call = new RunningCall(this.#state, from, timeoutMs);
     const calls = this.#running.get(from) ?? new Map<number, RunningCall>();

@@ -13,7 +13,7 @@ import type { Uses } from '../../replica/context.ts';
 import { checkMessageSize } from '../../links/lane.ts';
 import { checkName } from '../../store/names.ts';
 import type { TableCodec } from '../../replica/values/codecs.ts';
-import { decodeMessage, encodeMessage } from '../../replica/values/codecs.ts';
+import { decodeMessage, encodeMessage, orAbsent } from '../../replica/values/codecs.ts';
 import { failedError, refusedError } from './call-errors.ts';
 import type { ServiceLanes } from './callers.ts';
 import type { CallContext } from './servers.ts';
@@ -64,7 +64,7 @@ export class Service<Request, Reply> {
     for (const each of [request, reply]) checkArgument('service', 'codec', each, CODEC);
     this.name = name;
     this.#parts = parts;
-    this.#request = request as TableCodec<Request>;
+    this.#request = orAbsent(request as TableCodec<Request>);
     this.#reply = reply as TableCodec<Reply>;
     const [calls, replies] = [
       laneId(LANE.calls, network, name),
@@ -101,6 +101,13 @@ export class Service<Request, Reply> {
     addAbortListener(options.signal, stop);
   }
 
+  /** Calls a member without a request, if the request's type allows `undefined`. */
+  call<Own>(
+    this: Service<Own, Reply> & (undefined extends Own ? unknown : never),
+    member: string,
+    request?: Request,
+    wait?: WaitOptions,
+  ): Promise<Reply>;
   /**
    * Calls the handler of a member, which may be this node. The first four errors below have `fields.mayHaveRun`:
    * if it is false, a retry cannot run the request twice.
@@ -115,13 +122,10 @@ export class Service<Request, Reply> {
    * @throws StateError `ERR_MESSAGE_TOO_LARGE`, `ERR_TABLE_CODEC`, `ERR_ARGUMENT_INVALID`,
    * `ERR_NETWORK_NOT_JOINED`, `ERR_LEFT`; nothing was sent
    */
-  async call(member: string, request: Request, wait: WaitOptions = {}): Promise<Reply> {
+  call(member: string, request: Request, wait?: WaitOptions): Promise<Reply>;
+  async call(member: string, request?: Request, wait: WaitOptions = {}): Promise<Reply> {
     checkArgument('call', 'member', member, TEXT);
-    checkWait(wait);
-    checkFields('call', wait, WAIT_FIELDS);
-    const body = this.#encode(this.#request, request);
-    wait.signal?.throwIfAborted();
-    this.#assertJoined();
+    const body = this.#prepare('call', request as Request, wait);
     const { attachments, localName } = this.#parts.state;
     const target = { member, service: this.name };
     if (!attachments.isParticipant(this.#lanes.calls.network, member)) {
@@ -131,10 +135,47 @@ export class Service<Request, Reply> {
       throw refusedError(target, 'unsupported');
     }
     const reply = await this.#parts.services.callers.call(member, this.#lanes, body, wait);
+    return this.#decodeReply(member, reply);
+  }
+
+  /** Calls any member that serves without a request, if the request's type allows `undefined`. */
+  callAny<Own>(
+    this: Service<Own, Reply> & (undefined extends Own ? unknown : never),
+    request?: Request,
+    wait?: WaitOptions,
+  ): Promise<Reply>;
+  /**
+   * Calls one of the members that serve, which may be this node. It prefers those with the fewest unanswered calls,
+   * and takes turns among equals. Draining members and suspects come last. It tries another member only if the request
+   * has certainly not run, so the request still runs at most once.
+   *
+   * @param wait - the timeout covers all tries, and is 30 s by default
+   * @throws StateError `ERR_CALL_REFUSED`: every member has refused. `fields.reason` is `unserved` if none serves
+   * @throws the other errors of {@link Service.call}
+   */
+  callAny(request: Request, wait?: WaitOptions): Promise<Reply>;
+  async callAny(request?: Request, wait: WaitOptions = {}): Promise<Reply> {
+    // Copied, because the caller may reuse its buffer before the next member is asked.
+    const body = new Uint8Array(this.#prepare('callAny', request as Request, wait));
+    const { member, reply } = await this.#parts.services.balancer.call(this.#lanes, body, wait);
+    return this.#decodeReply(member, reply);
+  }
+
+  /** Checks that a call can be made. @returns its encoded request */
+  #prepare(method: string, request: Request, wait: WaitOptions): Uint8Array {
+    checkWait(wait);
+    checkFields(method, wait, WAIT_FIELDS);
+    const body = this.#encode(this.#request, request);
+    wait.signal?.throwIfAborted();
+    this.#assertJoined();
+    return body;
+  }
+
+  #decodeReply(member: string, reply: Uint8Array | null): Reply {
     try {
       return reply === null ? (undefined as Reply) : decodeMessage(this.#reply, reply);
     } catch (error) {
-      throw failedError(target, error as Error);
+      throw failedError({ member, service: this.name }, error as Error);
     }
   }
 

@@ -9,6 +9,7 @@ import {
 import type { Uses } from '../../replica/context.ts';
 import type { LaneHandler, Parcel } from '../../links/lane.ts';
 import type { Links } from '../../links/links.ts';
+import { Balancer } from './balancer.ts';
 import type { CallPort } from './callers.ts';
 import { Callers } from './callers.ts';
 import { Reviews } from './reviews.ts';
@@ -16,7 +17,7 @@ import { Servers } from './servers.ts';
 
 /*
  * Request and reply over links. A request is handled at most once, because a link never repeats an item to
- * another process, and nothing here retries.
+ * another process, and only a request that was refused is tried again.
  */
 
 type Context = Uses<
@@ -25,6 +26,7 @@ type Context = Uses<
   | 'counters'
   | 'life'
   | 'localName'
+  | 'membership'
   | 'nodes'
   | 'random'
   | 'waiters'
@@ -35,6 +37,7 @@ type Context = Uses<
 export class Services {
   readonly callers: Callers;
   readonly servers: Servers;
+  readonly balancer: Balancer;
   readonly #state: Context;
   readonly #links: Links;
   readonly #reviews: Reviews;
@@ -45,6 +48,7 @@ export class Services {
     const port: CallPort = { post: this.#post.bind(this), withdraw: links.withdraw.bind(links) };
     this.callers = new Callers(state, port);
     this.servers = new Servers(state, port);
+    this.balancer = new Balancer(state, { links, callers: this.callers, servers: this.servers });
     this.#reviews = new Reviews(state, this.#review.bind(this));
     const handler: LaneHandler = {
       receive: (from, lane, item) => this.#receive(from, lane, decodeCallMessage(item)),

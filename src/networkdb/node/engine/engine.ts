@@ -294,6 +294,7 @@ export class TableEngine {
   /** See `HandlerParts`. */
   heardOfReady(network: string, node: string, readyMs: number, isNew: boolean): void {
     this.standings.of(network)?.heardOfReady(node, readyMs, isNew);
+    this.services.balancer.heardOfReady(network, node, readyMs);
   }
 
   /**

@@ -1,5 +1,5 @@
 import type { KeptBytes } from '../../../codec/index.ts';
-import { arrayOf, bytesOf, slabText } from '../../../codec/index.ts';
+import { arrayOf, bytesOf, NO_BYTES, slabText } from '../../../codec/index.ts';
 import {
   isThenable,
   refusePromise,
@@ -59,6 +59,9 @@ function textCodec<T>(toText: (value: T) => string, fromText: (text: string) => 
   return codec;
 }
 
+/** The codecs that `json()` has made, each with its schema's check. */
+const JSON_CHECKS = new WeakMap<object, ((value: unknown) => unknown) | undefined>();
+
 // Codecs without parameters are created once, so that `Table.readsLike` can compare them.
 const PLAIN_JSON = createJson();
 const UTF8 = textCodec<string>(
@@ -91,7 +94,7 @@ export function runsHostCode(codec: TableCodec<unknown>): boolean {
 }
 
 function createJson<T>(check?: (value: unknown) => T): TableCodec<T> {
-  return textCodec<T>(
+  const codec = textCodec<T>(
     (value) => {
       const text = JSON.stringify(value) as string | undefined;
       if (text === undefined) {
@@ -107,6 +110,31 @@ function createJson<T>(check?: (value: unknown) => T): TableCodec<T> {
       const parsed: unknown = JSON.parse(text);
       return check === undefined ? (parsed as T) : check(parsed);
     },
+  );
+  JSON_CHECKS.set(codec, check);
+  return codec;
+}
+
+/** `JSON.stringify` never writes the space, and earlier releases read this as null. */
+const ABSENT_JSON = 'null ';
+
+/**
+ * Lets a built-in codec also encode `undefined`, for a call without a request. JSON reads it back as such, if its schema
+ * allows. Bytes and text read as empty.
+ */
+export function orAbsent<T>(codec: TableCodec<T>): TableCodec<T> {
+  if (codec === bytes) return { ...codec, encode: (value = NO_BYTES as T) => codec.encode(value) };
+  const form = textFormOf(codec);
+  if (form === undefined) return codec;
+  if (codec === UTF8) return textCodec((value = '' as T) => form.toText(value), form.fromText);
+  const check = JSON_CHECKS.get(codec);
+  return textCodec<T>(
+    (value) => {
+      if (value !== undefined) return form.toText(value);
+      check?.(undefined);
+      return ABSENT_JSON;
+    },
+    (text) => (text === ABSENT_JSON ? (check?.(undefined) as T) : form.fromText(text)),
   );
 }
 

@@ -1,0 +1,97 @@
+import type { LaneId } from '../../../codec/index.ts';
+import type { WaitOptions } from '../../../runtime/index.ts';
+import { StateError } from '../../../runtime/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import type { Attachment } from '../../replica/peers/attachments.ts';
+import { noServerError } from './call-errors.ts';
+import type { ServiceLanes } from './callers.ts';
+import { DEFAULT_TIMEOUT_MS } from './callers.ts';
+import type { PoolContext, PoolParts } from './server-pool.ts';
+import { ServerPool } from './server-pool.ts';
+
+/*
+ * Runs `callAny()`: asks one member after another, until one does not refuse. Only a refusal proves that the request has
+ * not run, so every other outcome ends the call.
+ *
+ * A request that is still unsent after a while, because the member does not answer a dial for example, is taken back
+ * if there is another member to ask. The call returns to the skipped member if all others refuse.
+ */
+
+type Context = PoolContext & Uses<'life'>;
+
+/** Spreads calls over the members that serve. */
+export class Balancer {
+  readonly #state: Context;
+  readonly #parts: PoolParts;
+  /** By the key of the lane of calls, oldest first. */
+  readonly #pools = new Map<string, ServerPool>();
+  readonly #knownAsReady = new WeakSet<Attachment>();
+
+  constructor(state: Context, parts: PoolParts) {
+    this.#state = state;
+    this.#parts = parts;
+  }
+
+  /** @param body - must not change until the call has ended */
+  async call(
+    lanes: ServiceLanes,
+    body: Uint8Array,
+    { signal, timeoutMs = DEFAULT_TIMEOUT_MS }: WaitOptions,
+  ): Promise<{ member: string; reply: Uint8Array | null }> {
+    const { attachments, clock, life, membership } = this.#state;
+    const pool = this.#poolOf(lanes.calls);
+    const deadline = clock.now() + timeoutMs;
+    const [asked, skipped] = [new Set<string>(), [] as string[]];
+    let refusal: StateError | undefined;
+    for (;;) {
+      const member = pool.next(asked) ?? skipped.shift();
+      if (member === undefined) throw refusal ?? noServerError(lanes.calls.name);
+      if (!attachments.isParticipant(lanes.calls.network, member)) continue;
+      asked.add(member);
+      const leftMs = Math.max(0, deadline - clock.now());
+      const skips = (): boolean => {
+        if (!pool.hasAlternative(asked)) return false;
+        skipped.push(member);
+        return true;
+      };
+      const attempt = { leftMs, unsentMs: Math.min(membership.probeTimeoutMs, leftMs / 2), skips };
+      try {
+        const wait = { signal, timeoutMs };
+        const reply = await this.#parts.callers.call(member, lanes, body, wait, attempt);
+        pool.learn(member, true);
+        return { member, reply };
+      } catch (error) {
+        signal?.throwIfAborted();
+        if (!(error instanceof StateError)) throw error;
+        if (error.code === 'ERR_CALL_FAILED') pool.learn(member, true);
+        if (error.code !== 'ERR_CALL_REFUSED') throw error;
+        if (error.fields['reason'] === 'unserved') pool.learn(member, false);
+        else if (!skipped.includes(member)) refusal = error;
+      }
+      life.assertWritable();
+      attachments.requireJoined(lanes.calls.network);
+    }
+  }
+
+  /** Call this when a member has announced that it is ready. Later copies of that announcement are ignored. */
+  heardOfReady(network: string, member: string, readyMs: number): void {
+    const attachment = this.#state.attachments.peer(member, network);
+    if (attachment === undefined || this.#knownAsReady.has(attachment)) return;
+    this.#knownAsReady.add(attachment);
+    for (const pool of this.#pools.values())
+      if (pool.lane.network === network) pool.heardOfReady(member, readyMs);
+  }
+
+  #poolOf(lane: LaneId): ServerPool {
+    const known = this.#pools.get(lane.key);
+    if (known !== undefined) return known;
+    const [oldest] = this.#pools.keys();
+    if (this.#pools.size === MAX_POOLS) this.#pools.delete(oldest as string);
+    const pool = new ServerPool(this.#state, this.#parts, lane);
+    this.#pools.set(lane.key, pool);
+    return pool;
+  }
+}
+
+/** For a service whose pool was dropped, the node only has to learn again who serves. */
+const MAX_POOLS = 4_096;

@@ -1,0 +1,149 @@
+import type { LaneId } from '../../../codec/index.ts';
+import { randomBelow } from '../../../runtime/index.ts';
+import { CHANCE_MS } from '../../links/early-items.ts';
+import type { Links } from '../../links/links.ts';
+import { isDraining } from '../../ownership/candidates.ts';
+import type { Uses } from '../../replica/context.ts';
+import type { Attachment } from '../../replica/peers/attachments.ts';
+import type { Callers } from './callers.ts';
+import type { Servers } from './servers.ts';
+
+/*
+ * Chooses the members that `callAny()` asks. Members do not announce their services, so a caller learns from their
+ * refusals who does not serve. That works with every release that has services.
+ */
+
+export type PoolContext = Uses<
+  'attachments' | 'clock' | 'localName' | 'membership' | 'nodes' | 'random'
+>;
+
+/** What a pool reads of the node's other parts. */
+export interface PoolParts {
+  readonly links: Links;
+  readonly callers: Callers;
+  readonly servers: Servers;
+}
+
+/** Members are asked in this order. One that is joining holds a call back until it knows whether it serves. */
+const RANK = { ready: 0, draining: 1, suspect: 2, notServing: 3, joining: 4, unlikely: 5 } as const;
+
+/** A member has said that it does not serve. */
+interface Refusal {
+  recheckAt: number;
+  backoffMs: number;
+}
+
+/** What this node knows about the servers of one service. */
+export class ServerPool {
+  readonly lane: LaneId;
+  readonly #state: PoolContext;
+  readonly #parts: PoolParts;
+  /** A member that restarts or becomes ready gets a new attachment, and so is asked again. */
+  readonly #refusals = new WeakMap<Attachment, Refusal>();
+  /** The members that have just become ready, with the time until which they may still hold calls back. */
+  readonly #newcomers = new Map<string, number>();
+  /** Where the search for the next member begins. It starts at random, so that callers do not move in step. */
+  #turn: number;
+  #callsSinceRecheck = 0;
+
+  constructor(state: PoolContext, parts: PoolParts, lane: LaneId) {
+    this.lane = lane;
+    this.#state = state;
+    this.#parts = parts;
+    this.#turn = randomBelow(state.random, this.#members.length);
+  }
+
+  get #members(): readonly string[] {
+    return this.#state.attachments.participants(this.lane.network);
+  }
+
+  /** Chooses among the members that a call has not asked yet: by rank, then by unanswered calls, then in turn. */
+  next(asked: ReadonlySet<string>): string | undefined {
+    const rechecked = asked.size === 0 ? this.#takeRecheck() : undefined;
+    if (rechecked !== undefined) return rechecked;
+    const members = this.#members;
+    let best = { at: -1, rank: Infinity, load: 0 };
+    for (let step = 0; step < members.length; step += 1) {
+      const at = (this.#turn + step) % members.length;
+      const member = members[at] as string;
+      if (asked.has(member)) continue;
+      const [rank, load] = [this.#rank(member), this.#parts.callers.unanswered(this.lane, member)];
+      if (rank < best.rank || (rank === best.rank && load < best.load)) best = { at, rank, load };
+      if (rank === RANK.ready && load === 0) break;
+    }
+    this.#turn = best.at + 1;
+    return members[best.at];
+  }
+
+  /** Whether a member that a call has not asked yet would probably answer it. */
+  hasAlternative(asked: ReadonlySet<string>): boolean {
+    return this.#members.some((name) => !asked.has(name) && this.#rank(name) < RANK.suspect);
+  }
+
+  /** Notes what a member's answer has shown. */
+  learn(member: string, isServing: boolean): void {
+    const attachment = this.#state.attachments.peer(member, this.lane.network);
+    if (attachment === undefined) return;
+    if (isServing) this.#refusals.delete(attachment);
+    else if (!this.#refusals.has(attachment)) {
+      const recheckAt = this.#state.clock.now() + MIN_RECHECK_MS;
+      this.#refusals.set(attachment, { recheckAt, backoffMs: MIN_RECHECK_MS });
+    }
+  }
+
+  /** @param readyMs - how long the member has been ready */
+  heardOfReady(member: string, readyMs: number): void {
+    const now = this.#state.clock.now();
+    for (const [name, until] of this.#newcomers) if (until <= now) this.#newcomers.delete(name);
+    if (readyMs < CHANCE_MS) this.#newcomers.set(member, now + CHANCE_MS - readyMs);
+  }
+
+  /** Now and then a call goes first to a member that has refused, because it may have begun to serve since. */
+  #takeRecheck(): string | undefined {
+    if ((this.#callsSinceRecheck += 1) < CALLS_PER_RECHECK) return undefined;
+    this.#callsSinceRecheck = 0;
+    const now = this.#state.clock.now();
+    let due: { member: string; refusal: Refusal } | undefined;
+    for (const member of this.#members) {
+      const refusal = this.#refusalOf(member);
+      if (refusal === undefined || refusal.recheckAt > (due?.refusal.recheckAt ?? now)) continue;
+      const isIdle = this.#parts.callers.unanswered(this.lane, member) === 0;
+      if (isIdle && this.#rank(member) === RANK.notServing) due = { member, refusal };
+    }
+    if (due === undefined) return undefined;
+    due.refusal.backoffMs = Math.min(2 * due.refusal.backoffMs, MAX_RECHECK_MS);
+    due.refusal.recheckAt = now + due.refusal.backoffMs;
+    return due.member;
+  }
+
+  /** Infinity for a member whose release has no services. */
+  #rank(member: string): number {
+    const { localName, membership } = this.#state;
+    const { links, servers } = this.#parts;
+    const isLocal = member === localName;
+    if (!isLocal && !links.supports(member)) return Infinity;
+    if (isLocal && !servers.serves(this.lane)) return RANK.joining;
+    const [isJoining, hasRefused] = [this.#isJoining(member), !!this.#refusalOf(member)];
+    if (!isLocal && (membership.isSuspect(member) || !links.isUsable(member)))
+      return isJoining || hasRefused ? RANK.unlikely : RANK.suspect;
+    if (isJoining) return RANK.joining;
+    if (hasRefused) return RANK.notServing;
+    return isDraining(this.#state, member) ? RANK.draining : RANK.ready;
+  }
+
+  #isJoining(member: string): boolean {
+    const { attachments, clock, localName } = this.#state;
+    if (member === localName) return attachments.joined(this.lane.network)?.readyAt === null;
+    const isNew = (this.#newcomers.get(member) ?? -Infinity) > clock.now();
+    return isNew || !attachments.isReady(this.lane.network, member);
+  }
+
+  #refusalOf(member: string): Refusal | undefined {
+    const attachment = this.#state.attachments.peer(member, this.lane.network);
+    return attachment && this.#refusals.get(attachment);
+  }
+}
+
+const CALLS_PER_RECHECK = 10;
+const MIN_RECHECK_MS = 1_000;
+const MAX_RECHECK_MS = 30_000;

@@ -1,0 +1,173 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import type { GossipError, Service } from '../../../../src/index.ts';
+import { json, utf8 } from '../../../../src/index.ts';
+import type { World } from '../../../../src/simulator/index.ts';
+import { simulate } from '../../../../src/simulator/index.ts';
+import { talkers } from '../../../support/channels.ts';
+import { slow } from '../../../support/slow.ts';
+
+const serviceOf = (world: World, name: string): Service<unknown, string> =>
+  world.node(name).db.network('n')!.service<unknown, string>('s', json());
+
+/** Runs a test with four members. The given ones serve, and reply with their names. */
+async function withServers(servers: string[], run: (world: World) => Promise<void>): Promise<void> {
+  await simulate({ seed: 1, nodes: 4 }, async (world) => {
+    await talkers(world);
+    for (const name of servers) serviceOf(world, name).serve(() => name);
+    await world.sleep(2_000);
+    await run(world);
+  });
+}
+
+/** Makes a call from n1 every 10 ms, each with a new handle. @returns how often each reply or error code came */
+async function spread(
+  world: World,
+  count: number,
+  timeoutMs = 300,
+): Promise<Record<string, number>> {
+  const calls: Promise<string>[] = [];
+  for (let at = 0; at < count; at += 1) {
+    const call = serviceOf(world, 'n1').callAny(at, { timeoutMs });
+    calls.push(call.catch((error: unknown) => (error as GossipError).code));
+    await world.sleep(10);
+  }
+  const counts: Record<string, number> = {};
+  for (const outcome of await Promise.all(calls)) counts[outcome] = (counts[outcome] ?? 0) + 1;
+  return counts;
+}
+
+const refusalsOf = (world: World, name: string): number =>
+  world.node(name).db.stats().tables.counters['services.refused'] ?? 0;
+
+test('callAny() gives the servers turns, and asks a member that does not serve only now and then', async () => {
+  await withServers(['n1', 'n2', 'n3'], async (world) => {
+    assert.deepEqual(await spread(world, 30), { n1: 10, n2: 10, n3: 10 });
+    assert.equal(refusalsOf(world, 'n4'), 1);
+    serviceOf(world, 'n4').serve(() => 'n4');
+    await world.sleep(1_000);
+    await spread(world, 10);
+    assert.deepEqual(await spread(world, 8), { n1: 2, n2: 2, n3: 2, n4: 2 });
+  });
+});
+
+test('callAny() tries another member only if the request has not run', async () => {
+  await withServers([], async (world) => {
+    const caller = serviceOf(world, 'n1');
+    const fields = { service: 's', reason: 'unserved', mayHaveRun: false };
+    await assert.rejects(caller.callAny(), { code: 'ERR_CALL_REFUSED', fields });
+    const runs: unknown[] = [];
+    for (const name of ['n2', 'n3']) {
+      serviceOf(world, name).serve((request) => {
+        runs.push(request);
+        if (request === 'throw') throw new Error('a bug');
+        world.node(name).crash();
+        return name;
+      });
+    }
+    await assert.rejects(caller.callAny('throw'), { code: 'ERR_CALL_FAILED' });
+    await assert.rejects(caller.callAny('crash'), { code: 'ERR_CALL_LOST' });
+    assert.deepEqual(runs, ['throw', 'crash']);
+  });
+});
+
+slow(
+  'a frozen server costs one call, however short the timeout, and is used again afterwards',
+  async () => {
+    await withServers(['n2', 'n3', 'n4'], async (world) => {
+      await spread(world, 6);
+      world.node('n2').pause(3_000);
+      assert.equal((await spread(world, 250, 50))['ERR_TIMEOUT'], 1);
+      await world.sleep(3_000);
+      assert.deepEqual(await spread(world, 6), { n2: 2, n3: 2, n4: 2 });
+    });
+  },
+);
+
+slow(
+  'a request that cannot be sent goes to another server, or waits if there is none',
+  async () => {
+    for (const servers of [['n2', 'n3'], ['n2']]) {
+      await withServers(servers, async (world) => {
+        world.node('n2').pause(900);
+        assert.deepEqual(await spread(world, 4, 1_000), { [servers.at(-1)!]: 4 });
+        await world.sleep(2_000);
+        const served = servers.map(
+          (name) => world.node(name).db.stats().tables.counters['services.served'],
+        );
+        assert.equal((served[0] ?? 0) + (served[1] ?? 0), 4);
+      });
+    }
+  },
+);
+
+slow('a slow server gets fewer calls', async () => {
+  await withServers(['n2'], async (world) => {
+    serviceOf(world, 'n3').serve(() => world.sleep(200).then(() => 'n3'));
+    const { n3 = 0 } = await spread(world, 100);
+    assert.ok(n3 >= 4 && n3 <= 6, String(n3));
+  });
+});
+
+slow('draining members come after the others, and suspects after those', async () => {
+  await withServers(['n2', 'n3'], async (world) => {
+    await world.node('n2').db.drain();
+    await world.sleep(1_000);
+    assert.deepEqual(await spread(world, 6), { n3: 6 });
+    world.node('n3').pause(20_000);
+    await world.until(() => world.node('n1').db.node.isSuspect('n3'));
+    assert.deepEqual(await spread(world, 6), { n2: 6 });
+  });
+});
+
+slow(
+  'a member that joins and does not serve delays no call, nor does a server that stops',
+  async () => {
+    await withServers(['n2', 'n3'], async (world) => {
+      const calls = spread(world, 400, 50);
+      await (await world.spawn()).db.joinNetwork('n');
+      await world.sleep(100);
+      await world.node('n2').db.stop();
+      assert.deepEqual(Object.keys(await calls).sort(), ['n2', 'n3']);
+    });
+  },
+);
+
+slow('one timeout covers all attempts', async () => {
+  await withServers([], async (world) => {
+    await spread(world, 1);
+    world.setLinks({ latencyMs: 40 });
+    const startedAt = world.now;
+    await assert.rejects(serviceOf(world, 'n1').callAny(1, { timeoutMs: 200 }), /within 200 ms/);
+    assert.equal(Math.round(world.now - startedAt), 200);
+  });
+});
+
+test('a call needs no request, unless the schema of either side wants one', async () => {
+  await simulate({ seed: 1, nodes: 1 }, async (world) => {
+    const network = await world.node('n1').db.joinNetwork('n');
+    const plain = network.service('plain', json());
+    plain.serve((request) => String(request));
+    const replies = [await plain.call('n1'), await plain.callAny(), await plain.callAny(null)];
+    assert.deepEqual(replies, ['undefined', 'undefined', 'null']);
+    const optional = network.service<number | undefined, string>('plain', json());
+    assert.equal(await optional.callAny(), 'undefined');
+
+    const strict = network.service(
+      'strict',
+      json((value) => (value as string).trim()),
+    );
+    strict.serve(() => assert.fail('it ran'));
+    // @ts-expect-error -- the request is required
+    await assert.rejects(strict.call('n1'), { code: 'ERR_TABLE_CODEC' });
+    const absent = network.service<undefined, string>('strict', json());
+    await assert.rejects(absent.callAny(), /could not read the request/);
+
+    const texts = network.service('texts', utf8());
+    texts.serve((text) => `(${text})`);
+    // @ts-expect-error -- only JavaScript can leave this one out
+    assert.equal(await texts.callAny(), '()');
+    assert.equal((texts satisfies Service<unknown, unknown>).name, 'texts');
+  });
+});
