@@ -25,6 +25,8 @@ export interface Findings {
   /** The longest that any run took to agree, in virtual milliseconds, and the largest share of its bound. */
   readonly longestCalmMs: number;
   readonly largestCalmShare: number;
+  /** Of liveness runs: the largest share of its bound that each duty needed. */
+  readonly shares: Readonly<Record<string, number>>;
   readonly virtualMs: number;
 }
 
@@ -51,6 +53,7 @@ export async function campaign(options: CampaignOptions): Promise<Findings> {
   for (const release of releasesOf(variant)) await programOf(release);
   const failures: Failure[] = [];
   const counts: Record<string, number> = {};
+  const shares: Record<string, number> = {};
   let [runs, longestCalmMs, largestCalmShare, virtualMs] = [0, 0, 0, 0];
   const answers =
     jobs > 1 ? playShared(seeds, { jobs, broken, variant }) : playHere(seeds, variant);
@@ -60,6 +63,8 @@ export async function campaign(options: CampaignOptions): Promise<Findings> {
     largestCalmShare = Math.max(largestCalmShare, outcome.calmShare);
     virtualMs += outcome.virtualMs;
     addCounts(counts, outcome.counts);
+    for (const [duty, share] of Object.entries(outcome.shares ?? {}))
+      shares[duty] = Math.max(shares[duty] ?? 0, share);
     onRun?.(seed, outcome);
     if (outcome.problem === null) continue;
     failures.push({
@@ -70,7 +75,7 @@ export async function campaign(options: CampaignOptions): Promise<Findings> {
     });
     if (failures.length >= maxFailures) break;
   }
-  return { runs, failures, counts, longestCalmMs, largestCalmShare, virtualMs };
+  return { runs, failures, counts, longestCalmMs, largestCalmShare, shares, virtualMs };
 }
 
 /** Adds `counts` to `sums`. */

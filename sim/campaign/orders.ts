@@ -2,6 +2,7 @@ import type { CommandValues } from '../../testkit/report/command.ts';
 import { numberOf, UsageError } from '../../testkit/report/command.ts';
 import type { Breakage } from './break-hooks.ts';
 import { BREAKAGES } from './breakages.ts';
+import { DUTIES } from './liveness/bounds.ts';
 import { RULES } from './promises/index.ts';
 import type { Fault, Plan, Variant } from './run/settings.ts';
 import { planOf, reduced } from './run/plan.ts';
@@ -81,19 +82,27 @@ function partOf(values: CommandValues, seed: number, variant: Variant): Part | n
   };
 }
 
-function variantOf({ mixed, old, release, skip }: CommandValues): Variant {
-  const only = old === true ? '0.4' : '0.2';
+function variantOf({ liveness, mixed, old, release, skip }: CommandValues): Variant {
+  const only = old === true ? '0.4' : liveness === true ? '1.0' : '0.2';
   if (release !== undefined && (release !== only || mixed === true)) {
     throw new UsageError(
-      '--release accepts 0.2, or 0.4 with --old, and cannot be combined with --mixed',
+      '--release accepts 0.2, or 0.4 with --old, or 1.0 with --liveness, and cannot be combined with --mixed',
     );
   }
-  if (old === true && mixed === true) throw new UsageError('--old cannot be combined with --mixed');
+  const [mode, other] = Object.entries({ liveness, old, mixed }).flatMap(([name, isOn]) =>
+    isOn === true ? name : [],
+  );
+  if (other !== undefined) throw new UsageError(`--${mode} cannot be combined with --${other}`);
   const releases = release === undefined ? (mixed === true ? 'mixed' : 'today') : only;
-  const variant = { releases, ...(old === true && { isAllOld: true }) } as const;
+  const variant = {
+    releases,
+    ...(old === true && { isAllOld: true }),
+    ...(liveness === true && { isLiveness: true }),
+  } as const;
   if (typeof skip !== 'string') return { ...variant, skip: [] };
   const names = skip.split(',');
-  const known = old === true ? ['known'] : RULES.map(({ name }) => name);
+  const known: readonly string[] =
+    old === true ? ['known'] : liveness === true ? DUTIES : RULES.map(({ name }) => name);
   const unknown = names.find((name) => !known.includes(name));
   if (unknown === undefined) return { ...variant, skip: names };
   throw new UsageError(`--skip accepts ${known.join(', ')}, not '${unknown}'`);

@@ -13,9 +13,10 @@ export function replayLine(plan: Plan, broken: string | null = null): string {
     (fault) => whole.settings.faults.includes(fault) && !settings.faults.includes(fault),
   );
   const parts = [`npm run sim -- campaign --seed ${settings.seed} --seeds 1`];
-  const { releases, skip, isAllOld = false } = settings.variant;
+  const { releases, skip, isAllOld = false, isLiveness = false } = settings.variant;
   if (releases !== 'today') parts.push(releases === 'mixed' ? '--mixed' : `--release ${releases}`);
   if (isAllOld) parts.push('--old');
+  if (isLiveness) parts.push('--liveness');
   if (skip.length > 0) parts.push(`--skip ${skip.join(',')}`);
   if (settings.nodes !== whole.settings.nodes) parts.push(`--nodes ${settings.nodes}`);
   if (off.length > 0) parts.push(`--off ${off.join(',')}`);
@@ -92,9 +93,14 @@ export function findingsText(findings: Findings, elapsedMs: number): string {
     .map(([what, count]) => `${what} ${count}`);
   const hours = (virtualMs / 3_600_000).toFixed(1);
   const share = (100 * largestCalmShare).toFixed(0);
+  const duties = Object.entries(findings.shares).map(
+    ([duty, most]) => `${duty} ${(100 * most).toFixed(0)} %`,
+  );
   return [
     `${runs === 1 ? '1 run' : `${runs} runs`}, ${failures.length} failed; ${hours} virtual hours, ${(elapsedMs / runs).toFixed(0)} ms each`,
-    `slowest convergence ${longestCalmMs.toFixed(0)} ms; at most ${share} % of the bound was needed`,
+    duties.length > 0
+      ? `most of each bound that was needed: ${duties.sort().join(', ')}`
+      : `slowest convergence ${longestCalmMs.toFixed(0)} ms; at most ${share} % of the bound was needed`,
     exercised.join(', '),
   ].join('\n');
 }

@@ -21,13 +21,18 @@ const POLL_MS = 250;
 /** Once the nodes agree, this is ample for grace periods, repeated writes, slow readers and reports of losses. */
 const SETTLE_MS = 120_000;
 
-/** Ends every fault, and waits until all agree. Links stay shut until then, so that gossip alone must do it. */
-export async function recover(fleet: Fleet): Promise<Recovery> {
-  const { world, vessels, settings } = fleet;
+/** Ends every fault, and waits until pauses are over and clogged paths have delivered their backlog. */
+export async function endFaults(fleet: Fleet): Promise<void> {
+  const { world, vessels } = fleet;
   fleet.endFaults();
   const pausedMs = Math.max(0, ...vessels.map(({ pausedUntilMs }) => pausedUntilMs - world.now));
-  // Start timing only after pauses end and clogged paths deliver their backlog.
   await world.sleep(Math.max(pausedMs, world.network.heldMs));
+}
+
+/** Ends every fault, and waits until all agree. Links stay shut until then, so that gossip alone must do it. */
+export async function recover(fleet: Fleet): Promise<Recovery> {
+  const { world, settings } = fleet;
+  await endFaults(fleet);
   const start = world.now;
   const safeMs = world.checks?.boundMs ?? 0;
   const boundMs = settings.isPrompt && !mayHaveSkippedSync(fleet) ? promptMs(settings) : safeMs;

@@ -21,6 +21,8 @@ export interface Vessel {
   readonly disk: Disk;
   /** Addresses of members that failed and were not heard of since. */
   readonly lost: Map<string, string>;
+  /** The names of the failed members that have returned, once for each return. */
+  readonly returned: string[];
   seeds: readonly string[];
   /** Whether its `join()` has resolved. */
   isMember: boolean;
@@ -117,6 +119,13 @@ export class Fleet {
     this.#record(vessel?.service.caller.life ?? '', told);
   }
 
+  /** How often a member was declared failed and returned, according to the member that saw it most often. */
+  falseDeathsOf(name: string): number {
+    return Math.max(
+      ...this.vessels.map(({ returned }) => returned.filter((it) => it === name).length),
+    );
+  }
+
   nextHost(): string {
     const host = `10.4.${this.#hosts.length >> 7}.${1 + (this.#hosts.length & 127)}`;
     this.#hosts.push(host);
@@ -174,7 +183,7 @@ export class Fleet {
       },
     });
     const state = { lost: new Map<string, string>(), seeds: [], isMember: false, pausedUntilMs: 0 };
-    const vessel: Vessel = { node, service, disk, ...state };
+    const vessel: Vessel = { node, service, disk, returned: [], ...state };
     this.vessels.push(vessel);
     if (dateOffsetMs !== 0) this.record({ kind: 'wrongClock' }, vessel);
     this.give(vessel, keys);
@@ -338,7 +347,7 @@ export class Fleet {
   }
 
   /** Keeps track of lost members, and fails the run if a stopped node emits an event. */
-  #hearMembers({ node, lost }: Vessel): void {
+  #hearMembers({ node, lost, returned }: Vessel): void {
     for (const event of ['join', 'update', 'suspect', 'fail', 'leave'] as const) {
       node.db.on(event, ({ name, host }) => {
         if (!node.isRunning) {
@@ -346,7 +355,10 @@ export class Fleet {
             new Error(`${node.name} emitted '${event}' for ${name} after it stopped`),
           );
         }
-        if (event === 'join' && lost.get(name) === host) this.count('returns of the lost');
+        if (event === 'join' && lost.get(name) === host) {
+          this.count('returns of the lost');
+          returned.push(name);
+        }
         if (event === 'join' || event === 'leave') lost.delete(name);
         if (event !== 'fail') return;
         this.count('members declared dead');

@@ -12,6 +12,8 @@ export interface Outcome extends Recovery {
   readonly hash: string;
   /** Virtual milliseconds of the whole run. */
   readonly virtualMs: number;
+  /** Of a liveness run: the largest share of its bound that each duty needed. */
+  readonly shares?: Readonly<Record<string, number>>;
   readonly counts: Readonly<Record<string, number>>;
 }
 

@@ -1,6 +1,7 @@
 import type { TableRoute } from '../../../src/networkdb/index.ts';
 import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
 import { hostPlanOf } from '../host/plan.ts';
+import { livenessPlanOf, NOT_IN_LIVENESS } from '../liveness/plan.ts';
 import { oldPlanOf } from '../old/plan.ts';
 import { featureOf, isAct } from '../service/acts.ts';
 import { FEATURES, WOVEN_FEATURES } from '../service/caller.ts';
@@ -113,12 +114,20 @@ export function planOf(seed: number, variant: Variant = PLAIN): Plan {
   for (let i = 0; i < 4; i += 1) random.uint32();
   const below = (n: number): number => randomBelow(random, n);
   const settings = { ...settingsOf(seed, below), variant };
+  if (variant.isLiveness === true) {
+    const faults = settings.faults.filter((fault) => !NOT_IN_LIVENESS.includes(fault));
+    return livenessPlanOf(ordinaryPlanOf({ ...settings, faults }, below), below);
+  }
   const isOld = variant.releases === 'today' && seed % OLD_EVERY === FIRST_OLD_SEED;
   if (isOld || variant.isAllOld === true) return oldPlanOf(settings, below, faultOf);
   if (variant.releases === 'today' && seed % HOST_EVERY === FIRST_HOST_SEED)
     return hostPlanOf(settings, below, faultOf);
   if (variant.releases === 'today' && seed % TURNOVER_EVERY === FIRST_TURNOVER_SEED)
     return turnoverPlanOf(settings, below, faultOf);
+  return ordinaryPlanOf(settings, below);
+}
+
+function ordinaryPlanOf(settings: Settings, below: Below): Plan {
   const isOn = (kind: StepKind): boolean => {
     const fault = faultOf({ kind });
     return fault === null || settings.faults.includes(fault);

@@ -1,16 +1,17 @@
 import { CheckError, simulate } from '../../../src/simulator/index.ts';
 import type { World } from '../../../src/simulator/index.ts';
 import { runSharedHost } from '../host/run.ts';
+import { runLiveness } from '../liveness/run.ts';
 import { runOld } from '../old/run.ts';
 import { BreachError } from '../promises/index.ts';
 import { SLOW_READ_MS } from '../service/messages.ts';
 import { runTurnover } from '../turnover/run.ts';
 import type { Recovery } from './calm.ts';
 import { breachesIn, encore, recover, rest } from './calm.ts';
+import { playFaults, simulationOf } from './faults.ts';
 import type { Vessel } from './fleet.ts';
 import { Fleet } from './fleet.ts';
-import { introduceForger, startForger } from './forger.ts';
-import { recordKeys } from './key-steps.ts';
+import { introduceForger } from './forger.ts';
 import type { Outcome, RunOptions } from './outcome.ts';
 import type { Plan } from './settings.ts';
 import { programsOf } from './released.ts';
@@ -22,11 +23,9 @@ import { take } from './steps.ts';
  * within the bound derived from the configuration, keep every promise, stop growing, and close without leaks.
  */
 
-const FORM_MS = 300;
 const QUIET_MS = 2_000;
 const SPREAD_MS = 10_000;
 const TRACE_LINES = 60;
-const MAX_VIRTUAL_MS = 4 * 3_600_000;
 
 /** Runs a plan to its end. */
 export async function run(plan: Plan, o: RunOptions = {}): Promise<Outcome> {
@@ -34,19 +33,16 @@ export async function run(plan: Plan, o: RunOptions = {}): Promise<Outcome> {
   if (settings.isOld) return runOld(plan, o);
   if (settings.isSharedHost) return runSharedHost(plan, o);
   if (settings.isTurnover === true) return runTurnover(plan, o);
-  const { seed, lossRate, duplicateRate, reorderRate, jitterMs, latencyMs } = settings;
-  const network = { lossRate, duplicateRate, reorderRate, jitterMs, latencyMs, reorderMs: 40 };
+  if (settings.liveness !== undefined) return runLiveness(plan, settings.liveness, o);
   const programs = await programsOf(settings);
   const state: { fleet: Fleet | null } & Recovery = { fleet: null, calmMs: 0, calmShare: 0 };
   let failure: { readonly error: unknown } | null = null;
   try {
-    await simulate({ seed, checks: true, network, maxVirtualMs: MAX_VIRTUAL_MS }, async (world) => {
+    await simulate(simulationOf(settings), async (world) => {
       if (o.hashPackets !== true) world.network.onPacket = null;
       const fleet = new Fleet(world, settings, programs);
       state.fleet = fleet;
-      await form(fleet);
-      if (fleet.has('brokenPath')) fleet.breakPath();
-      for (const step of plan.steps) if (!CALM_KINDS.includes(step.kind)) await take(fleet, step);
+      await playFaults(fleet, plan);
       Object.assign(state, await recover(fleet));
       await rest(fleet);
       await encore(fleet);
@@ -78,20 +74,6 @@ export async function run(plan: Plan, o: RunOptions = {}): Promise<Outcome> {
     calmShare,
     counts: fleet.counts,
   };
-}
-
-async function form(fleet: Fleet): Promise<void> {
-  const { settings, world } = fleet;
-  world.network.refusesLinks = fleet.has('noLinks');
-  recordKeys(fleet);
-  for (let i = 0; i < settings.nodes; i += 1) fleet.begin(fleet.join(await fleet.start()));
-  if (fleet.has('forge')) startForger(fleet);
-  await world.sleep(FORM_MS);
-  if (!settings.isJoinedAtStart) return;
-  for (const [i, vessel] of fleet.vessels.entries()) {
-    for (const network of fleet.networks) fleet.enter(vessel, network, (i + settings.seed) * 3_571);
-  }
-  await world.sleep(FORM_MS);
 }
 
 /** The idle phase: state must not grow or change, and tombstones must eventually be reaped. */

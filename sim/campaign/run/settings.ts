@@ -1,5 +1,6 @@
 import type { Profile, WireName } from '../../../src/memberlist/index.ts';
 import type { TableRoute } from '../../../src/networkdb/index.ts';
+import type { Liveness } from '../liveness/plan.ts';
 import { FEATURES, WOVEN_FEATURES } from '../service/caller.ts';
 import type { Step } from './script.ts';
 
@@ -49,9 +50,11 @@ export type Fault = (typeof FAULTS)[number];
 /** What the command line adds to a seed. */
 export interface Variant {
   /** Whose code runs: today's, also that of earlier releases, or only that of one, held to today's promises. */
-  readonly releases: 'today' | 'mixed' | '0.2' | '0.4';
+  readonly releases: 'today' | 'mixed' | '0.2' | '0.4' | '1.0';
   /** Whether every seed is an old cluster. */
   readonly isAllOld?: boolean;
+  /** Whether every seed is a liveness run. */
+  readonly isLiveness?: boolean;
   /** Names of promises that are not checked. */
   readonly skip: readonly string[];
 }
@@ -69,6 +72,8 @@ export interface Settings {
   readonly isSharedHost: boolean;
   /** Whether the run only replaces and loses members (`turnover/plan.ts`). It uses only some of the other settings. */
   readonly isTurnover?: true;
+  /** Who stays sick after the steps, if this is a liveness run (`liveness/plan.ts`). */
+  readonly liveness?: Liveness;
   readonly faults: readonly Fault[];
   readonly nodes: number;
   readonly networks: number;

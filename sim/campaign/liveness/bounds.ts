@@ -1,0 +1,61 @@
+import { suspicionMinMs } from '../../../src/memberlist/members/formulas.ts';
+import { resolveNetworkDBConfig } from '../../../src/networkdb/index.ts';
+import type { Settings } from '../run/settings.ts';
+import type { Liveness } from './plan.ts';
+
+/* The duties of a healthy core, and their bounds. docs/reference/guarantees.md states the same bounds for users. */
+
+export const DUTIES = [
+  'regroups',
+  'stays',
+  'drops',
+  'flushes',
+  'calls',
+  'shards',
+  'tasks',
+  'admits',
+  'rotates',
+  'traffic',
+] as const;
+
+export type Duty = (typeof DUTIES)[number];
+
+/** Times are in virtual milliseconds. */
+export interface Bounds {
+  /** The probe interval, which also sets the pace of the work. */
+  readonly intervalMs: number;
+  /** For work that needs no sick member. */
+  readonly promptMs: number;
+  /** For dropping a process that was killed on a machine that still runs. */
+  readonly killedMs: number;
+  /** For dropping a member that is silent. */
+  readonly silentMs: number;
+  /** For work that needs every member, from the moment when the silent ones have been dropped. */
+  readonly everybodyMs: number;
+}
+
+/** What the cluster may send in one probe interval, for each pair of members. */
+export const TRAFFIC = { packets: 20, connections: 2, bytes: 8_000 } as const;
+
+/** How many times as long everything may take on a busy core. */
+const BUSY_FACTOR = 3;
+/** For how many pauses of a stuttering member one piece of work may wait. */
+const PAUSES = 6;
+
+export function boundsOf({ profile }: Settings, { busy, core, sick }: Liveness): Bounds {
+  const { probe, suspicion } = resolveNetworkDBConfig({ profile }).memberlist;
+  const intervalMs = probe.intervalMs as number;
+  const factor = busy === null ? 1 : BUSY_FACTOR;
+  const size = { memberCount: core + sick.length, probeIntervalMs: intervalMs };
+  // Sick members may confirm no suspicion, which then lasts for Lifeguard's longest timeout.
+  const suspicionMs = suspicion.maxTimeoutMult * suspicionMinMs({ mult: suspicion.mult, ...size });
+  const killedMs = factor * 10 * intervalMs;
+  const pauseMs = Math.max(0, ...sick.map((it) => (it.kind === 'stuttering' ? it.forMs : 0)));
+  return {
+    intervalMs,
+    promptMs: factor * intervalMs,
+    killedMs,
+    silentMs: factor * (6 * intervalMs + suspicionMs),
+    everybodyMs: killedMs + PAUSES * pauseMs,
+  };
+}

@@ -1,0 +1,181 @@
+import { always } from '../../../src/discovery/index.ts';
+import { randomBelow } from '../../../src/runtime/index.ts';
+import type { SimNode } from '../../../src/simulator/index.ts';
+import type { Fleet, Start, Vessel } from '../run/fleet.ts';
+import type { Liveness, Sickness, Stalls } from './plan.ts';
+import { Replica } from './replica.ts';
+
+/** A process that the core must drop. */
+export interface Dead {
+  readonly since: number;
+  /** False if its machine refuses connections to it. */
+  readonly isSilent: boolean;
+}
+
+type Of<Kind> = Extract<Sickness, { readonly kind: Kind }>;
+
+const FOR_EVER_MS = 24 * 3_600_000;
+
+/** The processes of a liveness run after its random faults: a healthy core, and sick members. */
+export class Cluster {
+  readonly fleet: Fleet;
+  readonly plan: Liveness;
+  readonly core: Vessel[] = [];
+  /** The applications that have started. */
+  readonly replicas = new Map<Vessel, Replica>();
+  /** By name. */
+  readonly dead = new Map<string, Dead>();
+  /** When a member that is not dead last ran the scheduled task. */
+  taskRanAt = 0;
+  /** How many processes it has started. */
+  starts = 0;
+  readonly #intervalMs: number;
+  readonly #others: Vessel[] = [];
+  /** Each cuts a sick member off from a host. */
+  readonly #cuts: ((host: string) => void)[] = [];
+
+  constructor(fleet: Fleet, plan: Liveness, intervalMs: number) {
+    this.fleet = fleet;
+    this.plan = plan;
+    this.#intervalMs = intervalMs;
+  }
+
+  /** The applications of the core. */
+  get healthy(): readonly Replica[] {
+    return this.core.flatMap((vessel) => this.replicas.get(vessel) ?? []);
+  }
+
+  /** Brings the fleet to the planned size, picks the core at random, and starts the applications. */
+  async pickCore(): Promise<void> {
+    const { fleet, plan } = this;
+    const size = plan.core + plan.sick.length;
+    for (const extra of fleet.vessels.slice(size)) fleet.crash(extra);
+    for (const vessel of fleet.vessels) {
+      vessel.node.setDateOffset(0);
+      vessel.node.db.resume();
+      fleet.begin(this.#serve(vessel));
+    }
+    while (fleet.vessels.length < size) await this.start();
+    this.#others.push(...fleet.vessels);
+    while (this.core.length < plan.core) {
+      const at = randomBelow(fleet.world.random, this.#others.length);
+      this.core.push(...this.#others.splice(at, 1));
+    }
+  }
+
+  /** Starts a process, which joins and runs the application. Its seeds are all others, sick or not. */
+  async start(start: Start = {}): Promise<Vessel> {
+    const { fleet } = this;
+    const vessel = await fleet.start(start);
+    this.starts += 1;
+    this.dead.delete(vessel.node.name);
+    for (const cut of this.#cuts) cut(vessel.node.host);
+    fleet.begin(this.#serve(vessel));
+    return vessel;
+  }
+
+  /** Makes the core busy, if the plan says so, and all others sick. */
+  sicken(): void {
+    const { fleet, plan } = this;
+    if (plan.busy !== null) {
+      fleet.count('liveness: busy cores');
+      for (const { node } of this.core) this.#stall(node, plan.busy);
+    }
+    for (const [at, sickness] of plan.sick.entries()) {
+      const vessel = this.#others[at] as Vessel;
+      fleet.count(`liveness: ${sickness.kind}`);
+      vessel.node.note(`falls sick: ${JSON.stringify(sickness)}`);
+      this.#infect(vessel, sickness);
+    }
+  }
+
+  /** Whether a member that others reach is cut off from this one, for packets and streams alike. */
+  hasBrokenPath(node: SimNode): boolean {
+    const isBroken = (it: Sickness): boolean =>
+      it.kind === 'cut one way' && it.isOnePath && it.mode === 'all';
+    return node === this.core[0]?.node && this.plan.sick.some(isBroken);
+  }
+
+  async #serve(vessel: Vessel): Promise<void> {
+    const { fleet, plan } = this;
+    const { node } = vessel;
+    const name = fleet.networks[0] as string;
+    const seeds = fleet.vessels.filter((it) => it !== vessel).map((it) => it.node.host);
+    const size = plan.core + plan.sick.length + 1;
+    try {
+      // As `joinCluster()` does, give the seeds two seconds, and go on calling them in the background.
+      await node.db.join(always(seeds), { timeoutMs: 2_000 }).catch(() => undefined);
+      const network = node.db.network(name) ?? (await node.db.joinNetwork(name));
+      await network.ready();
+      const replica = new Replica(vessel, network, {
+        everyMs: 2 * this.#intervalMs,
+        majorityOf: 2 * plan.core > size ? size : undefined,
+        onRun: () => {
+          if (!this.dead.has(node.name)) this.taskRanAt = fleet.world.now;
+        },
+      });
+      this.replicas.set(vessel, replica);
+    } catch (error) {
+      if (node.isRunning) throw error;
+    }
+  }
+
+  #infect(vessel: Vessel, sickness: Sickness): void {
+    const { node } = vessel;
+    switch (sickness.kind) {
+      case 'frozen':
+        node.pause(FOR_EVER_MS);
+        return this.#noteDead(vessel, true);
+      case 'vanished':
+        this.fleet.crash(vessel, true);
+        return this.#noteDead(vessel, true);
+      case 'stuttering':
+        return this.#stall(node, sickness);
+      case 'crash loop':
+        return this.fleet.begin(this.#crashLoop(vessel, sickness));
+      case 'cut one way':
+        return this.#cut(vessel, sickness);
+    }
+  }
+
+  #stall(node: SimNode, { everyMs, forMs }: Stalls): void {
+    const phase = node.sleep(randomBelow(this.fleet.world.random, everyMs));
+    this.fleet.begin(phase.then(() => node.every(everyMs, () => node.pause(forMs))));
+  }
+
+  async #crashLoop(first: Vessel, { downMs, keeps, upMs }: Of<'crash loop'>): Promise<void> {
+    const { fleet } = this;
+    // The times are those of a probe interval of a second. A run with a longer one lasts longer, and needs no more restarts.
+    const scale = this.#intervalMs / 1_000;
+    for (let vessel = first; ;) {
+      const { name, host, disk } = fleet.crash(vessel);
+      this.#noteDead(vessel, false);
+      await fleet.world.sleep(scale * downMs);
+      const kept = {
+        address: { host, disk },
+        'address and name': { name, host, disk },
+        nothing: {},
+      };
+      vessel = await this.start(kept[keeps]);
+      await fleet.world.sleep(scale * upMs);
+    }
+  }
+
+  #cut(vessel: Vessel, { direction, isOnePath, mode }: Of<'cut one way'>): void {
+    const { network, processes } = this.fleet.world;
+    const { host } = vessel.node;
+    const cut = (other: string): void => {
+      if (other === host) return;
+      if (direction === 'inbound') network.cut(other, host, 'oneWay', mode);
+      else network.cut(host, other, 'oneWay', mode);
+    };
+    if (isOnePath) return cut((this.core[0] as Vessel).node.host);
+    for (const other of processes) cut(other.host);
+    this.#cuts.push(cut);
+    if (mode === 'all') this.#noteDead(vessel, true);
+  }
+
+  #noteDead({ node }: Vessel, isSilent: boolean): void {
+    this.dead.set(node.name, { since: this.fleet.world.now, isSilent });
+  }
+}

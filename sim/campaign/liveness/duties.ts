@@ -1,0 +1,151 @@
+import { SHARDS } from '../history/events.ts';
+import { nth } from '../service/caller.ts';
+import type { Cluster, Dead } from './cluster.ts';
+import type { Referee } from './referee.ts';
+import type { Replica } from './replica.ts';
+
+/** The referee ends a wait, and not the call's own timeout. */
+const PATIENT = { timeoutMs: 3_600_000 } as const;
+
+/** Gives the core its work, and has the referee time it. */
+export class Duties {
+  readonly #cluster: Cluster;
+  readonly #referee: Referee;
+  readonly #beganAt: number;
+  /** When each shard last had an owner that is not dead. */
+  readonly #ownedAt = new Map<string, number>();
+  /** The key of the latest write that all members have confirmed. */
+  #flushed: string | undefined;
+  #requests = 0;
+
+  constructor(cluster: Cluster, referee: Referee) {
+    this.#cluster = cluster;
+    this.#referee = referee;
+    this.#beganAt = cluster.fleet.world.now;
+    for (const replica of cluster.healthy) this.#employ(replica);
+  }
+
+  /** Starts a process, which must become ready with the flushed writes. From then on it is part of the core. */
+  admit(): void {
+    const cluster = this.#cluster;
+    const join = async (): Promise<void> => {
+      const flushed = this.#flushed;
+      const vessel = await cluster.start();
+      const { name } = vessel.node;
+      vessel.node.note('is the newcomer');
+      const isAdmitted = (): boolean =>
+        cluster.replicas.has(vessel) &&
+        cluster.healthy.every(
+          ({ network, node }) =>
+            network.peers().includes(name) &&
+            cluster.replicas.get(vessel)?.network.peers().includes(node.name),
+        );
+      while (!isAdmitted()) await cluster.fleet.world.sleep(50);
+      const replica = cluster.replicas.get(vessel) as Replica;
+      if (flushed !== undefined && !replica.table.has(flushed))
+        throw new Error(`${name} is ready without the flushed entry ${flushed}`);
+      cluster.core.push(vessel);
+      this.#employ(replica);
+    };
+    this.#referee.time({ duty: 'admits', what: 'a join', needsEverybody: true }, join());
+  }
+
+  /** Rotates the key. Every healthy member must then encrypt with another one. */
+  rotate(): void {
+    const { healthy, fleet } = this.#cluster;
+    const { node } = nth(healthy, fleet.settings.seed) as Replica;
+    const primaryOf = (it: Replica): unknown => it.node.db.keyring.list()[0]?.fingerprint;
+    const rotate = async (): Promise<void> => {
+      await node.sleep(0);
+      node.note('rotates the key');
+      const before = healthy.map(primaryOf);
+      await node.db.rotateKey(PATIENT);
+      const late = healthy.find((replica, at) => primaryOf(replica) === before[at]);
+      if (late !== undefined) throw new Error(`${late.node.name} still uses the old key`);
+    };
+    const what = `a rotation by ${node.name}`;
+    this.#referee.time({ duty: 'rotates', what, needsEverybody: true }, rotate());
+  }
+
+  /** Looks at the duties that are no calls: the lists of members, the shards and the scheduled task. */
+  inspect(): void {
+    const { dead, fleet, healthy, replicas, taskRanAt } = this.#cluster;
+    for (const replica of healthy) this.#inspectMembers(replica);
+    for (const { node, shards } of replicas.values()) {
+      if (!node.isRunning || dead.has(node.name)) continue;
+      for (const shard of shards) this.#ownedAt.set(shard, fleet.world.now);
+    }
+    for (const shard of SHARDS) {
+      this.#referee.waited(
+        { duty: 'shards', what: `${shard} to get an owner`, needsEverybody: true },
+        this.#ownedAt.get(shard) ?? this.#beganAt,
+      );
+    }
+    this.#referee.waited(
+      { duty: 'tasks', what: 'the next run of the task', needsEverybody: true },
+      Math.max(taskRanAt, this.#beganAt),
+    );
+  }
+
+  #inspectMembers({ node }: Replica): void {
+    const { fleet } = this.#cluster;
+    const { world } = fleet;
+    const { killedMs, silentMs } = this.#referee.bounds;
+    for (const { name } of node.db.members()) {
+      const dead = this.#deathOf(name);
+      if (dead === undefined) continue;
+      if (dead.isSilent) this.#referee.silentListedAt = world.now;
+      // A member that was wrongly declared failed gets three, six and then nine times as long to refute.
+      const leniency = Math.max(1, 3 * Math.min(3, fleet.falseDeathsOf(name)));
+      const boundMs = dead.isSilent ? leniency * silentMs : killedMs;
+      const ms = world.now - Math.max(dead.since, this.#beganAt);
+      this.#referee.measure('drops', `ms for ${node.name} to drop ${name}`, ms, boundMs);
+    }
+  }
+
+  #deathOf(name: string): Dead | undefined {
+    const { dead, fleet } = this.#cluster;
+    if (dead.has(name) || fleet.world.nodes.some((node) => node.name === name))
+      return dead.get(name);
+    // It ended during the random faults, perhaps with its machine.
+    return { since: this.#beganAt, isSilent: true };
+  }
+
+  #employ(replica: Replica): void {
+    const { node } = replica;
+    node.every(this.#referee.bounds.intervalMs / 2, () => this.#request(replica));
+    node.db.on('fail', ({ name }) => {
+      if (this.#cluster.core.some((vessel) => vessel.node.name === name))
+        this.#referee.breach('stays', `${node.name} declared the healthy ${name} failed`);
+    });
+  }
+
+  /** What a request handler does: it writes, flushes and calls. */
+  #request(replica: Replica): void {
+    const { network, node, service, table } = replica;
+    const others = this.#cluster.healthy.filter((it) => it !== replica);
+    const key = `request ${(this.#requests += 1)}`;
+    const time = (duty: 'flushes' | 'calls', what: string, call: Promise<unknown>): void =>
+      this.#referee.time({ duty, what: `${what} by ${node.name}`, needsEverybody: false }, call);
+    table.set(key, key.padEnd(100));
+    // Each holder confirms directly, so a flush to all is documented to time out across a broken path.
+    if (!this.#cluster.hasBrokenPath(node)) {
+      this.#referee.time(
+        { duty: 'flushes', what: `a flush to all by ${node.name}`, needsEverybody: true },
+        this.#flushToAll(replica, others, key),
+      );
+    }
+    const other = nth(others, this.#cluster.fleet.world.random.uint32())?.node.name;
+    if (other === undefined) return;
+    const members = others.length;
+    time('flushes', `a flush to ${members} members`, network.flush({ members, ...PATIENT }));
+    time('calls', `a call of ${other}`, service.call(other, key, PATIENT));
+  }
+
+  async #flushToAll({ network }: Replica, others: readonly Replica[], key: string): Promise<void> {
+    await network.flush(PATIENT);
+    const lacking = others.find(({ table }) => !table.has(key));
+    if (lacking !== undefined) throw new Error(`${lacking.node.name} lacks the write`);
+    this.#flushed = key;
+  }
+}

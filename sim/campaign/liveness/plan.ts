@@ -1,0 +1,109 @@
+import type { CutMode } from '../../../src/simulator/index.ts';
+import type { Below } from '../run/script.ts';
+import { CALM_KINDS } from '../run/script.ts';
+import type { Fault, Plan } from '../run/settings.ts';
+
+/* The plan of a liveness run: the first steps of an ordinary plan, and who stays sick after them. */
+
+/** An event loop that is blocked for `forMs` out of each `everyMs`. If the two are equal, every turn takes that long. */
+export interface Stalls {
+  readonly forMs: number;
+  readonly everyMs: number;
+}
+
+/** A fault of one member that never ends. */
+export type Sickness =
+  | { readonly kind: 'frozen' | 'vanished' }
+  | ({ readonly kind: 'stuttering' } & Stalls)
+  | {
+      readonly kind: 'crash loop';
+      readonly upMs: number;
+      readonly downMs: number;
+      /** What each process takes over from the one before. */
+      readonly keeps: 'address' | 'address and name' | 'nothing';
+    }
+  | {
+      readonly kind: 'cut one way';
+      readonly direction: 'inbound' | 'outbound';
+      readonly mode: CutMode;
+      /** Whether only the path to one member of the core is cut, and not those to everybody. */
+      readonly isOnePath: boolean;
+    };
+
+/** How a liveness run ends. */
+export interface Liveness {
+  /** How many members are healthy. */
+  readonly core: number;
+  /** The stalls of each healthy member, if they are busy. */
+  readonly busy: Stalls | null;
+  /** One for each other member. */
+  readonly sick: readonly Sickness[];
+  /** Whether those fall sick before the cluster has recovered from the random faults, and not while it is at work. */
+  readonly isEarly: boolean;
+  /** When the newcomer starts, and when the key is rotated, in probe intervals. */
+  readonly joinsAfter: number;
+  readonly rotatesAfter: number;
+}
+
+/** What a liveness run goes without: tiny limits, which void the bounds, steady traffic of its own, and long waits. */
+export const NOT_IN_LIVENESS: readonly Fault[] = ['tight', 'forge', 'limits', 'flood', 'idle'];
+
+const MAX_STEPS = 25;
+const MAX_NODES = 10;
+
+const BUSY: readonly Stalls[] = [
+  { forMs: 150, everyMs: 800 },
+  { forMs: 250, everyMs: 1_000 },
+  { forMs: 400, everyMs: 600 },
+  { forMs: 130, everyMs: 130 },
+];
+
+/** Turns an ordinary plan into that of a liveness run. */
+export function livenessPlanOf({ settings, steps }: Plan, below: Below): Plan {
+  const nodes = Math.min(settings.nodes + below(2), MAX_NODES);
+  const sick = below(2) === 0 ? 1 : 1 + below(nodes - 1);
+  const liveness: Liveness = {
+    core: nodes - sick,
+    busy: below(2) === 0 ? oneOf(BUSY, below) : null,
+    sick: Array.from({ length: sick }, () => sicknessOf(below)),
+    isEarly: below(3) === 0,
+    joinsAfter: below(20),
+    rotatesAfter: below(20),
+  };
+  const profile = below(10) === 0 ? 'wan' : settings.profile;
+  return {
+    settings: { ...settings, nodes, profile, isEncrypted: true, liveness },
+    steps: steps.filter(({ kind }) => !CALM_KINDS.includes(kind)).slice(0, MAX_STEPS),
+  };
+}
+
+function sicknessOf(below: Below): Sickness {
+  const kind = oneOf(['frozen', 'vanished', 'stuttering', 'crash loop', 'cut one way'], below);
+  switch (kind) {
+    case 'frozen':
+    case 'vanished':
+      return { kind };
+    case 'stuttering': {
+      const forMs = oneOf([400, 900, 3_000, 8_000], below);
+      return { kind, forMs, everyMs: forMs + oneOf([0, 20, 100, 1_000], below) };
+    }
+    case 'crash loop':
+      return {
+        kind,
+        upMs: oneOf([10, 100, 1_000, 3_000], below),
+        downMs: oneOf([300, 1_000, 2_000], below),
+        keeps: oneOf(['address', 'address', 'address and name', 'nothing'], below),
+      };
+    case 'cut one way':
+      return {
+        kind,
+        direction: oneOf(['inbound', 'outbound'], below),
+        mode: oneOf(['all', 'all', 'packets', 'streams'], below),
+        isOnePath: below(3) === 0,
+      };
+  }
+}
+
+function oneOf<const T>(items: readonly T[], below: Below): T {
+  return items[below(items.length)] as T;
+}

@@ -1,0 +1,38 @@
+import { TRAFFIC } from './bounds.ts';
+import type { Cluster } from './cluster.ts';
+import type { Referee } from './referee.ts';
+
+type Totals = Readonly<Record<keyof typeof TRAFFIC | 'starts', number>>;
+
+const WINDOW_INTERVALS = 10;
+
+/** Holds all traffic on the network against its bounds, in one window after another, until the run ends. */
+export async function meterTraffic(cluster: Cluster, referee: Referee): Promise<never> {
+  const { fleet, plan } = cluster;
+  const members = plan.core + plan.sick.length + 1;
+  for (;;) {
+    const before = totalsOf(cluster);
+    await fleet.world.sleep(WINDOW_INTERVALS * referee.bounds.intervalMs);
+    const after = totalsOf(cluster);
+    const starts = after.starts - before.starts;
+    const tableBytes = Math.max(...cluster.core.map(({ node }) => node.db.stats().tables.bytes));
+    for (const unit of ['packets', 'connections', 'bytes'] as const) {
+      // Each start adds a member for two intervals, which also fetches the tables.
+      const pairs = (members - 1) * (members * WINDOW_INTERVALS + 4 * starts);
+      const bound = pairs * TRAFFIC[unit] + (unit === 'bytes' ? (1 + starts) * tableBytes : 0);
+      const what = `${unit} in ${WINDOW_INTERVALS} probe intervals`;
+      referee.measure('traffic', what, after[unit] - before[unit], bound);
+    }
+  }
+}
+
+function totalsOf({ fleet, starts }: Cluster): Totals {
+  const counters = fleet.world.network.counters();
+  const count = (name: string): number => counters[name] ?? 0;
+  return {
+    starts,
+    packets: count('packets.sent'),
+    connections: count('streams.opened') / 2 + count('streams.refused'),
+    bytes: count('packets.bytes') + count('streams.bytes'),
+  };
+}
