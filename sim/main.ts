@@ -8,7 +8,6 @@ import { invalidations } from './commands/invalidations.ts';
 import { keyOrders } from './commands/key-orders.ts';
 import { life } from './commands/life.ts';
 import { rotations } from './commands/rotations.ts';
-import { speed } from './commands/speed.ts';
 import { trace } from './commands/trace.ts';
 import { writes } from './commands/writes.ts';
 
@@ -22,7 +21,6 @@ const COMMANDS: readonly Command[] = [
   life,
   keyOrders,
   rotations,
-  speed,
   trace,
   writes,
 ];

@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { partition } from '../../sim/boards/partition/index.ts';
-import { playPartition } from '../../sim/boards/partition/play.ts';
+import { playPartition } from '../../sim/scenarios/partition.ts';
 import { bytesOf, RevivingCluster } from '../../sim/clusters/reviving-cluster.ts';
 import { tableOf } from '../../sim/tables/cluster.ts';
 import { slow } from '../support/slow.ts';
@@ -11,7 +10,7 @@ const RUN = { wire: 'protobuf', nodes: 6, apartMs: 0, isHealing: true, seed: 1 }
 
 slow('after a partition of minutes, both halves merge their members and changes', async () => {
   const outcome = await playPartition({ ...RUN, trouble: 'split', apartMs: 120_000 });
-  assert.ok((outcome.curve[0]?.[1] ?? 1) < 1, 'the partition should have split the membership');
+  assert.ok((outcome.shares[0] ?? 1) < 1, 'the partition should have split the membership');
   assert.ok(outcome.membersMs !== null && outcome.membersMs > 0 && outcome.membersMs < 30_000);
   assert.ok(outcome.tablesMs !== null && outcome.tablesMs >= outcome.membersMs);
 });
@@ -21,7 +20,7 @@ slow('with rejoining off, a long partition never heals, as in Go', async () => {
     ...{ ...RUN, trouble: 'split', apartMs: 120_000, wire: 'memberlist', isHealing: false },
   });
   assert.deepEqual([outcome.membersMs, outcome.tablesMs], [null, null]);
-  assert.equal(outcome.curve.at(-1)?.[1], 0.5);
+  assert.equal(outcome.shares.at(-1), 0.5);
 });
 
 slow('after all nodes restart, only the new writes are visible', async () => {
@@ -65,23 +64,4 @@ test('convergence requires every member pair and exactly the expected entries', 
     'the moved node should see only itself, and its old address should not count',
   );
   cluster.crash();
-});
-
-test('the slowest run decides the aim, and a run that never converges misses it', () => {
-  const verdicts = (values: Record<string, string>): unknown[] => {
-    const tasks = partition.plan(values, 1);
-    const outcomes = tasks.map((_, at) => ({
-      membersMs: at === 1 ? null : 1_000,
-      tablesMs: 2_000,
-      curve: [[0, 0.5]],
-    }));
-    const { aims, tables } = partition.report(tasks, outcomes);
-    assert.equal(tables[0]?.rows.length, 7);
-    return aims.map(({ ours, isMet }) => [ours, isMet]);
-  };
-  const lost = [Infinity, false];
-  assert.deepEqual(verdicts({ nodes: '100', apart: '3600' }), [[2, true], lost]);
-  // These runs are smaller than the aims require.
-  assert.deepEqual(verdicts({ nodes: '6', apart: '3600' }), [[2, null], lost]);
-  assert.deepEqual(verdicts({ nodes: '100', apart: '300' }), [[2, null], lost]);
 });

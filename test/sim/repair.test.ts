@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 
-import { PATTERNS, playRepair } from '../../sim/boards/repair/play.ts';
-import { repairReport } from '../../sim/boards/repair/report.ts';
+import { PATTERNS, playRepair } from '../../sim/scenarios/repair.ts';
+import { entryBytes } from '../../sim/tables/entries.ts';
 import { slow } from '../support/slow.ts';
 
 const SMALL = { nodes: 3, entries: 300, writes: 20, seed: 1 };
@@ -12,11 +12,8 @@ slow('the missed writes of each pattern arrive by comparison and not by gossip',
   }
 });
 
-slow('a join meets the aim of one table, and twice its bytes would not', async () => {
-  const input = { ...SMALL, scenario: 'join' } as const;
-  const run = { ...input, ...(await playRepair(input)) };
-  const verdicts = (entryBytes: number) =>
-    repairReport([{ ...run, entryBytes }]).aims.map(({ isMet }) => isMet);
-  assert.deepEqual(verdicts(run.entryBytes), [null, null, true]);
-  assert.deepEqual(verdicts(2 * run.entryBytes), [null, null, false]);
+slow('a joiner is sent one copy of the table', async () => {
+  const sent = await playRepair({ ...SMALL, scenario: 'join' });
+  const copies = (sent.comparisonBytes + sent.entryBytes) / (SMALL.entries * entryBytes('node0'));
+  assert.ok(copies > 0.5 && copies <= 1.05, `${copies} copies`);
 });

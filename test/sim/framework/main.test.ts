@@ -8,7 +8,6 @@ import type { TestContext } from 'node:test';
 import { test } from 'node:test';
 
 import { boardCommand, tasksOf } from '../../../sim/framework/board-command.ts';
-import { convergence } from '../../../sim/boards/convergence/index.ts';
 import { delivery } from '../../../sim/boards/delivery/index.ts';
 import { BOARDS } from '../../../sim/boards/index.ts';
 import { lifeguard } from '../../../sim/boards/lifeguard/index.ts';
@@ -62,14 +61,14 @@ slow('an invalid option exits with 2 and points to the help of its command', asy
 slow('-h and help work like --help, globally and per command', async () => {
   const [all, one, word, helped] = await Promise.all([
     sim('-h'),
-    sim('keys', '-h'),
+    sim('quiet', '-h'),
     sim('help'),
-    sim('help', 'keys'),
+    sim('help', 'quiet'),
   ]);
   assert.deepEqual([all.code, one.code], [0, 0]);
   assert.deepEqual([word, helped], [all, one]);
   assert.match(all.out, / {2}lifeguard {2}/);
-  assert.match(one.out, /--asleep S/);
+  assert.match(one.out, /--entries LIST/);
 });
 
 test('the error for an invalid number quotes the input', () => {
@@ -88,8 +87,6 @@ test('the error for an invalid number quotes the input', () => {
 
 test('options that leave nothing to run are rejected', () => {
   const refused = { name: 'UsageError', message: /nothing to run/ };
-  const small = { nodes: '2', changes: 'join-network' };
-  assert.throws(() => tasksOf(convergence, small, 1), refused);
   const slow = { crashes: '0', rows: 'Lifeguard-4' };
   assert.throws(() => tasksOf(lifeguard, slow, 1), refused);
 });
@@ -117,12 +114,10 @@ test('options that would be ignored are rejected', () => {
 });
 
 test('duplicate values give one sample', () => {
-  const twice = { nodes: '3,3', changes: 'create-entry,create-entry', seeds: '2' };
-  const seeds = tasksOf(convergence, twice, 5).map(({ input }) => input);
-  assert.deepEqual(seeds, [
-    { change: 'create-entry', nodes: 3, seed: 5 },
-    { change: 'create-entry', nodes: 3, seed: 6 },
-  ]);
+  const once = { nodes: '3', loss: '0', rows: 'go', seeds: '2' };
+  const tasks = tasksOf(delivery, { ...once, nodes: '3,3', rows: 'go,go' }, 5);
+  assert.equal(tasks.length, 2);
+  assert.deepEqual(tasks, tasksOf(delivery, once, 5));
 });
 
 slow('an unwritable --save or --keep path fails before any run starts', async () => {
@@ -192,13 +187,6 @@ slow('progress is shown from the start of a run', async () => {
   }
 });
 
-slow('the speed command prints its phases', async () => {
-  const { code, err } = await sim('speed', '--nodes', '2', '--seconds', '1');
-  assert.equal(code, 0);
-  assert.match(err, /^ {2}0 % {2}2 nodes start\n/);
-  assert.match(err, /1 s of quiet\n/);
-});
-
 /** Creates a clean git repository with one commit. */
 function repository(t: TestContext): string {
   const folder = mkdtempSync(join(tmpdir(), 'sim-'));
@@ -220,7 +208,7 @@ slow(
   NEEDS_UNIX,
   async (t) => {
     const folder = repository(t);
-    const long = ['keys', '--nodes', '30', '--minutes', '500', '--jobs', '2', '--keep', 'kept'];
+    const long = ['quiet', '--nodes', '300', '--entries', '10', '--jobs', '2', '--keep', 'kept'];
     for (const signal of ['SIGINT', 'SIGTERM'] as const) {
       const child = spawn(process.execPath, [resolvePath('.test-dist/sim/main.js'), ...long], {
         cwd: folder,

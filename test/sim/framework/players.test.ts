@@ -4,8 +4,6 @@ import { test } from 'node:test';
 import type { Board, Plain, Task } from '../../../sim/framework/board.ts';
 import { forecast } from '../../../sim/boards/forecast/index.ts';
 import { delivery } from '../../../sim/boards/delivery/index.ts';
-import { keys } from '../../../sim/boards/keys/index.ts';
-import { partition } from '../../../sim/boards/partition/index.ts';
 import { quiet } from '../../../sim/boards/quiet/index.ts';
 import { rapid } from '../../../sim/boards/rapid/index.ts';
 import { InputError } from '../../../testkit/report/command.ts';
@@ -114,8 +112,6 @@ slow('a run reports progress from start to end, even from a worker', async () =>
 const SMALL: readonly (readonly [Board, Record<string, string>])[] = [
   [forecast, TINY],
   [delivery, { nodes: '4', loss: '0', events: '2', seeds: '1', rows: 'default' }],
-  [keys, { nodes: '2', minutes: '1' }],
-  [partition, { nodes: '4', apart: '2' }],
   [quiet, { nodes: '3', entries: '5' }],
   [rapid, { nodes: '4', faults: 'crash', rules: 'ours', seeds: '1' }],
 ];

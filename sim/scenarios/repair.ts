@@ -1,39 +1,34 @@
-import { sample } from '../../../src/runtime/index.ts';
-import type { TableNode } from '../../tables/cluster.ts';
-import { TableCluster, tableOf } from '../../tables/cluster.ts';
-import { entryOf, fill } from '../../tables/entries.ts';
-import { PacketReader } from '../../tables/packets.ts';
+import { sample } from '../../src/runtime/index.ts';
+import type { TableNode } from '../tables/cluster.ts';
+import { TableCluster, tableOf } from '../tables/cluster.ts';
+import { entryOf, fill } from '../tables/entries.ts';
+import { PacketReader } from '../tables/packets.ts';
 
-/* Three scenarios: a member misses some writes, members write constantly, and a member joins. */
+/* Two scenarios: a member misses some writes, and a member joins. */
 
 /** The missed writes: new keys of one owner, or overwrites or deletes of random keys by their owners. */
 export const PATTERNS = ['append', 'overwrite', 'delete'] as const;
 
 /** One run. */
 export interface RepairInput {
-  readonly scenario: (typeof PATTERNS)[number] | 'load' | 'join';
+  readonly scenario: (typeof PATTERNS)[number] | 'join';
   readonly nodes: number;
   readonly entries: number;
-  /** Missed writes, or writes per second for `load`. */
+  /** Missed writes. */
   readonly writes: number;
   readonly seed: number;
 }
 
 const COUNTERS = {
-  comparisons: 'tables.comparisons.begun',
   comparisonBytes: 'tables.comparisons.bytes',
   entryBytes: 'tables.sync.bytes',
   fetched: 'tables.comparisons.fetched',
-  wholeTables: 'tables.comparisons.whole',
 } as const;
 
-/** The duration of the measured phase, and how much the counters of all members grew during it. */
-export type RepairOutcome = Readonly<Record<keyof typeof COUNTERS | 'ms', number>>;
+/** How much the counters of all members grew during the measured phase. */
+export type RepairOutcome = Readonly<Record<keyof typeof COUNTERS, number>>;
 
 const LIMIT_MS = 300_000;
-/** The backoff between comparisons reaches its maximum during the warm-up. */
-const WARM_UP_MS = 30_000;
-const LOAD_MS = 30_000;
 
 /** Plays one run. */
 export async function playRepair(input: RepairInput): Promise<RepairOutcome> {
@@ -45,7 +40,7 @@ export async function playRepair(input: RepairInput): Promise<RepairOutcome> {
   cluster.clock.runFor(300_000);
   try {
     if (scenario === 'join') return await join(cluster);
-    return scenario === 'load' ? load(cluster, input.writes) : repair(cluster, input);
+    return repair(cluster, input);
   } finally {
     cluster.crash();
   }
@@ -70,21 +65,6 @@ function repair(cluster: TableCluster, { scenario, writes }: RepairInput): Repai
   return finish();
 }
 
-function load(cluster: TableCluster, perSecond: number): RepairOutcome {
-  const keys = keysOf(cluster.nodes);
-  const writeFor = (ms: number): void => {
-    for (let i = 0; i < (ms / 1000) * perSecond; i += 1) {
-      const { node, key } = keys[cluster.random.uint32() % keys.length] as OwnedKey;
-      tableOf(node).set(key, entryOf(cluster.random).value);
-      cluster.clock.runFor(1000 / perSecond);
-    }
-  };
-  writeFor(WARM_UP_MS);
-  const finish = startMeasuring(cluster);
-  writeFor(LOAD_MS);
-  return finish();
-}
-
 async function join(cluster: TableCluster): Promise<RepairOutcome> {
   const [first] = cluster.nodes as [TableNode];
   const joiner = await cluster.spawn();
@@ -97,10 +77,9 @@ async function join(cluster: TableCluster): Promise<RepairOutcome> {
   return finish();
 }
 
-function startMeasuring({ clock, nodes }: TableCluster): () => RepairOutcome {
+function startMeasuring({ nodes }: TableCluster): () => RepairOutcome {
   const total = (counter: string): number =>
     nodes.reduce((sum, { db }) => sum + (db.stats().tables.counters[counter] ?? 0), 0);
-  const startedAt = clock.now();
   const before = Object.entries(COUNTERS).map(([name, counter]) => ({
     name,
     counter,
@@ -108,7 +87,7 @@ function startMeasuring({ clock, nodes }: TableCluster): () => RepairOutcome {
   }));
   return () => {
     const growth = before.map(({ name, counter, count }) => [name, total(counter) - count]);
-    return { ...(Object.fromEntries(growth) as RepairOutcome), ms: clock.now() - startedAt };
+    return Object.fromEntries(growth) as RepairOutcome;
   };
 }
 

@@ -13,8 +13,6 @@ export type HasReached = (node: TableNode) => boolean;
 /** One kind of change. */
 export interface ChangeKind {
   readonly name: string;
-  /** The smallest cluster in which the change makes sense. */
-  readonly minNodes: number;
   /** The key written, used to track how it arrived. Null if the change writes nothing. */
   readonly key: string | null;
   /** The last node joins the network as part of the change. */
@@ -35,7 +33,6 @@ const OTHER_VALUE = new TextEncoder().encode('v2');
 export const CHANGES: readonly ChangeKind[] = [
   {
     name: 'create-entry',
-    minNodes: 2,
     key: 'k',
     async apply(cluster) {
       const first = firstOf(cluster);
@@ -45,7 +42,6 @@ export const CHANGES: readonly ChangeKind[] = [
   },
   {
     name: 'update-entry',
-    minNodes: 2,
     key: SEED_KEY,
     seedOwner: 'first',
     async apply(cluster) {
@@ -56,7 +52,6 @@ export const CHANGES: readonly ChangeKind[] = [
   },
   {
     name: 'delete-entry',
-    minNodes: 2,
     key: SEED_KEY,
     seedOwner: 'first',
     async apply(cluster) {
@@ -66,7 +61,6 @@ export const CHANGES: readonly ChangeKind[] = [
   },
   {
     name: 'join-network',
-    minNodes: 3,
     key: null,
     holdsBackLast: true,
     async apply(cluster) {
@@ -77,7 +71,6 @@ export const CHANGES: readonly ChangeKind[] = [
   },
   {
     name: 'write-after-join',
-    minNodes: 3,
     key: 'k',
     holdsBackLast: true,
     async apply(cluster) {
@@ -89,7 +82,6 @@ export const CHANGES: readonly ChangeKind[] = [
   },
   {
     name: 'join-populated-network',
-    minNodes: 3,
     key: SEED_KEY,
     holdsBackLast: true,
     seedOwner: 'first',
@@ -101,7 +93,6 @@ export const CHANGES: readonly ChangeKind[] = [
   },
   {
     name: 'leave-network',
-    minNodes: 3,
     key: null,
     seedOwner: 'last',
     async apply(cluster) {

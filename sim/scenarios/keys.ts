@@ -1,9 +1,7 @@
-import { randomBelow, SeededRandom, shuffle } from '../../../src/runtime/index.ts';
-import { bytesOf, RevivingCluster } from '../../clusters/reviving-cluster.ts';
-import { turn } from '../../clusters/settle.ts';
-import { tableOf } from '../../tables/cluster.ts';
-import type { Tell } from '../../framework/telling.ts';
-import { stage, untold } from '../../framework/telling.ts';
+import { randomBelow, SeededRandom, shuffle } from '../../src/runtime/index.ts';
+import { bytesOf, RevivingCluster } from '../clusters/reviving-cluster.ts';
+import { turn } from '../clusters/settle.ts';
+import { tableOf } from '../tables/cluster.ts';
 
 /**
  * An operator rotates the key every minute, in three steps on every node: add the new key, use it, remove the old one.
@@ -32,29 +30,25 @@ export type KeysOutcome = {
   readonly lostPairs: number;
   /** Writes that some node lacks at the end, one for each node that lacks it. */
   readonly lostWrites: number;
-  /** Packets that no key could decrypt. */
-  readonly unopened: number;
   /** The longest time for a timed write to reach all nodes. */
   readonly slowestMs: number;
 };
 
 /** Simulates one run. */
-export async function playKeys(input: KeysInput, tell: Tell = untold): Promise<KeysOutcome> {
+export async function playKeys(input: KeysInput): Promise<KeysOutcome> {
   const { wire, nodes, minutes, lossRate, seed } = input;
   const random = new SeededRandom(seed * 5 + 3);
   const keyOf = (rotation: number): Uint8Array => {
     return Uint8Array.from({ length: 32 }, (_, at) => (rotation * 31 + at * 7 + seed) & 255);
   };
   const config = { wire, encryption: { keys: [keyOf(0)] } };
-  const cluster = await RevivingCluster.start({ nodes, seed, config }, stage(tell, 0, 0.1));
-  const telling = stage(tell, 0.1, 1);
+  const cluster = await RevivingCluster.start({ nodes, seed, config });
   let deaths = 0;
   for (const { db } of cluster.nodes) db.on('fail', () => (deaths += 1));
   cluster.network.setLoss(lossRate);
   const expected = new Map<string, string>();
   let slowestMs = 0;
   for (let rotation = 1; rotation <= minutes; rotation += 1) {
-    telling((rotation - 1) / minutes, `rotation ${rotation} of ${minutes}`);
     const [former, next] = [keyOf(rotation - 1), keyOf(rotation)];
     await step(cluster, random, input, (keyring) => keyring.add(next));
     writeSome(cluster, random, expected, rotation);
@@ -70,10 +64,8 @@ export async function playKeys(input: KeysInput, tell: Tell = untold): Promise<K
     deaths,
     lostPairs: nodes ** 2 - seen,
     lostWrites: lostWrites(cluster, expected),
-    unopened: unopened(cluster),
     slowestMs,
   };
-  telling(1, 'done');
   cluster.crash();
   return outcome;
 }
@@ -150,15 +142,8 @@ function lostWrites(cluster: RevivingCluster, expected: ReadonlyMap<string, stri
 }
 
 /** Half the minimum suspicion timeout. A much longer pause gets a node declared dead regardless of keys. */
-export function sleepMs(nodes: number): number {
+function sleepMs(nodes: number): number {
   return 2_000 * Math.max(1, Math.log10(nodes));
-}
-
-function unopened(cluster: RevivingCluster): number {
-  return cluster.nodes.reduce((sum, { db }) => {
-    const { counters } = db.stats().membership;
-    return sum + (counters['packets.dropped.ERR_KEY_MISMATCH'] ?? 0);
-  }, 0);
 }
 
 const STEP_MS = 20_000;

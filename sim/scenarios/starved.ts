@@ -1,9 +1,7 @@
-import { SeededRandom } from '../../../src/runtime/index.ts';
-import type { TableNode } from '../../tables/cluster.ts';
-import { NETWORK, TableCluster } from '../../tables/cluster.ts';
-import { entryBytes, fill } from '../../tables/entries.ts';
-import type { Tell } from '../../framework/telling.ts';
-import { stage, untold } from '../../framework/telling.ts';
+import { SeededRandom } from '../../src/runtime/index.ts';
+import type { TableNode } from '../tables/cluster.ts';
+import { NETWORK, TableCluster } from '../tables/cluster.ts';
+import { entryBytes, fill } from '../tables/entries.ts';
 
 /**
  * Members share a fraction of a CPU. Every 20 s one is killed and restarts at a new address. Measures how long it waits
@@ -14,7 +12,6 @@ import { stage, untold } from '../../framework/telling.ts';
 
 /** One cluster. */
 export interface StarvedInput {
-  readonly isStarved: boolean;
   readonly nodes: number;
   readonly entries: number;
   readonly restarts: number;
@@ -25,50 +22,37 @@ export interface StarvedInput {
 export interface StarvedOutcome {
   /** Milliseconds from the start of each process until it had its tables. */
   readonly joinMs: readonly number[];
-  /** Whole tables that each of them sent until the next one was killed. */
-  readonly joinerTables: readonly number[];
   /** Whole tables that all members sent for each restart. */
   readonly tablesPerRestart: number;
 }
 
 /** Simulates one cluster. */
-export async function playStarved(
-  input: StarvedInput,
-  tell: Tell = untold,
-): Promise<StarvedOutcome> {
-  const { isStarved, nodes, entries, restarts, seed } = input;
-  const cluster = await TableCluster.form({ nodes, seed }, stage(tell, 0, 0.05));
+export async function playStarved(input: StarvedInput): Promise<StarvedOutcome> {
+  const { nodes, entries, restarts, seed } = input;
+  const cluster = await TableCluster.form({ nodes, seed });
   await cluster.joinNetwork();
   fill(cluster, entries, new SeededRandom(seed));
-  const starve = (node: TableNode): void => {
-    if (isStarved) starveNode(cluster, node);
-  };
-  for (const node of cluster.nodes) starve(node);
+  for (const node of cluster.nodes) starveNode(cluster, node);
   await sleep(cluster, RESTART_MS);
   const tableBytes = entries * entryBytes('node0');
   const running = [...cluster.nodes];
   const joinMs: Promise<number>[] = [];
-  const joinerTables: number[] = [];
   let sentBytes = -sum(running.map(syncBytes));
   for (let restart = 0; restart < restarts; restart += 1) {
-    tell(0.1 + (0.9 * restart) / restarts, `restart ${restart + 1} of ${restarts}`);
     const victim = running.shift() as TableNode;
     sentBytes += syncBytes(victim);
     victim.runtime.crash();
     const node = await cluster.spawn({ nodeName: victim.name });
-    starve(node);
+    starveNode(cluster, node);
     joinMs.push(join(cluster, node, running[restart % running.length] as TableNode));
     running.push(node);
     await sleep(cluster, RESTART_MS);
-    joinerTables.push(syncBytes(node) / tableBytes);
   }
   sentBytes += sum(running.map(syncBytes));
   const outcome = {
     joinMs: await cluster.settle(Promise.all(joinMs)),
-    joinerTables,
     tablesPerRestart: sentBytes / tableBytes / restarts,
   };
-  tell(1, 'all joined');
   cluster.crash();
   return outcome;
 }

@@ -1,12 +1,10 @@
-import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
-import { RevivingCluster, bytesOf } from '../../clusters/reviving-cluster.ts';
-import { turn } from '../../clusters/settle.ts';
-import { tableOf } from '../../tables/cluster.ts';
-import type { Tell } from '../../framework/telling.ts';
-import { passTelling, stage, untold } from '../../framework/telling.ts';
+import { randomBelow, SeededRandom } from '../../src/runtime/index.ts';
+import { RevivingCluster, bytesOf } from '../clusters/reviving-cluster.ts';
+import { turn } from '../clusters/settle.ts';
+import { tableOf } from '../tables/cluster.ts';
 
 /**
- * Measures the time to converge after three disruptions: a partition, a full restart nodes within ten seconds, and
+ * Measures the time to converge after three disruptions: a partition, a restart of all nodes within ten seconds, and
  * one node returning under its name at a new address.
  */
 
@@ -29,19 +27,16 @@ export type PartitionInput = {
 export type PartitionOutcome = {
   readonly membersMs: number | null;
   readonly tablesMs: number | null;
-  /** Share of the pairs that see each other, by milliseconds from the end of the disruption. */
-  readonly curve: [number, number][];
+  /** Share of the pairs that see each other, at each look since the end of the disruption. */
+  readonly shares: readonly number[];
 };
 
 /** Simulates one run. */
-export async function playPartition(
-  input: PartitionInput,
-  tell: Tell = untold,
-): Promise<PartitionOutcome> {
+export async function playPartition(input: PartitionInput): Promise<PartitionOutcome> {
   const { nodes, seed, wire } = input;
   const off = { rejoin: { reconnectIntervalMs: false, bootstrapIntervalMs: false } } as const;
   const config = { wire, ...(!input.isHealing && off) };
-  const cluster = await RevivingCluster.start({ nodes, seed, config }, stage(tell, 0, 0.2));
+  const cluster = await RevivingCluster.start({ nodes, seed, config });
   const expected = new Map<string, string>();
   const write = (place: number, key: string, value: string): void => {
     const node = cluster.nodes[place];
@@ -54,7 +49,7 @@ export async function playPartition(
   cluster.clock.runFor(REST_MS);
   switch (input.trouble) {
     case 'split':
-      split(cluster, input, { write, expected }, stage(tell, 0.2, 0.9));
+      split(cluster, input, { write, expected });
       break;
     case 'restart':
       await restartAll(cluster, new SeededRandom(seed * 5 + 3), { write, expected });
@@ -64,7 +59,7 @@ export async function playPartition(
       break;
   }
   const limitMs = input.isHealing ? LIMIT_MS : SHORT_LIMIT_MS;
-  return watchOneView(cluster, expected, { limitMs, tell: stage(tell, 0.9, 1) });
+  return watchOneView(cluster, expected, limitMs);
 }
 
 interface Truth {
@@ -73,17 +68,12 @@ interface Truth {
 }
 
 /** Splits the cluster in half. Both halves update, create and delete entries while apart. */
-function split(
-  cluster: RevivingCluster,
-  { apartMs }: PartitionInput,
-  truth: Truth,
-  tell: Tell,
-): void {
+function split(cluster: RevivingCluster, { apartMs }: PartitionInput, truth: Truth): void {
   const { nodes } = cluster;
   const half = Math.ceil(nodes.length / 2);
   const hosts = nodes.map(({ host }) => host);
   cluster.network.partition([hosts.slice(0, half), hosts.slice(half)]);
-  passTelling(cluster.clock, apartMs / 2, stage(tell, 0, 0.5), 'apart');
+  cluster.clock.runFor(apartMs / 2);
   for (const [place, node] of nodes.entries()) {
     truth.write(place, 'kept', 'while apart');
     truth.write(place, 'new', 'while apart');
@@ -91,7 +81,7 @@ function split(
     tableOf(node).delete(`kept-${place}`);
     truth.expected.delete(`kept-${place}`);
   }
-  passTelling(cluster.clock, apartMs / 2, stage(tell, 0.5, 1), 'apart');
+  cluster.clock.runFor(apartMs / 2);
   cluster.network.heal();
 }
 
@@ -148,17 +138,16 @@ async function move(cluster: RevivingCluster, truth: Truth): Promise<void> {
 async function watchOneView(
   cluster: RevivingCluster,
   expected: ReadonlyMap<string, string>,
-  { limitMs, tell }: { readonly limitMs: number; readonly tell: Tell },
+  limitMs: number,
 ): Promise<PartitionOutcome> {
   const endedAt = cluster.clock.now();
-  const curve: [number, number][] = [];
+  const shares: number[] = [];
   let membersMs: number | null = null;
   let tablesMs: number | null = null;
   for (;;) {
     const passedMs = cluster.clock.now() - endedAt;
     const share = cluster.seenShare();
-    curve.push([passedMs, share]);
-    tell(share, 'converging');
+    shares.push(share);
     // Reset the time if the views diverge again.
     membersMs = share === 1 ? (membersMs ?? passedMs) : null;
     if (membersMs !== null) tablesMs = cluster.allRead(expected) ? (tablesMs ?? passedMs) : null;
@@ -167,9 +156,8 @@ async function watchOneView(
     cluster.clock.runFor(passedMs < 1_000 ? 50 : LOOK_MS);
     await turn();
   }
-  tell(1, 'converging');
   cluster.crash();
-  return { membersMs, tablesMs, curve };
+  return { membersMs, tablesMs, shares };
 }
 
 const REST_MS = 3_000;
@@ -179,5 +167,5 @@ const AWAY_MS = 1_000;
 const RETRY_MS = 1_000;
 const LOOK_MS = 250;
 const LIMIT_MS = 600_000;
-/** Timeout for runs that are not expected to recover: twice the aim for the memberlist wire. */
+/** Timeout for runs that are not expected to recover. */
 const SHORT_LIMIT_MS = 300_000;
