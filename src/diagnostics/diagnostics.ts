@@ -10,7 +10,7 @@ import {
   send,
   targetOf,
 } from '../page/index.ts';
-import { StateError, within } from '../runtime/index.ts';
+import { failureLogger, StateError, within } from '../runtime/index.ts';
 import { Surveyor } from '../survey/index.ts';
 import { metricsText } from './metrics.ts';
 import { reportOf } from './report.ts';
@@ -119,6 +119,7 @@ export function diagnostics(db: NetworkDB, options: DiagnosticsOptions = {}): Di
   };
 
   const patience = { clock: db.node.clock, what: 'authorize', timeoutMs: AUTHORIZE_MS };
+  const logger = failureLogger(db.node.logger, db.node.clock);
   const ifAuthorized = async (
     request: DiagnosticsRequest,
     show: () => Reply | Promise<Reply>,
@@ -127,7 +128,7 @@ export function diagnostics(db: NetworkDB, options: DiagnosticsOptions = {}): Di
       const verdict: unknown = await within(patience, options.authorize?.(request));
       return verdict === true ? await show() : plain(403, 'not authorized\n');
     } catch (error) {
-      db.node.logger.error({ error }, 'diagnostics: a request failed');
+      logger.error({ error }, 'diagnostics: a request failed');
       return plain(500, 'the request failed\n');
     }
   };

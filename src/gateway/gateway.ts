@@ -5,12 +5,14 @@ import {
   checkFields,
   checkWait,
   Counters,
+  failureLogger,
   inContext,
   sleep,
   StateError,
   synchronous,
   TimeoutError,
   Validator,
+  withMessage,
 } from '../runtime/index.ts';
 import type { AgentRecord } from './agents.ts';
 import { Agents } from './agents.ts';
@@ -156,7 +158,8 @@ export class Gateway<State = unknown, Request = unknown> implements AsyncDisposa
     const tables = options.tables && inContext(options.tables);
     const onRequest = options.onRequest && inContext(options.onRequest);
     const leader = options.leader && synchronous('leader', options.leader);
-    const { clock, random, logger, name: localName } = network.node;
+    const { clock, random, name: localName } = network.node;
+    const logger = failureLogger(network.node.logger, clock);
     const [counters, { signal }] = [this.#counters, this.#end];
     this.#network = network;
     this.#onClose = onClose;
@@ -164,18 +167,36 @@ export class Gateway<State = unknown, Request = unknown> implements AsyncDisposa
     const presence = network.presence('agents', json(readRecord<State>), { graceMs });
     this.agents = new Agents(presence);
     this.#directory = new GatewayDirectory(network, options.url, heartbeatMs);
-    this.#subscriptions = new Subscriptions({ clock, logger, counters });
+    this.#subscriptions = new Subscriptions({
+      ...{ clock, logger, counters },
+      onUnserializable: (table, error) => {
+        const text = `gateway: agents see a value of the table ${table} as absent, because it cannot be serialized as JSON`;
+        network.node.warnOfUsage(
+          text,
+          { table, error: withMessage(error, 'JSON.stringify failed') },
+          true,
+        );
+      },
+    });
     this.#relay = new Relay(network, (call) => this.#serve(call), signal);
     this.#requests = new RequestRouter({
       ...{ network, counters, relay: this.#relay },
       leader: leader ?? (() => localName),
       handle: onRequest ?? noRequests,
     });
+    const tablesOf = (id: string): readonly TableView[] => {
+      try {
+        return tables?.({ id }) ?? [];
+      } catch (error) {
+        network.node.warnOfUsage('gateway: tables threw, so an agent was refused', { error }, true);
+        throw error;
+      }
+    };
     this.#sessions = new Sessions<State>({
       ...{ clock, random, counters, logger, localName, presence, graceMs },
       directory: this.#directory,
       subscriptions: this.#subscriptions,
-      viewsOf: (id) => this.#subscriptions.share(checkViews(tables?.({ id }) ?? [], network.node)),
+      viewsOf: (id) => this.#subscriptions.share(checkViews(tablesOf(id), network.node)),
       ask: (request) => this.#requests.ask(request),
       requestsPerSecond: options.requestsPerSecond ?? 100,
       onSweep: () => {

@@ -1,5 +1,12 @@
 import type { LocalNode } from '../networkdb/index.ts';
-import { isWellFormed, utf8Length, WarningThrottle } from '../runtime/index.ts';
+import type { Logger } from '../runtime/index.ts';
+import {
+  failureLogger,
+  isWellFormed,
+  utf8Length,
+  WarningThrottle,
+  withMessage,
+} from '../runtime/index.ts';
 import type { Credentials } from './messages.ts';
 
 /** An agent's id, and until when its token is good. */
@@ -17,11 +24,12 @@ export interface AgentGrant {
 export type Verdict =
   { readonly id: string; readonly validForMs: number } | 'refused' | 'unavailable';
 
-/** Runs the user's `authorize`. Its errors and results may contain the token, so only their type is logged. */
+/** Runs the user's `authorize`. Its errors and results may contain the token, so only their type and frames are logged. */
 export class Authorizer<Request> {
   readonly #node: Pick<LocalNode, 'clock' | 'logger'>;
   readonly #authorize: (hello: Credentials, request: Request) => unknown;
   readonly #throttle: WarningThrottle;
+  readonly #failures: Logger;
 
   constructor(
     node: Pick<LocalNode, 'clock' | 'logger'>,
@@ -30,6 +38,7 @@ export class Authorizer<Request> {
     this.#node = node;
     this.#authorize = authorize;
     this.#throttle = new WarningThrottle(node.clock);
+    this.#failures = failureLogger(node.logger, node.clock);
   }
 
   /** Never rejects. */
@@ -38,7 +47,13 @@ export class Authorizer<Request> {
       return this.#read(await this.#authorize(credentials, request));
     } catch (error) {
       const bug = BUGS.find((type) => error instanceof type);
-      if (bug !== undefined) this.#warn(`threw a ${bug.name}`);
+      if (bug !== undefined) {
+        const fields = {
+          problem: `threw a ${bug.name}`,
+          error: withMessage(error, '(hidden)', bug.name),
+        };
+        this.#failures.warn(fields, MAY_HAVE_A_BUG);
+      }
       return isOutage(error) ? 'unavailable' : 'refused';
     }
   }
@@ -62,7 +77,7 @@ export class Authorizer<Request> {
   /** Any client can trigger these warnings, so each appears at most once a minute. */
   #warn(problem: string): 'refused' {
     if (this.#throttle.isDue('authorize', problem)) {
-      this.#node.logger.warn({ problem }, 'gateway: authorize may have a bug');
+      this.#node.logger.warn({ problem }, MAY_HAVE_A_BUG);
     }
     return 'refused';
   }
@@ -83,3 +98,4 @@ function isOutage(error: unknown): boolean {
 /** Other errors are ordinary refusals. */
 const BUGS = [ReferenceError, TypeError, RangeError, SyntaxError];
 const MAX_ID_BYTES = 255;
+const MAY_HAVE_A_BUG = 'gateway: authorize may have a bug';

@@ -1,5 +1,5 @@
 import type { Network } from '../networkdb/index.ts';
-import { sleep, within } from '../runtime/index.ts';
+import { GossipError, sleep, within } from '../runtime/index.ts';
 import type { AgentInfo } from './agents.ts';
 
 /*
@@ -81,9 +81,22 @@ export class Recorder {
   }
 
   /** A call that hangs counts as failed, so that it is logged and the recording goes on. */
-  #ask<T>(call: () => T | Promise<T>): Promise<T> {
-    const { clock } = this.#parts.network.node;
-    return within({ clock, what: 'the store', timeoutMs: STORE_MS, signal: this.#signal }, call());
+  async #ask<T>(call: () => T | Promise<T>): Promise<T> {
+    const { node } = this.#parts.network;
+    const wait = {
+      clock: node.clock,
+      what: 'the store',
+      timeoutMs: STORE_MS,
+      signal: this.#signal,
+    };
+    try {
+      return await within(wait, call());
+    } catch (error) {
+      // An outage of the built-in store is no mistake of the application.
+      if (!this.#signal.aborted && !(error instanceof GossipError))
+        node.warnOfUsage('gateway: the store threw, so its records are behind', { error }, true);
+      throw error;
+    }
   }
 
   /** Logs the failure of a background task, unless the gateway was closed. */

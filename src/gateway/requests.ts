@@ -1,6 +1,6 @@
 import type { Network } from '../networkdb/index.ts';
-import type { Counters, ErrorCode, Timer } from '../runtime/index.ts';
-import { isThenable, utf8Length } from '../runtime/index.ts';
+import type { Counters, ErrorCode, Logger, Timer } from '../runtime/index.ts';
+import { failureLogger, isThenable, utf8Length } from '../runtime/index.ts';
 import type { Relay } from './relay.ts';
 
 /*
@@ -47,6 +47,7 @@ interface Pending {
 /** Routes requests to the leader and answers back. */
 export class RequestRouter {
   readonly #parts: RequestParts;
+  readonly #logger: Logger;
   readonly #pending = new Set<Pending>();
   readonly #held = new Set<Pending>();
   /** Requests of other gateways' agents that run here. */
@@ -56,6 +57,7 @@ export class RequestRouter {
 
   constructor(parts: RequestParts) {
     this.#parts = parts;
+    this.#logger = failureLogger(parts.network.node.logger, parts.network.node.clock);
   }
 
   /** Requests without an answer, and how many of them wait for a leader. */
@@ -148,7 +150,7 @@ export class RequestRouter {
       if (name === network.node.name) return name;
       return network.peers().includes(name) && !network.node.isSuspect(name) ? name : undefined;
     } catch (error) {
-      network.node.logger.error({ error }, 'gateway: leader threw');
+      this.#logger.error({ error }, 'gateway: leader threw');
       network.node.warnOfUsage('gateway: leader threw, so requests wait', { error });
       return undefined;
     }
@@ -164,7 +166,7 @@ export class RequestRouter {
       if (utf8Length(answer) > MAX_ANSWER_BYTES) throw new RangeError('the answer exceeds 256 KiB');
       return answer;
     } catch (error) {
-      this.#parts.network.node.logger.error({ agent: id, error }, 'gateway: onRequest threw');
+      this.#logger.error({ agent: id, error }, 'gateway: onRequest threw');
       return FAILED;
     }
   }

@@ -41,6 +41,7 @@ interface Feed extends PrefixListener {
 export interface SubscriptionParts {
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly onUnserializable: (table: string, error: unknown) => void;
   readonly counters: Counters;
 }
 
@@ -125,7 +126,7 @@ export class Subscriptions {
     if (feed === undefined) return;
     this.#oversized.delete(feed);
     try {
-      if (encodeSnapshot(feed.view, this.#parts.logger).isTooLarge) return;
+      if (encodeSnapshot(feed.view, this.#parts.onUnserializable).isTooLarge) return;
       feed.snapshot = null;
       feed.resync();
     } catch (error) {
@@ -215,7 +216,9 @@ export class Subscriptions {
     for (const feed of this.#ready) {
       const keys = this.#takeBatch(feed);
       const update =
-        keys === null ? this.#snapshotOf(feed) : encodeChanges(feed.view, keys, this.#parts.logger);
+        keys === null
+          ? this.#snapshotOf(feed)
+          : encodeChanges(feed.view, keys, this.#parts.onUnserializable);
       feed.version += 1;
       for (const subscriber of feed.subscribers.values()) {
         this.#send(subscriber, update);
@@ -268,9 +271,9 @@ export class Subscriptions {
   }
 
   #encode(view: TableView): ViewSnapshot {
-    const { logger } = this.#parts;
+    const { logger, onUnserializable } = this.#parts;
     const { table, prefix = '' } = view;
-    const snapshot = encodeSnapshot(view, logger);
+    const snapshot = encodeSnapshot(view, onUnserializable);
     if (snapshot.isTooLarge)
       logger.warn({ table: table.name, prefix }, 'gateway: a view is too large');
     return snapshot;

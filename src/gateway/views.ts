@@ -1,6 +1,8 @@
 import type { LocalNode, Table } from '../networkdb/index.ts';
-import type { Logger } from '../runtime/index.ts';
 import { isThenable, utf8 } from '../runtime/index.ts';
+
+/** Hears of a value that cannot be serialized. */
+type OnError = (table: string, error: unknown) => void;
 
 /** The part of a table that an agent may see. */
 export interface TableView {
@@ -72,13 +74,13 @@ function findClash(views: readonly TableView[]): TableView | undefined {
 }
 
 /** Encodes all entries of a view. */
-export function encodeSnapshot(view: TableView, logger: Logger): ViewSnapshot {
+export function encodeSnapshot(view: TableView, onError: OnError): ViewSnapshot {
   const { table, prefix = '' } = view;
   const head = JSON.stringify({ table: table.name, prefix: view.prefix }).slice(0, -1);
   const rows: string[] = [];
   let size = 0;
   for (const { key, value } of table.entries({ prefix })) {
-    const row = encodeRow(table.name, key, value, logger);
+    const row = encodeRow(table.name, key, value, onError);
     rows.push(row);
     size += row.length;
     if (size <= MAX_VIEW_CHARACTERS && rows.length <= MAX_VIEW_ENTRIES) continue;
@@ -91,19 +93,19 @@ export function encodeSnapshot(view: TableView, logger: Logger): ViewSnapshot {
 export function encodeChanges(
   { table }: TableView,
   keys: readonly string[],
-  logger: Logger,
+  onError: OnError,
 ): Uint8Array {
-  const rows = keys.map((key) => encodeRow(table.name, key, table.get(key), logger));
+  const rows = keys.map((key) => encodeRow(table.name, key, table.get(key), onError));
   return utf8(`{"table":${JSON.stringify(table.name)},"changes":[${rows.join()}]}`);
 }
 
 /** A row without a value deletes the key. A value that JSON cannot represent counts as deleted. */
-function encodeRow(table: string, key: string, value: unknown, logger: Logger): string {
+function encodeRow(table: string, key: string, value: unknown, onError: OnError): string {
   try {
     const text = JSON.stringify(value) as string | undefined;
     if (text !== undefined) return `[${JSON.stringify(key)},${text}]`;
   } catch (error) {
-    logger.warn({ table, key, error }, 'gateway: cannot serialize a value as JSON');
+    onError(table, error);
   }
   return `[${JSON.stringify(key)}]`;
 }

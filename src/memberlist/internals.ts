@@ -13,7 +13,7 @@ import type { RecordWatcher } from './members/member-table.ts';
 import type { MemberSender } from './packets/packet-sender.ts';
 import type { MemberQueries } from './query-client.ts';
 import { QueryClient } from './query-client.ts';
-import type { WarningCode } from './warner.ts';
+import type { WarningCode, WarningTraits } from './warner.ts';
 
 /** What the layer above and the simulator need of a member, beyond the public calls of `Memberlist`. */
 export class MemberInternals {
@@ -122,8 +122,13 @@ export class MemberInternals {
   }
 
   /** Emits a warning for a higher layer. Does nothing after close. */
-  warn(code: WarningCode, message: string, fields: Readonly<Record<string, unknown>>): void {
-    if (this.#life.phase !== 'closed') this.#parts.events.warn(code, message, fields);
+  warn(
+    code: WarningCode,
+    message: string,
+    fields: Readonly<Record<string, unknown>>,
+    traits?: WarningTraits,
+  ): void {
+    if (this.#life.phase !== 'closed') this.#parts.events.warn(code, message, fields, traits);
   }
 
   /** Whether exactly these nodes are members. Avoids the copies that `members()` makes. */

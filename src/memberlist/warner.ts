@@ -1,7 +1,11 @@
-import { inspect } from 'node:util';
-
 import type { Clock, LogFields } from '../runtime/index.ts';
-import { WarningThrottle } from '../runtime/index.ts';
+import {
+  failureSubject,
+  FailureThrottle,
+  readThrown,
+  WarningThrottle,
+  withoutValues,
+} from '../runtime/index.ts';
 
 /** Something an operator should know, which does not stop the protocol. */
 export interface Warning {
@@ -50,7 +54,31 @@ export type WarningCode =
   | 'WARN_JOINING'
   | 'WARN_READY_ALONE';
 
-export type Raise = (code: WarningCode, message: string, fields: LogFields) => void;
+/** What a callback or codec belongs to. A `topic` is one of presence. */
+export interface Place {
+  readonly kind: 'table' | 'channel' | 'service' | 'topic';
+  readonly network: string;
+  readonly name: string;
+}
+
+export function placeFields({ kind, network, name }: Place): LogFields {
+  return { network, [kind]: name };
+}
+
+/** How a warning differs from an ordinary one. */
+export interface WarningTraits {
+  /** The command `status` shows it as a note, which leaves the verdict as it is. */
+  readonly isNote?: boolean;
+  /** It reports a distinct failure of the application's code, so it is printed even if another had a similar text. */
+  readonly isFailure?: boolean;
+}
+
+export type Raise = (
+  code: WarningCode,
+  message: string,
+  fields: LogFields,
+  traits?: WarningTraits,
+) => void;
 
 /**
  * Raises and paces warnings. Each layer words its own in a subclass: what is wrong, and how to fix it.
@@ -61,22 +89,51 @@ export type Raise = (code: WarningCode, message: string, fields: LogFields) => v
 export class Warner {
   protected readonly throttle: WarningThrottle;
   protected readonly raise: Raise;
+  readonly #failures: FailureThrottle;
 
   constructor(clock: Clock, raise: Raise) {
     this.throttle = new WarningThrottle(clock);
     this.raise = raise;
+    this.#failures = new FailureThrottle(clock);
   }
 
-  /** @param hook - what the user's function listens to */
-  listenerThrew(hook: string, error: unknown): void {
-    if (!this.throttle.isDue('listener', hook)) return;
-    const reason = error instanceof Error ? error.message : inspect(error);
-    this.raise('WARN_LISTENER', `a listener (${hook}) threw: ${reason}`, { hook, error });
+  /**
+   * @param hook - what the user's function listens to
+   * @param place - its table or channel, if it has one
+   */
+  listenerThrew(hook: string, error: unknown, place?: Place): void {
+    // Such a listener also hears of its own failure, and may then fail with another message.
+    if (hook === 'on warning' && !this.throttle.isDue(hook)) return;
+    const where = place && hook === 'subscribe' ? ` (${place.kind} ${place.name})` : '';
+    const text = `a listener (${hook}) threw: ${readThrown(error).message}${where}`;
+    this.failure('WARN_LISTENER', hook, text, { hook, ...(place && placeFields(place)), error });
   }
 
-  /** Passes on a likely mistake in how something is called. */
-  usage(message: string, fields: LogFields): void {
-    this.throttled('WARN_USAGE', message, fields, message);
+  /** Passes on a likely mistake in how something is called, or with `fields.error` a failure of the application's code. */
+  usage(message: string, fields: LogFields, traits?: Pick<WarningTraits, 'isNote'>): void {
+    if ('error' in Object(fields)) this.failure('WARN_USAGE', message, message, fields, traits);
+    else if (this.throttle.isDue('WARN_USAGE', message))
+      this.raise('WARN_USAGE', message, fields, traits);
+  }
+
+  /**
+   * Raises each distinct failure once a minute. Only a minute's first failure of each `what` counts for `status`, so
+   * that many failures cannot push other warnings out of the journal.
+   */
+  protected failure(
+    code: WarningCode,
+    what: string,
+    text: string,
+    fields: LogFields,
+    traits: WarningTraits = {},
+  ): void {
+    const unreported = this.#failures.admit(
+      failureSubject(what, fields),
+      withoutValues(fields['error']),
+    );
+    if (unreported === null) return;
+    const isNote = traits.isNote === true || !this.throttle.isDue(code, what);
+    this.raise(code, text, { ...fields, ...unreported }, { isNote, isFailure: true });
   }
 
   protected limit(name: string, text: string, fields: LogFields, subject: string = name): void {

@@ -1,7 +1,7 @@
-import type { Raise } from '../memberlist/index.ts';
-import { listed, messageOf, Warner } from '../memberlist/index.ts';
-import type { Clock, Exposure, LogFields } from '../runtime/index.ts';
-import { exposedVolumeText, byteSize, TokenBucket } from '../runtime/index.ts';
+import type { Place, Raise } from '../memberlist/index.ts';
+import { listed, messageOf, placeFields, Warner } from '../memberlist/index.ts';
+import type { Clock, Exposure, GossipError, LogFields } from '../runtime/index.ts';
+import { exposedVolumeText, byteSize, TokenBucket, withoutValues } from '../runtime/index.ts';
 
 /** The cure for handlers and listeners that outlive a reload of their module. */
 export const HOT_RELOAD_CURE =
@@ -58,6 +58,22 @@ export class TableWarnings extends Warner {
       `the ${kind} ${name} gains a subscriber after each call of joinCluster(), and the earlier ones still run; ` +
       `if a hot reload does that, ${HOT_RELOAD_CURE}`;
     this.raise('WARN_USAGE', text, { network, [kind]: name });
+  }
+
+  // Codecs
+
+  /** @param from - the member that wrote the value */
+  unreadableValue(place: Place, from: string, error: GossipError): void {
+    const text =
+      `a value in the ${place.kind} ${place.name} reads as absent, because its codec could not read ${partOf(error)}: ` +
+      'let the codec accept what is stored, as in docs/use/schemas.md';
+    const fields = { ...unreadableFields(place, from, error), error: withoutValues(error) };
+    this.failure('WARN_USAGE', place.kind, text, fields, { isNote: true });
+  }
+
+  unreadableMessage(place: Place, from: string, error: GossipError): void {
+    const text = `a message on the channel ${place.name} was skipped, because its codec could not read ${partOf(error)}: open the channel with the same codec on every member`;
+    this.failure('WARN_USAGE', `channel ${place.name}`, text, unreadableFields(place, from, error));
   }
 
   // Limits
@@ -273,6 +289,16 @@ export class TableWarnings extends Warner {
     const isSecret = this.#secretTables.has(`${entry.network}/${entry.table}`);
     return isSecret ? { ...entry, key: '(hidden)' } : entry;
   }
+}
+
+/** The fields of a report about a value that a codec could not read. */
+export function unreadableFields(place: Place, from: string, error: GossipError): LogFields {
+  const { field } = error.fields;
+  return { ...placeFields(place), from, ...(field !== undefined && { field }), error };
+}
+
+function partOf({ fields: { field } }: GossipError): string {
+  return typeof field === 'string' ? `the field ${field}` : 'it';
 }
 
 const AT_TABLE_LIMIT = {

@@ -107,9 +107,11 @@ export {
 } from './time/waiters.ts';
 export * from './feed.ts';
 export * from './host/callbacks.ts';
+export * from './host/failure-throttle.ts';
 export * from './host/host-logger.ts';
 export * from './host/network-argument.ts';
 export * from './host/shared-state.ts';
+export * from './host/thrown.ts';
 export * from './host/unknown-options.ts';
 export * from './time/within.ts';
 export * from './time/slices.ts';

@@ -1,6 +1,7 @@
 import type {
   AnswerLine,
   LimitLine,
+  NoteLine,
   StatusHead,
   SuspectLine,
   WarningLine,
@@ -72,6 +73,7 @@ export interface TaskReport {
 export interface Status extends Head {
   readonly limits: readonly LimitLine[];
   readonly warnings: readonly PastWarning[];
+  readonly notes: readonly NoteLine[];
   readonly suspects: readonly SuspectLine[];
   readonly networks: readonly OnNetwork[];
   /** Members that lack entries which this one has. */
@@ -97,6 +99,7 @@ export function readStatus([head, ...lines]: readonly AnswerLine[]): Status {
     ...readHead(head),
     limits: having('limit', shape({ limit: text, used: number, allowed: number })),
     warnings: having('warning', readWarning),
+    notes: having('note', shape({ note: text, message: text, agoMs: number })),
     suspects: having('suspect', shape({ suspect: text, by: listOf(text) })),
     networks: having(
       'network',

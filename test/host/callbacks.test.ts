@@ -253,6 +253,10 @@ const ROWS: Record<string, Row> = {
   },
   'TableCodec.decode': decoder((decode) => ({ encode: () => ONE, decode }), 1),
   'json(schema)': decoder((schema) => json(schema), 1),
+  'json(schema).validateSync': decoder(
+    (validateSync) => json({ __isYupSchema__: true, validateSync }),
+    1,
+  ),
   'json(schema).parse': decoder((parse) => json({ parse }), 1),
   "json(schema).'~standard'.validate": decoder((validate) => json({ '~standard': { validate } }), {
     value: 1,

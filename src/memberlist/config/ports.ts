@@ -19,7 +19,7 @@ export type Ports = RuntimeOptions &
     /** Whether the user gave a logger. */
     readonly hasLogger: boolean;
     /** Prints a warning that nobody else would see. */
-    readonly printWarning: (code: string, message: string) => void;
+    readonly printWarning: (code: string, message: string, detail?: string) => void;
   };
 
 /** The ports that options name, including the shorthand `logger`. */

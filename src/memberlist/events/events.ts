@@ -1,9 +1,15 @@
 import type { Counters, LogFields, Logger, WarningThrottle } from '../../runtime/index.ts';
-import { guarded, printable } from '../../runtime/index.ts';
+import {
+  failureText,
+  GossipError,
+  guarded,
+  printable,
+  withoutValues,
+} from '../../runtime/index.ts';
 import type { Ports } from '../config/ports.ts';
 import type { Member, MemberRecord } from '../members/member.ts';
 import { toMember } from '../members/member.ts';
-import type { Warner, Warning, WarningCode } from '../warner.ts';
+import type { Warner, Warning, WarningCode, WarningTraits } from '../warner.ts';
 import { meaningOf } from '../warner.ts';
 import type { MemberlistDelegates, MemberObserver } from '../delegates/delegates.ts';
 import type { EventItem, EventTap } from './event-stream.ts';
@@ -138,6 +144,8 @@ export class MemberEvents {
   onRestart: (record: MemberRecord) => void = () => undefined;
   /** Called when a member has failed, before a delegate or a listener hears of it. */
   beforeFail: () => void = () => undefined;
+  /** Called with each warning, before a listener hears of it. */
+  onWarning: (warning: Warning, traits: WarningTraits) => void = () => undefined;
   readonly #context: Context;
   readonly #warnings: Logger;
 
@@ -173,20 +181,32 @@ export class MemberEvents {
     this.listeners.emit('nameConflict', Object.freeze(conflict));
   }
 
-  warn(code: WarningCode, text: string, fields: LogFields): void {
-    const message = printable(text);
+  warn(code: WarningCode, text: string, fields: LogFields, traits: WarningTraits = {}): void {
+    const warning = Object.freeze({
+      code,
+      message: printable(text),
+      fields: Object.freeze(fields),
+    });
+    const logged: Record<string, unknown> = { code, ...fields };
+    if ('error' in logged) logged['error'] = withoutValues(logged['error']);
     this.#context.counters.add(`warnings.${code}`);
-    this.#warnings.warn({ code, ...fields }, message);
-    if (this.#isUnheard(code, message)) this.#context.ports.printWarning(code, message);
-    this.listeners.emit('warning', Object.freeze({ code, message, fields: Object.freeze(fields) }));
+    this.#warnings.warn(logged, warning.message);
+    this.#printIfUnheard({ ...warning, fields: logged }, traits);
+    this.onWarning(warning, traits);
+    this.listeners.emit('warning', warning);
   }
 
-  /** Whether a warning would go unseen, and is due to be printed. */
-  #isUnheard(code: WarningCode, message: string): boolean {
+  #printIfUnheard({ code, message, fields }: Warning, { isFailure = false }: WarningTraits): void {
     const { delegates, ports, throttle } = this.#context;
     if (ports.hasLogger || (delegates.hearsWarnings?.() ?? this.listeners.isHeard('warning')))
-      return false;
-    return throttle.isDue(`printed ${code}`, meaningOf(message));
+      return;
+    if (!isFailure && !throttle.isDue(`printed ${code}`, meaningOf(message))) return;
+    // A source of seeds may be the application's own code.
+    const { error } = fields;
+    const showsStack =
+      isFailure ||
+      (code === 'WARN_SEEDS' && error instanceof Error && !(error instanceof GossipError));
+    ports.printWarning(code, message, showsStack ? failureText(fields) : undefined);
   }
 
   #report(record: MemberRecord, hook: keyof MemberObserver, event: MemberChange): void {

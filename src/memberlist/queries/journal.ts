@@ -1,7 +1,7 @@
 import type { Clock } from '../../runtime/index.ts';
 import { formatAddress, printable } from '../../runtime/index.ts';
 import type { Uses } from '../member-context.ts';
-import type { EventLine, WarningLine } from './lines.ts';
+import type { EventLine, NoteLine, WarningLine } from './lines.ts';
 
 interface Entry {
   /** Counts from 1 in this process. */
@@ -15,25 +15,28 @@ interface Entry {
   readonly about?: Pick<WarningLine, 'host' | 'path'>;
 }
 
-/** A member's latest events and warnings. They are kept apart, so that a deploy cannot push a warning out. */
+/** A member's latest events, warnings and notes. They are kept apart, so that neither a deploy nor notes can push a warning out. */
 export class Journal {
   readonly #clock: Clock;
   readonly #events: Entry[] = [];
   #warnings: Entry[] = [];
+  readonly #notes: Entry[] = [];
   #count = 0;
 
-  constructor({ events: { listeners }, ports }: Uses<'events' | 'ports'>) {
+  constructor({ events, ports }: Uses<'events' | 'ports'>) {
+    const { listeners } = events;
     this.#clock = ports.clock;
     for (const kind of ['join', 'suspect', 'fail', 'leave'] as const) {
       listeners.on(kind, ({ name }) => this.#keep(this.#events, MAX_EVENTS, { kind, text: name }));
     }
-    listeners.observe('warning', ({ code, message, fields: { host, path } }) => {
-      this.#keep(this.#warnings, MAX_WARNINGS, {
+    events.onWarning = ({ code, message, fields }, { isNote = false }) => {
+      const { host, path } = { ...fields };
+      this.#keep(isNote ? this.#notes : this.#warnings, MAX_WARNINGS, {
         kind: code,
         text: message,
         about: { host: textOf(host), path: textOf(path) },
       });
-    });
+    };
     listeners.on('nameConflict', ({ existing, claimed }) => {
       const text = `the name ${existing.name} is used by both ${formatAddress(existing)} and ${formatAddress(claimed)}`;
       this.#keep(this.#warnings, MAX_WARNINGS, { kind: 'NAME_CONFLICT', text: printable(text) });
@@ -48,6 +51,16 @@ export class Journal {
     });
   }
 
+  /** The warnings that leave the verdict as it is, oldest first. */
+  notes(): NoteLine[] {
+    const now = this.#clock.now();
+    return this.#notes.map(({ at, kind, text }) => ({
+      note: kind,
+      message: text,
+      agoMs: Math.round(now - at),
+    }));
+  }
+
   /** Drops the warnings about traffic that a command on this host has just sent with a wrong key, label or wire. */
   excuse(host: string): void {
     const since = this.#clock.now() - EXCUSED_MS;
@@ -59,7 +72,7 @@ export class Journal {
   /** Events and warnings, oldest first. */
   all(): EventLine[] {
     const now = this.#clock.now();
-    return [...this.#events, ...this.#warnings]
+    return [...this.#events, ...this.#warnings, ...this.#notes]
       .sort((a, b) => a.number - b.number)
       .map(({ number, at, kind, text }) => ({ number, kind, text, agoMs: Math.round(now - at) }));
   }

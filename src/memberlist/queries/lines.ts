@@ -53,6 +53,9 @@ export type WarningLine = Readonly<{
   path?: string | undefined;
 }>;
 
+/** In `status`: a warning that leaves the verdict as it is. Commands before 1.1 skip the line. */
+export type NoteLine = Readonly<{ note: string; message: string; agoMs: number }>;
+
 /** In `status`: a suspect and its accusers. */
 export type SuspectLine = Readonly<{ suspect: string; by: readonly string[] }>;
 

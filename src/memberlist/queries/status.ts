@@ -65,6 +65,7 @@ export function statusReporter(
     yield head;
     for (const [limit, use] of Object.entries(limits)) yield { limit, ...use } satisfies LimitLine;
     yield* journal.warnings();
+    yield* journal.notes();
     yield* Object.entries(suspects)
       .slice(0, MAX_SUSPECTS)
       .map(([suspect, by]): SuspectLine => ({ suspect, by }));

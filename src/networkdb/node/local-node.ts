@@ -57,8 +57,13 @@ export interface LocalNode {
   onRejoin(listener: () => void): () => void;
   /** Raises the warning `WARN_LIMIT` on the node, for a limit of the add-on. Each text appears once a minute at most. */
   warnOfLimit(message: string, fields: LogFields): void;
-  /** Raises the warning `WARN_USAGE` on the node, for a likely mistake of the caller. Each text appears once a minute. */
-  warnOfUsage(message: string, fields: LogFields): void;
+  /**
+   * Raises the warning `WARN_USAGE` on the node, for a likely mistake of the caller. Each text appears once a minute.
+   *
+   * @param fields - pass what a callback threw as `error`. Each distinct error then appears once a minute, with its stack
+   * @param isNote - whether `networkdb status` shows it only as a note, which leaves the verdict as it is
+   */
+  warnOfUsage(message: string, fields: LogFields, isNote?: boolean): void;
   /**
    * Adds a source of rows for the command line, the page and the metrics. It is read when they ask.
    *
@@ -73,6 +78,7 @@ export interface LocalNode {
 export function localNode(
   context: Uses<
     | 'clock'
+    | 'failures'
     | 'life'
     | 'localName'
     | 'logger'
@@ -84,15 +90,14 @@ export function localNode(
   >,
   lossListeners: Set<(loss: MessagesLost) => void>,
 ): LocalNode {
-  const { clock, life, localName, logger, membership, nodes, random, warn } = context;
+  const { clock, failures, life, localName, logger, membership, nodes, random, warn } = context;
   const { maxEntries, maxBytes = null } = context.options.limits;
   const sources = new Map<object, () => AddOnReport[]>();
   const read = (rows: () => AddOnReport[]): AddOnReport[] => {
     try {
       return rows();
     } catch (error) {
-      logger.error({ error }, 'the report of an add-on threw');
-      warn.listenerThrew('report', error);
+      failures.callbackThrew('report', error);
       return [];
     }
   };
@@ -110,23 +115,23 @@ export function localNode(
     },
     isSuspect: (member) => membership.isSuspect(member),
     beforeLeave: (listener) => {
-      const call = guarded(listener, (error) => warn.listenerThrew('beforeLeave', error));
+      const call = guarded(listener, (error) => failures.callbackThrew('beforeLeave', error));
       life.beforeLeave.add(call);
       return () => void life.beforeLeave.delete(call);
     },
     beginJob: () => life.jobs.begin(),
     onMessagesLost: (listener) => {
-      const call = guarded(listener, (error) => warn.listenerThrew('onMessagesLost', error));
+      const call = guarded(listener, (error) => failures.callbackThrew('onMessagesLost', error));
       lossListeners.add(call);
       return () => void lossListeners.delete(call);
     },
     onRejoin: (listener) => {
-      const call = guarded(listener, (error) => warn.listenerThrew('onRejoin', error));
+      const call = guarded(listener, (error) => failures.callbackThrew('onRejoin', error));
       life.onRejoin.add(call);
       return () => void life.onRejoin.delete(call);
     },
     warnOfLimit: (message, fields) => warn.featureLimit(message, fields),
-    warnOfUsage: (message, fields) => warn.usage(message, fields),
+    warnOfUsage: (message, fields, isNote = false) => warn.usage(message, fields, { isNote }),
     report: (source) => {
       // A source may be a generator, whose body runs only when it is iterated. So iterate it inside the caller's async
       // context.

@@ -11,6 +11,7 @@ import type {
   Seeds,
   LocalService,
   WarningCode,
+  WarningTraits,
 } from '../../memberlist/index.ts';
 import {
   EVENT_STREAM_FIELDS,
@@ -572,8 +573,8 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
   }
 
   /** Raises a warning for `joinCluster()`. @internal */
-  warn(code: WarningCode, message: string): void {
-    this.#memberlist.internals.warn(code, message, {});
+  warn(code: WarningCode, message: string, traits?: WarningTraits): void {
+    this.#memberlist.internals.warn(code, message, {}, traits);
   }
 
   /** Leaves (at most 1 s), then closes. */

@@ -1,6 +1,7 @@
 import type { Clock, Logger, Memory, Random } from '../../runtime/index.ts';
 import { Counters, silentLogger, SliceScheduler, Waiters } from '../../runtime/index.ts';
 import type { TablesOptions } from '../config.ts';
+import { Failures } from './failures.ts';
 import { Lifecycle } from './lifecycle.ts';
 import type { Membership } from './peers/membership.ts';
 import { LimitWarnings } from '../store/limit-warnings.ts';
@@ -41,8 +42,7 @@ export interface NodeServices {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
-  /** Reports what a callback of the application threw or rejected with. For `guarded`. */
-  readonly listenerThrew: (hook: string, error: unknown) => void;
+  readonly failures: Failures;
   readonly membership: Membership;
   readonly life: Lifecycle;
   readonly slices: SliceScheduler;
@@ -71,11 +71,7 @@ export function nodeServices(
     clock,
     random,
     logger,
-    listenerThrew: (hook, error) => {
-      logger.error({ hook, error }, 'a listener threw');
-      onListenerThrow?.(error);
-      warn.listenerThrew(hook, error);
-    },
+    failures: new Failures({ clock, counters, logger, warn, onListenerThrow }),
     membership,
     life: new Lifecycle(clock),
     slices: new SliceScheduler(clock),

@@ -29,15 +29,7 @@ import { checkRange, GET_FIELDS, readEntries, readEntry, TableSnapshot } from '.
 import { checkPlainWrite, refuseBareTime, TTL, wholeTtl, WRITE_RULES } from './write-options.ts';
 
 type Context = Uses<
-  | 'counters'
-  | 'expiry'
-  | 'life'
-  | 'localName'
-  | 'listenerThrew'
-  | 'reloadLeaks'
-  | 'store'
-  | 'warn'
-  | 'watches'
+  'expiry' | 'failures' | 'life' | 'localName' | 'reloadLeaks' | 'store' | 'warn' | 'watches'
 >;
 
 /** Options of a table handle. */
@@ -83,7 +75,7 @@ export interface TableOptions {
    * Called on every read of a value that the codec cannot decode. This handle treats such a value as
    * absent. If the callback throws or rejects, the node raises `WARN_LISTENER`.
    *
-   * @defaultValue no callback; `stats()` counts these reads as `tables.unreadable`
+   * @defaultValue the node raises `WARN_USAGE`, which names the table and the field
    */
   readonly onUnreadable?: ((unreadable: Unreadable) => void) | undefined;
 }
@@ -191,12 +183,15 @@ export class Table<T> {
     if (options.logKeys === false) parts.state.warn.hideKeysOf(network, name);
     this.#writers = writers;
     this.#onUnreadable = onUnreadable;
+    const { failures } = parts.state;
+    const place = { kind: 'table', network, name } as const;
     const tell =
       onUnreadable &&
-      guarded(onUnreadable, (error) => parts.state.listenerThrew('onUnreadable', error));
+      guarded(onUnreadable, (error) => failures.listenerThrew('onUnreadable', error, place));
     const read = readWith(codec, (unreadable) => {
-      parts.state.counters.add('tables.unreadable');
-      tell?.(unreadable);
+      if (tell === undefined) return failures.unreadable(place, unreadable.owner, unreadable.error);
+      failures.countUnreadable(place);
+      tell(unreadable);
     });
     this.#read = cache ? cached(codec, read) : read;
   }
@@ -414,6 +409,7 @@ export class Table<T> {
     const isResync = (item: Change<T> | readonly Change<T>[]): boolean =>
       'kind' in item ? item.kind === 'resync' : item.some(isResync);
     const source = {
+      place: { kind: 'table', network: networkOf(this.#space), name: this.name } as const,
       watch: () => this.watch({ ...options, overflow }) as Watch<never>,
       resumes: false,
       showsOverflow: options.overflow === undefined ? isResync : undefined,

@@ -1,8 +1,12 @@
 import type { UsageWarner } from '../host/unknown-options.ts';
 
 /** Prints a warning the way Node prints its own. `process.on('warning')` hears it, and `--no-warnings` hides it. */
-export function emitProcessWarning(code: string, message: string): void {
-  process.emitWarning(message, { type: 'NetworkDBWarning', code });
+export function emitProcessWarning(code: string, message: string, detail?: string): void {
+  process.emitWarning(message, {
+    type: 'NetworkDBWarning',
+    code,
+    ...(detail !== undefined && { detail }),
+  });
 }
 
 /** For calls that have no node to raise a warning on. */

@@ -118,7 +118,7 @@ export function diagnose(
       ...readyAloneNotes(known),
       ...health.stallNotes(members),
       ...versionNotes(survey),
-      ...health.exposureNotes(members),
+      ...health.warningNotes(members),
     ],
   };
 }

@@ -154,14 +154,18 @@ export function findWarnings(members: readonly Answered[]): Finding[] {
   }));
 }
 
-/** Files that other users can read, and members without a key on loopback. Both are worth knowing, but the cluster works. */
-export function exposureNotes(members: readonly Answered[]): string[] {
-  const exposures = members.flatMap(({ name, status }) =>
-    status.warnings.filter(isExposure).map(({ message }) => ({ name, message })),
-  );
-  return [...groupBy(exposures, ({ message }) => message)]
+/**
+ * Warnings that are worth knowing, although the cluster works: files that other users can read, members without a key
+ * on loopback, and recent mistakes of the application.
+ */
+export function warningNotes(members: readonly Answered[]): string[] {
+  const all = (select: (status: Answered['status']) => readonly { message: string }[]) =>
+    members.flatMap(({ name, status }) => select(status).map(({ message }) => ({ name, message })));
+  const exposures = all(({ warnings }) => warnings.filter(isExposure));
+  const mistakes = all(({ notes }) => notes.filter(({ agoMs }) => agoMs <= RECENT_MS).reverse());
+  return [...groupBy([...exposures, ...mistakes], ({ message }) => message)]
     .slice(0, MAX_NAMED)
-    .map(([message, some]) => `${named(some.map(({ name }) => name))}: ${message}`);
+    .map(([message, some]) => `${named([...new Set(some.map(({ name }) => name))])}: ${message}`);
 }
 
 function isExposure({ warning, message, host }: PastWarning): boolean {

@@ -1,6 +1,7 @@
 import type { LaneId } from '../../../codec/index.ts';
 import { LANE, laneId } from '../../../codec/index.ts';
-import type { ToleratedFields, WaitOptions } from '../../../runtime/index.ts';
+import type { Place } from '../../../memberlist/index.ts';
+import type { GossipError, ToleratedFields, WaitOptions } from '../../../runtime/index.ts';
 import {
   checkWait,
   SKIPPED,
@@ -21,7 +22,7 @@ import type { Channels } from './channels.ts';
 import type { Destination } from './senders.ts';
 import { allTopicsKey, channelKey, topicKey } from './watch-keys.ts';
 
-type Context = Uses<'attachments' | 'clock' | 'counters' | 'life' | 'reloadLeaks' | 'warn'>;
+type Context = Uses<'attachments' | 'clock' | 'failures' | 'life' | 'reloadLeaks' | 'warn'>;
 
 /** What a channel handle uses of its node. */
 interface ChannelParts {
@@ -196,8 +197,12 @@ export class Channel<T> {
       text: `a subscription to the channel ${this.name} fell too far behind, and has lost messages`,
       fields: { network: this.#lane.network, channel: this.name },
     });
-    const source = { watch: () => this.watch(kept), resumes: true, overflow };
+    const source = { place: this.#place, watch: () => this.watch(kept), resumes: true, overflow };
     return subscribe(this.#parts.state, source, listener, options.signal);
+  }
+
+  get #place(): Place {
+    return { kind: 'channel', network: this.#lane.network, name: this.name };
   }
 
   readonly #decode = (
@@ -207,11 +212,7 @@ export class Channel<T> {
     try {
       return { from, message: decodeMessage(this.#codec, bytes), topics: batch.topics };
     } catch (error) {
-      const { counters, warn } = this.#parts.state;
-      const fields = { network: this.#lane.network, channel: this.name, from, error };
-      counters.add('channels.unreadable');
-      const text = `a message on the channel ${this.name} was skipped, because its codec could not read it: open the channel with the same codec on every member`;
-      warn.usage(text, fields);
+      this.#parts.state.failures.unreadable(this.#place, from, error as GossipError);
       return SKIPPED;
     }
   };

@@ -1,7 +1,13 @@
 import type { CallMessage, LaneId } from '../../../codec/index.ts';
 import { callNotice, LANE, laneId, NO_BYTES } from '../../../codec/index.ts';
 import type { Timer, WaitOptions } from '../../../runtime/index.ts';
-import { closedError, inContext, StateError, TimeoutError } from '../../../runtime/index.ts';
+import {
+  closedError,
+  inContext,
+  readThrown,
+  StateError,
+  TimeoutError,
+} from '../../../runtime/index.ts';
 import { HOT_RELOAD_CURE } from '../../warnings.ts';
 import type { Uses } from '../../replica/context.ts';
 import { EarlyItems } from '../../links/early-items.ts';
@@ -10,7 +16,9 @@ import type { CallPort, ServiceLanes } from './callers.ts';
 import { HandlerLoad } from './handler-load.ts';
 import { LargeReplies, SMALL_REPLY_BYTES } from './large-replies.ts';
 
-type Context = Uses<'attachments' | 'clock' | 'counters' | 'life' | 'waiters' | 'warn'>;
+type Context = Uses<
+  'attachments' | 'clock' | 'counters' | 'failures' | 'life' | 'waiters' | 'warn'
+>;
 
 /** What a handler knows about a call besides the request. */
 export interface CallContext {
@@ -254,7 +262,7 @@ export class Servers {
   }
 
   async #run(server: Server, load: Served['load'], request: Request): Promise<void> {
-    const { counters } = this.#state;
+    const { counters, failures } = this.#state;
     let isDecoded = false;
     try {
       const decoded = server.decode(request.body);
@@ -264,10 +272,16 @@ export class Servers {
       const reply = outcome instanceof Promise ? await outcome : outcome;
       this.#conclude(request, reply === null ? 'empty' : 'reply', reply ?? NO_BYTES);
     } catch (error) {
+      const { call, lane } = request;
+      const place = { kind: 'service', network: lane.network, name: lane.name } as const;
       if (isDecoded) {
         counters.add('services.failed');
+        if (!isAbortOf(call, error)) failures.handlerThrew(place, call.from, error);
         this.#conclude(request, 'failed', encodeError(error));
-      } else this.#refuse(request, 'unreadable', encodeError((error as Error).cause ?? error));
+      } else {
+        failures.unreadable(place, call.from, error as StateError);
+        this.#refuse(request, 'unreadable', encodeError((error as Error).cause ?? error));
+      }
     }
     load.release(request);
   }
@@ -302,6 +316,12 @@ export class Servers {
     if (calls?.size === 0) this.#running.delete(call.from);
     this.#onEnded?.();
   }
+}
+
+/** Whether a handler has only obeyed its signal, which is no failure of its own. */
+function isAbortOf(call: RunningCall, error: unknown): boolean {
+  if (!RunningCall.isAbandoned(call)) return false;
+  return error === call.signal.reason || readThrown(error).name === 'AbortError';
 }
 
 function abandoned(text: string): StateError {

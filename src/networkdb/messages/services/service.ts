@@ -21,7 +21,7 @@ import type { Services } from './services.ts';
 
 /** What a service handle uses of its node. */
 interface ServiceParts {
-  readonly state: Uses<'attachments' | 'life' | 'localName' | 'membership' | 'nodes'>;
+  readonly state: Uses<'attachments' | 'failures' | 'life' | 'localName' | 'membership' | 'nodes'>;
   readonly services: Services;
 }
 
@@ -175,6 +175,8 @@ export class Service<Request, Reply> {
     try {
       return reply === null ? (undefined as Reply) : decodeMessage(this.#reply, reply);
     } catch (error) {
+      const { network } = this.#lanes.calls;
+      this.#parts.state.failures.countUnreadable({ kind: 'service', network, name: this.name });
       throw failedError({ member, service: this.name }, error as Error);
     }
   }

@@ -24,6 +24,7 @@ type Context = Uses<
   | 'attachments'
   | 'clock'
   | 'counters'
+  | 'failures'
   | 'life'
   | 'localName'
   | 'membership'

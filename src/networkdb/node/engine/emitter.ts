@@ -60,7 +60,7 @@ export function eventSource(engine: TableEngine): EventSource {
       listeners.off(name, deliver);
       if (name === 'converged') convergence.stop();
     },
-    threw: (name, error) => state.listenerThrew(`on ${name}`, error),
+    threw: (name, error) => state.failures.listenerThrew(`on ${name}`, error),
     warn: state.warn,
   };
 }

@@ -110,7 +110,9 @@ export class TableEngine {
     this.state = state;
     const lossListeners = new Set<(loss: MessagesLost) => void>();
     this.node = localNode(state, lossListeners);
-    this.listeners = new Listeners((event, error) => state.listenerThrew(`on ${event}`, error));
+    this.listeners = new Listeners((event, error) =>
+      state.failures.listenerThrew(`on ${event}`, error),
+    );
     this.ownership = new Ownership(state, {
       isListening: () => this.listeners.isHeard('peers'),
       emit: (event) => this.listeners.emit('peers', event),

@@ -4,6 +4,7 @@ import type {
   MemberSender,
   LongLivedDialler,
   WarningCode,
+  WarningTraits,
 } from '../../../memberlist/index.ts';
 import type { Address, Clock, LogFields } from '../../../runtime/index.ts';
 import { StateError } from '../../../runtime/index.ts';
@@ -103,8 +104,8 @@ export class MembershipBridge {
     this.#memberlist?.internals.nudge();
   }
 
-  warn(code: WarningCode, message: string, fields: LogFields): void {
-    this.#memberlist?.internals.warn(code, message, fields);
+  warn(code: WarningCode, message: string, fields: LogFields, traits?: WarningTraits): void {
+    this.#memberlist?.internals.warn(code, message, fields, traits);
   }
 
   #endpointOf(node: string): Address | null {

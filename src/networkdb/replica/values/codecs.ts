@@ -6,6 +6,7 @@ import {
   StateError,
   utf8 as encodeUtf8,
 } from '../../../runtime/index.ts';
+import { fieldOfError } from './field-path.ts';
 import type { Schema } from './schema.ts';
 import { checkOf } from './schema.ts';
 
@@ -77,6 +78,12 @@ export function utf8(): TableCodec<string> {
   return UTF8;
 }
 
+/** Creates a codec for JSON values that a compiled validator of Ajv or a schema of Yup checks. */
+export function json<T>(
+  schema:
+    | { (value: unknown): value is T; readonly schema: object | boolean }
+    | { readonly __isYupSchema__: boolean; validateSync(value: unknown): T },
+): TableCodec<T>;
 /**
  * Creates a codec for JSON values, stored as UTF-8.
  *
@@ -84,8 +91,11 @@ export function utf8(): TableCodec<string> {
  * result. Without a schema, values are parsed but not checked against `T`
  * @throws StateError `ERR_ARGUMENT_INVALID` if the schema has an unsupported form
  */
-export function json<T>(schema?: Schema<T>): TableCodec<T> {
-  return schema === undefined ? (PLAIN_JSON as TableCodec<T>) : createJson(checkOf(schema));
+export function json<T>(schema?: Schema<T>): TableCodec<T>;
+export function json<T>(schema?: object): TableCodec<T> {
+  return schema === undefined
+    ? (PLAIN_JSON as TableCodec<T>)
+    : createJson(checkOf(schema as Schema<T>));
 }
 
 /** Whether a codec runs code of the application: it is the application's own, or has a schema. */
@@ -194,5 +204,11 @@ export function decodeKept<T>(codec: TableCodec<T>, kept: KeptBytes): T {
 
 function codecError(what: 'encode' | 'decode', cause: unknown): StateError {
   if (cause instanceof StateError && cause.code === 'ERR_TABLE_CODEC') return cause;
-  return new StateError('ERR_TABLE_CODEC', `the codec could not ${what} a value`, { cause });
+  const field = fieldOfError(cause);
+  const text = `the codec could not ${what} a value`;
+  if (field === undefined) return new StateError('ERR_TABLE_CODEC', text, { cause });
+  return new StateError('ERR_TABLE_CODEC', `${text}, because of the field ${field}`, {
+    cause,
+    field,
+  });
 }

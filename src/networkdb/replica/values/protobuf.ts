@@ -62,7 +62,13 @@ export function protobuf<T extends object>(
   };
   const check = (message: T): void => {
     const problem = verify ? type.verify(message as Record<string, unknown>) : null;
-    if (problem !== null) throw new StateError('ERR_TABLE_CODEC', `invalid message: ${problem}`);
+    if (problem === null) return;
+    const field = /^[\w.]+(?=: )/.exec(problem)?.[0];
+    throw new StateError(
+      'ERR_TABLE_CODEC',
+      `invalid message: ${problem}`,
+      field === undefined ? {} : { field },
+    );
   };
   return Object.freeze({
     encode: (value: T): Uint8Array => {

@@ -1,8 +1,9 @@
 import { refusePromise, StateError } from '../../../runtime/index.ts';
+import { fieldOfIssues } from './field-path.ts';
 
 /*
- * Validates JSON values with the user's validation library, through its `parse` method or Standard
- * Schema (https://standardschema.dev).
+ * Validates JSON values with the user's validation library: through Standard Schema (https://standardschema.dev), a
+ * `parse` method, or the forms of Yup and Ajv.
  */
 
 /**
@@ -28,19 +29,42 @@ export type Schema<T> =
  *
  * @throws StateError `ERR_ARGUMENT_INVALID` if the schema has an unsupported form
  */
-export function checkOf<T>(schema: Schema<T>): (value: unknown) => T {
-  const given = (schema as unknown as Partial<StandardSchema<T> & { parse: unknown }> | null) ?? {};
+export function checkOf<T>(schema: Schema<T> | YupSchema<T>): (value: unknown) => T {
+  const given =
+    (schema as unknown as Partial<StandardSchema<T> & YupSchema<T> & { parse: unknown }> | null) ??
+    {};
   const standard = given['~standard'];
   const parse =
     typeof given.parse === 'function'
       ? (value: unknown) =>
           refusePromise('a schema', (schema as { parse(value: unknown): T }).parse(value))
       : null;
+  // Yup's Standard Schema always answers with a promise.
+  const isYup = typeof given.validateSync === 'function' && '__isYupSchema__' in given;
+  if (isYup)
+    return (value) => refusePromise('a schema', (schema as YupSchema<T>).validateSync(value));
   if (standard !== undefined) return (value) => standardResult<T>(standard, value, parse);
   if (parse !== null) return parse;
-  if (typeof schema === 'function') return (value) => refusePromise('a schema', schema(value));
-  const text = 'a schema must be a function, an object with a parse method, or a Standard Schema';
+  if (typeof schema === 'function') return (value) => functionResult(schema, value);
+  const text =
+    'a schema must be a function, an object with a parse method, a Standard Schema, or one of Yup';
   throw new StateError('ERR_ARGUMENT_INVALID', text);
+}
+
+interface YupSchema<T> {
+  validateSync(value: unknown): T;
+}
+
+/**
+ * A function returns the value, which may be a boolean. Ajv's return a verdict instead, and are recognised by their
+ * property `errors`. It is read after the call, because Ajv's standalone code sets it only then.
+ */
+function functionResult<T>(schema: (value: unknown) => T, value: unknown): T {
+  const result = refusePromise('a schema', schema(value));
+  const { errors } = schema as { readonly errors?: unknown };
+  if (typeof result !== 'boolean' || (errors !== null && !Array.isArray(errors))) return result;
+  if (result) return value as T;
+  throw mismatch(errors ?? []);
 }
 
 type StandardSchema<T> = Extract<Schema<T>, { readonly '~standard': unknown }>;
@@ -58,7 +82,13 @@ function standardResult<T>(
     throw new StateError('ERR_TABLE_CODEC', 'the schema of a table must be synchronous');
   }
   if (result.issues === undefined) return result.value;
-  throw new StateError('ERR_TABLE_CODEC', 'the value does not match the schema', {
-    issues: result.issues,
-  });
+  throw mismatch(result.issues);
+}
+
+/** The issues' messages can quote the value, so they stay out of the error's message. */
+function mismatch(issues: readonly unknown[]): StateError {
+  const field = fieldOfIssues(issues);
+  const text = 'the value does not match the schema';
+  if (field === undefined) return new StateError('ERR_TABLE_CODEC', text, { issues });
+  return new StateError('ERR_TABLE_CODEC', `${text} in the field ${field}`, { issues, field });
 }

@@ -1,3 +1,4 @@
+import type { Place } from '../../../memberlist/index.ts';
 import type { LogFields } from '../../../runtime/index.ts';
 import { GossipError, guarded } from '../../../runtime/index.ts';
 import { checkArgument, FUNCTION } from '../../arguments.ts';
@@ -17,6 +18,7 @@ export interface Subscription extends Disposable, AsyncDisposable {
 
 /** What is subscribed to. */
 export interface Subscribed<T> {
+  readonly place: Place;
   readonly watch: () => Watch<T> & { readonly ready?: Promise<void> };
   /** Whether a new watch can take the place of one that has overflowed. A table's would repeat its entries. */
   readonly resumes: boolean;
@@ -28,13 +30,15 @@ export interface Subscribed<T> {
 
 /** Reads a watch, and passes each item to a listener. Nothing waits for the listener, so it holds up no sender. */
 export function subscribe<T>(
-  { warn }: Uses<'warn'>,
+  { failures, warn }: Uses<'failures' | 'warn'>,
   source: Subscribed<T>,
   listener: (item: T) => unknown,
   signal: AbortSignal | undefined,
 ): Subscription {
   checkArgument('subscribe', 'listener', listener, FUNCTION);
-  const call = guarded(listener, (error) => warn.listenerThrew('subscribe', error));
+  const call = guarded(listener, (error) =>
+    failures.callbackThrew('subscribe', error, source.place),
+  );
   let watch = source.watch();
   let isClosed = false;
   const isOver = (): boolean => isClosed || signal?.aborted === true;

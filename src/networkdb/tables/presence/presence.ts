@@ -1,14 +1,17 @@
+import type { GossipError } from '../../../runtime/index.ts';
 import { checkFields, checkWait, Feed, SKIPPED, StateError } from '../../../runtime/index.ts';
 import { checkArgument, CODEC } from '../../arguments.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { TableCodec } from '../../replica/values/codecs.ts';
 import { decodeKept, encodeMessage } from '../../replica/values/codecs.ts';
 import { Watch } from '../../replica/watch/watch.ts';
+import { networkOf } from '../../store/spaces.ts';
 import type { PresenceEntry, Slot } from './roster.ts';
 import type { Topic, Tracked } from './topic.ts';
 import { stateOf } from './topic.ts';
+import { TABLE_PREFIX } from './topics.ts';
 
-type Context = Uses<'clock' | 'counters'>;
+type Context = Uses<'clock' | 'failures'>;
 
 /** Runs an action on a topic, which exists only while it is in use. */
 type WithTopic = <R>(action: (topic: Topic) => R) => R;
@@ -110,8 +113,13 @@ export class Presence<T> {
     try {
       const state = decodeKept(this.#codec, stateOf(entry));
       decoded = Object.freeze({ id, state, status, member: entry.owner, time: entry.time });
-    } catch {
-      this.#state.counters.add('tables.unreadable');
+    } catch (error) {
+      const place = {
+        kind: 'topic',
+        network: networkOf(entry.space),
+        name: entry.table.slice(TABLE_PREFIX.length),
+      } as const;
+      this.#state.failures.unreadable(place, entry.owner, error as GossipError);
     }
     slot.decodedBy = this.#codec;
     return (slot.decoded = decoded);

@@ -17,7 +17,7 @@ import { Topic } from './topic.ts';
  * The table holds everything else. One subscription serves all topics, and finds each change's topic by name.
  */
 
-const TABLE_PREFIX = 'presence:';
+export const TABLE_PREFIX = 'presence:';
 const DEFAULT_GRACE_MS = 10_000;
 
 /** The grace periods of this many recently opened topics are remembered. */

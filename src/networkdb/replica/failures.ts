@@ -1,0 +1,71 @@
+import type { Place } from '../../memberlist/index.ts';
+import { placeFields } from '../../memberlist/index.ts';
+import type { Clock, Counters, GossipError, Logger } from '../../runtime/index.ts';
+import { failureLogger } from '../../runtime/index.ts';
+import type { TableWarnings } from '../warnings.ts';
+import { unreadableFields } from '../warnings.ts';
+
+interface Parts {
+  readonly clock: Clock;
+  readonly counters: Counters;
+  readonly logger: Logger;
+  readonly warn: TableWarnings;
+  readonly onListenerThrow: ((error: unknown) => void) | undefined;
+}
+
+/**
+ * Counts and reports the failures of the application's callbacks and codecs. No method throws.
+ *
+ * A failure that nobody else hears of raises a warning. One that reaches a remote caller is only logged, because the
+ * caller gets no stack.
+ */
+export class Failures {
+  readonly #parts: Parts;
+  readonly #logger: Logger;
+
+  constructor(parts: Parts) {
+    this.#parts = parts;
+    this.#logger = failureLogger(parts.logger, parts.clock);
+  }
+
+  /** A subscriber, or a callback of an add-on, threw or rejected. */
+  callbackThrew(hook: string, error: unknown, place?: Place): void {
+    this.#parts.counters.add('listeners.failed');
+    this.#parts.warn.listenerThrew(hook, error, place);
+  }
+
+  /** Like `callbackThrew`, for an event's listener or `onUnreadable`. These also log an error, and fail a simulation. */
+  listenerThrew(hook: string, error: unknown, place?: Place): void {
+    this.#logger.error({ hook, ...(place && placeFields(place)), error }, 'a listener threw');
+    this.#parts.onListenerThrow?.(error);
+    this.callbackThrew(hook, error, place);
+  }
+
+  /** A service's handler threw or rejected, or its reply could not be encoded. */
+  handlerThrew(place: Place, from: string, error: unknown): void {
+    const text = `the handler of the service ${place.name} failed`;
+    this.#logger.error({ ...placeFields(place), from, error }, text);
+  }
+
+  /** Counts and reports a value, message or request that a codec could not read. @param from - its writer */
+  unreadable(place: Place, from: string, error: GossipError): void {
+    this.countUnreadable(place);
+    if (place.kind === 'service') {
+      const text = `the service ${place.name} could not read a request`;
+      this.#logger.error(unreadableFields(place, from, error), text);
+    } else if (place.kind === 'channel') this.#parts.warn.unreadableMessage(place, from, error);
+    else this.#parts.warn.unreadableValue(place, from, error);
+  }
+
+  /** Counts an unreadable value. Call it directly if the error goes to a local caller or to `onUnreadable`. */
+  countUnreadable({ kind }: Place): void {
+    this.#parts.counters.add(UNREADABLE_COUNTERS[kind]);
+  }
+}
+
+const UNREADABLE_COUNTERS = {
+  table: 'tables.unreadable',
+  topic: 'tables.unreadable',
+  channel: 'channels.unreadable',
+  service: 'services.unreadable',
+};

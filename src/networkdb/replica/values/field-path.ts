@@ -1,0 +1,42 @@
+/*
+ * Finds the field that a validator complains of, as a path such as `items.0.price`. Each library has its own form.
+ */
+
+type Loose = Readonly<Record<string, unknown>>;
+
+/** The field of the first issue that a Standard Schema, zod, Joi or Ajv lists. Undefined for the value as a whole. */
+export function fieldOfIssues(issues: unknown): string | undefined {
+  const issue = Object(Array.isArray(issues) ? issues[0] : null) as Loose;
+  const { path } = issue;
+  if (!Array.isArray(path)) return joined(ajvPath(issue));
+  return joined(path.map((step: unknown) => (Object(step) as Loose)['key'] ?? step));
+}
+
+/** The field that a thrown error of zod, Valibot, Joi or Yup names. Never throws. */
+export function fieldOfError(error: unknown): string | undefined {
+  try {
+    const { issues, details, name, path } = Object(error) as Loose;
+    const isYup = name === 'ValidationError' && typeof path === 'string';
+    return isYup ? joined(path.split(/[.[\]]/)) : fieldOfIssues(issues ?? details);
+  } catch {
+    return undefined;
+  }
+}
+
+/** Ajv 8 gives a JSON Pointer, and Ajv 6 a path as in JavaScript. Both name a missing or surplus field separately. */
+function ajvPath({ instancePath, dataPath, params }: Loose): unknown[] {
+  const { missingProperty, additionalProperty } = Object(params) as Loose;
+  return [instancePath ?? dataPath, missingProperty ?? additionalProperty]
+    .flatMap((part) => (typeof part === 'string' ? part.split(/[/.[\]']/) : []))
+    .map((step) => step.replaceAll('~1', '/').replaceAll('~0', '~'));
+}
+
+function joined(steps: readonly unknown[]): string | undefined {
+  const named = steps.filter(
+    (step) => typeof step === 'number' || (typeof step === 'string' && step !== ''),
+  );
+  return named.length === 0 ? undefined : named.join('.').slice(0, MAX_LENGTH);
+}
+
+/** A peer chooses the keys of a record. */
+const MAX_LENGTH = 200;

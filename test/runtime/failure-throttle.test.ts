@@ -1,0 +1,35 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import type { Clock } from '../../src/runtime/index.ts';
+import { FailureThrottle } from '../../src/runtime/index.ts';
+
+test('failures that vary without end are limited, hide no other line of code, and are forgotten', () => {
+  let now = 0;
+  const throttle = new FailureThrottle({ now: () => now } as Clock);
+  const fail = (subject: string, line: number, message = 'failed'): unknown =>
+    throttle.admit(subject, { message, stack: `Error: ${message}\n    at app.js:${line}:1` });
+  const admitted = (each: (n: number) => unknown): number =>
+    Array.from({ length: 300 }, (_, n) => each(n)).filter((result) => result !== null).length;
+
+  assert.equal(
+    admitted((n) => fail('chat', 1, 'x'.repeat(n))),
+    10,
+  );
+  assert.deepEqual(fail('chat', 2), { omitted: 290 });
+  assert.equal(
+    admitted((n) => fail(`room ${n}`, 3)),
+    64,
+  );
+  assert.equal(
+    admitted((n) => fail('chat', 10 + n)),
+    256 - 75,
+  );
+  assert.equal(fail('chat', 2), null);
+  for (now = 60_000; now <= 120_000; now += 60_000)
+    assert.equal(
+      admitted((n) => fail('chat', now + n)),
+      256,
+    );
+  assert.deepEqual(fail('chat', 2), { omitted: 44 });
+});
