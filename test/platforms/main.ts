@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import type { TestContext } from 'node:test';
 import { test } from 'node:test';
 
@@ -75,7 +76,6 @@ async function fly(t: TestContext): Promise<void> {
 }
 
 async function ecs(t: TestContext): Promise<void> {
-  assert.doesNotThrow(() => JSON.parse(ecsJson));
   const variables = variablesIn(ecsJson);
   const addresses = ['10.0.1.11', '10.0.1.12'];
   const service = addresses.map((address) => `${address} ${variables['NETWORKDB_SEEDS']}`);
@@ -100,9 +100,10 @@ async function docker(t: TestContext): Promise<void> {
   for (const [at, address] of addresses.entries()) {
     const [host, container] = [hosts[at]!, await Machine.create(t)];
     const inside = `172.17.0.${at + 2}`;
-    const published = [...dockerRun.matchAll(/-p (\d+):(\d+)\/(\w+)/g)].map(
-      ([, outer, inner, protocol]) =>
-        `nft add rule nat in ip daddr ${address} ${protocol} dport ${outer} dnat to ${inside}:${inner}`,
+    const own = dockerRun.replaceAll(/(?<=-p |ADVERTISE=)10\.0\.0\.5/g, address);
+    const published = [...own.matchAll(/-p ([\d.]+):(\d+):(\d+)\/(\w+)/g)].map(
+      ([, bound, outer, inner, protocol]) =>
+        `nft add rule nat in ip daddr ${bound} ${protocol} dport ${outer} dnat to ${inside}:${inner}`,
     );
     host.wire('eth0', container);
     container.run(`ip address add ${inside}/16 dev eth0`, 'ip route add default via 172.17.0.1');
@@ -116,7 +117,6 @@ async function docker(t: TestContext): Promise<void> {
       'nft add rule nat out ip saddr 172.17.0.0/16 masquerade',
       ...published,
     );
-    const own = dockerRun.replace('ADVERTISE=10.0.0.5', `ADVERTISE=${address}`);
     replicas.push([container, variablesIn(own)]);
   }
   await stayApart(replicas);
@@ -160,6 +160,15 @@ for (const name of Object.keys(process.env)) {
 }
 // Without a handler, a signal would end this process and leave the members running.
 for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(1));
+
+await test('Fly.io and ECS check readiness as the Compose file does, which runs on real Docker', () => {
+  const compose = readFileSync('examples/service/compose.yaml', 'utf8');
+  const script = /"(http\.get.*)"/.exec(compose)?.[1] ?? '';
+  const { healthCheck } = JSON.parse(ecsJson) as { healthCheck: { command: string[] } };
+  assert.deepEqual(healthCheck.command, ['CMD', 'node', '-e', script]);
+  const [, port, path] = /^port = (\d+)\npath = "(.+)"$/m.exec(flyToml) ?? [];
+  assert.ok(script.includes(`:${port}${path}'`));
+});
 
 await test('the variables on the page of platforms', { concurrency: true }, async (t) => {
   await Promise.all([
