@@ -102,7 +102,7 @@ async function stop(): Promise<void> {
   }
   await db.close();
 }
-for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => void stop());
+for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => void stop());
 
 const file = values['key-file'];
 const newKeys = file === undefined ? () => null : followKeys(values.key, file);

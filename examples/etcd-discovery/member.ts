@@ -20,6 +20,4 @@ for (const event of ['join', 'leave', 'fail'] as const) db.on(event, tell);
 db.on('warning', ({ message }) => console.error(message));
 tell();
 
-process.once('SIGTERM', () => {
-  void db.leave().finally(() => db.close());
-});
+process.on('SIGTERM', () => void db.stop().catch(console.error));
