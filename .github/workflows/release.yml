@@ -1,5 +1,5 @@
 # Publishes a tag such as v1.2.3 to npm, and its site to GitHub Pages. A tag such as v1.2.3-rc.1 gets no site.
-# npm trusts this file by its name and its environment. CONTRIBUTING.md has that set-up, and the steps of a release.
+# npm trusts this file by its name and its environment. docs/internals/releasing.md has that set-up.
 name: Release
 
 on:
