@@ -17,7 +17,7 @@ import { ServerPool } from './server-pool.ts';
  * if there is another member to ask. The call returns to the skipped member if all others refuse.
  */
 
-type Context = PoolContext & Uses<'life'>;
+type Context = PoolContext & Uses<'life' | 'waiters'>;
 
 /** Spreads calls over the members that serve. */
 export class Balancer {
@@ -43,8 +43,15 @@ export class Balancer {
     const deadline = clock.now() + timeoutMs;
     const [asked, skipped] = [new Set<string>(), [] as string[]];
     let refusal: StateError | undefined;
-    for (;;) {
-      const member = pool.next(asked) ?? skipped.shift();
+    let first = pool.takeRecheck();
+    // A frozen member that probably does not serve must not get a request, which could then go to no other.
+    if (first !== undefined && !(await this.#answersPing(first, timeoutMs / 4, signal)))
+      first = undefined;
+    for (; ; first = undefined) {
+      signal?.throwIfAborted();
+      life.assertWritable();
+      attachments.requireJoined(lanes.calls.network);
+      const member = first ?? pool.next(asked) ?? skipped.shift();
       if (member === undefined) throw refusal ?? noServerError(lanes.calls.name);
       if (!attachments.isParticipant(lanes.calls.network, member)) continue;
       asked.add(member);
@@ -68,8 +75,6 @@ export class Balancer {
         if (error.fields['reason'] === 'unserved') pool.learn(member, false);
         else if (!skipped.includes(member)) refusal = error;
       }
-      life.assertWritable();
-      attachments.requireJoined(lanes.calls.network);
     }
   }
 
@@ -80,6 +85,15 @@ export class Balancer {
     this.#knownAsReady.add(attachment);
     for (const pool of this.#pools.values())
       if (pool.lane.network === network) pool.heardOfReady(member, readyMs);
+  }
+
+  #answersPing(member: string, withinMs: number, signal?: AbortSignal): Promise<boolean> {
+    const { membership, waiters } = this.#state;
+    const timeoutMs = Math.min(withinMs, membership.probeTimeoutMs);
+    const answered = waiters.create<boolean>('a ping', { signal, timeoutMs });
+    // The ping also calls back when its own time is up, so that must come later.
+    membership.bearings?.roundTrip(member, 2 * timeoutMs + 1, () => answered.resolve(true));
+    return answered.promise.catch(() => false);
   }
 
   #poolOf(lane: LaneId): ServerPool {

@@ -59,8 +59,6 @@ export class ServerPool {
 
   /** Chooses among the members that a call has not asked yet: by rank, then by unanswered calls, then in turn. */
   next(asked: ReadonlySet<string>): string | undefined {
-    const rechecked = asked.size === 0 ? this.#takeRecheck() : undefined;
-    if (rechecked !== undefined) return rechecked;
     const members = this.#members;
     let best = { at: -1, rank: Infinity, load: 0 };
     for (let step = 0; step < members.length; step += 1) {
@@ -98,8 +96,8 @@ export class ServerPool {
     if (readyMs < CHANCE_MS) this.#newcomers.set(member, now + CHANCE_MS - readyMs);
   }
 
-  /** Now and then a call goes first to a member that has refused, because it may have begun to serve since. */
-  #takeRecheck(): string | undefined {
+  /** Counts a call. @returns now and then a member that has refused, because it may have begun to serve since */
+  takeRecheck(): string | undefined {
     if ((this.#callsSinceRecheck += 1) < CALLS_PER_RECHECK) return undefined;
     this.#callsSinceRecheck = 0;
     const now = this.#state.clock.now();

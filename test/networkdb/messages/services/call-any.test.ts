@@ -102,6 +102,15 @@ slow(
   },
 );
 
+slow('a frozen member that has refused before costs no call', async () => {
+  await withServers(['n2'], async (world) => {
+    await spread(world, 5);
+    await world.sleep(2_000);
+    world.node('n3').pause(3_000);
+    assert.deepEqual(await spread(world, 50), { n2: 50 });
+  });
+});
+
 slow('a slow server gets fewer calls', async () => {
   await withServers(['n2'], async (world) => {
     serviceOf(world, 'n3').serve(() => world.sleep(200).then(() => 'n3'));
