@@ -84,6 +84,7 @@ export type {
   Service,
   ServiceCodec,
   ServiceHandler,
+  ServiceOptions,
   Standing,
   Subscription,
   TableCodec,

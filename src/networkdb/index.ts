@@ -10,7 +10,12 @@ export type {
 export { Channel } from './messages/channels/channel.ts';
 export type { ChannelWatch } from './messages/channels/channel-watch.ts';
 export type { CallContext } from './messages/services/servers.ts';
-export type { ServeOptions, ServiceCodec, ServiceHandler } from './messages/services/service.ts';
+export type {
+  ServeOptions,
+  ServiceCodec,
+  ServiceHandler,
+  ServiceOptions,
+} from './messages/services/service.ts';
 export { Service } from './messages/services/service.ts';
 export type { LaneStats, LinkStats } from './links/link-stats.ts';
 export type {

@@ -49,6 +49,7 @@ const REFUSING: Record<string, Call> = {
   'NetworkDB.watch': ({ db }, o) => db.watch(o),
   'Network.table': ({ here }, o) => here.table('t', bytes, o),
   'Network.channel': ({ here }, o) => here.channel('c', bytes, o),
+  'Network.service': ({ here }, o) => here.service('s', bytes, o),
   'Network.presence': ({ here }, o) => here.presence('p', bytes, o),
   'Network.watch': ({ here }, o) => here.watch(o),
   'Network.flush': ({ here }, o) => here.flush(o),

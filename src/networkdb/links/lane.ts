@@ -48,6 +48,16 @@ export interface LaneHandler {
   reset?(member: string, isRestart: boolean): void;
 }
 
+/** A condition for sending an item. Until it holds, the items behind that one in its lane wait too. */
+export interface Gate {
+  isOpen(): boolean;
+  /** Says that an item waits. The gate's owner answers later, with `Links.recheckGates` or `Links.dropGated`. */
+  request(): void;
+}
+
+/** Returns the gate for an item that must follow this node's writes to a network, or null if there are none. */
+export type GateFor = (network: string, member: string) => Gate | null;
+
 /** An item from the moment it is queued until it is acknowledged. */
 export class Parcel {
   /** Whether any of it may have reached the member. */
@@ -58,6 +68,7 @@ export class Parcel {
   /** Whether the link has let go of it, because it was acknowledged, withdrawn or lost. */
   isSettled = false;
   onSettled: (() => void) | null = null;
+  gate: Gate | null = null;
   readonly lane: Lane;
   readonly parts: Item;
   readonly sizeBytes: number;

@@ -6,7 +6,16 @@ import { formatAddress, randomBelow } from '../../runtime/index.ts';
 import { dropsHalfItems, hasLinks } from '../older/index.ts';
 import type { Uses } from '../replica/context.ts';
 import { FlushTimer } from './flush-timer.ts';
-import type { Item, Lane, LaneFilter, LaneHandler, LaneSource, LinkLoss, Parcel } from './lane.ts';
+import type {
+  Gate,
+  Item,
+  Lane,
+  LaneFilter,
+  LaneHandler,
+  LaneSource,
+  LinkLoss,
+  Parcel,
+} from './lane.ts';
 import type { LinkStats } from './link-stats.ts';
 import { statsOfLink } from './link-stats.ts';
 import type { Bookmark, LinkContext, LinkOwner } from './link.ts';
@@ -124,6 +133,11 @@ export class Links {
     return link.outgoing.hasUnsentFrom(LANE.writes, this.#state.clock.now() - BEHIND_MS);
   }
 
+  /** The random number of the process at the other end of a member's link, once the link has opened. */
+  processOf(member: string): number | undefined {
+    return this.#links.get(member)?.connections.peer?.process;
+  }
+
   /** When anything last arrived on a member's link. */
   heardAt(member: string): number {
     return this.#links.get(member)?.heardAt ?? -Infinity;
@@ -145,15 +159,32 @@ export class Links {
   }
 
   /** Queues an item, and opens the link if necessary. */
-  send(member: string, lane: LaneId, item: Item): Parcel {
+  send(member: string, lane: LaneId, item: Item, gate: Gate | null = null): Parcel {
     const link = this.#linkTo(member);
     const isFull = link.outgoing.costBytes > MAX_QUEUED_BYTES;
     const shed = isFull ? link.outgoing.shed() : null;
     const parcel = link.outgoing.push(lane, item);
+    parcel.gate = gate;
     this.#flushSoon(link);
     // Later, because a handler may answer a loss by sending.
     if (shed !== null) this.#state.life.after(0, () => this.#report(member, [shed], 'full'));
     return parcel;
+  }
+
+  /** Sends a member the items whose gates have opened. */
+  recheckGates(member: string): void {
+    const link = this.#links.get(member);
+    if (link === undefined) return;
+    link.outgoing.reviewLanes();
+    this.#flushSoon(link);
+  }
+
+  /** Gives up the items of a network whose gates are still closed, and reports them as lost. */
+  dropGated(member: string, network: string, reason: LinkLoss): void {
+    const link = this.#links.get(member);
+    if (link === undefined) return;
+    this.#flushSoon(link);
+    this.#report(member, link.outgoing.dropGated(network), reason);
   }
 
   /** Stops sending an item. One that is half sent is broken off, unless the member's release needs the rest of it. */

@@ -144,7 +144,7 @@ export class Outgoing {
       this.#settle(parcel);
       parcel.source?.acknowledged?.();
     }
-    this.#reviewLanes();
+    this.reviewLanes();
     return count > 0;
   }
 
@@ -175,7 +175,7 @@ export class Outgoing {
   shed(): Lane {
     const lane = [...this.lanes.values()].reduce((a, b) => (b.costBytes > a.costBytes ? b : a));
     this.#dropQueue(lane);
-    this.#reviewLanes();
+    this.reviewLanes();
     return lane;
   }
 
@@ -185,7 +185,25 @@ export class Outgoing {
       ({ id, hasUnsent }) => id.kind === kind && hasUnsent,
     );
     for (const lane of lanes) this.#dropQueue(lane);
-    this.#reviewLanes();
+    this.reviewLanes();
+    return lanes;
+  }
+
+  /** Drops the parcels of a network whose gates are closed. @returns the lanes that had some */
+  dropGated(network: string): readonly Lane[] {
+    const lanes = [...this.lanes.values()].filter((lane) => {
+      if (lane.id.network !== network) return false;
+      const { queue, count } = lane;
+      for (let left = queue.length; left > 0; left -= 1) {
+        const parcel = queue.take() as Parcel;
+        parcel.isLost = parcel.gate?.isOpen() === false;
+        if (parcel.isLost) this.#settle(parcel);
+        else queue.push(parcel);
+      }
+      return lane.count < count;
+    });
+    for (const { waiters } of lanes) for (const waiter of waiters ?? []) waiter.resolve(false);
+    this.reviewLanes();
     return lanes;
   }
 
@@ -216,8 +234,17 @@ export class Outgoing {
     this.#frames = [];
     this.#first = this.#writtenCount = this.#writtenBytes = this.#exemptBytes = 0;
     this.#held = NONE;
-    this.#reviewLanes();
+    this.reviewLanes();
     return lanes;
+  }
+
+  /** Wakes callers that wait for room, puts lanes with unsent items back in line, and deletes empty lanes. */
+  reviewLanes(): void {
+    for (const lane of this.lanes.values()) {
+      if (lane.hasRoom) for (const waiter of lane.waiters ?? []) waiter.resolve(true);
+      if (lane.hasUnsent) this.#getInLine(lane);
+      else if (lane.count === 0) this.lanes.delete(lane.id.key);
+    }
   }
 
   #leaveWindow(written: readonly Frame[]): void {
@@ -265,15 +292,6 @@ export class Outgoing {
     this.#line.push(lane);
   }
 
-  /** Wakes callers that wait for room, puts lanes with unsent items back in line, and deletes empty lanes. */
-  #reviewLanes(): void {
-    for (const lane of this.lanes.values()) {
-      if (lane.hasRoom) for (const waiter of lane.waiters ?? []) waiter.resolve(true);
-      if (lane.hasUnsent) this.#getInLine(lane);
-      else if (lane.count === 0) this.lanes.delete(lane.id.key);
-    }
-  }
-
   /**
    * Makes the next frame from the lane whose turn it is or the next that may send, or returns null if none may.
    *
@@ -300,7 +318,7 @@ export class Outgoing {
       lane.sentBytes += frame.sizeBytes;
       this.#turnBytes += frame.sizeBytes;
       if (!frame.isLast) this.#unfinished.add(parcel);
-      else if (this.#unfinished.delete(parcel)) this.#reviewLanes();
+      else if (this.#unfinished.delete(parcel)) this.reviewLanes();
       if (lane.hasUnsent) this.#continueTurn(lane, frame.isLast && this.#turnBytes < PIECE_BYTES);
       return frame;
     }
@@ -365,8 +383,12 @@ export class Outgoing {
     return queue.peek() ?? null;
   }
 
-  /** Bounds what the receiver must reassemble at once. */
-  #mayStart({ sizeBytes }: Parcel): boolean {
+  /** Obeys the parcel's gate, and bounds what the receiver must reassemble at once. */
+  #mayStart({ gate, sizeBytes }: Parcel): boolean {
+    if (gate?.isOpen() === false) {
+      gate.request();
+      return false;
+    }
     if (sizeBytes <= MAX_LINK_FRAME_BYTES) return true;
     if (this.#unfinished.size >= MAX_UNFINISHED) return false;
     return sizeBytes <= HUGE_BYTES || ![...this.#unfinished].some((p) => p.sizeBytes > HUGE_BYTES);

@@ -10,7 +10,7 @@ import type { MembersForOptions, WatchOwnedOptions } from '../ownership/ownershi
 import type { PresenceOptions } from '../tables/presence/presence.ts';
 import { Presence } from '../tables/presence/presence.ts';
 import { Topics } from '../tables/presence/topics.ts';
-import type { ServiceCodec } from '../messages/services/service.ts';
+import type { ServiceCodec, ServiceOptions } from '../messages/services/service.ts';
 import { Service } from '../messages/services/service.ts';
 import { spaceOf, spacesOf } from '../store/spaces.ts';
 import type { FlushOptions, FlushResult } from '../replication/flush/flush.ts';
@@ -156,14 +156,19 @@ export class Network {
    */
   service(name: string): Service<Uint8Array, Uint8Array>;
   /** Opens a service whose requests and replies have one type. */
-  service<T>(name: string, codec: TableCodec<T>): Service<T, T>;
+  service<T>(name: string, codec: TableCodec<T>, options?: ServiceOptions): Service<T, T>;
   /** Opens a service whose requests and replies have a type each. */
   service<Request, Reply>(
     name: string,
     codec: ServiceCodec<Request, Reply>,
+    options?: ServiceOptions,
   ): Service<Request, Reply>;
-  service(name: string, codec: ServiceCodec<unknown, unknown> = bytes): Service<unknown, unknown> {
-    return new Service(this.#engine, this.name, name, codec);
+  service(
+    name: string,
+    codec: ServiceCodec<unknown, unknown> = bytes,
+    options: ServiceOptions = {},
+  ): Service<unknown, unknown> {
+    return new Service(this.#engine, this.name, name, codec, options);
   }
 
   /**

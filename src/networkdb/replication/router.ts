@@ -18,6 +18,7 @@ import type { Group } from './groups.ts';
 import { groupsOf, isOneMember, membersAmong, oneMember } from './groups.ts';
 import { Outboxes } from './outboxes/outboxes.ts';
 import type { Errand } from './outboxes/table-lane.ts';
+import type { KeptWrite } from './outboxes/write-numbers.ts';
 import { WriteNumbers } from './outboxes/write-numbers.ts';
 
 /*
@@ -205,18 +206,20 @@ export class Router {
   }
 
   /**
-   * Puts the latest local writes that went another way into the links of the members that a flush asks.
+   * Puts the latest local writes that went another way into the links of the members that a flush asks. If it asks
+   * only one of several, the writes stay kept for the others.
    *
    * @returns these writes
    */
   beforeFlush(network: string, members: readonly string[]): readonly Write[] {
-    const { clock } = this.#state;
+    const { attachments, clock } = this.#state;
+    const only =
+      members.length === 1 && attachments.participantCount(network) > 2 ? members[0] : undefined;
+    if (only !== undefined && this.#links.supports(only))
+      return this.#fillHoles(network, only, this.numbers.kept(network));
     this.#habits.flushed(network, clock.now());
     const linked = members.filter((name) => this.#links.isUsable(name));
-    const writes = this.numbers.takeKept(network).flatMap(({ number, ...place }) => {
-      const write = currentWrite(this.#state, place, clock.now());
-      return write === null ? [] : writeOf(place, write.message, write.at, number);
-    });
+    const writes = this.#currentWrites(this.numbers.takeKept(network));
     for (const write of writes) {
       const circle = this.#circles.of(write.space);
       if (linked.length === circle.peers.length && this.#linksReplacePackets(circle)) {
@@ -276,7 +279,7 @@ export class Router {
     else
       for (const member of this.gossip.unanswering(circle)) this.#toMember(member, write, circle);
     this.gossip.add(isDirect ? 'direct' : 'own', write);
-    this.numbers.keep(write);
+    this.#keep(write, circle);
   }
 
   /**
@@ -289,7 +292,7 @@ export class Router {
     this.gossip.forget(write);
     for (const member of mates) if (member !== except) this.#toMember(member, write, circle);
     for (const group of others) this.#toGroup(group, write, circle);
-    if (others.length > 0 && this.#isSmall(write)) this.numbers.keep(write);
+    if (others.length > 0 && this.#isSmall(write)) this.#keep(write, circle);
   }
 
   /** Sends an occasional write over each member's own link, where a flush needs it. */
@@ -334,6 +337,33 @@ export class Router {
     if (relays.length > 0) this.gossip.forget(write);
     for (const member of relays) this.#byLinkOrStream(member, write, 'relay');
     return relays.length > 0;
+  }
+
+  // The writes that are kept for a flush
+
+  #keep(write: Write, { network, peers }: Circle): void {
+    const forgotten = this.numbers.keep(write);
+    if (forgotten === null) return;
+    for (const member of peers) {
+      const upTo = this.outboxes.find(network, member)?.evidence.keptCompleteUpTo ?? 0;
+      if (upTo >= this.numbers.latest(network)) this.#fillHoles(network, member, forgotten);
+    }
+  }
+
+  /** Queues on a member's link those kept writes that it has not carried. @returns these writes */
+  #fillHoles(network: string, member: string, kept: readonly KeptWrite[]): readonly Write[] {
+    const { evidence } = this.outboxes.of(network, member);
+    const writes = this.#currentWrites(kept.filter(({ number }) => evidence.isHole(number)));
+    if (this.#links.isUsable(member))
+      for (const write of writes) this.outboxes.send(member, write, 'keep');
+    return writes;
+  }
+
+  #currentWrites(kept: readonly KeptWrite[]): readonly Write[] {
+    return kept.flatMap(({ number, ...place }) => {
+      const write = currentWrite(this.#state, place, this.#state.clock.now());
+      return write === null ? [] : writeOf(place, write.message, write.at, number);
+    });
   }
 
   // What the roads hand back

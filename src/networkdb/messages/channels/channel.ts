@@ -47,6 +47,14 @@ export interface ChannelOptions {
    * @defaultValue 'wait'
    */
   readonly onSlow?: 'wait' | 'drop' | undefined;
+  /**
+   * Whether a receiver gets a message of this handle only once it holds this node's earlier writes to the network's
+   * tables. After a write, that takes one more round trip, for which neither the caller nor other receivers wait. If a
+   * receiver does not confirm the writes, it loses the message, and both members emit `messagesLost`.
+   *
+   * @defaultValue false
+   */
+  readonly afterWrites?: boolean | undefined;
 }
 
 /** How to read a channel. */
@@ -106,13 +114,15 @@ export class Channel<T> {
     checkOptions('channel', options, {
       route: either('all', 'watchers'),
       onSlow: either('wait', 'drop'),
+      afterWrites: FLAG,
     });
     this.name = name;
     this.#parts = parts;
     this.#codec = codec;
     this.#lane = laneId(LANE.channel, network, name);
     const [isForWatchers, mayDrop] = [options.route === 'watchers', options.onSlow === 'drop'];
-    this.#toAll = { to: null, isForWatchers, mayDrop, topics: [] };
+    const { afterWrites = false } = options;
+    this.#toAll = { to: null, isForWatchers, mayDrop, afterWrites, topics: [] };
   }
 
   /**

@@ -2,6 +2,7 @@ import type { LaneId } from '../../../codec/index.ts';
 import { decodeMessageBatch, LANE, laneId, NO_TOPICS, slabCopy } from '../../../codec/index.ts';
 import { OlderMembers } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
+import type { GateFor } from '../../links/lane.ts';
 import type { Links } from '../../links/links.ts';
 import type { MessagesLost } from './losses.ts';
 import { Losses } from './losses.ts';
@@ -44,6 +45,7 @@ export class Channels {
     links: Links,
     emit: (loss: MessagesLost) => void,
     onPublish: (network: string) => void,
+    gateFor: GateFor,
   ) {
     const losses = new Losses(state, links, emit);
     const readers = new Readers(state, losses);
@@ -61,7 +63,7 @@ export class Channels {
     this.readers = readers;
     this.lists = lists;
     this.older = older;
-    this.senders = new Senders(state, { links, older, readers, lists, losses, onPublish });
+    this.senders = new Senders(state, { links, older, readers, lists, losses, onPublish, gateFor });
     links.handle(LANE.channel, {
       receive: (from, lane, item) => this.#receive(from, lane, item),
       refused: (from) => {

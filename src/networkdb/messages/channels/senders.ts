@@ -10,6 +10,7 @@ import type { WaitOptions } from '../../../runtime/index.ts';
 import { StateError } from '../../../runtime/index.ts';
 import type { OlderMembers } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
+import type { GateFor } from '../../links/lane.ts';
 import { checkMessageSize } from '../../links/lane.ts';
 import type { Links } from '../../links/links.ts';
 import type { Losses } from './losses.ts';
@@ -34,6 +35,7 @@ export interface SenderParts {
   readonly losses: Losses;
   /** Hears of each message that is meant for all members of a network. */
   readonly onPublish: (network: string) => void;
+  readonly gateFor: GateFor;
 }
 
 /** Where a caller wants a message to go. */
@@ -43,6 +45,7 @@ export interface Destination {
   readonly isForWatchers: boolean;
   /** Whether a receiver that is far behind is left out. The caller then does not wait for room. */
   readonly mayDrop: boolean;
+  readonly afterWrites: boolean;
   readonly topics: readonly string[];
 }
 
@@ -214,7 +217,7 @@ export class Senders {
     { lane, destination, route, isLocal, out, headBytes, sizeBytes }: Batch,
     large: Uint8Array | null,
   ): void {
-    const { links, losses, older, readers } = this.#parts;
+    const { gateFor, links, losses, older, readers } = this.#parts;
     const { localName, nodes } = this.#state;
     this.#open.delete(lane.key);
     const bytes = sizeBytes === 0 ? out.begin().finish() : out.finish();
@@ -228,9 +231,17 @@ export class Senders {
       // One that has left since the batch began still reads for a moment.
       if (!isActive(member) && nodes.get(member)?.state !== 'left') gone.push(member);
       else if (destination.mayDrop && this.#isFarBehind(member, lane)) dropped.push(member);
-      else links.send(member, lane, item);
+      else
+        links.send(
+          member,
+          lane,
+          item,
+          destination.afterWrites ? gateFor(lane.network, member) : null,
+        );
     }
-    if (route.older.length > 0) {
+    // A stream to a member without links cannot hold a message back.
+    if (destination.afterWrites) gone.push(...route.older);
+    else if (route.older.length > 0) {
       older.send(route.older.filter(isActive), lane, bytes.subarray(headBytes), large);
       gone.push(...route.older.filter((member) => !isActive(member)));
     }
@@ -253,6 +264,7 @@ export class Senders {
 
 function isSameDestination(a: Destination, b: Destination): boolean {
   if (a === b) return true;
+  if (a.afterWrites !== b.afterWrites) return false;
   if (a.to !== b.to || a.isForWatchers !== b.isForWatchers || a.mayDrop !== b.mayDrop) return false;
   return a.topics.length === b.topics.length && a.topics.every((topic, i) => topic === b.topics[i]);
 }

@@ -14,12 +14,14 @@ type Context = Uses<'clock' | 'life' | 'random' | 'waiters'>;
 export interface ServiceLanes {
   readonly calls: LaneId;
   readonly replies: LaneId;
+  /** Whether requests and the handler's answers follow this node's earlier writes. */
+  readonly afterWrites: boolean;
 }
 
 /** How the messages of calls leave this node. */
 export interface CallPort {
   /** Sends a message. @returns null if the member is this node */
-  post(member: string, lane: LaneId, message: CallMessage): Parcel | null;
+  post(member: string, lane: LaneId, message: CallMessage, afterWrites?: boolean): Parcel | null;
   /** Stops sending a message that nobody needs any more. */
   withdraw(member: string, parcel: Parcel): void;
 }
@@ -72,7 +74,7 @@ export class Callers {
     this.#lastId = id;
     const service = lanes.calls.name;
     const request = { kind: 'request', id, timeoutMs: Math.ceil(leftMs), body } as const;
-    const parcel = this.#port.post(member, lanes.calls, request);
+    const parcel = this.#port.post(member, lanes.calls, request, lanes.afterWrites);
     this.#count(lanes.calls, member, 1);
     const skipTimer =
       attempt &&

@@ -24,8 +24,8 @@ export class LargeReplies {
   }
 
   /** @param service - any lane of the service */
-  send(caller: string, service: LaneId, reply: CallMessage): void {
-    const parcel = this.#port.post(caller, laneFor(service, reply.body.length), reply);
+  send(caller: string, service: LaneId, reply: CallMessage, afterWrites: boolean): void {
+    const parcel = this.#port.post(caller, laneFor(service, reply.body.length), reply, afterWrites);
     if (parcel === null) return;
     const key = keyOf(caller, reply.id);
     this.#parcels.set(key, parcel);

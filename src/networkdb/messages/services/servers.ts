@@ -270,14 +270,14 @@ export class Servers {
       counters.add('services.served');
       const outcome = server.handle(decoded, request.call);
       const reply = outcome instanceof Promise ? await outcome : outcome;
-      this.#conclude(request, reply === null ? 'empty' : 'reply', reply ?? NO_BYTES);
+      this.#conclude(server, request, reply === null ? 'empty' : 'reply', reply ?? NO_BYTES);
     } catch (error) {
       const { call, lane } = request;
       const place = { kind: 'service', network: lane.network, name: lane.name } as const;
       if (isDecoded) {
         counters.add('services.failed');
         if (!isAbortOf(call, error)) failures.handlerThrew(place, call.from, error);
-        this.#conclude(request, 'failed', encodeError(error));
+        this.#conclude(server, request, 'failed', encodeError(error));
       } else {
         failures.unreadable(place, call.from, error as StateError);
         this.#refuse(request, 'unreadable', encodeError((error as Error).cause ?? error));
@@ -287,9 +287,14 @@ export class Servers {
   }
 
   /** A handler that was told to stop may have done half its work. A caller that still waits learns so in a review. */
-  #conclude(request: Request, kind: CallMessage['kind'], body: Uint8Array): void {
+  #conclude(
+    { lanes }: Server,
+    request: Request,
+    kind: CallMessage['kind'],
+    body: Uint8Array,
+  ): void {
     if (RunningCall.isOutcomeUseless(request.call)) this.#forget(request);
-    else this.#answer(request, kind, body);
+    else this.#answer(request, kind, body, lanes.afterWrites);
   }
 
   #refuse(request: Request, kind: CallMessage['kind'], body: Uint8Array = NO_BYTES): void {
@@ -297,11 +302,17 @@ export class Servers {
     this.#answer(request, kind, body);
   }
 
-  #answer(request: Request, kind: CallMessage['kind'], body: Uint8Array): void {
+  #answer(
+    request: Request,
+    kind: CallMessage['kind'],
+    body: Uint8Array,
+    afterWrites = false,
+  ): void {
     const { lane, id, call } = request;
     const message = { kind, id, timeoutMs: 0, body };
-    if (body.length > SMALL_REPLY_BYTES) this.#largeReplies.send(call.from, lane, message);
-    else this.#port.post(call.from, this.#repliesTo(lane), message);
+    if (body.length > SMALL_REPLY_BYTES)
+      this.#largeReplies.send(call.from, lane, message, afterWrites);
+    else this.#port.post(call.from, this.#repliesTo(lane), message, afterWrites);
     this.#forget(request);
   }
 

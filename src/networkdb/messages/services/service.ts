@@ -8,7 +8,15 @@ import {
   WAIT_FIELDS,
 } from '../../../runtime/index.ts';
 import { hasLinks } from '../../older/index.ts';
-import { checkArgument, CODEC, FUNCTION, OBJECT, TEXT } from '../../arguments.ts';
+import {
+  checkArgument,
+  checkOptions,
+  CODEC,
+  FLAG,
+  FUNCTION,
+  OBJECT,
+  TEXT,
+} from '../../arguments.ts';
 import type { Uses } from '../../replica/context.ts';
 import { checkMessageSize } from '../../links/lane.ts';
 import { checkName } from '../../store/names.ts';
@@ -36,6 +44,18 @@ export type ServiceHandler<Request, Reply> = (
   call: CallContext,
 ) => Reply | Promise<Reply>;
 
+/** How a service handle sends. */
+export interface ServiceOptions {
+  /**
+   * Whether a member gets a request or reply of this handle only once it holds this node's earlier writes to the
+   * network's tables. After a write, that takes one more round trip. If the member does not confirm the writes, the
+   * call fails.
+   *
+   * @defaultValue false
+   */
+  readonly afterWrites?: boolean | undefined;
+}
+
 /** How to serve. */
 export interface ServeOptions {
   /** Stops serving. Calls that have begun still get their replies. */
@@ -57,9 +77,11 @@ export class Service<Request, Reply> {
     network: string,
     name: string,
     codec: ServiceCodec<Request, Reply>,
+    options: ServiceOptions = {},
   ) {
     checkName('service', name);
     checkArgument('service', 'codec', codec, OBJECT);
+    checkOptions('service', options, { afterWrites: FLAG });
     const { request, reply } = 'request' in codec ? codec : { request: codec, reply: codec };
     for (const each of [request, reply]) checkArgument('service', 'codec', each, CODEC);
     this.name = name;
@@ -70,7 +92,7 @@ export class Service<Request, Reply> {
       laneId(LANE.calls, network, name),
       laneId(LANE.replies, network, name),
     ];
-    this.#lanes = { calls, replies };
+    this.#lanes = { calls, replies, afterWrites: options.afterWrites === true };
   }
 
   /**

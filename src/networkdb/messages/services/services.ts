@@ -7,7 +7,7 @@ import {
   laneId,
 } from '../../../codec/index.ts';
 import type { Uses } from '../../replica/context.ts';
-import type { LaneHandler, Parcel } from '../../links/lane.ts';
+import type { GateFor, LaneHandler, Parcel } from '../../links/lane.ts';
 import type { Links } from '../../links/links.ts';
 import { Balancer } from './balancer.ts';
 import type { CallPort } from './callers.ts';
@@ -41,11 +41,13 @@ export class Services {
   readonly balancer: Balancer;
   readonly #state: Context;
   readonly #links: Links;
+  readonly #gateFor: GateFor;
   readonly #reviews: Reviews;
 
-  constructor(state: Context, links: Links) {
+  constructor(state: Context, links: Links, gateFor: GateFor) {
     this.#state = state;
     this.#links = links;
+    this.#gateFor = gateFor;
     const port: CallPort = { post: this.#post.bind(this), withdraw: links.withdraw.bind(links) };
     this.callers = new Callers(state, port);
     this.servers = new Servers(state, port);
@@ -88,10 +90,13 @@ export class Services {
     this.servers.review(member, REVIEWS);
   }
 
-  #post(member: string, lane: LaneId, message: CallMessage): Parcel | null {
+  #post(member: string, lane: LaneId, message: CallMessage, afterWrites = false): Parcel | null {
     const { life, localName } = this.#state;
     if (life.isClosed || life.death !== null) return null;
-    if (member !== localName) return this.#links.send(member, lane, encodeCallMessage(message));
+    if (member !== localName) {
+      const gate = afterWrites ? this.#gateFor(lane.network, member) : null;
+      return this.#links.send(member, lane, encodeCallMessage(message), gate);
+    }
     const copy = { ...message, body: new Uint8Array(message.body) };
     this.#links.beforeFlush(() => this.#receive(member, lane, copy));
     return null;

@@ -43,6 +43,7 @@ import { Arrivals } from '../../replication/outboxes/arrivals.ts';
 import { WriteReceiver } from '../../replication/outboxes/receiver.ts';
 import { Joiners } from '../../replication/flush/joiners.ts';
 import { Vacancies } from '../../replication/flush/vacancies.ts';
+import { WriteGates } from '../../replication/flush/write-gates.ts';
 import type { NetworkDBEventMap } from './event-map.ts';
 import type { ClusterNode, MembershipHandler } from './membership-events.ts';
 import { admitRefused, memberKnown, membershipHandler, nodeReturned } from './membership-events.ts';
@@ -75,6 +76,7 @@ export class TableEngine {
   readonly router: Router;
   readonly confirmations: Confirmations;
   readonly joiners: Joiners;
+  readonly gates: WriteGates;
   readonly clusterGossip: ClusterGossip;
   readonly writer: Writer;
   readonly early: EarlyEvents;
@@ -127,6 +129,7 @@ export class TableEngine {
     this.router = new Router(state, this.links, new LateJoiners(state, this.bulkSync));
     this.confirmations = new Confirmations(state, this.router, this.comparison);
     this.joiners = new Joiners(state, this.links, this.confirmations);
+    this.gates = new WriteGates(state, this.router, this.confirmations);
     this.clusterGossip = new ClusterGossip(state);
     this.writer = new Writer(state, this.router);
     this.early = new EarlyEvents(state);
@@ -186,8 +189,9 @@ export class TableEngine {
         for (const listener of lossListeners) listener(loss);
       },
       (network) => this.unknown.published(network),
+      this.gates.gateFor,
     );
-    this.services = new Services(state, this.links);
+    this.services = new Services(state, this.links, this.gates.gateFor);
     this.events = membershipHandler(this);
   }
 

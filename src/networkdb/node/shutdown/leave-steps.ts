@@ -11,7 +11,10 @@ import type { LeaveTime, StepLimit } from './leave-time.ts';
  *   lasting entries ─▶ a backlog of messages and replies ─▶ announce the leave ─▶ notices of lost messages
  */
 
-type Parts = Pick<TableEngine, 'bulkSync' | 'channels' | 'confirmations' | 'links' | 'state'>;
+type Parts = Pick<
+  TableEngine,
+  'bulkSync' | 'channels' | 'confirmations' | 'gates' | 'links' | 'state'
+>;
 
 /** The fractions of the leave's timeout by which these steps end. The rest is kept for announcing the leave. */
 const HAND_OVER_SHARE = 0.8;
@@ -44,15 +47,15 @@ export function handOverLasting(parts: Parts, time: LeaveTime): Promise<void>[] 
 
 /**
  * Sends queued messages and replies before the leave is announced, because members read for only 2 s after they have
- * heard of it. Never rejects.
+ * heard of it, and confirm no more writes for `afterWrites`. Never rejects.
  *
  * @returns null if there is no need to wait
  */
 export function deliverBacklog(parts: Parts, time: LeaveTime): Promise<void> | null {
-  const { channels, links } = parts;
+  const { channels, gates, links } = parts;
   channels.senders.closeAll();
   links.prefer(carriesMessages);
-  if (links.backlogBytes <= SMALL_BACKLOG_BYTES) return null;
+  if (links.backlogBytes <= SMALL_BACKLOG_BYTES && !gates.isWaiting) return null;
   const limit = { usualMs: BACKLOG_MS, endsAt: time.sendingEndsAt(BACKLOG_SHARE) };
   return untilAcknowledged(parts, carriesMessages, time, limit);
 }

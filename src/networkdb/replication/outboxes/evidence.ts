@@ -40,6 +40,8 @@ const MAX_RUNS = MAX_KEPT_WRITES + 1;
 export class Evidence {
   /** The latest audit of each table. The empty name stands for all tables. */
   readonly audits: Map<string, AuditRecord> = new Map();
+  /** Up to this write number, the router fills the holes before it forgets their keys. `afterWrites` asks for that. */
+  keptCompleteUpTo = 0;
   /** The numbers of the writes that were queued on the link, in rising order. */
   readonly #runs: Run[] = [];
 
@@ -57,6 +59,11 @@ export class Evidence {
       runs.splice(at, 1);
     }
     if (runs.length > MAX_RUNS) runs.shift();
+  }
+
+  /** Whether a write was neither queued on the link, nor made before the latest audit of all tables. */
+  isHole(number: number): boolean {
+    return number > (this.audits.get('')?.upTo ?? 0) && this.lastHole(number) === number;
   }
 
   /** Returns the highest number up to `upTo` whose write was not queued on the link, or 0 if all were. */

@@ -32,13 +32,20 @@ export class WriteNumbers {
     return this.#networks.get(network)?.latest ?? 0;
   }
 
-  /** Keeps a small write for the next flush. A repeat has no number, so sending it once more would prove nothing. */
-  keep({ space, table, key, number }: Write): void {
-    if (number === undefined) return;
+  /**
+   * Keeps a small write for the next flush. A repeat has no number, so sending it once more would prove nothing.
+   *
+   * @returns the writes that are forgotten, if there is no room for this one
+   */
+  keep({ space, table, key, number }: Write): readonly KeptWrite[] | null {
+    if (number === undefined) return null;
     const { kept } = this.#of(networkOf(space));
     // One write that is not kept forces an audit, which then covers the older ones too.
-    if (kept.length === MAX_KEPT_WRITES) kept.length = 0;
-    else kept.push({ space, table, key, number });
+    return kept.push({ space, table, key, number }) > MAX_KEPT_WRITES ? kept.splice(0) : null;
+  }
+
+  kept(network: string): readonly KeptWrite[] {
+    return this.#networks.get(network)?.kept ?? [];
   }
 
   /** Removes and returns the kept writes. */

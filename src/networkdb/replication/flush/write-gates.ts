@@ -1,0 +1,150 @@
+import type { Timer } from '../../../runtime/index.ts';
+import type { Gate, GateFor, LinkLoss } from '../../links/lane.ts';
+import type { Links } from '../../links/links.ts';
+import type { Uses } from '../../replica/context.ts';
+import type { Attachment } from '../../replica/peers/attachments.ts';
+import { tupleKey } from '../../store/map-keys.ts';
+import type { Evidence } from '../outboxes/evidence.ts';
+import { othersOn } from '../repair/peers.ts';
+import type { Router } from '../router.ts';
+import type { Confirmations } from './confirmations.ts';
+
+/*
+ * Implements `afterWrites`. An item waits in its lane, behind a gate, until its receiver has confirmed this node's earlier
+ * writes, as it would for a flush. The wire does not change, and other receivers do not wait.
+ *
+ * A gate is checked at the moment at which its item would be sent. So it closes again if the receiver has restarted
+ * meanwhile. Each member has one confirmation at a time, which covers all items that were queued when it began. If it
+ * does not succeed in time, the waiting items are dropped and reported as lost: a gate never opens without one.
+ */
+
+type Context = Uses<'attachments' | 'life' | 'localName' | 'nodes'>;
+
+/** What a member has confirmed. It counts only for that process, and until the member joins the network anew. */
+interface Confirmed {
+  /** The number of a local write. */
+  readonly upTo: number;
+  readonly process: number | undefined;
+  readonly attachment: Attachment | undefined;
+}
+
+/** The gates of a node's items. */
+export class WriteGates {
+  readonly #state: Context;
+  readonly #links: Links;
+  readonly #router: Router;
+  readonly #confirmations: Confirmations;
+  /** An outbox replaces its evidence whenever the member may have lost writes. */
+  readonly #confirmed = new WeakMap<Evidence, Confirmed>();
+  /** By network: the members whose confirmations start before the links next write. */
+  readonly #due = new Map<string, string[]>();
+  /** The pairs of network and member with a confirmation that is due or running. */
+  readonly #busy = new Set<string>();
+
+  constructor(state: Context, router: Router, confirmations: Confirmations) {
+    this.#state = state;
+    this.#links = router.outboxes.links;
+    this.#router = router;
+    this.#confirmations = confirmations;
+  }
+
+  /** Whether an item may be waiting for a confirmation. */
+  get isWaiting(): boolean {
+    return this.#busy.size > 0;
+  }
+
+  readonly gateFor: GateFor = (network, member) => {
+    const upTo = this.#router.numbers.latest(network);
+    if (upTo === 0) return null;
+    const gate: Gate = {
+      isOpen: () => upTo <= this.#confirmedUpTo(network, member),
+      request: () => this.#request(network, member),
+    };
+    if (!gate.isOpen()) gate.request();
+    return gate;
+  };
+
+  #confirmedUpTo(network: string, member: string): number {
+    const outbox = this.#router.outboxes.find(network, member);
+    const confirmed = outbox && this.#confirmed.get(outbox.evidence);
+    if (confirmed === undefined || confirmed.process !== this.#links.processOf(member)) return 0;
+    const isSameJoin = confirmed.attachment === this.#state.attachments.peer(member, network);
+    return isSameJoin ? confirmed.upTo : 0;
+  }
+
+  #request(network: string, member: string): void {
+    const key = tupleKey(network, member);
+    if (this.#busy.has(key)) return;
+    this.#busy.add(key);
+    const members = this.#due.get(network) ?? [];
+    members.push(member);
+    this.#due.set(network, members);
+    this.#links.beforeFlush(this.#startDue);
+  }
+
+  readonly #startDue = (): void => {
+    const { attachments, life } = this.#state;
+    if (life.isClosed) return;
+    for (const [network, members] of this.#due) {
+      this.#due.delete(network);
+      // A member that gets a write by link does not gossip it on. If many do, all must get it that way.
+      const mostSingle = Math.max(1, attachments.participantCount(network) * MAX_SINGLE_SHARE);
+      if (members.length > mostSingle)
+        this.#router.beforeFlush(network, othersOn(this.#state, network));
+      for (const member of members) this.#confirm(network, member);
+    }
+  };
+
+  #confirm(network: string, member: string): void {
+    const { attachments, life } = this.#state;
+    const upTo = this.#router.numbers.latest(network);
+    let timer: Timer | undefined;
+    const end = (loss: LinkLoss | null): void => {
+      timer?.cancel();
+      confirmation.stop();
+      this.#busy.delete(tupleKey(network, member));
+      if (loss === null) this.#links.recheckGates(member);
+      else this.#links.dropGated(member, network, loss);
+    };
+    const confirmation = this.#confirmations.create({
+      network,
+      scope: {},
+      // A caller may be unknown here for a moment, so a member that is not on the network is waited for too.
+      members: () => (attachments.isParticipant(network, member) ? [member] : []),
+      onLeft: () => end('closed'),
+      onProgress: () => {
+        const verdict = confirmation.verdicts.get(member);
+        if (verdict === 'holds') this.#noteConfirmed(network, member, upTo);
+        if (verdict !== undefined) end(verdict === 'holds' ? null : 'gone');
+        else if (this.#links.queuedBytes(member) === 0) end(null);
+      },
+    });
+    // Steps are counted instead of time, so that a stall of this process is not blamed on the member.
+    const wait = (waitedMs: number, idleMs: number): void => {
+      if (idleMs >= PATIENCE_MS || waitedMs >= MAX_PATIENCE_MS) return end('silent');
+      timer = life.after(STEP_MS, () =>
+        wait(waitedMs + STEP_MS, this.#links.isBehindWithWrites(member) ? 0 : idleMs + STEP_MS),
+      );
+    };
+    if (attachments.joined(network) === undefined) return end('closed');
+    wait(0, 0);
+    confirmation.start();
+  }
+
+  #noteConfirmed(network: string, member: string, upTo: number): void {
+    const { evidence } = this.#router.outboxes.of(network, member);
+    const attachment = this.#state.attachments.peer(member, network);
+    this.#confirmed.set(evidence, { upTo, attachment, process: this.#links.processOf(member) });
+    evidence.keptCompleteUpTo = upTo + KEPT_COMPLETE_WRITES;
+  }
+}
+
+/** Gossip still reaches everybody if up to this share of the members does not pass a write on. */
+const MAX_SINGLE_SHARE = 0.1;
+/** As long as a link waits for a silent member. */
+const PATIENCE_MS = 10_000;
+/** The limit while a backlog of writes is still being sent. */
+const MAX_PATIENCE_MS = 60_000;
+const STEP_MS = 1_000;
+/** For this many writes after a confirmation, a second copy of each is taken to cost less than another audit. */
+const KEPT_COMPLETE_WRITES = 16_384;

@@ -1,0 +1,233 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import type { Network } from '../../../src/index.ts';
+import { json, NetworkDB } from '../../../src/index.ts';
+import type { SimNode, World } from '../../../src/simulator/index.ts';
+import { createMemoryRuntime, simulate } from '../../../src/simulator/index.ts';
+import { Cluster } from '../../../testkit/cluster.ts';
+import { loadRelease } from '../../../testkit/released.ts';
+import { needs } from '../../support/releases.ts';
+import { slow } from '../../support/slow.ts';
+
+const ORDERED = { afterWrites: true };
+
+/** Notes each key that a message names, with a mark if the table lacks it. */
+function hear(network: Network): string[] {
+  const heard: string[] = [];
+  network
+    .channel('c', json<string>())
+    .subscribe(({ message }) => heard.push(found(network, message)));
+  return heard;
+}
+
+const found = (network: Network, key: string): string =>
+  network.table('t', json()).has(key) ? key : `${key} early`;
+
+function announce(network: Network, key: string, value: unknown = 1): Promise<void> {
+  network.table('t', json()).set(key, value);
+  return network.channel('c', json(), ORDERED).publish(key);
+}
+
+/** A member that hears the channel, and whose service replies with a key that it has just written. */
+async function member(node: SimNode) {
+  const network = await node.db.joinNetwork('n');
+  const lost: string[] = [];
+  node.db.on('messagesLost', ({ to, reason }) => lost.push(`${to} ${reason}`));
+  const [table, service] = [
+    network.table('t', json()),
+    network.service('s', json<string>(), ORDERED),
+  ];
+  service.serve((key) => {
+    table.set(`re ${key}`, 1);
+    if (key === 'throw') throw new Error('on purpose');
+    return found(network, key).padEnd(key === 'large' ? 9_000 : 0);
+  });
+  const count = (name: 'tables.audits' | 'tables.sent.overLinks'): number =>
+    node.db.stats().tables.counters[name] ?? 0;
+  return { node, network, table, service, lost, count, heard: hear(network) };
+}
+
+type Member = Awaited<ReturnType<typeof member>>;
+
+async function withMembers(
+  run: (members: [Member, Member, Member, ...Member[]], world: World) => Promise<void>,
+  nodes = 3,
+): Promise<void> {
+  await simulate({ seed: 1, nodes, network: { latencyMs: 1, jitterMs: 0.5 } }, async (world) => {
+    const members = await Promise.all(world.nodes.map(member));
+    await world.sleep(3_000);
+    await run(members as never, world);
+  });
+}
+
+test("with afterWrites, a message, a request and a reply follow their sender's writes", async () => {
+  await withMembers(async ([a, b, c], world) => {
+    const keys = Array.from({ length: 20 }, (_, at) => `k${at}`);
+    for (const [at, key] of keys.entries()) {
+      await announce(a.network, key, 'x'.repeat(at === 7 ? 100_000 : 1));
+      await world.sleep(at < 5 ? 300 : 1);
+    }
+    for (const key of ['small', 'large', 'throw']) {
+      b.table.set(key, 1);
+      assert.equal((await b.service.call('n3', key).catch(() => 'throw')).trim(), key);
+      assert.ok(b.table.has(`re ${key}`));
+    }
+    assert.deepEqual([b.heard, c.heard, a.lost], [keys, keys, []]);
+  });
+});
+
+test('what cannot follow its writes is reported as lost or fails, and never arrives early', async () => {
+  await withMembers(async ([a], world) => {
+    const full = await member(await world.spawn({ config: { limits: { maxEntries: 2 } } }));
+    for (const key of ['x', 'y']) a.table.set(key, 1);
+    await world.sleep(500);
+    await announce(a.network, 'refused');
+    a.network.service('reply', json(), ORDERED).serve(() => 1);
+    await a.network.channel('c', json()).publish('x');
+    await Promise.all([
+      assert.rejects(a.service.call('n2', 'refused'), { code: 'ERR_CALL_REFUSED' }),
+      assert.rejects(full.network.service('reply', json()).call('n1'), { code: 'ERR_CALL_LOST' }),
+    ]);
+    assert.deepEqual([full.heard, full.lost, a.lost], [['x'], ['n2 missed'], ['n2 silent']]);
+  }, 1);
+});
+
+slow('a frozen receiver delays only itself, and callAny() passes it by', async () => {
+  await withMembers(async ([a, b, c], world) => {
+    await announce(a.network, 'first');
+    await world.sleep(100);
+    b.node.pause(2_000);
+    await announce(a.network, 'second');
+    await world.sleep(10);
+    assert.deepEqual([b.heard, c.heard], [['first'], ['first', 'second']]);
+    for (let at = 0; at < 3; at += 1) await a.service.callAny('second', { timeoutMs: 200 });
+    await world.sleep(3_000);
+    assert.deepEqual([b.heard, a.lost], [c.heard, []]);
+  });
+});
+
+slow('without a new write, a message takes no extra round trip', async () => {
+  await withMembers(async ([a, b], world) => {
+    await announce(a.network, 'key');
+    await world.sleep(100);
+    await a.network.channel('c', json(), ORDERED).publish('key');
+    await world.sleep(2);
+    assert.deepEqual(b.heard, ['key', 'key']);
+  });
+});
+
+slow(
+  'a receiver that restarts gets no message before its write, even while it still joins',
+  async () => {
+    await withMembers(async ([a, b, c], world) => {
+      await announce(a.network, 'key');
+      await world.sleep(1_000);
+      b.node.crash();
+      await world.sleep(10);
+      // The former process has confirmed all writes before this message.
+      await a.network.channel('c', json(), ORDERED).publish('key');
+      const { db } = await world.restart(b.node);
+      await world.sleep(1_000);
+      c.node.pause(2_000);
+      const joined = db.joinNetwork('n');
+      const heard = hear(db.network('n')!);
+      await world.until(() => a.network.peers().includes('n2'));
+      await announce(a.network, 'later');
+      await joined;
+      await world.sleep(3_000);
+      assert.deepEqual([heard, a.lost], [['key', 'later'], []]);
+    });
+  },
+);
+
+slow(
+  'a sender that stops delivers its last message, and one that leaves the network reports it',
+  async () => {
+    await withMembers(async ([a, b, c], world) => {
+      await announce(a.network, 'last');
+      await a.node.db.stop();
+      assert.deepEqual([c.heard, a.lost], [['last'], []]);
+      await announce(b.network, 'never');
+      b.network.leave();
+      await world.sleep(1_000);
+      assert.deepEqual([c.heard, c.lost, b.lost], [['last'], ['n3 missed'], ['n3 closed']]);
+    });
+  },
+);
+
+slow(
+  'a call sends the writes by link only to its member, and only the first call needs an audit',
+  async () => {
+    await withMembers(async ([a], world) => {
+      a.table.set('key', 0);
+      for (const name of ['n2', 'n3']) await a.service.call(name, 'key');
+      const [audits, sent] = [a.count('tables.audits'), a.count('tables.sent.overLinks')];
+      for (let at = 1; at <= 5; at += 1) {
+        await world.sleep(500);
+        a.table.set('key', at);
+        await a.service.call('n2', 'key');
+      }
+      assert.equal(a.count('tables.sent.overLinks') - sent, 5);
+      for (let at = 0; at < 300; at += 1) {
+        a.table.set(`k${at}`, at);
+        await world.sleep(300);
+      }
+      assert.equal(await a.service.call('n3', 'k299'), 'k299');
+      assert.equal(a.count('tables.audits'), audits);
+    }, 4);
+  },
+);
+
+slow(
+  'in a large network, a message to some members does not keep its write from the others',
+  async () => {
+    await withMembers(async ([a, ...others], world) => {
+      for (const step of [20, 10, 2]) {
+        a.table.set(`k${step}`, 1);
+        for (const { node } of others.filter((_, at) => at % step === 0))
+          void a.network.channel('c', json(), ORDERED).send(node.name, `k${step}`);
+        await world.sleep(100);
+        assert.ok(others.every(({ table }) => table.has(`k${step}`)));
+      }
+    }, 20);
+  },
+);
+
+for (const release of ['0.2', '0.3', '1.0'] as const) {
+  const outcome =
+    release === '0.2' ? 'is reported as lost' : 'follows its write, and callAny() finds it';
+  slow(`a message to a member of ${release} ${outcome}`, needs(release), async () => {
+    const cluster = new Cluster({ seed: 1 });
+    const start = async (Class: typeof NetworkDB, seed: number) => {
+      const host = `10.2.0.${seed}`;
+      const runtime = createMemoryRuntime({ network: cluster.network, host, seed });
+      const encryption = { keys: [new Uint8Array(32).fill(9)] };
+      const db = await cluster.settle(Class.create({ bindAddress: host, encryption, runtime }));
+      if (seed > 1) await cluster.settle(db.join(['10.2.0.1']));
+      return { db, network: await cluster.settle(db.joinNetwork('n')) };
+    };
+    const [a, b] = [
+      await start(NetworkDB, 1),
+      await start((await loadRelease(release)).NetworkDB, 2),
+    ];
+    cluster.runFor(3_000);
+    const watch = b.network.channel('c', json<string>()).watch();
+    const lost = new Promise((resolve) => a.db.once('messagesLost', () => resolve('lost')));
+    for (const key of ['a', 'b', 'c']) {
+      const heard = watch.next().then(({ value }) => found(b.network, value!.message));
+      await announce(a.network, key);
+      assert.equal(
+        await cluster.settle(Promise.race([heard, lost])),
+        release === '0.2' ? 'lost' : key,
+      );
+    }
+    if (release === '0.2') return;
+    b.network.service('s', json()).serve((request) => [request, found(b.network, 'd')]);
+    a.network.table('t', json()).set('d', 1);
+    assert.deepEqual(await cluster.settle(a.network.service('s', json(), ORDERED).callAny()), [
+      null,
+      'd',
+    ]);
+  });
+}
