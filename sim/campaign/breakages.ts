@@ -299,8 +299,8 @@ export const BREAKAGES: readonly Breakage[] = [
   {
     name: 'a subscription waits for its listener',
     file: 'networkdb/replica/watch/subscription.js',
-    find: 'if (!isOver()) call(item);',
-    replace: 'if (!isOver()) await listener(item);',
+    find: 'finally { this.#take(); }',
+    replace: 'finally { if (item === SKIPPED) this.#take(); }',
     noticedBy: 2,
   },
   {

@@ -12,9 +12,10 @@ import { addAbortListener, removeAbortListener } from './time/waiters.ts';
  * if the clock has spare time.
  */
 
-const ITEMS_PER_TURN = 128;
+/** How many items a reader gets before it yields to the event loop. */
+export const ITEMS_PER_TURN = 128;
 /** Few, because the reader's own work on each item counts too. */
-const ITEMS_PER_SPARE_STEP = 16;
+export const ITEMS_PER_SPARE_STEP = 16;
 
 /** Returned by a feed that did some work and has no item yet, so that the iterator can count the work. */
 export const SKIPPED: unique symbol = Symbol('skipped');
@@ -28,6 +29,11 @@ export abstract class Feed<T> {
   isEnded = false;
   /** Whether taking an item may run code of the application, such as its codec. */
   runsHostCode = true;
+  /**
+   * Where the item that was taken last stands in the order of arrival, among those of all feeds of its source. Null if
+   * it has no place in that order, like a table's initial entries.
+   */
+  position: number | null = null;
   /** Set by the reader. Called when the feed may have items, or has ended. */
   onReadable: () => void = () => undefined;
   /** Set by the reader. Called when unread items were lost. */

@@ -1,4 +1,5 @@
 import type { Space } from '../../codec/index.ts';
+import type { Feed } from '../../runtime/index.ts';
 import { checkWait, guarded, StateError, tolerateFields } from '../../runtime/index.ts';
 import { ANY, checkArgument, checkOptions, CODEC, either, FLAG, FUNCTION } from '../arguments.ts';
 import type { Uses } from '../replica/context.ts';
@@ -16,6 +17,7 @@ import type { Change, Unreadable, ValueReader } from '../replica/watch/change.ts
 import { ABSENT, readWith } from '../replica/watch/change.ts';
 import type {
   AnyWatchOptions,
+  Scope,
   BatchWatchOptions,
   WatchOptions,
 } from '../replica/watch/watch-options.ts';
@@ -29,7 +31,15 @@ import { checkRange, GET_FIELDS, readEntries, readEntry, TableSnapshot } from '.
 import { checkPlainWrite, refuseBareTime, TTL, wholeTtl, WRITE_RULES } from './write-options.ts';
 
 type Context = Uses<
-  'expiry' | 'failures' | 'life' | 'localName' | 'reloadLeaks' | 'store' | 'warn' | 'watches'
+  | 'clock'
+  | 'expiry'
+  | 'failures'
+  | 'life'
+  | 'localName'
+  | 'reloadLeaks'
+  | 'store'
+  | 'warn'
+  | 'watches'
 >;
 
 /** Options of a table handle. */
@@ -373,20 +383,26 @@ export class Table<T> {
   watch(options: BatchTableWatchOptions): Watch<readonly Change<T>[]>;
   watch(options?: TableWatchOptions): Watch<Change<T>>;
   watch(options: AnyWatchOptions = {}): Watch<Change<T>> | Watch<readonly Change<T>[]> {
-    const { reloadLeaks, watches } = this.#parts.state;
+    return this.#parts.state.watches.open(options, this.#read, this.#scope(options));
+  }
+
+  #scope(options: AnyWatchOptions): Scope {
     const target = { kind: 'table', network: networkOf(this.#space), name: this.name } as const;
-    return watches.open(options, this.#read, {
+    return {
       spaces: [this.#space],
       table: this.name,
       runsHostCode: runsHostCode(this.#codec),
-      onOpen: (feed) => reloadLeaks.opened(target, feed, options.signal),
-    });
+      onOpen: (feed) => this.#parts.state.reloadLeaks.opened(target, feed, options.signal),
+    };
   }
 
   /**
    * Calls a listener with each change that {@link Table.watch} would yield, beginning with the existing entries. The
    * next call does not wait for a promise that the listener returns. If it throws or rejects, the node raises
    * `WARN_LISTENER`, and the subscription goes on.
+   *
+   * All listeners of a table are called in the order of its changes. Existing entries, resyncs and batches come at each
+   * subscription's own pace.
    *
    * `overflow` is `'resync'` by default: after a burst that exceeds `buffer`, the listener gets `{ kind: 'resync' }` and
    * then the current entries. The node also raises `WARN_LIMIT`, unless you have passed that value yourself.
@@ -408,9 +424,11 @@ export class Table<T> {
     const outcome = overflow === 'end' ? 'has ended' : 'starts over';
     const isResync = (item: Change<T> | readonly Change<T>[]): boolean =>
       'kind' in item ? item.kind === 'resync' : item.some(isResync);
+    const { watches } = this.#parts.state;
     const source = {
       place: { kind: 'table', network: networkOf(this.#space), name: this.name } as const,
-      watch: () => this.watch({ ...options, overflow }) as Watch<never>,
+      open: () =>
+        watches.openFeed({ ...options, overflow }, this.#read, this.#scope(options)) as Feed<never>,
       resumes: false,
       showsOverflow: options.overflow === undefined ? isResync : undefined,
       overflow: () => ({

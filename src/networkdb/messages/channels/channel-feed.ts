@@ -25,6 +25,8 @@ export type MessageDecoder<T> = (bytes: Uint8Array, arrival: Arrival) => T | typ
 export interface Arrival {
   readonly from: string;
   readonly batch: MessageBatch;
+  /** How many messages had arrived at this node before its first. */
+  readonly position: number;
   /** The feeds that got it. */
   readerCount: number;
   /** For each message of a `send()`: the feeds that could not decode it, or ended before it. Made on demand. */
@@ -46,6 +48,8 @@ export class ChannelFeed<T> extends Feed<T> {
   bufferedCount = 0;
   /** Whether it gets what this node publishes. */
   isLocal = false;
+  /** A subscription never stops reading. It can only wait for the listeners of earlier messages. */
+  isSubscription = false;
   /** Null for all topics. */
   topics: Set<string> | null = null;
   /** For `passes.ts`: the wait count when the reader took its latest message, and the passes given since. */
@@ -103,6 +107,7 @@ export class ChannelFeed<T> extends Feed<T> {
     }
     const message = this.#reader.next() as Uint8Array;
     const at = messages.count - this.#leftCount;
+    this.position = arrival.position + at;
     this.bufferedCount -= 1;
     this.#leftCount -= 1;
     if (this.#leftCount === 0) {
@@ -150,7 +155,7 @@ export class ChannelFeed<T> extends Feed<T> {
   #failIfUnread(): Timer {
     this.#hasRead = false;
     return this.#clock.schedule(STALL_TIMEOUT_MS, () => {
-      if (this.#hasRead) this.#stallTimer = this.#failIfUnread();
+      if (this.#hasRead || this.isSubscription) this.#stallTimer = this.#failIfUnread();
       else this.overflow('a channel watch was not read for 10 s while a megabyte was queued');
     });
   }

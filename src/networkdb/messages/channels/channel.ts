@@ -13,16 +13,19 @@ import { ANY, checkArgument, checkOptions, CODEC, either, FLAG, TEXT } from '../
 import type { Uses } from '../../replica/context.ts';
 import { checkName } from '../../store/names.ts';
 import type { TableCodec } from '../../replica/values/codecs.ts';
-import { decodeMessage, encodeMessage } from '../../replica/values/codecs.ts';
+import { decodeMessage, encodeMessage, runsHostCode } from '../../replica/values/codecs.ts';
 import type { Subscription } from '../../replica/watch/subscription.ts';
 import { subscribe } from '../../replica/watch/subscription.ts';
-import type { Arrival, ChannelMessage } from './channel-feed.ts';
+import type { Arrival, ChannelFeed, ChannelMessage } from './channel-feed.ts';
 import { ChannelWatch, TOPICS } from './channel-watch.ts';
 import type { Channels } from './channels.ts';
+import type { OwnWatches } from './own-watches.ts';
 import type { Destination } from './senders.ts';
 import { allTopicsKey, channelKey, topicKey } from './watch-keys.ts';
 
-type Context = Uses<'attachments' | 'clock' | 'failures' | 'life' | 'reloadLeaks' | 'warn'>;
+type Context = Uses<
+  'attachments' | 'clock' | 'failures' | 'life' | 'reloadLeaks' | 'warn' | 'watches'
+>;
 
 /** What a channel handle uses of its node. */
 interface ChannelParts {
@@ -62,7 +65,8 @@ export interface ChannelWatchOptions {
   /** Ends the watch; a waiting `next` rejects with its reason. */
   readonly signal?: AbortSignal | undefined;
   /**
-   * Whether to read what this node publishes too.
+   * Whether to read what this node publishes too. Such a message is read only after `publish()` has resolved, so
+   * apply your own change before you publish it.
    *
    * @defaultValue false
    */
@@ -165,10 +169,48 @@ export class Channel<T> {
   watch(options: ChannelWatchOptions = {}): ChannelWatch<T> {
     checkWait(options);
     checkOptions('channel', options, WATCH_RULES);
+    const { state, channels } = this.#parts;
+    const feed = this.#openFeed(options);
+    const parts = {
+      feed,
+      lane: this.#lane,
+      list: this.#ownWatches,
+      readers: channels.readers,
+      clock: state.clock,
+    };
+    return new ChannelWatch(parts, options.signal);
+  }
+
+  /**
+   * Calls a listener with each message that {@link Channel.watch} would yield. The next call does not wait for a promise
+   * that the listener returns. If it throws or rejects, the node raises `WARN_LISTENER`, and the subscription goes on.
+   *
+   * All listeners of a channel are called in the order in which its messages arrived, whatever their topics and handles.
+   *
+   * @throws StateError `ERR_ARGUMENT_INVALID`, `ERR_NETWORK_NOT_JOINED`, `ERR_CLOSED`
+   */
+  subscribe(
+    listener: (message: Required<ChannelMessage<T>>) => unknown,
+    options: ChannelWatchOptions = {},
+  ): Subscription {
+    checkWait(options);
+    checkOptions('subscribe', options, WATCH_RULES);
+    const kept = { ...options, topics: options.topics && [...options.topics] };
+    const overflow = () => ({
+      text: `a subscription to the channel ${this.name} fell too far behind, and has lost messages`,
+      fields: { network: this.#lane.network, channel: this.name },
+    });
+    const open = () => Object.assign(this.#openFeed(kept), { isSubscription: true });
+    const ready = () => this.#ownWatches.known();
+    const source = { place: this.#place, open, ready, resumes: true, overflow };
+    return subscribe(this.#parts.state, source, listener, options.signal);
+  }
+
+  #openFeed(options: ChannelWatchOptions): ChannelFeed<Required<ChannelMessage<T>>> {
     this.#assertJoined();
     const { state, channels } = this.#parts;
     const lane = this.#lane;
-    const list = channels.lists.of(lane.network).own;
+    const list = this.#ownWatches;
     const topics = options.topics === undefined ? null : new Set(options.topics);
     const count = (change: 1 | -1): void => {
       list.count(channelKey(lane.name), change);
@@ -186,29 +228,12 @@ export class Channel<T> {
     const feed = channels.readers.subscribe(lane, this.#decode, filter, onEnd);
     const target = { kind: 'channel', network: lane.network, name: lane.name } as const;
     state.reloadLeaks.opened(target, feed, options.signal);
-    const parts = { feed, lane, list, readers: channels.readers, clock: state.clock };
-    return new ChannelWatch(parts, options.signal);
+    feed.runsHostCode = runsHostCode(this.#codec);
+    return feed;
   }
 
-  /**
-   * Calls a listener with each message that {@link Channel.watch} would yield. The next call does not wait for a promise
-   * that the listener returns. If it throws or rejects, the node raises `WARN_LISTENER`, and the subscription goes on.
-   *
-   * @throws StateError `ERR_ARGUMENT_INVALID`, `ERR_NETWORK_NOT_JOINED`, `ERR_CLOSED`
-   */
-  subscribe(
-    listener: (message: Required<ChannelMessage<T>>) => unknown,
-    options: ChannelWatchOptions = {},
-  ): Subscription {
-    checkWait(options);
-    checkOptions('subscribe', options, WATCH_RULES);
-    const kept = { ...options, topics: options.topics && [...options.topics] };
-    const overflow = () => ({
-      text: `a subscription to the channel ${this.name} fell too far behind, and has lost messages`,
-      fields: { network: this.#lane.network, channel: this.name },
-    });
-    const source = { place: this.#place, watch: () => this.watch(kept), resumes: true, overflow };
-    return subscribe(this.#parts.state, source, listener, options.signal);
+  get #ownWatches(): OwnWatches {
+    return this.#parts.channels.lists.of(this.#lane.network).own;
   }
 
   get #place(): Place {

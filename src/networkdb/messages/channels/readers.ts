@@ -18,6 +18,7 @@ export class Readers {
   readonly #losses: Losses;
   /** By the key of the channel's lane. */
   readonly #watched = new Map<string, WatchedChannel>();
+  #arrivedCount = 0;
 
   constructor(state: Context, losses: Losses) {
     this.#state = state;
@@ -63,7 +64,8 @@ export class Readers {
 
   /** @param pause - pauses the sender, and returns the function that ends the pause */
   deliver(from: string, lane: LaneId, batch: MessageBatch, pause?: () => () => void): void {
-    const arrival = { from, batch, readerCount: 0 };
+    const arrival = { from, batch, position: this.#arrivedCount, readerCount: 0 };
+    this.#arrivedCount += batch.messages.count;
     const watched = this.#watched.get(lane.key);
     if (watched === undefined) {
       if (this.early.keep(lane, arrival)) return;

@@ -1,9 +1,18 @@
 import type { Place } from '../../../memberlist/index.ts';
-import type { LogFields } from '../../../runtime/index.ts';
-import { GossipError, guarded } from '../../../runtime/index.ts';
+import type { Feed, LogFields } from '../../../runtime/index.ts';
+import {
+  addAbortListener,
+  guarded,
+  inContext,
+  removeAbortListener,
+  SKIPPED,
+} from '../../../runtime/index.ts';
 import { checkArgument, FUNCTION } from '../../arguments.ts';
 import type { Uses } from '../context.ts';
-import type { Watch } from './watch.ts';
+import type { Dispatched, DispatcherShare } from './dispatcher.ts';
+import { Dispatcher } from './dispatcher.ts';
+
+type Context = Uses<'clock' | 'failures' | 'warn' | 'watches'>;
 
 /** A listener's subscription to a channel or a table. It ends when it is closed, its `signal` aborts, or the node closes. */
 export interface Subscription extends Disposable, AsyncDisposable {
@@ -19,55 +28,28 @@ export interface Subscription extends Disposable, AsyncDisposable {
 /** What is subscribed to. */
 export interface Subscribed<T> {
   readonly place: Place;
-  readonly watch: () => Watch<T> & { readonly ready?: Promise<void> };
-  /** Whether a new watch can take the place of one that has overflowed. A table's would repeat its entries. */
+  readonly open: () => Feed<T>;
+  /** Called once the feed is open. */
+  readonly ready?: () => Promise<void>;
+  /** Whether a new feed can take the place of one that has overflowed. A table's would repeat its entries. */
   readonly resumes: boolean;
-  /** Whether an item says that the watch has overflowed and started over, so that the warning is due. */
+  /** Whether an item says that the feed has overflowed and started over, so that the warning is due. */
   readonly showsOverflow?: ((item: T) => boolean) | undefined;
-  /** The warning for a watch that has overflowed. */
+  /** The warning for a feed that has overflowed. */
   readonly overflow: () => { readonly text: string; readonly fields: LogFields };
 }
 
-/** Reads a watch, and passes each item to a listener. Nothing waits for the listener, so it holds up no sender. */
+/** Passes each item of a feed to a listener. Nothing waits for the listener, so it holds up no sender and no other listener. */
 export function subscribe<T>(
-  { failures, warn }: Uses<'failures' | 'warn'>,
+  state: Context,
   source: Subscribed<T>,
   listener: (item: T) => unknown,
   signal: AbortSignal | undefined,
 ): Subscription {
   checkArgument('subscribe', 'listener', listener, FUNCTION);
-  const call = guarded(listener, (error) =>
-    failures.callbackThrew('subscribe', error, source.place),
-  );
-  let watch = source.watch();
-  let isClosed = false;
-  const isOver = (): boolean => isClosed || signal?.aborted === true;
-  const warnOfOverflow = (): void => {
-    const { text, fields } = source.overflow();
-    warn.featureLimit(text, fields);
-  };
-  const read = async (): Promise<void> => {
-    try {
-      for await (const item of watch) {
-        if (source.showsOverflow?.(item) === true) warnOfOverflow();
-        if (!isOver()) call(item);
-      }
-    } catch (error) {
-      if (isOver() || !(error instanceof GossipError)) return;
-      warnOfOverflow();
-      if (!source.resumes || isOver()) return;
-      watch = source.watch();
-      return read();
-    }
-  };
-  // Opening a new watch fails if the node has left meanwhile. No more messages would come then.
-  read().catch(() => undefined);
-  const close = (): void => {
-    isClosed = true;
-    void watch.return();
-  };
+  const { close } = new Subscriber(state, source, listener, signal);
   return {
-    ready: watch.ready ?? Promise.resolve(),
+    ready: source.ready?.() ?? Promise.resolve(),
     close,
     [Symbol.dispose]: close,
     [Symbol.asyncDispose]: () => {
@@ -75,4 +57,123 @@ export function subscribe<T>(
       return Promise.resolve();
     },
   };
+}
+
+/** Takes one item at a time from a feed, and holds it until the dispatcher says that its turn has come. */
+class Subscriber<T> implements Dispatched {
+  position = 0;
+  readonly serial: number;
+  index = 0;
+  itemCount = 0;
+  period: object | null = null;
+  readonly deliver: () => void;
+  readonly #state: Context;
+  readonly #source: Subscribed<T>;
+  readonly #signal: AbortSignal | undefined;
+  readonly #share: DispatcherShare;
+  /** Takes an item from outside `deliver`. */
+  readonly #wake: () => void;
+  /** For the items without a position, so that a large snapshot holds up no other subscriber. */
+  #ownDispatcher: Dispatcher | null = null;
+  #feed: Feed<T>;
+  /** Null while it waits for the feed. */
+  #item: T | typeof SKIPPED | null = null;
+  #hasOverflowed = false;
+  #isClosed = false;
+
+  constructor(
+    state: Context,
+    source: Subscribed<T>,
+    listener: (item: T) => unknown,
+    signal: AbortSignal | undefined,
+  ) {
+    this.#state = state;
+    this.#source = source;
+    this.#signal = signal;
+    this.#feed = this.#open();
+    this.#share = state.watches.dispatchers.acquire(source.place);
+    this.serial = this.#share.serial;
+    this.deliver = guarded(
+      () => this.#deliver(listener),
+      (error) => state.failures.callbackThrew('subscribe', error, source.place),
+    );
+    const take = (): void => this.#take();
+    // The codec must not see the async context of whoever wrote the item.
+    this.#wake = this.#feed.runsHostCode ? inContext(take) : take;
+    if (signal?.aborted === true) this.close();
+    else addAbortListener(signal, this.close);
+    this.#take();
+  }
+
+  readonly close = (): void => {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    removeAbortListener(this.#signal, this.close);
+    this.#share.release();
+    this.#feed.clear();
+    this.#feed.end();
+  };
+
+  #open(): Feed<T> {
+    const feed = this.#source.open();
+    feed.onReadable = () => {
+      if (this.#item === null) this.#wake();
+    };
+    feed.onFailure = () => {
+      this.#hasOverflowed = true;
+      feed.clear();
+      feed.end();
+    };
+    return feed;
+  }
+
+  #deliver(listener: (item: T) => unknown): unknown {
+    const item = this.#item as T | typeof SKIPPED;
+    try {
+      if (item === SKIPPED) return undefined;
+      if (this.#source.showsOverflow?.(item) === true) this.#warnOfOverflow();
+      return this.#isClosed ? undefined : listener(item);
+    } finally {
+      this.#take();
+    }
+  }
+
+  #take(): void {
+    // Set first, because the codec may queue another item, which must not overtake this one.
+    this.#item = SKIPPED;
+    while (!this.#isClosed) {
+      const feed = this.#feed;
+      const item = feed.take();
+      if (item === null) {
+        if (this.#hasOverflowed) this.#recover();
+        else if (feed.isEnded) this.close();
+        else break;
+        continue;
+      }
+      const dispatcher =
+        feed.position === null
+          ? (this.#ownDispatcher ??= new Dispatcher(this.#state.clock))
+          : this.#share.dispatcher;
+      if (item === SKIPPED && dispatcher.admit(this)) continue;
+      this.#item = item;
+      this.position = feed.position ?? 0;
+      return dispatcher.add(this);
+    }
+    this.#item = null;
+  }
+
+  #recover(): void {
+    this.#hasOverflowed = false;
+    this.#warnOfOverflow();
+    try {
+      if (this.#source.resumes && !this.#isClosed) this.#feed = this.#open();
+    } catch {
+      // The node has left meanwhile, so no more messages would come.
+    }
+  }
+
+  #warnOfOverflow(): void {
+    const { text, fields } = this.#source.overflow();
+    this.#state.warn.featureLimit(text, fields);
+  }
 }

@@ -7,6 +7,7 @@ import { isLasting, spacesOf } from '../../store/spaces.ts';
 import type { EntryStore, FrozenTable } from '../../store/store.ts';
 import type { Change, NodeChange, Notice, ValueReader } from './change.ts';
 import { NODE_TABLE, toChange } from './change.ts';
+import { Dispatchers } from './dispatcher.ts';
 import { BatchFeed } from './watch-batch.ts';
 import { WatchIndex } from './watch-index.ts';
 import type { AnyWatchOptions, Scope } from './watch-options.ts';
@@ -15,7 +16,7 @@ import { checkWatch, DEFAULT_WATCH_BUFFER } from './watch-options.ts';
 /*
  * A watch yields a snapshot, then everything that changed since:
  *
- *   state ─▶ hub ─▶ one feed per watch ─▶ (batches) ─▶ iterator
+ *   state ─▶ hub ─▶ one feed per watch ─▶ (batches) ─▶ iterator or subscriber
  *
  * An owner's 60,000 entries appear or disappear in one step, but the hub delivers them in slices.
  * Later changes queue behind them, which preserves the order.
@@ -60,8 +61,8 @@ interface ChangeSet {
 
 /** Receives changes from the hub, in order. */
 export interface ChangeSink {
-  /** Takes a change that it is listed for in `WatchHub.feeds`. Must not throw. */
-  offer(notice: Notice, about: Pick<ChangeSet, 'sequence' | 'origin'>): void;
+  /** Takes a change that it is listed for in `WatchHub.feeds`. Must not throw. @param position - rises with each change */
+  offer(notice: Notice, about: Pick<ChangeSet, 'sequence' | 'origin'>, position: number): void;
   /** The node has closed. */
   end(): void;
 }
@@ -79,14 +80,18 @@ const BEHIND_SHARE = 1 / 16;
 export class WatchHub {
   readonly state: WatchedState;
   readonly feeds: WatchIndex<ChangeSink> = new WatchIndex();
+  /** They order the listeners of tables, and those of channels too. */
+  readonly dispatchers: Dispatchers;
   /** Number of the newest change set. */
   sequence = 0;
   readonly #backlog = new Fifo<ChangeSet>();
   #pendingCount = 0;
+  #deliveredCount = 0;
   #isSending = false;
 
   constructor(state: WatchedState) {
     this.state = state;
+    this.dispatchers = new Dispatchers(state.clock);
   }
 
   /** Whether some changes have not been delivered yet. */
@@ -102,14 +107,18 @@ export class WatchHub {
   open<T>(options: AnyWatchOptions, read: ValueReader<T>, scope: Scope): SingleOrBatched<Change<T>>;
   open<T>(options: AnyWatchOptions, read: ValueReader<T>): SingleOrBatched<Change<T> | NodeChange>;
   open<T>(options: AnyWatchOptions, read: ValueReader<T>, scope?: Scope): Watch<unknown> {
+    return new Watch(this.openFeed(options, read, scope), options.signal, this.state.clock);
+  }
+
+  /** Like `open`, for a reader that is no iterator. That reader must obey `options.signal` itself. */
+  openFeed<T>(options: AnyWatchOptions, read: ValueReader<T>, scope?: Scope): Feed<unknown> {
     this.state.life.assertOpen();
     checkWatch(options, scope);
     const { clock } = this.state;
     const changes = new WatchFeed(this, options, read, scope);
     scope?.onOpen?.(changes);
-    const { batch, signal } = options;
-    const feed = batch === undefined ? changes : new BatchFeed(changes, clock, batch);
-    return new Watch<unknown>(feed, signal, clock);
+    const { batch } = options;
+    return batch === undefined ? changes : new BatchFeed(changes, clock, batch);
   }
 
   /** Reports a write, given the entries that were visible before and after it. */
@@ -193,7 +202,8 @@ export class WatchHub {
     if (notice === null) return 0;
     const feeds =
       'entry' in notice ? this.feeds.find(notice.entry) : this.feeds.findOutside(NODE_TABLE);
-    for (const feed of feeds) feed.offer(notice, changes);
+    const position = (this.#deliveredCount += 1);
+    for (const feed of feeds) feed.offer(notice, changes, position);
     return feeds.length;
   }
 }
@@ -210,6 +220,8 @@ export class WatchFeed<T> extends Feed<Change<T> | NodeChange> {
   readonly #hasNodes: boolean;
   readonly #isBatched: boolean;
   readonly #buffer = new Fifo<Notice>();
+  /** The position of each notice in the buffer. */
+  readonly #positions = new Fifo<number>();
   #snapshot: Iterator<Notice | typeof SKIPPED, undefined> | null = null;
   /** The newest change set that the snapshot reflects. */
   #startsAfter = 0;
@@ -244,7 +256,11 @@ export class WatchFeed<T> extends Feed<Change<T> | NodeChange> {
   }
 
   /** Buffers a notice if it is newer than the snapshot. */
-  offer(notice: Notice, { sequence, origin }: Pick<ChangeSet, 'sequence' | 'origin'>): void {
+  offer(
+    notice: Notice,
+    { sequence, origin }: Pick<ChangeSet, 'sequence' | 'origin'>,
+    position: number,
+  ): void {
     const { buffer = DEFAULT_WATCH_BUFFER, overflow, local = false } = this.#options;
     if (this.#isStale || sequence <= this.#startsAfter || (origin === 'local' && !local)) return;
     // The reader of another watch may have ended this one since the hub found it.
@@ -253,9 +269,11 @@ export class WatchFeed<T> extends Feed<Change<T> | NodeChange> {
       const isFirst = this.#buffer.length === 0 && this.#snapshot === null;
       if (isFirst && this.#isBatched) this.readableSince = this.#hub.state.clock.now();
       this.#buffer.push(notice);
+      this.#positions.push(position);
       if (this.#isBehind()) this.#endBrake ??= this.#hub.state.slices.brake();
     } else if (overflow === 'resync') {
       this.#buffer.clear();
+      this.#positions.clear();
       this.#releaseBrake();
       this.#isStale = true;
     } else {
@@ -277,12 +295,14 @@ export class WatchFeed<T> extends Feed<Change<T> | NodeChange> {
     this.#snapshot = null;
     this.#isStale = false;
     this.#buffer.clear();
+    this.#positions.clear();
   }
 
   #nextNotice(): Notice | typeof SKIPPED | null {
     const notice = this.#snapshot?.next().value;
     if (notice !== undefined) return notice;
     this.#snapshot = null;
+    this.position = this.#positions.take() ?? null;
     if (!this.#isStale) return this.#buffer.take() ?? null;
     this.#restart();
     return this.#nextNotice();
@@ -309,6 +329,7 @@ export class WatchFeed<T> extends Feed<Change<T> | NodeChange> {
       store.snapshot({ space, table }),
     );
     this.#snapshot = this.#replay(first, tables);
+    this.position = null;
     this.#startsAfter = this.#hub.sequence;
     this.#isStale = false;
     this.readableSince = clock.now();

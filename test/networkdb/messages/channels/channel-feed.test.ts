@@ -17,7 +17,12 @@ test('a reader that never catches up does not keep the batches it has read in me
     const unread = [new Uint8Array(8)];
     const reader = { next: () => unread.pop() ?? null };
     const messages = { count: 1, sizeBytes: 8, open: () => reader };
-    feed.push({ from: 'a', batch: { isDirect: false, topics: [], messages }, readerCount: 1 });
+    feed.push({
+      from: 'a',
+      batch: { isDirect: false, topics: [], messages },
+      position: 0,
+      readerCount: 1,
+    });
     assert.equal(feed.take(), 8);
     return new WeakRef(reader);
   });
@@ -40,7 +45,12 @@ function feedOfQuarters() {
   const push = (batches: number, { from = 'a', count = 1 } = {}): void => {
     const messages = { count, sizeBytes: 262_144, open: () => ({ next: () => new Uint8Array(1) }) };
     for (let at = 0; at < batches; at += 1)
-      feed.push({ from, batch: { isDirect: true, topics: [], messages }, readerCount: 1 });
+      feed.push({
+        from,
+        batch: { isDirect: true, topics: [], messages },
+        position: 0,
+        readerCount: 1,
+      });
   };
   return { clock, events, feed, push };
 }
@@ -95,7 +105,7 @@ test('a sender hears of a discarded message although the queue began with a half
   // Another watch has read all of the second batch but its first message.
   const messages = { count: 3, sizeBytes: 3, open: () => ({ next: () => new Uint8Array(1) }) };
   const batch = { isDirect: true, topics: [], messages };
-  feed.push({ from: 'c', batch, readerCount: 2, missCounts: Uint32Array.of(1, 0, 0) });
+  feed.push({ from: 'c', batch, position: 0, readerCount: 2, missCounts: Uint32Array.of(1, 0, 0) });
   feed.clear();
   assert.ok(events.includes('unread of c'));
 });
