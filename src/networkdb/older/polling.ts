@@ -88,9 +88,9 @@ export class Poll {
    * fill a slow uplink, and none would arrive in time.
    *
    * @param stay - a new object if the member may have lost what earlier queries have carried
-   * @param onHeld - called if the answer shows that the member holds the writes
+   * @param onAnswer - told whether the answer shows that the member holds the writes
    */
-  ask(member: string, stay: object, onHeld: () => void): void {
+  ask(member: string, stay: object, onAnswer: (isHeld: boolean) => void): void {
     const state = this.#state;
     const progress = this.#progress.get(stay) ?? { hasAnswered: false, delivered: 0, requests: [] };
     this.#progress.set(stay, progress);
@@ -114,7 +114,7 @@ export class Poll {
     const request = this.#client.open(({ spaces }) => {
       progress.hasAnswered = true;
       progress.delivered = Math.max(progress.delivered, upTo);
-      if (isComplete && spaces.length === 0) onHeld();
+      onAnswer(isComplete && spaces.length === 0);
     });
     if (progress.requests.push(request) > MAX_OPEN_QUERIES) progress.requests.shift()?.cancel();
     const sums = [...this.#polled.owners]

@@ -239,6 +239,7 @@ function nodeGone(parts: EngineParts, node: ClusterNode): void {
   parts.services.memberGone(node.name, record.state === 'left');
   parts.joiners.memberGone(node.name);
   parts.unknown.memberGone(node.name);
+  for (const network of state.attachments.joinedNetworks()) parts.confirmations.reconsider(network);
   parts.standings.review();
 }
 

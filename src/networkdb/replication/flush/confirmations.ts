@@ -1,16 +1,20 @@
+import { asSpace } from '../../../codec/index.ts';
 import type { Timer } from '../../../runtime/index.ts';
 import { compares } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
-import type { StoredEntry } from '../../store/entry.ts';
-import { isLasting, networkOf } from '../../store/spaces.ts';
+import type { EntryPlace } from '../../store/entry.ts';
+import { networkOf } from '../../store/spaces.ts';
 import type { Router } from '../router.ts';
 import type { TableComparison } from '../repair/compare/comparison.ts';
-import { Audit } from '../outboxes/audit.ts';
-import type { AuditRecord, Verdict } from '../outboxes/evidence.ts';
-import type { Outbox } from '../outboxes/outbox.ts';
+import type { Verdict } from '../outboxes/evidence.ts';
 import type { Outboxes } from '../outboxes/outboxes.ts';
-import type { OnReceipt } from '../outboxes/table-lane.ts';
+import { MAX_KEPT_WRITES } from '../outboxes/write-numbers.ts';
+import type { Asked } from './evicted-deletes.ts';
 import { EvictedDeletes } from './evicted-deletes.ts';
+import type { PollListener, Question } from './inquiry.ts';
+import { Inquiry } from './inquiry.ts';
+import type { Scope } from './link-checks.ts';
+import { LinkChecks } from './link-checks.ts';
 import { OwnWrites } from './own-writes.ts';
 import type { PollSubject } from './polls.ts';
 import { Polls } from './polls.ts';
@@ -21,12 +25,10 @@ import { Stays } from './stays.ts';
  * Finds out which members hold our writes, and sends them what they lack. A member holds a write if it has
  * that write or one that beats it.
  *
- * Over a link, that takes one round trip. This node queues a mark (a request for a receipt) behind the writes in each
- * lane, and the member answers once it has applied them. If the lanes have not carried every write since the last
- * audit (`outboxes/evidence.ts`), a new audit checks the member's entries against ours. A member without a link is
- * polled instead (`polls.ts`). Go and 0.1 cannot confirm and are never asked. Whatever fails is tried again, at growing
- * intervals, until the caller stops the confirmation. A member that may have dropped its tables since it answered is
- * asked again too (`stays.ts`).
+ * A member is asked over its link (`link-checks.ts`), or polled if it has none (`polls.ts`). Go and 0.1 cannot confirm
+ * and are never asked. Whatever fails is tried again until the caller stops the confirmation, in attempts that all
+ * confirmations share (`inquiry.ts`). A member that may have dropped its tables since it answered is asked again too
+ * (`stays.ts`).
  *
  * Lanes, audits and polls all take the writes from the store. Once this node has left the network and dropped
  * them, every member would seem to hold them. So leaving ends the network's confirmations.
@@ -47,9 +49,6 @@ type Context = Uses<
   | 'store'
   | 'tableClock'
 >;
-
-/** What is confirmed: this node's writes, perhaps only to some tables, or every member's lasting entries. */
-export type Scope = { readonly tables?: readonly string[] | undefined } | 'lasting';
 
 /** What a confirmation is to do. */
 export interface Task {
@@ -78,14 +77,24 @@ export interface Confirmation {
   stop(): void;
 }
 
+/** What the questions of one confirmation have in common. */
+interface Run {
+  readonly task: Task;
+  /** The number of the latest local write when it started, and the Lamport time. */
+  upTo: number;
+  startTime: number;
+  reportedSize: number;
+  polls: Polls | null;
+}
+
+interface Asking extends Question {
+  readonly run: Run;
+  /** Writes that may still be on their way to a member without a link. */
+  readonly latest: readonly EntryPlace[];
+}
+
 const MIN_BACKOFF_MS = 25;
 const MAX_BACKOFF_MS = 1_000;
-
-/** A member whose link has not opened by then is polled too, because a dial can hang for long. */
-const OPENING_MS = 300;
-
-/** Audits of single tables that are remembered per member and network. */
-const MAX_PASSED_AUDITS = 256;
 
 /** Runs the confirmations of a node. */
 export class Confirmations {
@@ -98,6 +107,11 @@ export class Confirmations {
   readonly #ownWrites: OwnWrites;
   readonly #stays: Stays;
   readonly #evicted: EvictedDeletes;
+  readonly #linkChecks: LinkChecks;
+  readonly #inquiries = new WeakMap<Stay, Inquiry<Asking>>();
+  /** A hand-over polls for other entries than a flush does, so the two share nothing. */
+  readonly #handOverInquiries = new WeakMap<Stay, Inquiry<Asking>>();
+  #startCount = 0;
 
   constructor(state: Context, router: Router, comparison: TableComparison) {
     this.#state = state;
@@ -107,6 +121,7 @@ export class Confirmations {
     this.#ownWrites = new OwnWrites(state);
     this.#stays = new Stays(state);
     this.#evicted = new EvictedDeletes(comparison);
+    this.#linkChecks = new LinkChecks(state, { evicted: this.#evicted, numbers: router.numbers, ownWrites: this.#ownWrites, stays: this.#stays });
     state.store.onReplace = (replaced, entry) => {
       this.#ownWrites.replaced(replaced, entry);
       for (const polls of this.#polls) polls.overwritten(replaced);
@@ -128,74 +143,63 @@ export class Confirmations {
 
   /** Creates a confirmation. It covers the writes that are made before it starts. */
   create(task: Task): Confirmation {
-    const { network, scope, members, onProgress } = task;
-    const { clock, life } = this.#state;
-    const { links } = this.#outboxes;
+    const { network, scope, members, canDoWithout, onProgress } = task;
+    const { clock, life, tableClock } = this.#state;
     const startedAt = clock.now();
+    const scopeKey = JSON.stringify(scope);
     const heard = new WeakMap<Stay, Exclude<Verdict, 'unknown'>>();
     const verdicts: Confirmation['verdicts'] = {
       get: (member) => heard.get(this.#stays.of(network, member)),
       has: (member) => heard.has(this.#stays.of(network, member)),
     };
-    const asking = new Set<string>();
-    const run: { timer: Timer | null; polls: Polls | null; isOver: boolean } = {
-      timer: null,
-      polls: null,
-      isOver: false,
-    };
-    let reportedSize = 0;
-    let [upTo, startTime] = [0, 0];
-    const hear = (stay: Stay, verdict: Verdict): void => {
-      if (run.isOver || verdict === 'unknown') return;
-      heard.set(stay, verdict);
-      onProgress();
+    const run: Run = { task, upTo: 0, startTime: 0, reportedSize: 0, polls: null };
+    const questions = new Map<Inquiry<Asking>, Asking>();
+    let timer: Timer | null = null;
+    let number = 0;
+    const ask = (member: string, kept: readonly EntryPlace[]): void => {
+      const stay = this.#stays.of(network, member);
+      const inquiry = this.#inquiryOf(task, member, stay);
+      const known = questions.get(inquiry);
+      if (known !== undefined && canDoWithout?.(member) === true) return inquiry.withdraw(known);
+      const question = known ?? {
+        run,
+        number,
+        startedAt,
+        scopeKey,
+        latest: this.#outboxes.links.isUsable(member) ? [] : kept,
+        hear: (verdict) => {
+          heard.set(stay, verdict);
+          onProgress();
+        },
+      };
+      questions.set(inquiry, question);
+      inquiry.ask(question);
+      // Entries of other writers are not on their way, so the member has to fetch them.
+      if (scope === 'lasting' && timer !== null && inquiry.needsPolls) this.#comparison.handOverTo(member);
     };
     const round = (backoffMs: number): void => {
       onProgress();
-      if (run.isOver) return;
+      if (!this.#running.has(confirmation)) return;
       const open = members().filter((name) => !verdicts.has(name) && this.canConfirm(name));
-      const isFirst = run.timer === null;
-      const latest = isFirst ? this.#router.beforeFlush(network, open) : [];
-      const isLate = clock.now() - startedAt >= OPENING_MS;
-      for (const member of open) {
-        const stay = this.#stays.of(network, member);
-        const isLinked = links.isUsable(member);
-        if (isLinked && !asking.has(member)) {
-          asking.add(member);
-          const outbox = this.#outboxes.of(network, member);
-          this.#confirm(outbox, task, upTo, (verdict) => {
-            asking.delete(member);
-            if (verdict === 'holds') reportedSize = Math.max(reportedSize, outbox.fullSize);
-            hear(stay, verdict);
-          });
-        }
-        if (isLinked && (!isLate || links.isOpen(member))) continue;
-        run.polls ??= this.#startPolls({ network, isHandOver: scope === 'lasting', latest });
-        const done = (verdict: Verdict): void => hear(stay, verdict);
-        const polled =
-          scope === 'lasting'
-            ? done
-            : this.#evicted.checkAfter('poll', { network, member, stay }, startTime, done);
-        run.polls.ask(member, stay, () => polled('holds'));
-        // Entries of other writers are not on their way, so the member has to fetch them.
-        if (scope === 'lasting' && !isFirst) this.#comparison.handOverTo(member);
-      }
-      run.timer = life.after(backoffMs, () => round(Math.min(2 * backoffMs, MAX_BACKOFF_MS)));
+      const kept = timer === null ? this.#router.beforeFlush(network, open) : [];
+      for (const member of open) ask(member, kept);
+      timer = life.after(backoffMs, () => round(Math.min(2 * backoffMs, MAX_BACKOFF_MS)));
     };
     const start = (): void => {
-      upTo = this.#router.numbers.latest(network);
-      startTime = this.#state.tableClock.time;
+      number = this.#startCount += 1;
+      run.upTo = this.#router.numbers.latest(network);
+      run.startTime = tableClock.time;
       this.#running.set(confirmation, task);
       round(MIN_BACKOFF_MS);
     };
     const stop = (): void => {
       this.#running.delete(confirmation);
-      run.isOver = true;
-      run.timer?.cancel();
+      timer?.cancel();
+      for (const [inquiry, question] of questions) inquiry.withdraw(question);
       run.polls?.stop();
       if (run.polls !== null) this.#polls.delete(run.polls);
     };
-    const confirmation: Confirmation = { verdicts, reportedSize: () => reportedSize, start, stop };
+    const confirmation: Confirmation = { verdicts, reportedSize: () => run.reportedSize, start, stop };
     return confirmation;
   }
 
@@ -219,68 +223,61 @@ export class Confirmations {
     this.#evicted.leaveNetwork(network);
   }
 
-  /** Makes one attempt over a link. @param upTo - the number of the latest write to confirm */
-  #confirm(
-    outbox: Outbox,
-    { scope, canDoWithout }: Task,
-    upTo: number,
-    done: (verdict: Verdict) => void,
-  ): void {
-    // The marks vouch only for what is queued ahead of them, so read the evidence now.
-    const { evidence } = outbox;
-    const lastHole = evidence.lastHole(upTo);
-    const tables = scope === 'lasting' ? undefined : scope.tables;
-    const lanes = [...outbox.lanes.values()].filter(({ kind, needsMark }) => {
-      if (kind.errand !== 'keep' || !needsMark) return false;
-      return scope === 'lasting' ? isLasting(kind.space) : (tables?.includes(kind.table) ?? true);
+  #inquiryOf({ network, scope }: Task, member: string, stay: Stay): Inquiry<Asking> {
+    const inquiries = scope === 'lasting' ? this.#handOverInquiries : this.#inquiries;
+    const known = inquiries.get(stay);
+    if (known !== undefined) return known;
+    const inquiry = new Inquiry<Asking>(this.#state, member, {
+      links: this.#outboxes.links,
+      overLink: (questions, done) => this.#askOverLink(member, questions, done),
+      poll: (questions, listener) => this.#poll({ network, member, stay }, questions, listener),
+      emptyQuery: (onAnswer) => {
+        const request = this.#comparison.client.open(onAnswer);
+        const nothing = [{ name: asSpace(network), ranges: [] }];
+        return { send: () => request.send(member, nothing), cancel: () => request.cancel() };
+      },
     });
-    const marked = collectVerdicts(Math.max(1, lanes.length), (verdict) => {
-      if (verdict !== 'holds') return done(verdict);
-      if (canDoWithout?.(outbox.member) === true) return done('unknown');
-      if (scope === 'lasting') {
-        new Audit(this.#state, outbox, { isLastingOnly: true, includes: () => true }, done);
-        return;
-      }
-      const audited = collectVerdicts(tables?.length ?? 1, done);
-      const unproven = outbox.evidence === evidence ? lastHole : upTo;
-      for (const table of tables ?? [undefined]) this.#audit(outbox, table, unproven, audited);
-    });
-    const onReceipt: OnReceipt = (receipt) => {
-      if (receipt === null || receipt.lacking.length > 0) marked('unknown');
-      else marked(receipt.isLeaving ? 'leaving' : 'holds');
-    };
-    for (const lane of lanes) outbox.mark(lane, onReceipt);
-    // Even with nothing to send, the member itself must say that it still is there.
-    if (lanes.length === 0) outbox.ping(onReceipt);
+    inquiries.set(stay, inquiry);
+    return inquiry;
   }
 
-  /** Audits our writes to a table or to all, unless an earlier or running audit covers those up to number `upTo`. */
-  #audit(
-    outbox: Outbox,
-    table: string | undefined,
-    upTo: number,
-    done: (verdict: Verdict) => void,
-  ): void {
-    const { audits } = outbox.evidence;
-    const name = table ?? '';
-    const [ofAll, known] = [audits.get(''), audits.get(name)];
-    if (ofAll?.waiting === null && ofAll.upTo >= upTo) return done('holds');
-    if (known !== undefined && known.upTo >= upTo) {
-      return known.waiting === null ? done('holds') : void known.waiting.push(done);
-    }
-    const waiting = [done];
-    const record: AuditRecord = { upTo: this.#router.numbers.latest(outbox.network), waiting };
-    audits.set(name, record);
-    const { network, member } = outbox;
-    const asked = { network, member, stay: this.#stays.of(network, member) };
-    const coveredTime = table === undefined ? this.#state.tableClock.time : 0;
-    const audited = this.#evicted.checkAfter('audit', asked, coveredTime, (verdict) => {
-      if (verdict === 'holds' && audits.size <= MAX_PASSED_AUDITS) record.waiting = null;
-      else if (audits.get(name) === record) audits.delete(name);
-      for (const each of waiting) each(verdict);
+  #askOverLink(member: string, questions: readonly Asking[], done: (verdict: Verdict) => void): void {
+    const { task, upTo } = questions.reduce((a, b) => (a.number > b.number ? a : b)).run;
+    const outbox = this.#outboxes.of(task.network, member);
+    const needsAudit = (): boolean => questions.some(({ run }) => run.task.canDoWithout?.(member) !== true);
+    this.#linkChecks.confirm(outbox, { scope: task.scope, upTo, needsAudit }, (verdict) => {
+      if (verdict === 'holds')
+        for (const { run } of questions) run.reportedSize = Math.max(run.reportedSize, outbox.fullSize);
+      done(verdict);
     });
-    const includes = (entry: StoredEntry): boolean => this.#ownWrites.includes(entry);
-    new Audit(this.#state, outbox, { isLastingOnly: false, table, includes }, audited);
+  }
+
+  /**
+   * Uses the polls of the oldest question, whose writes have had the most time to arrive. If those do not cover the
+   * newest question, it uses that one's too, so that a poll which cannot succeed holds up no later call.
+   */
+  #poll(asked: Asked, questions: readonly Asking[], listener: PollListener): void {
+    const { network, member, stay } = asked;
+    const pollWith = ({ run, startedAt }: Asking): Polls => {
+      const isHandOver = run.task.scope === 'lasting';
+      run.polls ??= this.#startPolls({
+        network,
+        isHandOver,
+        startedAt,
+        latest: questions.flatMap(({ latest }) => latest).slice(-MAX_KEPT_WRITES),
+        lastNumber: () => this.#startCount,
+      });
+      const onHeld = (number: number): void => {
+        if (isHandOver) return listener.onHeld(number);
+        this.#evicted.checkAfter('poll', asked, run.startTime, (verdict) => {
+          if (verdict === 'holds') listener.onHeld(number);
+        })('holds');
+      };
+      run.polls.ask(member, stay, { ...listener, onHeld });
+      return run.polls;
+    };
+    const [oldest, newest] = [questions[0], questions.at(-1)] as [Asking, Asking];
+    if (pollWith(oldest).covers < newest.number) pollWith(newest);
   }
 
   #startPolls(subject: PollSubject): Polls {
@@ -288,17 +285,4 @@ export class Confirmations {
     this.#polls.add(polls);
     return polls;
   }
-}
-
-/** Returns a function that collects `count` verdicts, and then passes on one that is not `holds`, if any. */
-function collectVerdicts(
-  count: number,
-  done: (verdict: Verdict) => void,
-): (verdict: Verdict) => void {
-  let [left, overall]: [number, Verdict] = [count, 'holds'];
-  return (verdict) => {
-    if (verdict !== 'holds') overall = verdict;
-    left -= 1;
-    if (left === 0) done(overall);
-  };
 }

@@ -17,6 +17,13 @@ import type { Stay } from './stays.ts';
  * member may still serve our earlier value of the key. A poll notices that, since the value is in the sum of our entries.
  */
 
+/** The member that an audit or a poll asks. */
+export interface Asked {
+  readonly network: string;
+  readonly member: string;
+  readonly stay: Stay;
+}
+
 /** The deletes of this node that it no longer has a tombstone for. */
 export class EvictedDeletes {
   readonly #comparison: TableComparison;
@@ -50,7 +57,7 @@ export class EvictedDeletes {
    */
   checkAfter(
     kind: 'audit' | 'poll',
-    { network, member, stay }: { network: string; member: string; stay: Stay },
+    { network, member, stay }: Asked,
     time: number,
     done: (verdict: Verdict) => void,
   ): (verdict: Verdict) => void {

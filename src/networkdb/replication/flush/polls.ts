@@ -7,6 +7,7 @@ import { isLasting, spacesOf } from '../../store/spaces.ts';
 import type { ComparisonClient } from '../repair/compare/client.ts';
 import { summarizeOwners } from '../repair/compare/ranges.ts';
 import { EntryChecks } from './entry-checks.ts';
+import type { PollListener } from './inquiry.ts';
 import type { OwnWrites } from './own-writes.ts';
 
 /*
@@ -16,7 +17,8 @@ import type { OwnWrites } from './own-writes.ts';
  *   1. The first compares the sums of those owners too. It needs few bytes, and usually matches at once.
  *   2. Those sums can differ for long, because they include entries that are not our concern. For example, members do
  *      not fetch the entries of a failed owner. So after a while, a second poll compares only our own sum, and carries
- *      the entries of the other owners along, unless the member shows that it has them (`entry-checks.ts`).
+ *      the entries of the other owners along, unless the member shows that it has them (`entry-checks.ts`). Its cost
+ *      grows with the tables, so it is only for members that answer.
  */
 
 type Context = Uses<
@@ -30,6 +32,15 @@ export interface PollSubject {
   readonly isHandOver: boolean;
   /** Writes that may still be on their way. */
   readonly latest: readonly EntryPlace[];
+  readonly startedAt: number;
+  /** The number of the latest confirmation. A poll covers all that have started before it. */
+  readonly lastNumber: () => number;
+}
+
+interface Second {
+  readonly poll: Poll;
+  readonly checks: EntryChecks;
+  readonly covers: number;
 }
 
 /** A query has room for the sums of this many owners. */
@@ -40,16 +51,18 @@ const SECOND_POLL_MS = 500;
 
 /** The polls of one confirmation. */
 export class Polls {
+  /** Each of the polls covers at least the confirmations up to this number. */
+  readonly covers: number;
   readonly #state: Context;
   readonly #client: ComparisonClient;
   readonly #queries: Queries;
   readonly #ownWrites: OwnWrites;
   readonly #subject: PollSubject;
   readonly #spaces: readonly Space[];
-  readonly #polls: Poll[] = [];
-  /** When the second poll is due. Infinity if it is not needed, or has started. */
-  #secondAt = Infinity;
-  #checks: EntryChecks | null = null;
+  readonly #first: Poll | null = null;
+  #second: Second | null = null;
+  /** When the second poll is due. Infinity if it is not needed. */
+  readonly #secondAt: number = Infinity;
 
   constructor(
     state: Context,
@@ -57,8 +70,9 @@ export class Polls {
     ownWrites: OwnWrites,
     subject: PollSubject,
   ) {
-    const { clock, localName, store } = state;
-    const { network, isHandOver, latest } = subject;
+    const { localName, store } = state;
+    const { network, isHandOver, latest, startedAt } = subject;
+    this.covers = subject.lastNumber();
     this.#state = state;
     this.#client = client;
     this.#ownWrites = ownWrites;
@@ -71,47 +85,52 @@ export class Polls {
     this.#spaces = spacesOf(network).filter((space) => !isHandOver || isLasting(space));
     if (isHandOver) {
       const owners = this.#handOverOwners();
-      this.#start(() => owners, { latest, required: [] });
+      this.#first = this.#start(() => owners, { latest, required: [] });
       return;
     }
     const othersIn = (space: Space): string[] =>
       ownWrites.foreignGroups(space).map(({ owner }) => owner);
     const mostOthers = Math.max(...this.#spaces.map((space) => othersIn(space).length));
-    if (mostOthers > 0) this.#secondAt = clock.now() + SECOND_POLL_MS;
-    if (mostOthers >= MAX_POLLED_OWNERS) this.#startSecond();
-    else this.#start((space) => [localName, ...othersIn(space)], { latest, required: [] });
+    if (mostOthers > 0) this.#secondAt = startedAt + SECOND_POLL_MS;
+    if (mostOthers >= MAX_POLLED_OWNERS) this.#secondAt = startedAt;
+    else this.#first = this.#start((space) => [localName, ...othersIn(space)], { latest, required: [] });
   }
 
   /** Sends one query of each poll. See {@link Poll.ask}. */
-  ask(member: string, stay: object, onHeld: () => void): void {
-    if (this.#state.clock.now() >= this.#secondAt) this.#startSecond();
-    this.#checks?.ask(member, stay);
-    for (const poll of this.#polls) poll.ask(member, stay, onHeld);
+  ask(member: string, stay: object, { hasAnswered, onAnswer, onHeld }: PollListener): void {
+    const listenFor = (covers: number) => (isHeld: boolean) => {
+      onAnswer();
+      if (isHeld) onHeld(covers);
+    };
+    this.#first?.ask(member, stay, listenFor(this.covers));
+    if (!hasAnswered || this.#state.clock.now() < this.#secondAt) return;
+    const { checks, covers, poll } = (this.#second ??= this.#startSecond());
+    checks.ask(member, stay);
+    poll.ask(member, stay, listenFor(covers));
   }
 
   /** Must be called for every entry that is overwritten while the polls run. */
   overwritten(entry: StoredEntry): void {
     if (!this.#subject.isHandOver && !this.#ownWrites.includes(entry)) return;
-    for (const poll of this.#polls) poll.overwritten(entry);
+    this.#first?.overwritten(entry);
+    this.#second?.poll.overwritten(entry);
   }
 
   stop(): void {
-    this.#checks?.stop();
-    for (const poll of this.#polls) poll.stop();
+    for (const part of [this.#first, this.#second?.checks, this.#second?.poll]) part?.stop();
   }
 
-  #startSecond(): void {
-    this.#secondAt = Infinity;
+  #startSecond(): Second {
     const groups = this.#spaces.flatMap((space) => this.#ownWrites.foreignGroups(space));
     const checks = new EntryChecks(this.#client, groups, (it) => this.#ownWrites.includes(it));
-    this.#checks = checks;
     const isHeld = (stay: object, index: number): boolean => checks.isHeld(stay, index);
-    this.#start(() => [this.#state.localName], { latest: [], required: checks.chosen, isHeld });
+    const poll = this.#start(() => [this.#state.localName], { latest: [], required: checks.chosen, isHeld });
+    return { poll, checks, covers: this.#subject.lastNumber() };
   }
 
-  #start(ownersOf: (space: Space) => readonly string[], carried: Omit<Polled, 'owners'>): void {
+  #start(ownersOf: (space: Space) => readonly string[], carried: Omit<Polled, 'owners'>): Poll {
     const owners = new Map(this.#spaces.map((space) => [space, ownersOf(space)]));
-    this.#polls.push(new Poll(this.#state, this.#queries, { owners, ...carried }));
+    return new Poll(this.#state, this.#queries, { owners, ...carried });
   }
 
   /**

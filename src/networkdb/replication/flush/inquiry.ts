@@ -1,0 +1,175 @@
+import type { Links } from '../../links/links.ts';
+import type { Uses } from '../../replica/context.ts';
+import type { Verdict } from '../outboxes/evidence.ts';
+
+/*
+ * Asks one member on behalf of all the confirmations that wait for it, so that the cost of a member that does not
+ * confirm is the same for one waiting call as for a thousand.
+ *
+ * A new question goes over the link at once. All further work is shared, and happens in rounds:
+ *
+ *   - Questions that got no verdict over the link are repeated together, in one attempt for each set of tables.
+ *   - A member without a link is polled. A poll covers all questions from before its start.
+ *   - A member that has not answered the last poll gets only an empty query, until it answers.
+ *
+ * There is no timer here. Each waiting confirmation asks again and again, and most of those calls do nothing.
+ */
+
+/** What one confirmation wants to know from one member. */
+export interface Question {
+  /** Later confirmations have higher numbers. */
+  readonly number: number;
+  readonly startedAt: number;
+  /** The same for questions about the same tables. */
+  readonly scopeKey: string;
+  readonly hear: (verdict: Exclude<Verdict, 'unknown'>) => void;
+}
+
+/** Receives the answers to a poll. */
+export interface PollListener {
+  /** Whether the member has answered anything since it was first polled. */
+  readonly hasAnswered: boolean;
+  readonly onAnswer: () => void;
+  /** The member holds the writes of all questions up to this number. */
+  readonly onHeld: (number: number) => void;
+}
+
+/** The ways to ask the member. */
+export interface Ways<Q> {
+  readonly links: Pick<Links, 'isOpen' | 'isUsable'>;
+  /** Makes one attempt for questions with the same scope. */
+  overLink(questions: readonly Q[], done: (verdict: Verdict) => void): void;
+  /** Sends a few queries, however many questions there are. @param questions - oldest first */
+  poll(questions: readonly Q[], listener: PollListener): void;
+  /** Prepares a query about nothing, which any running member answers. */
+  emptyQuery(onAnswer: () => void): EmptyQuery;
+}
+
+interface EmptyQuery {
+  send(): void;
+  cancel(): void;
+}
+
+/** A member whose link has not opened by then is polled too, because a dial can hang for long. */
+const OPENING_MS = 300;
+
+/** The pause after a round is half the age of the oldest question, within these bounds. */
+const MIN_PAUSE_MS = 10;
+const MAX_PAUSE_MS = 500;
+
+/** The open questions to one member, during one of its stays. */
+export class Inquiry<Q extends Question> {
+  readonly #state: Uses<'clock'>;
+  readonly #member: string;
+  readonly #ways: Ways<Q>;
+  readonly #open = new Set<Q>();
+  /** By scope: the questions that wait for the next attempt over the link. */
+  readonly #toRepeat = new Map<string, Set<Q>>();
+  #nextRoundAt = -Infinity;
+  #hasAnswered = false;
+  #owesAnswer = false;
+  #emptyQuery: EmptyQuery | null = null;
+
+  constructor(state: Uses<'clock'>, member: string, ways: Ways<Q>) {
+    this.#state = state;
+    this.#member = member;
+    this.#ways = ways;
+  }
+
+  /** Whether questions are open, and the link cannot be relied on to answer them. */
+  get needsPolls(): boolean {
+    const { links } = this.#ways;
+    if (this.#open.size === 0) return false;
+    if (!links.isUsable(this.#member)) return true;
+    return !links.isOpen(this.#member) && this.#ageMs() >= OPENING_MS;
+  }
+
+  /** Adds a question if it is new, and runs a round if one is due. */
+  ask(question: Q): void {
+    if (!this.#open.has(question)) {
+      this.#open.add(question);
+      // If an attempt for the same tables has just failed, a new one would too, perhaps after a whole audit.
+      if (this.#ways.links.isUsable(this.#member) && !this.#toRepeat.has(question.scopeKey))
+        this.#attempt([question]);
+      else this.#repeatLater(question);
+    }
+    if (this.#state.clock.now() >= this.#nextRoundAt) this.#round();
+  }
+
+  withdraw(question: Q): void {
+    if (!this.#open.delete(question)) return;
+    const others = this.#toRepeat.get(question.scopeKey);
+    if (others?.delete(question) === true && others.size === 0) this.#toRepeat.delete(question.scopeKey);
+    if (this.#open.size > 0) return;
+    this.#nextRoundAt = -Infinity;
+    this.#hasAnswered = false;
+    this.#expectNoAnswer();
+  }
+
+  #round(): void {
+    const repeats = this.#toRepeat.size > 0 && this.#ways.links.isUsable(this.#member);
+    if (!repeats && !this.needsPolls) return;
+    const pauseMs = Math.min(Math.max(MIN_PAUSE_MS, this.#ageMs() / 2), MAX_PAUSE_MS);
+    this.#nextRoundAt = this.#state.clock.now() + pauseMs;
+    if (repeats) {
+      const groups = [...this.#toRepeat.values()];
+      this.#toRepeat.clear();
+      for (const questions of groups) this.#attempt([...questions]);
+    }
+    this.#poll();
+  }
+
+  #attempt(questions: readonly Q[]): void {
+    this.#ways.overLink(questions, (verdict) => {
+      if (verdict !== 'unknown') return this.#close(questions, verdict);
+      for (const question of questions) if (this.#open.has(question)) this.#repeatLater(question);
+    });
+  }
+
+  #repeatLater(question: Q): void {
+    const { scopeKey } = question;
+    this.#toRepeat.set(scopeKey, (this.#toRepeat.get(scopeKey) ?? new Set<Q>()).add(question));
+  }
+
+  #poll(): void {
+    if (!this.needsPolls) return;
+    const onAnswer = (): void => {
+      this.#hasAnswered = this.#open.size > 0;
+      this.#expectNoAnswer();
+    };
+    if (this.#owesAnswer) {
+      this.#emptyQuery ??= this.#ways.emptyQuery(() => {
+        onAnswer();
+        this.#poll();
+      });
+      return this.#emptyQuery.send();
+    }
+    this.#owesAnswer = true;
+    const onHeld = (upTo: number): void => {
+      const covered = [...this.#open].filter(({ number }) => number <= upTo);
+      this.#close(covered, 'holds');
+      if (covered.length > 0) this.#round();
+    };
+    const questions = [...this.#open].sort((a, b) => a.number - b.number);
+    this.#ways.poll(questions, { hasAnswered: this.#hasAnswered, onAnswer, onHeld });
+  }
+
+  #expectNoAnswer(): void {
+    this.#owesAnswer = false;
+    this.#emptyQuery?.cancel();
+    this.#emptyQuery = null;
+  }
+
+  #close(questions: readonly Q[], verdict: Exclude<Verdict, 'unknown'>): void {
+    for (const question of questions) {
+      if (!this.#open.has(question)) continue;
+      this.withdraw(question);
+      question.hear(verdict);
+    }
+  }
+
+  #ageMs(): number {
+    const [oldest] = this.#open;
+    return oldest === undefined ? 0 : this.#state.clock.now() - oldest.startedAt;
+  }
+}

@@ -1,0 +1,126 @@
+import type { Uses } from '../../replica/context.ts';
+import type { StoreContext } from '../../replica/write.ts';
+import type { StoredEntry } from '../../store/entry.ts';
+import { isLasting } from '../../store/spaces.ts';
+import { Audit } from '../outboxes/audit.ts';
+import type { AuditRecord, Verdict } from '../outboxes/evidence.ts';
+import type { Outbox } from '../outboxes/outbox.ts';
+import type { OnReceipt } from '../outboxes/table-lane.ts';
+import type { WriteNumbers } from '../outboxes/write-numbers.ts';
+import type { EvictedDeletes } from './evicted-deletes.ts';
+import type { OwnWrites } from './own-writes.ts';
+import type { Stays } from './stays.ts';
+
+/*
+ * Confirms writes over a link, usually in one round trip. This node queues a mark (a request for a receipt) behind the
+ * writes in each lane, and the member answers once it has applied them. If the lanes have not carried every write since
+ * the last audit (`outboxes/evidence.ts`), a new audit checks the member's entries against ours.
+ */
+
+type Context = StoreContext & Uses<'clock' | 'counters' | 'life' | 'options' | 'pacer' | 'slices' | 'tableClock'>;
+
+interface Parts {
+  readonly evicted: EvictedDeletes;
+  readonly numbers: WriteNumbers;
+  readonly ownWrites: OwnWrites;
+  readonly stays: Stays;
+}
+
+/** What is confirmed: this node's writes, perhaps only to some tables, or every member's lasting entries. */
+export type Scope = { readonly tables?: readonly string[] | undefined } | 'lasting';
+
+interface Attempt {
+  readonly scope: Scope;
+  /** The number of the latest write to confirm. */
+  readonly upTo: number;
+  /** Asked once the marks are answered. If false, the attempt ends without a verdict. */
+  readonly needsAudit: () => boolean;
+}
+
+/** Audits of single tables that are remembered per member and network. */
+const MAX_PASSED_AUDITS = 256;
+
+/** Asks members over their links whether they hold our writes. */
+export class LinkChecks {
+  readonly #state: Context;
+  readonly #parts: Parts;
+
+  constructor(state: Context, parts: Parts) {
+    this.#state = state;
+    this.#parts = parts;
+  }
+
+  /** Makes one attempt. @param done - called once */
+  confirm(outbox: Outbox, { scope, upTo, needsAudit }: Attempt, done: (verdict: Verdict) => void): void {
+    // The marks vouch only for what is queued ahead of them, so read the evidence now.
+    const { evidence } = outbox;
+    const lastHole = evidence.lastHole(upTo);
+    const tables = scope === 'lasting' ? undefined : scope.tables;
+    const lanes = [...outbox.lanes.values()].filter(({ kind, needsMark }) => {
+      if (kind.errand !== 'keep' || !needsMark) return false;
+      return scope === 'lasting' ? isLasting(kind.space) : (tables?.includes(kind.table) ?? true);
+    });
+    const marked = collectVerdicts(Math.max(1, lanes.length), (verdict) => {
+      if (verdict !== 'holds') return done(verdict);
+      if (!needsAudit()) return done('unknown');
+      if (scope === 'lasting') {
+        new Audit(this.#state, outbox, { isLastingOnly: true, includes: () => true }, done);
+        return;
+      }
+      const audited = collectVerdicts(tables?.length ?? 1, done);
+      const unproven = outbox.evidence === evidence ? lastHole : upTo;
+      for (const table of tables ?? [undefined]) this.#audit(outbox, table, unproven, audited);
+    });
+    const onReceipt: OnReceipt = (receipt) => {
+      if (receipt === null || receipt.lacking.length > 0) marked('unknown');
+      else marked(receipt.isLeaving ? 'leaving' : 'holds');
+    };
+    for (const lane of lanes) outbox.mark(lane, onReceipt);
+    // Even with nothing to send, the member itself must say that it still is there.
+    if (lanes.length === 0) outbox.ping(onReceipt);
+  }
+
+  /** Audits our writes to a table or to all, unless an earlier or running audit covers those up to number `upTo`. */
+  #audit(
+    outbox: Outbox,
+    table: string | undefined,
+    upTo: number,
+    done: (verdict: Verdict) => void,
+  ): void {
+    const { evicted, numbers, ownWrites, stays } = this.#parts;
+    const { audits } = outbox.evidence;
+    const name = table ?? '';
+    const [ofAll, known] = [audits.get(''), audits.get(name)];
+    if (ofAll?.waiting === null && ofAll.upTo >= upTo) return done('holds');
+    if (known !== undefined && known.upTo >= upTo) {
+      return known.waiting === null ? done('holds') : void known.waiting.push(done);
+    }
+    const waiting = [done];
+    const record: AuditRecord = { upTo: numbers.latest(outbox.network), waiting };
+    audits.set(name, record);
+    const { network, member } = outbox;
+    const asked = { network, member, stay: stays.of(network, member) };
+    const coveredTime = table === undefined ? this.#state.tableClock.time : 0;
+    const audited = evicted.checkAfter('audit', asked, coveredTime, (verdict) => {
+      if (verdict === 'holds' && audits.size <= MAX_PASSED_AUDITS) record.waiting = null;
+      else if (audits.get(name) === record) audits.delete(name);
+      for (const each of waiting) each(verdict);
+    });
+    const includes = (entry: StoredEntry): boolean => ownWrites.includes(entry);
+    new Audit(this.#state, outbox, { isLastingOnly: false, table, includes }, audited);
+  }
+
+}
+
+/** Returns a function that collects `count` verdicts, and then passes on one that is not `holds`, if any. */
+function collectVerdicts(
+  count: number,
+  done: (verdict: Verdict) => void,
+): (verdict: Verdict) => void {
+  let [left, overall]: [number, Verdict] = [count, 'holds'];
+  return (verdict) => {
+    if (verdict !== 'holds') overall = verdict;
+    left -= 1;
+    if (left === 0) done(overall);
+  };
+}
