@@ -97,12 +97,18 @@ export class Lookups {
     return { holding, lacking };
   }
 
-  /** The other members that are not suspected, or all if there are none. */
+  /**
+   * The other members that are worth asking: not suspects, unless all are, and not joiners, which answer only once they
+   * have fetched the tables. A member that may lag asks joiners too if there is nobody else, because they may have
+   * become ready while it was away.
+   */
   likelyMembers(): string[] {
-    const { node } = this.#network;
-    const others = this.#network.peers().filter((name) => name !== node.name);
-    const healthy = others.filter((name) => !node.isSuspect(name));
-    return healthy.length > 0 ? healthy : others;
+    const network = this.#network;
+    const others = network.peers().filter((name) => name !== network.node.name);
+    const ready = others.filter((name) => !network.isJoining(name));
+    const asked = ready.length === 0 && this.mayLag ? others : ready;
+    const healthy = asked.filter((name) => !network.node.isSuspect(name));
+    return healthy.length > 0 ? healthy : asked;
   }
 
   stop(): void {

@@ -172,8 +172,9 @@ export class Sessions {
 
   /** A member that lacks a session asks others. It is sure to find it only if those cannot all lack it too. */
   async #confirmSave(key: string, missing: readonly string[]): Promise<void> {
-    if (missing.length <= MEMBERS_ASKED) return;
-    const { lacking } = await this.#lookups.askEach(missing, key, CHECK_SHARE * this.#waitMs);
+    const ready = missing.filter((name) => !this.#network.isJoining(name));
+    if (ready.length <= MEMBERS_ASKED) return;
+    const { lacking } = await this.#lookups.askEach(ready, key, CHECK_SHARE * this.#waitMs);
     if (lacking.length <= MEMBERS_ASKED) return;
     const text = `sessions: the session has not reached ${lacking.join(', ')}; their tables may be full`;
     throw new StateError('ERR_TIMEOUT', text, { missing: lacking });

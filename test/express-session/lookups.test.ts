@@ -103,3 +103,24 @@ test('a member asks the others if a request is the first thing that it runs afte
     assert.ok((await timedRead(world, b, 's')).ms > 0);
   });
 });
+
+for (const nodes of [1, 2]) {
+  test(`among ${nodes} ready members, neither a lookup nor a logout waits for a joiner`, async () => {
+    await simulate({ nodes }, async (world) => {
+      const [a] = await storesOf(world);
+      await a.set('s', data('ada'));
+      const network = world.node('n1').db.network('web')!;
+      const joiner = await world.spawn({ name: 'joiner' });
+      world.network.setLink(world.node('n1').host, joiner.host, { latencyMs: 300 });
+      const joined = joiner.db.joinNetwork('web');
+      await world.until(() => network.isJoining('joiner'));
+      const startedAt = world.now;
+      assert.equal(await a.user('unknown'), undefined);
+      await a.destroy('unknown');
+      atMost(world.now - startedAt, 50, 'ms');
+      await joined;
+      await world.sleep(2_000);
+      assert.deepEqual(['joiner', 'n1', 'nobody'].filter((name) => network.isJoining(name)), []);
+    });
+  });
+}

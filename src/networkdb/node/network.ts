@@ -226,6 +226,16 @@ export class Network {
   }
 
   /**
+   * Whether a member has announced itself on this network, but is not ready yet. It may still be fetching the tables,
+   * and a call to it waits meanwhile.
+   */
+  isJoining(member: string): boolean {
+    const { attachments, localName } = this.#engine.state;
+    if (member === localName) return this.standing === 'joining';
+    return attachments.isParticipant(this.name, member) && !attachments.isReady(this.name, member);
+  }
+
+  /**
    * Ranks the active members for a key, best first. Members that see the same peers get the same
    * ranking. When one of n members leaves, one key in n gets a new first member. Joining and draining members are
    * left out, and so is this node after `db.leave()`, unless nobody else remains.
