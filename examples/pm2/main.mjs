@@ -18,7 +18,10 @@ const flags = network.table('flags', json(), { lifetime: 'network' });
 async function answer({ method, url }) {
   if (method === 'PUT') {
     flags.set(url, true); // a real service checks who asks
-    await network.flush();
+    // A frozen worker must not hold up the request. It gets the flag when it runs again.
+    await network.flush({ timeoutMs: 2_000 }).catch((error) => {
+      if (error.code !== 'ERR_TIMEOUT') throw error;
+    });
   }
   await delay(20); // stands for a database query: requests are running when the signal comes
   return { isOn: flags.get(url) ?? false, worker: db.name, workers: network.peers().length };

@@ -120,7 +120,10 @@ for (const nodes of [1, 2]) {
       atMost(world.now - startedAt, 50, 'ms');
       await joined;
       await world.sleep(2_000);
-      assert.deepEqual(['joiner', 'n1', 'nobody'].filter((name) => network.isJoining(name)), []);
+      assert.deepEqual(
+        ['joiner', 'n1', 'nobody'].filter((name) => network.isJoining(name)),
+        [],
+      );
     });
   });
 }

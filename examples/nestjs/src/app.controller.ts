@@ -1,6 +1,6 @@
 import { Controller, Get, Param, Put, ServiceUnavailableException } from '@nestjs/common';
 import type { Table } from 'networkdb';
-import { json, Network, NetworkDB } from 'networkdb';
+import { json, Network, NetworkDB, TimeoutError } from 'networkdb';
 
 @Controller()
 export class AppController {
@@ -25,10 +25,12 @@ export class AppController {
     return { isOn: this.flags.get(name) ?? false };
   }
 
-  /** Answers when every replica has the flag. A real service guards this route. */
+  /** Answers when every replica has the flag, or after 2 s if one is frozen. A real service guards this route. */
   @Put('flags/:name')
   async turnOn(@Param('name') name: string): Promise<void> {
     this.flags.set(name, true);
-    await this.network.flush();
+    await this.network.flush({ timeoutMs: 2_000 }).catch((error: unknown) => {
+      if (!(error instanceof TimeoutError)) throw error;
+    });
   }
 }

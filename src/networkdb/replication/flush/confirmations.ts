@@ -121,7 +121,12 @@ export class Confirmations {
     this.#ownWrites = new OwnWrites(state);
     this.#stays = new Stays(state);
     this.#evicted = new EvictedDeletes(comparison);
-    this.#linkChecks = new LinkChecks(state, { evicted: this.#evicted, numbers: router.numbers, ownWrites: this.#ownWrites, stays: this.#stays });
+    this.#linkChecks = new LinkChecks(state, {
+      evicted: this.#evicted,
+      numbers: router.numbers,
+      ownWrites: this.#ownWrites,
+      stays: this.#stays,
+    });
     state.store.onReplace = (replaced, entry) => {
       this.#ownWrites.replaced(replaced, entry);
       for (const polls of this.#polls) polls.overwritten(replaced);
@@ -175,7 +180,8 @@ export class Confirmations {
       questions.set(inquiry, question);
       inquiry.ask(question);
       // Entries of other writers are not on their way, so the member has to fetch them.
-      if (scope === 'lasting' && timer !== null && inquiry.needsPolls) this.#comparison.handOverTo(member);
+      if (scope === 'lasting' && timer !== null && inquiry.needsPolls)
+        this.#comparison.handOverTo(member);
     };
     const round = (backoffMs: number): void => {
       onProgress();
@@ -199,7 +205,12 @@ export class Confirmations {
       run.polls?.stop();
       if (run.polls !== null) this.#polls.delete(run.polls);
     };
-    const confirmation: Confirmation = { verdicts, reportedSize: () => run.reportedSize, start, stop };
+    const confirmation: Confirmation = {
+      verdicts,
+      reportedSize: () => run.reportedSize,
+      start,
+      stop,
+    };
     return confirmation;
   }
 
@@ -241,13 +252,19 @@ export class Confirmations {
     return inquiry;
   }
 
-  #askOverLink(member: string, questions: readonly Asking[], done: (verdict: Verdict) => void): void {
+  #askOverLink(
+    member: string,
+    questions: readonly Asking[],
+    done: (verdict: Verdict) => void,
+  ): void {
     const { task, upTo } = questions.reduce((a, b) => (a.number > b.number ? a : b)).run;
     const outbox = this.#outboxes.of(task.network, member);
-    const needsAudit = (): boolean => questions.some(({ run }) => run.task.canDoWithout?.(member) !== true);
+    const needsAudit = (): boolean =>
+      questions.some(({ run }) => run.task.canDoWithout?.(member) !== true);
     this.#linkChecks.confirm(outbox, { scope: task.scope, upTo, needsAudit }, (verdict) => {
       if (verdict === 'holds')
-        for (const { run } of questions) run.reportedSize = Math.max(run.reportedSize, outbox.fullSize);
+        for (const { run } of questions)
+          run.reportedSize = Math.max(run.reportedSize, outbox.fullSize);
       done(verdict);
     });
   }

@@ -99,7 +99,8 @@ export class Inquiry<Q extends Question> {
   withdraw(question: Q): void {
     if (!this.#open.delete(question)) return;
     const others = this.#toRepeat.get(question.scopeKey);
-    if (others?.delete(question) === true && others.size === 0) this.#toRepeat.delete(question.scopeKey);
+    if (others?.delete(question) === true && others.size === 0)
+      this.#toRepeat.delete(question.scopeKey);
     if (this.#open.size > 0) return;
     this.#nextRoundAt = -Infinity;
     this.#hasAnswered = false;

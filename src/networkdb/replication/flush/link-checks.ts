@@ -17,7 +17,8 @@ import type { Stays } from './stays.ts';
  * the last audit (`outboxes/evidence.ts`), a new audit checks the member's entries against ours.
  */
 
-type Context = StoreContext & Uses<'clock' | 'counters' | 'life' | 'options' | 'pacer' | 'slices' | 'tableClock'>;
+type Context = StoreContext &
+  Uses<'clock' | 'counters' | 'life' | 'options' | 'pacer' | 'slices' | 'tableClock'>;
 
 interface Parts {
   readonly evicted: EvictedDeletes;
@@ -51,7 +52,11 @@ export class LinkChecks {
   }
 
   /** Makes one attempt. @param done - called once */
-  confirm(outbox: Outbox, { scope, upTo, needsAudit }: Attempt, done: (verdict: Verdict) => void): void {
+  confirm(
+    outbox: Outbox,
+    { scope, upTo, needsAudit }: Attempt,
+    done: (verdict: Verdict) => void,
+  ): void {
     // The marks vouch only for what is queued ahead of them, so read the evidence now.
     const { evidence } = outbox;
     const lastHole = evidence.lastHole(upTo);
@@ -109,7 +114,6 @@ export class LinkChecks {
     const includes = (entry: StoredEntry): boolean => ownWrites.includes(entry);
     new Audit(this.#state, outbox, { isLastingOnly: false, table, includes }, audited);
   }
-
 }
 
 /** Returns a function that collects `count` verdicts, and then passes on one that is not `holds`, if any. */

@@ -93,7 +93,11 @@ export class Polls {
     const mostOthers = Math.max(...this.#spaces.map((space) => othersIn(space).length));
     if (mostOthers > 0) this.#secondAt = startedAt + SECOND_POLL_MS;
     if (mostOthers >= MAX_POLLED_OWNERS) this.#secondAt = startedAt;
-    else this.#first = this.#start((space) => [localName, ...othersIn(space)], { latest, required: [] });
+    else
+      this.#first = this.#start((space) => [localName, ...othersIn(space)], {
+        latest,
+        required: [],
+      });
   }
 
   /** Sends one query of each poll. See {@link Poll.ask}. */
@@ -124,7 +128,11 @@ export class Polls {
     const groups = this.#spaces.flatMap((space) => this.#ownWrites.foreignGroups(space));
     const checks = new EntryChecks(this.#client, groups, (it) => this.#ownWrites.includes(it));
     const isHeld = (stay: object, index: number): boolean => checks.isHeld(stay, index);
-    const poll = this.#start(() => [this.#state.localName], { latest: [], required: checks.chosen, isHeld });
+    const poll = this.#start(() => [this.#state.localName], {
+      latest: [],
+      required: checks.chosen,
+      isHeld,
+    });
     return { poll, checks, covers: this.#subject.lastNumber() };
   }
 

@@ -18,19 +18,25 @@ async function costOfWaiting(
   config?: NetworkDBOptions,
 ): Promise<number> {
   let cost = 0;
-  await withMembers(3, async (world, members) => {
-    const [a] = members;
-    await fault(world, members);
-    const before = counted([a], counter);
-    const flushes: Promise<void>[] = [];
-    for (let at = 0; at < calls; at += 1) {
-      a.lasting.set(`key-${at}`, 'changed');
-      flushes.push(assert.rejects(a.network.flush({ timeoutMs: 1_000 }), { code: 'ERR_TIMEOUT' }));
-      await world.sleep(2_000 / calls);
-    }
-    await Promise.all(flushes);
-    cost = counted([a], counter) - before;
-  }, config);
+  await withMembers(
+    3,
+    async (world, members) => {
+      const [a] = members;
+      await fault(world, members);
+      const before = counted([a], counter);
+      const flushes: Promise<void>[] = [];
+      for (let at = 0; at < calls; at += 1) {
+        a.lasting.set(`key-${at}`, 'changed');
+        flushes.push(
+          assert.rejects(a.network.flush({ timeoutMs: 1_000 }), { code: 'ERR_TIMEOUT' }),
+        );
+        await world.sleep(2_000 / calls);
+      }
+      await Promise.all(flushes);
+      cost = counted([a], counter) - before;
+    },
+    config,
+  );
   return cost;
 }
 
@@ -82,7 +88,10 @@ test('a poll that cannot succeed holds up no later flush', async () => {
     // The running poll must carry these values, which do not fit in one packet.
     fill(a.lasting, 20, 'y'.repeat(200));
     const results = await Promise.all([earlier, a.network.flush({ timeoutMs: 3_000 })]);
-    assert.deepEqual(results.flatMap(({ missing }) => missing), []);
+    assert.deepEqual(
+      results.flatMap(({ missing }) => missing),
+      [],
+    );
   });
 });
 
