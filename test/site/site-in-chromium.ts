@@ -176,6 +176,28 @@ void test('the menu follows the folders', async (t) => {
   }
 });
 
+void test('a search for a standard term finds the page that explains it', async (t) => {
+  const site = await openSite(t);
+  await site.resize(WIDTHS.laptop);
+  const explainedIn = {
+    'eventually consistent': '/docs/start/concepts',
+    'last-writer-wins': '/docs/start/concepts',
+    'anti-entropy': '/docs/start/concepts',
+    'split brain': '/docs/start/concepts',
+    backpressure: '/docs/use/channels',
+    p99: '/docs/reference/performance',
+    'threat model': '/SECURITY',
+    cipher: '/SECURITY',
+  };
+  for (const [term, page] of Object.entries(explainedIn)) {
+    const best = (await site.search(term)).slice(0, 4);
+    assert.ok(
+      best.some((path) => path.startsWith(`${page}.html`)),
+      `${term}: ${best.join(' ')}`,
+    );
+  }
+});
+
 void test('a search leads to the task page before the reference', async (t) => {
   const site = await openSite(t);
   await site.resize(WIDTHS.laptop);

@@ -30,7 +30,7 @@ function labelTables({ tokens }) {
 }
 
 /**
- * Ranks a task page before the reference, and that before the rest. The top of a page comes before a section of the same name.
+ * Ranks task pages first, then security, the reference and the rest. The top of a page comes before a section of the same name.
  * A code leads to its row among the errors or warnings. The browser gets this function as text.
  */
 function boostDocument(id, term, { titles }) {
@@ -39,6 +39,7 @@ function boostDocument(id, term, { titles }) {
   // The guide's steps repeat the task pages.
   if (id.includes('/docs/start/guide.')) return 4 * ofTop;
   if (/\/docs\/(start|use|run)\//.test(id)) return 6 * ofTop;
+  if (id.includes('/SECURITY.')) return 3 * ofTop;
   return (/\/docs\/reference\//.test(id) ? 1 : 0.3) * ofTop;
 }
 
