@@ -1,7 +1,7 @@
 import { suspicionMinMs } from '../../../src/memberlist/members/formulas.ts';
 import { resolveNetworkDBConfig } from '../../../src/networkdb/index.ts';
 import type { Settings } from '../run/settings.ts';
-import type { Liveness } from './plan.ts';
+import type { Liveness } from './settings.ts';
 
 /* The duties of a healthy core, and their bounds. docs/reference/guarantees.md states the same bounds for users. */
 

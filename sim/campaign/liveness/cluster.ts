@@ -2,7 +2,7 @@ import { always } from '../../../src/discovery/index.ts';
 import { randomBelow } from '../../../src/runtime/index.ts';
 import type { SimNode } from '../../../src/simulator/index.ts';
 import type { Fleet, Start, Vessel } from '../run/fleet.ts';
-import type { Liveness, Sickness, Stalls } from './plan.ts';
+import type { Liveness, Sickness, Stalls } from './settings.ts';
 import { Replica } from './replica.ts';
 
 /** A process that the core must drop. */

@@ -113,7 +113,7 @@ export class Duties {
 
   #employ(replica: Replica): void {
     const { node } = replica;
-    node.every(this.#referee.bounds.intervalMs / 2, () => this.#request(replica));
+    node.every(this.#referee.bounds.intervalMs, () => this.#request(replica));
     node.db.on('fail', ({ name }) => {
       if (this.#cluster.core.some((vessel) => vessel.node.name === name))
         this.#referee.breach('stays', `${node.name} declared the healthy ${name} failed`);

@@ -9,7 +9,7 @@ import type { Plan } from '../run/settings.ts';
 import { boundsOf } from './bounds.ts';
 import { Cluster } from './cluster.ts';
 import { Duties } from './duties.ts';
-import type { Liveness } from './plan.ts';
+import type { Liveness } from './settings.ts';
 import { Referee } from './referee.ts';
 import { meterTraffic } from './traffic.ts';
 

@@ -1,6 +1,6 @@
 import type { Profile, WireName } from '../../../src/memberlist/index.ts';
 import type { TableRoute } from '../../../src/networkdb/index.ts';
-import type { Liveness } from '../liveness/plan.ts';
+import type { Liveness } from '../liveness/settings.ts';
 import { FEATURES, WOVEN_FEATURES } from '../service/caller.ts';
 import type { Step } from './script.ts';
 
