@@ -20,11 +20,14 @@ export class Crew {
   /** Oldest first. */
   readonly replicas: SimNode[] = [];
   readonly counts: Record<string, number> = {};
+  /** How many replicas should run. */
+  size: number;
   #started = 0;
 
   constructor(world: World, settings: Settings) {
     this.world = world;
     this.settings = settings;
+    this.size = settings.nodes;
   }
 
   count(what: string): void {
@@ -63,8 +66,8 @@ export class Crew {
     const codes = status?.findings.map(({ code }) => code) ?? [];
     const alarmed = replicas.filter(countsFailures).map(({ name }) => name);
     const told = `status said ${status?.verdict} [${codes.join()}], and the alert fires for [${alarmed.join()}]`;
-    const running = `${replicas.length} of ${settings.nodes} replicas run, but ${told}`;
-    if (replicas.length < settings.nodes) {
+    const running = `${replicas.length} of ${this.size} replicas run, but ${told}`;
+    if (replicas.length < this.size) {
       if (!codes.includes('failed') || alarmed.length === 0)
         throw new BrokenPromise('reported', running);
     } else if (status?.verdict !== 'OK' || alarmed.length > 0)

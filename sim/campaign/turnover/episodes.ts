@@ -40,6 +40,17 @@ export const EPISODES: Readonly<Record<Episode, (crew: Crew, step: Step) => Prom
     await crew.start();
   },
 
+  /** The service is scaled down for good, unless it has only three replicas. */
+  async leave(crew, step) {
+    if (crew.size <= 3) return;
+    crew.count('turnover: scale-downs');
+    // Just after a late replacement, a scale-down looks the same as the restart in `vanish`.
+    await crew.world.sleep(40_000);
+    crew.size -= 1;
+    await crew.end(pick(crew, step.node), 'stop');
+    await crew.world.sleep(60_000 + step.ms);
+  },
+
   /** The replicas age. */
   async idle({ world }, { ms }) {
     await world.sleep(60_000 + ms);

@@ -3,11 +3,18 @@ import type { Fault, Plan, Settings } from '../run/settings.ts';
 
 /*
  * The plan of a turnover: a cluster on a sound network whose members are replaced and lost. In an ordinary run, nobody
- * can say how many members there should be. Here each step ends with as many as it began with, so any can be left out.
+ * can say how many members there should be. Here each step ends with all that should run, so any can be left out.
  */
 
 /** The episodes of `episodes.ts`. They have the names of the ordinary steps that are most like them. */
-const EPISODES = ['crash', 'crash', 'deploy', 'vanish', 'idle'] as const satisfies StepKind[];
+const EPISODES = [
+  'crash',
+  'crash',
+  'deploy',
+  'vanish',
+  'leave',
+  'idle',
+] as const satisfies StepKind[];
 
 export type Episode = (typeof EPISODES)[number];
 

@@ -39,6 +39,17 @@ const REPLACED: Record<string, Script> = {
   'a replacement that crashes before the first failure is known': [10, 'x n1', '+', 1, 'x n4', '+'],
   'a deploy that kills': [10, 'x n1', '+', 5, 'x n2', '+', 5, 'x n3', '+'],
   'a replaced crash, and a later scale-down': [10, 'x n1', 10, '+', 30, '- n2'],
+  'a scale-down, and a crash that is replaced at once': [10, '- n3', 70, 'x n2', '+'],
+  'a scale-down, and a crash that is replaced later': [10, '- n3', 70, 'x n2', 20, '+'],
+  'a scale-down, and a crash that is replaced at the freed address': [
+    10,
+    '- n3',
+    70,
+    'x n2',
+    20,
+    '@ n3',
+  ],
+  'a scale-down, and a deploy that starts first and kills': [10, '- n3', 70, '+', 30, 'x n2'],
 };
 
 const replaced = slowAfterFirst();
@@ -51,6 +62,9 @@ for (const [what, script] of Object.entries(REPLACED)) {
 
 const LOST: Record<string, readonly [Script, string]> = {
   'as soon as all have started': [['x n1'], 'n1'],
+  'after a scale-down': [[10, '- n3', 70, 'x n2'], 'n2'],
+  'in the middle of a restart': [[10, '- n3', 10, 'x n2', 10, '+'], 'n2'],
+  'although another takes minutes to restart': [[10, 'x n2', 10, '- n3', 200, '+'], 'n2'],
   'although another restarts': [[10, 'x n1', 10, '- n2', '+'], 'n1'],
   'although another is replaced by one that starts first': [[10, 'x n1', 20, '+', 1, '- n2'], 'n1'],
   'although a young member, which had replaced nobody, restarts': [

@@ -3,7 +3,7 @@ import type { Member } from '../../../memberlist/index.ts';
 import { formatAddress } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { Place, Run } from './newcomers.ts';
-import { mayBeLater, Newcomers } from './newcomers.ts';
+import { mayBeLater, Newcomers, SCALE_DOWN_MS } from './newcomers.ts';
 
 /*
  * Tells which failed members still need an operator's attention. Each newcomer replaces one of them: any that has
@@ -11,7 +11,8 @@ import { mayBeLater, Newcomers } from './newcomers.ts';
  *
  * A newcomer may instead replace a member that has left, and then replaces no failed one. It replaces the member with
  * the same name, or else address, or else hostname. If none matches, a recent leave comes before a failure, because a
- * needless alert costs less than a hidden failure.
+ * needless alert costs less than a hidden failure. But a leave that had found no successor long before the failures
+ * was a scale-down, and does not compete with them.
  *
  * Majorities do not use this list. `replication/flush/vacancies.ts` counts only newcomers that arrive after the
  * failure, since a mistake there loses writes.
@@ -120,14 +121,16 @@ export class FailedMembers {
     // also include the failures at this address, or the newcomer would replace some other member.
     const failures = [...this.#failures]
       .filter(([name, place]) => nodes.isFailed(name) || place.address === address)
+      .map(([, place]) => place)
+      .filter(({ isReplaced }) => !isReplaced);
+    const scaledDownBefore = (failures[0]?.at ?? -Infinity) - SCALE_DOWN_MS;
+    const leaves = [...this.#leaves]
+      .filter(
+        ([name, { at, isReplaced }]) => nodes.get(name) && !isReplaced && at > scaledDownBefore,
+      )
       .map(([, place]) => place);
-    const leaves = [...this.#leaves].filter(([name]) => nodes.get(name)).map(([, place]) => place);
     const isRecent = ({ at }: Place): boolean => clock.now() - at < options.reapEntryMs;
-    const open = [
-      ...leaves.filter((it) => !isRecent(it)),
-      ...failures,
-      ...leaves.filter(isRecent),
-    ].filter(({ isReplaced }) => !isReplaced);
+    const open = [...leaves.filter((it) => !isRecent(it)), ...failures, ...leaves.filter(isRecent)];
     return (
       open.findLast((place) => place.address === address) ??
       open.findLast((place) => hostname !== '' && place.hostname === hostname) ??

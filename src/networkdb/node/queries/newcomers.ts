@@ -11,6 +11,8 @@
  *
  * A node that has just joined does not know whom the others replaced, and takes too many for replacements. `status` and the alert
  * therefore report a failure if any member does.
+ *
+ * Counting members would be simpler, but cannot tell a deploy that starts new processes first from a cluster that has grown.
  */
 
 /** How long before a member is gone its replacement may have arrived. */
@@ -21,6 +23,8 @@ const TOGETHER_MS = 5_000;
 const GENERATION_MS = 60_000;
 /** How long a successor may run beside a member that a deploy has just brought, which more probably crashed. */
 const PROMPT_MS = 3_000;
+/** A leave that finds no successor for this long was a scale-down. */
+export const SCALE_DOWN_MS = 60_000;
 const MAX_NEWCOMERS = 256;
 
 /** One run of a member. */
@@ -109,7 +113,7 @@ export class Newcomers {
    */
   #fill(place: Place, tried: Set<Newcomer>): boolean {
     const fitting = this.#recent.filter((one) => !tried.has(one) && canReplace(one, place));
-    const spare = fitting.filter((one) => one.place === null);
+    const spare = fitting.filter((one) => one.place === null || isAfterScaleDown(one, place));
     const canMove = (one: Newcomer): boolean =>
       one.place !== null && !tried.has(one) && this.#fill(one.place, tried.add(one));
     const successor =
@@ -151,6 +155,13 @@ function canReplace(newcomer: Newcomer, place: Place): boolean {
 function isNearer({ address, arrivedAt, place }: Newcomer, leave: Place): boolean {
   if (leave.hasFailed || place?.hasFailed !== true || place.address === address) return false;
   return leave.at - arrivedAt < arrivedAt - place.at;
+}
+
+/** Whether a newcomer has only taken the place of a scale-down, and arrived nearer to this departure than to that one. */
+function isAfterScaleDown({ arrivedAt, place }: Newcomer, { at }: Place): boolean {
+  return (
+    place?.hasFailed === false && arrivedAt - place.at > Math.max(SCALE_DOWN_MS, at - arrivedAt)
+  );
 }
 
 function hasFollowed(newcomer: Newcomer, place: Place): boolean {
