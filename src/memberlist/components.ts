@@ -23,6 +23,7 @@ import { chooseBindHost } from './config/choose-address.ts';
 import { OwnAddress } from './own-address.ts';
 import { Journal } from './queries/journal.ts';
 import { PacketSender } from './packets/packet-sender.ts';
+import { AddressHolders } from './probe/address-holders.ts';
 import { PathSize } from './probe/path-size.ts';
 import { Pinger } from './packets/pinger.ts';
 import { ProbeAnswers } from './probe/probe-answers.ts';
@@ -57,6 +58,7 @@ export class MemberComponents extends MemberContext {
   readonly claims: ClaimHandler = new ClaimHandler(this);
   readonly prober: Prober = new Prober(this);
   readonly rollCall: RollCall = new RollCall(this);
+  readonly holders: AddressHolders = new AddressHolders(this);
   readonly namesake: Namesake = new Namesake(this);
   readonly seeds: SeedSurvey = new SeedSurvey(this);
   readonly neighbours: Neighbours = new Neighbours(this);

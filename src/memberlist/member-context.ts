@@ -12,6 +12,7 @@ import { Reachability } from './health/reachability.ts';
 import { Warnings } from './warnings.ts';
 import { hasStartIds, keyWearWatcher, knowsCircle, meansCommonPort } from './older/index.ts';
 import { ReplayGuard, ClusterTime } from './replay-guard.ts';
+import { ListeningClock } from './health/listening-clock.ts';
 import { LoopHealth, observedClock } from './health/loop-health.ts';
 import type { MemberFacts } from './members/member.ts';
 import { MemberRecord } from './members/member.ts';
@@ -44,6 +45,8 @@ export class MemberContext {
   readonly awareness: Awareness;
   /** Tracks time lost to event loop stalls. */
   readonly loopHealth: LoopHealth;
+  /** The clock for waits that end by blaming a peer. */
+  readonly listening: ListeningClock;
   readonly events: MemberEvents;
   /** Whether others reach this node at its advertised address. */
   readonly reachability: Reachability;
@@ -74,6 +77,7 @@ export class MemberContext {
     this.loopHealth = new LoopHealth((stallMs, now) => this.#onStall(stallMs, now));
     const watched = config.awareness.loopHealth ? observedClock(clock, this.loopHealth) : clock;
     this.ports = { ...ports, logger, clock: watched };
+    this.listening = new ListeningClock(watched, probeIntervalMs(config));
     this.events = new MemberEvents(this, ports.logger);
     this.warn = new Warnings(clock, (...warning) => this.events.warn(...warning));
     this.throttle = new WarningThrottle(clock);
@@ -117,6 +121,7 @@ export class MemberContext {
 
   /** A stall of at least one probe timeout worsens local health, at most once per probe interval. */
   #onStall(stallMs: number, now: number): void {
+    this.listening.stalled(stallMs);
     this.counters.add('loop.stalls');
     this.ports.logger.warn({ stallMs }, 'the event loop stalled');
     if (stallMs < this.config.probe.timeoutMs) return;

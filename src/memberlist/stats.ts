@@ -89,7 +89,7 @@ export function collectStats(context: StatsContext): MemberlistStats {
     healthScore: context.awareness.score,
     queuedBroadcasts,
     queuedUserBroadcasts: userQueue.length,
-    stalledMs: loopHealth.lostMs,
+    stalledMs: loopHealth.stalledMs,
     stalledShare: loopHealth.lastMinute(ports.clock.now()).share,
     longestStallMs: loopHealth.stalls.longestMs,
     keyAgeMs: Math.round(context.clusterKeys.shared.ageMs),

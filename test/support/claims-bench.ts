@@ -46,8 +46,8 @@ export class ClaimsBench {
     const context = this.parts;
     const { claims, gossip, pinger, prober, sender } = this.parts;
     this.claims = claims;
-    pinger.ping = ({ name, address }, _timeoutMs, done) => {
-      this.asked.push({ name, endpoint: address, answer: (isThere) => done(isThere ? 1 : null) });
+    pinger.check = ({ name, address }, _times, done) => {
+      this.asked.push({ name, endpoint: address, answer: done });
       return () => {};
     };
     pinger.pingSuspect = ({ name }, answer) => {

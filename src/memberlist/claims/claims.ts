@@ -28,6 +28,8 @@ import { asExchange, ClaimBroadcaster } from './broadcast-claim.ts';
 import { Suspicion } from './suspicion.ts';
 import type { ClaimPath, GossipContext, PathOf } from './broadcast-claim.ts';
 import type { PingContext } from '../packets/pinger.ts';
+import type { AddressHolders } from '../probe/address-holders.ts';
+import type { RollCall } from '../probe/roll-call.ts';
 import { hasStartIds } from '../older/index.ts';
 
 interface Context
@@ -39,8 +41,8 @@ interface Context
       | 'counters'
       | 'delegates'
       | 'events'
+      | 'listening'
       | 'local'
-      | 'loopHealth'
       | 'newcomers'
       | 'ports'
       | 'table'
@@ -49,10 +51,11 @@ interface Context
     >,
     PingContext,
     GossipContext {
+  readonly holders: AddressHolders;
   readonly longLived: { heardAt(member: string): number };
   readonly namesake: { claimedBy(address: Address): void };
   readonly prober: { isRefusing(record: MemberRecord): boolean };
-  readonly rollCall: { suspected(record: MemberRecord): void; gone(record: MemberRecord): void };
+  readonly rollCall: Pick<RollCall, 'gone' | 'missing' | 'suspected'>;
 }
 
 /**
@@ -178,9 +181,9 @@ export class ClaimHandler {
   }
 
   #startSuspicion(record: MemberRecord, claim: SuspectMessage): Suspicion {
-    const { config, counters, local, loopHealth, pinger, ports, table } = this.#context;
+    const { config, counters, listening, local, pinger, ports, table } = this.#context;
     const { mult, maxTimeoutMult, secondChance } = config.suspicion;
-    const memberCount = table.size;
+    const memberCount = table.memberCount();
     const multiplier = this.#falsePositives.timeoutMultiplier(record);
     const baseMs = suspicionMinMs({ mult, memberCount, probeIntervalMs: probeIntervalMs(config) });
     const minMs = baseMs * multiplier;
@@ -188,26 +191,42 @@ export class ClaimHandler {
     const repeats = secondChance && claim.from === local.name && maxTimeoutMult > 1 && expected > 0;
     const aheadMs = this.#falsePositives.finalProbeMs();
     const ask = (answered: () => void) => pinger.pingSuspect(record, answered);
-    return new Suspicion(ports.clock, {
+    const suspicion: Suspicion = new Suspicion(listening, {
       from: claim.from,
       expected,
       minMs,
       maxMs: minMs * maxTimeoutMult,
-      lostMs: () => loopHealth.lostMs,
       silentMs: () => ports.clock.now() - this.#context.longLived.heardAt(record.name),
       reminder: repeats ? () => this.#broadcasts.spread(claim) : undefined,
       finalProbe: aheadMs === null ? null : { aheadMs, ask },
       refusal: {
         leftMs: REFUTATION_SHARE * config.probe.timeoutMs * multiplier,
-        needsWitness: table.memberCount() > 2,
+        needsWitness: memberCount > 2,
       },
       onExpire: (confirmations) => {
-        if (confirmations < expected) counters.add('suspicions.unconfirmed');
+        if (!suspicion.isConfirmed) counters.add('suspicions.unconfirmed');
         ports.logger.info({ node: claim.node, confirmations }, 'suspect did not refute');
         const { incarnation } = record;
         this.dead({ type: 'dead', incarnation, node: claim.node, from: local.name });
       },
     });
+    suspicion.expectAtMost(this.#possibleConfirmations());
+    return suspicion;
+  }
+
+  /** Members have gone or are missing, so no suspicion waits for them to confirm it. */
+  reviewSuspicions(): void {
+    const possible = this.#possibleConfirmations();
+    if (possible === expectedConfirmations(this.#context.config.suspicion.mult, Infinity)) return;
+    for (const suspicion of this.#suspicions.values()) suspicion.expectAtMost(possible);
+  }
+
+  #possibleConfirmations(): number {
+    const { config, rollCall, table } = this.#context;
+    const count = table.memberCount();
+    // Members that are only missing never leave the verdict to this node alone.
+    const peers = Math.max(1, count - 1 - rollCall.missing.size);
+    return Math.min(expectedConfirmations(config.suspicion.mult, count), peers);
   }
 
   /** Records that a member answered a direct or indirect probe. */
@@ -240,7 +259,10 @@ export class ClaimHandler {
     }
     const mayRefute = config.suspicion.secondChance && from !== node && record?.isLocal === false;
     if (!mayRefute || incarnation < record.incarnation) return this.dead(claim);
-    if (record.state === 'alive') this.suspect({ type: 'suspect', incarnation, node, from });
+    if (record.state === 'alive') {
+      this.#context.holders.reportedDead(record);
+      this.suspect({ type: 'suspect', incarnation, node, from });
+    }
     this.#suspicions.get(node)?.condemn(() => this.dead(claim));
   }
 
@@ -378,12 +400,13 @@ export class ClaimHandler {
   }
 
   #accept(record: MemberRecord, claim: AliveMessage, facts: MemberFacts, path: ClaimPath): void {
-    const { counters, events, ports } = this.#context;
+    const { counters, events, holders, ports } = this.#context;
     const wasGone = !isMember(record);
     const isNewcomer = record.incarnation === 0 || !equalBytes(record.startId, claim.startId);
     const { name: node, address: former } = record;
     if (!sameAddress(former, facts.address)) {
       ports.logger.info({ node, ...facts.address, former }, 'member is at another address');
+      holders.release(record);
     }
     const hasChanged = !equalBytes(record.metadata, claim.metadata);
     this.#falsePositives.beforeAlive(record, claim.startId);
@@ -392,6 +415,7 @@ export class ClaimHandler {
     counters.add('claims.alive');
     if (isNewcomer) this.#broadcasts.spreadNewcomer(claim, path);
     else this.#broadcasts.spread(claim);
+    if (isNewcomer || wasGone) holders.announced(record, path === 'newcomer');
     if (wasGone) this.#absences.joined(record);
     if (wasGone) events.joined(record);
     else if (hasChanged) events.updated(record);
@@ -435,7 +459,7 @@ export class ClaimHandler {
       done(answers);
     };
     const { timeoutMs } = config.probe;
-    const cancels = [pinger.ping({ name, address }, timeoutMs, (tookMs) => end(tookMs !== null))];
+    const cancels = [pinger.check({ name, address }, { timeoutMs }, end)];
     // One lost packet must not give a live process's name away.
     if (this.#context.delegates.bearings === undefined) return;
     const byStream = pinger.streamPing({ name, address }, timeoutMs, (outcome) => {
@@ -485,6 +509,7 @@ export class ClaimHandler {
     if (record.state !== state) record.enter(state, this.#context.ports.clock.now());
     if (!isMember(record)) this.#context.rollCall.gone(record);
     this.#context.table.changed(record);
+    if (!isMember(record)) this.reviewSuspicions();
   }
 }
 

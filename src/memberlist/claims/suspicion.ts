@@ -4,14 +4,12 @@ import { suspicionTotalMs } from '../members/formulas.ts';
 export interface SuspicionInit {
   /** First accuser; does not count as a confirmation. */
   readonly from: string;
-  /** Number of confirmations at which the timeout reaches its minimum. */
+  /** Number of confirmations at which the timeout reaches its minimum, until `expectAtMost` lowers it. */
   readonly expected: number;
   readonly minMs: number;
   readonly maxMs: number;
   /** Called on timeout to declare the member dead. */
   readonly onExpire: (confirmations: number) => void;
-  /** Total milliseconds this process has lost to stalls. A stall during the suspicion extends it. */
-  readonly lostMs: () => number;
   /** Milliseconds since the suspect's last record on a stream that is still open. Infinity without one. */
   readonly silentMs: () => number;
   /** Runs every `minMs` until the suspicion is confirmed. */
@@ -42,7 +40,7 @@ export interface SuspicionInit {
  *
  * @remarks Lifeguard section IV-B. Each accuser counts once; confirmations beyond the expected number
  * are not relayed. Expiry waits for pending input, so that a refutation that arrived while the loop
- * was blocked is read first. Time lost in a stall does not count against the suspect. A suspect that
+ * was blocked is read first. All times are on the listening clock, so stalls lengthen them. A suspect that
  * answers a final probe gets another minimum timeout to repeat its refutation. There are at most two
  * final probes: one before the minimum timeout and, if confirmations are missing, one before the actual expiry.
  * And no suspicion ends within the minimum timeout of a record from the suspect on an open stream.
@@ -54,6 +52,7 @@ export class Suspicion {
   readonly #init: SuspicionInit;
   readonly #startedAt: number;
   readonly #probedAt: number[] = [];
+  #expected: number;
   #remindAt: number;
   #timer: Timer | null = null;
   #cancelPing: (() => void) | undefined;
@@ -71,7 +70,8 @@ export class Suspicion {
     this.accusers = [init.from];
     this.#clock = clock;
     this.#init = init;
-    this.#startedAt = this.#now();
+    this.#expected = init.expected;
+    this.#startedAt = this.#clock.now();
     this.#timeoutAt = this.#startedAt + this.#totalMs();
     this.#remindAt = init.reminder ? this.#startedAt + init.minMs : Infinity;
     this.#schedule();
@@ -79,7 +79,12 @@ export class Suspicion {
 
   /** Accusers beyond the first, at most the expected number. */
   get confirmations(): number {
-    return Math.min(this.accusers.length - 1, this.#init.expected);
+    return Math.min(this.accusers.length - 1, this.#expected);
+  }
+
+  /** Whether it has all the confirmations that it expects. */
+  get isConfirmed(): boolean {
+    return this.confirmations === this.#expected;
   }
 
   /**
@@ -88,19 +93,31 @@ export class Suspicion {
    * @returns whether the confirmation counted and should be relayed
    */
   confirm(from: string): boolean {
-    const { expected, finalProbe, minMs } = this.#init;
-    const isNew = this.confirmations < expected;
+    const { expected } = this.#init;
+    const isNew = this.accusers.length <= expected;
     if (this.accusers.includes(from) || this.accusers.length > Math.max(1, expected)) return false;
     this.accusers.push(from);
     this.#remindAt = Infinity;
+    this.#shorten();
+    return isNew;
+  }
+
+  /** Stops waiting for the confirmations of members that have gone since the suspicion began. */
+  expectAtMost(confirmations: number): void {
+    if (confirmations >= this.#expected) return;
+    this.#expected = confirmations;
+    this.#shorten();
+  }
+
+  #shorten(): void {
+    const { finalProbe, minMs } = this.#init;
     // A late confirmation may be the echo of our own accusation after a partition. Leave time for a final probe.
-    const now = this.#now();
+    const now = this.#clock.now();
     const earliestAt =
       finalProbe && now > this.#startedAt + minMs ? now + finalProbe.aheadMs : -Infinity;
     const confirmedAt = Math.max(this.#startedAt + this.#totalMs(), earliestAt);
     this.#timeoutAt = Math.min(this.#timeoutAt, confirmedAt);
     this.#schedule();
-    return isNew;
   }
 
   /** Records that the suspect refused our connection. The caller must be one of the accusers. */
@@ -117,7 +134,7 @@ export class Suspicion {
    * @param apply - declares the suspect dead; may be called at once
    */
   condemn(apply: () => void): void {
-    const now = this.#now();
+    const now = this.#clock.now();
     if (now < this.#notBefore || this.#verdict !== null || this.#sparesSender()) return;
     if (now >= this.#startedAt + this.#init.refusal.leftMs) return apply();
     this.#verdict = apply;
@@ -139,29 +156,27 @@ export class Suspicion {
     this.#cancelPing?.();
   }
 
-  /** All times of a suspicion are on this clock, which stands still during stalls. */
-  #now(): number {
-    return this.#clock.now() - this.#init.lostMs();
-  }
-
   #totalMs(): number {
-    const { expected, maxMs, minMs } = this.#init;
-    return suspicionTotalMs({ confirmations: this.confirmations, expected, minMs, maxMs });
+    const { maxMs, minMs } = this.#init;
+    return suspicionTotalMs({
+      confirmations: this.confirmations,
+      expected: this.#expected,
+      minMs,
+      maxMs,
+    });
   }
 
   /** Sets the timer for the expiry, a final probe or a reminder, whichever is next. */
   #schedule(): void {
-    const { lostMs, minMs, refusal, reminder } = this.#init;
+    const { minMs, refusal, reminder } = this.#init;
     if (this.#isRefused && (this.accusers.length > 1 || !refusal.needsWitness))
-      this.#refusalEndsAt = Math.min(this.#refusalEndsAt, this.#now() + refusal.leftMs);
+      this.#refusalEndsAt = Math.min(this.#refusalEndsAt, this.#clock.now() + refusal.leftMs);
     const verdictAt = this.#verdict === null ? Infinity : this.#startedAt + refusal.leftMs;
     const timeoutAt = Math.min(this.#timeoutAt, this.#refusalEndsAt, verdictAt);
     const endsAt = Math.max(timeoutAt, this.#notBefore);
     const dueAt = Math.min(endsAt, this.#remindAt, this.#nextProbeAt(endsAt));
-    const lostBefore = lostMs();
     this.#timer?.cancel();
-    this.#timer = this.#clock.schedule(Math.max(0, dueAt - this.#now()), () => {
-      if (lostMs() > lostBefore) return this.#schedule();
+    this.#timer = this.#clock.schedule(Math.max(0, dueAt - this.#clock.now()), () => {
       if (dueAt === endsAt) return this.#expire();
       if (dueAt === this.#remindAt) {
         this.#remindAt += minMs;
@@ -178,18 +193,18 @@ export class Suspicion {
     if (firstAt === undefined) return this.#startedAt + minMs - finalProbe.aheadMs;
     const dueAt = endsAt - finalProbe.aheadMs;
     // Skip the second probe if the first was just sent or there is no time left for an ack.
-    return dueAt < firstAt + finalProbe.aheadMs || endsAt <= this.#now() ? Infinity : dueAt;
+    return dueAt < firstAt + finalProbe.aheadMs || endsAt <= this.#clock.now() ? Infinity : dueAt;
   }
 
   #probe(): void {
-    this.#probedAt.push(this.#now());
+    this.#probedAt.push(this.#clock.now());
     this.#ask();
   }
 
   #ask(): void {
     this.#cancelPing?.();
     this.#cancelPing = this.#init.finalProbe?.ask(() => {
-      this.#notBefore = this.#now() + this.#init.minMs;
+      this.#notBefore = this.#clock.now() + this.#init.minMs;
       this.answered();
     });
   }
@@ -198,7 +213,7 @@ export class Suspicion {
   #sparesSender(): boolean {
     const leftMs = this.#init.minMs - this.#init.silentMs();
     if (leftMs < 1) return false;
-    this.#notBefore = this.#now() + leftMs;
+    this.#notBefore = this.#clock.now() + leftMs;
     this.answered();
     return true;
   }

@@ -126,7 +126,7 @@ export interface AwarenessOptions {
    */
   readonly maxMult: number;
   /**
-   * Monitor the event loop. A stall extends all suspicion timeouts and voids the probe in progress. A stall
+   * Monitor the event loop. A stall extends the probes and suspicions that are running. A stall
    * of at least one probe timeout also counts against this node's health.
    *
    * @defaultValue true

@@ -3,10 +3,8 @@ import type { Clock } from '../../runtime/index.ts';
 /**
  * Measures the time this process has lost to event loop stalls.
  *
- * A blocked loop looks like a silent network: when it resumes, timeouts fire although no input was read.
  * The clock reports stalls if it can. Otherwise a timer that runs {@link STALL_MS} late indicates one, and the
- * gossip ticker keeps running for that purpose. Suspicion deadlines are extended by the lost time,
- * and probes that overlap a stall are void.
+ * gossip ticker keeps running for that purpose. These figures are for operators. Timeouts use `listening-clock.ts`.
  *
  * Invariant: no time is counted twice. Several timers can report the same stall, so only time after the
  * last known stall is added.
@@ -16,7 +14,7 @@ import type { Clock } from '../../runtime/index.ts';
  */
 export class LoopHealth {
   /** Milliseconds lost in stalls since the start; only grows. */
-  lostMs = 0;
+  stalledMs = 0;
   readonly stalls = { count: 0, longestMs: 0 };
   /** Clock time at which the last stall ended; 0 if there was none. */
   lastStallAt = 0;
@@ -37,7 +35,7 @@ export class LoopHealth {
     const stallMs = ranAt - Math.max(dueAt, this.lastStallAt);
     if (stallMs < STALL_MS) return;
     this.lastStallAt = ranAt;
-    this.lostMs += stallMs;
+    this.stalledMs += stallMs;
     this.stalls.count += 1;
     this.stalls.longestMs = Math.max(this.stalls.longestMs, stallMs);
     this.#recent = this.#recent.filter(({ endedAt }) => ranAt - endedAt < MINUTE_MS);

@@ -6,7 +6,7 @@
 /**
  * Shortest time a member stays suspect.
  *
- * @param memberCount - all records, including dead and left nodes that are not reaped yet
+ * @param memberCount - alive and suspect nodes. Go also counts the dead and left ones that are not reaped yet
  * @returns milliseconds: mult x max(1, log10(n)), truncated to three decimals, x probe interval
  * @remarks SWIM section 4.2; memberlist suspicionTimeout
  */

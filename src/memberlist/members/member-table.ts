@@ -38,7 +38,7 @@ export class MemberTable {
     this.#random = random;
   }
 
-  /** All records, including dead and left nodes that are not reaped yet. The scaling formulas use this. */
+  /** All records, including dead and left nodes that are not reaped yet. Gossip and push/pull scale with this. */
   get size(): number {
     return this.#order.length;
   }

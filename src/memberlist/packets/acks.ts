@@ -8,6 +8,8 @@ export interface AckWaiter {
   onNack?(): void;
   /** The timeout expired. The wait ends. */
   onExpire?(): void;
+  /** The clock of the timeout and the steps, if it is not the table's. */
+  readonly clock?: Clock;
   /** Steps in ascending order. Each runs if no ack has arrived after `afterMs`. The wait continues. */
   readonly late?: readonly { readonly afterMs: number; readonly run: () => void }[];
 }
@@ -45,13 +47,13 @@ export class AckTable {
     do seq = seq < this.#maxSeq ? seq + 1 : 0;
     while (seq === PADDING_SEQ || this.#pending.has(seq));
     this.#lastSeq = seq;
-    this.#await(seq, waiter, timeoutMs, this.#clock.now(), 0);
+    this.#await(seq, waiter, timeoutMs, (waiter.clock ?? this.#clock).now(), 0);
     return seq;
   }
 
   /** Each step runs only after pending input, because the ack may be among it. */
   #await(seq: number, waiter: AckWaiter, timeoutMs: number, startedAt: number, step: number): void {
-    const clock = this.#clock;
+    const clock = waiter.clock ?? this.#clock;
     const late = waiter.late?.[step];
     const afterMs = Math.min(timeoutMs, late?.afterMs ?? Infinity);
     const timer = clock.schedule(Math.max(0, afterMs - (clock.now() - startedAt)), () => {

@@ -9,7 +9,7 @@ import type { StreamClient } from '../streams/stream-client.ts';
 import { AckTable } from './acks.ts';
 import { answersStreamPings } from '../older/index.ts';
 
-type Context = Uses<'config' | 'counters' | 'local' | 'ports' | 'warn'> & {
+type Context = Uses<'config' | 'counters' | 'listening' | 'local' | 'ports' | 'warn'> & {
   readonly sender: PacketSender;
   readonly client: StreamClient;
 };
@@ -28,6 +28,13 @@ export interface Peer {
 
 /** Whether the expected node answered, did not answer, or its host refused the connection. */
 export type StreamOutcome = 'answered' | 'silent' | 'refused';
+
+/** How long a check waits in all, how many pings it sends, and how far apart. */
+interface CheckTimes {
+  readonly timeoutMs: number;
+  readonly tries?: number;
+  readonly retryMs?: number;
+}
 
 /** Sends single pings by packet or stream. They have no effect on membership. */
 export class Pinger {
@@ -74,6 +81,32 @@ export class Pinger {
   }
 
   /**
+   * Finds out whether a peer answers. Unlike `ping`, it waits in listening time, so a stall of this node is not taken
+   * for the peer's silence.
+   *
+   * @returns a function that cancels the check without calling `done`
+   */
+  check(
+    { name, address }: Peer,
+    { timeoutMs, tries = 1, retryMs = 0 }: CheckTimes,
+    done: (hasAnswered: boolean) => void,
+  ): () => void {
+    const { listening, sender } = this.#context;
+    const send = (): void => sender.sendTogether(address, [this.message(seq, name)]);
+    const seq = this.acks.register(timeoutMs, {
+      clock: listening,
+      onAck: () => done(true),
+      onExpire: () => done(false),
+      late: Array.from({ length: tries - 1 }, (_, at) => ({
+        afterMs: (at + 1) * retryMs,
+        run: send,
+      })),
+    });
+    send();
+    return () => this.acks.forget(seq);
+  }
+
+  /**
    * Pings a suspect, and retries once after the probe timeout. The suspicion precedes the ping in the
    * packet, so that the ack carries the refutation. Does nothing if too many such pings are pending.
    *
@@ -81,7 +114,7 @@ export class Pinger {
    * @returns a function that cancels the ping without calling `answered`
    */
   pingSuspect(record: MemberRecord, answered: () => void): () => void {
-    const { config, counters, local, sender } = this.#context;
+    const { config, counters, listening, local, sender } = this.#context;
     if (this.#finalProbes.size >= MAX_FINAL_PROBES) {
       counters.add('suspicions.askLimit');
       return () => undefined;
@@ -93,6 +126,7 @@ export class Pinger {
       sender.sendTogether(record.address, [suspectClaim(record, local), ping]);
     };
     const seq = this.acks.register(2 * timeoutMs, {
+      clock: listening,
       onAck: () => {
         this.#finalProbes.delete(seq);
         counters.add('suspicions.answered');

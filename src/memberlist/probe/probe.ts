@@ -9,6 +9,9 @@ import type { ClaimHandler } from '../claims/claims.ts';
 import type { StreamGossip } from '../push-pull/stream-gossip.ts';
 import type { OwnAddress } from '../own-address.ts';
 import { SAFE_PACKET_BYTES } from '../packets/packet-sender.ts';
+import { isClosedPort } from '../health/refusals.ts';
+import { MissingNacks } from '../health/missing-nacks.ts';
+import type { AddressHolders } from './address-holders.ts';
 import type { PathSize } from './path-size.ts';
 import type { PingContext, StreamOutcome } from '../packets/pinger.ts';
 import { STREAM_PING_SHARE } from '../packets/pinger.ts';
@@ -21,8 +24,8 @@ type Context = Uses<
   | 'config'
   | 'counters'
   | 'delegates'
+  | 'listening'
   | 'local'
-  | 'loopHealth'
   | 'ports'
   | 'table'
   | 'throttle'
@@ -30,6 +33,7 @@ type Context = Uses<
 > &
   PingContext & {
     readonly claims: ClaimHandler;
+    readonly holders: AddressHolders;
     readonly longLived: { heardAt(member: string): number };
     readonly ownAddress: OwnAddress;
     readonly pathSize: PathSize;
@@ -46,12 +50,12 @@ interface Probe {
   readonly facts: MemberFacts;
   readonly seq: number;
   readonly startedAt: number;
+  /** The latest end, in listening time. */
   readonly endsAt: number;
-  /** Total stall time at the start. The probe is void if the total grows. */
-  readonly lostAtStart: number;
   /** The change to the health score on success. */
   successDelta: number;
-  expectedNacks: number;
+  /** The helpers that were asked for a nack. */
+  readonly nackers: MemberRecord[];
   nacks: number;
   stream: 'untried' | 'unwanted' | 'pending' | StreamOutcome;
   sentBytes: number;
@@ -79,24 +83,29 @@ interface Probe {
  * @remarks SWIM section 4.1 and 4.3; Lifeguard section IV-A: the interval is stretched by local health,
  * and missing nacks count against this node. A ping to a suspect includes the suspicion, so that it
  * refutes at once (the Buddy System, Lifeguard section IV-C). Each of these can be turned off:
- * `awareness.maxMult`, `probe.nacks`, `suspicion.buddySystem`. A probe is void if our event loop
- * stalled during it, or if another process took over the name. It accuses nobody whose records have
- * arrived on an open stream meanwhile.
+ * `awareness.maxMult`, `probe.nacks`, `suspicion.buddySystem`. A probe runs in listening time. It is
+ * void if another process took over the name, and accuses nobody whose records have arrived on an open
+ * stream meanwhile.
  */
 export class Prober {
   /** A moving average of the direct answers' round trips, in which the latest one counts half. */
   roundTripMs = 0;
   readonly #context: Context;
   readonly #ticker: Ticker;
+  readonly #missingNacks: MissingNacks;
+  readonly #running = new Set<Probe>();
+  /** The running probe that was in turn. Only its failure counts against this node's health. */
   #current: Probe | null = null;
   #hasMissedTick = false;
-  /** The member to probe next, out of turn. */
-  #next: MemberRecord | undefined;
   #reaping: Timer | null = null;
   #isCheckingUdp = false;
 
   constructor(context: Context) {
     this.#context = context;
+    this.#missingNacks = new MissingNacks(
+      context.awareness,
+      (helper) => !isMember(helper) || context.rollCall.isUnreachable(helper),
+    );
     const { intervalMs } = context.config.probe;
     this.#ticker = new Ticker(context.ports, {
       intervalMs: () => (intervalMs === false ? context.config.gossip.toTheDeadMs : intervalMs),
@@ -111,29 +120,38 @@ export class Prober {
   stop(): void {
     this.#ticker.stop();
     this.#reaping?.cancel();
+    this.#running.clear();
     this.#current = null;
   }
 
-  /** Whether the member refused our connection during the current probe. */
+  /** Whether the member refused our connection during a running probe. */
   isRefusing(record: MemberRecord): boolean {
-    return this.#current?.record === record && this.#current.stream === 'refused';
+    return [...this.#running].some(
+      (probe) => probe.record === record && probe.stream === 'refused',
+    );
   }
 
-  /** Probes a member out of turn, on a hint that it is gone. While a probe is running, the last call wins. */
-  probeSoon(name: string): void {
-    this.#next = this.#context.table.get(name);
-    if (this.#next !== undefined) this.#tick();
+  /** Probes a member out of turn, on a hint that it is gone. @returns false if no further probe may run now */
+  probeNow(name: string): boolean {
+    const { config, table } = this.#context;
+    const { intervalMs } = config.probe;
+    if (intervalMs === false || this.#running.size >= MAX_RUNNING) return false;
+    const record = table.get(name);
+    if (record !== undefined && isMember(record)) this.#begin(record, intervalMs);
+    return true;
+  }
+
+  /** A roll call has ended, which may explain why helpers sent no nack. */
+  excuseHelpers(): void {
+    this.#missingNacks.review();
   }
 
   #tick(): void {
     const { awareness, config, table } = this.#context;
     this.#hasMissedTick = this.#current !== null;
     if (this.#hasMissedTick || config.probe.intervalMs === false) return;
-    const next = this.#next;
-    this.#next = undefined;
-    const isInTurn = next === undefined || !isMember(next);
-    const record = isInTurn ? table.nextProbeTarget(() => this.#reap()) : next;
-    if (record !== null) this.#begin(record, config.probe.intervalMs);
+    const record = table.nextProbeTarget(() => this.#reap());
+    if (record !== null) this.#current = this.#begin(record, config.probe.intervalMs);
     // Only answers lower the score, so a node that is alone would keep it for ever.
     else awareness.apply(-1);
   }
@@ -147,13 +165,15 @@ export class Prober {
     this.#reaping = reaped.length > 0 ? ports.clock.afterPendingInput(() => this.#reap()) : null;
   }
 
-  #begin(record: MemberRecord, intervalMs: number): void {
-    const { awareness, config, counters, local, loopHealth, pinger, ports, sender } = this.#context;
+  #begin(record: MemberRecord, intervalMs: number): Probe {
+    const { awareness, config, counters, listening, local, pinger, ports, sender } = this.#context;
     const startedAt = ports.clock.now();
     const lengthMs = awareness.scale(intervalMs);
+    const overdueMs = (config.probe.timeoutMs + intervalMs) / 2;
     if (lengthMs > intervalMs) counters.add('probes.stretched');
     counters.add('probes.started');
     const seq = pinger.acks.register(lengthMs, {
+      clock: listening,
       onAck: (payload) => this.#succeed(probe, ports.clock.now() - startedAt, payload),
       onNack: () => {
         probe.nacks += 1;
@@ -166,10 +186,13 @@ export class Prober {
       late: [
         { afterMs: STREAM_PING_SHARE * config.probe.timeoutMs, run: () => this.#tryStream(probe) },
         { afterMs: config.probe.timeoutMs, run: () => this.#askHelpers(probe) },
-        ...Array.from({ length: Math.round(lengthMs / intervalMs) }, (_, at) => ({
-          afterMs: at * intervalMs + (config.probe.timeoutMs + intervalMs) / 2,
-          run: () => this.#overdue(probe),
-        })),
+        { afterMs: overdueMs, run: () => this.#overdue(probe) },
+        ...Array.from({ length: awareness.score }, (_, at) => (at + 1) * intervalMs).flatMap(
+          (afterMs) => [
+            { afterMs, run: () => this.#reviewStretch(probe, intervalMs) },
+            { afterMs: afterMs + overdueMs, run: () => this.#overdue(probe) },
+          ],
+        ),
       ],
     });
     const probe: Probe = {
@@ -178,17 +201,16 @@ export class Prober {
       facts: record.facts,
       seq,
       startedAt,
-      endsAt: startedAt + lengthMs,
-      lostAtStart: loopHealth.lostMs,
+      endsAt: listening.now() + lengthMs,
       successDelta: -1,
-      expectedNacks: 0,
+      nackers: [],
       nacks: 0,
       stream: 'untried',
       sentBytes: 0,
       hasExpired: false,
       isIndirect: false,
     };
-    this.#current = probe;
+    this.#running.add(probe);
     const ping = pinger.message(seq, record.name);
     const onSent = (error: unknown): void => {
       if (error === null) return;
@@ -200,22 +222,35 @@ export class Prober {
     } else {
       probe.sentBytes = sender.sendWithGossip(record.address, ping, onSent);
     }
+    return probe;
+  }
+
+  /**
+   * Ends a stretched probe that has lasted as long as the health score now asks for. That is real time: stalls raise
+   * the score, and would otherwise lengthen the probe twice over.
+   */
+  #reviewStretch(probe: Probe, intervalMs: number): void {
+    const { awareness, pinger, ports } = this.#context;
+    if (Math.ceil(ports.clock.now() - probe.startedAt) < awareness.scale(intervalMs)) return;
+    pinger.acks.forget(probe.seq);
+    this.#conclude(probe);
   }
 
   #askHelpers(probe: Probe): void {
-    if (this.#current !== probe || probe.isIndirect) return;
+    if (!this.#running.has(probe) || probe.isIndirect) return;
     probe.isIndirect = true;
-    const { config, counters, ownAddress, pinger, ports, sender, table } = this.#context;
+    const { config, counters, ownAddress, pinger, ports, rollCall, sender, table } = this.#context;
     const { record } = probe;
     counters.add('probes.indirect');
     if (probe.sentBytes > SAFE_PACKET_BYTES) sender.doubtfulPaths.add(record.address);
     ownAddress.review();
     ports.logger.debug({ node: record.name }, 'no direct answer to a probe');
-    const isHelper = (each: MemberRecord): boolean => isLivePeer(each) && each !== record;
+    const isHelper = (each: MemberRecord): boolean =>
+      isLivePeer(each) && each !== record && !rollCall.isUnreachable(each);
     const helpers = table.pick(config.probe.indirectChecks, isHelper);
     for (const helper of helpers) {
       const wantsNack = config.probe.nacks && sendsNacks(helper);
-      if (wantsNack) probe.expectedNacks += 1;
+      if (wantsNack) probe.nackers.push(helper);
       sender.sendWithGossip(helper.address, {
         ...pinger.message(probe.seq, record.name),
         type: 'indirectPing',
@@ -233,11 +268,8 @@ export class Prober {
   }
 
   #overdue(probe: Probe): void {
-    const { record, stream, lostAtStart } = probe;
-    const { loopHealth, rollCall } = this.#context;
-    if (stream === 'answered' || this.#isHeard(probe)) return;
-    if (loopHealth.lostMs - lostAtStart < this.#context.config.probe.timeoutMs)
-      rollCall.overdue(record);
+    if (probe.stream !== 'answered' && !this.#isHeard(probe))
+      this.#context.rollCall.overdue(probe.record);
   }
 
   #accuse({ record, incarnation }: Probe): void {
@@ -247,23 +279,28 @@ export class Prober {
 
   #tryStream(probe: Probe): void {
     if (probe.stream !== 'untried') return;
-    const { config, counters, pinger, ports } = this.#context;
+    const { config, counters, holders, listening, pinger } = this.#context;
     probe.stream = pinger.wantsStreamPing(probe.record) ? 'pending' : 'unwanted';
     if (probe.stream === 'unwanted') return;
     const { intervalMs, timeoutMs: directMs } = config.probe;
-    const leftMs = Math.max(1, probe.endsAt - ports.clock.now());
+    const leftMs = Math.max(1, probe.endsAt - listening.now());
     const isShort = intervalMs !== false && directMs > MAX_TIMEOUT_SHARE * intervalMs;
-    pinger.streamPing(probe.record, isShort ? Math.max(leftMs, directMs) : leftMs, (outcome) => {
-      probe.stream = outcome;
-      if (outcome === 'refused') counters.add('probes.refused');
-      if (probe.hasExpired) this.#conclude(probe);
-      else if (outcome === 'refused') this.#askHelpers(probe);
-    });
+    pinger.streamPing(
+      probe.record,
+      isShort ? Math.max(leftMs, directMs) : leftMs,
+      (outcome, error) => {
+        probe.stream = outcome;
+        if (outcome === 'refused') counters.add('probes.refused');
+        else if (error !== null && isClosedPort(error)) holders.declined(probe.record);
+        if (probe.hasExpired) this.#conclude(probe);
+        else if (outcome === 'refused') this.#askHelpers(probe);
+      },
+    );
   }
 
   #succeed(probe: Probe, roundTripMs: number, payload: Uint8Array): void {
-    if (this.#current !== probe) return;
-    const { awareness, claims, delegates, pathSize } = this.#context;
+    if (!this.#running.has(probe)) return;
+    const { awareness, claims, delegates, holders, pathSize } = this.#context;
     const { record, isIndirect } = probe;
     const { ping } = delegates;
     if (!isIndirect && ping?.onPingComplete !== undefined) {
@@ -275,17 +312,16 @@ export class Prober {
     if (!isIndirect) {
       this.roundTripMs = (this.roundTripMs + roundTripMs) / 2;
       pathSize.answered(record);
+      if (isSameProcess(probe)) holders.answered(record);
     }
-    this.#end();
+    this.#end(probe);
   }
 
   #conclude(probe: Probe): void {
-    if (this.#current !== probe) return;
-    const { awareness, counters, loopHealth } = this.#context;
-    const { record, facts } = probe;
-    const isSameProcess =
-      equalBytes(record.startId, facts.startId) && sameAddress(record.address, facts.address);
-    if (loopHealth.lostMs > probe.lostAtStart || !isSameProcess) {
+    if (!this.#running.has(probe)) return;
+    const { awareness, counters } = this.#context;
+    const { record } = probe;
+    if (!isSameProcess(probe)) {
       counters.add('probes.void');
     } else if (probe.stream === 'answered') {
       awareness.apply(probe.successDelta);
@@ -296,12 +332,11 @@ export class Prober {
     } else if (this.#isHeard(probe)) {
       counters.add('probes.answeredByLink');
     } else {
-      const missingNacks = Math.max(0, probe.expectedNacks - probe.nacks);
-      awareness.apply(probe.expectedNacks > 0 ? missingNacks : 1);
+      if (probe === this.#current) this.#missingNacks.charge(probe.nackers, probe.nacks);
       counters.add('probes.failed');
       this.#accuse(probe);
     }
-    this.#end();
+    this.#end(probe);
   }
 
   #checkUdp(record: MemberRecord): void {
@@ -310,11 +345,19 @@ export class Prober {
     checkUdpBlocked(this.#context, record, () => (this.#isCheckingUdp = false));
   }
 
-  #end(): void {
+  #end(probe: Probe): void {
+    this.#running.delete(probe);
+    if (probe !== this.#current) return;
     this.#current = null;
     if (this.#hasMissedTick) this.#tick();
   }
 }
 
+function isSameProcess({ record, facts }: Probe): boolean {
+  return equalBytes(record.startId, facts.startId) && sameAddress(record.address, facts.address);
+}
+
+/** No probe begins out of turn while this many are running. */
+const MAX_RUNNING = 32;
 /** Direct timeouts above this share of the interval leave a stream too little time, so it gets more. */
 const MAX_TIMEOUT_SHARE = 0.8;

@@ -1,6 +1,6 @@
 import type { Timer } from '../../runtime/index.ts';
 import type { Uses } from '../member-context.ts';
-import { probeIntervalMs } from '../members/formulas.ts';
+import { probeIntervalMs, suspicionMinMs } from '../members/formulas.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { isLivePeer, isMember } from '../members/member.ts';
 import type { PingContext } from '../packets/pinger.ts';
@@ -11,12 +11,19 @@ import type { PingContext } from '../packets/pinger.ts';
  *
  * At the first sign of trouble, the node pings all members for one and a half probe intervals. Those that never
  * answer, and send nothing on an open stream, are silent until they answer or are declared failed.
- * That has no effect on membership, and without
- * trouble nothing is sent.
+ * Without trouble, nothing is sent.
+ *
+ * While some member answers, the silence of the others is not this node's fault. They then do not count against its
+ * health. Those that stay silent for the shortest suspicion timeout are missing: each is probed out of turn, and no
+ * suspicion waits for their confirmations. A node that hears nobody is probably cut off, and concludes none of this.
  */
 
-type Context = Uses<'config' | 'counters' | 'delegates' | 'loopHealth' | 'ports' | 'table'> &
-  PingContext & { readonly longLived: { heardAt(member: string): number } };
+type Context = Uses<'config' | 'counters' | 'delegates' | 'listening' | 'ports' | 'table'> &
+  PingContext & {
+    readonly claims: { reviewSuspicions(): void };
+    readonly longLived: { heardAt(member: string): number };
+    readonly prober: { excuseHelpers(): void; probeNow(name: string): boolean };
+  };
 
 /** At 10 % packet loss, one member in 20,000 misses them all. */
 const TRIES = 6;
@@ -32,15 +39,18 @@ interface Call {
   readonly unanswered: Set<MemberRecord>;
   readonly cancels: (() => void)[];
   readonly startedAt: number;
-  readonly lostAtStart: number;
   /** Whether there is doubt about a member that has answered already. */
   mustRepeat: boolean;
 }
 
 /** The roll calls of one node. */
 export class RollCall {
+  /** The silent members that have been probed out of turn. */
+  readonly missing = new Set<string>();
   readonly #context: Context;
   readonly #silent = new Set<string>();
+  /** For the silent members that are not missing yet, the listening time at which they became silent. */
+  readonly #silentSince = new Map<string, number>();
   #call: Call | null = null;
   #timer: Timer | null = null;
   #isAskedFor = false;
@@ -60,6 +70,11 @@ export class RollCall {
     return this.#silent;
   }
 
+  /** Whether a member is silent while another one answers. */
+  isUnreachable({ name }: MemberRecord): boolean {
+    return this.#silent.has(name) && this.#hearsSomebody();
+  }
+
   /** A probe of this node has had no answer, by any way, for most of an interval. Repeated while it lasts. */
   overdue(record: MemberRecord): void {
     const { config, delegates, pinger, table } = this.#context;
@@ -69,8 +84,8 @@ export class RollCall {
     // The probe shows nothing new, and may last for seconds. Another member is asked in its place.
     const [other] = table.pick(1, (each) => isLivePeer(each) && !this.#silent.has(each.name));
     if (other === undefined) return;
-    pinger.ping(other, config.probe.timeoutMs, (roundTripMs) => {
-      if (roundTripMs === null) this.#doubt(other);
+    pinger.check(other, { timeoutMs: config.probe.timeoutMs }, (hasAnswered) => {
+      if (!hasAnswered) this.#doubt(other);
     });
   }
 
@@ -86,7 +101,7 @@ export class RollCall {
 
   /** A member has failed or left, so it no longer counts in any way. */
   gone(record: MemberRecord): void {
-    this.#silent.delete(record.name);
+    this.#endSilence(record.name);
     this.#call?.unanswered.delete(record);
   }
 
@@ -96,6 +111,17 @@ export class RollCall {
     this.#call = null;
   }
 
+  #hearsSomebody(): boolean {
+    return this.#silent.size < this.#context.table.memberCount() - 1;
+  }
+
+  /** @returns whether the member was silent */
+  #endSilence(name: string): boolean {
+    this.missing.delete(name);
+    this.#silentSince.delete(name);
+    return this.#silent.delete(name);
+  }
+
   #doubt(record: MemberRecord): void {
     if (!isMember(record) || this.#silent.has(record.name)) return;
     if (this.#call === null) this.#begin();
@@ -103,7 +129,7 @@ export class RollCall {
   }
 
   #begin(): void {
-    const { counters, loopHealth, ports, table } = this.#context;
+    const { counters, ports, table } = this.#context;
     this.stop();
     counters.add('rollCalls');
     const unanswered = new Set(table.all().filter((each) => isMember(each) && !each.isLocal));
@@ -111,38 +137,55 @@ export class RollCall {
       unanswered,
       cancels: [],
       startedAt: ports.clock.now(),
-      lostAtStart: loopHealth.lostMs,
       mustRepeat: false,
     };
     this.#try(this.#call, TRIES);
   }
 
   #try(call: Call, triesLeft: number): void {
-    const { config, ports } = this.#context;
+    const { config, listening } = this.#context;
     if (triesLeft === 0 || call.unanswered.size === 0) return this.#end(call);
     const stepMs = probeIntervalMs(config) / TRIES_PER_INTERVAL;
     for (const record of call.unanswered) {
       const answered = (): void => {
         call.unanswered.delete(record);
-        if (this.#silent.delete(record.name)) this.#context.delegates.bearings?.onSilence();
+        if (this.#endSilence(record.name)) this.#context.delegates.bearings?.onSilence();
       };
       call.cancels.push(...this.#ping(record, triesLeft * stepMs, triesLeft === TRIES, answered));
     }
-    this.#timer = ports.clock.schedule(stepMs, () => this.#try(call, triesLeft - 1));
+    this.#timer = listening.schedule(stepMs, () => this.#try(call, triesLeft - 1));
   }
 
   #end(call: Call): void {
-    const { config, delegates, longLived, loopHealth } = this.#context;
+    const { delegates, listening, longLived, prober } = this.#context;
     this.stop();
-    // While the event loop stalled, the answers may have waited unread.
-    const isVoid = loopHealth.lostMs - call.lostAtStart > probeIntervalMs(config);
     const { size } = this.#silent;
-    for (const { name } of isVoid ? [] : call.unanswered) {
-      if (longLived.heardAt(name) <= call.startedAt) this.#silent.add(name);
+    for (const { name } of call.unanswered) {
+      if (this.#silent.has(name) || longLived.heardAt(name) > call.startedAt) continue;
+      this.#silent.add(name);
+      this.#silentSince.set(name, listening.now());
     }
     if (this.#silent.size > size) delegates.bearings?.onSilence();
-    if (isVoid || call.mustRepeat) this.#begin();
+    prober.excuseHelpers();
+    this.#findMissing();
+    if (call.mustRepeat) this.#begin();
     else this.#recheck();
+  }
+
+  #findMissing(): void {
+    const { claims, config, listening, prober, table } = this.#context;
+    if (!this.#hearsSomebody()) return;
+    const limitMs = suspicionMinMs({
+      mult: config.suspicion.mult,
+      memberCount: table.memberCount(),
+      probeIntervalMs: probeIntervalMs(config),
+    });
+    for (const [name, since] of this.#silentSince) {
+      if (Math.ceil(listening.now() - since) < limitMs || !prober.probeNow(name)) break;
+      this.#silentSince.delete(name);
+      this.missing.add(name);
+    }
+    claims.reviewSuspicions();
   }
 
   /** One answer may mean that a partition has healed, so all are called again. */
@@ -156,12 +199,15 @@ export class RollCall {
       if (record === undefined) continue;
       this.#silent.add(name);
       this.#ping(record, intervalMs, true, () => {
-        if (!this.#silent.delete(name)) return;
+        if (!this.#endSilence(name)) return;
         delegates.bearings?.onSilence();
         if (this.#silent.size > 0 && this.#call === null) this.#begin();
       });
     }
-    this.#timer = ports.clock.schedule(intervalMs, () => this.#recheck());
+    this.#timer = ports.clock.schedule(intervalMs, () => {
+      this.#findMissing();
+      this.#recheck();
+    });
   }
 
   /** @returns the functions that cancel the pings */
@@ -172,8 +218,8 @@ export class RollCall {
     answered: () => void,
   ): (() => void)[] {
     const { pinger, ports } = this.#context;
-    const byPacket = pinger.ping(to, timeoutMs, (roundTripMs) => {
-      if (roundTripMs !== null) answered();
+    const byPacket = pinger.check(to, { timeoutMs }, (hasAnswered) => {
+      if (hasAnswered) answered();
     });
     if (!mayDial || ports.clock.now() >= this.#usesStreamsUntil) return [byPacket];
     const byStream = pinger.streamPing(to, timeoutMs, (outcome) => {

@@ -10,18 +10,15 @@ import type { PingContext } from '../packets/pinger.ts';
  * pings, each with four times the usual timeout. If all fail and a final stream ping succeeds, UDP is blocked.
  */
 export function checkUdpBlocked(
-  context: Uses<'config' | 'local' | 'loopHealth' | 'warn'> & PingContext,
+  context: Uses<'config' | 'local' | 'warn'> & PingContext,
   peer: MemberRecord,
   done: () => void,
 ): void {
-  const { config, local, loopHealth, pinger, warn } = context;
-  const { lostMs } = loopHealth;
+  const { config, local, pinger, warn } = context;
   const timeoutMs = TIMEOUT_MULTIPLIER * config.probe.timeoutMs;
-  let left = PINGS;
-  pinger.ping(peer, timeoutMs, function afterPing(roundTripMs) {
-    left -= 1;
-    if (roundTripMs !== null || loopHealth.lostMs > lostMs || !isMember(peer)) return done();
-    if (left > 0) return void pinger.ping(peer, timeoutMs, afterPing);
+  const times = { timeoutMs: PINGS * timeoutMs, tries: PINGS, retryMs: timeoutMs };
+  pinger.check(peer, times, (hasAnswered) => {
+    if (hasAnswered || !isMember(peer)) return done();
     pinger.streamPing(peer, timeoutMs, (outcome) => {
       done();
       if (outcome === 'answered') warn.udpBlocked(peer, local.address);

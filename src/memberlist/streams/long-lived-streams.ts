@@ -48,7 +48,7 @@ interface Context extends Uses<'config' | 'counters' | 'delegates' | 'keyring' |
   readonly queries: {
     accept(greeting: Uint8Array, stream: LongLivedStream, asker: Asker): AcceptedStream;
   };
-  readonly prober: { readonly roundTripMs: number; probeSoon(node: string): void };
+  readonly prober: { readonly roundTripMs: number; probeNow(node: string): void };
 }
 
 /** Who is at the other end of a stream, and when its last whole record arrived. */
@@ -247,7 +247,7 @@ export class LongLivedStreams {
         onClose: (error) => {
           if (!this.#open.delete(end)) return;
           // A stream that closes unexpectedly is an early sign of a dead member.
-          if (node !== undefined) prober.probeSoon(node);
+          if (node !== undefined) prober.probeNow(node);
           handlers.onClose(error);
         },
       };

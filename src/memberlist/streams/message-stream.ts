@@ -5,7 +5,7 @@ import type { Uses } from '../member-context.ts';
 import type { Steps } from './task.ts';
 import { Task } from './task.ts';
 
-type Context = Uses<'config' | 'counters' | 'loopHealth' | 'ports' | 'wire'>;
+type Context = Uses<'config' | 'counters' | 'listening' | 'ports' | 'wire'>;
 
 /** What a stream reports to the client or the server. */
 export interface MessageStreamEvents {
@@ -29,8 +29,8 @@ export interface MessageStreamEvents {
  * It reads and writes one chunk per turn of the event loop and respects backpressure, so a large message neither
  * blocks the loop nor piles up in memory. The transport drops idle streams. The deadline here drops slow ones:
  * it allows a base time plus one second per MiB transferred. A user message carries tables, which may have to share a
- * slow uplink, so it gets another minute per MiB, up to five. Stalls of this process are not the peer's fault, and do
- * not count.
+ * slow uplink, so it gets another minute per MiB, up to five. Stalls of this process are not the peer's fault, so the
+ * deadline is in listening time.
  */
 export class MessageStream {
   readonly reader: StreamReader;
@@ -72,7 +72,7 @@ export class MessageStream {
       if (!this.#reading.isOver) this.#arrived.push(bytes);
       this.#reading.resume();
     };
-    this.#deadline = this.#armDeadline(this.#runningMs() + timeoutMs, events.onTimeout);
+    this.#deadline = this.#armDeadline(context.listening.now() + timeoutMs, events.onTimeout);
     this.handlers = {
       onData: (bytes) => {
         if (this.#longLived !== null) return this.#longLived.onData(bytes);
@@ -186,18 +186,12 @@ export class MessageStream {
     }
   }
 
-  /** A clock that stands still while the event loop does. */
-  #runningMs(): number {
-    const { loopHealth, ports } = this.#context;
-    return ports.clock.now() - loopHealth.lostMs;
-  }
-
   #armDeadline(baseAt: number, onTimeout: () => void): Timer {
-    const { clock } = this.#context.ports;
+    const clock = this.#context.listening;
     const extraMs = (): number =>
       (this.receivedBytes + this.#sentBytes) * MS_PER_BYTE +
       Math.min(this.#userBytes * MS_PER_USER_BYTE, MAX_USER_MS);
-    const leftMs = (): number => baseAt + extraMs() - this.#runningMs();
+    const leftMs = (): number => baseAt + extraMs() - clock.now();
     return clock.schedule(Math.max(1, leftMs()), () => {
       if (leftMs() > 0) this.#deadline = this.#armDeadline(baseAt, onTimeout);
       else this.#deadline = clock.afterPendingInput(onTimeout);

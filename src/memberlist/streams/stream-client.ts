@@ -17,7 +17,7 @@ import { GREETING } from './greeting.ts';
 import { MessageStream } from './message-stream.ts';
 
 type Context = Uses<
-  'config' | 'counters' | 'loopHealth' | 'ports' | 'reachability' | 'replays' | 'warn' | 'wire'
+  'config' | 'counters' | 'listening' | 'ports' | 'reachability' | 'replays' | 'warn' | 'wire'
 > &
   KeysContext & {
     readonly neighbours: {

@@ -17,7 +17,7 @@ import { MessageStream } from './message-stream.ts';
 import { StreamAdmission } from './stream-admission.ts';
 
 type Context = Uses<
-  'config' | 'counters' | 'loopHealth' | 'ports' | 'reachability' | 'replays' | 'wire'
+  'config' | 'counters' | 'listening' | 'ports' | 'reachability' | 'replays' | 'wire'
 > &
   KeysContext & {
     readonly journal: { excuse(host: string): void };

@@ -3,16 +3,19 @@ import { test } from 'node:test';
 
 import type { SuspicionInit } from '../../../src/memberlist/claims/suspicion.ts';
 import { Suspicion } from '../../../src/memberlist/claims/suspicion.ts';
+import { ListeningClock } from '../../../src/memberlist/health/listening-clock.ts';
 import { VirtualClock } from '../../../src/simulator/index.ts';
 
 function suspicion(o: Partial<Omit<SuspicionInit, 'from' | 'onExpire' | 'reminder'>> = {}): {
   readonly clock: VirtualClock;
+  readonly listening: ListeningClock;
   readonly doubt: Suspicion;
   readonly expiries: { at: number; confirmations: number }[];
 } {
   const clock = new VirtualClock(1000);
   const expiries: { at: number; confirmations: number }[] = [];
-  const doubt = new Suspicion(clock, {
+  const listening = new ListeningClock(clock, 1000);
+  const doubt = new Suspicion(listening, {
     from: 'first',
     expected: o.expected ?? 3,
     minMs: o.minMs ?? 500,
@@ -20,10 +23,9 @@ function suspicion(o: Partial<Omit<SuspicionInit, 'from' | 'onExpire' | 'reminde
     refusal: o.refusal ?? { leftMs: 100, needsWitness: true },
     ...(o.finalProbe === undefined ? {} : { finalProbe: o.finalProbe }),
     silentMs: o.silentMs ?? (() => Infinity),
-    lostMs: o.lostMs ?? (() => 0),
     onExpire: (confirmations) => expiries.push({ at: clock.now() - 1000, confirmations }),
   });
-  return { clock, doubt, expiries };
+  return { clock, listening, doubt, expiries };
 }
 
 test('neither a timeout nor a verdict ends a suspicion while the suspect is heard on a stream', () => {
@@ -147,7 +149,8 @@ test('input queued at the deadline is processed before the suspicion expires', (
 });
 
 /** Creates a suspicion that pings its suspect 200 ms before the deadline. Tests supply the ack. */
-function lookedAt(o: { expected?: number; aheadMs?: number; lostMs?: () => number } = {}): {
+function lookedAt(o: { expected?: number; aheadMs?: number } = {}): {
+  readonly listening: ListeningClock;
   readonly clock: VirtualClock;
   readonly doubt: Suspicion;
   readonly expiries: readonly { at: number }[];
@@ -258,10 +261,9 @@ test('a suspicion shorter than the lead time pings immediately, and stalls delay
   const tiny = lookedAt({ aheadMs: 800 });
   tiny.clock.runFor(0);
   assert.equal(tiny.looks.length, 1);
-  let lostMs = 0;
-  const stalled = lookedAt({ expected: 0, lostMs: () => lostMs });
+  const stalled = lookedAt({ expected: 0 });
   stalled.clock.runFor(100);
-  lostMs = 300;
+  stalled.listening.stalled(400);
   stalled.clock.runFor(10_000);
   assert.equal(stalled.looks[0]!.at, 600);
   assert.equal(stalled.expiries[0]!.at, 800);

@@ -17,7 +17,7 @@ describe('late timers', () => {
     const health = new LoopHealth(() => assert.fail('no stall'));
     health.observe(1000, 1000);
     health.observe(1000, 1099);
-    assert.equal(health.lostMs, 0);
+    assert.equal(health.stalledMs, 0);
   });
 
   test('one stall that makes several timers late counts once', () => {
@@ -27,7 +27,7 @@ describe('late timers', () => {
     health.observe(1200, 6001);
     health.observe(5990, 6002);
     assert.deepEqual(stalls, [5000]);
-    assert.equal(health.lostMs, 5000);
+    assert.equal(health.stalledMs, 5000);
     health.observe(6500, 6700);
     assert.deepEqual(stalls, [5000, 200]);
     assert.deepEqual(health.stalls, { count: 2, longestMs: 5000 });
@@ -40,7 +40,7 @@ describe('late timers', () => {
     observedClock(view, health).schedule(100, () => undefined);
     view.pause(3000);
     clock.runFor(5000);
-    assert.equal(health.lostMs, 2900);
+    assert.equal(health.stalledMs, 2900);
   });
 });
 

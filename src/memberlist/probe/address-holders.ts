@@ -1,0 +1,138 @@
+import { equalBytes } from '../../codec/index.ts';
+import type { Address } from '../../runtime/index.ts';
+import { sameAddress, sharedAddressText } from '../../runtime/index.ts';
+import type { ClaimHandler } from '../claims/claims.ts';
+import type { Uses } from '../member-context.ts';
+import type { MemberRecord } from '../members/member.ts';
+import { isMember } from '../members/member.ts';
+import type { PingContext } from '../packets/pinger.ts';
+
+type Context = Uses<'config' | 'counters' | 'delegates' | 'local' | 'ports' | 'table'> &
+  PingContext & {
+    readonly claims: Pick<ClaimHandler, 'dead'>;
+    readonly longLived: { heardAt(member: string): number };
+  };
+
+/**
+ * Declares a member dead when another process answers at the address where it used to answer.
+ *
+ * After a restart under a new name, the port no longer refuses connections, so probes alone would give the former
+ * process a whole suspicion. The evidence here is two acks: a ping names its target, and only that node answers it, in
+ * every release and in Go. An announcement is no evidence, because a live member may advertise an address that is not
+ * its own. Such a member has never answered there, so it neither replaces another nor is replaced.
+ *
+ * A load balancer can put two live members behind one address, so the former one is pinged once more.
+ */
+export class AddressHolders {
+  readonly #context: Context;
+  /** By address, the node that has last answered a ping there. A record has at most one entry. */
+  readonly #holders = new Map<string, MemberRecord>();
+  /** Members that still answered after another process had answered at their address. */
+  readonly #sharing = new WeakSet<MemberRecord>();
+  readonly #verifying = new Set<MemberRecord>();
+  readonly #doubted = new Set<MemberRecord>();
+
+  constructor(context: Context) {
+    this.#context = context;
+    context.table.watch((record, what) => {
+      if (what === 'forgotten') this.release(record);
+    });
+  }
+
+  /** A member has answered a direct ping at its address. */
+  answered(record: MemberRecord): void {
+    const former = this.#holderOf(record.address);
+    if (former === record || !isMember(record)) return;
+    this.#holders.set(sharedAddressText(record.address), record);
+    if (former !== undefined) this.#endUnlessHeard(former);
+  }
+
+  /** Forgets that a node has answered at its address. Call it before the record takes another address. */
+  release(record: MemberRecord): void {
+    if (this.#holderOf(record.address) === record)
+      this.#holders.delete(sharedAddressText(record.address));
+  }
+
+  /**
+   * A process has announced itself. It is pinged if another has answered at its address. The seed of a `NetworkDB` pings
+   * it in any case, so that one member knows of its answer even if it crashes before its first probe.
+   */
+  announced(record: MemberRecord, isOwnJoiner: boolean): void {
+    const former = this.#holderOf(record.address);
+    const isSeed = isOwnJoiner && this.#context.delegates.bearings !== undefined;
+    if (former === undefined ? isSeed : former !== record)
+      this.#verify(record, () => this.answered(record));
+  }
+
+  /** A peer has declared a member dead without a suspicion. Its word stands in for an ack that this node never got. */
+  reportedDead(former: MemberRecord): void {
+    if (this.#verifying.size >= MAX_CHECKS) return;
+    const isSuccessor = (each: MemberRecord): boolean =>
+      each !== former && isMember(each) && sameAddress(each.address, former.address);
+    const successor = this.#context.table.all().find(isSuccessor);
+    if (successor !== undefined) this.#verify(successor, () => this.#endUnlessHeard(former));
+  }
+
+  /**
+   * A stream with a ping for this member was closed without an answer, as a node of another name does. That node may not
+   * have announced itself, for lack of a seed. It answers a ping without a name, which a proxy does not.
+   */
+  declined(record: MemberRecord): void {
+    const { config, pinger } = this.#context;
+    const { address } = record;
+    if (this.#holderOf(address) !== record) return;
+    pinger.streamPing({ name: '', address }, config.probe.timeoutMs, (outcome) => {
+      if (outcome === 'answered' && this.#holderOf(address) === record)
+        this.#endUnlessHeard(record);
+    });
+  }
+
+  #holderOf(address: Address): MemberRecord | undefined {
+    return this.#holders.get(sharedAddressText(address));
+  }
+
+  /** Calls back if a member answers at its address. */
+  #verify(record: MemberRecord, answered: () => void): void {
+    const { config, pinger } = this.#context;
+    const { address } = record;
+    const isBusy = this.#verifying.has(record) || this.#verifying.size >= MAX_CHECKS;
+    if (isBusy || config.probe.intervalMs === false) return;
+    this.#verifying.add(record);
+    pinger.check(record, NEW_HOLDER, (hasAnswered) => {
+      this.#verifying.delete(record);
+      if (hasAnswered && sameAddress(record.address, address)) answered();
+    });
+  }
+
+  #endUnlessHeard(record: MemberRecord): void {
+    const { claims, counters, local, longLived, pinger, ports } = this.#context;
+    const isBusy = this.#doubted.has(record) || this.#doubted.size >= MAX_CHECKS;
+    if (isBusy || !isMember(record) || this.#sharing.has(record)) return;
+    this.#doubted.add(record);
+    const { address, incarnation, name: node, startId } = record;
+    const startedAt = ports.clock.now();
+    const end = (hasAnswered: boolean): void => {
+      for (const cancel of cancels) cancel();
+      this.#doubted.delete(record);
+      if (hasAnswered) return void this.#sharing.add(record);
+      const isUnchanged = record.incarnation === incarnation && equalBytes(record.startId, startId);
+      if (!isUnchanged || !isMember(record) || longLived.heardAt(node) > startedAt) return;
+      counters.add('claims.replaced');
+      ports.logger.info({ node, ...address }, 'another process has the address of a member');
+      claims.dead({ type: 'dead', incarnation, node, from: local.name });
+    };
+    const cancels = [pinger.check(record, FORMER_HOLDER, end)];
+    if (!pinger.wantsStreamPing(record)) return;
+    const byStream = pinger.streamPing(record, FORMER_HOLDER.timeoutMs, (outcome) => {
+      if (outcome === 'answered') end(true);
+    });
+    cancels.push(byStream);
+  }
+}
+
+/** A process that has just started may be too busy to answer at once. */
+const NEW_HOLDER = { timeoutMs: 5_000, tries: 6, retryMs: 150 };
+/** Short with every profile, because the verdict rests on the successor's answer and not on this silence. */
+const FORMER_HOLDER = { timeoutMs: 300, tries: 6, retryMs: 30 };
+/** Maximum concurrent checks of each kind. Further members are left to the probes. */
+const MAX_CHECKS = 64;
