@@ -247,10 +247,11 @@ export class ClaimHandler {
 
   /**
    * Handles a death or a leave that a peer reports. A death waits until the member has had time to refute,
-   * because its accuser may have been cut off, and we may be hearing the accusation for the first time.
+   * because its accuser may have been cut off, and we may be hearing the accusation for the first time. It need not
+   * wait if another member answers at the same address.
    */
   verdict(claim: DeadMessage, sender: Address): void {
-    const { config, local, table } = this.#context;
+    const { config, holders, local, ports, table } = this.#context;
     const { from, incarnation, node } = claim;
     const record = table.get(node);
     if (record === local && !this.#isLeaving) {
@@ -259,11 +260,11 @@ export class ClaimHandler {
     }
     const mayRefute = config.suspicion.secondChance && from !== node && record?.isLocal === false;
     if (!mayRefute || incarnation < record.incarnation) return this.dead(claim);
-    if (record.state === 'alive') {
-      this.#context.holders.reportedDead(record);
-      this.suspect({ type: 'suspect', incarnation, node, from });
-    }
-    this.#suspicions.get(node)?.condemn(() => this.dead(claim));
+    if (record.state === 'alive') this.suspect({ type: 'suspect', incarnation, node, from });
+    const apply = (): void => this.dead(claim);
+    this.#suspicions.get(node)?.condemn(apply);
+    const isSudden = ports.clock.now() - record.stateChangedAt < config.probe.timeoutMs;
+    if (isSudden && isMember(record)) holders.ifReplaced(record, apply);
   }
 
   /**

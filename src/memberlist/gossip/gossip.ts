@@ -6,6 +6,7 @@ import type { PacketSender } from '../packets/packet-sender.ts';
 import { isMember } from '../members/member.ts';
 
 type Context = Uses<'config' | 'loopHealth' | 'newcomers' | 'ports' | 'table'> & {
+  readonly rollCall: { isUnreachable(record: MemberRecord): boolean };
   readonly sender: PacketSender;
 };
 
@@ -176,13 +177,26 @@ export class Gossip {
     return table.neighbours().length > 0 || this.#targets().length > 0;
   }
 
+  /**
+   * Picks random recipients. Failed and unreachable members get gossip too, so that they can refute. But all except one
+   * give their place to a member that answers, or after a mass failure they would use up every retransmission.
+   */
   #targets(): MemberRecord[] {
-    const { table, config, ports } = this.#context;
+    const { table, config, ports, rollCall } = this.#context;
     const goneSince = ports.clock.now() - config.gossip.toTheDeadMs;
-    return table.pick(config.gossip.nodes, (record) => {
+    const picked = table.pick(config.gossip.nodes, (record) => {
       if (record.isLocal || record.state === 'left') return false;
       return record.state !== 'dead' || record.stateChangedAt > goneSince;
     });
+    const isGone = (record: MemberRecord): boolean =>
+      !isMember(record) || rollCall.isUnreachable(record);
+    const gone = picked.filter(isGone);
+    if (gone.length <= 1) return picked;
+    const others = table.pick(
+      gone.length - 1,
+      (it) => !it.isLocal && !isGone(it) && !picked.includes(it),
+    );
+    return [...picked.filter((it) => !isGone(it)), ...others, ...gone].slice(0, picked.length);
   }
 }
 

@@ -3,7 +3,7 @@ import type { Address } from '../../runtime/index.ts';
 import { sameAddress, sharedAddressText } from '../../runtime/index.ts';
 import type { ClaimHandler } from '../claims/claims.ts';
 import type { Uses } from '../member-context.ts';
-import type { MemberRecord } from '../members/member.ts';
+import type { MemberFacts, MemberRecord } from '../members/member.ts';
 import { isMember } from '../members/member.ts';
 import type { PingContext } from '../packets/pinger.ts';
 
@@ -29,8 +29,10 @@ export class AddressHolders {
   readonly #holders = new Map<string, MemberRecord>();
   /** Members that still answered after another process had answered at their address. */
   readonly #sharing = new WeakSet<MemberRecord>();
-  readonly #verifying = new Set<MemberRecord>();
+  /** The processes whose successor has been looked for. Gossip repeats a verdict, and the search reads the whole table. */
+  readonly #searched = new WeakSet<MemberFacts>();
   readonly #doubted = new Set<MemberRecord>();
+  #verifyingCount = 0;
 
   constructor(context: Context) {
     this.#context = context;
@@ -64,13 +66,18 @@ export class AddressHolders {
       this.#verify(record, () => this.answered(record));
   }
 
-  /** A peer has declared a member dead without a suspicion. Its word stands in for an ack that this node never got. */
-  reportedDead(former: MemberRecord): void {
-    if (this.#verifying.size >= MAX_CHECKS) return;
+  /** Calls back if another member answers at the address of one that a peer has declared dead. */
+  ifReplaced(former: MemberRecord, run: () => void): void {
+    const { facts } = former;
+    if (this.#searched.has(facts)) return;
+    this.#searched.add(facts);
     const isSuccessor = (each: MemberRecord): boolean =>
       each !== former && isMember(each) && sameAddress(each.address, former.address);
     const successor = this.#context.table.all().find(isSuccessor);
-    if (successor !== undefined) this.#verify(successor, () => this.#endUnlessHeard(former));
+    if (successor === undefined) return;
+    this.#verify(successor, () => {
+      if (former.facts === facts) run();
+    });
   }
 
   /**
@@ -95,11 +102,10 @@ export class AddressHolders {
   #verify(record: MemberRecord, answered: () => void): void {
     const { config, pinger } = this.#context;
     const { address } = record;
-    const isBusy = this.#verifying.has(record) || this.#verifying.size >= MAX_CHECKS;
-    if (isBusy || config.probe.intervalMs === false) return;
-    this.#verifying.add(record);
+    if (this.#verifyingCount >= MAX_CHECKS || config.probe.intervalMs === false) return;
+    this.#verifyingCount += 1;
     pinger.check(record, NEW_HOLDER, (hasAnswered) => {
-      this.#verifying.delete(record);
+      this.#verifyingCount -= 1;
       if (hasAnswered && sameAddress(record.address, address)) answered();
     });
   }

@@ -46,7 +46,7 @@ interface Call {
 /** The roll calls of one node. */
 export class RollCall {
   /** The silent members that have been probed out of turn. */
-  readonly missing = new Set<string>();
+  readonly missing: Set<string> = new Set();
   readonly #context: Context;
   readonly #silent = new Set<string>();
   /** For the silent members that are not missing yet, the listening time at which they became silent. */
