@@ -1,9 +1,10 @@
 import type { Readable } from 'node:stream';
+import { setImmediate as nextTurn, setTimeout as delay } from 'node:timers/promises';
 
 import type { ServiceBroker } from 'moleculer';
 import { Errors, Transporters } from 'moleculer';
 import type { Channel, Network } from 'networkdb';
-import { bytes } from 'networkdb';
+import { bytes, GossipError } from 'networkdb';
 
 /** The types of Moleculer 0.14 omit the discoverer, and a transporter's field `broker`. */
 type Broker = ServiceBroker & { registry: { discoverer: { sendLocalNodeInfo(): unknown } } };
@@ -19,6 +20,14 @@ interface Transit {
   removePendingRequestByNodeID(nodeID: string): void;
 }
 
+/** What Moleculer tells `send()` of a packet. A stream's chunks and its end have a `seq` above 0. */
+interface Meta {
+  packet?: { type: string; payload: { seq?: number } };
+}
+
+/** A frozen member delays a broker's start this long at most. Its heartbeats make it known later. */
+const READY_MS = 1_000;
+
 /** `pipe()` does not listen for the errors of its source, and an error without a listener ends the process. */
 const ignore = (): void => undefined;
 
@@ -26,12 +35,17 @@ const ignore = (): void => undefined;
 export class NetworkTransporter extends Transporters.Base {
   readonly #network: Network;
   readonly #channel: Channel<Uint8Array>;
+  /** The same channel, but its `publish()` waits for a receiver that has fallen behind. */
+  readonly #streams: Channel<Uint8Array>;
+  /** By topic: the last of the chunks that wait. */
+  readonly #lastChunks = new Map<string, Promise<void>>();
   #close: (() => void) | undefined;
 
   constructor(network: Network) {
     super();
     this.#network = network;
     this.#channel = network.channel('moleculer', bytes, { route: 'watchers', onSlow: 'drop' });
+    this.#streams = network.channel('moleculer', bytes, { route: 'watchers' });
   }
 
   get #broker(): Broker {
@@ -50,7 +64,7 @@ export class NetworkTransporter extends Transporters.Base {
     return Promise.resolve();
   }
 
-  /** One subscription reads all topics, so that a node's goodbye cannot overtake its last reply. */
+  /** One subscription reads all topics. */
   override async makeSubscriptions(wanted: { cmd: string; nodeID?: string }[]): Promise<void> {
     const { node } = this.#network;
     const commands = new Map(
@@ -87,11 +101,37 @@ export class NetworkTransporter extends Transporters.Base {
       stopRepairs();
       this.#broker.localBus.off('$node.disconnected', forget);
     };
-    await subscription.ready;
+    await Promise.race([subscription.ready, delay(READY_MS, null, { ref: false })]);
   }
 
-  override send(topic: string, data: Buffer): Promise<void> {
-    return this.#channel.publish(data, { topics: [topic, this.#broker.nodeID] });
+  /** The types of Moleculer 0.15 require these three. It calls them only in other kinds of transporter. */
+  override subscribe = (): Promise<void> => Promise.resolve();
+  override subscribeBalancedRequest = this.subscribe;
+  override subscribeBalancedEvent = this.subscribe;
+
+  /** Moleculer pauses a stream's source until this resolves. No other packet waits for its receiver. */
+  override send(topic: string, data: Buffer, { packet }: Meta = {}): Promise<void> {
+    const topics = [topic, this.#broker.nodeID];
+    const isChunk = (packet?.type === 'REQ' || packet?.type === 'RES') && packet.payload.seq;
+    if (!isChunk) return this.#channel.publish(data, { topics });
+    // Moleculer sends all parts of a large buffer at once. They take turns, or they would overflow the queue together.
+    const send = () => this.#sendChunk(data, topics);
+    const sent = this.#lastChunks.get(topic)?.then(send, send) ?? send();
+    this.#lastChunks.set(topic, sent);
+    return sent.finally(
+      () => this.#lastChunks.get(topic) === sent && this.#lastChunks.delete(topic),
+    );
+  }
+
+  async #sendChunk(data: Buffer, topics: string[]): Promise<void> {
+    try {
+      await this.#streams.publish(data, { topics });
+    } catch (error) {
+      // The report of this loss fails the call. After a rejection, Moleculer would leave the source paused and open.
+      if (!(error instanceof GossipError) || error.code !== 'ERR_SESSION_LOST') throw error;
+    }
+    // Once the receiver has gone, nothing waits, and a fast source would block the event loop.
+    await nextTurn();
   }
 
   /** Fails the open calls and streams between this broker and another. */
