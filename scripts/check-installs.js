@@ -19,6 +19,20 @@ const PERMISSION = /^( *)((?:onlyBuiltDependencies|allowBuilds):)\n\1(.+)$/m;
 /** npm also warns about settings of this machine that it does not know. */
 const WARNING = /^(?!.*Unknown \w+ config).*\bwarn\b.*/im;
 
+/**
+ * What a project may have before it adds the package. The drivers' frameworks are only in `peerDependenciesMeta`, which
+ * is enough for pnpm to link them. In `peerDependencies`, even as optional and with the range `*`, npm would compare
+ * their newest releases' own peers with these, and refuse.
+ */
+const OLD_FRAMEWORKS = [
+  'keyv@4',
+  'graphql@14',
+  '@nestjs/common@9',
+  '@nestjs/core@9',
+  '@nestjs/throttler@4',
+  'reflect-metadata@0.1',
+];
+
 const [tarball, ...chosen] = process.argv.slice(2);
 const manifest = JSON.parse(readFileSync('package.json', 'utf8'));
 assert.ok(readFileSync('README.md', 'utf8').includes(`npm install ${ALLOW_GIT} git+`));
@@ -56,6 +70,17 @@ const node = installTool(NODE);
 const WAYS = {
   'a tarball'(project, add) {
     assert.doesNotMatch(project.run(...add, resolve(tarball)), WARNING);
+  },
+  'a tarball beside old frameworks'(project, add) {
+    project.write('pnpm-workspace.yaml', 'strictPeerDependencies: true\n');
+    const install = (...names) => project.run(...add, '--ignore-scripts', ...names);
+    install(...OLD_FRAMEWORKS);
+    install(resolve(tarball));
+    install('@nestjs/microservices@9', 'graphql-subscriptions@1');
+    project.runScript(
+      'drivers.cjs',
+      "require('networkdb/nestjs'); require('networkdb/graphql-subscriptions');",
+    );
   },
   "a clone's folder"(project, add, tools) {
     const home = new Project(...tools);

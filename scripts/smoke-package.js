@@ -11,10 +11,10 @@ import { pathToFileURL } from 'node:url';
 import { Project } from './user-project.js';
 
 const manifest = JSON.parse(readFileSync('package.json', 'utf8'));
-const { name, exports, version, peerDependencies } = manifest;
+const { name, exports, version, peerDependenciesMeta, devDependencies } = manifest;
 const subpaths = Object.keys(exports).filter((path) => !path.endsWith('.json'));
 /** Subpaths that need a peer dependency. */
-const guests = ['./socket.io'];
+const guests = ['./socket.io', './nestjs', './graphql-subscriptions'];
 
 function checkLoading(project, paths) {
   const report = `
@@ -72,7 +72,7 @@ checkLoading(
 checkCommand(fromTarball);
 checkStack(fromTarball);
 checkWeight(fromTarball);
-const peers = Object.entries(peerDependencies).map(([peer, range]) => `${peer}@${range}`);
+const peers = Object.keys(peerDependenciesMeta).map((peer) => `${peer}@${devDependencies[peer]}`);
 fromTarball.run('npm', 'install', ...peers);
 checkLoading(fromTarball, guests);
 

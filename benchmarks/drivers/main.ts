@@ -10,7 +10,7 @@ import { temporaryFolder } from '../framework/output.ts';
 import type { Order, Told, Work } from './orders.ts';
 
 /*
- * Each file of examples/drivers beside the Redis driver that it replaces: the real framework in three processes,
+ * Each of our drivers beside the Redis driver that it replaces: the real framework in three processes,
  * encrypted on both sides, in turns.
  *
  *   npm run bench:drivers

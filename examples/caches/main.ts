@@ -4,8 +4,8 @@ import { setTimeout as delay } from 'node:timers/promises';
 
 import { Keyv } from 'keyv';
 import { NetworkDB } from 'networkdb';
+import { NetworkStore } from 'networkdb/keyv';
 
-import { NetworkStore } from './keyv-store.ts';
 import { localCache } from './local-cache.ts';
 
 /* Two replicas in one process, each with both kinds of cache. */
@@ -36,6 +36,7 @@ console.log('one replica has cached a page, and the other has it too');
 assert.equal(await b.local.get('price'), 10);
 database.set('price', 12);
 await a.local.invalidate('price');
+assert.equal(await a.local.get('price'), 12);
 for (let tries = 0; (await b.local.get('price')) !== 12; tries += 1) {
   assert.ok(tries < 1_000, 'the old price is still cached');
   await delay(10);

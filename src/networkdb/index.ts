@@ -117,3 +117,4 @@ export { inspect } from './node/inspector.ts';
 export { endOf, hashIn, isRemnant } from './store/remnants.ts';
 export type * from './node/queries/lines.ts';
 export { entryLimit } from './store/room.ts';
+export { flushPastSuspects } from './node/flush-past-suspects.ts';

@@ -32,6 +32,7 @@ async function revalidate(at: Instance, id: number, others: readonly Instance[])
   const headers = { authorization: `Bearer ${REVALIDATE_TOKEN}` };
   const { status } = await ask(`${at.url}/revalidate?tag=product-${id}`, 'POST', headers);
   assert.equal(status, 204, at.child.tail());
+  assert.ok((await loadedAt(at, id)) >= since, 'the instance itself serves the old page');
   for (const other of others) await untilFresh(other, id, since);
   return since;
 }

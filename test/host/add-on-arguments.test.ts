@@ -4,6 +4,9 @@ import { test } from 'node:test';
 
 import { cronCoordinator } from '../../src/cron/index.ts';
 import { sessionStore } from '../../src/express-session/index.ts';
+import { NetworkPubSub } from '../../src/graphql-subscriptions/index.ts';
+import { NetworkStore } from '../../src/keyv/index.ts';
+import { NetworkThrottlerStorage } from '../../src/nestjs-throttler/index.ts';
 import { expressStore, rateLimiter } from '../../src/rate-limit/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
 import { createAdapter } from '../../src/socket.io/index.ts';
@@ -33,3 +36,12 @@ for (const [name, addOn] of Object.entries(ADD_ONS)) {
     });
   });
 }
+
+test('a driver says that a promise is not a network', () => {
+  for (const Driver of [NetworkPubSub, NetworkStore, NetworkThrottlerStorage]) {
+    const message = new RegExp(
+      `^${Driver.name}: the first argument must be a network, not a promise`,
+    );
+    assert.throws(() => Reflect.construct(Driver, [Promise.resolve()]), { message });
+  }
+});

@@ -9,6 +9,7 @@ import type { SessionStore } from '../../src/express-session/index.ts';
 import { sessionStore } from '../../src/express-session/index.ts';
 import { Gateway } from '../../src/gateway/gateway.ts';
 import type { GatewayOptions } from '../../src/gateway/index.ts';
+import { NetworkPubSub } from '../../src/graphql-subscriptions/index.ts';
 import type { TableCodec } from '../../src/index.ts';
 import { bytes, joinCluster, json, utf8 } from '../../src/index.ts';
 import { Kubernetes } from '../../src/kubernetes/index.ts';
@@ -217,6 +218,14 @@ const ROWS: Record<string, Row> = {
     register({ here }, callback) {
       here.channel('c').subscribe(callback, { local: true });
       return () => here.channel('c').publish(ONE);
+    },
+  },
+  'NetworkPubSub.subscribe(onMessage)': {
+    isNotice: true,
+    register({ here }, callback) {
+      const pubsub = new NetworkPubSub(here);
+      void pubsub.subscribe('news', callback);
+      return () => pubsub.publish('news', 1);
     },
   },
   'Table.subscribe(listener)': {
@@ -441,6 +450,7 @@ const ROWS: Record<string, Row> = {
 };
 
 const EXCEPTIONS = {
+  'only Nest calls it, to settle a promise': 'NetworkServer.listen(callback)',
   'they only remove a listener':
     'NodeEmitter.off(listener) NodeEmitter.removeListener(listener) Memberlist.off(listener)',
   'they run inside TableCodec.encode and TableCodec.decode': 'ProtobufType.*',

@@ -9,7 +9,9 @@ import { WebSocket } from 'ws';
 import { diagnostics } from '../../src/diagnostics/index.ts';
 import { etcd } from '../../src/etcd/index.ts';
 import { serveAgents } from '../../src/gateway/index.ts';
+import { NetworkPubSub } from '../../src/graphql-subscriptions/index.ts';
 import { joinCluster, NetworkDB, utf8 } from '../../src/index.ts';
+import { NetworkStore } from '../../src/keyv/index.ts';
 import { slow } from '../support/slow.ts';
 import { assertComplete } from './public-api.ts';
 import { KEY, Stage } from './stage.ts';
@@ -43,6 +45,29 @@ const ROWS: Record<string, Row> = {
   },
   'ChannelWatchOptions.topics': async (stage) =>
     assert.equal(await firstRead(stage, [], ['ann']), 'public'),
+  'NetworkPubSub.subscribe(triggers) NetworkPubSub.asyncIterableIterator(triggers)': async ({
+    here,
+    world,
+  }) => {
+    const [pubsub, heard] = [new NetworkPubSub(here), [] as unknown[]];
+    await pubsub.subscribe([], (payload) => heard.push(payload));
+    void pubsub
+      .asyncIterableIterator([])
+      .next()
+      .then((result) => heard.push(result));
+    await pubsub.publish('news', 1);
+    await world.sleep(100);
+    assert.deepEqual(heard, []);
+  },
+  'NetworkStore.*': async ({ here }) => {
+    const store = new NetworkStore(here);
+    await store.set('key', 'kept');
+    const calls = [store.getMany([]), store.hasMany([]), store.setMany([]), store.deleteMany([])];
+    assert.deepEqual(
+      [await Promise.all(calls), await store.get('key')],
+      [[[], [], [], []], 'kept'],
+    );
+  },
   'FlushOptions.tables': refused(({ here }) => here.flush({ tables: [] })),
   'Network.watchOwned(keys)': async ({ here }) => {
     const { value } = await here.watchOwned([]).next();

@@ -3,10 +3,13 @@ import { createServer } from 'node:http';
 
 import { cronCoordinator } from '../../src/cron/index.ts';
 import { serveAgents } from '../../src/gateway/index.ts';
+import { NetworkPubSub } from '../../src/graphql-subscriptions/index.ts';
 import type { Network } from '../../src/index.ts';
 import { joinCluster, NetworkDB, utf8 } from '../../src/index.ts';
+import { NetworkStore } from '../../src/keyv/index.ts';
 import { kubernetes } from '../../src/kubernetes/index.ts';
 import { Memberlist } from '../../src/memberlist/public.ts';
+import { NetworkThrottlerStorage } from '../../src/nestjs-throttler/index.ts';
 import { expressStore, rateLimiter } from '../../src/rate-limit/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
 import { addressOf, KEY, NO_API } from './stage.ts';
@@ -104,6 +107,15 @@ export const REAL_CALLS: Record<string, () => Promise<unknown>> = {
     const store = expressStore(network, { name: 'other' });
     store.init({ windowMs: 60_000 });
     await store.shutdown();
+  }),
+  'NetworkStore.* NetworkPubSub.* NetworkThrottlerStorage.increment': alone(async (network) => {
+    const [store, pubsub] = [new NetworkStore(network), new NetworkPubSub(network)];
+    await store.set('key', 'cached');
+    assert.equal(await store.delete('key'), true);
+    const next = pubsub.asyncIterableIterator('news').next();
+    await pubsub.publish('news', 1);
+    assert.equal((await next).value, 1);
+    await new NetworkThrottlerStorage(network, []).increment('key', 1_000, 1, 1_000, 'default');
   }),
   'simulate World.* SimProcess.sleep SimNode.*': () =>
     simulate({ nodes: 2, checks: true }, async (world) => {

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 
 import { sessionStore } from '../../src/express-session/index.ts';
 import type { Memberlist } from '../../src/memberlist/public.ts';
+import { NetworkPubSub } from '../../src/graphql-subscriptions/index.ts';
 import { bytes } from '../../src/index.ts';
 import { slow, slowAfterFirst } from '../support/slow.ts';
 import { assertComplete } from './public-api.ts';
@@ -99,6 +100,14 @@ const ROWS: Record<string, Row> = {
       return (await watch.next()).value?.message;
     },
   },
+  'NetworkPubSub.publish(payload)': {
+    sizes: STREAM,
+    async send({ here, there }, pass) {
+      const watch = there.channel('c').watch();
+      await pass((buffer) => new NetworkPubSub(here, 'c', bytes).publish('news', buffer));
+      return (await watch.next()).value?.message;
+    },
+  },
   'Channel.send(message)': {
     sizes: STREAM,
     async send({ here, there, peer }, pass) {
@@ -169,6 +178,7 @@ const ROWS: Record<string, Row> = {
 };
 
 const EXCEPTIONS = {
+  'Keyv passes text': 'NetworkStore.set(value)',
   'nothing is kept or sent':
     'FeedIterator.throw(reason) GossipError.[Symbol.hasInstance](value) RingKeys.remove(key) TableCodec.* Trace.addPacket(bytes)',
   'a bare queue hands back the very bytes that it was given': 'Broadcast.message',

@@ -18,3 +18,8 @@ export function nodeSha256(): RunningHash {
     digest: () => hash.copy().digest('hex'),
   };
 }
+
+/** The SHA-256 digest of a text. */
+export function nodeDigest(text: string, encoding: 'hex' | 'base64url'): string {
+  return createHash('sha256').update(text).digest(encoding);
+}

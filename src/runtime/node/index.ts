@@ -5,7 +5,7 @@ export { nodeServices } from './names/srv.ts';
 export { nodeDate, nodeWallClock } from './wall-clock.ts';
 export { nodeFiles } from './files.ts';
 export type { RunningHash } from './hash.ts';
-export { nodeSha256 } from './hash.ts';
+export { nodeDigest, nodeSha256 } from './hash.ts';
 export { nodeMemory } from './memory.ts';
 export { nodeEntropy, nodeRandom } from './random.ts';
 export type { NodeResolverOptions } from './names/resolver.ts';

@@ -42,3 +42,11 @@ export function within<T>(patience: Patience, result: T | PromiseLike<T>): Promi
     else addAbortListener(signal, onAbort);
   });
 }
+
+/** Waits for work that the caller can go on without. @throws what the work rejects with in that time */
+export function waitAtMost(clock: Clock, ms: number, work: Promise<unknown>): Promise<unknown> {
+  return new Promise((resolve, reject) => {
+    const timer = clock.schedule(ms, () => resolve(undefined));
+    work.finally(() => timer.cancel()).then(resolve, reject);
+  });
+}

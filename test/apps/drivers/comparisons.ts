@@ -117,6 +117,14 @@ const MICROSERVICES: Comparison[] = [
     },
   },
   {
+    name: "a request's metadata reaches its handler through Nest's hooks",
+    play: async ({ c }) => [
+      await c.do('nest.sendMetadata', { trace: '7' }),
+      await c.hears('ended', 'c.metadata'),
+    ],
+    answer: [{ trace: '7' }, ['c.metadata']],
+  },
+  {
     name: 'a request that nobody handles fails at once',
     play: ({ a }) => a.do('nest.send', 'unknown', 1, 500),
     answer: [{ error: 'no server has a handler of the pattern unknown' }],
@@ -351,6 +359,11 @@ const BENTOCACHE: Comparison[] = [
       ];
     },
     answer: [[undefined, undefined, undefined, 'old'], 'new'],
+  },
+  {
+    name: 'the writer reads its change in the next line',
+    play: ({ a }) => a.do('bento.change', 'own', 'new'),
+    answer: ['new', undefined],
   },
   {
     name: 'clear() of a namespace leaves the other keys alone',

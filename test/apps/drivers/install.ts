@@ -1,10 +1,15 @@
-import { cpSync } from 'node:fs';
+import { cpSync, readdirSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
 
+import { buildSync } from 'esbuild';
+
+import { extractRelease, releaseFolder } from '../../../testkit/released.ts';
 import { App } from '../app.ts';
 
 /** The compiler of this repository. */
 export const TSC = [process.execPath, resolve('node_modules/typescript-native/bin/tsc')];
+
+const DRIVERS = ['examples/drivers', 'examples/caches/keyv-store.ts'];
 
 /** Installs the real frameworks with their Redis drivers, and copies our drivers beside them as a user would. */
 export async function installDrivers(
@@ -12,10 +17,23 @@ export async function installDrivers(
   tarball: string,
 ): Promise<App> {
   const app = await App.install(t, 'test/apps/drivers/package', tarball);
-  for (const path of ['examples/drivers', 'examples/caches/keyv-store.ts'])
-    cpSync(path, join(app.folder, path), { recursive: true });
+  for (const path of DRIVERS) cpSync(path, join(app.folder, path), { recursive: true });
   // The test installs the benchmark's worker too, so that CI checks its types.
   for (const path of ['orders.ts', 'package/worker.ts'])
     cpSync(join('benchmarks/drivers', path), join(app.folder, basename(path)));
   return app;
+}
+
+/** Copies the compiled application, and gives the copy release 1.0 and the drivers that users copied from it. @returns its folder */
+export function installReleased(app: App): string {
+  const folder = join(app.folder, 'released');
+  cpSync(join(app.folder, 'dist'), folder, { recursive: true });
+  cpSync(releaseFolder('1.0'), join(folder, 'node_modules/networkdb'), { recursive: true });
+  extractRelease('1.0', DRIVERS, folder);
+  const outdir = join(folder, 'examples');
+  const entryPoints = readdirSync(outdir, { recursive: true, encoding: 'utf8' })
+    .filter((path) => path.endsWith('.ts'))
+    .map((path) => join(outdir, path));
+  buildSync({ entryPoints, outdir });
+  return folder;
 }

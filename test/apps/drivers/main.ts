@@ -5,11 +5,13 @@ import type { TestContext } from 'node:test';
 import { pathToFileURL } from 'node:url';
 
 import { brokerVersion, startRedis } from '../../../benchmarks/brokers/server.ts';
+import { hasRelease } from '../../../testkit/released.ts';
 import type { App } from '../app.ts';
 import { COMPARISONS } from './comparisons.ts';
-import { installDrivers, TSC } from './install.ts';
+import { installDrivers, installReleased, TSC } from './install.ts';
 import { runPrograms, savePrograms } from './pages.ts';
 import { startTrio } from './replica.ts';
+import { besideCrashLoop, besideFrozen } from './sick.ts';
 import {
   breakDownloads,
   breakUpload,
@@ -21,7 +23,7 @@ import {
   kill,
 } from './troubles.ts';
 
-/** Runs the files of examples/drivers in their real frameworks, beside the Redis drivers that they replace. */
+/** Runs our drivers in their real frameworks, beside the Redis drivers that they replace. */
 export async function drivers(t: TestContext, tarball: string): Promise<void> {
   t.diagnostic(await brokerVersion('redis'));
   const redis = await startRedis();
@@ -29,6 +31,7 @@ export async function drivers(t: TestContext, tarball: string): Promise<void> {
   const app = await installDrivers(t, tarball);
   savePrograms(app);
   await app.run(TSC);
+  await app.run([...TSC, '-p', 'tsconfig.next.json']);
 
   const onRedis = await startTrio(app, { REDIS_PORT: `${redis.port}` });
   const ours = await startTrio(app);
@@ -101,7 +104,29 @@ export async function drivers(t: TestContext, tarball: string): Promise<void> {
   await t.test('the events of a Nest client have arrived when it has closed', () => exit(ours));
   await Promise.all(Object.values(ours).map(({ child }) => child.stop()));
 
+  const skip = !hasRelease('1.0') && 'SKIPPED: the git history lacks release 1.0';
+  const upgraded = await startTrio(app, skip ? {} : { FOLDER: installReleased(app) });
+  await t.test(
+    'a rolling deploy replaces release 1.0 and its copied drivers without a loss',
+    { skip },
+    async (t) => {
+      t.diagnostic(`${await deploy(app, upgraded)} turns`);
+    },
+  );
+  await t.test('every driver works under load beside a frozen replica', async (t) => {
+    t.diagnostic(await besideFrozen(upgraded));
+  });
+  await t.test('every driver works under load beside a crash loop', async (t) => {
+    t.diagnostic(await besideCrashLoop(app, upgraded));
+  });
+  await Promise.all(Object.values(upgraded).map(({ child }) => child.stop()));
+
   const streaming = await startTrio(app);
+  await t.test('a Moleculer upload that is larger than any queue arrives', async () => {
+    // As JSON it takes four times as much.
+    const bytes = 18 * 2 ** 20;
+    assert.equal(await streaming.a.do('moleculer.upload', 'b.size', bytes), bytes);
+  });
   await t.test('a loss fails the response streams of Moleculer', () => breakDownloads(streaming));
   await t.test('a loss fails a Moleculer upload, and its receiver lives on', () =>
     breakUpload(streaming),
@@ -116,9 +141,7 @@ export async function drivers(t: TestContext, tarball: string): Promise<void> {
       'keyv.spec.ts',
       '--testTimeout=60000',
     ]);
-    t.diagnostic(
-      /\d+ passed \(\d+\)\n +Start/.exec(output)?.[0].split('\n')[0] ?? assert.fail(output),
-    );
+    t.diagnostic(/\d+ passed .*\n +Start/.exec(output)?.[0].split('\n')[0] ?? assert.fail(output));
   });
   await t.test("the drivers pass this repository's lint rules", () => lint(app));
 }

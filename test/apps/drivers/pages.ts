@@ -12,10 +12,7 @@ import { LIMIT_MS, until } from '../app.ts';
 
 const PAGES = ['start/frameworks', 'use/write-a-driver', 'reference/drivers'];
 const BLOCK = /^```(?:js|typescript)\n([^]*?)^```$/gm;
-const COPIED = [
-  'examples/drivers/graphql-pubsub.ts',
-  'examples/next-cache-tags/instrumentation.js',
-];
+const COPIED = ['examples/next-cache-tags/instrumentation.js'];
 const FOLDER = 'pages';
 
 /** Saves each program under the name in its first line, with the drivers beside it. */
@@ -23,7 +20,6 @@ export function savePrograms(app: App): void {
   const folder = join(app.folder, FOLDER);
   mkdirSync(folder);
   cpSync('examples/drivers', folder, { recursive: true });
-  cpSync('examples/caches/keyv-store.ts', join(folder, 'keyv-store.ts'));
   const copies = COPIED.map((path) => readFileSync(path, 'utf8'));
   for (const page of PAGES) {
     for (const [, code = ''] of readFileSync(`docs/${page}.md`, 'utf8').matchAll(BLOCK)) {
@@ -32,6 +28,7 @@ export function savePrograms(app: App): void {
       else assert.ok(copies.includes(code), `${page} shows code that nothing runs:\n${code}`);
     }
   }
+  cpSync(join(folder, 'nest.ts'), join(folder, 'nest-commonjs.cts'));
 }
 
 interface Started {
@@ -88,14 +85,15 @@ export async function runPrograms(t: TestContext, app: App): Promise<void> {
       }),
     );
   }
-  await t.test("two replicas of the manual's nest.ts serve a price, and count the requests", () =>
-    withTwo('nest.js', async (a, b) => {
-      const first = await fetch(a);
-      assert.equal(first.headers.get('x-ratelimit-remaining'), '99');
-      assert.match(await first.text(), /"product":"lamp","price":12/);
-      assert.match(await (await fetch(b)).text(), /"product":"lamp","price":12/);
-    }),
-  );
+  for (const file of ['nest.js', 'nest-commonjs.cjs'])
+    await t.test(`two replicas of the manual's ${file} serve a price, and count the requests`, () =>
+      withTwo(file, async (a, b) => {
+        const first = await fetch(a);
+        assert.equal(first.headers.get('x-ratelimit-remaining'), '99');
+        assert.match(await first.text(), /"product":"lamp","price":12/);
+        assert.match(await (await fetch(b)).text(), /"product":"lamp","price":12/);
+      }),
+    );
   await t.test("two replicas of the manual's chat.ts pass a message on", () =>
     withTwo('chat.js', async (a, b) => {
       assert.match(

@@ -34,9 +34,9 @@ export class Replica {
     child.onMessage(({ what, value }) => what !== undefined && this.heard(what).push(value));
   }
 
-  /** @param env - with `REDIS_PORT`, the frameworks use their Redis drivers */
+  /** @param env - with `REDIS_PORT`, the frameworks use their Redis drivers. `FOLDER` names another copy of `dist` */
   static async start(app: App, role: string, env: Record<string, string> = {}): Promise<Replica> {
-    const command = [process.execPath, '--expose-gc', 'dist/replica.js'];
+    const command = [process.execPath, '--expose-gc', `${env['FOLDER'] ?? 'dist'}/replica.js`];
     const replica = new Replica(role, app.startWithMessages(command, { ...env, ROLE: role }));
     await replica.child.next(({ what }) => what === 'ready', LIMIT_MS);
     return replica;

@@ -48,6 +48,11 @@ export function churnStreams({ a, b }: Trio): Promise<number[]> {
 export async function deploy(app: App, trio: Trio): Promise<number> {
   await trio.a.do('cache.set', 'kept', 'through the deploy');
   for (const replica of [trio.a, trio.a]) await replica.do('throttler.get', 'three', 'eve');
+  const blocked = () => trio.a.do<{ status: number }>('throttler.get', 'long-block', 'long-block');
+  await until(
+    () => 'a block',
+    async () => (await blocked()).status === 429,
+  );
   for (const replica of Object.values(trio)) await replica.do('graphql.subscribe', 'news', 'news');
   /** The first turn whose messages each replica must hear. */
   const firstTurns = new Map(Object.values(trio).map((replica) => [replica, 0]));
@@ -57,6 +62,10 @@ export async function deploy(app: App, trio: Trio): Promise<number> {
     const [replica, other] = [trio[ROLES[at % 3]!], ROLES[(at + 1) % 3]!];
     assert.deepEqual(await replica.do('nest.send', `${other}.count`, 3), [0, 1, 2]);
     assert.deepEqual(await replica.do('moleculer.call', `${other}.echo`, { at }), { at });
+    assert.deepEqual(await replica.do('nest.send', 'everywhere', at), [at]);
+    const reader = trio[other];
+    await replica.do('cache.set', '/turn', at);
+    await reader.reaches(at, 'cache.get', '/turn');
     await replica.do('nest.emit', 'created', at);
     await replica.do('graphql.publish', 'news', at);
     await replica.do('bento.set', 'first', `${at}`, at);
@@ -86,13 +95,13 @@ export async function deploy(app: App, trio: Trio): Promise<number> {
       const end = turn;
       await running;
       await assertHeardAll(old, end);
-      // Servers take turns, so some of these run at the old replica when it is told to stop.
+      // Servers share the requests, so some of these run at the old replica when it is told to stop.
       const caller = trio[ROLES[(at + 1) % 3]!];
       old.heard('began').splice(0);
-      const slow = Array.from({ length: 8 }, () => caller.do('nest.send', `${role}.slow`, 1));
+      const slow = Array.from({ length: 24 }, () => caller.do('nest.send', `${role}.slow`, 1));
       await old.hears('began', role);
       assert.deepEqual(await old.child.stop('SIGTERM', 60_000), { code: 0, signal: null });
-      assert.deepEqual((await Promise.all(slow)).flat(), Array(8).fill('done'));
+      assert.deepEqual((await Promise.all(slow)).flat(), Array(24).fill('done'));
       assert.equal(old.child.output, '');
     }
   };

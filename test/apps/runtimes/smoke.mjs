@@ -123,6 +123,28 @@ const CHECKS = {
   './agent'({ connectAgent }) {
     assert.equal(typeof connectAgent, 'function'); // used with the gateway
   },
+  async './keyv'({ NetworkStore }) {
+    const [here, there] = networks.map((network) => new NetworkStore(network));
+    await here.set('/page', 'cached');
+    await until(async () => (await there.get('/page')) === 'cached');
+  },
+  async './nestjs'({ NetworkClient, NetworkServer }) {
+    const server = new NetworkServer(networks[1]);
+    server.addHandler('double', (value) => 2 * value);
+    await new Promise((resolve) => server.listen(resolve));
+    assert.equal(await new NetworkClient(networks[0]).send('double', 6).toPromise(), 12);
+    await server.close();
+  },
+  async './nestjs-throttler'({ NetworkThrottlerStorage }) {
+    const storage = new NetworkThrottlerStorage(networks[0], [60_000]);
+    assert.equal((await storage.increment('ada', 60_000, 0, 1_000, 'default')).isBlocked, true);
+  },
+  async './graphql-subscriptions'({ NetworkPubSub }) {
+    const [here, there] = networks.map((network) => new NetworkPubSub(network));
+    const next = there.asyncIterableIterator('news').next();
+    await here.publish('news', 'hello');
+    assert.equal((await next).value, 'hello');
+  },
   async './simulator'({ simulate }) {
     const { value } = await simulate({ seed: 1, nodes: 3 }, async (world) => {
       await world.sleep(5_000);

@@ -36,6 +36,10 @@ const SUBPATHS: Readonly<Record<string, string>> = {
   'networkdb/kubernetes': 'src/kubernetes/index',
   'networkdb/rate-limit': 'src/rate-limit/index',
   'networkdb/express-session': 'src/express-session/index',
+  'networkdb/keyv': 'src/keyv/index',
+  'networkdb/nestjs-throttler': 'src/nestjs-throttler/index',
+  'networkdb/graphql-subscriptions': 'src/graphql-subscriptions/index',
+  'networkdb/nestjs': 'src/nestjs/index',
   'networkdb/simulator': 'src/simulator/index',
 };
 

@@ -19,6 +19,10 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   gateway: ['runtime', 'networkdb'],
   'rate-limit': ['runtime', 'networkdb'],
   'express-session': ['runtime', 'networkdb'],
+  keyv: ['runtime', 'networkdb'],
+  nestjs: ['runtime', 'networkdb'],
+  'nestjs-throttler': ['runtime', 'networkdb', 'rate-limit'],
+  'graphql-subscriptions': ['runtime', 'networkdb'],
   agent: [],
   leadership: ['runtime'],
   etcd: ['runtime', 'memberlist', 'leadership'],
@@ -51,11 +55,14 @@ const MAY_IMPORT_NODE_RUNTIME = [
 
 /**
  * Files that may too. The simulator needs the real event loop, a hash for its trace, and to print warnings. The session
- * store formats a cookie's date, and reads no clock there.
+ * store formats a cookie's date, and reads no clock there. The drivers hash names.
  */
 const NODE_RUNTIME_FILES = [
   ...['simulate', 'trace', 'arguments'].map((name) => `src/simulator/${name}.ts`),
   'src/express-session/cookies.ts',
+  'src/keyv/keys.ts',
+  'src/nestjs/protocol.ts',
+  'src/nestjs-throttler/storage.ts',
 ];
 
 const NODE_RUNTIME = 'src/runtime/node/';

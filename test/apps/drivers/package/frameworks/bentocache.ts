@@ -32,6 +32,13 @@ export function startBentoCache({ network, redis, hear }: Host) {
     set: (name: string, key: string, value: unknown) => cacheOf(name).set({ key, value }),
     get: (name: string, key: string) => cacheOf(name).get<unknown>({ key }),
     delete: (name: string, key: string) => cacheOf(name).delete({ key }),
+    /** Sets and deletes a key. @returns what the next line reads after each */
+    async change(key: string, value: unknown) {
+      await first.set({ key, value });
+      const read = await first.get<unknown>({ key });
+      await first.delete({ key });
+      return [read, await first.get<unknown>({ key })];
+    },
     expire: (name: string, key: string) => cacheOf(name).expire({ key }),
     clear: (name: string) => cacheOf(name).clear(),
     close: () => Promise.all([first.disconnectAll(), second?.disconnectAll()]),

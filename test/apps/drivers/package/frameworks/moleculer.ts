@@ -8,6 +8,10 @@ import { Errors, ServiceBroker } from 'moleculer';
 import { NetworkTransporter } from '../examples/drivers/moleculer-transporter.ts';
 import type { Host } from '../host.ts';
 
+/** Moleculer 0.14 passes a stream as the parameters, and 0.15 beside them. */
+const IS_0_14 = ServiceBroker.MOLECULER_VERSION.startsWith('0.14');
+const inputOf = (ctx: Context): unknown => Reflect.get(ctx, 'stream') ?? ctx.params;
+
 /** A broker with one service, which is named after the role. All of them share the events of the group `mail`. */
 export async function startMoleculer({ role, network, redis, hear }: Host) {
   const open = (namespace = '') =>
@@ -20,14 +24,18 @@ export async function startMoleculer({ role, network, redis, hear }: Host) {
       transporter: network ? new NetworkTransporter(network) : { type: 'Redis', options: redis },
     });
   const broker = open();
+  const send = (action: string, stream: Readable): Promise<unknown> =>
+    IS_0_14 ? broker.call(action, stream) : broker.call(action, {}, { stream } as object);
   const upload = new PassThrough();
   const actions = {
-    echo: ({ params }: Context) => params,
+    echo: inputOf,
+    size: async (ctx: Context) => (await buffer(inputOf(ctx) as Readable)).length,
     fail() {
       throw new Errors.MoleculerClientError('out of stock', 409, 'NO_STOCK', { sku: 7 });
     },
     /** Like the upload in Moleculer's manual, it does not listen for errors of its stream. */
-    save({ params }: Context<Readable>) {
+    save(ctx: Context) {
+      const params = inputOf(ctx) as Readable;
       hear('upload', 'began');
       params.on('close', () => hear('upload', 'closed'));
       return new Promise((resolve) => params.pipe(new PassThrough().resume()).on('end', resolve));
@@ -62,11 +70,14 @@ export async function startMoleculer({ role, network, redis, hear }: Host) {
         chunks.map((chunk) => Buffer.from(chunk)),
         { objectMode: false },
       );
-      return (await buffer(await broker.call<Readable, Readable>(action, stream))).toString('hex');
+      return (await buffer((await send(action, stream)) as Readable)).toString('hex');
     },
+    /** Uploads one buffer, which Moleculer splits into chunks and sends all at once. */
+    upload: (action: string, bytes: number) =>
+      send(action, Readable.from([Buffer.alloc(bytes, 200)], { objectMode: false })),
     /** Begins an upload that lasts until `endUpload()`. The broker's retry policy applies. */
     beginUpload(action: string) {
-      broker.call(action, upload).then(
+      send(action, upload).then(
         () => hear('uploaded', 'saved'),
         (error: unknown) => hear('uploaded', (error as Error).name),
       );

@@ -1,8 +1,9 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { setTimeout as delay } from 'node:timers/promises';
 
 import { Controller, Module } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
-import type { ClientProxy, MicroserviceOptions } from '@nestjs/microservices';
+import type { ClientProxy, MicroserviceOptions, Server } from '@nestjs/microservices';
 import {
   ClientProxyFactory,
   Ctx,
@@ -35,6 +36,7 @@ import { HOST } from '../host.ts';
 /** A microservice and a client. Patterns that begin with a role have a handler only in the replica of that role. */
 export async function startMicroservice({ role, network, redis, hear }: Host) {
   let openStreams = 0;
+  const hooked = new AsyncLocalStorage<unknown>();
 
   @Controller()
   class Handlers {
@@ -45,6 +47,10 @@ export async function startMicroservice({ role, network, redis, hear }: Host) {
     @MessagePattern({ role, cmd: 'channel/ü' }, Transport.REDIS)
     channel(@Ctx() context: RedisContext) {
       return context.getChannel();
+    }
+    @MessagePattern(`${role}.metadata`)
+    metadata() {
+      return hooked.getStore();
     }
     @MessagePattern(`${role}.nothing`)
     nothing() {}
@@ -135,6 +141,18 @@ export async function startMicroservice({ role, network, redis, hear }: Host) {
         answers.push({ error: error instanceof Error ? (code ?? message) : error });
       }
       return answers;
+    },
+    /** Sends a request with Nest's hooks for tracing. @returns the metadata that its handler has seen */
+    async sendMetadata(metadata: Record<string, string>) {
+      const server = Reflect.get(apps[0]!, 'serverInstance') as Server;
+      server.setOnProcessingStartHook(
+        (_, context, done) => void hooked.run((context as RedisContext).getMetadata(), done),
+      );
+      server.setOnProcessingEndHook((_, context) =>
+        hear('ended', (context as RedisContext).getChannel()),
+      );
+      client.setOnDispatchHook((packet) => Object.assign(packet, { metadata }));
+      return lastValueFrom(client.send<unknown>(`${role}.metadata`, 1));
     },
     /** Opens streams, and unsubscribes from each after its first answer. */
     async sample(pattern: string, count: number) {

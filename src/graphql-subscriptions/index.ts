@@ -1,0 +1,5 @@
+/*
+ * `networkdb/graphql-subscriptions`: a `PubSubEngine`. Requires the `graphql-subscriptions` package.
+ */
+
+export { NetworkPubSub } from './pubsub.ts';

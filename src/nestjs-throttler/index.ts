@@ -1,0 +1,5 @@
+/*
+ * `networkdb/nestjs-throttler`: a storage for @nestjs/throttler.
+ */
+
+export { NetworkThrottlerStorage } from './storage.ts';

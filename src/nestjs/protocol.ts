@@ -1,0 +1,93 @@
+import type { Channel, Network, Service, Table } from '../networkdb/index.ts';
+import { json, utf8 } from '../networkdb/index.ts';
+import { nodeDigest } from '../runtime/node/index.ts';
+import { utf8Length } from '../runtime/index.ts';
+
+/*
+ * An event travels on a channel, with its pattern as the topic. A request is a call, whose reply is the last answer. The
+ * server sends each earlier answer of a stream as a call back to the client, so the answers keep their order, and the
+ * loss of one fails the request.
+ */
+
+export interface Event {
+  readonly pattern: string;
+  readonly data: unknown;
+  /** What a client's dispatch hook has added, such as a trace. */
+  readonly metadata?: unknown;
+}
+
+export interface Request extends Event {
+  /** The service of the client, and its number for this request. */
+  readonly client: string;
+  readonly id: number;
+}
+
+export interface Answer {
+  readonly id: number;
+  /** A packet as JSON. */
+  readonly text: string;
+}
+
+/** A server that the table lists for a pattern. */
+export interface Listing {
+  readonly member: string;
+  readonly server: string;
+}
+
+/** The longest that a call may take. In Nest, the caller sets a limit with the operator `timeout()`. */
+export const CALL_MS: number = 30 * 86_400_000;
+const MAX_SERVICE_BYTES = 255;
+const REQUESTS = { request: json<Request>(), reply: utf8() };
+
+export const keyOf = (pattern: string, server = ''): string =>
+  `${encodeURIComponent(pattern)} ${server}`;
+export const serverOf = (key: string): string => key.slice(key.indexOf(' ') + 1);
+
+/** The channel, the table and the services of the clients and servers with one name. */
+export class Protocol {
+  readonly network: Network;
+  readonly events: Channel<Event>;
+  /**
+   * A key for each pattern and server, which goes when its member does. The values are empty and have a deadline,
+   * because such an entry is written even when a cache has filled the tables.
+   */
+  readonly servers: Table<string>;
+
+  constructor(network: Network, name: string) {
+    this.network = network;
+    this.events = network.channel(name, json<Event>(), { route: 'watchers', onSlow: 'drop' });
+    this.servers = network.table(name, utf8(), { ttlMs: Infinity });
+  }
+
+  /** Makes a name for a service that only one client or server has. */
+  newId(): string {
+    const { random } = this.network.node;
+    return [0, 1, 2].map(() => random.uint32().toString(36)).join('');
+  }
+
+  listingsOf(pattern: string): Listing[] {
+    const entries = [...this.servers.entries({ prefix: keyOf(pattern) })];
+    return entries.map(({ owner, key }) => ({ member: owner, server: serverOf(key) }));
+  }
+
+  /** The service that all servers of a pattern share. */
+  requestsOf(pattern: string): Service<Request, string> {
+    const name = `${encodeURIComponent(this.events.name)}:${pattern}`;
+    const fits = utf8Length(name) <= MAX_SERVICE_BYTES;
+    return this.network.service(fits ? name : nodeDigest(name, 'hex'), REQUESTS);
+  }
+
+  /** The service of one server, for all its patterns. */
+  requestsTo(server: string): Service<Request, string> {
+    return this.network.service(server, REQUESTS);
+  }
+
+  answersTo(client: string): Service<Answer, undefined> {
+    return this.network.service<Answer, undefined>(client, json());
+  }
+
+  /** Takes the ID of each server that has read the events of a closing client. */
+  receiptsTo(closing: string): Service<string, undefined> {
+    return this.network.service<string, undefined>(closing, json());
+  }
+}
