@@ -81,6 +81,7 @@ export default defineConfig(
       'node_modules/',
       // Applications with their own packages and compilers. `npm run test:apps` builds them.
       'test/apps/hot-reload/',
+      'test/apps/nest-new/',
       'test/apps/toolchains/',
       'test/apps/drivers/package/',
       'benchmarks/drivers/package/',

@@ -10,6 +10,7 @@ import type { TestContext } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 
 import { Child } from '../../testkit/child.ts';
+import { unpin, versionsIn } from './newest.ts';
 
 /* An application as a user has it: copied out of the repository, with its own packages and the packed library. */
 
@@ -20,6 +21,9 @@ const COMMAND_LIMIT_MS = 180_000;
 const GOSSIP_PORTS = 8;
 /** `main.ts` numbers the applications that it runs side by side, so that each picks from ports of its own. */
 const LOWEST_PORT = 10_000 + 1_000 * Number(process.env['NETWORKDB_APP_NUMBER'] ?? 0);
+
+/** Whether applications get the newest release of each package, instead of the locked one. */
+export const IS_NEWEST = process.argv.includes('--newest');
 
 /** No tool reports home or looks for updates. */
 const QUIET = {
@@ -66,10 +70,14 @@ export class App {
       rmSync(app.folder, { recursive: true, force: true });
     });
     cpSync(source, app.folder, { recursive: true });
+    if (IS_NEWEST) unpin(app.folder);
     addAddresses(join(app.folder, 'package-lock.json'));
-    // This follows the lock file. NestJS has a dependency that asks for a newer Node than it needs here.
-    const flags = ['--ignore-scripts', '--prefer-offline', '--engine-strict=false'];
+    // NestJS has a dependency that asks for a newer Node than it needs here.
+    const flags = ['--ignore-scripts', '--engine-strict=false'];
+    // The Redis drivers that we compare with are late to allow their frameworks' newest releases.
+    flags.push(IS_NEWEST ? '--force' : '--prefer-offline');
     await app.run(['npm', 'install', ...flags, tarball]);
+    if (IS_NEWEST) console.log(`${source}: ${versionsIn(app.folder)}`);
     return app;
   }
 

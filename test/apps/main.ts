@@ -6,11 +6,13 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { test } from 'node:test';
 
+import { IS_NEWEST } from './app.ts';
 import { drivers } from './drivers/main.ts';
 import { expressRateLimit } from './express-rate-limit.ts';
 import { expressSlowDown } from './express-slow-down.ts';
 import { fastify } from './fastify.ts';
 import { hotReload } from './hot-reload.ts';
+import { nestNew } from './nest-new.ts';
 import { nestjs } from './nestjs.ts';
 import { nextjs } from './nextjs.ts';
 import { pm2 } from './pm2.ts';
@@ -23,6 +25,7 @@ import { toolchains } from './toolchains.ts';
  *
  *   npm run test:apps               all of them, a few at a time
  *   npm run test:apps -- nestjs     only those named
+ *   npm run test:apps -- --newest   with the newest release of each package; needs the newest Node
  */
 
 /** The longest come first, so that none runs alone at the end. Those that compute alternate with those that wait. */
@@ -30,6 +33,8 @@ const APPS = {
   drivers,
   nextjs,
   nestjs,
+  // Its project has no lock file, and its Jest does not run on Node 20.
+  ...(IS_NEWEST ? { 'nest-new': nestNew } : {}),
   toolchains,
   'sharded-worker': shardedWorker,
   'hot-reload': hotReload,
@@ -46,7 +51,8 @@ const NO_RUNTIMES =
   `${process.platform} ${process.arch}` !== 'linux x64' &&
   'SKIPPED: the locked runtimes are for Linux on x64';
 
-const names = process.argv.slice(2);
+const flags = IS_NEWEST ? ['--newest'] : [];
+const names = process.argv.slice(2).filter((name) => !flags.includes(name));
 const unknown = names.filter((name) => !Object.hasOwn(APPS, name));
 if (unknown.length > 0) {
   console.error(`unknown: ${unknown.join(', ')}. There are: ${Object.keys(APPS).join(', ')}`);
@@ -72,7 +78,7 @@ const reporter = process.execArgv.find((flag) => flag.startsWith('--test-reporte
 /** Runs an application in a process of its own, where copying or deleting files delays no other's requests. */
 async function runApart(name: string): Promise<boolean> {
   const NETWORKDB_APP_NUMBER = `${Object.keys(APPS).indexOf(name)}`;
-  const args = [reporter ?? '--test-reporter=spec', process.argv[1]!, name];
+  const args = [reporter ?? '--test-reporter=spec', process.argv[1]!, ...flags, name];
   const child = spawn(process.execPath, args, {
     env: { ...process.env, NETWORKDB_APP_TARBALL: tarball, NETWORKDB_APP_NUMBER },
     stdio: ['ignore', 'pipe', 'pipe'],
@@ -104,6 +110,6 @@ if (chosen.length === 1) {
   await Promise.all(Array.from({ length: AT_ONCE }, work));
   console.log(`${chosen.length - failed.length} of ${chosen.length} applications have passed`);
   if (failed.length > 0)
-    console.log(`To repeat the others: npm run test:apps -- ${failed.join(' ')}`);
+    console.log(`To repeat the others: npm run test:apps -- ${[...flags, ...failed].join(' ')}`);
   process.exitCode = Number(failed.length > 0);
 }

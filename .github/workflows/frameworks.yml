@@ -1,0 +1,27 @@
+# Runs the application tests with the newest release of each framework, on the newest Node. The log lists the versions.
+name: Newest frameworks
+
+on:
+  schedule:
+    - cron: '43 3 * * 1'
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  apps:
+    runs-on: ubuntu-latest
+    timeout-minutes: 45
+    container:
+      image: node:current
+      options: --init
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # a test builds release 1.0 from the history
+          persist-credentials: false
+      - run: git config --global --add safe.directory '*'
+      - run: bash .ci/apt-install etcd-server && bash .ci/apt-install redis-server
+      - run: npm ci --ignore-scripts
+      - run: npm run test:apps -- --newest
