@@ -57,7 +57,7 @@ export class TableWarnings extends Warner {
     const text =
       `the ${kind} ${name} gains a subscriber after each call of joinCluster(), and the earlier ones still run; ` +
       `if a hot reload does that, ${HOT_RELOAD_CURE}`;
-    this.raise('WARN_USAGE', text, { network, [kind]: name });
+    this.raise('WARN_USAGE', text, { network, [kind]: name }, { isNote: true });
   }
 
   // Codecs

@@ -36,6 +36,7 @@ export class Neighbours {
   readonly #identities = new Map<number, Identity | null>();
   /** Null for a node from `create()`, and where the system has no badges. */
   #badges: Badges | null = null;
+  #isCommand = false;
   #place = '';
   #releasePort: (() => void) | null = null;
 
@@ -74,6 +75,12 @@ export class Neighbours {
     badges.isHeld(this.#place, (isHeld) => isHeld === true || this.#doWithoutBadges());
   }
 
+  /** For the command line, which tries the ports of all services on this host, and is a replica of none. */
+  startAsCommand(): void {
+    this.#isCommand = true;
+    this.#badges = this.#context.ports.transport.badges ?? null;
+  }
+
   /** Several calls of `joinCluster()` share one node. */
   addName(name: string): void {
     if (this.#badges === null || this.#names.has(name)) return;
@@ -92,7 +99,9 @@ export class Neighbours {
   /** Whether a connection to this address should begin with `identify`. */
   isNeighbour(address: Address): boolean {
     const { config, endpoints } = this.#context;
-    if (this.#badges === null || config.bindPorts === null) return false;
+    if (this.#badges === null) return false;
+    if (this.#isCommand) return this.#isThisHost(address.host);
+    if (config.bindPorts === null) return false;
     const { from, to } = config.bindPorts;
     if (address.host !== workersHost(config) || address.port < from || address.port > to)
       return false;
@@ -101,8 +110,11 @@ export class Neighbours {
 
   /** Whether a connection from this host may come from a neighbour that has read this process's badges. */
   mayBeNeighbour(host: string): boolean {
-    const { delegates, ports } = this.#context;
-    if (delegates.service === undefined) return false;
+    return this.#context.delegates.service !== undefined && this.#isThisHost(host);
+  }
+
+  #isThisHost(host: string): boolean {
+    const { ports } = this.#context;
     return (
       isLocalScope(host) || ports.transport.interfaceAddresses().some((it) => it.host === host)
     );
@@ -150,7 +162,7 @@ export class Neighbours {
     done: (answers: readonly (boolean | null)[]) => void,
   ): void {
     const badges = this.#badges;
-    if (badges === null) return done(groups.map(() => null));
+    if (badges === null || groups.length === 0) return done(groups.map(() => null));
     const answers = groups.map((): boolean | null => false);
     let open = groups.flat().length;
     for (const [at, group] of groups.entries()) {

@@ -91,9 +91,14 @@ export class RotationDriver {
     this.#drive();
   }
 
-  /** Returns the result so far. */
-  resultOf({ newKey }: Order): KeyRotationResult {
-    return Object.freeze({ fingerprint: newKey, missing: Object.freeze(namesOf(this.#late())) });
+  /**
+   * Returns the result so far. While another member's rotation has taken the place of ours, nobody confirms to us, so
+   * only a member that fails its probes counts as missing.
+   */
+  resultOf(order: Order): KeyRotationResult {
+    const getsConfirmations = this.#isOurs(order) || (this.#hasTakenOver && !order.isUsed);
+    const missing = this.#late().filter(({ state }) => getsConfirmations || state !== 'alive');
+    return Object.freeze({ fingerprint: order.newKey, missing: Object.freeze(namesOf(missing)) });
   }
 
   /** Called after the state changes, locally or through a peer's message. */

@@ -3,7 +3,7 @@ import { utf8 } from '../../runtime/index.ts';
 /*
  * Services on one host look for members on each other's ports. A refusal between two of them is no fault, but the side that
  * refuses cannot tell who has dialled. So a stream to another service begins with these bytes, which need no key or label.
- * They only keep a refusal of that stream from raising a warning.
+ * They only keep a refusal of that stream from raising a warning. The command line sends them to every service on its host.
  */
 
 export const GREETING: Uint8Array = utf8('networkdb: from another service on this machine\n');

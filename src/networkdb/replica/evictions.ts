@@ -63,9 +63,12 @@ export class Evictions {
   }
 
   #evictForBytes(): boolean {
-    const next = this.#state.store.tombstones.budget?.surplus;
+    const { clock, limits, store } = this.#state;
+    const next = store.tombstones.budget?.surplus;
     if (next === undefined) return false;
-    this.#state.limits.tombstoneBytesReached();
+    // Once all values of a key have expired, none can return, so its remnant is no loss.
+    if (next.isDeleted || next.outlasts > (clock.wallTime?.() ?? clock.now()))
+      limits.tombstoneBytesReached();
     this.#evict(next);
     return true;
   }

@@ -41,7 +41,7 @@ for (const [kind, options] of Object.entries(KINDS)) {
         await world.sleep(10);
       }
       assert.equal(db.stats().tables.tombstones, 30 + (kind === 'expired' ? 18 : 19));
-      assert.deepEqual(warnings, ['WARN_LIMIT limits.maxBytes']);
+      assert.deepEqual(warnings, kind === 'expired' ? [] : ['WARN_LIMIT limits.maxBytes']);
       flags.set('large', 'x'.repeat(9_990));
     });
   });
@@ -110,3 +110,20 @@ for (const [kind, options] of Object.entries({
     }
   });
 }
+
+test('dropping an expired entry warns only while an older value of its key could return', async () => {
+  await simulate({ nodes: 1, config: { limits } }, async (world) => {
+    const { db } = world.node('n1');
+    const jobs = (await db.joinNetwork('prod')).table('jobs', utf8(), { ttlMs: 5 });
+    let warnings = 0;
+    db.on('warning', () => (warnings += 1));
+    for (const [round, ttlMs] of [8, 60_000].entries()) {
+      for (const key of keysOf(round, 40)) {
+        jobs.set(key, 'older', { ttlMs });
+        jobs.set(key, '');
+        await world.sleep(10);
+      }
+      assert.equal(warnings, round);
+    }
+  });
+});

@@ -14,12 +14,13 @@ const SUSPICIOUS_ROUNDS = 3;
  * Notices listeners that a hot reload has left running.
  *
  * A reloaded module calls `joinCluster()` again and subscribes again, while the node and the old listener live on. So each
- * call begins a round, and the node warns, once, if one channel or table has open watches without a signal from several rounds.
+ * call under a development server begins a round, and the node warns, once, if one channel or table has watches without a
+ * signal from several rounds. A route that subscribes for each client looks the same at first, but closes its watches.
  */
 export class ReloadLeaks {
   readonly #warn: TableWarnings;
-  /** For each target, how many watches of each round are open. */
-  readonly #open = new Map<string, Map<number, number>>();
+  /** For each target, the rounds of its watches. A target is forgotten as soon as one of them is closed. */
+  readonly #open = new Map<string, Set<number>>();
   #round = 0;
   #hasWarned = false;
 
@@ -37,14 +38,12 @@ export class ReloadLeaks {
     const round = this.#round;
     if (signal !== undefined || round === 0 || this.#hasWarned) return;
     const key = JSON.stringify([target.kind, target.network, target.name]);
-    const rounds = this.#open.get(key) ?? new Map<number, number>();
-    this.#open.set(key, rounds.set(round, (rounds.get(round) ?? 0) + 1));
+    const rounds = this.#open.get(key) ?? new Set<number>();
+    this.#open.set(key, rounds.add(round));
     const { onEnd } = feed;
     feed.onEnd = () => {
       onEnd();
-      const left = (rounds.get(round) ?? 0) - 1;
-      if (left > 0) rounds.set(round, left);
-      else if (rounds.delete(round) && rounds.size === 0) this.#open.delete(key);
+      this.#open.delete(key);
     };
     if (rounds.size < SUSPICIOUS_ROUNDS) return;
     this.#hasWarned = true;
