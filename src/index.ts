@@ -127,6 +127,7 @@ export type {
   ErrorCode,
   LogFields,
   Logger,
+  LooseOptions,
   Random,
   Timer,
   WaitOptions,

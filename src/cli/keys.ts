@@ -5,7 +5,7 @@ import type { FileStore, Terminal } from '../runtime/index.ts';
 import { fileText, printable } from '../runtime/index.ts';
 import { nodeEnvironment } from '../runtime/node/index.ts';
 import { parseKeyFile } from '../memberlist/index.ts';
-import { KEY_VARIABLES, keyConflict } from '../networkdb/index.ts';
+import { KEY_VARIABLES, keyConflict, literalValueWarnings } from '../networkdb/index.ts';
 import { EXIT, Failure } from './failure.ts';
 import type { Options } from './options.ts';
 
@@ -26,6 +26,8 @@ export async function readSecrets(
   terminal: Terminal,
   files: FileStore,
 ): Promise<readonly Secrets[]> {
+  for (const text of literalValueWarnings({ NETWORKDB_LABEL: label, NETWORKDB_KEY_FILE: keyFile }))
+    terminal.tell(`warning: ${text}`);
   if (keyFile === null && keyVariable !== null)
     throw new Failure(EXIT.usage, '--key-variable names a variable in a file: give --key-file too');
   // The variable may be meant for another cluster, so a cluster without a key is tried too.

@@ -1,4 +1,4 @@
-import { every, openEtcd, sourcesIn } from '../discovery/index.ts';
+import { every, namesSeeds, openEtcd, sourcesIn } from '../discovery/index.ts';
 import type { JoinTarget, PortRange, Seeds, Seeker } from '../memberlist/index.ts';
 import { hasPort, parseJoinTarget } from '../memberlist/index.ts';
 import { DEFAULT_PORTS, readPorts, SEEDS_VARIABLE } from '../networkdb/index.ts';
@@ -59,7 +59,7 @@ function range(from: number, to: number): number[] {
  * @throws Failure if the variable is invalid, or no source names a seed
  */
 export async function seedsOf(terminal: Terminal): Promise<readonly JoinTarget[]> {
-  if (nodeEnvironment(SEEDS_VARIABLE) === null) return ['127.0.0.1'];
+  if (!namesSeeds(nodeEnvironment(SEEDS_VARIABLE))) return ['127.0.0.1'];
   const seeker: Seeker = {
     ...{ name: 'networkdb', host: '127.0.0.1', port: usualPorts().from },
     pause: () => Promise.resolve(),

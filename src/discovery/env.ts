@@ -4,7 +4,7 @@ import { nodeEnvironment } from '../runtime/node/index.ts';
 import { etcdSeeds } from './etcd-urls.ts';
 import { srv } from './srv.ts';
 import { together } from './together.ts';
-import { readableSeeds, splitSeeds, maySecretBeIn } from './written-seeds.ts';
+import { namesSeeds, readableSeeds, splitSeeds, maySecretBeIn } from './written-seeds.ts';
 
 /**
  * Reads addresses from an environment variable, separated by commas or whitespace.
@@ -39,7 +39,8 @@ export async function sourcesIn(
   node: Seeker,
   fromEtcd: typeof etcdSeeds,
 ): Promise<readonly Seeds[]> {
-  const text = nodeEnvironment(name);
+  const given = nodeEnvironment(name);
+  const text = namesSeeds(given) ? given : null;
   if (text === null) node.warn(`the variable ${name} is not set: there are no seeds`);
   return sourcesOf(text ?? '', name, node, fromEtcd);
 }

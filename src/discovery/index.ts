@@ -6,4 +6,4 @@ export * from './public.ts';
 
 export { always, sourcesIn, written } from './env.ts';
 export { openEtcd } from './etcd-urls.ts';
-export { maySecretBeIn, portMistake, splitSeeds } from './written-seeds.ts';
+export { maySecretBeIn, namesSeeds, portMistake, splitSeeds } from './written-seeds.ts';

@@ -27,6 +27,11 @@ export function splitSeeds(text: string): readonly WrittenSeed[] {
   });
 }
 
+/** Whether a list has any entry. `"$A,$B"` leaves only quotes and a comma if both variables are unset. */
+export function namesSeeds(list: string | null): boolean {
+  return splitSeeds(list ?? '').some(({ text }) => text !== '');
+}
+
 function unquoted(text: string): string {
   return /^"([^"]*)"$/.exec(text)?.[1] ?? /^'([^']*)'$/.exec(text)?.[1] ?? text;
 }

@@ -11,6 +11,7 @@ import {
   Tasks,
 } from '../leadership/index.ts';
 import type { Seeds } from '../memberlist/index.ts';
+import type { LooseOptions } from '../runtime/index.ts';
 import {
   checkFields,
   GossipError,
@@ -340,7 +341,12 @@ export class Etcd implements AsyncDisposable {
  * @param url - `http://host:port` or `https://host:port`, or a list with one URL per etcd member
  * @throws ConfigError with `ERR_CONFIG_INVALID`, listing every problem
  */
-export function etcd(url: string | readonly string[], options: EtcdOptions = {}): Etcd {
+export function etcd(url: string | readonly string[], options?: LooseOptions<EtcdOptions>): Etcd;
+/** The same, with the exact type of the options. */
+// eslint-disable-next-line @typescript-eslint/unified-signatures -- `Parameters<>` reads this one, and must not widen
+export function etcd(url: string | readonly string[], options?: EtcdOptions): Etcd;
+export function etcd(url: string | readonly string[], loose: LooseOptions<EtcdOptions> = {}): Etcd {
+  const options = loose as EtcdOptions;
   const { prefix, ...client } = resolveOptions(url, options);
   const clock = nodeClock();
   const logger = quietLogger(hostLogger(options.logger ?? silentLogger, emitProcessWarning), clock);

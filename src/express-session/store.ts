@@ -1,7 +1,14 @@
 import type { Session, SessionData } from 'express-session';
 
 import type { LocalNode, Network } from '../networkdb/index.ts';
-import { checkFields, checkNetwork, guarded, sharedState, StateError } from '../runtime/index.ts';
+import {
+  checkFields,
+  checkNetwork,
+  guarded,
+  sharedState,
+  StateError,
+  withTextHint,
+} from '../runtime/index.ts';
 import { Store } from './base-store.cjs';
 import type { Cookie, CookieSettings } from './cookies.ts';
 import { areSame, cookieOf, haveSameLife, leftMsOf, settingsOf, withDeadline } from './cookies.ts';
@@ -282,7 +289,8 @@ function changed(): Error {
 }
 
 function checkMs(name: string, value: number, least: number, most: number): number {
-  if (Number.isInteger(value) && value >= least && value <= most) return value;
-  const text = `sessionStore: ${name} must be an integer from ${least} to ${most}`;
+  if (Number.isFinite(value) && value >= least && value <= most) return Math.ceil(value);
+  const rule = withTextHint(`a number from ${least} to ${most}`, value);
+  const text = `sessionStore: ${name} must be ${rule}`;
   throw new StateError('ERR_ARGUMENT_INVALID', text, { [name]: value });
 }

@@ -11,7 +11,7 @@ import {
   runLocked,
   Tasks,
 } from '../leadership/index.ts';
-import type { Logger } from '../runtime/index.ts';
+import type { Logger, LooseOptions } from '../runtime/index.ts';
 import {
   checkFields,
   GossipError,
@@ -235,7 +235,12 @@ export class Kubernetes implements AsyncDisposable {
  * @param api - `kubeConfig.makeApiClient(CoordinationV1Api)` of `@kubernetes/client-node` 1.0 or later
  * @throws StateError with `ERR_ARGUMENT_INVALID`
  */
-export function kubernetes(api: LeaseApi, options: KubernetesOptions): Kubernetes {
+export function kubernetes(api: LeaseApi, options: LooseOptions<KubernetesOptions>): Kubernetes;
+/** The same, with the exact type of the options. */
+// eslint-disable-next-line @typescript-eslint/unified-signatures -- `Parameters<>` reads this one, and must not widen
+export function kubernetes(api: LeaseApi, options: KubernetesOptions): Kubernetes;
+export function kubernetes(api: LeaseApi, loose: LooseOptions<KubernetesOptions>): Kubernetes {
+  const options = loose as KubernetesOptions;
   const given = api as Partial<LeaseApi> | null | undefined;
   if (API_METHODS.some((method) => typeof given?.[method] !== 'function')) {
     const text = 'the first argument must be a CoordinationV1Api of @kubernetes/client-node';

@@ -41,7 +41,7 @@ export class LockWait {
     this.#options = options;
     const isLimited = waitMs !== undefined && waitMs !== Infinity;
     if (isLimited && !(typeof waitMs === 'number' && waitMs >= 0 && waitMs <= MAX_WAIT_MS)) {
-      const text = 'withLock: waitMs must be milliseconds from 0 to 30 days';
+      const text = 'withLock: waitMs must be a number of milliseconds from 0 to 30 days';
       throw new StateError('ERR_ARGUMENT_INVALID', text, { argument: 'waitMs', value: waitMs });
     }
     this.#deadline = isLimited ? clock.now() + waitMs : Infinity;

@@ -1,4 +1,4 @@
-import type { Address, WaitOptions } from '../runtime/index.ts';
+import type { Address, WaitOptions, LooseOptions } from '../runtime/index.ts';
 import {
   checkWait,
   closedError,
@@ -65,10 +65,18 @@ export class Memberlist implements AsyncDisposable {
    * @throws TransportError with `ERR_ADDRESS_IN_USE` or `ERR_ADDRESS_UNAVAILABLE`
    * @throws StateError with `ERR_VALUE_TOO_LARGE` when the delegate's metadata is above 512 bytes
    */
+  static create(
+    options?: LooseOptions<MemberlistOptions>,
+    delegates?: MemberlistDelegates,
+  ): Promise<Memberlist>;
+  /** The same, with the exact type of the options. */
+  // eslint-disable-next-line @typescript-eslint/unified-signatures -- `Parameters<>` reads this one, and must not widen
+  static create(options?: MemberlistOptions, delegates?: MemberlistDelegates): Promise<Memberlist>;
   static async create(
-    options: MemberlistOptions = {},
+    loose: LooseOptions<MemberlistOptions> = {},
     delegates: MemberlistDelegates = {},
   ): Promise<Memberlist> {
+    const options = loose as MemberlistOptions;
     const config = resolveMemberlistConfig(options);
     const onRejection = (hook: string, error: unknown): void => {
       // A hook may reject while the member still starts.

@@ -1,11 +1,15 @@
-import { checkFields, StateError } from '../runtime/index.ts';
+import { checkFields, StateError, withTextHint } from '../runtime/index.ts';
 
 /*
  * Checks the arguments of the table API. Every check throws a StateError with `ERR_ARGUMENT_INVALID`.
  */
 
-/** A test, and the words that follow "must be" when a value fails it. */
-export type Rule = readonly [passes: (value: unknown) => boolean, expected: string];
+/** A test, and the words that follow "must be" when a value fails it. `hint` adds what is wrong with that value. */
+export type Rule = readonly [
+  passes: (value: unknown) => boolean,
+  expected: string,
+  hint?: (value: unknown) => string,
+];
 
 export const ANY: Rule = [() => true, 'anything'];
 export const TEXT: Rule = [(value) => typeof value === 'string', 'text'];
@@ -48,9 +52,9 @@ export function checkArgument(
   rule: Rule,
   fields?: Fields,
 ): void {
-  const [passes, expected] = rule;
+  const [passes, expected, hint] = rule;
   if (passes(value)) return;
-  const text = `${call}: ${name} must be ${expected}`;
+  const text = `${call}: ${name} must be ${withTextHint(expected, value)}${hint?.(value) ?? ''}`;
   throw new StateError('ERR_ARGUMENT_INVALID', text, fields ?? { [name]: value });
 }
 

@@ -259,7 +259,10 @@ export const silentSeedsRule: rule.Rule<SilentSeeds | null> = rule.where<SilentS
   "'wait' or 'ignore'",
   (given) => given === 'wait' || given === 'ignore',
 );
-const tagsRule = rule.where<Tags>({}, TAGS[1], TAGS[0]);
+const tagsRule = rule.checked<Tags>({}, (given, path, validator) => {
+  const [passes, expected, hint] = TAGS;
+  validator.check(passes(given), path, given, expected + (hint?.(given) ?? ''));
+});
 
 /** Options of a {@link NetworkDB}: the membership options plus the table options. */
 export interface NetworkDBOptions extends Omit<MemberlistOptions, 'limits'> {

@@ -1,5 +1,5 @@
 import { MAX_TAG_TEXT_BYTES, MAX_TAGS_BYTES } from '../codec/index.ts';
-import { utf8Length } from '../runtime/index.ts';
+import { rule, utf8Length } from '../runtime/index.ts';
 import type { Rule } from './arguments.ts';
 
 /** Names and values by which members describe themselves, such as `{ role: 'worker', zone: 'a' }`. */
@@ -9,7 +9,16 @@ export type Tags = Readonly<Record<string, string>>;
 export const TAGS: Rule = [
   areTags,
   `a plain object of texts with non-empty names, at most ${MAX_TAGS_BYTES} bytes in all and ${MAX_TAG_TEXT_BYTES} each`,
+  wrongTagHint,
 ];
+
+/** Names a tag that is not text, such as one from an unset environment variable. */
+function wrongTagHint(tags: unknown): string {
+  const pairs = rule.isGroup(tags) ? Object.entries(tags) : [];
+  const [name, value] = pairs.find(([, each]) => typeof each !== 'string') ?? [];
+  if (name === undefined) return '';
+  return `, but the tag ${JSON.stringify(name)} is ${value === undefined ? 'undefined' : 'not text'}`;
+}
 
 function areTags(value: unknown): boolean {
   if (Object.prototype.toString.call(value) !== '[object Object]') return false;

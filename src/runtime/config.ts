@@ -19,7 +19,7 @@ export class Validator {
 
   /** Records a problem unless `holds`. */
   check(holds: boolean, path: string, value: unknown, rule: string): boolean {
-    if (!holds) this.#problems.push({ path, value, rule });
+    if (!holds) this.#problems.push({ path, value, rule: withTextHint(rule, value) });
     return holds;
   }
 
@@ -112,6 +112,13 @@ export class Validator {
   throwIfAny(): void {
     if (this.#problems.length > 0) throw new ConfigError(this.#problems);
   }
+}
+
+/** Extends a rule that asks for a number if the value is text, because a `"100"` from the environment seems to meet it. */
+export function withTextHint(rule: string, value: unknown): string {
+  const isMistaken =
+    typeof value === 'string' && /^(a number|an integer|milliseconds)\b/.test(rule);
+  return isMistaken ? `${rule}; pass a number, not text` : rule;
 }
 
 /** Names for which the nearest spelling is not the option that is meant. */

@@ -15,7 +15,7 @@ export {
 export { asObserver, isObserver } from './host/observers.ts';
 export { isOutage } from './network/outage.ts';
 export type { Clock, Timer } from './time/clock.ts';
-export { Validator } from './config.ts';
+export { Validator, withTextHint } from './config.ts';
 export type { ConfigProblem, ErrorCode, ErrorDetails } from './errors.ts';
 export {
   closedError,
@@ -109,6 +109,7 @@ export * from './feed.ts';
 export * from './host/callbacks.ts';
 export * from './host/failure-throttle.ts';
 export * from './host/host-logger.ts';
+export type { LooseOptions } from './host/loose-options.ts';
 export * from './host/network-argument.ts';
 export * from './host/shared-state.ts';
 export * from './host/thrown.ts';

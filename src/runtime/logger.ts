@@ -4,8 +4,8 @@ import type { Clock } from './time/clock.ts';
 export type LogFields = Readonly<Record<string, unknown>>;
 
 /**
- * Receives log lines. Fields come before the message, as pino takes them. winston and `console` are recognised, and
- * get lines in their own form.
+ * Receives log lines. Fields come before the message, as pino takes them. winston, `console` and the loggers of
+ * NestJS and Sentry are recognised, and get lines in their own form.
  *
  * Nothing is logged unless you supply a logger.
  */

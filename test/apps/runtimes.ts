@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 
 import { EtcdServer } from '../support/etcd/etcd-server.ts';
-import { App } from './app.ts';
+import { App, LIMIT_MS } from './app.ts';
 
 const RUNTIMES = {
   'Node 22': ['node22/bin/node'],
@@ -33,6 +33,29 @@ export async function runtimes(t: TestContext, tarball: string): Promise<void> {
       assert.match(await app.run([...command, CLI, '--version']), /^\d+\.\d+\.\d+/);
     });
   }
+  const NETWORKDB_PORTS = `${app.firstPort}-${app.firstPort + 3}`;
+  await t.test('under Bun, a project starts beside one with another key', async (t) => {
+    const command = [...commandOf(RUNTIMES.Bun), 'project.mjs'];
+    const blog = app.start([...command, 'blog', 'stay'], {
+      NETWORKDB_PORTS,
+      CLUSTER_KEYS: 'ab'.repeat(32),
+    });
+    t.after(() => blog.stop());
+    await blog.prints(/start 1/, LIMIT_MS);
+    assert.match(await app.run([...command, 'shop'], { NETWORKDB_PORTS }), /start 1/);
+  });
+  await t.test("a tables file works under Node's permission model", async () => {
+    const flags = [
+      '--permission',
+      `--allow-fs-read=${app.folder}`,
+      `--allow-fs-write=${app.folder}`,
+    ];
+    const command = [...commandOf(RUNTIMES['Node 24']), ...flags, 'project.mjs', 'shop'];
+    for (const start of [1, 2]) {
+      const output = await app.run(command, { NETWORKDB_PORTS, NETWORKDB_TABLES_FILE: 'tables' });
+      assert.equal(output.trim(), `start ${start}`);
+    }
+  });
   for (const example of ['feature-flags', 'rolling-restart']) {
     await t.test(`a copy of examples/${example} runs as it is`, async () => {
       cpSync(join('examples', example), join(app.folder, example), { recursive: true });

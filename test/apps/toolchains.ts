@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { resolve } from 'node:path';
 import type { TestContext } from 'node:test';
 
 import { App } from './app.ts';
@@ -30,6 +31,22 @@ export async function toolchains(t: TestContext, tarball: string): Promise<void>
       assert.match(await app.run(vitest, { FAKE_FIRST }), /1 passed/);
     }
   });
+  await t.test('json() takes the validators of Ajv, Yup, zod and Valibot', async () => {
+    await app.run([process.execPath, 'schemas.mjs']);
+  });
+  await t.test('unset variables, loggers and validators compile under tsc --init', async () => {
+    const tsc = [process.execPath, resolve('node_modules/typescript-native/bin/tsc')];
+    await app.run([...tsc, '--init']);
+    await app.run([...tsc, '--noEmit', '--types', 'node']);
+  });
+  for (const [logger, line] of Object.entries({
+    nest: /WARN \[cluster\] a listener .*'WARN_LISTENER'.*\nTypeError: Invalid URL\n {4}at /,
+    sentry: /"message":"a listener .*"code":"WARN_LISTENER".*"TypeError: Invalid URL\\n {4}at /,
+  })) {
+    await t.test(`${logger} logs a warning with its code and its error`, async () => {
+      assert.match(await app.run([process.execPath, 'logs.mjs', logger]), line);
+    });
+  }
   for (const logger of ['pino', 'winston', 'winston-child']) {
     await t.test(`${logger} logs a warning with its code and its error`, async () => {
       const output = await app.run([process.execPath, 'logs.mjs', logger]);

@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import type { Logger } from '../../src/index.ts';
 import { Stage } from './stage.ts';
 
-/* `npm run test:apps` tries the real pino and winston. */
+/* `npm run test:apps` tries the real loggers of pino, winston, NestJS and Sentry. */
 
 /** Makes a listener fail, on a node with this logger. */
 function logFailure(logger: Logger): Promise<void> {

@@ -51,7 +51,12 @@ function keyRule(lengths: readonly number[]): string {
   );
 }
 
-/** Splits text into keys. Commas or spaces part them, and quotes and brackets are dropped. */
+/** Splits text into keys. Commas or spaces part them, and quotes, brackets and comments are dropped. */
 export function splitKeys(value: string): string[] {
-  return value.replace(/(hex|base64):\s+/gi, '$1:').match(/[^\s,"'[\]]+/g) ?? [''];
+  return (
+    value
+      .replace(/\s#.*/g, '')
+      .replace(/(hex|base64):\s+/gi, '$1:')
+      .match(/[^\s,"'[\]]+/g) ?? ['']
+  );
 }

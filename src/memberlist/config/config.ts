@@ -20,6 +20,7 @@ import {
   rule,
   utf8,
   utf8Length,
+  isLogger,
   Validator,
 } from '../../runtime/index.ts';
 import { HIGH_INCARNATION } from '../members/precedence.ts';
@@ -192,7 +193,8 @@ export interface MemberlistOptions {
   /** Caps on what peers can make this node hold or do. */
   readonly limits?: Partial<tuning.MemberlistLimits>;
   /**
-   * Receives log lines; pino, winston and `console` fit as they are. The same as `runtime.logger`.
+   * Receives log lines; pino, winston, `console` and the loggers of NestJS and Sentry fit as they are. The same as
+   * `runtime.logger`.
    *
    * @defaultValue none: only warnings that no listener hears are printed, by `process.emitWarning`
    */
@@ -401,7 +403,8 @@ function encryptionRule(wire: WireName): Rule<Required<EncryptionOptions>> {
   return rule.group<Required<EncryptionOptions>>(rules, (encryption, validator) => {
     const { keys, keyFile, rotateEveryMs, verifyIncoming, verifyOutgoing } = encryption;
     if (keyFile === null && validator.passed('encryption.keys')) {
-      validator.checkSecret(keys.length > 0, 'encryption.keys', undefined, KEYS_TEXT);
+      const reason = rotateEveryMs === false ? '' : ', because rotateEveryMs needs a first key';
+      validator.checkSecret(keys.length > 0, 'encryption.keys', undefined, KEYS_TEXT + reason);
     }
     if (rotateEveryMs !== false && validator.passed('encryption.rotateEveryMs')) {
       const text = 'a minute or more, or false';
@@ -477,16 +480,10 @@ function checkRuntime(given: unknown, path: string, validator: Validator): void 
 
 /** The config keeps no logger either. */
 function checkLogger(given: unknown, path: string, validator: Validator): null {
-  rule.where(null, `an object with ${LOG_LEVELS.join(', ')}`, isLogger)(given, path, validator);
+  rule.where(null, 'an object with debug, info, warn, error', isLogger)(given, path, validator);
   return null;
 }
 
 function isMemory(value: unknown): boolean {
   return rule.isGroup(value) && typeof value['read'] === 'function';
 }
-
-function isLogger(value: unknown): boolean {
-  return rule.isGroup(value) && LOG_LEVELS.every((level) => typeof value[level] === 'function');
-}
-
-const LOG_LEVELS = ['debug', 'info', 'warn', 'error'];

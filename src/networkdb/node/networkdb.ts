@@ -21,7 +21,7 @@ import {
   resolvePorts,
   runtimeOf,
 } from '../../memberlist/index.ts';
-import type { WaitOptions } from '../../runtime/index.ts';
+import type { WaitOptions, LooseOptions } from '../../runtime/index.ts';
 import {
   checkWait,
   closedError,
@@ -171,11 +171,11 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
    * @throws ConfigError with `ERR_CONFIG_INVALID`, listing every problem
    * @throws TransportError with `ERR_ADDRESS_IN_USE` or `ERR_ADDRESS_UNAVAILABLE`; `ERR_FILE` for `tables.file`
    */
-  static create(options?: PlainNetworkDBOptions): Promise<NetworkDB>;
+  static create(options?: LooseOptions<PlainNetworkDBOptions>): Promise<NetworkDB>;
   /** The same, with the keys as a list. */
   // eslint-disable-next-line @typescript-eslint/unified-signatures -- `Parameters<>` reads this one, and must not widen
   static create(options?: NetworkDBOptions): Promise<NetworkDB>;
-  static async create(plain: PlainNetworkDBOptions = {}): Promise<NetworkDB> {
+  static async create(plain: LooseOptions<PlainNetworkDBOptions> = {}): Promise<NetworkDB> {
     // The rule of `encryption.keys` reads a string too.
     const options = plain as NetworkDBOptions;
     return NetworkDB.start(withVariables(options), async (db) => {

@@ -1,6 +1,9 @@
+import { inspect } from 'node:util';
+
 import type { LogFields, Logger } from '../logger.ts';
 import { printable } from '../text.ts';
 import { guarded } from './callbacks.ts';
+import { readThrown, stackText } from './thrown.ts';
 
 type Level = keyof Logger;
 type Write = (level: Level, fields: LogFields, message: string) => unknown;
@@ -27,7 +30,26 @@ export function hostLogger(
   return { debug: at('debug'), info: at('info'), warn: at('warn'), error: at('error') };
 }
 
+/** Whether {@link hostLogger} can write to a value. */
+export function isLogger(value: unknown): boolean {
+  return hasMethods(value, 'debug', 'info', 'warn', 'error') || isNestLogger(value);
+}
+
+/** A `LoggerService` of NestJS has `log` in place of `info`, and need not have `debug`. */
+function isNestLogger(value: unknown): boolean {
+  return hasMethods(value, 'log', 'warn', 'error') && !hasMethods(value, 'info');
+}
+
+function hasMethods(value: unknown, ...names: string[]): boolean {
+  return names.every((name) => typeof (Object(value) as LogFields)[name] === 'function');
+}
+
 function writerFor(logger: Logger): Write {
+  if (isNestLogger(logger)) {
+    const nest = logger as unknown as Partial<Record<string, (text: string) => unknown>>;
+    return (level, fields, message) =>
+      nest[level === 'info' ? 'log' : level]?.(asText(fields, message));
+  }
   const loose = logger as unknown as Record<Level, (...args: unknown[]) => unknown>;
   // winston takes one object. With the message first, a `%` in it would cost the fields.
   if ('transports' in logger && 'log' in logger) {
@@ -37,6 +59,10 @@ function writerFor(logger: Logger): Write {
   if ('table' in logger && 'dir' in logger) {
     return (level, fields, message) => loose[level]('%s', `networkdb: ${message}`, fields);
   }
+  // `Sentry.logger`
+  if ('fmt' in logger && 'fatal' in logger) {
+    return (level, fields, message) => loose[level](message, mapValues(fields, errorAsText));
+  }
   const isPino = 'bindings' in logger;
   return (level, given, message) => {
     const fields = isPino ? besidePinosOwn(given) : given;
@@ -44,6 +70,19 @@ function writerFor(logger: Logger): Write {
     const { error } = fields;
     return loose[level](error instanceof Error ? { ...fields, err: error } : fields, message);
   };
+}
+
+/** NestJS's loggers disagree on what further arguments mean: a context, a stack, or another line. So they get one text. */
+function asText({ error, ...fields }: LogFields, message: string): string {
+  const shown =
+    Object.keys(fields).length === 0
+      ? ''
+      : ` ${inspect(fields, { breakLength: Infinity, compact: true })}`;
+  return message + shown + (error === undefined ? '' : `\n${stackText(readThrown(error))}`);
+}
+
+function errorAsText(value: unknown): unknown {
+  return value instanceof Error ? stackText(readThrown(value)) : value;
 }
 
 /** A line with two fields `hostname` would be filed under the host of another member. */

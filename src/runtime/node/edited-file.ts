@@ -1,13 +1,12 @@
-import { open } from 'node:fs/promises';
-
 import type { EditedFile } from '../files.ts';
+import { openDurable, syncDurable } from './durable-file.ts';
 
 /** Opens a file for changes in place, and closes it when `work` has ended. */
 export async function editFile(
   path: string,
   work: (file: EditedFile) => Promise<void>,
 ): Promise<void> {
-  const file = await open(path, 'r+');
+  const file = await openDurable(path, 'r+');
   try {
     await work({
       size: (await file.stat()).size,
@@ -25,7 +24,7 @@ export async function editFile(
           done += (await file.write(bytes, done, bytes.length - done, at + done)).bytesWritten;
       },
       truncate: (size) => file.truncate(size),
-      sync: () => file.datasync(),
+      sync: () => syncDurable(file, 'datasync'),
     });
   } finally {
     await file.close();

@@ -8,3 +8,15 @@ export function nodeEnvironment(name: string): string | null {
 export function isBlankVariable(name: string): boolean {
   return process.env[name]?.trim() === '';
 }
+
+/** Like {@link nodeEnvironment}, without the quotes and the comment that `docker --env-file` leaves in a value. */
+export function bareVariable(name: string): string | null {
+  const text = (nodeEnvironment(name) ?? '').replace(/(^|\s)#.*/, '').trim();
+  const bare = text.replace(/^(["'])(.*)\1$/, '$2').trim();
+  return bare === '' ? null : bare;
+}
+
+/** Whether modules may be loaded again in this process. Vite, Next.js and their like set `NODE_ENV`. */
+export function mayHotReload(): boolean {
+  return nodeEnvironment('NODE_ENV') === 'development' || process.execArgv.includes('--hot');
+}

@@ -8,6 +8,7 @@ import { TransportError } from '../errors.ts';
 import type { Exposure, FileStore, ReadingRules } from '../files.ts';
 import { encodingOf, EXPOSED_FILE, FILE_STREAMS, fileText } from '../files.ts';
 import { decodePieces } from '../lines.ts';
+import { openDurable, syncDurable } from './durable-file.ts';
 import { editFile } from './edited-file.ts';
 import { NodeFileLock } from './file-lock.ts';
 import { finalPath } from './final-path.ts';
@@ -164,7 +165,7 @@ function isForeign({ uid }: Stats): boolean {
 
 /** Checks the open handle, so that the file cannot be swapped between the check and the write. */
 async function append(path: string, text: string, mayBeExposed = false): Promise<void> {
-  const file = await open(path, 'a+', PRIVATE);
+  const file = await openDurable(path, 'a+', PRIVATE);
   try {
     const stats = await file.stat();
     if (!mayBeExposed) {
@@ -176,7 +177,7 @@ async function append(path: string, text: string, mayBeExposed = false): Promise
       if (encodingOf(buffer) !== 'utf-8') throw new Error('it is not UTF-8');
     }
     await file.appendFile(text);
-    await file.datasync();
+    await syncDurable(file, 'datasync');
   } finally {
     await file.close();
   }
@@ -209,7 +210,7 @@ async function replace(
   const path = await finalPath(named);
   const beside = `${path}.new`;
   await unlink(beside).catch(ignore);
-  const file = await open(beside, 'wx', PRIVATE);
+  const file = await openDurable(beside, 'wx', PRIVATE);
   // If this process freezes and loses its lock, the next holder begins a file of the same name.
   let made: Stats | undefined;
   const isOurs = async (): Promise<boolean> => (await stat(beside)).ino === made?.ino;
@@ -217,7 +218,7 @@ async function replace(
     try {
       made = await file.stat();
       for await (const piece of pieces) await file.writeFile(piece);
-      await file.sync();
+      await syncDurable(file, 'sync');
     } finally {
       await file.close();
     }

@@ -1,6 +1,6 @@
 export { nodeClock } from './clock.ts';
 export { nodeHostname } from './hostname.ts';
-export { isBlankVariable, nodeEnvironment } from './environment.ts';
+export { bareVariable, isBlankVariable, mayHotReload, nodeEnvironment } from './environment.ts';
 export { nodeServices } from './names/srv.ts';
 export { nodeDate, nodeWallClock } from './wall-clock.ts';
 export { nodeFiles } from './files.ts';

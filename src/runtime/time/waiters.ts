@@ -1,3 +1,4 @@
+import { withTextHint } from '../config.ts';
 import type { Clock, Timer } from './clock.ts';
 import type { GossipError } from '../errors.ts';
 import { StateError, TimeoutError } from '../errors.ts';
@@ -29,7 +30,9 @@ export function checkWait(wait: unknown): void {
   if (isObject && isTimeout && isSignal) return;
   const wrong = !isObject ? 'options' : isTimeout ? 'signal' : 'timeoutMs';
   const rule = isTimeout ? 'an AbortSignal' : 'milliseconds from 0 to 30 days';
-  const text = isObject ? `${wrong} must be ${rule}` : 'options must be an object';
+  const text = isObject
+    ? `${wrong} must be ${withTextHint(rule, timeoutMs)}`
+    : 'options must be an object';
   throw new StateError('ERR_ARGUMENT_INVALID', text, { argument: wrong, value: timeoutMs });
 }
 

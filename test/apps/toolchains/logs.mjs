@@ -8,12 +8,22 @@ const loggers = {
   pino: () => pino(),
   winston: () => winston.createLogger({ transports: [new winston.transports.Console()] }),
   'winston-child': () => loggers.winston().child({ service: 'shop' }),
+  nest: async () => new (await import('@nestjs/common')).Logger('cluster'),
+  async sentry() {
+    const Sentry = await import('@sentry/core');
+    // Without a DSN, the client sends nothing.
+    const beforeSendLog = (log) => void console.log(JSON.stringify(log));
+    Sentry.setCurrentClient(
+      new Sentry.Client({ integrations: [], enableLogs: true, beforeSendLog }),
+    );
+    return Sentry.logger;
+  },
 };
 const db = await NetworkDB.create({
   bindAddress: '127.0.0.1',
   bindPort: 0,
   encryption: { keys: process.env.CLUSTER_KEYS?.split(',') ?? [] },
-  logger: loggers[process.argv[2]](),
+  logger: await loggers[process.argv[2]](),
 });
 const network = await db.joinNetwork('app');
 network.table('links', json()).set('api', 'no scheme');

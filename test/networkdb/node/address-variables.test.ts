@@ -57,6 +57,8 @@ test('NETWORKDB_ADVERTISE takes an address of either family or a name, with or w
       ['[fd00::5]:9100', 'fd00::5 9100'],
       ['both.example:9100', '10.9.0.9 9100'],
       ['all.example', `${HOST} 7946`],
+      ['"10.9.0.1:9100" # mapped', '10.9.0.1 9100'],
+      ['""', `${HOST} 7946`],
       ['', `${HOST} 7946`],
     ]) {
       process.env['NETWORKDB_ADVERTISE'] = value;

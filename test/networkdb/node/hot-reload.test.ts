@@ -11,7 +11,12 @@ import { simulate } from '../../../src/simulator/index.ts';
 type Join = () => Promise<JoinedCluster>;
 
 /** Plays a process whose modules call `join`. @returns the node's warnings of usage */
-async function warningsOf(play: (join: Join) => Promise<void>): Promise<string[]> {
+async function warningsOf(
+  play: (join: Join) => Promise<void>,
+  NODE_ENV = 'development',
+): Promise<string[]> {
+  const { env } = process;
+  process.env = { NODE_ENV, CLUSTER_KEYS: 'ab'.repeat(32) };
   const warnings: string[] = [];
   await simulate({ seed: 1 }, async (world) => {
     const { host: bindAddress, runtime } = await new Promise<SimProcess>((resolve) => {
@@ -23,7 +28,7 @@ async function warningsOf(play: (join: Join) => Promise<void>): Promise<string[]
     await play(join);
     await world.sleep(10);
     await db.stop();
-  });
+  }).finally(() => (process.env = env));
   return warnings;
 }
 
@@ -88,4 +93,9 @@ test('many subscribers raise nothing if they follow one call, are closed, or rea
 
 test('modules that each make a cron coordinator raise nothing', async () => {
   assert.deepEqual(await warningsOf(reloads(4, (network) => cronCoordinator(network))), []);
+});
+
+test('a route that subscribes for each client raises nothing outside a development server', async () => {
+  const clients = reloads(5, (network) => network.channel('news').subscribe(ignore));
+  for (const mode of ['production', '']) assert.deepEqual(await warningsOf(clients, mode), []);
 });

@@ -2,7 +2,7 @@ import type { PortRange } from '../../../memberlist/index.ts';
 import { hasPort, MAX_PORTS, parseJoinTarget, resolvePorts } from '../../../memberlist/index.ts';
 import type { Address } from '../../../runtime/index.ts';
 import { canonicalHost, ConfigError, isReachableHost } from '../../../runtime/index.ts';
-import { nodeEnvironment } from '../../../runtime/node/index.ts';
+import { bareVariable, nodeEnvironment } from '../../../runtime/node/index.ts';
 import type { NetworkDBOptions } from '../../config.ts';
 
 /*
@@ -29,7 +29,7 @@ export interface Advertised {
  * @throws ConfigError with `ERR_CONFIG_INVALID`, which names the variable
  */
 export function readPorts(): PortRange | null {
-  const text = nodeEnvironment(PORTS_VARIABLE);
+  const text = bareVariable(PORTS_VARIABLE);
   if (text === null) return null;
   const [, first, last = first] = /^(\d+)(?:\s*-\s*(\d+))?$/.exec(text) ?? [];
   const [from, to] = [Number(first), Number(last)];
@@ -46,7 +46,7 @@ export function readPorts(): PortRange | null {
  * @throws ConfigError with `ERR_CONFIG_INVALID`, which names the variable
  */
 export function readAdvertised({ advertiseAddress }: NetworkDBOptions): Advertised | null {
-  const text = advertiseAddress === undefined ? nodeEnvironment(ADVERTISE_VARIABLE) : null;
+  const text = advertiseAddress === undefined ? bareVariable(ADVERTISE_VARIABLE) : null;
   if (text === null) return null;
   const address = addressIn(text);
   if (address === null)

@@ -1,5 +1,12 @@
 import { readKey, wireKeyLengths } from '../../../codec/index.ts';
-import { always, env, maySecretBeIn, splitSeeds, written } from '../../../discovery/index.ts';
+import {
+  always,
+  env,
+  maySecretBeIn,
+  namesSeeds,
+  splitSeeds,
+  written,
+} from '../../../discovery/index.ts';
 import type { JoinTarget, Seeds } from '../../../memberlist/index.ts';
 import { parseJoinTarget } from '../../../memberlist/index.ts';
 import {
@@ -19,7 +26,13 @@ import {
   readAdvertised,
 } from './address-variables.ts';
 import type { ClusterEnvironment } from './environment.ts';
-import { SEEDS_VARIABLE } from './environment.ts';
+import {
+  KEY_FILE_VARIABLE,
+  LABEL_VARIABLE,
+  literalValueWarnings,
+  SEEDS_VARIABLE,
+  TABLES_FILE_VARIABLE,
+} from './environment.ts';
 
 const MAKE_KEY = `node -p "crypto.randomBytes(32).toString('hex')"`;
 
@@ -38,6 +51,8 @@ export interface ClusterPlan {
   readonly notice: string | null;
   /** What to say about key variables that disagree; null if they agree or the options have their own keys. */
   readonly keyConflict: string | null;
+  /** What to say about quotes and comments in the label and the paths. */
+  readonly literalValues: readonly string[];
 }
 
 /**
@@ -51,7 +66,7 @@ export function planCluster(
   environment: ClusterEnvironment,
 ): ClusterPlan {
   const { isProduction, label, tablesFile } = environment;
-  const seeds = typeof givenSeeds === 'string' && givenSeeds.trim() === '' ? undefined : givenSeeds;
+  const seeds = typeof givenSeeds === 'string' && !namesSeeds(givenSeeds) ? undefined : givenSeeds;
   const source = seeds === undefined ? seedsOfEnvironment(environment) : seedsOfOption(seeds);
   const hasSeeds = source !== null;
   const encryption = encryptionOf(given, environment);
@@ -64,10 +79,7 @@ export function planCluster(
     ...(isProduction ? ['NODE_ENV=production'] : []),
     ...(advertised !== null && !isLocal(advertised.host) ? [ADVERTISE_VARIABLE] : []),
   ];
-  if (lacksKey && keyReason !== undefined) {
-    const text = `set with ${keyReason}, to the same key on all members; this command makes one: ${MAKE_KEY}`;
-    throw new ConfigError([{ path: 'CLUSTER_KEYS', value: undefined, rule: text }]);
-  }
+  if (lacksKey && keyReason !== undefined) throw missingKey(keyReason);
   if (given.silentSeeds === 'wait' && !hasSeeds) {
     const text =
       "filled in if silentSeeds is 'wait': without seeds, a new member is ready at once with empty tables";
@@ -94,8 +106,19 @@ export function planCluster(
     seeds: source,
     advertised,
     keyConflict,
+    literalValues: literalValueWarnings({
+      [LABEL_VARIABLE]: options.label,
+      [TABLES_FILE_VARIABLE]: options.tables?.file,
+      [KEY_FILE_VARIABLE]: encryption?.keyFile,
+    }),
     notice: lacksKey && isLoopback ? notice : null,
   };
+}
+
+/** @param reason - the setting that needs a key */
+function missingKey(reason: string): ConfigError {
+  const text = `set with ${reason}, to the same key on all members; this command makes one: ${MAKE_KEY}`;
+  return new ConfigError([{ path: 'CLUSTER_KEYS', value: undefined, rule: text }]);
 }
 
 /** Whether a host is an address that no other machine reaches. */
@@ -103,8 +126,8 @@ function isLocal(host: string): boolean {
   return canonicalHost(host) !== null && isLocalScope(host);
 }
 
-function seedsOfEnvironment({ hasSeeds }: ClusterEnvironment): Seeds | null {
-  return hasSeeds ? env(SEEDS_VARIABLE) : null;
+function seedsOfEnvironment({ seeds }: ClusterEnvironment): Seeds | null {
+  return namesSeeds(seeds) ? env(SEEDS_VARIABLE) : null;
 }
 
 /** A list becomes a source, because the first member of a cluster must start although no seed answers. */
@@ -150,7 +173,11 @@ function encryptionOf(
   { keyFile, keys }: ClusterEnvironment,
 ): NetworkDBOptions['encryption'] {
   const isOpen = isUnset(encryption, 'keys') && isUnset(encryption, 'keyFile');
-  if (!isOpen || (keys === null && keyFile === null)) return encryption;
+  if (!isOpen) return encryption;
+  if (keys === null && keyFile === null) {
+    if (encryption?.rotateEveryMs) throw missingKey('the option encryption.rotateEveryMs');
+    return encryption;
+  }
   if (keys === null) return { ...encryption, keyFile };
   const validator = new Validator();
   for (const text of keys.texts) {

@@ -1,7 +1,7 @@
 import { readKey, splitKeys, toHex } from '../../../codec/index.ts';
 import type { ConfigProblem } from '../../../runtime/index.ts';
 import { ConfigError } from '../../../runtime/index.ts';
-import { isBlankVariable, nodeEnvironment } from '../../../runtime/node/index.ts';
+import { bareVariable, isBlankVariable, nodeEnvironment } from '../../../runtime/node/index.ts';
 
 /*
  * The settings that `joinCluster()` and the command line take from the environment.
@@ -13,7 +13,9 @@ import { isBlankVariable, nodeEnvironment } from '../../../runtime/node/index.ts
  */
 export const KEY_VARIABLES: readonly string[] = ['CLUSTER_KEY', 'CLUSTER_KEYS', 'NETWORKDB_KEY'];
 export const SEEDS_VARIABLE = 'NETWORKDB_SEEDS';
-const KEY_FILE_VARIABLE = 'NETWORKDB_KEY_FILE';
+export const KEY_FILE_VARIABLE = 'NETWORKDB_KEY_FILE';
+export const LABEL_VARIABLE = 'NETWORKDB_LABEL';
+export const TABLES_FILE_VARIABLE = 'NETWORKDB_TABLES_FILE';
 
 /** What the environment says of the cluster. Null stands for a variable that is not set. */
 export interface ClusterEnvironment {
@@ -22,7 +24,7 @@ export interface ClusterEnvironment {
   /** A warning about key variables that disagree. */
   readonly keyConflict: string | null;
   readonly keyFile: string | null;
-  readonly hasSeeds: boolean;
+  readonly seeds: string | null;
   readonly label: string | null;
   readonly tablesFile: string | null;
   readonly isProduction: boolean;
@@ -46,11 +48,31 @@ export function readClusterEnvironment(): ClusterEnvironment {
         : { variable, texts: splitKeys(nodeEnvironment(variable) ?? '') },
     keyConflict: keyConflict(nodeEnvironment),
     keyFile: nodeEnvironment(KEY_FILE_VARIABLE),
-    hasSeeds: nodeEnvironment(SEEDS_VARIABLE) !== null,
-    label: nodeEnvironment('NETWORKDB_LABEL'),
-    tablesFile: nodeEnvironment('NETWORKDB_TABLES_FILE'),
+    seeds: nodeEnvironment(SEEDS_VARIABLE),
+    label: nodeEnvironment(LABEL_VARIABLE),
+    tablesFile: nodeEnvironment(TABLES_FILE_VARIABLE),
     isProduction: nodeEnvironment('NODE_ENV') === 'production',
   };
+}
+
+/**
+ * Warns of each label or path that has quotes or a comment. They stay part of it, because another label would split a
+ * running cluster, and another path would lose its file.
+ *
+ * @param inUse - by variable, the value that is in use, which an option may have replaced
+ */
+export function literalValueWarnings(inUse: Readonly<Record<string, unknown>>): string[] {
+  return Object.entries(inUse).flatMap(([name, value]) => {
+    if (value !== nodeEnvironment(name) || value === bareVariable(name)) return [];
+    const [what, cure] =
+      name === LABEL_VARIABLE
+        ? [
+            'label',
+            'remove them on all members at once, because members with different labels refuse each other',
+          ]
+        : ['path', 'remove them, and rename the file if it exists'];
+    return `${name} has quotes or a comment, as docker --env-file keeps them, and they count as part of the ${what}: ${cure}`;
+  });
 }
 
 /** Says which variable wins if several hold different keys, or the same keys in another order. Null if all agree. */

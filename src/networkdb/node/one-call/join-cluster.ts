@@ -1,15 +1,16 @@
 import type { JoinTarget, Seeds } from '../../../memberlist/index.ts';
-import type { Clock, WaitOptions } from '../../../runtime/index.ts';
+import type { Clock, LooseOptions, WaitOptions } from '../../../runtime/index.ts';
 import {
   checkWait,
   GossipError,
   rule,
   sharedState,
   StateError,
+  TransportError,
   Validator,
   Waiters,
 } from '../../../runtime/index.ts';
-import { isWorkerProcess, nodeClock } from '../../../runtime/node/index.ts';
+import { isWorkerProcess, mayHotReload, nodeClock } from '../../../runtime/node/index.ts';
 import type { NetworkDBOptions, PlainNetworkDBOptions } from '../../config.ts';
 import { optionPaths } from '../../config.ts';
 import { checkName } from '../../store/names.ts';
@@ -98,13 +99,13 @@ export const joinCluster: {
    * @throws TimeoutError with `ERR_TIMEOUT`, which says why the member is not ready; the signal's reason; any error of
    * `NetworkDB.create()`. The node is then stopped, unless another call uses it
    */
-  call(name: string, options?: PlainJoinClusterOptions): Promise<JoinedCluster>;
+  call(name: string, options?: LooseOptions<PlainJoinClusterOptions>): Promise<JoinedCluster>;
   /** The same, with the keys and seeds as lists. */
   // eslint-disable-next-line @typescript-eslint/unified-signatures -- `Parameters<>` reads this one, and must not widen
   call(name: string, options?: JoinClusterOptions): Promise<JoinedCluster>;
 }['call'] = async function joinCluster(
   name: string,
-  plain: PlainJoinClusterOptions = {},
+  plain: LooseOptions<PlainJoinClusterOptions> = {},
 ): Promise<JoinedCluster> {
   // The rule of `encryption.keys` reads a string too.
   const options = plain as ClusterOptions & Omit<JoinClusterOptions, 'seeds'>;
@@ -136,7 +137,7 @@ export const joinCluster: {
       if (!outcome.isOpen) return;
       // A node that an earlier release has started lacks these methods.
       (db as Partial<NetworkDB>).addServiceName?.(name);
-      (db as Partial<NetworkDB>).countJoinCall?.();
+      if (mayHotReload()) (db as Partial<NetworkDB>).countJoinCall?.();
       const network = await enter(db, name);
       const ready = untilReady(db, network, name, clock);
       if (waitForReady) await ready;
@@ -183,7 +184,7 @@ function starter(
   signal: AbortSignal,
 ): () => Promise<NetworkDB> {
   const environment = readClusterEnvironment();
-  const { advertised, keyConflict, notice, options, seeds } = planCluster(
+  const { advertised, keyConflict, literalValues, notice, options, seeds } = planCluster(
     withSilentSeedsVariable(given),
     environment,
   );
@@ -195,7 +196,20 @@ function starter(
   };
   return async () => {
     const all = advertised === null ? options : await withAdvertisedHost(options, advertised);
-    const db = await NetworkDB.start(all, joinSeeds, signal, service);
+    const db = await NetworkDB.start(all, joinSeeds, signal, service).catch((error: unknown) => {
+      if (
+        !(error instanceof TransportError) ||
+        error.code !== 'ERR_FILE' ||
+        literalValues.length === 0
+      )
+        throw error;
+      // Quotes in a path may be the cause, and there is no node to warn of them.
+      throw new TransportError('ERR_FILE', [error.message, ...literalValues], {
+        ...error.fields,
+        cause: error.cause,
+      });
+    });
+    for (const text of literalValues) db.warn('WARN_USAGE', text, { isNote: true });
     if (notice !== null) db.warn('WARN_UNENCRYPTED', notice);
     if (keyConflict !== null) db.warn('WARN_USAGE', keyConflict);
     return db;

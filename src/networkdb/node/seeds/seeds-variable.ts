@@ -1,6 +1,6 @@
 import type { RuntimeOptions, Seeds } from '../../../memberlist/index.ts';
 import { rule, Validator } from '../../../runtime/index.ts';
-import { nodeEnvironment } from '../../../runtime/node/index.ts';
+import { bareVariable, nodeEnvironment } from '../../../runtime/node/index.ts';
 import type { NetworkDBOptions } from '../../config.ts';
 import { silentSeedsRule } from '../../config.ts';
 import { SEEDS_VARIABLE } from '../one-call/environment.ts';
@@ -12,8 +12,8 @@ import { SEEDS_VARIABLE } from '../one-call/environment.ts';
  */
 export async function seedsFromEnvironment(runtime: RuntimeOptions = {}): Promise<Seeds | null> {
   if (hasPorts(runtime) || nodeEnvironment(SEEDS_VARIABLE) === null) return null;
-  const { env } = await import('../../../discovery/index.ts');
-  return env(SEEDS_VARIABLE);
+  const { env, namesSeeds } = await import('../../../discovery/index.ts');
+  return namesSeeds(nodeEnvironment(SEEDS_VARIABLE)) ? env(SEEDS_VARIABLE) : null;
 }
 
 /**
@@ -26,7 +26,7 @@ export function withSilentSeedsVariable<Options extends NetworkDBOptions>(
 ): Options {
   if (options.silentSeeds !== undefined) return options;
   const validator = new Validator();
-  const text = nodeEnvironment(SILENT_SEEDS_VARIABLE)?.trim().toLowerCase();
+  const text = bareVariable(SILENT_SEEDS_VARIABLE)?.toLowerCase();
   const silentSeeds = silentSeedsRule(text, SILENT_SEEDS_VARIABLE, validator);
   validator.throwIfAny();
   return silentSeeds === null ? options : { ...options, silentSeeds };

@@ -37,10 +37,10 @@ export function socketFiles(folder: string): BadgePaths {
 
 /**
  * Like a port, an abstract socket belongs to a network namespace. The name fills the whole address, because some versions
- * of Node pad a shorter one with zeros and others do not.
+ * of Node pad a shorter one with zeros and others do not. Bun refuses the last byte, so only Bun sees the badges of Bun.
  */
 function abstractSocket(name: string): string {
-  return `\0networkdb-${digestOf(name)}`.padEnd(108, '-');
+  return `\0networkdb-${digestOf(name)}`.padEnd('bun' in process.versions ? 107 : 108, '-');
 }
 
 function namedPipe(name: string): string {

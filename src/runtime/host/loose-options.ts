@@ -1,0 +1,19 @@
+/**
+ * Options as programs write them. An optional one may be `undefined`, as an unset environment variable is, also inside a
+ * group and under `exactOptionalPropertyTypes`. The `logger` may be that of NestJS or Sentry.
+ */
+export type LooseOptions<Options> = {
+  readonly [Name in keyof Options]: Name extends 'logger'
+    ? | Options[Name]
+      | undefined
+      | (Record<'warn' | 'error', (message: string) => unknown> &
+          ({ log(message: string): unknown } | { readonly fmt: object }))
+    : undefined extends Options[Name]
+      ? | Options[Name]
+        | undefined
+        | (NonNullable<Options[Name]> extends Group ? LooseOptions<Options[Name]> : never)
+      : Options[Name];
+};
+
+/** A group of options. `encryption` is an interface, which no `Record` matches. */
+type Group = Readonly<Record<string, unknown>> | { readonly keyFile?: unknown };
