@@ -2,8 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { inspect } from 'node:util';
 
+import { Gateway } from '../../src/gateway/index.ts';
 import type { LogFields, Network, NetworkDB, Warning } from '../../src/index.ts';
 import { json, utf8 } from '../../src/index.ts';
+import { TestSocket } from '../gateway/test-socket.ts';
 import { Stage } from './stage.ts';
 
 /* Where the author of a callback or schema sees its failures. */
@@ -163,5 +165,27 @@ test('without a logger, each failure is printed with its stack', (t) =>
     assert.match(
       printed[1]!,
       /\nError: closed\n {4}at failWith.*\nIn network shop, channel room-2$/s,
+    );
+  }));
+
+test("a gateway warns of failures of tables and of the application's own store", () =>
+  withLogger(async ({ db, sleep, warnings }) => {
+    const fail = (): never => failWith({ message: 'a bug' });
+    const options = {
+      url: 'ws://gw.test/',
+      authorize: () => 'ann',
+      graceMs: 500,
+      tables: fail,
+      store: { recordAgents: fail, nodes: fail },
+    };
+    const gateway = new Gateway(await db.joinNetwork('networkdb.agents'), options, () => undefined);
+    const socket = new TestSocket();
+    socket.handlers = gateway.accept(socket, {}, { remoteAddress: 'one' });
+    socket.handlers.message(JSON.stringify({ hello: { session: 's', dial: 1 } }));
+    await sleep(45_000);
+    gateway.close();
+    assert.deepEqual(
+      warnings.map(({ message }) => message.split(',')[0]),
+      ['gateway: tables threw', 'gateway: the store threw'],
     );
   }));

@@ -95,7 +95,7 @@ test('the error says where seeds go in create(), and how a dotted name is writte
 });
 
 test('a blank string of seeds counts as unset, as a blank variable does', () => {
-  const environment = { ...readClusterEnvironment(), hasSeeds: true };
+  const environment = { ...readClusterEnvironment(), seeds: 'shop.internal' };
   const { seeds } = planCluster({ seeds: ' ', encryption: { keys: [KEY] } }, environment);
   assert.notEqual(seeds, null);
 });

@@ -59,13 +59,9 @@ export class Failures {
 
   /** Counts an unreadable value. Call it directly if the error goes to a local caller or to `onUnreadable`. */
   countUnreadable({ kind }: Place): void {
-    this.#parts.counters.add(UNREADABLE_COUNTERS[kind]);
+    const { counters } = this.#parts;
+    if (kind === 'channel') counters.add('channels.unreadable');
+    else if (kind === 'service') counters.add('services.unreadable');
+    else counters.add('tables.unreadable');
   }
 }
-
-const UNREADABLE_COUNTERS = {
-  table: 'tables.unreadable',
-  topic: 'tables.unreadable',
-  channel: 'channels.unreadable',
-  service: 'services.unreadable',
-};
