@@ -106,6 +106,11 @@ export class Links {
     return [...this.#links.values()].reduce((sum, { outgoing }) => sum + outgoing.costBytes, 0);
   }
 
+  /** Whether this node's event loop is so far behind that a late answer says nothing about the path to a member. */
+  get isOverloaded(): boolean {
+    return this.#owner.stalls.isOverloaded;
+  }
+
   /** Names the part that uses a kind of lane. */
   handle(kind: LaneKind, handler: LaneHandler): void {
     this.#handlers.set(kind, handler);

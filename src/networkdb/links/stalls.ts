@@ -6,11 +6,21 @@ export const SLOW_MS = 5_000;
 /** After a shorter stall, an answer still comes within the usual time. Only some clocks report those. */
 const MIN_STALL_MS = 100;
 
+/** A stall of this length outlasts the time in which answers to writes are expected. */
+const LONG_STALL_MS = 300;
+
+/**
+ * Overload is measured as the time in long stalls, less the time between them. A stall counts with at most `perStall`,
+ * so that a single freeze is no overload. The cap `most` lets an overload end within seconds.
+ */
+const OVERLOAD_MS = { perStall: 1_000, from: 1_500, most: 5_000 };
+
 /** The latest stalls of this node's event loop. On a clock that reports none, the node never counts as slow. */
 export class Stalls {
   readonly #clock: Clock;
   #endedAt = -Infinity;
   #longest = { stallMs: 0, endedAt: -Infinity };
+  #overload = { ms: 0, at: -Infinity };
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -20,12 +30,19 @@ export class Stalls {
       const isOutdated = endedAt - this.#longest.endedAt >= SLOW_MS;
       if (isOutdated || stallMs >= this.#longest.stallMs) this.#longest = { stallMs, endedAt };
       this.#endedAt = endedAt;
+      if (stallMs >= LONG_STALL_MS) this.#noteLong(beganAt, endedAt);
     });
   }
 
   /** Whether the loop has stalled lately. Its timers are then likely to be late again. */
   get isSlow(): boolean {
     return this.#clock.now() - this.#endedAt < SLOW_MS;
+  }
+
+  /** Whether long stalls have taken most of the last seconds. */
+  get isOverloaded(): boolean {
+    const { from } = OVERLOAD_MS;
+    return this.#overload.ms >= from && this.#overloadMsAt(this.#clock.now()) >= from;
   }
 
   /** The longest of the recent stalls, or 0. */
@@ -39,5 +56,16 @@ export class Stalls {
    */
   msSince(queuedAt: number): number {
     return Math.max(0, Math.min(this.#longest.stallMs, this.#endedAt - queuedAt));
+  }
+
+  #noteLong(beganAt: number, endedAt: number): void {
+    // Each late timer reports the stall, so reports overlap.
+    const newFrom = Math.max(beganAt, this.#overload.at);
+    const ms = this.#overloadMsAt(newFrom) + Math.min(endedAt - newFrom, OVERLOAD_MS.perStall);
+    this.#overload = { ms: Math.min(ms, OVERLOAD_MS.most), at: endedAt };
+  }
+
+  #overloadMsAt(time: number): number {
+    return Math.max(0, this.#overload.ms - (time - this.#overload.at));
   }
 }

@@ -41,7 +41,7 @@ const MAX_OPEN_QUERIES = 8;
  */
 const QUERIES_WITH_LATEST = 3;
 
-/** While earlier values are on their way to a member, a query is sent only if it carries no more than this. */
+/** While a member is busy, a query is sent only if it carries no more than this. */
 const LIGHT_BYTES = 1_024;
 
 interface Progress {

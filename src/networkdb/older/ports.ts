@@ -27,7 +27,7 @@ export interface Query {
 /** Comparisons of tables. */
 export interface Queries {
   open(onAnswer: (answer: Comparison) => void): Query;
-  /** Whether earlier queries are still carrying many bytes to a peer. */
+  /** Whether a peer should get only small queries, as while earlier ones are still carrying many bytes to it. */
   isBusy(peer: string): boolean;
   /** The sums of some owners' writes up to a Lamport time. */
   summarize(space: Space, owners: readonly string[], time: number): ComparedSpace;

@@ -45,6 +45,9 @@ import { WriteNumbers } from './outboxes/write-numbers.ts';
  *     the same, and it is occasional or
  *     no other link works                   gossip   everybody, if it is small
  *
+ * An overloaded node (`links/stalls.ts`) gets every answer late, and the copies above would keep it overloaded. So its
+ * occasional writes take links, and a member whose link does not work gets one packet besides, which is not repeated.
+ *
  * `tables.route` makes every small write count as occasional, or as busy. With `tables.oversize: 'bulk-only'`, a large
  * write takes no road. Whatever is still missed, such as the writes that a member should have passed on when it
  * crashed, is left to comparison (`repair/`).
@@ -128,10 +131,15 @@ export class Router {
     this.#lateJoiners = lateJoiners;
     this.#circles = new Circles(state);
     this.#busy = new BusySpaces(state);
-    this.gossip = new GossipRoad(state, this.#circles, {
-      backlog: (circle, list) => this.#wayForBacklog(circle, list),
-      unanswered: (member, places) => this.#packetsUnanswered(member, places),
-    });
+    this.gossip = new GossipRoad(
+      state,
+      this.#circles,
+      {
+        backlog: (circle, list) => this.#wayForBacklog(circle, list),
+        unanswered: (member, places) => this.#packetsUnanswered(member, places),
+      },
+      () => links.isOverloaded,
+    );
     this.outboxes = new Outboxes(state, links, {
       silent: (member, errand, places) => this.#linkSilent(member, errand, places),
       lost: (member, places) => this.#linkLost(member, places),
@@ -152,7 +160,8 @@ export class Router {
     if (this.#isSmall(write)) {
       const isBusy = this.#busy.count(place.space);
       const wantsLinks = options.route === 'auto' ? isBusy : options.route === 'links';
-      if (wantsLinks && this.#linksReachAll(circle)) this.#byLinks(write, circle);
+      if ((wantsLinks && this.#linksReachAll(circle)) || this.#savesCopies(write, circle))
+        this.#byLinks(write, circle);
       else if (expectsFlush && this.#linksReplacePackets(circle))
         this.#inPlaceOfPackets(write, circle);
       else this.#byPackets(write, circle);
@@ -324,6 +333,7 @@ export class Router {
   /** Asks a third member to pass a write on. It does not ask a fourth. */
   #detour(member: string, write: Write, circle: Circle): void {
     if (write.isLastLeg === true || !this.#links.supports(member)) return;
+    if (this.#savesCopies(write, circle)) return this.gossip.direct.sendOnce(member, write.message);
     const third = this.#thirdFor(member, circle);
     // Skip the detour for a suspect: a third member probably cannot reach it either.
     if (third === undefined || this.#state.membership.isSuspect(member)) return;
@@ -390,7 +400,7 @@ export class Router {
 
   #packetsUnanswered(member: string, places: readonly EntryPlace[]): void {
     this.#resend(places, (write, circle) => {
-      if (this.gossip.isCutOff(circle)) this.#byLinks(write, circle);
+      if (this.gossip.isCutOff(circle) && !this.#links.isOverloaded) this.#byLinks(write, circle);
       else this.#toMember(member, write, circle);
     });
   }
@@ -403,7 +413,10 @@ export class Router {
     let detourBytes = 0;
     this.#resend(places, (write, circle) => {
       const hasThird = this.#thirdFor(member, circle) !== undefined;
-      const mayGossip = this.#isSmall(write) && places.length <= MAX_GOSSIPED_INSTEAD;
+      const mayGossip =
+        !this.#savesCopies(write, circle) &&
+        this.#isSmall(write) &&
+        places.length <= MAX_GOSSIPED_INSTEAD;
       if (mayGossip && !hasThird) return this.#byPackets(write, circle);
       if (mayGossip && this.#isOccasional(write)) {
         // It may have taken the link in place of packets, which also reach a member that no connection reaches.
@@ -537,6 +550,17 @@ export class Router {
         ? this.outboxes.isSilent(network, member)
         : this.streams.hasFailed(member);
     return this.#circleRelay.choose(peers, isAvoided);
+  }
+
+  /** Whether this node is overloaded, and the write is one that would otherwise be sent again and again in packets. */
+  #savesCopies(write: Write, circle: Circle): boolean {
+    return (
+      this.#links.isOverloaded &&
+      this.#state.options.route === 'auto' &&
+      this.#isOccasional(write) &&
+      circle.allForward &&
+      this.gossip.fitsDirect(write, circle)
+    );
   }
 
   #isOccasional({ space }: Write): boolean {

@@ -16,8 +16,8 @@ import { Inquiry } from './inquiry.ts';
 import type { Scope } from './link-checks.ts';
 import { LinkChecks } from './link-checks.ts';
 import { OwnWrites } from './own-writes.ts';
-import type { PollSubject } from './polls.ts';
-import { Polls } from './polls.ts';
+import type { PollClient, PollSubject } from './polls.ts';
+import { pollClient, Polls } from './polls.ts';
 import type { Stay } from './stays.ts';
 import { Stays } from './stays.ts';
 
@@ -102,6 +102,7 @@ export class Confirmations {
   readonly #router: Router;
   readonly #outboxes: Outboxes;
   readonly #comparison: TableComparison;
+  readonly #pollClient: PollClient;
   readonly #polls = new Set<Polls>();
   readonly #running = new Map<Confirmation, Task>();
   readonly #ownWrites: OwnWrites;
@@ -118,6 +119,7 @@ export class Confirmations {
     this.#router = router;
     this.#outboxes = router.outboxes;
     this.#comparison = comparison;
+    this.#pollClient = pollClient(comparison.client, router.outboxes.links);
     this.#ownWrites = new OwnWrites(state);
     this.#stays = new Stays(state);
     this.#evicted = new EvictedDeletes(comparison);
@@ -243,7 +245,7 @@ export class Confirmations {
       overLink: (questions, done) => this.#askOverLink(member, questions, done),
       poll: (questions, listener) => this.#poll({ network, member, stay }, questions, listener),
       emptyQuery: (onAnswer) => {
-        const request = this.#comparison.client.open(onAnswer);
+        const request = this.#pollClient.open(onAnswer);
         const nothing = [{ name: asSpace(network), ranges: [] }];
         return { send: () => request.send(member, nothing), cancel: () => request.cancel() };
       },
@@ -298,7 +300,7 @@ export class Confirmations {
   }
 
   #startPolls(subject: PollSubject): Polls {
-    const polls = new Polls(this.#state, this.#comparison.client, this.#ownWrites, subject);
+    const polls = new Polls(this.#state, this.#pollClient, this.#ownWrites, subject);
     this.#polls.add(polls);
     return polls;
   }

@@ -45,7 +45,7 @@ interface Progress {
 export class EntryChecks {
   /** The entries that are checked. */
   readonly chosen: StoredEntry[] = [];
-  readonly #client: ComparisonClient;
+  readonly #client: Pick<ComparisonClient, 'open'>;
   readonly #queries: { readonly space: Space; readonly runs: readonly Run[] }[] = [];
   /** The run of each chosen entry, at the same index. A map by key would block the event loop for long to build. */
   readonly #runs: Run[] = [];
@@ -53,7 +53,7 @@ export class EntryChecks {
 
   /** @param isChosen - picks the entries to check from the groups */
   constructor(
-    client: ComparisonClient,
+    client: Pick<ComparisonClient, 'open'>,
     groups: readonly OwnerGroup[],
     isChosen: (entry: StoredEntry) => boolean,
   ) {

@@ -36,7 +36,7 @@ export interface PollListener {
 
 /** The ways to ask the member. */
 export interface Ways<Q> {
-  readonly links: Pick<Links, 'isOpen' | 'isUsable'>;
+  readonly links: Pick<Links, 'isOpen' | 'isOverloaded' | 'isUsable'>;
   /** Makes one attempt for questions with the same scope. */
   overLink(questions: readonly Q[], done: (verdict: Verdict) => void): void;
   /** Sends a few queries, however many questions there are. @param questions - oldest first */
@@ -50,8 +50,12 @@ interface EmptyQuery {
   cancel(): void;
 }
 
-/** A member whose link has not opened by then is polled too, because a dial can hang for long. */
+/**
+ * A member whose link has not opened by then is polled too, because a dial can hang for long. An overloaded node waits
+ * longer, because all its dials are slow.
+ */
 const OPENING_MS = 300;
+const OVERLOADED_OPENING_MS = 3_000;
 
 /** The pause after a round is half the age of the oldest question, within these bounds. */
 const MIN_PAUSE_MS = 10;
@@ -81,7 +85,8 @@ export class Inquiry<Q extends Question> {
     const { links } = this.#ways;
     if (this.#open.size === 0) return false;
     if (!links.isUsable(this.#member)) return true;
-    return !links.isOpen(this.#member) && this.#ageMs() >= OPENING_MS;
+    const openingMs = links.isOverloaded ? OVERLOADED_OPENING_MS : OPENING_MS;
+    return !links.isOpen(this.#member) && this.#ageMs() >= openingMs;
   }
 
   /** Adds a question if it is new, and runs a round if one is due. */

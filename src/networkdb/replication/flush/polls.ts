@@ -1,4 +1,5 @@
 import type { Space } from '../../../codec/index.ts';
+import type { Links } from '../../links/links.ts';
 import type { Polled, Queries } from '../../older/index.ts';
 import { hasLinks, Poll } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
@@ -49,12 +50,28 @@ const MAX_POLLED_OWNERS = 500;
 /** The second poll starts after this long. Writes that were only on their way have arrived by then. */
 const SECOND_POLL_MS = 500;
 
+/** What polls need of the client of comparisons. */
+export type PollClient = Pick<ComparisonClient, 'isBusy' | 'open'>;
+
+/**
+ * Keeps polls out of the way of links. An overloaded member accepts only one connection in each turn of its event loop,
+ * so polls by stream would queue ahead of the dial that makes them needless. A member whose release has links is
+ * therefore polled in packets, and is sent more than a packet of values only once a dial has failed.
+ */
+export function pollClient(client: ComparisonClient, links: Links): PollClient {
+  return {
+    open: (onAnswer) =>
+      client.open(onAnswer, (peer) => (links.supports(peer) ? 'packets' : client.route)),
+    isBusy: (peer) => links.isUsable(peer) || client.isBusy(peer),
+  };
+}
+
 /** The polls of one confirmation. */
 export class Polls {
   /** Each of the polls covers at least the confirmations up to this number. */
   readonly covers: number;
   readonly #state: Context;
-  readonly #client: ComparisonClient;
+  readonly #client: PollClient;
   readonly #queries: Queries;
   readonly #ownWrites: OwnWrites;
   readonly #subject: PollSubject;
@@ -64,12 +81,7 @@ export class Polls {
   /** When the second poll is due. Infinity if it is not needed. */
   readonly #secondAt: number = Infinity;
 
-  constructor(
-    state: Context,
-    client: ComparisonClient,
-    ownWrites: OwnWrites,
-    subject: PollSubject,
-  ) {
+  constructor(state: Context, client: PollClient, ownWrites: OwnWrites, subject: PollSubject) {
     const { localName, store } = state;
     const { network, isHandOver, latest, startedAt } = subject;
     this.covers = subject.lastNumber();
@@ -78,8 +90,7 @@ export class Polls {
     this.#ownWrites = ownWrites;
     this.#subject = subject;
     this.#queries = {
-      open: (onAnswer) => client.open(onAnswer),
-      isBusy: (peer) => client.isBusy(peer),
+      ...client,
       summarize: (...range) => summarizeOwners(store, ...range),
     };
     this.#spaces = spacesOf(network).filter((space) => !isHandOver || isLasting(space));

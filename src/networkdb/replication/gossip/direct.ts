@@ -21,7 +21,8 @@ import { Detours } from './detours.ts';
  *
  * While a path seems broken or loses much, first sends go by way of others too (`detours.ts`). A first send has an
  * even number and its retransmissions the next odd one, so the acknowledgement tells whether the member missed it or
- * was only slow. What it never acknowledges is handed back.
+ * was only slow. What it never acknowledges is handed back. An overloaded node makes only the first send, and
+ * only on the direct path.
  */
 
 type Context = Uses<
@@ -73,6 +74,7 @@ export class DirectPackets {
   readonly #state: Context;
   readonly #circles: Circles;
   readonly #onUnanswered: OnUnanswered;
+  readonly #isOverloaded: () => boolean;
   /** By number, in the order of their last sends. */
   readonly #sent = new Map<number, Sent>();
   /**
@@ -92,7 +94,13 @@ export class DirectPackets {
   /** The events in `#sent`. */
   #length = 0;
 
-  constructor(state: Context, circles: Circles, onUnanswered: OnUnanswered) {
+  constructor(
+    state: Context,
+    circles: Circles,
+    onUnanswered: OnUnanswered,
+    isOverloaded: () => boolean,
+  ) {
+    this.#isOverloaded = isOverloaded;
     this.#state = state;
     this.#circles = circles;
     this.#detours = new Detours(state.clock);
@@ -145,6 +153,11 @@ export class DirectPackets {
     }
   }
 
+  /** Sends one write in a packet that is neither acknowledged nor repeated. */
+  sendOnce(member: string, message: Uint8Array): void {
+    this.#postWrites([member], { writes: message }, 1);
+  }
+
   /** Handles a packet. @returns the writes in it that are for this node */
   receive(packet: DirectPacket): Uint8Array {
     const { counters, localName, membership, nodes } = this.#state;
@@ -195,7 +208,7 @@ export class DirectPackets {
   }
 
   #transmit(sent: Sent): void {
-    const { clock, counters, life, options, pacer, random } = this.#state;
+    const { clock, life, options, pacer, random } = this.#state;
     const { events, missing, space } = sent;
     const number = sent.number + Math.min(sent.sends, 1);
     sent.sends += 1;
@@ -203,17 +216,13 @@ export class DirectPackets {
     this.#sent.set(sent.number, sent);
     this.#length += events.length;
     this.#resendTimer ??= this.#resendIn(options.gossipIntervalMs);
-    if (life.isClosed || (sent.sends > 1 && !pacer.hasSpareCredit())) return;
+    const isOverloaded = this.#isOverloaded();
+    if (life.isClosed || (sent.sends > 1 && (isOverloaded || !pacer.hasSpareCredit()))) return;
     const writes = messageOf(events);
-    const send = (members: readonly string[], to: string): void => {
-      const bytes = this.#post(members, { to, number, writes }) * members.length;
-      for (const member of members) pacer.notePacket(member);
-      pacer.spend(bytes);
-      counters.add('tables.sent.packets', members.length);
-      counters.add('tables.sent.events', events.length * members.length);
-      counters.add('tables.sent.bytes', bytes);
-    };
+    const send = (members: readonly string[], to: string): void =>
+      this.#postWrites(members, { to, number, writes }, events.length);
     send([...missing], '');
+    if (isOverloaded) return;
     for (const member of missing) {
       if (!this.#detours.areNeeded(member)) continue;
       if (sent.sends === 1) sent.doubted.push(member);
@@ -314,6 +323,16 @@ export class DirectPackets {
       }
     }
     this.#owed.clear();
+  }
+
+  #postWrites(members: readonly string[], fields: Partial<DirectPacket>, eventCount: number): void {
+    const { counters, pacer } = this.#state;
+    const bytes = this.#post(members, fields) * members.length;
+    for (const member of members) pacer.notePacket(member);
+    pacer.spend(bytes);
+    counters.add('tables.sent.packets', members.length);
+    counters.add('tables.sent.events', eventCount * members.length);
+    counters.add('tables.sent.bytes', bytes);
   }
 
   /** @returns the size of the packet's message */

@@ -103,11 +103,16 @@ export class GossipRoad {
   #ownAddedAt = -Infinity;
   #isStarted = false;
 
-  constructor(state: Context, circles: Circles, handBack: GossipHandBack) {
+  constructor(
+    state: Context,
+    circles: Circles,
+    handBack: GossipHandBack,
+    isOverloaded: () => boolean,
+  ) {
     this.#state = state;
     this.#circles = circles;
     this.#handBack = handBack;
-    this.direct = new DirectPackets(state, circles, handBack.unanswered);
+    this.direct = new DirectPackets(state, circles, handBack.unanswered, isOverloaded);
     this.#goPacing = new GoPacing(state);
     this.#ticker = new Ticker(state, {
       intervalMs: () => state.options.gossipIntervalMs,

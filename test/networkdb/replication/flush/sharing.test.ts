@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import type { NetworkDBOptions } from '../../../../src/index.ts';
 import type { World } from '../../../../src/simulator/index.ts';
 import { atMost } from '../../../support/costs.ts';
+import { slow } from '../../../support/slow.ts';
 import type { Member } from '../outboxes/members.ts';
 import { counted, fill, withMembers } from '../outboxes/members.ts';
 
@@ -54,7 +55,7 @@ test('the queries to a frozen member grow neither with the waiting flushes nor w
   atMost(await bytesFor(50, 200), 2 * (await bytesFor(5, 20)), 'bytes');
 });
 
-test('flushes share the audits of a member that refuses their writes', async () => {
+slow('flushes share the audits of a member that refuses their writes', async () => {
   const overfill = (_: World, [a]: [Member, ...Member[]]): void => fill(a.table, 10);
   const audits = await costOfWaiting(50, 'tables.audits', overfill, { limits: { maxEntries: 5 } });
   atMost(audits, 30, 'audits of two members');

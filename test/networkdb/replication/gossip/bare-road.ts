@@ -34,12 +34,17 @@ export class BareRoad extends BareNode {
 
   constructor(options: Partial<TablesOptions> = {}, isStarted = true) {
     super(options);
-    this.road = new GossipRoad(this.state, this.circles, {
-      backlog: () => this.onBacklog,
-      unanswered: (member, places) => {
-        for (const { key } of places) this.unanswered.push(`${member} ${key}`);
+    this.road = new GossipRoad(
+      this.state,
+      this.circles,
+      {
+        backlog: () => this.onBacklog,
+        unanswered: (member, places) => {
+          for (const { key } of places) this.unanswered.push(`${member} ${key}`);
+        },
       },
-    });
+      () => false,
+    );
     if (isStarted) this.road.start();
   }
 

@@ -86,22 +86,32 @@ export class ComparisonClient {
     this.#state = state;
   }
 
-  /** Creates a request, and sends nothing yet. */
-  open(onAnswer: OnAnswer): Request {
+  /** Creates a request, and sends nothing yet. @param routeTo - replaces `route` for the checks of some peers */
+  open(onAnswer: OnAnswer, routeTo?: (peer: string) => Route): Request {
     const number = (this.#number = (this.#number + 1) >>> 0);
     const asked = new Set<string>();
     this.#pending.set(number, { asked, onAnswer });
     return {
       send: (peer, spaces, settled = 0) => {
         asked.add(peer);
-        return sendComparison(this.#state, peer, this.route, { number, settled, spaces });
+        return sendComparison(this.#state, peer, routeTo?.(peer) ?? this.route, {
+          number,
+          settled,
+          spaces,
+        });
       },
       sendBehind: (peer, events, spaces) => {
         asked.add(peer);
         const sizeBytes = totalBytes(events);
         this.#addLoad(peer, sizeBytes);
         const done = (): void => this.#addLoad(peer, -sizeBytes);
-        sendComparison(this.#state, peer, this.route, { number, spaces }, { events, done });
+        sendComparison(
+          this.#state,
+          peer,
+          routeTo?.(peer) ?? this.route,
+          { number, spaces },
+          { events, done },
+        );
       },
       askForMemory: (peer, spaces) => {
         asked.add(peer);
