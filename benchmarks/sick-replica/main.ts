@@ -1,0 +1,132 @@
+import { writeFileSync } from 'node:fs';
+import { setTimeout as delay } from 'node:timers/promises';
+
+import { releaseFolder } from '../../testkit/released.ts';
+import type { Command, CommandValues } from '../../testkit/report/command.ts';
+import { numberOf, readValues, UsageError } from '../../testkit/report/command.ts';
+import type { Cell } from '../../testkit/report/report.ts';
+import { tableText } from '../../testkit/report/report.ts';
+import { quantile } from '../../testkit/report/statistics.ts';
+import { brokerVersion } from '../brokers/server.ts';
+import { installPackages } from '../framework/install.ts';
+import type { Event } from './events.ts';
+import { EVENTS } from './events.ts';
+import { Fleet } from './fleet.ts';
+import type { Side } from './messages.ts';
+import { canThrottle } from './throttle.ts';
+import type { Outcome } from './visitors.ts';
+import { Visitors } from './visitors.ts';
+
+const SIDES: readonly Side[] = ['networkdb', 'Redis', '1.0'];
+const WARM_UP_MS = 3_000;
+const SLOW_MS = 500;
+/** An event that takes longer is cut short, as when overloaded replicas never let a new one in. */
+const LIMIT_MS = 120_000;
+
+const COMMAND: Command = {
+  name: 'npm run bench:sick-replica',
+  summary:
+    'What one sick replica costs the requests to the healthy ones. Needs Linux, root, ip and redis-server.',
+  help: `  --rows A,B    of ${EVENTS.map(({ name }) => name).join(', ')} (default: all, in about 25 minutes)
+  --sides A,B   of ${SIDES.join(', ')} (default: the first two)
+  --rate N      requests a second (default: 30, and 15 for scale-starved)
+  --out FILE    writes the outcome of each request as JSON`,
+  options: {
+    rows: { type: 'string' },
+    sides: { type: 'string' },
+    rate: { type: 'string' },
+    out: { type: 'string' },
+  },
+  run,
+};
+
+async function run(values: CommandValues): Promise<number> {
+  const events = chosen(values, 'rows', EVENTS, ({ name }) => name) ?? EVENTS;
+  const sides = chosen(values, 'sides', SIDES, String) ?? SIDES.slice(0, 2);
+  if (process.platform !== 'linux' || process.getuid?.() !== 0)
+    throw new UsageError('each replica gets a network namespace, which needs Linux and root');
+  const notes = sides.includes('Redis') ? [await brokerVersion('redis')] : [];
+  if (sides.includes('1.0')) releaseFolder('1.0');
+  const packages = await installPackages('express', 'benchmarks/sick-replica/package');
+  const rows: Cell[][] = [];
+  const requests: Record<string, Outcome[]> = {};
+  for (const event of events) {
+    if (event.cores !== undefined && !canThrottle()) {
+      notes.push(`${event.name} was left out, because it needs control groups of version 1`);
+      continue;
+    }
+    const rate = numberOf(values, 'rate', event.rate ?? 30, { min: 1, max: 1_000 });
+    const row: Cell[] = [event.title];
+    for (const side of sides) {
+      const { outcomes, hasEnded } = await play(new Fleet(side, packages, event), event, rate);
+      if (!hasEnded) notes.push(`${event.name}, ${side}: cut short after ${LIMIT_MS / 1_000} s`);
+      requests[`${event.name}, ${side}`] = outcomes;
+      row.push(...figuresOf(outcomes));
+      console.error(`${event.name}, ${side}: ${figuresOf(outcomes).join('; ')}`);
+    }
+    rows.push(row);
+  }
+  const columns = ['event', ...sides.flatMap((side) => [`${side}: failed`, 'slow', 'p99'])];
+  console.log(tableText({ title: 'One sick replica', columns, rows, notes }));
+  if (typeof values['out'] === 'string') writeFileSync(values['out'], JSON.stringify(requests));
+  return 0;
+}
+
+async function play(
+  fleet: Fleet,
+  event: Event,
+  rate: number,
+): Promise<{ outcomes: Outcome[]; hasEnded: boolean }> {
+  const interrupt = (): void => void fleet.close().finally(() => process.exit(1));
+  process.once('SIGINT', interrupt).once('SIGTERM', interrupt);
+  try {
+    await fleet.open();
+    const visitors = new Visitors(fleet, rate);
+    await visitors.logIn();
+    await visitors.until(delay(WARM_UP_MS));
+    const ended = Promise.race([
+      event.play(fleet).then(() => delay(event.afterMs, true)),
+      delay(LIMIT_MS, false, { ref: false }),
+    ]);
+    return { outcomes: await visitors.until(ended), hasEnded: await ended };
+  } finally {
+    await fleet.close();
+    process.off('SIGINT', interrupt).off('SIGTERM', interrupt);
+  }
+}
+
+function figuresOf(outcomes: readonly Outcome[]): string[] {
+  const shown = (value: number): string => Math.round(value).toLocaleString('en');
+  const failed = outcomes.filter(({ failure }) => failure !== null);
+  const times = outcomes.map(({ tookMs }) => tookMs);
+  return [
+    `${shown(failed.length)} of ${shown(outcomes.length)}`,
+    shown(times.filter((ms) => ms > SLOW_MS).length),
+    `${shown(quantile(times, 0.99))} ms`,
+  ];
+}
+
+/** The items that an option names, or undefined if it was not given. @throws UsageError */
+function chosen<T>(
+  values: CommandValues,
+  option: string,
+  all: readonly T[],
+  nameOf: (item: T) => string,
+): T[] | undefined {
+  return (values[option] as string | undefined)?.split(',').map((name) => {
+    const item = all.find((each) => nameOf(each) === name);
+    if (item !== undefined) return item;
+    throw new UsageError(`--${option} takes ${all.map(nameOf).join(', ')}, not ${name}`);
+  });
+}
+
+try {
+  const values = readValues(COMMAND, process.argv.slice(2));
+  if (values['help'] === true)
+    console.log(`${COMMAND.name}\n\n${COMMAND.summary}\n\n${COMMAND.help}`);
+  else process.exitCode = await COMMAND.run(values);
+} catch (error) {
+  if (!(error instanceof UsageError)) throw error;
+  console.error(error.message);
+  process.exitCode = 2;
+}
