@@ -15,6 +15,7 @@ import { idle, killed } from './clusters/quiet.bench.ts';
 import { LOAD_BENCHES } from './brokers/workloads.ts';
 import { manyCreates, oneCreate } from './clusters/spread.bench.ts';
 import { largeValues, sync, syncCold, syncGoWire } from './clusters/sync.bench.ts';
+import { besideMap } from './situations/beside-map.bench.ts';
 import { busyHost } from './situations/busy-host.bench.ts';
 import { copies } from './situations/copies.bench.ts';
 import { loss } from './situations/loss.bench.ts';
@@ -63,6 +64,7 @@ export const BENCHES: readonly AnyBench[] = [
   besideSwim,
   besideSwimFast,
   ...LOAD_BENCHES,
+  besideMap,
   busyHost,
   watches,
   loss,

@@ -39,8 +39,8 @@ const BENCH: Command = {
   help: `  --against go    compare with Go's memberlist and NetworkDB; builds benchmarks/go, needs Go
   --against swim  compare process clusters with the npm package swim, which it downloads
   --against redis, --against nats
-                  compare tables, presence, channels and socket.io under load; starts a server
-                  with TLS on loopback, and downloads its client
+                  compare an HTTP service, tables, presence, channels and socket.io under load;
+                  starts a server with TLS on loopback, and downloads its client
   --against floor
                   compare the same loads with the thinnest mesh that Node allows
   --against released

@@ -1,5 +1,6 @@
 import { Child } from '../../testkit/child.ts';
 import { pause } from '../clusters/cluster.ts';
+import type { Place } from './clients/client.ts';
 import type { Server } from './server.ts';
 import { startWithTls } from './server.ts';
 import type { Answer, Commands, Heard, Order, System } from './worker.ts';
@@ -44,6 +45,11 @@ export interface Round {
   readonly delays: readonly number[];
 }
 
+/** Which processes to start. */
+interface Setup extends Pick<Place, 'size' | 'replicas' | 'packages'> {
+  readonly system: System;
+}
+
 /** Running workers, and their server if the system has one. */
 export class Processes {
   readonly system: System;
@@ -56,15 +62,16 @@ export class Processes {
     this.#server = server;
   }
 
-  /** Starts processes, uses them and ends them. @param packages - the folder with the peers' clients */
+  /** Starts processes, uses them and ends them. */
   static async use<T>(
-    { system, size, packages }: { system: System; size: number; packages: string },
+    { system, size, replicas, packages }: Setup,
     use: (processes: Processes) => Promise<T>,
   ): Promise<T> {
-    const server = system === 'ours' || system === 'floor' ? null : await startWithTls(system);
+    const server =
+      system === 'ours' || system === 'floor' ? null : await startWithTls(system, replicas);
     const processes = new Processes(system, size, server);
     try {
-      const place = { size, packages, certificate: server?.certificate ?? '' };
+      const place = { size, replicas, packages, certificate: server?.certificate ?? '' };
       const { first, others } = processes;
       const port = await first.call('open', system, {
         ...place,

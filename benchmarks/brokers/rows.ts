@@ -16,28 +16,56 @@ type Line = readonly [name: string, figure: `${string}.${string}`, unit: Unit, a
 
 const CHEAPER = { target: 0.9 };
 
+/** We save processor time by collecting writes, so their lag stands beside it. */
+const write = (name: string, part: string, aim: Aim): Line[] => [
+  [name, `${part}.cpu`, 'us cpu', aim],
+  [`${name}: median lag`, `${part}.p50`, 'ms'],
+  [`${name}: lag of 99 %`, `${part}.p99`, 'ms'],
+];
+
+const service = (name: string, part: string, aim: Aim = {}): Line[] => [
+  [`HTTP, ${name}: a request`, `${part}.cpu`, 'us cpu', { ...aim, only: 'redis' }],
+  [`HTTP, ${name}: requests per CPU second`, `${part}.rate`, '1/s', { only: 'redis' }],
+  [`HTTP, ${name}: p50`, `${part}.p50`, 'ms', { only: 'redis' }],
+  [`HTTP, ${name}: p99`, `${part}.p99`, 'ms', { only: 'redis' }],
+];
+
 const LINES: readonly (readonly [bench: string, size: number, lines: readonly Line[]])[] = [
+  [
+    'load-service',
+    3,
+    [
+      ...service('1 % writes', 'writes-1', { target: 0.7 }),
+      ...service('10 % writes', 'writes-10'),
+      ...service('50 % writes', 'writes-50'),
+      ...service('1 % writes at full speed', 'flood'),
+      ...service('1 % writes, Redis with disableTouch', 'no-touch'),
+    ],
+  ],
   [
     'load-tables',
     5,
     [
       ['an idle second', 'idle.cpu', 'us cpu'],
-      ['write of 100 B at 10/s', 'small-10.cpu', 'us cpu', { target: 1.2 }],
+      ...write('write of 100 B at 10/s', 'small-10', { target: 1.2 }),
       ['write of 100 B at 10/s: copies per receiver', 'small-10.copies', 'times'],
-      ['write of 100 B at 100/s', 'small-100.cpu', 'us cpu', { target: 0.7 }],
+      ...write('write of 100 B at 100/s', 'small-100', { target: 0.7 }),
       ['write of 100 B at 100/s: copies per receiver', 'small-100.copies', 'times', { limit: 1.2 }],
-      ['write of 100 B at 2000/s', 'small-2000.cpu', 'us cpu', CHEAPER],
+      ...write('write of 100 B at 2000/s', 'small-2000', CHEAPER),
       [
         'write of 100 B at 2000/s: copies per receiver',
         'small-2000.copies',
         'times',
         { limit: 1.2 },
       ],
-      ['write of 1.2 KB at 200/s', 'medium-200.cpu', 'us cpu', CHEAPER],
-      ['write of 20 KB at 40/s', 'large-40.cpu', 'us cpu', { target: 1.1 }],
+      ...write('write of 1.2 KB at 200/s', 'medium-200', CHEAPER),
+      ...write('write of 20 KB at 40/s', 'large-40', { target: 1.1 }),
       ['write of 20 KB at 300/s', 'large-300.cpu', 'us cpu'],
       ['write of 20 KB at 300/s: median lag', 'large-300.p50', 'ms', { limit: 4 }],
       ['write of 20 KB at 300/s: lag of 99 %', 'large-300.p99', 'ms', { limit: 100 }],
+      ['write of 100 B at full speed: processor time', 'flood.cpu', 'us cpu'],
+      ['write of 100 B at full speed: median lag', 'flood.p50', 'ms'],
+      ['write of 100 B at full speed: lag of 99 %', 'flood.p99', 'ms'],
       ['write of 100 B at full speed', 'flood.ns', 'ns', { target: 1 }],
       ['write and its confirmation', 'confirmed.cpu', 'us cpu'],
       ['write and its confirmation: median', 'confirmed.p50', 'ms', { limit: 2.5 }],
@@ -45,11 +73,21 @@ const LINES: readonly (readonly [bench: string, size: number, lines: readonly Li
     ],
   ],
   [
+    'load-replicas',
+    5,
+    [
+      ['write confirmed by four replicas', 'confirmed.cpu', 'us cpu', { only: 'redis' }],
+      ['write confirmed by four replicas: median', 'confirmed.p50', 'ms', { only: 'redis' }],
+    ],
+  ],
+  [
     'load-lasting',
     5,
     [
       ['occasional write in the first half minute', 'rare.firstCpu', 'us cpu', { target: 1.3 }],
+      ['occasional write in the first half minute: median lag', 'rare.firstP50', 'ms'],
       ['occasional write after eight minutes', 'rare.laterCpu', 'us cpu', CHEAPER],
+      ['occasional write after eight minutes: median lag', 'rare.laterP50', 'ms'],
     ],
   ],
   [

@@ -56,24 +56,40 @@ export async function startRedis(): Promise<Server> {
   return start('redis', port, ['--port', `${port}`, ...redisArguments()], null);
 }
 
-/** Starts a server that accepts only TLS. */
-export async function startWithTls(broker: Broker): Promise<Server> {
+/** Starts a server that accepts only TLS. @param replicas - for Redis; their processor time counts as the server's */
+export async function startWithTls(broker: Broker, replicas = 0): Promise<Server> {
   const folder = temporaryFolder(`${broker}-`);
   const [key, cert] = [join(folder, 'key.pem'), join(folder, 'cert.pem')];
   await makeCertificate(key, cert);
-  const port = await freePort();
-  const args =
-    broker === 'redis'
-      ? [
-          ...['--port', '0', '--tls-port', `${port}`, '--tls-auth-clients', 'no'],
-          ...['--tls-cert-file', cert, '--tls-key-file', key, ...redisArguments()],
-          ...['--notify-keyspace-events', 'K$', '--client-output-buffer-limit', 'pubsub 0 0 0'],
-        ]
-      : [
-          ...['--addr', HOST, '--port', `${port}`, '--jetstream', '--store_dir', folder],
-          ...['--tls', '--tlscert', cert, '--tlskey', key],
-        ];
-  return start(broker, port, args, readFileSync(cert, 'utf8'));
+  const startOne = async (...more: string[]): Promise<Server> => {
+    const port = await freePort();
+    const args =
+      broker === 'redis'
+        ? [
+            ...['--port', '0', '--tls-port', `${port}`, '--tls-auth-clients', 'no'],
+            ...['--tls-cert-file', cert, '--tls-key-file', key, '--tls-ca-cert-file', cert],
+            ...['--tls-replication', 'yes', '--repl-diskless-sync-delay', '0'],
+            ...['--client-output-buffer-limit', 'pubsub 0 0 0', ...redisArguments()],
+          ]
+        : [
+            ...['--addr', HOST, '--port', `${port}`, '--jetstream', '--store_dir', folder],
+            ...['--tls', '--tlscert', cert, '--tlskey', key],
+          ];
+    return start(broker, port, [...args, ...more], readFileSync(cert, 'utf8'));
+  };
+  const primary = await startOne();
+  const all = [primary];
+  while (all.length <= replicas) all.push(await startOne('--replicaof', HOST, `${primary.port}`));
+  return {
+    ...primary,
+    cpuMicros: async () => {
+      const each = await Promise.all(all.map((server) => server.cpuMicros()));
+      return each.reduce((sum, micros) => sum + micros);
+    },
+    stop: () => {
+      for (const server of all) server.stop();
+    },
+  };
 }
 
 function redisArguments(): string[] {

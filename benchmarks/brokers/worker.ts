@@ -1,26 +1,20 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises';
+import { setTimeout as pause } from 'node:timers/promises';
 
 import type { Server } from 'socket.io';
 
 import type { Client, Online, Payload, Place, Routing } from './clients/client.ts';
 import { HOST } from './clients/client.ts';
+import type { Load } from './pacing.ts';
+import { now, repeat, timeEach } from './pacing.ts';
 import type { Broker } from './server.ts';
 
 /* One process of a service. It does what its parent asks through `processes.ts`, with the same code for every system. */
 
 /** Ours, a bare mesh, or a server. */
 export type System = 'ours' | 'floor' | Broker;
-
-/** What a sender sends. */
-export interface Load {
-  readonly count: number;
-  readonly bytes: number;
-  /** Without it, as fast as the system takes them. */
-  readonly perSecond?: number;
-}
 
 /** What a receiver has heard in a round. */
 export interface Heard {
@@ -29,14 +23,8 @@ export interface Heard {
   readonly lastAt: number;
 }
 
-/** Sends per turn at full speed. The sender waits for all but the latest such window. */
-const WINDOW = 128;
-
 /** What the fields around the text take. */
 const PAYLOAD_OVERHEAD_BYTES = 45;
-
-/** The same clock in all processes of a machine. */
-const now = (): number => Number(process.hrtime.bigint()) / 1e6;
 
 /** Text that compresses about as well as JSON with identifiers in it. */
 const TEXT = Array.from({ length: 80_000 }, (_, at) => {
@@ -71,35 +59,6 @@ async function untilProgress(isDone: () => boolean): Promise<void> {
     onProgress = () => (isDone() ? resolve() : undefined);
     onProgress();
   });
-}
-
-/** Runs an action `count` times. @returns when it began */
-async function repeat(
-  { count, perSecond }: Omit<Load, 'bytes'>,
-  act: (n: number) => unknown,
-): Promise<number> {
-  const start = now();
-  let earlier: unknown;
-  for (let n = 0; n < count;) {
-    const due = perSecond === undefined ? n + WINDOW : ((now() - start) * perSecond) / 1_000;
-    let latest: unknown;
-    for (const end = Math.min(count, due); n < end; n += 1) latest = act(n);
-    if (perSecond === undefined) await Promise.all([earlier, nextTurn()]);
-    else await pause(Math.max(1, start + (1_000 * n) / perSecond - now()));
-    earlier = latest;
-  }
-  return start;
-}
-
-/** Runs an action `count` times, one after the other. @returns how long each took */
-async function timeEach(count: number, act: (n: number) => Promise<unknown>): Promise<number[]> {
-  const durations: number[] = [];
-  for (let n = 0; n < count; n += 1) {
-    const start = now();
-    await act(n);
-    durations.push(now() - start);
-  }
-  return durations;
 }
 
 function offered<T>(feature: T | undefined): T {
@@ -137,8 +96,8 @@ const COMMANDS = {
     return repeat(load, (n) => set(`key-${n}`, payloadOf(n, load.bytes)));
   },
   async writeConfirmed(table: string, { count, bytes }: Load): Promise<number[]> {
-    const set = await client.writer(table);
-    return timeEach(count, (n) => client.confirm(set(`key-${n}`, payloadOf(n, bytes))));
+    const set = await client.confirmedWriter(table);
+    return timeEach(count, (n) => set(`key-${n}`, payloadOf(n, bytes)));
   },
   /** Writes large values to one table, each followed at once by a small one to another. */
   async writeBehind(large: string, small: string, load: Load): Promise<number> {
@@ -174,6 +133,13 @@ const COMMANDS = {
     leaves = [];
   },
   untilOnline: (count: number): Promise<void> => untilProgress(() => online.count() === count),
+
+  /** Starts an HTTP server. @param settings - a table that this process writes or follows. @returns its port */
+  async startShop(settings: string, mustExtend: boolean): Promise<number> {
+    const { startShop } = await import('./shop.ts');
+    const store = await offered(client.sessionStore?.(mustExtend));
+    return startShop(store, offered(client.copyOf?.(settings)));
+  },
 
   /** Starts a socket.io server with one client, which is in one room. */
   async startChat(routing: Routing, room: string): Promise<void> {

@@ -4,12 +4,15 @@ import type { AnyBench, Extent, Figures } from '../framework/bench.ts';
 import { benchOf, check } from '../framework/bench.ts';
 import { FULL_BUDGET_MS, warmMedian } from '../framework/passes.ts';
 import type { Routing } from './clients/client.ts';
+import type { Load } from './pacing.ts';
 import type { Round, Worker } from './processes.ts';
 import { Processes } from './processes.ts';
-import type { Load, System } from './worker.ts';
+import type { Traffic } from './visitors.ts';
+import { VISITORS, Visitors } from './visitors.ts';
+import type { System } from './worker.ts';
 
 /*
- * What services do with tables, presence, channels and socket.io. A workload starts its processes once, warms
+ * What services do with sessions, tables, presence, channels and socket.io. A workload starts its processes once, warms
  * them up, and runs its parts one after the other, each in several passes. A part's figures are named `PART.FIGURE`.
  */
 
@@ -19,6 +22,8 @@ type Part = (processes: Processes, scale: number) => Promise<Figures>;
 interface Workload {
   /** Null if each part needs new processes, because it harms them or measures their start. */
   readonly warmUp: Part | null;
+  /** Whether the server has a replica for each process but the first, and so as many copies as we have. */
+  readonly isReplicated?: true;
   readonly parts: Readonly<Record<string, Part>>;
 }
 
@@ -32,7 +37,7 @@ const steady = (bytes: number, perSecond: number, seconds: number): Load => {
   return { bytes, perSecond, count: perSecond * seconds };
 };
 
-const scaled = (load: Load, scale: number): Load => {
+const scaled = <L extends Load | Traffic>(load: L, scale: number): L => {
   return { ...load, count: Math.max(1, Math.round(load.count * scale)) };
 };
 
@@ -75,18 +80,23 @@ const idleSecond: Part = async (processes, scale) => {
 
 /** Ten writes a second in rounds of half a minute. V8 takes minutes to optimise code that runs this rarely. */
 const rareWrites: Part = async (processes, scale) => {
-  const cpu: number[] = [];
+  const rounds: Figures[] = [];
   // The gossip about the start is no cost of the writes.
   await pause(8_000 * scale);
-  for (let round = 0; round < 19; round += 1) {
-    cpu.push((await writes(steady(100, 10, 30))(processes, scale))['cpu'] ?? NaN);
-  }
-  return { firstCpu: cpu[0] ?? NaN, laterCpu: median(cpu.slice(16)) };
+  while (rounds.length < 19) rounds.push(await writes(steady(100, 10, 30))(processes, scale));
+  const first = (name: string): number => rounds[0]?.[name] ?? NaN;
+  const later = (name: string): number => median(rounds.slice(16).map((each) => each[name] ?? NaN));
+  return {
+    firstCpu: first('cpu'),
+    firstP50: first('p50'),
+    laterCpu: later('cpu'),
+    laterP50: later('p50'),
+  };
 };
 
 const confirmedWrites: Part = async (processes, scale) => {
-  const load = scaled({ bytes: 100, count: 600 }, scale);
-  const table = await followedTable(processes);
+  const load = scaled({ bytes: 100, count: 3_000 }, scale);
+  const table = freshName();
   let durations: number[] = [];
   const cpuMicros = await processes.cpuMicrosOf(async () => {
     durations = await processes.first.call('writeConfirmed', table, load);
@@ -101,6 +111,9 @@ const smallBehindLarge: Part = async (processes, scale) => {
   return figuresOf(await processes.round(processes.others, load.count, send));
 };
 
+/** We delete the entry of a user 10 s after the leave, in a second write. That belongs to the leave's cost. */
+const AFTER_LEAVES_MS = 12_000;
+
 /** Users connect to all processes at once, and then disconnect. Every process watches them all. */
 async function comeAndGo(processes: Processes, users: number): Promise<Figures> {
   const { workers } = processes;
@@ -108,6 +121,7 @@ async function comeAndGo(processes: Processes, users: number): Promise<Figures> 
   const total = each * workers.length;
   const measure = async (
     goal: number,
+    tailMs: number,
     act: (worker: Worker) => Promise<unknown>,
   ): Promise<[cpuMicros: number, tookMs: number]> => {
     let tookMs = 0;
@@ -116,11 +130,14 @@ async function comeAndGo(processes: Processes, users: number): Promise<Figures> 
       await Promise.all(workers.map(act));
       await Promise.all(workers.map((worker) => worker.call('untilOnline', goal)));
       tookMs = performance.now() - start;
+      await pause(tailMs);
     });
     return [cpuMicros / total, tookMs];
   };
-  const [joinCpu, joinMs] = await measure(total, (worker) => worker.call('bringOnline', each));
-  const [leaveCpu, leaveMs] = await measure(0, (worker) => worker.call('takeOffline'));
+  const [joinCpu, joinMs] = await measure(total, 0, (worker) => worker.call('bringOnline', each));
+  const [leaveCpu, leaveMs] = await measure(0, AFTER_LEAVES_MS, (worker) =>
+    worker.call('takeOffline'),
+  );
   return { joinCpu, joinMs, leaveCpu, leaveMs };
 }
 
@@ -189,7 +206,44 @@ const fault =
     return { failed, longestMs };
   };
 
+function httpService(): Workload {
+  const visitors = new Visitors();
+  const ports = { extending: [] as number[], plain: [] as number[] };
+  const paced = { perSecond: 1_000, count: 10_000 };
+  const warmUp: Part = async (processes) => {
+    const { first, others, workers } = processes;
+    const [settings, load] = [await followedTable(processes), { bytes: 100, count: 50 }];
+    await processes.round(others, load.count, () => first.call('write', settings, load));
+    ports.extending = await Promise.all(workers.map((w) => w.call('startShop', settings, true)));
+    ports.plain = await Promise.all(workers.map((w) => w.call('startShop', settings, false)));
+    await visitors.send(ports.extending, { count: 10 * VISITORS, writeEvery: 1 });
+    // Our store extends a session a minute after its last write. This minute changes each session once, at even
+    // intervals, so that each later pass pays for its share of those extensions.
+    await visitors.send(ports.extending, { ...paced, count: 61 * VISITORS, writeEvery: 61 });
+    return {};
+  };
+  const visits =
+    (full: Traffic, shops: keyof typeof ports = 'extending'): Part =>
+    async (processes, scale) => {
+      let durations: number[] = [];
+      const cpuMicros = await processes.cpuMicrosOf(async () => {
+        durations = await visitors.send(ports[shops], scaled(full, scale));
+      });
+      const cpu = cpuMicros / durations.length;
+      return { cpu, rate: 1e6 / cpu, p50: median(durations), p99: quantile(durations, 0.99) };
+    };
+  const parts = {
+    'writes-1': visits({ ...paced, writeEvery: 100 }),
+    'no-touch': visits({ ...paced, writeEvery: 100 }, 'plain'),
+    flood: visits({ count: 30_000, writeEvery: 100 }),
+    'writes-10': visits({ ...paced, writeEvery: 10 }),
+    'writes-50': visits({ ...paced, writeEvery: 2 }),
+  };
+  return { warmUp, parts };
+}
+
 const WORKLOADS: Readonly<Record<string, Workload>> = {
+  'load-service': httpService(),
   'load-tables': {
     warmUp: async (processes) => {
       await writes(steady(2_000, 2_000, 1))(processes, 1);
@@ -207,6 +261,11 @@ const WORKLOADS: Readonly<Record<string, Workload>> = {
       behind: smallBehindLarge,
       flood: writes({ bytes: 100, count: 30_000 }),
     },
+  },
+  'load-replicas': {
+    warmUp: confirmedWrites,
+    isReplicated: true,
+    parts: { confirmed: confirmedWrites },
   },
   'load-lasting': { warmUp: null, parts: { rare: rareWrites } },
   'load-presence': {
@@ -255,10 +314,11 @@ export async function playWorkload(
   const workload = WORKLOADS[name];
   if (workload === undefined) throw new Error(`unknown benchmark ${name}`);
   const { warmUp } = workload;
+  const replicas = workload.isReplicated ? size - 1 : 0;
   const parts = Object.entries(workload.parts).filter(([part]) => chosen?.includes(part) ?? true);
   const figures: Record<string, number> = {};
   for (const group of warmUp === null ? parts.map((part) => [part]) : [parts]) {
-    await Processes.use({ system, size, packages }, async (processes) => {
+    await Processes.use({ system, size, replicas, packages }, async (processes) => {
       await warmUp?.(processes, 1);
       for (const [part, play] of group) {
         const pass = (): Promise<Figures> => play(processes, budgetMs / FULL_BUDGET_MS);

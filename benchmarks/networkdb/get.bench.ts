@@ -4,7 +4,8 @@ import { benchOf, checkSame } from '../framework/bench.ts';
 import { nanosPer } from '../framework/timing.ts';
 import { keyOf, valueOf } from '../framework/workload.ts';
 import type { Version } from './engine.ts';
-import { openTable, scattered } from './engine.ts';
+import { openTable, scattered, TODAY } from './engine.ts';
+import { useOtherTables } from './other-tables.ts';
 
 /** Looks up one key among `size` entries. */
 export const get = (version: Version): AnyBench =>
@@ -13,7 +14,13 @@ export const get = (version: Version): AnyBench =>
     subject: {
       get: (table: Table<Uint8Array>, key: string) => table.get(key),
     },
-    play({ get: read }, { size, budgetMs }) {
+    async play({ get: read }, { size, budgetMs }) {
+      // Release 0.1 has only one kind of table.
+      if (version === TODAY) {
+        const { cluster, node } = version.pairOnNetwork();
+        const network = new version.Network(node.engine, 'others');
+        await useOtherTables(network, (ms) => cluster.clock.runFor(ms));
+      }
       const table = openTable(version);
       for (let at = 0; at < size; at += 1) table.create(keyOf(at), valueOf(at));
       checkSame(read(table, keyOf(size - 1)), valueOf(size - 1), 'value');

@@ -6,8 +6,9 @@ import { bulkSyncOf, packedEvents, pairOnNetwork, usedBytes } from './engine.ts'
 
 const PER_MESSAGE = 1000;
 const SLICES_MS = 60_000;
+const RELAY_MS = 600_000;
 
-/** Heap and external memory per remote entry received by bulk sync. */
+/** Heap and external memory per remote entry received by bulk sync, once the node has passed the entries on. */
 export const memory: AnyBench = benchOf({
   name: 'memory',
   subject: {
@@ -23,9 +24,11 @@ export const memory: AnyBench = benchOf({
       take(node, bulkSyncOf(other.localName, payload));
       cluster.clock.runUntil(() => node.engine.stats().waitingBytes === 0, SLICES_MS);
     }
-    const queued = node.engine.stats().queued.relay;
+    const isQuiet = (): boolean => node.engine.stats().queued.relay === 0;
+    cluster.clock.runUntil(isQuiet, RELAY_MS);
+    check(isQuiet(), 'an empty relay queue');
     const after = usedBytes();
     check(node.engine.stats().networks[NETWORK]?.entries === size, 'number of entries');
-    return { 'bytes-per-entry': (after - before) / size, queued };
+    return { 'bytes-per-entry': (after - before) / size };
   },
 });

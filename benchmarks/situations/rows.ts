@@ -1,6 +1,6 @@
 import type { Row, Unit } from '../rows.ts';
 
-/* The rows that have no peer: busy hosts, many watches, packet loss, needless copies and large clusters. */
+/* The rows that have no peer program: local calls, busy hosts, many watches, packet loss, needless copies and large clusters. */
 
 type Line = readonly [name: string, figure: string, unit: Unit, limit?: number];
 
@@ -19,8 +19,29 @@ const costs = (size: string): Line[] => [
   [`${size} members, a write of 200 B at 1/s: sent by each`, 'rare.bytes', 'bytes'],
 ];
 
+const CALLS = [
+  ['has()', 'has', 1.5],
+  ['has() of an absent key', 'absent', 1.5],
+  ['get() of JSON', 'json', 1.5],
+  ['get() of bytes', 'bytes', 1.2],
+  ['entries(), for each', 'iterate', 2.5],
+  ['set()', 'set', 4.5],
+] as const;
+
+const toMap = (keys: string, part: string): Line[] =>
+  CALLS.map(([call, figure]) => [`${keys}: ${call}, to a Map`, `${part}.${figure}`, 'times']);
+
 /** In run order. */
 export const SITUATION_ROWS: readonly Row[] = [
+  ...rowsOf('beside-map', 2_000, toMap('2,000 keys', 'latin')),
+  ...rowsOf('beside-map', 100_000, [
+    ...CALLS.flatMap(([call, figure, limit]): Line[] => [
+      [`100,000 keys: ${call}`, `latin.${figure}Ns`, 'ns'],
+      [`100,000 keys: ${call}, to a Map`, `latin.${figure}`, 'times', limit],
+    ]),
+    ...toMap('100,000 Chinese keys', 'chinese'),
+  ]),
+  ...rowsOf('beside-map', 1_000_000, toMap('1,000,000 keys', 'latin')),
   ...rowsOf('busy-host', 100_000, [
     ['turns of 20 ms: entries fetched', 'per-second', '1/s'],
     ['turns of 20 ms: time per entry fetched', 'us-per-entry', 'us', 50],

@@ -1,7 +1,8 @@
+import type { Store } from 'express-session';
 import type { Namespace } from 'socket.io';
 import type { Adapter } from 'socket.io-adapter';
 
-/* What a workload asks of a system. Each system does it the way that its users would. All values are JSON. */
+/* What a workload asks of a system. Each system does it in its cheapest usual way. All values are JSON. */
 
 export const HOST = '127.0.0.1';
 
@@ -22,6 +23,8 @@ export interface Place {
   /** The port of the server, or of our first member. It is 0 for that member itself. */
   readonly port: number;
   readonly certificate: string;
+  /** How many replicas the server has. */
+  readonly replicas: number;
   /** The folder in which the peers' clients are installed. */
   readonly packages: string;
 }
@@ -45,12 +48,14 @@ export interface Client {
   readonly port: number;
   /** Resolves when this process knows all others. @param ports - of all processes, by index */
   ready(ports: readonly number[]): Promise<void>;
-  /** Returns a function that writes to a table. */
+  /** Returns a function that writes to a table, of which this process and all followers keep a copy. */
   writer(table: string): Promise<Send>;
-  /** Resolves when the writes are safe from a crash of this process. */
-  confirm(written: unknown): Promise<unknown>;
-  /** Hears the values that are written to a table from now on. */
+  /** Returns a function that writes to a table without followers, and resolves when the write would survive this process. */
+  confirmedWriter(table: string): Promise<(key: string, payload: Payload) => Promise<unknown>>;
+  /** Hears and keeps the values that are written to a table from now on. */
   follow(table: string, hear: (payload: Payload) => void): Promise<void>;
+  /** Returns this process's copy of a table that it writes or follows. */
+  copyOf?(table: string): { get(key: string): Payload | undefined };
   /** Returns a function that publishes on the channel that its first argument names. */
   publisher(routing: Routing): Send;
   subscribe(channel: string, routing: Routing, hear: (payload: Payload) => void): Promise<void>;
@@ -61,6 +66,19 @@ export interface Client {
   /** Calls the process that serves. */
   call?(payload: Payload): Promise<unknown>;
   adapter?(routing: Routing): Promise<(namespace: Namespace) => Adapter>;
+  /** @param mustExtend - whether requests must extend their session. Our store always does that */
+  sessionStore?(mustExtend: boolean): Promise<Store>;
   /** The copies of table writes that this process has sent. */
   copiesSent?(): number;
+}
+
+/** The tables that a server's client keeps in its own memory, as our members do. */
+export class LocalCopies {
+  readonly #tables = new Map<string, Map<string, Payload>>();
+
+  of(table: string): Map<string, Payload> {
+    const copy = this.#tables.get(table) ?? new Map<string, Payload>();
+    this.#tables.set(table, copy);
+    return copy;
+  }
 }

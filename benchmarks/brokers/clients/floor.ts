@@ -79,6 +79,10 @@ export async function openFloor({ index, size }: Place): Promise<Client> {
     listeners.set(name, hear);
     return Promise.resolve();
   };
+  const setEntry = (name: string, payload: Payload): void => {
+    entries.set(name, payload);
+    write(WRITE, name, payload);
+  };
   const setUser = (id: string, state: object | null): void => {
     write(ONLINE, id, state);
     noteUser(id, state);
@@ -87,13 +91,12 @@ export async function openFloor({ index, size }: Place): Promise<Client> {
   return {
     port: await mesh.listen(),
     ready: (ports) => mesh.dial(ports),
-    writer: (table) =>
+    writer: (table) => Promise.resolve((key, payload) => setEntry(`${table}/${key}`, payload)),
+    confirmedWriter: (table) =>
       Promise.resolve((key, payload) => {
-        entries.set(`${table}/${key}`, payload);
-        write(WRITE, `${table}/${key}`, payload);
+        setEntry(`${table}/${key}`, payload);
+        return untilReplies(size - 1, (name) => mesh.sendToAll(toAll.add(CALL, name, '0').take()));
       }),
-    confirm: () =>
-      untilReplies(size - 1, (name) => mesh.sendToAll(toAll.add(CALL, name, '0').take())),
     follow: listen,
     publisher: () => (channel, payload) => {
       add(MESSAGE, channel, payload);

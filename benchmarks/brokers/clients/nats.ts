@@ -2,7 +2,7 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 
 import type { Client, Payload, Place } from './client.ts';
-import { HOST } from './client.ts';
+import { HOST, LocalCopies } from './client.ts';
 
 /** The parts of nats.js that we use. */
 interface Message {
@@ -54,15 +54,29 @@ export async function openNats({ port, certificate, packages }: Place): Promise<
     nats.subscribe(subject, { callback: (_error, message) => hear(message) });
     await nats.flush();
   };
+  const copies = new LocalCopies();
   return {
     port,
     ready: () => Promise.resolve(),
     writer: async (table) => {
+      const [bucket, copy] = [await open(table), copies.of(table)];
+      return (key, payload) => {
+        copy.set(key, payload);
+        return bucket.put(key, JSON.stringify(payload));
+      };
+    },
+    confirmedWriter: async (table) => {
       const bucket = await open(table);
       return (key, payload) => bucket.put(key, JSON.stringify(payload));
     },
-    confirm: (written) => Promise.resolve(written),
-    follow: async (table, hear) => watch(await open(table), (entry) => hear(entry.json())),
+    follow: async (table, hear) => {
+      const copy = copies.of(table);
+      await watch(await open(table), (entry) => {
+        const payload = entry.json();
+        copy.set(entry.key, payload);
+        hear(payload);
+      });
+    },
     publisher: () => (subject, payload) => nats.publish(subject, JSON.stringify(payload)),
     subscribe: (subject, _routing, hear) => subscribe(subject, (message) => hear(message.json())),
     online: async (onChange) => {

@@ -31,7 +31,13 @@ export async function openOurs({ index, size, port }: Place): Promise<Client> {
       const table = network.table(name, codec);
       return Promise.resolve((key, payload) => table.set(key, payload));
     },
-    confirm: () => network.flush(),
+    confirmedWriter: (name) => {
+      const table = network.table(name, codec);
+      return Promise.resolve((key, payload) => {
+        table.set(key, payload);
+        return network.flush();
+      });
+    },
     follow: (name, hear) => {
       const watch = network.table(name, codec).watch({ overflow: 'resync' });
       void read(watch, (change) => {
@@ -39,6 +45,7 @@ export async function openOurs({ index, size, port }: Place): Promise<Client> {
       });
       return Promise.resolve();
     },
+    copyOf: (name) => network.table(name, codec, { cache: true }),
     publisher: (route) => (name, payload) => channelOf(name, route).publish(payload),
     subscribe: async (name, route, hear) => {
       const watch = channelOf(name, route).watch();
@@ -66,6 +73,10 @@ export async function openOurs({ index, size, port }: Place): Promise<Client> {
     adapter: async (route) => {
       const { createAdapter } = await import('../../../src/socket.io/index.ts');
       return createAdapter(network, { route });
+    },
+    sessionStore: async () => {
+      const { sessionStore } = await import('../../../src/express-session/index.ts');
+      return sessionStore(network);
     },
     copiesSent: () => db.stats().tables.counters['tables.sent.events'] ?? 0,
   };

@@ -3,32 +3,32 @@ import type { EventEmitter } from 'node:events';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 
+import type { Store } from 'express-session';
 import type { Namespace } from 'socket.io';
 import type { Adapter } from 'socket.io-adapter';
 
+import { check } from '../../framework/bench.ts';
 import type { Client, Payload, Place } from './client.ts';
-import { HOST } from './client.ts';
+import { HOST, LocalCopies } from './client.ts';
 
 /** The parts of ioredis that we use. */
 interface Redis extends EventEmitter {
   set(key: string, value: string): Promise<unknown>;
-  get(key: string): Promise<string>;
+  wait(replicas: number, timeoutMs: number): Promise<number>;
   hset(key: string, field: string, value: string): Promise<unknown>;
   hdel(key: string, field: string): Promise<unknown>;
   publish(channel: string, message: string): Promise<unknown>;
   subscribe(channel: string): Promise<unknown>;
-  psubscribe(pattern: string): Promise<unknown>;
 }
 
 type MakeAdapter = (publisher: Redis, subscriber: Redis) => (namespace: Namespace) => Adapter;
 
-const KEYSPACE = '__keyspace@0__:';
-
 /**
- * Two connections of ioredis. A table is a set of keys, which readers fetch when a keyspace notification
- * arrives. Presence is a hash per process and a channel.
+ * Two connections of ioredis. A write to a table is a `SET` and a `PUBLISH` in one pipeline. The message carries the
+ * value, so no reader has to fetch it. Presence is a hash per process and a channel.
  */
-export async function openRedis({ index, port, certificate, packages }: Place): Promise<Client> {
+export async function openRedis(place: Place): Promise<Client> {
+  const { index, port, certificate, replicas, packages } = place;
   const load = createRequire(join(packages, 'package.json'));
   const ioredis = load('ioredis') as { Redis: new (options: object) => Redis };
   const connect = async (enableAutoPipelining: boolean): Promise<Redis> => {
@@ -40,23 +40,38 @@ export async function openRedis({ index, port, certificate, packages }: Place): 
   const [commands, events] = await Promise.all([connect(true), connect(false)]);
   const hearers = new Map<string, (text: string) => void>();
   events.on('message', (channel: string, text: string) => hearers.get(channel)?.(text));
-  events.on('pmessage', (pattern: string, channel: string) => {
-    void commands.get(channel.slice(KEYSPACE.length)).then(hearers.get(pattern));
-  });
+  const copies = new LocalCopies();
   return {
     port,
     ready: () => Promise.resolve(),
     writer: (table) => {
-      return Promise.resolve((key, payload) =>
-        commands.set(`${table}:${key}`, JSON.stringify(payload)),
-      );
+      const copy = copies.of(table);
+      return Promise.resolve((key, payload) => {
+        const text = JSON.stringify(payload);
+        copy.set(key, payload);
+        void commands.set(`${table}:${key}`, text);
+        return commands.publish(table, `[${JSON.stringify(key)},${text}]`);
+      });
     },
-    confirm: (written) => Promise.resolve(written),
+    confirmedWriter: async (table) => {
+      // A pipeline only slows a single command.
+      const redis = replicas > 0 ? commands : await connect(false);
+      return async (key, payload) => {
+        const written = redis.set(`${table}:${key}`, JSON.stringify(payload));
+        if (replicas > 0) check((await redis.wait(replicas, 0)) === replicas, 'all replicas');
+        await written;
+      };
+    },
     follow: async (table, hear) => {
-      const pattern = `${KEYSPACE}${table}:*`;
-      hearers.set(pattern, (text) => hear(JSON.parse(text) as Payload));
-      await events.psubscribe(pattern);
+      const copy = copies.of(table);
+      hearers.set(table, (text) => {
+        const [key, payload] = JSON.parse(text) as [string, Payload];
+        copy.set(key, payload);
+        hear(payload);
+      });
+      await events.subscribe(table);
     },
+    copyOf: (table) => copies.of(table),
     publisher: () => (channel, payload) => commands.publish(channel, JSON.stringify(payload)),
     subscribe: async (channel, _routing, hear) => {
       hearers.set(channel, (text) => hear(JSON.parse(text) as Payload));
@@ -89,6 +104,12 @@ export async function openRedis({ index, port, certificate, packages }: Place): 
       };
       const make = routing === 'all' ? adapters.createAdapter : adapters.createShardedAdapter;
       return Promise.resolve(make(commands, events));
+    },
+    sessionStore: async (mustExtend) => {
+      const { RedisStore } = load('connect-redis') as {
+        RedisStore: new (options: object) => Store;
+      };
+      return new RedisStore({ client: await connect(false), disableTouch: !mustExtend });
     },
   };
 }
