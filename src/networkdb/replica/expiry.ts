@@ -3,8 +3,8 @@ import type { Timer } from '../../runtime/index.ts';
 import type { NodeServices } from './node-services.ts';
 import type { LamportClock, ReaperClock } from '../store/clocks.ts';
 import { MAX_DEADLINE } from '../store/deadlines.ts';
-import type { EntryVersion, StoredEntry } from '../store/entry.ts';
-import { compareVersions, isSameWrite, LapsedEntry, TimedEntry } from '../store/entry.ts';
+import type { EntryVersion, StoredEntry, TimedEntry } from '../store/entry.ts';
+import { compareVersions, isLapsed, isSameWrite, isTimed } from '../store/entry.ts';
 import { endOf, isRemnant } from '../store/remnants.ts';
 import { isExpiring } from '../store/spaces.ts';
 import type { EntryStore } from '../store/store.ts';
@@ -82,7 +82,7 @@ export class Expiry {
   current(space: Space, table: string, key: string): StoredEntry | undefined {
     const { store } = this.#state;
     const entry = store.get(space, table, key);
-    if (!(entry instanceof TimedEntry) || entry.deadline > this.now()) return entry;
+    if (!isTimed(entry) || entry.deadline > this.now()) return entry;
     this.#end(entry);
     return store.get(space, table, key);
   }
@@ -106,8 +106,7 @@ export class Expiry {
     const { value } = version;
     const [end, isWhole] = [endOf(value), !isRemnant(value)];
     const later = end - endOf(held.value);
-    if (!(held instanceof LapsedEntry))
-      return isWhole ? compareVersions(version, held) : -Math.abs(later) || 0;
+    if (!isLapsed(held)) return isWhole ? compareVersions(version, held) : -Math.abs(later) || 0;
     // It wins if it brings a value that is still due, or confirms a remnant that came early.
     return later || Number(end > this.now() ? isWhole : held.isEarly);
   }
@@ -162,7 +161,7 @@ export class Expiry {
       for (const entry of entries.range()) {
         const now = this.now();
         const isStored = entry.page !== null && entry.group.state !== 'gone';
-        if (isStored && entry instanceof LapsedEntry && !entry.isEarly && endOf(entry.value) > now)
+        if (isStored && isLapsed(entry) && !entry.isEarly && endOf(entry.value) > now)
           store.putLapsed(entry.group, entry, entry, { expiresAt: this.reapTimeOf(entry), now });
         yield REMOVAL_BYTES;
       }

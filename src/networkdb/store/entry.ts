@@ -87,9 +87,23 @@ export class OwnerGroup {
 
 const NO_PAGE = -1;
 
+/** What a write says about earlier writes to its key. Few say anything, and the others share one object. */
+type History = Required<Pick<EntryVersion, 'seenBefore' | 'blindSince' | 'outlasts'>>;
+
+const NO_HISTORY: History = { seenBefore: 0, blindSince: 0, outlasts: 0 };
+
+function historyOf(space: Space, version: NewVersion): History {
+  const { seenBefore = 0, blindSince = 0, outlasts = 0 } = version;
+  if (isExpiring(space))
+    return outlasts > 0 ? { seenBefore: 0, blindSince: 0, outlasts } : NO_HISTORY;
+  return seenBefore > 0 ? { seenBefore, blindSince, outlasts: 0 } : NO_HISTORY;
+}
+
 /**
  * A stored entry. The garbage collector may have to copy a hundred thousand of these, so each entry is
  * its own tree leaf, reads shared fields from its group and leaves rare fields to its subclasses.
+ *
+ * Add no fifth class. V8 inlines a field access for up to four shapes, and with more, every table gets slower.
  */
 export class StoredEntry implements EntryVersion, EntryPlace, Paged {
   readonly group: OwnerGroup;
@@ -106,12 +120,13 @@ export class StoredEntry implements EntryVersion, EntryPlace, Paged {
   readonly #pagePlace: number;
 
   constructor(group: OwnerGroup, { table, key }: TableKey, version: NewVersion) {
-    const { time, valuePlace } = version;
+    const { time, isDeleted, valuePlace } = version;
     this.group = group;
     this.table = table;
     this.key = key;
     this.time = time;
-    const hash = version.sum ?? hashOf(this, valuePlace ?? version.value, group.hashStart);
+    const fields = { space: group.space, owner: group.owner, table, key, time, isDeleted };
+    const hash = version.sum ?? hashOf(fields, valuePlace ?? version.value, group.hashStart);
     this.hashA = hash.hashA;
     this.hashB = hash.hashB;
     if (valuePlace !== undefined && fitsPage(valuePlace.end - valuePlace.start)) {
@@ -160,16 +175,20 @@ export class StoredEntry implements EntryVersion, EntryPlace, Paged {
     return undefined;
   }
 
+  protected get history(): History {
+    return NO_HISTORY;
+  }
+
   get seenBefore(): number {
-    return 0;
+    return this.history.seenBefore;
   }
 
   get blindSince(): number {
-    return 0;
+    return this.history.blindSince;
   }
 
   get outlasts(): number {
-    return 0;
+    return this.history.outlasts;
   }
 
   get serial(): number {
@@ -191,16 +210,50 @@ export class StoredEntry implements EntryVersion, EntryPlace, Paged {
   }
 }
 
-type EntryArguments = ConstructorParameters<typeof StoredEntry>;
+/** A live entry with a serial number or a history, as in lasting tables. */
+class SerialEntry extends StoredEntry {
+  readonly #serial: number;
+  readonly #history: History;
 
-/** A live entry that arrived while its owner was failed. It has its own expiry during that failure. */
-export class OrphanEntry extends StoredEntry {
-  readonly #expiresAt: number;
+  constructor(group: OwnerGroup, address: TableKey, version: NewVersion) {
+    super(group, address, version);
+    this.#serial = version.serial ?? 0;
+    this.#history = historyOf(group.space, version);
+  }
+
+  override get serial(): number {
+    return this.#serial;
+  }
+
+  protected override get history(): History {
+    return this.#history;
+  }
+}
+
+/**
+ * A live entry with an end of its own. In an expiring table that is its deadline. If it arrived while its owner was
+ * failed, it has its own reaper time during that failure.
+ */
+class ExpiringEntry extends SerialEntry {
+  /** Its position in the store's {@link DeadlineQueue}. */
+  index = -1;
+  readonly #deadline = isExpiring(this.space) ? deadlineOf(this.value) : undefined;
   readonly #failureCount = this.group.failureCount;
+  readonly #expiresAt: number;
+  readonly #isTouchedHere: boolean;
 
-  constructor(expiresAt: number, ...entry: EntryArguments) {
-    super(...entry);
+  constructor(expiresAt: number, group: OwnerGroup, address: TableKey, version: NewVersion) {
+    super(group, address, version);
     this.#expiresAt = expiresAt;
+    this.#isTouchedHere = version.isTouchedHere ?? false;
+  }
+
+  override get deadline(): number | undefined {
+    return this.#deadline;
+  }
+
+  override get isTouchedHere(): boolean {
+    return this.#isTouchedHere;
   }
 
   override get expiresAt(): number {
@@ -210,89 +263,49 @@ export class OrphanEntry extends StoredEntry {
   }
 }
 
-/** A live entry of an expiring table. It need not be an orphan: its reaper time is 0 then. */
-export class TimedEntry extends OrphanEntry {
-  /** Its position in the store's {@link DeadlineQueue}. */
-  index = -1;
-  readonly #deadline = deadlineOf(this.value);
-  readonly #outlasts: number;
-  readonly #serial: number;
-  readonly #isTouchedHere: boolean;
+/** A live entry of an expiring table. */
+export type TimedEntry = ExpiringEntry & { readonly deadline: number };
 
-  constructor(expiresAt: number, ...entry: EntryArguments) {
-    super(expiresAt, ...entry);
-    this.#outlasts = entry[2].outlasts ?? 0;
-    this.#serial = entry[2].serial ?? 0;
-    this.#isTouchedHere = entry[2].isTouchedHere ?? false;
-  }
-
-  override get deadline(): number {
-    return this.#deadline;
-  }
-
-  override get outlasts(): number {
-    return this.#outlasts;
-  }
-
-  override get serial(): number {
-    return this.#serial;
-  }
-
-  override get isTouchedHere(): boolean {
-    return this.#isTouchedHere;
-  }
+export function isTimed(entry: StoredEntry | undefined): entry is TimedEntry {
+  return entry?.deadline !== undefined;
 }
 
-/** A live entry of a lasting table that does not expire. */
-export class LastingEntry extends StoredEntry {
-  readonly #serial: number;
+type Cause = 'deleted' | 'lapsed' | 'lapsed early';
 
-  constructor(...entry: EntryArguments) {
-    super(...entry);
-    this.#serial = entry[2].serial ?? 0;
-  }
-
-  override get serial(): number {
-    return this.#serial;
-  }
-}
-
-/** A live entry from a blind write. */
-export class BlindEntry extends LastingEntry {
-  readonly #seenBefore: number;
-  readonly #blindSince: number;
-
-  constructor(...entry: EntryArguments) {
-    super(...entry);
-    this.#seenBefore = entry[2].seenBefore ?? 0;
-    this.#blindSince = entry[2].blindSince ?? 0;
-  }
-
-  override get seenBefore(): number {
-    return this.#seenBefore;
-  }
-
-  override get blindSince(): number {
-    return this.#blindSince;
-  }
-}
-
-/** A deleted entry. */
+/** A deleted entry, or a lapsed one: see {@link lapsedEntry}. */
 export class Tombstone extends StoredEntry {
   /** Its position among the tombstones of its table: see `tombstones.ts`. */
   index = -1;
   /** The same for `tombstone-budget.ts`. */
   budgetIndex = -1;
   readonly #expiresAt: number;
+  readonly #history: History;
+  readonly #cause: Cause;
   #isCounted = true;
 
-  constructor(expiresAt: number, ...entry: EntryArguments) {
-    super(...entry);
+  constructor(
+    expiresAt: number,
+    group: OwnerGroup,
+    address: TableKey,
+    version: NewVersion,
+    cause: Cause = 'deleted',
+  ) {
+    super(group, address, version);
     this.#expiresAt = expiresAt;
+    this.#history = historyOf(group.space, version);
+    this.#cause = cause;
   }
 
   override get isDeleted(): boolean {
-    return true;
+    return this.#cause === 'deleted';
+  }
+
+  /**
+   * Whether another member's clock ended it before ours would. It then lacks the hash of the whole entry, so
+   * that comparisons fetch the value from a member that still has it.
+   */
+  get isEarly(): boolean {
+    return this.#cause === 'lapsed early';
   }
 
   override get isLive(): boolean {
@@ -307,73 +320,56 @@ export class Tombstone extends StoredEntry {
     return this.#expiresAt;
   }
 
+  protected override get history(): History {
+    return this.#history;
+  }
+
   leaveSums(): void {
     this.#isCounted = false;
   }
 }
 
-/** A tombstone from a blind write. */
-export class BlindTombstone extends Tombstone {
-  readonly #seenBefore: number;
-  readonly #blindSince: number;
-
-  constructor(expiresAt: number, ...entry: EntryArguments) {
-    super(expiresAt, ...entry);
-    this.#seenBefore = entry[2].seenBefore ?? 0;
-    this.#blindSince = entry[2].blindSince ?? 0;
-  }
-
-  override get seenBefore(): number {
-    return this.#seenBefore;
-  }
-
-  override get blindSince(): number {
-    return this.#blindSince;
-  }
-}
-
-/** A tombstone of an expiring table. */
-export class TimedTombstone extends Tombstone {
-  readonly #outlasts: number;
-
-  constructor(expiresAt: number, ...entry: EntryArguments) {
-    super(expiresAt, ...entry);
-    this.#outlasts = entry[2].outlasts ?? 0;
-  }
-
-  override get outlasts(): number {
-    return this.#outlasts;
-  }
+/** Makes an entry of the smallest class that can hold a write. @param expiresAt - reaper time, or 0 for never */
+export function newEntry(
+  group: OwnerGroup,
+  address: TableKey,
+  version: NewVersion,
+  expiresAt: number,
+): StoredEntry {
+  if (version.isDeleted) return new Tombstone(expiresAt, group, address, version);
+  if (expiresAt > 0 || isExpiring(group.space))
+    return new ExpiringEntry(expiresAt, group, address, version);
+  const { serial = 0, seenBefore = 0 } = version;
+  if (serial > 0 || seenBefore > 0) return new SerialEntry(group, address, version);
+  return new StoredEntry(group, address, version);
 }
 
 /**
- * An entry whose value has given way to a remnant (`remnants.ts`). Readers and the reaper treat it as a
+ * Makes an entry whose value has given way to a remnant (`remnants.ts`). Readers and the reaper treat it as a
  * tombstone. Between members it remains the write that it was.
+ *
+ * @param version - whole, or a remnant; `now` is this node's date
  */
-export class LapsedEntry extends TimedTombstone {
-  /**
-   * Whether another member's clock ended it before ours would. It then lacks the hash of the whole entry, so
-   * that comparisons fetch the value from a member that still has it.
-   */
-  readonly isEarly: boolean;
+export function lapsedEntry(
+  group: OwnerGroup,
+  address: TableKey,
+  version: NewVersion,
+  { expiresAt, now }: { readonly expiresAt: number; readonly now: number },
+): Tombstone {
+  const { time, value, outlasts = 0 } = version;
+  const { space, owner } = group;
+  const { table, key } = address;
+  const end = endOf(value);
+  const sum = isRemnant(value)
+    ? hashIn(value)
+    : (version.sum ?? hashOf({ space, owner, table, key, time, isDeleted: false }, value));
+  const lapsed = { time, isDeleted: false, value: remnantOf(end, sum), outlasts };
+  if (end > now) return new Tombstone(expiresAt, group, address, lapsed, 'lapsed early');
+  return new Tombstone(expiresAt, group, address, { ...lapsed, sum }, 'lapsed');
+}
 
-  /** @param version - whole, or a remnant; `now` is this node's date */
-  constructor(expiresAt: number, now: number, ...[group, address, version]: EntryArguments) {
-    const { time, value, outlasts = 0 } = version;
-    const { space, owner } = group;
-    const { table, key } = address;
-    const end = endOf(value);
-    const sum = isRemnant(value)
-      ? hashIn(value)
-      : (version.sum ?? hashOf({ space, owner, table, key, time, isDeleted: false }, value));
-    const lapsed = { time, isDeleted: false, value: remnantOf(end, sum), outlasts };
-    super(expiresAt, group, address, end > now ? lapsed : { ...lapsed, sum });
-    this.isEarly = end > now;
-  }
-
-  override get isDeleted(): boolean {
-    return false;
-  }
+export function isLapsed(entry: StoredEntry): entry is Tombstone {
+  return !entry.isLive && !entry.isDeleted;
 }
 
 /** Whether two versions of an expiring entry come from one write. Touches and lapses make them differ. */

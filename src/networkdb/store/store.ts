@@ -1,24 +1,12 @@
 import type { Space } from '../../codec/index.ts';
 import type { SliceScheduler } from '../../runtime/index.ts';
 import { DeadlineQueue } from './deadlines.ts';
-import type { NewVersion, TableKey } from './entry.ts';
-import {
-  BlindEntry,
-  BlindTombstone,
-  isVisible,
-  LapsedEntry,
-  LastingEntry,
-  OrphanEntry,
-  OwnerGroup,
-  StoredEntry,
-  TimedEntry,
-  TimedTombstone,
-  Tombstone,
-} from './entry.ts';
+import type { NewVersion, StoredEntry, TableKey, TimedEntry } from './entry.ts';
+import { isTimed, isVisible, lapsedEntry, newEntry, OwnerGroup, Tombstone } from './entry.ts';
 import { tally } from './map-keys.ts';
 import type { RadixSnapshot } from './radix.ts';
 import { RadixTree } from './radix.ts';
-import { isExpiring, isLasting, spacesOf } from './spaces.ts';
+import { isLasting, spacesOf } from './spaces.ts';
 import type { Sum } from './sums.ts';
 import { addSum, noSum } from './sums.ts';
 import { TableBytes } from './table-bytes.ts';
@@ -199,14 +187,14 @@ export class EntryStore {
     version: NewVersion,
     { expiresAt, now }: { readonly expiresAt: number; readonly now: number },
   ): StoredEntry {
-    return this.#insert(new LapsedEntry(expiresAt, now, group, address, version));
+    return this.#insert(lapsedEntry(group, address, version, { expiresAt, now }));
   }
 
   /** Ends a stored entry at its deadline, and frees its value. That is no write. */
   lapse(entry: TimedEntry, expiresAt: number): void {
     const { group, time, value, outlasts, deadline } = entry;
     const version = { time, isDeleted: false, value, outlasts, sum: entry };
-    this.#replace(new LapsedEntry(expiresAt, deadline, group, entry, version));
+    this.#replace(lapsedEntry(group, entry, version, { expiresAt, now: deadline }));
   }
 
   /** Removes an entry if it is still stored. */
@@ -359,7 +347,7 @@ export class EntryStore {
     } else {
       tally(group.liveCounts, table, change);
       this.occupied += change;
-      if (!(entry instanceof TimedEntry)) return;
+      if (!isTimed(entry)) return;
       if (change > 0) this.deadlines.add(entry);
       else this.deadlines.delete(entry);
     }
@@ -372,25 +360,4 @@ export class EntryStore {
     contents.present = null;
     if (contents.groups.size === 0 && contents.tables.size === 0) this.#spaces.delete(group.space);
   }
-}
-
-function newEntry(
-  group: OwnerGroup,
-  address: TableKey,
-  version: NewVersion,
-  expiresAt: number,
-): StoredEntry {
-  const isBlind = (version.seenBefore ?? 0) > 0;
-  if (isExpiring(group.space))
-    return new (version.isDeleted ? TimedTombstone : TimedEntry)(
-      expiresAt,
-      group,
-      address,
-      version,
-    );
-  if (version.isDeleted)
-    return new (isBlind ? BlindTombstone : Tombstone)(expiresAt, group, address, version);
-  if (expiresAt > 0) return new OrphanEntry(expiresAt, group, address, version);
-  if (isBlind) return new BlindEntry(group, address, version);
-  return new ((version.serial ?? 0) > 0 ? LastingEntry : StoredEntry)(group, address, version);
 }

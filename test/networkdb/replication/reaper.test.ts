@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { FEATURE } from '../../../src/networkdb/older/capabilities.ts';
 import { Reaper } from '../../../src/networkdb/replication/reaper.ts';
 import { withDeadline } from '../../../src/networkdb/store/deadlines.ts';
-import type { LapsedEntry } from '../../../src/networkdb/store/entry.ts';
+import type { Tombstone } from '../../../src/networkdb/store/entry.ts';
 import { spaceOf } from '../../../src/networkdb/store/spaces.ts';
 import { BareRouter, placeOf } from './bare-router.ts';
 
@@ -133,10 +133,10 @@ test('after a date that ran ahead is set back, what it ended is fetched again an
   Object.assign(node.clock, { wallTime: () => date });
   state.replica.write(place, version, 0, 'remote');
   tick();
-  const wasEarly = (held() as LapsedEntry).isEarly;
+  const wasEarly = (held() as Tombstone).isEarly;
   date = 1_000;
   tick();
-  assert.deepEqual([wasEarly, (held() as LapsedEntry).isEarly], [false, true]);
+  assert.deepEqual([wasEarly, (held() as Tombstone).isEarly], [false, true]);
   state.forgotten.adopt([{ space: place.space, table: 't', cutoff: 1, seen: [[5, 5]], date: 0 }]);
   assert.equal(state.forgotten.judge(place, version), 'doubtful');
 });

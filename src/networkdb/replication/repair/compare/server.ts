@@ -3,7 +3,7 @@ import { knowsTouches } from '../../../older/index.ts';
 import type { Links } from '../../../links/links.ts';
 import type { Uses } from '../../../replica/context.ts';
 import type { StoredEntry } from '../../../store/entry.ts';
-import { LapsedEntry } from '../../../store/entry.ts';
+import { isLapsed } from '../../../store/entry.ts';
 import { isLasting, networkOf } from '../../../store/spaces.ts';
 import type { BulkSync } from '../bulk-sync.ts';
 import { comparedNetworks, sharedNetworks } from '../peers.ts';
@@ -164,7 +164,7 @@ export class ComparisonServer {
    * from our sums, which would otherwise keep differing from the peer's.
    */
   #isNeverKept(peer: string, entry: StoredEntry): boolean {
-    if (!(entry instanceof LapsedEntry)) return false;
+    if (!isLapsed(entry)) return false;
     return !knowsTouches(this.#state, peer) || this.#state.expiry.isOver(entry.space, entry);
   }
 
