@@ -30,8 +30,18 @@ const key = fc.oneof(
   fc.array(piece, { maxLength: 5 }).map((pieces) => pieces.join('')),
   fc.string({ unit: 'binary', maxLength: 4 }),
 );
+const SCRIPTS = [0x30, 0x430, 0x4e00, 0xff21, 0x1f600];
 const step = fc.record({
-  op: fc.constantFrom('set', 'set', 'set', 'delete', 'delete', 'snapshot', 'walk', 'clear?'),
+  op: fc.constantFrom(
+    'set',
+    'set',
+    'set many',
+    'delete',
+    'delete many',
+    'snapshot',
+    'walk',
+    'clear?',
+  ),
   key,
   value: fc.nat(),
 });
@@ -55,7 +65,7 @@ function assertSame(reader: Reader<number>, model: Model): void {
 
 slow('the tree and all its snapshots agree with a map under any writes', () => {
   fc.assert(
-    fc.property(fc.array(step, { maxLength: 200, size: 'max' }), (steps) => {
+    fc.property(fc.array(step, { maxLength: 100, size: 'max' }), (steps) => {
       const tree = new RadixTree<Pair<number>>();
       let model: Model = new Map();
       const held: [Reader<number>, Model][] = [];
@@ -69,6 +79,20 @@ slow('the tree and all its snapshots agree with a map under any writes', () => {
             value % 2 === 0 ? name : ([...model.keys()][value % (model.size + 1)] ?? name);
           assert.equal(tree.delete(target)?.value, model.get(target));
           model.delete(target);
+        } else if (op === 'set many') {
+          // Enough keys to split buckets, in one of several scripts.
+          const first = SCRIPTS[value % SCRIPTS.length]!;
+          for (let at = value % 90; at > 0; at -= 1) {
+            const each = name + String.fromCodePoint(first + ((at * 37) % 53)) + 'ab'.slice(at % 3);
+            assert.equal(put(tree, each, value), model.get(each));
+            model.set(each, value);
+          }
+        } else if (op === 'delete many') {
+          for (const [at, each] of [...model.keys()].entries()) {
+            if (at % (1 + (value % 3)) > 0 || isBefore(each, name)) continue;
+            assert.equal(tree.delete(each)?.value, model.get(each));
+            model.delete(each);
+          }
         } else if (op === 'snapshot') {
           held.push([tree.snapshot(), new Map(model)]);
         } else if (op === 'walk') {
@@ -81,6 +105,7 @@ slow('the tree and all its snapshots agree with a map under any writes', () => {
             pairsOf(tree, { from: name, prefix: first }),
             sorted(model, first, name),
           );
+          assert.deepEqual(pairsOf(tree, { prefix: name }), sorted(model, name));
           const to = `${first}b`;
           for (const from of ['', name]) {
             const inside = sorted(model, first, from).filter(([at]) => isBefore(at, to));
@@ -103,6 +128,6 @@ slow('the tree and all its snapshots agree with a map under any writes', () => {
       assertSame(tree, model);
       for (const [snapshot, then] of held) assertSame(snapshot, then);
     }),
-    { numRuns: 250 },
+    { numRuns: 100 },
   );
 });

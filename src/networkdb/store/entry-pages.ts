@@ -230,10 +230,14 @@ function isTied(entry: Place, next: Place | undefined): boolean {
   return next !== undefined && comparePlaces(entry, next) === 0;
 }
 
-/** Counts the items that pass a test, by binary search. They must come before all others. */
-export function countLeading<T>(items: readonly T[], passes: (item: T) => boolean): number {
+/** Counts the items before `end` that pass a test, by binary search. They must come before all others. */
+export function countLeading<T>(
+  items: readonly T[],
+  passes: (item: T) => boolean,
+  end: number = items.length,
+): number {
   let low = 0;
-  let high = items.length;
+  let high = end;
   while (low < high) {
     const middle = (low + high) >>> 1;
     if (passes(items[middle] as T)) low = middle + 1;

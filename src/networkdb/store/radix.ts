@@ -1,31 +1,33 @@
-import { commonLength, compareText, rankAt } from './text-order.ts';
+import { countLeading } from './entry-pages.ts';
+import type { Keyed } from './hash-index.ts';
+import { HashIndex } from './hash-index.ts';
+import { commonLength, comparesNatively, compareText, rankAt } from './text-order.ts';
 
 /*
  * A binary radix tree (a crit-bit tree), walked in the order of `compareText`, whose snapshots cost
  * nothing until something is written.
  *
  * Shape. A leaf is any object that holds its whole key. A branch holds the number of the first bit in which
- * the keys below it differ, so n keys need n - 1 branches. The bits of a key are those of its characters'
- * ranks, 32 for each.
+ * the keys below it differ. The bits of a key are those of its characters' ranks, 32 for each. A small subtree
+ * is a bucket: an array of leaves, which takes a quarter of the memory of branches, and is faster to walk. A write
+ * appends its leaf, and the first reader that needs the order sorts it in. Many tables never have such a reader.
  *
- *             (a bit of character 3)
- *              /                \
- *          "n1/a"      (a bit of character 5)
- *                        /            \
- *                    "n1/bc"       "n1/bcd"
+ *                 (a bit of character 3)
+ *                  /                \
+ *       ["n1/a", "n1/ab"]    (a bit of character 5)
+ *                              /            \
+ *                        ["n1/bc"]    ["n1/bcd", "n1/bce"]
  *
- * Snapshots. Leaves are immutable. A branch is mutable only in the generation that created it. A snapshot
- * starts a new generation, so later writes copy each branch on their path once. The copies are few, so
+ * Lookups. Each step of a search can miss the processor's cache, so the tree also keeps its current leaves in a
+ * hash index. Snapshots have none.
+ *
+ * Snapshots. Leaves are immutable. Writes change a node only in the generation that created it. A snapshot
+ * starts a new generation, so later writes copy each node on their path once. The copies are few, so
  * the tree does not track whether a snapshot is still in use.
  *
  * Nothing recurses, so long keys cannot overflow the stack. A path has at most one branch per bit of the
- * longest key, and usually about log2(n).
+ * longest key, and usually fewer than log2(n).
  */
-
-/** An item of the tree. */
-export interface Leaf {
-  readonly key: string;
-}
 
 /** A key range and direction. Omitted fields do not restrict it. */
 export interface RadixRange {
@@ -39,7 +41,15 @@ export interface RadixRange {
   readonly reverse?: boolean | undefined;
 }
 
-type Node<L> = L | Branch<L>;
+type Node<L> = Bucket<L> | Branch<L>;
+
+interface Bucket<L> {
+  /** Only the root can be empty. */
+  readonly leaves: L[];
+  /** How many of the first leaves are known to be in order. */
+  sortedCount: number;
+  readonly generation: number;
+}
 
 interface Branch<L> {
   readonly bit: number;
@@ -49,14 +59,21 @@ interface Branch<L> {
   readonly generation: number;
 }
 
+/** A bucket splits beyond this size. Two siblings merge when they have half as many leaves together. */
+const MAX_BUCKET = 64;
+
 /** Lies beyond the bits of every key. */
-const NO_DIFFERENCE = 2 ** 30;
+const NO_DIFFERENCE = 2 ** 29;
 
 function branch<L>(bit: number, low: Node<L>, high: Node<L>, generation: number): Branch<L> {
   return { bit, low, high, generation };
 }
 
-function isBranch<L extends Leaf>(node: Node<L>): node is Branch<L> {
+function bucketOf<L>(leaves: L[], sortedCount: number, generation: number): Bucket<L> {
+  return { leaves, sortedCount, generation };
+}
+
+function isBranch<L>(node: Node<L>): node is Branch<L> {
   return 'bit' in node;
 }
 
@@ -64,10 +81,11 @@ function isSet(key: string, bit: number): boolean {
   return rankAt(key, bit >> 5) << (bit & 31) < 0;
 }
 
-function firstDifference(a: string, b: string): number {
-  if (a === b) return NO_DIFFERENCE;
-  const at = commonLength(a, b);
-  return 32 * at + Math.clz32(rankAt(a, at) ^ rankAt(b, at));
+/** @param sharedBits - how many leading bits are known to be equal */
+function firstDifference(a: string, b: string, sharedBits = 0): number {
+  const at = commonLength(a, b, sharedBits >> 5);
+  const difference = rankAt(a, at) ^ rankAt(b, at);
+  return difference === 0 ? NO_DIFFERENCE : 32 * at + Math.clz32(difference);
 }
 
 function childFor<L>(parent: Branch<L>, key: string): Node<L> {
@@ -81,61 +99,112 @@ function link<L, N extends Node<L>>(parent: Branch<L>, key: string, child: N): N
   return child;
 }
 
-/** A leaf that shares the most leading bits with a key. */
-function nearest<L extends Leaf>(root: Node<L>, key: string): L {
+/** The bucket whose leaves share the most leading bits with a key. */
+function nearest<L>(root: Node<L>, key: string): Bucket<L> {
   let node = root;
   while (isBranch(node)) node = childFor(node, key);
   return node;
 }
 
-/** The subtrees that hold the keys from `start` on, in the given direction. The first to visit comes last. */
-function subtreesFrom<L extends Leaf>(root: Node<L>, start: string, reverse: boolean): Node<L>[] {
-  const bit = firstDifference(start, nearest(root, start).key);
+/** How many of some sorted leaves come before a key. */
+function countBefore(leaves: readonly Keyed[], key: string, end = leaves.length): number {
+  if (comparesNatively(key)) return countLeading(leaves, (leaf) => leaf.key < key, end);
+  return countLeading(leaves, (leaf) => compareText(leaf.key, key) < 0, end);
+}
+
+/** Sorts a bucket in place. Snapshots that share it cannot tell, because each of them sorts it before reading it. */
+function sortedLeaves<L extends Keyed>(bucket: Bucket<L>): readonly L[] {
+  const { leaves } = bucket;
+  for (; bucket.sortedCount < leaves.length; bucket.sortedCount += 1) {
+    const end = bucket.sortedCount;
+    const leaf = leaves[end] as L;
+    const place = countBefore(leaves, leaf.key, end);
+    for (let at = end; at > place; at -= 1) leaves[at] = leaves[at - 1] as L;
+    leaves[place] = leaf;
+  }
+  return leaves;
+}
+
+/** Of some sorted leaves, those that come before a key, or all the others. */
+function cut<L extends Keyed>(leaves: readonly L[], key: string, isBefore: boolean): L[] {
+  const count = countBefore(leaves, key);
+  return isBefore ? leaves.slice(0, count) : leaves.slice(count);
+}
+
+/** Makes a node of some sorted leaves, for one walk. */
+function partOf<L>(leaves: L[]): Bucket<L> {
+  return bucketOf(leaves, leaves.length, 0);
+}
+
+/** The subtree that holds exactly the keys with a prefix. */
+function subtreeOf<L extends Keyed>(root: Node<L>, prefix: string): Node<L> {
+  const matches = (leaf: L | undefined): boolean => leaf?.key.startsWith(prefix) === true;
+  let node = root;
+  while (isBranch(node) && node.bit < 32 * prefix.length) node = childFor(node, prefix);
+  if (isBranch(node)) return matches(nearest(node, prefix).leaves[0]) ? node : partOf([]);
+  const leaves = sortedLeaves(node);
+  const start = countBefore(leaves, prefix);
+  let end = start;
+  while (matches(leaves[end])) end += 1;
+  return partOf(leaves.slice(start, end));
+}
+
+/** The subtrees that hold the keys from `start` on, or in reverse those before it. The first to visit comes last. */
+function subtreesFrom<L extends Keyed>(root: Node<L>, start: string, reverse: boolean): Node<L>[] {
+  const bit = firstDifference(start, nearest(root, start).leaves[0]?.key ?? start);
   const subtrees: Node<L>[] = [];
   let node = root;
   for (; isBranch(node) && node.bit < bit; node = childFor(node, start)) {
     if (isSet(start, node.bit) === reverse) subtrees.push(reverse ? node.low : node.high);
   }
-  // For `start` itself the bit is clear, so only a forward walk includes it.
-  if (isSet(start, bit) === reverse) subtrees.push(node);
+  if (!isBranch(node)) subtrees.push(partOf(cut(sortedLeaves(node), start, reverse)));
+  else if (isSet(start, bit) === reverse) subtrees.push(node);
   return subtrees;
 }
 
+function split<L extends Keyed>({ leaves, generation }: Bucket<L>, sharedBits: number): Branch<L> {
+  const first = (leaves[0] as L).key;
+  let bit = NO_DIFFERENCE;
+  for (const { key } of leaves) bit = Math.min(bit, firstDifference(first, key, sharedBits));
+  const [low, high] = [bucketOf<L>([], 0, generation), bucketOf<L>([], 0, generation)];
+  for (const leaf of leaves) (isSet(leaf.key, bit) ? high : low).leaves.push(leaf);
+  return branch(bit, low, high, generation);
+}
+
+/** The node that can replace a branch now that one of its buckets has shrunk, if there is one. */
+function merge<L>({ low, high, generation }: Branch<L>, shrunk: Bucket<L>): Node<L> | undefined {
+  const sibling = shrunk === low ? high : low;
+  if (shrunk.leaves.length === 0) return sibling;
+  if (isBranch(sibling) || shrunk.leaves.length + sibling.leaves.length > MAX_BUCKET / 2)
+    return undefined;
+  return bucketOf(sibling.leaves.concat(shrunk.leaves), sibling.sortedCount, generation);
+}
+
 /** The tree as it was when the snapshot was taken; later writes never show in it. */
-export type RadixSnapshot<L extends Leaf> = Pick<RadixTree<L>, 'get' | 'range'>;
+export class RadixSnapshot<L extends Keyed> {
+  readonly #root: Node<L>;
 
-/** A mutable radix tree with copy-on-write snapshots. */
-export class RadixTree<L extends Leaf> {
-  /** Acts as the parent of the root, which is its `low` because the first bit of every key is clear. */
-  readonly #head = branch<L | undefined>(0, undefined, undefined, 0);
-  #generation = 0;
-  /**
-   * The last search since the last write: its key, the leaf that it found and that leaf's parent. A write usually
-   * follows a lookup of its key, and then need not search again.
-   */
-  #lastKey: string | null = null;
-  #lastFound: L | undefined;
-  #lastParent = this.#head;
-  #snapshot: RadixTree<L> | null = null;
-
-  get isEmpty(): boolean {
-    return this.#root === undefined;
-  }
-
-  get #root(): Node<L> | undefined {
-    return this.#head.low as Node<L> | undefined;
+  constructor(root: Node<L>) {
+    this.#root = root;
   }
 
   get(key: string): L | undefined {
-    const leaf = this.#nearest(key);
+    const leaves = sortedLeaves(nearest(this.#root, key));
+    const leaf = leaves[countBefore(leaves, key)];
     return leaf?.key === key ? leaf : undefined;
   }
 
   /** Yields the leaves in a range. Finding the first is linear in its key's length, not in the tree's size. */
-  *range({ prefix = '', from, to, reverse = false }: RadixRange = {}): Generator<L, void> {
-    let top = this.#root;
-    if (top === undefined || !nearest(top, prefix).key.startsWith(prefix)) return;
-    while (isBranch(top) && top.bit < 32 * prefix.length) top = childFor(top, prefix);
+  *range(range?: RadixRange): Generator<L, void> {
+    for (const batch of this.batches(range)) for (const leaf of batch) yield leaf;
+  }
+
+  /** Like `range`, a bucket at a time. */
+  *batches({ prefix = '', from, to, reverse = false }: RadixRange = {}): Generator<
+    readonly L[],
+    void
+  > {
+    const top = prefix === '' ? this.#root : subtreeOf(this.#root, prefix);
     const [start, end] = reverse ? [to, from] : [from, to];
     const pending = start === undefined ? [top] : subtreesFrom(top, start, reverse);
     for (let node = pending.pop(); node !== undefined; node = pending.pop()) {
@@ -143,68 +212,93 @@ export class RadixTree<L extends Leaf> {
         pending.push(reverse ? node.low : node.high);
         node = reverse ? node.high : node.low;
       }
-      if (end !== undefined && compareText(node.key, end) < 0 === reverse) return;
-      yield node;
+      const leaves = sortedLeaves(node);
+      const batch = end === undefined ? leaves : cut(leaves, end, !reverse);
+      yield reverse ? batch.toReversed() : batch;
+      if (batch.length < leaves.length) return;
     }
+  }
+}
+
+/** A mutable radix tree with copy-on-write snapshots. */
+export class RadixTree<L extends Keyed> {
+  /** Acts as the parent of the root, which is its `low` because the first bit of every key is clear. */
+  readonly #head = branch<L>(0, bucketOf([], 0, 0), bucketOf([], 0, 0), 0);
+  readonly #index = new HashIndex<L>();
+  #generation = 0;
+  #snapshot: RadixSnapshot<L> | null = null;
+
+  get isEmpty(): boolean {
+    const root = this.#head.low;
+    return !isBranch(root) && root.leaves.length === 0;
+  }
+
+  get(key: string): L | undefined {
+    return this.#index.get(key);
   }
 
   /** Adds a leaf. @returns the leaf with the same key that it replaces */
   set(leaf: L): L | undefined {
     const { key } = leaf;
-    const near = this.#nearest(key);
-    const bit = firstDifference(key, near?.key ?? key);
-    const parent = this.#mutableAbove(key, bit);
-    const isNew = bit !== NO_DIFFERENCE;
-    const others = childFor(parent, key);
-    const holder = isNew
-      ? link(parent, key, branch(bit, others, others, this.#generation))
-      : parent;
-    link(holder, key, leaf);
-    return isNew ? undefined : near;
+    const replaced = this.#index.set(leaf);
+    const parent = this.#mutableAbove(key, NO_DIFFERENCE);
+    const bucket = this.#mutableBucket(parent, key);
+    const { leaves } = bucket;
+    if (replaced !== undefined) {
+      leaves[leaves.indexOf(replaced)] = leaf;
+      return replaced;
+    }
+    const bit = firstDifference(key, leaves[0]?.key ?? key);
+    if (bit < parent.bit) this.#branchOff(leaf, bit);
+    else if (leaves.push(leaf) > MAX_BUCKET) link(parent, key, split(bucket, parent.bit));
+    return undefined;
   }
 
   /** Removes a key. @returns its leaf */
   delete(key: string): L | undefined {
-    const leaf = this.get(key);
+    const leaf = this.#index.delete(key);
     if (leaf === undefined) return undefined;
     const parent = this.#mutableAbove(key, NO_DIFFERENCE);
-    link(this.#mutableAbove(key, parent.bit), key, parent.low === leaf ? parent.high : parent.low);
+    const bucket = this.#mutableBucket(parent, key);
+    const at = bucket.leaves.indexOf(leaf);
+    bucket.leaves.splice(at, 1);
+    if (at < bucket.sortedCount) bucket.sortedCount -= 1;
+    const merged = parent === this.#head ? undefined : merge(parent, bucket);
+    if (merged !== undefined) link(this.#mutableAbove(key, parent.bit), key, merged);
     return leaf;
   }
 
   /** Takes a snapshot in constant time. Returns the same one until the next write. */
   snapshot(): RadixSnapshot<L> {
     if (this.#snapshot === null) {
-      this.#snapshot = new RadixTree();
-      this.#snapshot.#head.low = this.#root;
+      this.#snapshot = new RadixSnapshot(this.#head.low);
       this.#generation += 1;
     }
     return this.#snapshot;
   }
 
-  #nearest(key: string): L | undefined {
-    if (key === this.#lastKey) return this.#lastFound;
-    let parent = this.#head;
-    let node = this.#root;
-    for (; node !== undefined && isBranch(node); node = childFor(node, key)) parent = node;
-    this.#lastKey = key;
-    this.#lastFound = node;
-    this.#lastParent = parent;
-    return node;
+  /** Adds a leaf whose key leaves the tree's paths at a bit where they have no branch yet. */
+  #branchOff(leaf: L, bit: number): void {
+    const { key } = leaf;
+    const parent = this.#mutableAbove(key, bit);
+    const others = childFor(parent, key);
+    const fork = link(parent, key, branch(bit, others, others, this.#generation));
+    link(fork, key, bucketOf([leaf], 1, this.#generation));
+  }
+
+  /** @param parent - the last branch on the key's path, already mutable */
+  #mutableBucket(parent: Branch<L>, key: string): Bucket<L> {
+    const bucket = childFor(parent, key) as Bucket<L>;
+    if (bucket.generation === this.#generation) return bucket;
+    return link(parent, key, bucketOf(bucket.leaves.slice(), bucket.sortedCount, this.#generation));
   }
 
   /** Makes the branches on a key's path mutable, as far as they come before `bit`. @returns the last of them */
   #mutableAbove(key: string, bit: number): Branch<L> {
-    const last = key === this.#lastKey ? (this.#lastParent as Branch<L>) : null;
     this.#snapshot = null;
-    this.#lastKey = null;
-    this.#lastFound = undefined;
-    this.#lastParent = this.#head;
-    // Branches are copied from the top down, so all those above a mutable one are mutable too.
-    if (last?.generation === this.#generation && last.bit < bit) return last;
-    let parent = this.#head as Branch<L>;
-    let node = this.#root;
-    while (node !== undefined && isBranch(node) && node.bit < bit) {
+    let parent = this.#head;
+    let node = parent.low;
+    while (isBranch(node) && node.bit < bit) {
       if (node.generation !== this.#generation) {
         node = link(parent, key, branch(node.bit, node.low, node.high, this.#generation));
       }

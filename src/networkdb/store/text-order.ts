@@ -11,10 +11,17 @@ export function compareText(a: string, b: string): number {
   return rankAt(a, at) - rankAt(b, at);
 }
 
-/** How many UTF-16 units two texts share at their start. */
-export function commonLength(a: string, b: string): number {
+const FROM_SURROGATES_ON = /[\ud800-\uffff]/;
+
+/** Whether `<`, which is faster than {@link compareText}, agrees with it between this text and any other. */
+export function comparesNatively(text: string): boolean {
+  return !FROM_SURROGATES_ON.test(text);
+}
+
+/** How many UTF-16 units two texts share at their start. @param known - a lower bound */
+export function commonLength(a: string, b: string, known = 0): number {
   const end = Math.min(a.length, b.length);
-  let at = 0;
+  let at = known;
   while (at < end && a.charCodeAt(at) === b.charCodeAt(at)) at += 1;
   return at;
 }

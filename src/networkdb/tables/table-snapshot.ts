@@ -77,35 +77,31 @@ export class TableSnapshot<T> {
 
   /** Iterates lazily over the entries, in UTF-8 byte order of the keys. */
   entries(range: KeyRange = {}): Generator<TableEntry<T>, void> {
-    checkRange(range);
-    const read: ValueReader<T> = (entry) => (this.#wasVisible(entry) ? this.#read(entry) : ABSENT);
-    return readEntries(this.#table?.entries.range(range) ?? [], read, range.limit);
+    return this.#scan(range, (entry) => readEntry(entry, this.#read) ?? ABSENT);
   }
 
   /** Like `entries`, but yields only the keys. Decodes nothing, so it includes unreadable values' keys. */
   keys(range: KeyRange = {}): Generator<string, void> {
-    checkRange(range);
-    return this.#keys(range);
+    return this.#scan(range, (entry) => entry.key);
   }
 
   /** Like `entries`, but yields only the values. */
   values(range: KeyRange = {}): Generator<T, void> {
-    return valuesOf(this.entries(range));
+    return this.#scan(range, this.#read);
   }
 
   /** Like `entries`, but yields `[key, value]` as a `Map` does. */
-  *[Symbol.iterator](): Generator<[key: string, value: T], void> {
-    for (const { key, value } of this.entries()) yield [key, value];
+  [Symbol.iterator](): Generator<[key: string, value: T], void> {
+    return this.#scan({}, (entry): [string, T] | typeof ABSENT => {
+      const value = this.#read(entry);
+      return value === ABSENT ? ABSENT : [entry.key, value];
+    });
   }
 
-  *#keys(range: KeyRange): Generator<string, void> {
-    let left = range.limit ?? Infinity;
-    for (const entry of this.#table?.entries.range(range) ?? []) {
-      if (left <= 0) return;
-      if (!this.#wasVisible(entry)) continue;
-      left -= 1;
-      yield entry.key;
-    }
+  #scan<Item>(range: KeyRange, read: ValueReader<Item>): Generator<Item, void> {
+    checkRange(range);
+    const batches = this.#table?.entries.batches(range) ?? [];
+    return scan(batches, (entry) => (this.#wasVisible(entry) ? read(entry) : ABSENT), range.limit);
   }
 
   #wasVisible(entry: StoredEntry): boolean {
@@ -127,24 +123,22 @@ export function readEntry<T>(entry: StoredEntry, read: ValueReader<T>): TableEnt
   return Object.freeze(expiresAt === undefined ? detail : { ...detail, expiresAt });
 }
 
-/** Decodes up to `limit` entries, skipping unreadable ones. */
-export function* readEntries<T>(
-  entries: Iterable<StoredEntry>,
-  read: ValueReader<T>,
+/** Yields what `read` makes of each entry, up to `limit` items. */
+export function* scan<Item>(
+  batches: Iterable<readonly StoredEntry[]>,
+  read: ValueReader<Item>,
   limit: number = Infinity,
-): Generator<TableEntry<T>, void> {
+): Generator<Item, void> {
   let left = limit;
-  for (const stored of entries) {
-    if (left <= 0) return;
-    const entry = readEntry(stored, read);
-    if (entry === undefined) continue;
-    left -= 1;
-    yield entry;
+  for (const batch of batches) {
+    for (let at = 0; at < batch.length && left > 0; at += 1) {
+      const item = read(batch[at] as StoredEntry);
+      if (item === ABSENT) continue;
+      left -= 1;
+      yield item;
+    }
+    if (left === 0) return;
   }
-}
-
-function* valuesOf<T>(entries: Iterable<TableEntry<T>>): Generator<T, void> {
-  for (const { value } of entries) yield value;
 }
 
 /** The options of `get`. */

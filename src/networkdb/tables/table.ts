@@ -27,7 +27,7 @@ import type { Watch } from '../replica/watch/watch.ts';
 import type { Writer, WritersPolicy } from '../replication/local-writes/writer.ts';
 import { cached } from './table-cache.ts';
 import type { KeyRange, TableEntry } from './table-snapshot.ts';
-import { checkRange, GET_FIELDS, readEntries, readEntry, TableSnapshot } from './table-snapshot.ts';
+import { checkRange, GET_FIELDS, readEntry, scan, TableSnapshot } from './table-snapshot.ts';
 import { checkPlainWrite, refuseBareTime, TTL, wholeTtl, WRITE_RULES } from './write-options.ts';
 
 type Context = Uses<
@@ -351,7 +351,8 @@ export class Table<T> {
       const isWanted = entry.table === this.name && entry.key.startsWith(range.prefix ?? '');
       if (isWanted && entry.isLive && (entry.deadline ?? Infinity) > now) sorted.set(entry);
     }
-    return readEntries(sorted.range(range), this.#read, range.limit);
+    const batches = sorted.snapshot().batches(range);
+    return scan(batches, (entry) => readEntry(entry, this.#read) ?? ABSENT, range.limit);
   }
 
   /**

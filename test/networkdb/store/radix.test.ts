@@ -165,6 +165,30 @@ test('iteration sees the tree as it was when the iteration began', () => {
   assert.deepEqual(keysOf(tree), ['aa', 'bb', 'cc', 'dd']);
 });
 
+test('a tree of many buckets keeps its order and its snapshots while it grows and shrinks', () => {
+  const keys = Array.from(
+    { length: 600 },
+    (_, at) => `${at < 400 ? 'user' : 'room'}/${(at * 7) % 600}`,
+  );
+  const tree = treeOf(...keys);
+  const full = tree.snapshot();
+  const kept = keys.filter((key) => key.endsWith('3')).sort();
+  for (const key of keys) if (!kept.includes(key)) tree.delete(key);
+  assert.deepEqual(keysOf(tree), kept);
+  assert.deepEqual(keysOf(full), keys.sort());
+  for (const prefix of ['user/', 'used/', 'room/1', 'room/59']) {
+    assert.deepEqual(
+      keysOf(full, prefix),
+      keys.filter((key) => key.startsWith(prefix)),
+    );
+  }
+  const back = pairsOf(full, { from: keys[100], to: keys[500], reverse: true });
+  assert.deepEqual(
+    back.map(([key]) => key),
+    keys.slice(100, 500).reverse(),
+  );
+});
+
 slow('a chain of thousands of nested prefixes is iterated without recursion', () => {
   const count = 12_000;
   const tree = new RadixTree<Pair<number>>();
