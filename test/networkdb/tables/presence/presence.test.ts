@@ -121,6 +121,22 @@ test('a partition shorter than the grace period loses no entries', async () => {
   });
 });
 
+test('a leave during a partition shows when it heals, before the grace period ends', async () => {
+  await simulate({ nodes: 2 }, async (world) => {
+    const networks = await joined(world);
+    const [a, b] = networks.map((each) => each.presence('x', utf8(), { graceMs: 600_000 }));
+    const ann = a!.track('ann', 'here');
+    await world.sleep(1_000);
+    world.partition([['n1'], ['n2']]);
+    await world.until(() => b!.entries()[0]?.status === 'unknown');
+    ann.end();
+    await world.sleep(1_000);
+    assert.equal(b!.count(), 1);
+    world.heal();
+    await world.until(() => b!.count() === 0);
+  });
+});
+
 test('a process that restarts under its name leaves its entries unknown, and takes them over', async () => {
   await simulate({ nodes: 2 }, async (world) => {
     const [a, b] = online(await joined(world));
