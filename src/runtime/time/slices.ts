@@ -23,12 +23,13 @@ export interface SliceCounts {
 interface Job {
   readonly steps: Iterator<number, void>;
   readonly done: (() => void) | undefined;
+  readonly series: string | undefined;
 }
 
 /** Runs jobs in slices. */
 export class SliceScheduler {
   readonly #clock: Clock;
-  readonly #jobs: Job[] = [];
+  #jobs: Job[] = [];
   #timer: Timer | null = null;
   #brakeCount = 0;
   readonly #counts = { slices: 0, items: 0, largestItems: 0, largestBytes: 0 };
@@ -51,9 +52,10 @@ export class SliceScheduler {
    *
    * @param steps - each `next` handles one item and yields its size in bytes
    * @param done - runs after the last step, within the last slice
+   * @param series - jobs with the same one run one after the other, instead of taking turns
    */
-  run(steps: Iterator<number, void>, done?: () => void): void {
-    this.#jobs.push({ steps, done });
+  run(steps: Iterator<number, void>, done?: () => void, series?: string): void {
+    this.#jobs.push({ steps, done, series });
     this.#arm();
   }
 
@@ -98,6 +100,13 @@ export class SliceScheduler {
     return this.#jobs.length > 0 && this.#brakeCount === 0 && this.#clock.hasSpareTime?.() === true;
   }
 
+  /** Moves an unfinished job to the end of the queue, and the rest of its series behind it. */
+  #requeue(job: Job): void {
+    if (job.series === undefined) return void this.#jobs.push(job);
+    const later = this.#jobs.filter(({ series }) => series === job.series);
+    this.#jobs = this.#jobs.filter(({ series }) => series !== job.series).concat(job, later);
+  }
+
   #slice(): void {
     const finished: Job[] = [];
     const used = { items: 0, bytes: 0 };
@@ -106,7 +115,7 @@ export class SliceScheduler {
       finished.push(job);
       job = this.#jobs.shift();
     }
-    if (job !== undefined) this.#jobs.push(job);
+    if (job !== undefined) this.#requeue(job);
     const counts = this.#counts;
     counts.slices += 1;
     counts.items += used.items;

@@ -103,15 +103,20 @@ export class Inbound {
   #readStream(bytes: Uint8Array, source: Source, done?: Done): void {
     const { gossip } = this.#parts.router;
     gossip.incomingStreams += 1;
-    this.#run(bytes, this.#read(bytes, source), (isHandled) => {
+    const end: Done = (isHandled) => {
+      // The reader would keep the whole message in memory until the next event.
+      this.#event.releaseInput();
       done?.(isHandled);
       gossip.incomingStreams -= 1;
       gossip.sendSoon();
-    });
+    };
+    // A sync lists each owner's entries by time, so the store only appends them, unless its chunks take turns.
+    const series = source.path === 'bulk-sync' ? source.sender : undefined;
+    this.#run(bytes, this.#read(bytes, source), end, series);
   }
 
   /** Runs the steps that handle a message: immediately if it is small, otherwise in slices. */
-  #run({ length }: Uint8Array, steps: Generator<number, void>, done: Done): void {
+  #run({ length }: Uint8Array, steps: Generator<number, void>, done: Done, series?: string): void {
     const { state } = this.#parts;
     if (length <= MAX_INLINE_BYTES) return state.slices.start(steps, () => done(true));
     if (this.waitingBytes + length > state.options.limits.maxWaitingBytes) {
@@ -120,10 +125,11 @@ export class Inbound {
       return done(false);
     }
     this.waitingBytes += length;
-    state.slices.run(steps, () => {
+    const end = (): void => {
       this.waitingBytes -= length;
       done(true);
-    });
+    };
+    state.slices.run(steps, end, series);
   }
 
   *#readPushPull(bytes: Uint8Array): Generator<number, void> {

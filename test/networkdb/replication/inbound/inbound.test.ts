@@ -1,6 +1,7 @@
 // The bounds on reading messages: nesting, waiting bytes, and the work of one turn of the event loop.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 
 import {
   encodeCompoundMessage,
@@ -10,6 +11,8 @@ import {
   wrapGossip,
 } from '../../../../src/codec/index.ts';
 import { view } from '../../../../testkit/peers/fake-membership.ts';
+import { collectGarbage } from '../../../support/garbage.ts';
+import { slow } from '../../../support/slow.ts';
 import {
   bench,
   bulk,
@@ -95,4 +98,35 @@ test('a stopped node drops its early events, and ignores further messages', () =
   assert.deepEqual(view(self), {});
   assert.equal(self.engine.early.size, 0);
   assert.equal(self.engine.early.mostOfOneNode(), 0);
+});
+
+const chunkFrom = (first: number): Uint8Array =>
+  bulk(
+    Array.from({ length: 300 }, (_, at) => tableEvent({ key: `k${first + at}`, time: first + at })),
+  );
+
+test('the chunks of a sync are applied one after the other', () => {
+  const { cluster, self } = bench();
+  const times: number[] = [];
+  self.engine.state.store.watch({ stored: ({ time }) => times.push(time) });
+  for (const first of [1, 301, 601]) receive(self, chunkFrom(first));
+  cluster.clock.runFor(10);
+  assert.deepEqual(
+    times,
+    Array.from({ length: 900 }, (_, at) => at + 1),
+  );
+});
+
+slow('the last chunk of a sync is freed once it is applied', async () => {
+  const { cluster, self } = bench();
+  const arrives = (chunk: Uint8Array): WeakRef<object> => {
+    receive(self, chunk);
+    return new WeakRef(chunk.buffer);
+  };
+  const buffer = arrives(new Uint8Array(chunkFrom(1)));
+  cluster.clock.runFor(10);
+  await nextTurn();
+  collectGarbage();
+  assert.equal(buffer.deref(), undefined);
+  assert.equal(Object.keys(view(self)).length, 300);
 });
