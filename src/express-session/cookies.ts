@@ -12,14 +12,15 @@ export interface Cookie {
   readonly maxAge?: unknown;
   readonly expires?: unknown;
   readonly originalMaxAge?: unknown;
+  readonly toJSON?: () => object;
 }
 
 /** What a request can change in a cookie. The date is left out, because it moves with every request. */
 export interface CookieSettings {
   /** Infinity if the cookie ends with the browser. */
   readonly lifeMs: number;
-  /** The other attributes, as text to compare. */
-  readonly attributes: string;
+  /** The other attributes that a save would store. An object among them is given as its JSON. */
+  readonly attributes: ReadonlyMap<string, unknown>;
 }
 
 /** express-session reads the clock twice to set `originalMaxAge`, which therefore drifts by milliseconds. */
@@ -34,12 +35,17 @@ export function cookieOf(data: SessionData): Cookie {
 
 export function settingsOf(cookie: Cookie): CookieSettings {
   const { expires, originalMaxAge } = cookie;
-  const stored = Object.entries(JSON.parse(JSON.stringify(cookie)) as object);
-  const others = stored.filter(([name]) => !TIME_FIELDS.has(name)).sort();
+  const stored = (cookie.toJSON?.() ?? cookie) as Record<string, unknown>;
+  // express-session sends the cookie again after a change if `expires` is false, but not if it is null.
+  const attributes = new Map<string, unknown>().set('expires', expires === false);
+  for (const name of Object.keys(stored)) {
+    const value = stored[name];
+    if (value === undefined || typeof value === 'function' || TIME_FIELDS.has(name)) continue;
+    attributes.set(name, typeof value === 'object' ? JSON.stringify(value) : value);
+  }
   return {
     lifeMs: Number.isFinite(originalMaxAge) ? Number(originalMaxAge) : Infinity,
-    // express-session sends the cookie again after a change if `expires` is false, but not if it is null.
-    attributes: JSON.stringify([expires === false, others]),
+    attributes,
   };
 }
 
@@ -50,7 +56,9 @@ export function haveSameLife(a: CookieSettings, b: CookieSettings): boolean {
 }
 
 export function areSame(a: CookieSettings, b: CookieSettings): boolean {
-  return haveSameLife(a, b) && a.attributes === b.attributes;
+  for (const [name, value] of a.attributes)
+    if (!Object.is(value, b.attributes.get(name))) return false;
+  return a.attributes.size === b.attributes.size && haveSameLife(a, b);
 }
 
 /** The time that a cookie has left, or undefined if it ends with the browser. */

@@ -105,10 +105,14 @@ export class Sessions {
     return isEnded ? 'ended' : 'written';
   }
 
-  /** Extends a session, unless that would gain less than `leastMs`. */
-  touch(key: string, ttlMs: number, leastMs: number): void {
-    const { live } = this.#tables;
-    if (this.date + ttlMs - deadlineIn(live, key) >= leastMs) live.touch(key, { ttlMs });
+  /** The time until a session expires. Negative if it is absent. */
+  leftMs(key: string): number {
+    return deadlineIn(this.#tables.live, key) - this.date;
+  }
+
+  /** Extends a session. */
+  touch(key: string, ttlMs: number): void {
+    this.#tables.live.touch(key, { ttlMs });
   }
 
   /** Logs a session out, and waits for the other members. @throws StateError `ERR_TIMEOUT` if one still serves it */

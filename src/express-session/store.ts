@@ -138,9 +138,12 @@ export class SessionStore extends Store {
     this.#run(done, async () => {
       const [key, cookie] = [keyOf(id), cookieOf(data)];
       const [given, loaded] = [settingsOf(cookie), this.#loaded.get(cookie)];
+      const ttlMs = this.#ttlOf(cookie);
+      // Most requests end here, without decoding their session again.
+      if (loaded !== undefined && areSame(given, loaded) && !this.#isWorthExtending(key, ttlMs))
+        return;
       const held = sessionIn(this.#sessions.copyOf(key));
       const stored = held === null ? undefined : settingsOf(cookieOf(held));
-      const ttlMs = this.#ttlOf(cookie);
       if (!areSame(given, loaded ?? stored ?? given) || (loaded === undefined && ttlMs <= 0)) {
         const latest = sessionIn(await this.#sessions.read(key));
         if (latest === null) return;
@@ -197,7 +200,11 @@ export class SessionStore extends Store {
   }
 
   #extend(key: string, ttlMs: number): void {
-    this.#sessions.touch(key, ttlMs, Math.min(TOUCH_SHARE * ttlMs, MAX_TOUCH_STEP_MS));
+    if (this.#isWorthExtending(key, ttlMs)) this.#sessions.touch(key, ttlMs);
+  }
+
+  #isWorthExtending(key: string, ttlMs: number): boolean {
+    return ttlMs - this.#sessions.leftMs(key) >= Math.min(TOUCH_SHARE * ttlMs, MAX_TOUCH_STEP_MS);
   }
 
   /** @returns `ended` if nothing was stored because the session had been logged out */

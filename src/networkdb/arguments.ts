@@ -66,9 +66,10 @@ export function checkOptions(
   fields?: Fields,
 ): void {
   if (options === null) checkArgument(call, 'options', options, OBJECT, fields);
-  checkFields(call, options as object, Object.keys(rules));
-  for (const [name, rule] of Object.entries(rules)) {
+  const names = Object.keys(rules);
+  checkFields(call, options as object, names);
+  for (const name of names) {
     const value = (options as Record<string, unknown>)[name];
-    if (value !== undefined) checkArgument(call, name, value, rule, fields);
+    if (value !== undefined) checkArgument(call, name, value, rules[name] as Rule, fields);
   }
 }

@@ -119,8 +119,9 @@ export function readEntry<T>(entry: StoredEntry, read: ValueReader<T>): TableEnt
   const value = read(entry);
   if (value === ABSENT) return undefined;
   const { key, owner, time, deadline: expiresAt } = entry;
-  const detail = { key, value, owner, time };
-  return Object.freeze(expiresAt === undefined ? detail : { ...detail, expiresAt });
+  // V8 is several times slower at freezing an object that a spread has made.
+  if (expiresAt === undefined) return Object.freeze({ key, value, owner, time });
+  return Object.freeze({ key, value, owner, time, expiresAt });
 }
 
 /** Yields what `read` makes of each entry, up to `limit` items. */

@@ -174,13 +174,17 @@ export function toChange<T>(notice: Notice, read: ValueReader<T>): Change<T> | N
   if (value === ABSENT) {
     if (previous === ABSENT) return null;
     const gone: DeleteChange<T> = { kind: 'delete', network, table, key, owner, previous };
-    return entry.deadline === undefined ? gone : { ...gone, isExpired: notice.isExpired === true };
+    return entry.deadline === undefined
+      ? gone
+      : Object.assign(gone, { isExpired: notice.isExpired === true });
   }
   const change: CreateChange<T> | UpdateChange<T> =
     previous === ABSENT
       ? { kind: 'create', network, table, key, owner, time, value }
       : { kind: 'update', network, table, key, owner, time, value, previous };
-  return entry.deadline === undefined ? change : { ...change, expiresAt: entry.deadline };
+  return entry.deadline === undefined
+    ? change
+    : Object.assign(change, { expiresAt: entry.deadline });
 }
 
 function nodeChange(notice: NodeNotice): NodeChange {
