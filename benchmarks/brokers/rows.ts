@@ -20,7 +20,7 @@ const CHEAPER = { target: 0.9 };
 const write = (name: string, part: string, aim: Aim): Line[] => [
   [name, `${part}.cpu`, 'us cpu', aim],
   [`${name}: median lag`, `${part}.p50`, 'ms'],
-  [`${name}: lag of 99 %`, `${part}.p99`, 'ms'],
+  [`${name}: p99 lag`, `${part}.p99`, 'ms'],
 ];
 
 const service = (name: string, part: string, aim: Aim = {}): Line[] => [
@@ -62,10 +62,10 @@ const LINES: readonly (readonly [bench: string, size: number, lines: readonly Li
       ...write('write of 20 KB at 40/s', 'large-40', { target: 1.1 }),
       ['write of 20 KB at 300/s', 'large-300.cpu', 'us cpu'],
       ['write of 20 KB at 300/s: median lag', 'large-300.p50', 'ms', { limit: 4 }],
-      ['write of 20 KB at 300/s: lag of 99 %', 'large-300.p99', 'ms', { limit: 100 }],
+      ['write of 20 KB at 300/s: p99 lag', 'large-300.p99', 'ms', { limit: 100 }],
       ['write of 100 B at full speed: processor time', 'flood.cpu', 'us cpu'],
       ['write of 100 B at full speed: median lag', 'flood.p50', 'ms'],
-      ['write of 100 B at full speed: lag of 99 %', 'flood.p99', 'ms'],
+      ['write of 100 B at full speed: p99 lag', 'flood.p99', 'ms'],
       ['write of 100 B at full speed', 'flood.ns', 'ns', { target: 1 }],
       ['write and its confirmation', 'confirmed.cpu', 'us cpu'],
       ['write and its confirmation: median', 'confirmed.p50', 'ms', { limit: 2.5 }],
@@ -108,7 +108,7 @@ const LINES: readonly (readonly [bench: string, size: number, lines: readonly Li
       ['message of 100 B on 50 channels in turn', 'fifty.cpu', 'us cpu', { target: 1 }],
       ['message of 16 KB at 500/s', 'large.cpu', 'us cpu'],
       ['message at 1000/s: until the last has it: median', 'paced.p50', 'ms', { target: 1 }],
-      ['message at 1000/s: until the last has it: 99 %', 'paced.p99', 'ms', { target: 1.5 }],
+      ['message at 1000/s: until the last has it: p99', 'paced.p99', 'ms', { target: 1.5 }],
       ['message of 100 B at full speed', 'flood.ns', 'ns', { target: 0.5, only: 'redis' }],
       ['message of 100 B at full speed', 'flood.ns', 'ns', { target: 1, only: 'nats' }],
       ['request and reply', 'requests.cpu', 'us cpu', { target: 0.85, only: 'nats' }],

@@ -85,7 +85,7 @@ try {
     const sides = [await startSide(row, false), await startSide(row, true)];
     const runs: number[][][] = [];
     while (runs.length < RUNS) runs.push([await sides[0]!.measure(), await sides[1]!.measure()]);
-    for (const [at, figure] of ['median latency', 'latency of 99 %', 'processor time'].entries()) {
+    for (const [at, figure] of ['median latency', 'p99 latency', 'processor time'].entries()) {
       const [ours = 0, theirs = 0] = [0, 1].map((side) =>
         median(runs.map((run) => run[side]![at]!)),
       );
