@@ -10,6 +10,7 @@ import { Gossip } from './gossip/gossip.ts';
 import { StreamGossip } from './push-pull/stream-gossip.ts';
 import { Inbound } from './inbound/inbound.ts';
 import { Neighbours } from './join/neighbours.ts';
+import { NetworkBadges } from './join/network-badges.ts';
 import { Rejoin } from './join/rejoin.ts';
 import { SameHost } from './join/same-host.ts';
 import { SeedChecks } from './join/seed-checks.ts';
@@ -62,6 +63,7 @@ export class MemberComponents extends MemberContext {
   readonly namesake: Namesake = new Namesake(this);
   readonly seeds: SeedSurvey = new SeedSurvey(this);
   readonly neighbours: Neighbours = new Neighbours(this);
+  readonly networkBadges: NetworkBadges = new NetworkBadges(this);
   readonly sameHost: SameHost = new SameHost(this);
   readonly seedChecks: SeedChecks = new SeedChecks(this);
   readonly answers: ProbeAnswers = new ProbeAnswers(this);
@@ -127,6 +129,7 @@ export class MemberComponents extends MemberContext {
   start(bound: Address): void {
     const { clusterKeys, gossip, local, ports, prober, pushPull, rejoin } = this;
     this.neighbours.start(bound);
+    this.networkBadges.start(bound);
     this.ownAddress.choose(bound);
     ports.logger.debug({ bound, advertised: local.address }, 'listening');
     this.claims.announce(this.localMetadata());

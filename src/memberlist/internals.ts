@@ -37,6 +37,9 @@ export class MemberInternals {
     this.bearings = {
       seedDoubts: (joining) => seedDoubts(parts, joining),
       addServiceName: (name) => parts.neighbours.addName(name),
+      enterNetwork: (network) => parts.networkBadges.enter(network),
+      leaveNetwork: (network) => parts.networkBadges.leave(network),
+      afterBadges: (done) => parts.networkBadges.afterReads(done),
       awaitedNeighbour: (network) => awaitedNeighbour(parts, network),
       isOnlySeed: () => parts.seeds.listsOnlyUs(),
       searchedMs: () => parts.seeds.searchedMs,

@@ -31,8 +31,13 @@ export class TableWarnings extends Warner {
   }
 
   stillJoining(network: string, reason: string): void {
+    if (this.throttle.isDue('WARN_JOINING', network)) this.stillJoiningNow(network, reason);
+  }
+
+  /** Not throttled, because it is raised once for a call of `joinCluster()`. */
+  stillJoiningNow(network: string, reason: string): void {
     const text = `this member is still joining ${network}, because ${reason}`;
-    this.throttled('WARN_JOINING', text, { network }, network);
+    this.raise('WARN_JOINING', text, { network });
   }
 
   readyAlone(network: string, afterMs: number, doubt: string): void {

@@ -71,7 +71,7 @@ function scopeOf(address: InterfaceAddress): number {
   return isPrivateHost(address.host) ? SCOPE.private : SCOPE.public;
 }
 
-function isV6(host: string): boolean {
+export function isV6(host: string): boolean {
   return host.includes(':');
 }
 

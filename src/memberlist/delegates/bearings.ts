@@ -17,9 +17,18 @@ export interface SeedDoubt {
    * - `stale`: a DNS answer does not list this node, so it may lack others too.
    * - `timedOut`: a host that is given by its address has let a connection time out, or a seed advertises a wrong address.
    * - `recheck`: a host had answered before a member failed, and has not been asked since.
+   * - `otherFamily`: a host has refused the connection over an IP version on which this node does not listen either.
    */
   readonly kind:
-    'refused' | 'disputed' | 'outage' | 'silent' | 'unheard' | 'stale' | 'timedOut' | 'recheck';
+    | 'refused'
+    | 'disputed'
+    | 'outage'
+    | 'silent'
+    | 'unheard'
+    | 'stale'
+    | 'timedOut'
+    | 'recheck'
+    | 'otherFamily';
   readonly text: string;
   /** The host that has not answered, if the doubt is about one. */
   readonly silentHost?: string;
@@ -40,6 +49,11 @@ export interface Bearings {
   seedDoubts(joining?: Joining): readonly SeedDoubt[];
   /** Shows the other processes on this host that this one has called `joinCluster()` with a name. */
   addServiceName(name: string): void;
+  /** Shows them that it is on a network, until it leaves that. */
+  enterNetwork(network: string): void;
+  leaveNetwork(network: string): void;
+  /** If `seedDoubts` is finding out which networks a silent process on this host is on, returns true and calls back then. */
+  afterBadges(done: () => void): boolean;
   /** Without seeds: which process on this host a network waits for, and the cures. Null if there is none. */
   awaitedNeighbour(network: string): string | null;
   /** Whether the seeds are DNS names that list this node's address and no other. */

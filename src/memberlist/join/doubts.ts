@@ -3,26 +3,36 @@ import { formatAddress } from '../../runtime/index.ts';
 import type { Joining, SeedDoubt } from '../delegates/bearings.ts';
 import type { Uses } from '../member-context.ts';
 import type { Neighbours } from './neighbours.ts';
+import type { NetworkBadges } from './network-badges.ts';
 import type { Rejoin } from './rejoin.ts';
 import type { SeedSurvey } from './seed-survey.ts';
 
 /*
- * Which of the silences and refusals so far count for a network. With seeds, all do. Without, those of strangers do not.
+ * Which of the silences and refusals so far count for a network. With seeds, all do. Without, those of strangers do not,
+ * except the silence of one that is on this network.
  */
 
 type Context = Uses<'table'> & {
   readonly neighbours: Neighbours;
+  readonly networkBadges: NetworkBadges;
   readonly rejoin: Pick<Rejoin, 'guesses'>;
   readonly seeds: SeedSurvey;
 };
 
+const OWN_PORTS = 'its own ports, such as NETWORKDB_PORTS=8000-8031';
+
 /** See `Bearings.seedDoubts`. */
 export function seedDoubts(context: Context, joining?: Joining): SeedDoubt[] {
-  const { neighbours, rejoin, seeds } = context;
+  const { neighbours, networkBadges, rejoin, seeds } = context;
   const isChoosy = joining !== undefined && neighbours.isChoosy;
+  const ofStrangers = isChoosy
+    ? silentStrangers(context, joining.network)
+        .filter((it) => networkBadges.isOn(it, joining.network) !== false)
+        .map(unheardOnNetwork)
+    : [];
   // A member that is ready on another network has asked the same seeds. But it may have passed this service's replicas.
   const isOwnService = isChoosy && neighbours.hasName(joining.network);
-  if (joining?.knowsReadyMember === true && !isOwnService) return [];
+  if (joining?.knowsReadyMember === true && !isOwnService) return ofStrangers;
   const guesses = rejoin.guesses();
   if (!isChoosy) return seeds.doubts(guesses);
   const savedPeers = guesses.savedPeers.filter((it) => neighbours.kinshipOf(it) !== 'stranger');
@@ -31,14 +41,17 @@ export function seedDoubts(context: Context, joining?: Joining): SeedDoubt[] {
   return [
     ...seeds.doubts({ savedPeers, localPorts: [] }),
     ...addresses.flatMap((it) => doubtAbout(context, it, joining) ?? []),
+    ...ofStrangers,
   ];
 }
 
 /** See `Bearings.awaitedNeighbour`. */
 export function awaitedNeighbour(context: Context, network: string): string | null {
-  const { neighbours, seeds } = context;
+  const { neighbours, networkBadges, seeds } = context;
+  if (!neighbours.isChoosy) return null;
+  const awaited = neighbours.hasName(network) ? neighbours.awaited : [];
   // The warning advises to end the process, so it must not name one that only has to answer once more.
-  for (const address of neighbours.awaited.filter((it) => !seeds.hasOutdatedAnswer(it))) {
+  for (const address of awaited.filter((it) => !seeds.hasOutdatedAnswer(it))) {
     const doubt = doubtAbout(context, address, { network, isAlone: true, knowsReadyMember: false });
     if (doubt === null) continue;
     const isReplica = neighbours.kinshipOf(address, network) === 'replica';
@@ -46,10 +59,25 @@ export function awaitedNeighbour(context: Context, network: string): string | nu
       doubt.kind === 'unheard'
         ? 'let it run or end it'
         : 'give both the same CLUSTER_KEYS and NETWORKDB_LABEL';
-    const apart = `${isReplica ? 'another name, or ' : ''}its own ports, such as NETWORKDB_PORTS=8000-8031`;
+    const apart = `${isReplica ? 'another name, or ' : ''}${OWN_PORTS}`;
     return `${doubt.text}; if that is a replica of this service, ${cure}; if not, give this service ${apart}`;
   }
-  return null;
+  const stranger = silentStrangers(context, network).find(
+    (it) => !seeds.hasOutdatedAnswer(it) && networkBadges.isOn(it, network) === true,
+  );
+  if (stranger === undefined) return null;
+  return `${unheardOnNetwork(stranger).text}; let it run or end it, or give this service ${OWN_PORTS}`;
+}
+
+function silentStrangers({ neighbours, seeds }: Context, network: string): Address[] {
+  return neighbours.addresses.filter(
+    (it) => neighbours.kinshipOf(it, network) === 'stranger' && seeds.mayHideWorker(it),
+  );
+}
+
+function unheardOnNetwork(address: Address): SeedDoubt {
+  const text = `the process at ${formatAddress(address)}, which has also joined this network, has not answered`;
+  return { kind: 'unheard', text };
 }
 
 function doubtAbout(

@@ -1,7 +1,9 @@
 import type { Address, Badges } from '../../runtime/index.ts';
 import { formatAddress, isLocalScope } from '../../runtime/index.ts';
-import { isWildcard, workersHost } from '../config/choose-address.ts';
+import { workersHost } from '../config/choose-address.ts';
 import type { Uses } from '../member-context.ts';
+import type { NetworkBadges } from './network-badges.ts';
+import { placeOf, placesAt } from './network-badges.ts';
 
 /*
  * Tells whose the other processes on this host's range of ports are, even if they are paused or have another key.
@@ -13,6 +15,7 @@ import type { Uses } from '../member-context.ts';
  */
 
 type Context = Uses<'config' | 'delegates' | 'endpoints' | 'ports'> & {
+  readonly networkBadges: NetworkBadges;
   readonly seeds: { readonly hasAny: boolean };
 };
 
@@ -25,9 +28,6 @@ interface Identity {
   /** Those of this process's names that the neighbour has too. */
   readonly names: readonly string[];
 }
-
-/** Stands for the host of a process that listens on all addresses. */
-const ANY_HOST = '*';
 
 export class Neighbours {
   readonly #context: Context;
@@ -52,22 +52,25 @@ export class Neighbours {
 
   /** The neighbours whose own answer a start without seeds needs, even if they are members. */
   get awaited(): Address[] {
-    return this.isChoosy ? this.#addresses.filter((it) => this.kinshipOf(it) !== 'stranger') : [];
+    const { networkBadges } = this.#context;
+    const isAwaited = (it: Address): boolean =>
+      this.kinshipOf(it) !== 'stranger' || networkBadges.sharesAny(it);
+    return this.isChoosy ? this.addresses.filter(isAwaited) : [];
   }
 
   /** The neighbours that have accepted a connection. */
-  get #addresses(): Address[] {
+  get addresses(): Address[] {
     const host = workersHost(this.#context.config);
     return [...this.#identities.keys()].map((port) => ({ host, port }));
   }
 
   /** Takes the badges. Call as soon as the port is bound. */
-  start({ host, port }: Address): void {
+  start(bound: Address): void {
     const { delegates, ports } = this.#context;
     const { badges } = ports.transport;
     if (delegates.service === undefined || badges === undefined) return;
     this.#badges = badges;
-    this.#place = placeOf(isWildcard(host) ? ANY_HOST : host, port);
+    this.#place = placeOf(bound);
     // The name comes first, so that a replica never looks like another service.
     this.addName(delegates.service.name);
     this.#releasePort = badges.hold(this.#place, () => this.#doWithoutBadges());
@@ -86,7 +89,7 @@ export class Neighbours {
     if (this.#badges === null || this.#names.has(name)) return;
     this.#names.add(name);
     this.#badges.hold(`${this.#place} ${name}`, () => this.#doWithoutBadges());
-    for (const address of this.#addresses) {
+    for (const address of this.addresses) {
       this.#identities.set(address.port, null);
       this.identify(address, () => undefined);
     }
@@ -122,7 +125,7 @@ export class Neighbours {
 
   /** Reads the badges of a port that has just accepted a connection. */
   identify({ host, port }: Address, done: (isOtherService: boolean) => void): void {
-    const places = [placeOf(host, port), placeOf(ANY_HOST, port)];
+    const places = placesAt({ host, port });
     const names = [...this.#names];
     // Read the badges in the reverse of the order in which they are taken.
     this.#whichAreHeld([places], (ofPort) => {
@@ -133,6 +136,7 @@ export class Neighbours {
         const shared = names.filter((_, at) => ofNames[at] === true);
         const hasBadge = ofPort[0] === true;
         this.#identities.set(port, isKnown ? { hasBadge, names: shared } : null);
+        this.#context.networkBadges.forget({ host, port });
         this.#context.delegates.bearings?.onSeeds();
         done(isKnown && hasBadge && shared.length === 0);
       });
@@ -152,7 +156,7 @@ export class Neighbours {
 
   /** Whether an address, as a join's failure names it, is a stranger's. */
   isStranger(target: string): boolean {
-    const address = this.#addresses.find((it) => formatAddress(it) === target);
+    const address = this.addresses.find((it) => formatAddress(it) === target);
     return address !== undefined && this.kinshipOf(address) === 'stranger';
   }
 
@@ -183,8 +187,4 @@ export class Neighbours {
     this.#releasePort?.();
     this.#context.ports.logger.debug({}, 'local sockets are not available to tell replicas apart');
   }
-}
-
-function placeOf(host: string, port: number): string {
-  return `${host} ${port}`;
 }

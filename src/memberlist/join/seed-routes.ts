@@ -1,7 +1,7 @@
 import type { Transport } from '../../runtime/index.ts';
 import { isLocalScope } from '../../runtime/index.ts';
 import { AllowedNetworks } from '../config/allowed-networks.ts';
-import { isOnBridge } from '../config/choose-address.ts';
+import { isOnBridge, isV6 } from '../config/choose-address.ts';
 
 /** A seed, and the address of this machine from which the system reaches it. */
 export interface SeedRoute {
@@ -53,8 +53,4 @@ export function findBetterHost(
     });
   };
   ask(asked, null);
-}
-
-function isV6(host: string): boolean {
-  return host.includes(':');
 }

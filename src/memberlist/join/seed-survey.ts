@@ -7,7 +7,7 @@ import {
   isOutage,
   sameAddress,
 } from '../../runtime/index.ts';
-import { workersHost } from '../config/choose-address.ts';
+import { isV6, workersHost } from '../config/choose-address.ts';
 import { portsOf } from '../config/port-range.ts';
 import type { SeedDoubt } from '../delegates/bearings.ts';
 import { isClosedPort, isRefusal } from '../health/refusals.ts';
@@ -316,9 +316,26 @@ export class SeedSurvey {
         silentHost: host,
       };
     const isOpen = outcomes.some((it) => it === undefined || it === 'frozen' || it === 'unclear');
-    if (!isOpen && outcomes.includes('closed')) return null;
+    if (!isOpen && outcomes.includes('closed')) return this.#doubtAboutFamily(target, host);
     const kind = isOpen || isDnsName(written) ? 'silent' : 'timedOut';
     return { kind, text: `the seed ${host} has not answered`, silentHost: host };
+  }
+
+  /**
+   * If this node listens on IPv4 alone, its replicas do too, so a closed port at another machine's IPv6 address shows nothing.
+   * That is harmless if the seeds also have the machines' IPv4 addresses.
+   */
+  #doubtAboutFamily(target: JoinTarget, host: string): SeedDoubt | null {
+    const { config, local } = this.#context;
+    const isOurs = (it: string): boolean => isLocalScope(it) || isOwnHost(this.#context, it);
+    if (!isV6(host) || isV6(config.bindAddress ?? local.address.host) || isOurs(host)) return null;
+    const all = this.#targets.flatMap((each) => this.#hostsOf(each));
+    // Seeds that list this machine with both versions do the same for the others.
+    const hasBoth = all.includes(local.address.host) && all.some((it) => isV6(it) && isOurs(it));
+    const aliases = hasBoth ? all : this.#hostsOf(target);
+    if (aliases.some((it) => !isV6(it) && !isOurs(it))) return null;
+    const text = `the seed ${host} has only an IPv6 address, where a replica that listens on IPv4 alone, as this one does, cannot answer (set NETWORKDB_ADVERTISE to each replica's IPv6 address)`;
+    return { kind: 'otherFamily', text };
   }
 
   /** @param isOwnRange - whether the address is one of the `bindPorts` of this node's host */

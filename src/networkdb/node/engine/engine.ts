@@ -268,8 +268,7 @@ export class TableEngine {
         own.isSynced = true;
         const failure = reason ?? (this.state.life.isClosed ? closedError() : null);
         if (failure !== null) return options.done?.(failure);
-        standing.review();
-        this.standings.whenHeard(network, (error) => options.done?.(error));
+        this.standings.afterFirstSync(network, (error) => options.done?.(error));
       });
     });
     return standing;

@@ -1,5 +1,5 @@
 import type { JoinTarget, Seeds } from '../../../memberlist/index.ts';
-import type { Clock, LooseOptions, WaitOptions } from '../../../runtime/index.ts';
+import type { LooseOptions, WaitOptions } from '../../../runtime/index.ts';
 import {
   checkWait,
   GossipError,
@@ -14,11 +14,9 @@ import { isWorkerProcess, mayHotReload, nodeClock } from '../../../runtime/node/
 import type { NetworkDBOptions, PlainNetworkDBOptions } from '../../config.ts';
 import { optionPaths } from '../../config.ts';
 import { checkName } from '../../store/names.ts';
-import type { NetworkStats } from '../engine/stats.ts';
 import type { Network } from '../network.ts';
 import { NetworkDB } from '../networkdb.ts';
 import { withSilentSeedsVariable } from '../seeds/seeds-variable.ts';
-import { REFUSAL_CURE } from '../standing/silence.ts';
 import { withAdvertisedHost } from './address-variables.ts';
 import type { ClusterOptions } from './cluster-options.ts';
 import { planCluster } from './cluster-options.ts';
@@ -72,8 +70,6 @@ interface SharedNode {
 const OWN_OPTIONS = ['seeds', 'signal', 'timeoutMs', 'waitForReady'];
 /** The seeds get this long before the network is joined. They are followed for the node's lifetime. */
 const FIRST_CONTACT_MS = 2_000;
-/** A member that is still joining after this long says why. */
-const EXPLAIN_AFTER_MS = 10_000;
 
 // The overloads are those of a method, so that a wrapper or mock that takes only `JoinClusterOptions` has this type too.
 /** @function */
@@ -139,7 +135,7 @@ export const joinCluster: {
       (db as Partial<NetworkDB>).addServiceName?.(name);
       if (mayHotReload()) (db as Partial<NetworkDB>).countJoinCall?.();
       const network = await enter(db, name);
-      const ready = untilReady(db, network, name, clock);
+      const ready = network.ready().then(async () => network.synced);
       if (waitForReady) await ready;
       // The caller learns of a failure from `network.ready()`.
       else ready.catch(() => undefined);
@@ -226,31 +222,9 @@ async function enter(db: NetworkDB, name: string): Promise<Network> {
   return db.network(name) ?? joining;
 }
 
-/** Waits until the member is ready, and says why if that takes long. */
-async function untilReady(
-  db: NetworkDB,
-  network: Network,
-  name: string,
-  clock: Clock,
-): Promise<void> {
-  const timer = clock.schedule(EXPLAIN_AFTER_MS, () => {
-    const isRefused = progressOf(db, name)?.joiningCause === 'refused';
-    const text = `this member is still joining ${name}, because ${reasonOf(db, name)}`;
-    db.warn('WARN_JOINING', isRefused ? `${text}; ${REFUSAL_CURE}` : text);
-  });
-  await network.ready().finally(() => timer.cancel());
-  await network.synced;
-}
-
 function reasonOf(db: NetworkDB | null, name: string): string {
-  return (
-    progressOf(db, name)?.joiningReason ??
-    'its seeds, or processes on its own ports, have not answered'
-  );
-}
-
-function progressOf(db: NetworkDB | null, name: string): NetworkStats | undefined {
-  return db?.node.isOpen === true ? db.stats().tables.networks[name] : undefined;
+  const progress = db?.node.isOpen === true ? db.stats().tables.networks[name] : undefined;
+  return progress?.joiningReason ?? 'its seeds, or processes on its own ports, have not answered';
 }
 
 /** Resolves when a node is closed, or has failed to start. */

@@ -129,6 +129,11 @@ export class NetworkStanding {
     return this.value === 'joining' ? (this.#obstacle()?.cause ?? 'tables') : null;
   }
 
+  /** Whether it waits for silent seeds, however long that takes. */
+  get isWaitUnlimited(): boolean {
+    return this.value === 'joining' && this.#obstacle()?.wait === 'always';
+  }
+
   /** How long it has been joining; 0 if it is not. */
   get joiningMs(): number {
     return this.value === 'joining'
@@ -331,15 +336,12 @@ export class NetworkStanding {
     this.#retry = null;
     this.#mayFetch = true;
     if (this.value !== 'joining') return this.review();
-    const { options, warn } = this.#parts.state;
-    const { cause, text = '', wait } = this.#obstacle() ?? {};
+    const { cause, wait } = this.#obstacle() ?? {};
     if (cause === 'refused' || this.#readyMembers().length > 0) this.#silentMs = 0;
     // Do not count the time of a wait without a limit, such as an outage of DNS. Otherwise the first lookup that works
     // would end the wait before any of its hosts had been asked.
     else if (wait === 'always') this.#silentMs = this.#leavingRetries(this.#silentMs);
     else this.#silentMs += RETRY_MS;
-    if (wait === 'always' && this.joiningMs >= options.dnsCacheMs)
-      warn.stillJoining(this.#own.network, text);
     this.review();
     const isAboutSeeds = cause === 'seeds' || cause === 'refused';
     if (isAboutSeeds && this.#own.readyAt === null) this.#parts.askSeedsAgain();

@@ -33,6 +33,7 @@ const WAITS: Readonly<Record<Kind, Readonly<Record<SilentSeeds | 'unset', Wait>>
   unheard: { ignore: 'cache', unset: 'cache', wait: 'cache' },
   stale: { ignore: 'cache', unset: 'cache', wait: 'cache' },
   timedOut: { ignore: 'over', unset: 'over', wait: 'always' },
+  otherFamily: { ignore: 'none', unset: 'none', wait: 'always' },
   recheck: { ignore: 'none', unset: 'none', wait: 'always' },
 };
 

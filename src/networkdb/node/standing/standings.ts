@@ -1,4 +1,3 @@
-import type { Timer } from '../../../runtime/index.ts';
 import { sample } from '../../../runtime/index.ts';
 import { knowsStanding } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
@@ -7,6 +6,7 @@ import { isNameHeld } from '../../replica/peers/membership.ts';
 import type { ClusterGossip } from '../../replication/gossip/cluster-gossip.ts';
 import { othersOn } from '../../replication/repair/peers.ts';
 import type { SyncRounds } from '../../replication/repair/sync-rounds.ts';
+import { JoiningWarnings } from './joining-warnings.ts';
 import type { StandingContext, StandingParts } from './network-standing.ts';
 import { NetworkStanding, RETRY_MS } from './network-standing.ts';
 
@@ -25,27 +25,29 @@ const MAX_ROUND_TRIPS = 8;
 const ROUND_TRIP_MS = 100;
 /** The longest that `whenCaughtUp` waits, so that a peer that hangs cannot leave this node's keys unowned for long. */
 const CATCH_UP_MS = 2_000;
-/** How long `joinCluster()` waits for a process on this host before it says so. */
-const EXPLAIN_AFTER_MS = 3_000;
 
 /** This node's standings, one for each network that it is on, and what they share. */
 export class Standings {
   readonly #parts: Parts;
   readonly #shared: StandingParts;
   readonly #byNetwork = new Map<string, NetworkStanding>();
-  /** The names that `joinCluster()` was called with, each with the timer for its warning. */
-  readonly #serviceNames = new Map<string, Timer>();
+  readonly #warnings: JoiningWarnings;
   #askedSeedsAt = -Infinity;
 
   constructor(parts: Parts) {
     const { bulkSync, inbound, rounds, state } = parts;
     this.#parts = parts;
+    this.#warnings = new JoiningWarnings(state, (network) => this.of(network));
     this.#shared = {
       state,
       bulkSync,
       // Attachments that wait to be merged may name ready members.
       isSyncing: (network) => rounds.isSyncing(network) || inbound.isMerging,
-      announce: (own) => this.#announce(own),
+      announce: (own) => {
+        if (own.readyAt === null) this.#warnings.watch(own.network);
+        else this.#warnings.end(own.network);
+        this.#announce(own);
+      },
       askSeedsAgain: () => this.#askSeedsAgain(),
     };
   }
@@ -62,29 +64,23 @@ export class Standings {
   begin(own: OwnAttachment): NetworkStanding {
     const standing = new NetworkStanding(this.#shared, own);
     this.#byNetwork.set(own.network, standing);
+    this.#parts.state.membership.bearings?.enterNetwork(own.network);
+    this.#warnings.watch(own.network);
     return standing;
   }
 
-  /**
-   * Notes a name that `joinCluster()` was called with, and warns once if that network waits for a process on this host. The
-   * wait may begin before the network is joined.
-   */
+  /** Notes a name that `joinCluster()` was called with. */
   addServiceName(name: string): void {
-    const { life, membership, warn } = this.#parts.state;
-    if (this.#serviceNames.has(name) || life.isClosed) return;
+    const { life, membership } = this.#parts.state;
+    if (life.isClosed) return;
     membership.bearings?.addServiceName(name);
-    const look = (): void => {
-      if ((this.of(name)?.value ?? 'joining') !== 'joining') return;
-      const reason = membership.bearings?.awaitedNeighbour(name) ?? null;
-      if (reason !== null) warn.stillJoining(name, reason);
-      else this.#serviceNames.set(name, life.after(RETRY_MS, look));
-    };
-    this.#serviceNames.set(name, life.after(EXPLAIN_AFTER_MS, look));
+    this.#warnings.watch(name, { isCalledFor: true });
   }
 
   /** Call after the node has left a network. */
   end(network: string): void {
-    this.#serviceNames.get(network)?.cancel();
+    this.#warnings.end(network);
+    this.#parts.state.membership.bearings?.leaveNetwork(network);
     this.#byNetwork.get(network)?.review();
     this.#byNetwork.delete(network);
   }
@@ -114,11 +110,21 @@ export class Standings {
     }
   }
 
+  /** Decides a network's standing after its first sync, and calls back when `joinNetwork()` may resolve. */
+  afterFirstSync(network: string, done: (reason: Error | null) => void): void {
+    const { membership, waiters } = this.#parts.state;
+    this.of(network)?.review();
+    if (membership.bearings?.afterBadges(() => read.resolve(null)) !== true)
+      return this.#whenHeard(network, done);
+    const read = waiters.create<null>('the networks of the processes on this host');
+    read.promise.then(() => this.afterFirstSync(network, done), done);
+  }
+
   /**
    * Calls back when the others have had time to hear that this node is ready, so that all agree on `membersFor()` when
    * `joinNetwork()` resolves.
    */
-  whenHeard(network: string, done: (reason: Error | null) => void): void {
+  #whenHeard(network: string, done: (reason: Error | null) => void): void {
     const { state } = this.#parts;
     const { bearings } = state.membership;
     const listening = othersOn(state, network).filter((member) => knowsStanding(state, member));

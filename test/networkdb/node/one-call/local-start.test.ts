@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { joinCluster, NetworkDB } from '../../../../src/index.ts';
+import { joinCluster, json, NetworkDB } from '../../../../src/index.ts';
 import type { World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import { loadRelease } from '../../../../testkit/released.ts';
@@ -247,6 +247,54 @@ for (const [what, launch] of [
     });
   });
 }
+
+async function enterShop(db: NetworkDB): Promise<void> {
+  const network = await db.joinNetwork('shop');
+  network.table('flags', json(), { lifetime: 'network' }).set('checkout', 'kept');
+}
+
+test('a start waits for a paused process that entered its network with joinNetwork()', async () => {
+  await play(async (world) => {
+    const old = await readyWorker(world, 'blog');
+    await enterShop(old.db);
+    old.process.pause(15_000);
+    const fresh = new Worker(world, 'shop');
+    await fresh.ready;
+    assert.equal(fresh.flagWhenReady, 'kept');
+    assertToldEarly(fresh, /WARN_JOINING.*7946, which has also joined.*let it run/);
+  });
+});
+
+slow(
+  'joinNetwork() waits for a paused node from create() only on the networks of that node',
+  async () => {
+    await play(async (world) => {
+      const old = world.start('plain', () => undefined, { host: HOST });
+      const encryption = { keys: ['a'.repeat(64)] };
+      const db = await NetworkDB.create({ bindAddress: HOST, encryption, runtime: old.runtime });
+      await enterShop(db);
+      await (await db.joinNetwork('room')).leave();
+      old.pause(20_000);
+      await readyWorker(world, 'auth');
+      const fresh = new Worker(world, 'chat');
+      await assertPrompt(fresh);
+      assert.equal((await fresh.db.joinNetwork('room')).standing, 'ready');
+      const shop = await fresh.db.joinNetwork('shop');
+      await shop.ready();
+      assert.equal(shop.table('flags', json(), { lifetime: 'network' }).get('checkout'), 'kept');
+    });
+  },
+);
+
+slow(
+  'a project with another key delays no start by having a network of the same name',
+  async () => {
+    await play(async (world) => {
+      await enterShop((await readyWorker(world, 'blog', { key: 'b' })).db);
+      await assertPrompt(new Worker(world, 'shop'));
+    });
+  },
+);
 
 slow('a node from create() waits for a paused stranger', async () => {
   await play(async (world) => {

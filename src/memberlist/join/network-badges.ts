@@ -1,0 +1,107 @@
+import type { Address, Badges } from '../../runtime/index.ts';
+import { isWildcard } from '../config/choose-address.ts';
+import type { Uses } from '../member-context.ts';
+
+/** Stands for the host of a process that listens on all addresses. */
+const ANY_HOST = '*';
+/** Each badge takes a file descriptor. */
+const MAX_BADGES = 64;
+
+/** The text that stands for a bound address in its badges. */
+export function placeOf({ host, port }: Address): string {
+  return `${isWildcard(host) ? ANY_HOST : host} ${port}`;
+}
+
+/** The places of the processes that could accept a connection to an address. */
+export function placesAt(address: Address): string[] {
+  return [placeOf(address), placeOf({ ...address, host: ANY_HOST })];
+}
+
+/**
+ * Shows the processes on this host which networks a node is on, even while it is paused.
+ *
+ * These badges differ from those of a service's names (`neighbours.ts`). Two projects with different keys may each have a
+ * network of one name, so such a neighbour is waited for only until it answers or refuses.
+ */
+export class NetworkBadges {
+  readonly #context: Uses<'config' | 'delegates' | 'ports'>;
+  #place: string | null = null;
+  /** By network, the function that gives its badge up. */
+  readonly #held = new Map<string, () => void>();
+  /** By port and network, whether the neighbour has the badge. Null while it is being read. */
+  readonly #found = new Map<number, Map<string, boolean | null>>();
+  #openReads = 0;
+  readonly #waiting: (() => void)[] = [];
+
+  constructor(context: Uses<'config' | 'delegates' | 'ports'>) {
+    this.#context = context;
+  }
+
+  /** Nobody looks for a node at a port that the system has chosen, so that node takes no badges. */
+  start(bound: Address): void {
+    const { bindPort, bindPorts } = this.#context.config;
+    if (bindPorts !== null || bindPort !== 0) this.#place = placeOf(bound);
+  }
+
+  enter(network: string): void {
+    if (this.#place === null || this.#held.size >= MAX_BADGES) return;
+    const release = this.#badges?.hold(badgeOf(this.#place, network), () => undefined);
+    if (release !== undefined) this.#held.set(network, release);
+  }
+
+  leave(network: string): void {
+    this.#held.get(network)?.();
+    this.#held.delete(network);
+    for (const found of this.#found.values()) found.delete(network);
+  }
+
+  /** Whether a neighbour is on a network. The first call begins to find out, and the result is null until `onSeeds`. */
+  isOn(address: Address, network: string): boolean | null {
+    const found = this.#found.get(address.port) ?? new Map<string, boolean | null>();
+    const known = found.get(network);
+    if (known !== undefined) return known;
+    this.#found.set(address.port, found.set(network, null));
+    this.#openReads += 1;
+    this.#isAnyHeld(
+      placesAt(address).map((place) => badgeOf(place, network)),
+      (isHeld) => {
+        if (found.has(network)) found.set(network, isHeld);
+        this.#openReads -= 1;
+        this.#context.delegates.bearings?.onSeeds();
+        if (this.#openReads === 0) for (const done of this.#waiting.splice(0)) done();
+      },
+    );
+    return null;
+  }
+
+  /** Whether a neighbour is known to be on any of this node's networks. */
+  sharesAny({ port }: Address): boolean {
+    return [...(this.#found.get(port)?.values() ?? [])].includes(true);
+  }
+
+  /** A port has accepted a new connection, so another process may have it. */
+  forget({ port }: Address): void {
+    this.#found.delete(port);
+  }
+
+  /** See `Bearings.afterBadges`. */
+  afterReads(done: () => void): boolean {
+    if (this.#openReads > 0) this.#waiting.push(done);
+    return this.#openReads > 0;
+  }
+
+  get #badges(): Badges | undefined {
+    return this.#context.ports.transport.badges;
+  }
+
+  #isAnyHeld([badge, ...rest]: readonly string[], done: (isHeld: boolean) => void): void {
+    if (badge === undefined || this.#badges === undefined) return done(false);
+    this.#badges.isHeld(badge, (isHeld) =>
+      isHeld === true ? done(true) : this.#isAnyHeld(rest, done),
+    );
+  }
+}
+
+function badgeOf(place: string, network: string): string {
+  return `network ${place} ${network}`;
+}

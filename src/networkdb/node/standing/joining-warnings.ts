@@ -1,0 +1,79 @@
+import type { Timer } from '../../../runtime/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import type { NetworkStanding } from './network-standing.ts';
+import { RETRY_MS } from './network-standing.ts';
+import { REFUSAL_CURE } from './silence.ts';
+
+type Context = Uses<'clock' | 'life' | 'membership' | 'options' | 'warn'>;
+
+/** One wait for a network, and the warnings that it may still raise once. */
+interface Wait {
+  readonly since: number;
+  mayNameNeighbour: boolean;
+  mayExplainCall: boolean;
+  timer?: Timer;
+}
+
+const NEIGHBOUR_AFTER_MS = 3_000;
+const CALL_AFTER_MS = 10_000;
+
+/**
+ * Raises `WARN_JOINING`, which says why a member is still joining a network:
+ *
+ * - once after 3 s, if it waits for a process on this host;
+ * - once after 10 s, if `joinCluster()` waits for it;
+ * - every minute from `dns.cacheMs` on, if its wait for the seeds has no limit.
+ */
+export class JoiningWarnings {
+  readonly #context: Context;
+  readonly #standingOf: (network: string) => NetworkStanding | undefined;
+  readonly #waits = new Map<string, Wait>();
+
+  constructor(context: Context, standingOf: (network: string) => NetworkStanding | undefined) {
+    this.#context = context;
+    this.#standingOf = standingOf;
+  }
+
+  /** Watches a network until it is ready. The wait of `joinCluster()` begins before the network is joined. */
+  watch(network: string, { isCalledFor = false } = {}): void {
+    const since = this.#context.clock.now();
+    const wait = this.#waits.get(network) ?? {
+      since,
+      mayNameNeighbour: true,
+      mayExplainCall: false,
+    };
+    wait.mayExplainCall ||= isCalledFor;
+    this.#waits.set(network, wait);
+    this.#lookLater(network, wait);
+  }
+
+  end(network: string): void {
+    this.#waits.get(network)?.timer?.cancel();
+    this.#waits.delete(network);
+  }
+
+  #lookLater(network: string, wait: Wait): void {
+    wait.timer?.cancel();
+    wait.timer = this.#context.life.after(RETRY_MS, () => this.#look(network, wait));
+  }
+
+  #look(network: string, wait: Wait): void {
+    const { clock, membership, options, warn } = this.#context;
+    const standing = this.#standingOf(network);
+    if (standing !== undefined && standing.value !== 'joining') return this.end(network);
+    this.#lookLater(network, wait);
+    if (wait.mayNameNeighbour && Math.round(clock.now() - wait.since) >= NEIGHBOUR_AFTER_MS) {
+      const reason = membership.bearings?.awaitedNeighbour(network) ?? null;
+      wait.mayNameNeighbour = reason === null;
+      if (reason !== null) warn.stillJoining(network, reason);
+    }
+    if (standing === undefined) return;
+    const { cause, isWaitUnlimited, joiningMs, reason } = standing;
+    if (reason === null) return;
+    if (wait.mayExplainCall && joiningMs >= CALL_AFTER_MS) {
+      wait.mayExplainCall = false;
+      warn.stillJoiningNow(network, cause === 'refused' ? `${reason}; ${REFUSAL_CURE}` : reason);
+    }
+    if (isWaitUnlimited && joiningMs >= options.dnsCacheMs) warn.stillJoining(network, reason);
+  }
+}
