@@ -83,7 +83,7 @@ export const joinCluster: {
    * key and seeds it listens on loopback only.
    *
    * Without seeds, it waits for the processes on this machine that called it with the same name, even if they are paused or
-   * refuse its key. Others get two seconds to answer.
+   * refuse its key, and for paused ones that are on that network. Others get two seconds to answer.
    *
    * Later calls in the process share the node, until it is stopped.
    *
