@@ -68,6 +68,7 @@ async function fly(t: TestContext): Promise<void> {
     );
   const replicas = machines.map((machine): Replica => [machine, variablesIn(flyToml)]);
   const outputs = await stayApart(replicas, WRONG_ADDRESS);
+  for (const output of outputs) assert.match(output, /^joining$/m);
   assert.deepEqual(
     outputs.map((output) => WRONG_ADDRESS.exec(output)?.[2]),
     addresses,

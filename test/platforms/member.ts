@@ -11,6 +11,7 @@ const { db, network } = await joinCluster('shop', { waitForReady: false });
 const echo = network.service<string, string>('echo', json());
 echo.serve((text) => text);
 await delay(SETTLE_MS);
+console.log(network.standing);
 
 for (;;) {
   const other = network.peers().find((name) => name !== db.name);

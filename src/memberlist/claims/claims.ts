@@ -28,8 +28,6 @@ import { asExchange, ClaimBroadcaster } from './broadcast-claim.ts';
 import { Suspicion } from './suspicion.ts';
 import type { ClaimPath, GossipContext, PathOf } from './broadcast-claim.ts';
 import type { PingContext } from '../packets/pinger.ts';
-import type { AddressHolders } from '../probe/address-holders.ts';
-import type { RollCall } from '../probe/roll-call.ts';
 import { hasStartIds } from '../older/index.ts';
 
 interface Context
@@ -51,11 +49,19 @@ interface Context
     >,
     PingContext,
     GossipContext {
-  readonly holders: AddressHolders;
+  readonly holders: {
+    announced(record: MemberRecord, isOwnJoiner: boolean): void;
+    ifReplaced(record: MemberRecord, run: () => void): void;
+    release(record: MemberRecord): void;
+  };
   readonly longLived: { heardAt(member: string): number };
   readonly namesake: { claimedBy(address: Address): void };
   readonly prober: { isRefusing(record: MemberRecord): boolean };
-  readonly rollCall: Pick<RollCall, 'gone' | 'missing' | 'suspected'>;
+  readonly rollCall: {
+    readonly missing: ReadonlySet<string>;
+    suspected(record: MemberRecord): void;
+    gone(record: MemberRecord): void;
+  };
 }
 
 /**

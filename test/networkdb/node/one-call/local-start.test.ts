@@ -273,7 +273,7 @@ slow(
       const encryption = { keys: ['a'.repeat(64)] };
       const db = await NetworkDB.create({ bindAddress: HOST, encryption, runtime: old.runtime });
       await enterShop(db);
-      await (await db.joinNetwork('room')).leave();
+      (await db.joinNetwork('room')).leave();
       old.pause(20_000);
       await readyWorker(world, 'auth');
       const fresh = new Worker(world, 'chat');
