@@ -109,6 +109,7 @@ const LEAST: Readonly<Record<string, number>> = {
   'told: hit': 40,
   'told: consumed': 30,
   'told: heard': 100,
+  'told: announced': 500,
   'told: shed': 2,
   'told: replaced': 30,
   'told: worked': 200,

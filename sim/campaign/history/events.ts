@@ -127,9 +127,18 @@ export interface EventFields {
   subscribed: OnChannel & { subscription: string };
   heard: { subscription: string; id: string };
   unsubscribed: { subscription: string };
+  /** A member was told that `key` is set to `number`. It then found `read` there, or 0, and the sender among its peers or not. */
+  announced: OnNetwork & {
+    by: 'message' | 'request' | 'reply';
+    key: string;
+    number: number;
+    read: number;
+    isListed: boolean;
+  };
 
   serving: OnNetwork;
-  calling: OnNetwork & { id: string; to: string };
+  /** `to` is null for `callAny()`. */
+  calling: OnNetwork & { id: string; to: string | null };
   handled: { id: string };
   /** `mayHaveRun` is what the error said. */
   called: Ended & { id: string; reply: string | null; mayHaveRun: boolean };

@@ -1,5 +1,5 @@
 import { replyTo } from '../history/events.ts';
-import { during, peersAt } from '../history/history.ts';
+import { during, lastsUntil, peersAt } from '../history/history.ts';
 import type { Rule } from './rule.ts';
 import { KNOWN_MS, when } from './rule.ts';
 
@@ -12,9 +12,10 @@ export const CALL_RULES: readonly Rule[] = [
       'a request is handled at most once, by the member called, and an error says if it may have been',
     *check(history) {
       for (const call of history.of('calling')) {
-        const { id, to } = call;
+        const { id } = call;
         const handlers = history.of('handled').filter((handled) => handled.id === id);
         const names = handlers.map((handled) => history.lifeOf(handled).name);
+        const to = call.to ?? names[0] ?? 'any member';
         const text = `the request '${id}' to ${to} ${when(call)} was handled by [${names.join()}]`;
         if (names.length > 1 || names.some((name) => name !== to)) yield text;
         const result = history.of('called').find((called) => called.id === id);
@@ -29,13 +30,14 @@ export const CALL_RULES: readonly Rule[] = [
   },
   {
     name: 'replied',
-    promise: 'every call ends, and in a calm cluster a member that serves replies',
+    promise:
+      'every call ends, and in a calm cluster a member that serves replies, which callAny() finds',
     isEventual: true,
     *check(history) {
       for (const call of history.of('calling')) {
         const caller = history.stayOf(call);
         const result = history.of('called').find(({ id }) => id === call.id);
-        const text = `the request '${call.id}' to ${call.to} ${when(call)}`;
+        const text = `the request '${call.id}' to ${call.to ?? 'any member'} ${when(call)}`;
         if (caller?.over !== null || result?.error === null) continue;
         if (result === undefined) {
           yield `${text} never ended`;
@@ -43,11 +45,16 @@ export const CALL_RULES: readonly Rule[] = [
         }
         const isServed = history
           .staysDuring(call.network, call.n, result.n)
-          .filter(({ life }) => life.name === call.to)
+          .filter(({ life }) => life.name === (call.to ?? life.name))
+          .filter(({ life }) => peersAt(caller, call.n).includes(life.name))
           .flatMap((stay) => during(stay, 'serving'))
           .some(({ atMs }) => atMs < call.atMs - KNOWN_MS);
-        const isListed = peersAt(caller, call.n).includes(call.to);
-        if (isServed && isListed && history.hasLinksAt(call))
+        // `callAny()` may have chosen a member that then went.
+        const isExcused =
+          call.to === null &&
+          result.mayHaveRun &&
+          history.staysDuring(call.network, call.n).some((stay) => !lastsUntil(stay, result.n));
+        if (isServed && !isExcused && history.hasLinksAt(call))
           yield `${text} failed: ${result.error}`;
       }
     },

@@ -8,6 +8,7 @@ import { LIMIT_RULES } from './limits.ts';
 import { LOCK_RULES } from './locks.ts';
 import { MESSAGE_RULES } from './messages.ts';
 import { OPERATOR_RULES } from './operators.ts';
+import { ORDER_RULES } from './order.ts';
 import { OWNED_RULES } from './owned.ts';
 import type { Rule } from './rule.ts';
 import { SESSION_RULES } from './sessions.ts';
@@ -25,6 +26,7 @@ export const RULES: readonly Rule[] = [
   ...CONFIRMATION_RULES,
   ...MESSAGE_RULES,
   ...SUBSCRIPTION_RULES,
+  ...ORDER_RULES,
   ...CALL_RULES,
   ...WORK_RULES,
   ...STANDING_RULES,

@@ -70,6 +70,15 @@ const THREADS: readonly Thread[] = [
       { kind: 'lock', key },
     ],
   },
+  {
+    feature: 'order',
+    share: 6,
+    most: 6,
+    scene: (node) => [
+      { kind: 'announce', node },
+      { kind: 'announce', node: node + 1 },
+    ],
+  },
 ];
 
 /** Returns the plan with some further features, and their steps. */

@@ -65,6 +65,7 @@ const ACTS = {
   spill: ['drop', spill],
   visit: ['sessions', visit],
   lock: ['locks', lock],
+  announce: ['order', announce],
 } as const satisfies Record<string, readonly [Feature | null, Perform]>;
 
 export type Act = keyof typeof ACTS;
@@ -119,7 +120,7 @@ export function useEverything(service: Service): void {
     for (const act of ['write', 'setting', 'track', 'flush', 'call', 'hit'] as const) {
       perform(service, act, { node: 0, other: 0, key: 2 }, network);
     }
-    for (const act of ['consume', 'lock'] as const)
+    for (const act of ['consume', 'lock', 'announce'] as const)
       perform(service, act, { node: 0, other: 0, key: 0 }, network);
     for (const key of SESSIONS.keys())
       perform(service, 'visit', { node: 0, other: 0, key }, network);
@@ -304,4 +305,9 @@ function tag(_: Site, __: Draws, { db, record, nextLabel }: Caller): void {
   const zone = nextLabel();
   db.setTags({ zone });
   record({ kind: 'tagged', tag: zone });
+}
+
+function announce({ bulletins, calls }: Site, { key, other }: Draws, caller: Caller): void {
+  bulletins?.announce(key);
+  for (let i = 0; i < 3; i += 1) void calls?.call(null, lengthOf(caller, other), key % 3 === i);
 }

@@ -21,7 +21,7 @@ export const FEATURES = [
 ] as const;
 
 /** Further parts, whose steps are woven into a finished plan. So they leave the other steps of a seed as they are. */
-export const WOVEN_FEATURES = ['listeners', 'drop', 'sessions', 'locks'] as const;
+export const WOVEN_FEATURES = ['listeners', 'drop', 'sessions', 'locks', 'order'] as const;
 
 export type Feature = (typeof FEATURES)[number] | (typeof WOVEN_FEATURES)[number];
 
@@ -43,6 +43,7 @@ export const SINCE: Readonly<Record<Feature, Release>> = {
   sessions: '0.5',
   // The stores need no node, so a process of any release uses today's.
   locks: '0.1',
+  order: 'today',
 };
 
 /** What all members of a run agree on. */

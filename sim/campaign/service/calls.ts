@@ -33,13 +33,17 @@ export class Calls {
     record({ kind: 'serving', network: this.#network });
   }
 
-  async call(to: string, length: number, isSlow: boolean): Promise<void> {
+  /** @param to - null for any member that serves */
+  async call(to: string | null, length: number, isSlow: boolean): Promise<void> {
     const { record, nextLabel } = this.#caller;
     const request = padded(`${nextLabel()}${isSlow ? ' slowly' : ''}`, length);
     const id = labelOf(request);
     record({ kind: 'calling', network: this.#network, id, to });
     try {
-      const reply = await this.#service.call(to, request, { timeoutMs: 8_000 });
+      const [service, wait] = [this.#service, { timeoutMs: 8_000 }];
+      const reply = await (to === null
+        ? service.callAny(request, wait)
+        : service.call(to, request, wait));
       record({ kind: 'called', id, error: null, reply, mayHaveRun: true });
     } catch (error) {
       const { fields } = error as { readonly fields?: { readonly mayHaveRun?: boolean } };

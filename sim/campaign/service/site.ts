@@ -2,6 +2,7 @@ import type { CronCoordinator } from '../../../src/cron/index.ts';
 import type { Network } from '../../../src/networkdb/index.ts';
 import type { EventFields } from '../history/events.ts';
 import { TICKER } from '../history/events.ts';
+import { Bulletins } from './bulletins.ts';
 import type { Caller } from './caller.ts';
 import { Calls } from './calls.ts';
 import { Limits } from './limits.ts';
@@ -20,6 +21,7 @@ export class Site {
   readonly messages: Messages | null;
   readonly visitors: Visitors | null;
   readonly calls: Calls | null;
+  readonly bulletins: Bulletins | null;
   readonly limits: Limits | null;
   readonly logins: Logins | null;
   readonly #subscribedCopy: SubscribedCopy | null;
@@ -39,6 +41,7 @@ export class Site {
     this.messages = has('messages') ? new Messages(caller, network) : null;
     this.visitors = has('presence') ? new Visitors(caller, network, signal) : null;
     this.calls = has('calls') ? new Calls(caller, network) : null;
+    this.bulletins = has('order') ? new Bulletins(caller, network, signal) : null;
     this.#shards = has('shards') ? new Shards(caller, network, signal) : null;
     this.limits = has('limits') ? new Limits(caller, network, signal) : null;
     this.logins = has('sessions') ? new Logins(caller, network) : null;

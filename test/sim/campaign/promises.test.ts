@@ -495,6 +495,37 @@ const STORIES: Readonly<Record<string, (s: Story, isKept: boolean) => void>> = {
     s.receive('1');
     if (!isKept) s.tell('b', { kind: 'heard', subscription: 's', id: '1' });
   },
+  'dispatched: a listener overtakes that of an earlier message': (s, isKept) => {
+    const told = {
+      kind: 'announced',
+      network,
+      by: 'message',
+      key: 'k',
+      read: 2,
+      isListed: true,
+    } as const;
+    for (const number of isKept ? [1, 2] : [2, 1]) s.tell('b', { ...told, number });
+  },
+  'preceded: a reply overtakes a write': (s, isKept) => {
+    const told = { kind: 'announced', network, by: 'reply', key: 'k', isListed: true } as const;
+    s.tell('b', { ...told, number: 2, read: isKept ? 3 : 1 });
+  },
+  'once: callAny() runs a request on two members': (s, isKept) => {
+    s.tell('a', { kind: 'calling', network, id: 'r', to: null });
+    for (const life of isKept ? ['b'] : ['b', 'c']) s.tell(life, { kind: 'handled', id: 'r' });
+  },
+  'replied: callAny() gives up although a member serves': (s, isKept) => {
+    if (!isKept) s.tell('c', { kind: 'serving', network });
+    s.wait(2_000);
+    s.tell('a', { kind: 'calling', network, id: 'r', to: null });
+    s.tell('a', {
+      kind: 'called',
+      id: 'r',
+      error: 'ERR_CALL_REFUSED',
+      reply: null,
+      mayHaveRun: false,
+    });
+  },
   'mirrored: a listener misses a change': (s, isKept) => {
     const tables = { t0: [s.set('a', 't0', 'v')] };
     s.rest(() => ({ tables, bySubscription: isKept ? ['k: v'] : [] }));

@@ -1,0 +1,35 @@
+import type { Rule } from './rule.ts';
+import { when } from './rule.ts';
+
+/* Promises about the order between subscriptions, and between writes and messages. */
+
+export const ORDER_RULES: readonly Rule[] = [
+  {
+    name: 'dispatched',
+    promise: "a channel's listeners hear one sender's messages in order, across subscriptions",
+    *check(history) {
+      const latest = new Map<string, number>();
+      for (const heard of history.of('announced')) {
+        const { life, by, key, number } = heard;
+        if (by !== 'message') continue;
+        const before = latest.get(`${life} ${key}`) ?? 0;
+        if (number <= before)
+          yield `${life} heard ${number} of '${key}' after ${before}, ${when(heard)}`;
+        latest.set(`${life} ${key}`, number);
+      }
+    },
+  },
+  {
+    name: 'preceded',
+    promise: "with afterWrites, a message, request or reply finds its sender's earlier writes",
+    *check(history) {
+      for (const heard of history.of('announced')) {
+        const { life, by, key, number, read, isListed } = heard;
+        if (read >= number || history.stayOf(heard) === undefined) continue;
+        // The entries of a sender that has left, or counts as failed, are absent.
+        if (read === 0 && !isListed) continue;
+        yield `${life} got a ${by} about ${number} of '${key}' ${when(heard)}, and read ${read}`;
+      }
+    },
+  },
+];
