@@ -1,13 +1,13 @@
 import type { Place } from '../../../memberlist/index.ts';
 import type { Clock } from '../../../runtime/index.ts';
-import { ITEMS_PER_SPARE_STEP, ITEMS_PER_TURN } from '../../../runtime/index.ts';
+import { Fifo, ITEMS_PER_SPARE_STEP, ITEMS_PER_TURN } from '../../../runtime/index.ts';
 import { Heap } from '../../store/heap.ts';
 
 /*
  * Calls the listeners of one channel or table in the order in which their items arrived. It is a k-way merge:
  *
  *   feed ─▶ subscriber holds its next item ─┐
- *   feed ─▶ subscriber holds its next item ─┴─▶ heap by position ─▶ one call per microtask
+ *   feed ─▶ subscriber holds its next item ─┴─▶ sorted by position ─▶ one call per microtask
  *
  * The backlog stays in the feeds, so their limits and their handling of overflow apply as they do to a watch. Each call
  * has a microtask of its own, so that a listener never runs inside the call that caused its item.
@@ -30,7 +30,10 @@ export interface Dispatched {
 /** Orders the calls of some subscribers, and yields to the event loop when one of them has had many. */
 export class Dispatcher {
   readonly #clock: Clock;
-  readonly #due = new Heap<Dispatched>(isBefore, 'index');
+  /** Most subscribers are added in the right order, and a queue is much faster than the heap that takes the others. */
+  readonly #queue = new Fifo<Dispatched>();
+  readonly #heap = new Heap<Dispatched>(isBefore, 'index');
+  #lastQueued: Dispatched | null = null;
   /** Stands for the time between two pauses. Null during a pause. */
   #period: object | null = {};
 
@@ -39,7 +42,9 @@ export class Dispatcher {
   }
 
   add(subscriber: Dispatched): void {
-    this.#due.add(subscriber);
+    if (this.#lastQueued !== null && isBefore(subscriber, this.#lastQueued))
+      this.#heap.add(subscriber);
+    else this.#queue.push((this.#lastQueued = subscriber));
     if (this.#period !== null) void RESOLVED.then(this.#deliverFirst);
   }
 
@@ -54,15 +59,20 @@ export class Dispatcher {
     this.#period = null;
     this.#clock.afterPendingInput(() => {
       this.#period = {};
-      for (let left = this.#due.size; left > 0; left -= 1) void RESOLVED.then(this.#deliverFirst);
+      for (let left = this.#queue.length + this.#heap.size; left > 0; left -= 1)
+        void RESOLVED.then(this.#deliverFirst);
     });
     return false;
   }
 
   readonly #deliverFirst = (): void => {
-    const { first } = this.#due;
+    const queued = this.#queue.peek();
+    const other = this.#heap.first;
+    const first = queued === undefined || (other && isBefore(other, queued)) ? other : queued;
     if (first === undefined || !this.admit(first)) return;
-    this.#due.delete(first);
+    if (first === queued) this.#queue.take();
+    else this.#heap.delete(first);
+    if (first === this.#lastQueued) this.#lastQueued = null;
     first.deliver();
   };
 }
