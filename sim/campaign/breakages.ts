@@ -338,6 +338,27 @@ export const BREAKAGES: readonly Breakage[] = [
     replace: 'true;',
     noticedBy: 21,
   },
+  {
+    name: 'listeners are called in no common order',
+    file: 'networkdb/replica/watch/subscription.js',
+    find: 'this.position = feed.position ?? 0;',
+    replace: 'this.position = 0;',
+    noticedBy: 1,
+  },
+  {
+    name: 'afterWrites waits for nothing',
+    file: 'networkdb/replication/flush/write-gates.js',
+    find: 'if (upTo === 0) return null;',
+    replace: 'return null;',
+    noticedBy: 1,
+  },
+  {
+    name: 'callAny() gives up at the first refusal',
+    file: 'networkdb/messages/services/balancer.js',
+    find: "if (error.code !== 'ERR_CALL_REFUSED') throw error;",
+    replace: 'throw error;',
+    noticedBy: 15,
+  },
 ];
 
 /**
