@@ -16,6 +16,7 @@ import { nestNew } from './nest-new.ts';
 import { nestjs } from './nestjs.ts';
 import { nextjs } from './nextjs.ts';
 import { pm2 } from './pm2.ts';
+import { pubsub } from './pubsub.ts';
 import { runtimes } from './runtimes.ts';
 import { shardedWorker } from './sharded-worker.ts';
 import { toolchains } from './toolchains.ts';
@@ -42,6 +43,7 @@ const APPS = {
   pm2,
   'express-rate-limit': expressRateLimit,
   fastify,
+  pubsub,
   'express-slow-down': expressSlowDown,
 };
 /** An application waits for about half of its time. More than this would starve the replicas on two cores. */
