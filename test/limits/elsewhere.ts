@@ -30,6 +30,14 @@ export const ELSEWHERE: Readonly<Record<string, readonly Test[]>> = {
   'logouts of unknown sessions': [['express-session/logouts', 'the oldest give way']],
   // With one receiver fewer, the next message has a route.
   'receivers of one message': [['networkdb/messages/channels/routes', 'the limit of 1,024']],
+  // Once the receiver has room, the next message arrives.
+  'wait for a confirmation, with `afterWrites`': [
+    ['networkdb/messages/after-writes', 'what cannot follow its writes'],
+  ],
+  // Calls of the forgotten service still reach its server.
+  'services whose servers `callAny()` remembers': [
+    ['networkdb/messages/services/call-any', 'beyond 4,096 services'],
+  ],
   // The dropped lane carries the next item.
   'queued on one link': [[LINKS, 'above 64 MiB the largest lane is dropped']],
   // The next item reopens the connection.

@@ -90,6 +90,10 @@ test('what cannot follow its writes is reported as lost or fails, and never arri
       assert.rejects(full.network.service('reply', json()).call('n1'), { code: 'ERR_CALL_LOST' }),
     ]);
     assert.deepEqual([full.heard, full.lost, a.lost], [['x'], ['n2 missed'], ['n2 silent']]);
+    for (const key of ['y', 'refused']) a.table.delete(key);
+    await announce(a.network, 'x', 2);
+    await world.sleep(2_000);
+    assert.deepEqual(full.heard, ['x', 'x']);
   }, 1);
 });
 
@@ -105,6 +109,18 @@ slow('a frozen receiver delays only itself, and callAny() passes it by', async (
     await world.sleep(3_000);
     assert.deepEqual([b.heard, a.lost], [c.heard, []]);
   });
+});
+
+slow('a message waits longer behind a backlog of writes that is still being sent', async () => {
+  await withMembers(async ([a, b], world) => {
+    world.network.setBandwidth(a.node.host, 50_000);
+    for (let at = 0; at < 100; at += 1) a.table.set(`k${at}`, 'x'.repeat(8_000));
+    await announce(a.network, 'last');
+    await world.sleep(12_000);
+    assert.deepEqual(b.heard, []);
+    await world.sleep(12_000);
+    assert.deepEqual([b.heard, a.lost], [['last'], []]);
+  }, 2);
 });
 
 slow('without a new write, a message takes no extra round trip', async () => {

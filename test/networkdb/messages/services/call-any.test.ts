@@ -121,7 +121,7 @@ slow('a slow server gets fewer calls', async () => {
 
 slow('draining members come after the others, and suspects after those', async () => {
   await withServers(['n2', 'n3'], async (world) => {
-    await world.node('n2').db.drain();
+    world.node('n2').db.drain();
     await world.sleep(1_000);
     assert.deepEqual(await spread(world, 6), { n3: 6 });
     world.node('n3').pause(20_000);
@@ -142,6 +142,20 @@ slow(
     });
   },
 );
+
+slow('beyond 4,096 services, it learns again who serves the oldest', async () => {
+  await withServers(['n2'], async (world) => {
+    await spread(world, 3);
+    const network = world.node('n1').db.network('n')!;
+    const stop = new AbortController();
+    const calls = Array.from({ length: 4_096 }, (_, at) =>
+      network.service(`${at}`, json()).callAny(1, { signal: stop.signal }),
+    );
+    stop.abort();
+    await Promise.allSettled(calls);
+    assert.deepEqual([await spread(world, 3), refusalsOf(world, 'n3')], [{ n2: 3 }, 2]);
+  });
+});
 
 slow('one timeout covers all attempts', async () => {
   await withServers([], async (world) => {
