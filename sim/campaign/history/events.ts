@@ -127,6 +127,8 @@ export interface EventFields {
   subscribed: OnChannel & { subscription: string };
   heard: { subscription: string; id: string };
   unsubscribed: { subscription: string };
+  /** Names the key whose writes a member announces during this stay. */
+  announcing: OnNetwork & { key: string };
   /** A member was told that `key` is set to `number`. It then found `read` there, or 0, and the sender among its peers or not. */
   announced: OnNetwork & {
     by: 'message' | 'request' | 'reply';

@@ -1,3 +1,4 @@
+import { lastsUntil } from '../history/history.ts';
 import type { Rule } from './rule.ts';
 import { when } from './rule.ts';
 
@@ -23,11 +24,16 @@ export const ORDER_RULES: readonly Rule[] = [
     name: 'preceded',
     promise: "with afterWrites, a message, request or reply finds its sender's earlier writes",
     *check(history) {
+      const senders = new Map(
+        history.of('announcing').map((one) => [one.key, history.stayOf(one)]),
+      );
       for (const heard of history.of('announced')) {
         const { life, by, key, number, read, isListed } = heard;
         if (read >= number || history.stayOf(heard) === undefined) continue;
         // The entries of a sender that has left, or counts as failed, are absent.
-        if (read === 0 && !isListed) continue;
+        const sender = senders.get(key);
+        const hasLeft = sender !== undefined && !lastsUntil(sender, heard.n);
+        if (read === 0 && (hasLeft || !isListed)) continue;
         yield `${life} got a ${by} about ${number} of '${key}' ${when(heard)}, and read ${read}`;
       }
     },

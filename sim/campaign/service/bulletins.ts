@@ -28,6 +28,7 @@ export class Bulletins {
     this.#caller = caller;
     this.#network = network;
     this.#key = caller.nextLabel();
+    caller.record({ kind: 'announcing', network: network.name, key: this.#key });
     this.#table = network.table(NAME, json<number>());
     this.#channel = network.channel(NAME, json<Bulletin>(), { afterWrites: true });
     this.#service = network.service(NAME, json<Bulletin>(), { afterWrites: true });
