@@ -132,7 +132,7 @@ export const OPERATORS: Walks = {
       },
     },
   ],
-  'One look at the cluster, as by `status`, asks at most 256 seeds, and stops searching for members after 10 s':
+  'One survey of the cluster, as by `status`, asks at most 256 seeds, and stops searching for members after 10 s':
     [
       {
         of: 'seeds',
