@@ -35,7 +35,7 @@ export class JoiningWarnings {
   }
 
   /** Watches a network until it is ready. The wait of `joinCluster()` begins before the network is joined. */
-  watch(network: string, { isCalledFor = false } = {}): void {
+  watch(network: string, { isCalledFor = false }: { isCalledFor?: boolean } = {}): void {
     const since = this.#context.clock.now();
     const wait = this.#waits.get(network) ?? {
       since,
