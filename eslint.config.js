@@ -152,8 +152,8 @@ export default defineConfig(
     rules: { 'no-restricted-imports': ['error', nodeModulesOfBytes] },
   },
   {
-    // The application's async context and the state that copies of the package share affect no trace.
-    files: ['src/runtime/host/callbacks.ts', 'src/runtime/host/shared-state.ts'],
+    // The application's async context and tracers, and the state that copies of the package share, affect no run.
+    files: ['src/runtime/host/{callbacks,shared-state,trace-point}.ts'],
     rules: { 'no-restricted-imports': 'off', 'no-restricted-globals': 'off' },
   },
   {

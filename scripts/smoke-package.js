@@ -14,7 +14,7 @@ const manifest = JSON.parse(readFileSync('package.json', 'utf8'));
 const { name, exports, version, peerDependenciesMeta, devDependencies } = manifest;
 const subpaths = Object.keys(exports).filter((path) => !path.endsWith('.json'));
 /** Subpaths that need a peer dependency. */
-const guests = ['./socket.io', './nestjs', './graphql-subscriptions'];
+const guests = ['./socket.io', './nestjs', './graphql-subscriptions', './opentelemetry'];
 
 function checkLoading(project, paths) {
   const report = `

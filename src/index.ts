@@ -92,6 +92,7 @@ export type {
   TableLifetime,
   DeleteOptions,
   TableOptions,
+  TraceEvents,
   WriteOptions,
   TableSnapshot,
   TableRoute,

@@ -9,6 +9,7 @@ export * from './channels/watch-lists.ts';
 export * from './ciphers/record-cipher.ts';
 export * from './links/calls.ts';
 export * from './links/greeting.ts';
+export * from './links/headers.ts';
 export * from './links/lanes.ts';
 export * from './links/records.ts';
 export * from './older/index.ts';

@@ -101,9 +101,9 @@ export function diagnostics(db: NetworkDB, options: DiagnosticsOptions = {}): Di
     }
     if (!db.node.isOpen) return plain(503, 'the node is closed\n');
     if (name === 'metrics') {
-      // This route is open to all, and the name of a table may be that of a customer.
-      const namesTables = options.authorize === undefined && refusedHost(request, hosts) === null;
-      return { ...plain(200, metricsText(db, namesTables)), 'content-type': METRICS_TYPE };
+      // This route is open to all, and the name of a table or service may be that of a customer.
+      const showsNames = options.authorize === undefined && refusedHost(request, hosts) === null;
+      return { ...plain(200, metricsText(db, showsNames)), 'content-type': METRICS_TYPE };
     }
     if (name !== 'cluster.json' && !PAGE_FILES.includes(name)) {
       return plain(404, 'not found: try /, cluster.json, ready or metrics\n');

@@ -9,6 +9,6 @@ export type {
   DiagnosticsResponse,
 } from './diagnostics.ts';
 export { diagnostics } from './diagnostics.ts';
-export type { Metric, MetricSample } from './metrics.ts';
+export type { Metric, MetricSample } from './metric.ts';
 export { metrics } from './metrics.ts';
 export type { ClusterReport } from './report.ts';

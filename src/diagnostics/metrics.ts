@@ -1,33 +1,15 @@
 import type { NetworkDB, NetworkDBStats, Standing } from '../networkdb/index.ts';
 import { namesChecksum, VERSION } from '../runtime/index.ts';
 import { groupBy, readReports } from '../survey/index.ts';
+import type { Labelled, Metric } from './metric.ts';
+import { labelled, single } from './metric.ts';
+import { histogramOf, operationMetrics } from './operation-metrics.ts';
 import { limitsOf } from './report.ts';
 
 /*
  * The names of metrics are stable even if internal counters are renamed. Every metric without labels
- * starts at 0, so the first event shows up as a change. No label names a key, and only the largest tables are named.
+ * starts at 0, so the first event shows up as a change. No label names a key, and only so many tables and services are named.
  */
-
-/** One value of a metric. */
-export interface MetricSample {
-  /** Empty for a metric with a single value. */
-  readonly labels: Readonly<Record<string, string>>;
-  readonly value: number;
-}
-
-/** A metric and its current values. */
-export interface Metric {
-  /** As Prometheus knows it, such as `networkdb_members`. */
-  readonly name: string;
-  /** What it measures, in a sentence. */
-  readonly help: string;
-  /** A counter only grows, from 0 at the start of the node. */
-  readonly type: 'gauge' | 'counter';
-  /** The names of the labels that each sample has. */
-  readonly labelNames: readonly string[];
-  /** Empty while there is nothing to label, such as a task. */
-  readonly samples: readonly MetricSample[];
-}
 
 /**
  * Reads all metrics of a node, for a metrics library of your choice. Every call returns the same metrics
@@ -102,28 +84,36 @@ export function metrics(db: NetworkDB): readonly Metric[] {
     ...backlogMetrics(stats),
     ...taskMetrics(tasks),
     single('networkdb_agents', 'Agents connected to the gateways of this node.', agents ?? 0),
+    ...operationMetrics(tables.operations),
   ];
 }
 
 /**
  * All metrics of a node in the Prometheus text format.
  *
- * @param namesTables - false leaves out the series that name a table
+ * @param showsNames - false leaves out the series that name a network, and a table, channel or service of it
  */
-export function metricsText(db: NetworkDB, namesTables = true): string {
+export function metricsText(db: NetworkDB, showsNames = true): string {
   const quoted = (text: string): string =>
     `"${text.replace(/["\\]/g, '\\$&').replaceAll('\n', '\\n')}"`;
-  const lines = metrics(db).flatMap(({ name, help, type, samples }) => [
-    `# HELP ${name} ${help}`,
-    `# TYPE ${name} ${type}`,
-    ...samples
-      .filter(({ labels }) => namesTables || !('table' in labels))
+  const lines = metrics(db).flatMap((metric) => [
+    ...headOf(metric),
+    ...metric.samples
+      .filter(({ labels }) => showsNames || !('network' in labels))
       .map(({ labels, value }) => {
         const pairs = Object.entries(labels).map(([label, text]) => `${label}=${quoted(text)}`);
-        return `${name}${pairs.length === 0 ? '' : `{${pairs.join(',')}}`} ${value}`;
+        return `${metric.name}${pairs.length === 0 ? '' : `{${pairs.join(',')}}`} ${value}`;
       }),
   ]);
   return `${lines.join('\n')}\n`;
+}
+
+/** The three counters of a histogram share one head, before the first. */
+function headOf(metric: Metric): string[] {
+  const histogram = histogramOf(metric);
+  if (histogram !== undefined && metric.name !== `${histogram}_bucket`) return [];
+  const { name, type } = histogram === undefined ? metric : { name: histogram, type: 'histogram' };
+  return [`# HELP ${name} ${metric.help}`, `# TYPE ${name} ${type}`];
 }
 
 function tableBytes({ tables }: NetworkDBStats): Metric {
@@ -202,22 +192,6 @@ function taskMetrics(tasks: ReturnType<typeof readReports>['tasks']): Metric[] {
       each(most, ({ lastRunAt }) => (lastRunAt ?? 0) / 1_000),
     ),
   ];
-}
-
-/** The value of a metric's one label, and the number. */
-type Labelled = readonly [string, number];
-
-function single(name: string, help: string, value: number): Metric {
-  return { name, help, type: typeOf(name), labelNames: [], samples: [{ labels: {}, value }] };
-}
-
-function labelled(name: string, label: string, help: string, values: readonly Labelled[]): Metric {
-  const samples = values.map(([text, value]) => ({ labels: { [label]: text }, value }));
-  return { name, help, type: typeOf(name), labelNames: [label], samples };
-}
-
-function typeOf(name: string): Metric['type'] {
-  return name.endsWith('_total') ? 'counter' : 'gauge';
 }
 
 function sum(values: readonly number[]): number {

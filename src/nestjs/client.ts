@@ -101,7 +101,7 @@ export class NetworkClient extends ClientProxy {
       throw new Error(`no server has a handler of the pattern ${request.pattern}`);
     // The server's own service keeps the order of requests with different patterns, as Redis does.
     if (second === undefined)
-      return protocol.requestsTo(first.server).call(first.member, request, wait);
+      return protocol.requestsTo(first.server, request.pattern).call(first.member, request, wait);
     if (listings.some(isCopiedServer)) return callListed(protocol, listings, request, wait);
     return protocol.requestsOf(request.pattern).callAny(request, wait);
   }

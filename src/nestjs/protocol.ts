@@ -72,22 +72,29 @@ export class Protocol {
 
   /** The service that all servers of a pattern share. */
   requestsOf(pattern: string): Service<Request, string> {
-    const name = `${encodeURIComponent(this.events.name)}:${pattern}`;
-    const fits = utf8Length(name) <= MAX_SERVICE_BYTES;
-    return this.network.service(fits ? name : nodeDigest(name, 'hex'), REQUESTS);
+    return this.network.service(this.#nameOf(`:${pattern}`), REQUESTS);
   }
 
-  /** The service of one server, for all its patterns. */
-  requestsTo(server: string): Service<Request, string> {
-    return this.network.service(server, REQUESTS);
+  /** The service of one server, for all its patterns. @param pattern - names a call in metrics and traces */
+  requestsTo(server: string, pattern = '*'): Service<Request, string> {
+    return this.network.service(server, REQUESTS, { reportAs: this.#nameOf(`:${pattern}`) });
   }
 
   answersTo(client: string): Service<Answer, undefined> {
-    return this.network.service<Answer, undefined>(client, json());
+    return this.network.service<Answer, undefined>(client, json(), {
+      reportAs: this.#nameOf(' answers'),
+    });
   }
 
   /** Takes the ID of each server that has read the events of a closing client. */
   receiptsTo(closing: string): Service<string, undefined> {
-    return this.network.service<string, undefined>(closing, json());
+    return this.network.service<string, undefined>(closing, json(), {
+      reportAs: this.#nameOf(' receipts'),
+    });
+  }
+
+  #nameOf(suffix: string): string {
+    const name = `${encodeURIComponent(this.events.name)}${suffix}`;
+    return utf8Length(name) <= MAX_SERVICE_BYTES ? name : nodeDigest(name, 'hex');
   }
 }

@@ -52,7 +52,8 @@ export class Exchange {
     const { node } = network;
     this.#network = network;
     this.#windows = windows;
-    this.#channel = network.channel(name, MESSAGES, { route: 'watchers' });
+    // A message sums up many requests, so it belongs to the trace of none.
+    this.#channel = network.channel(name, MESSAGES, { route: 'watchers', traced: false });
     this.sender = new Sender(node, this.#channel, windows);
     this.#members = new Set(network.peers());
     this.ready = this.#listen();

@@ -26,3 +26,36 @@ export class Counters {
     return Object.fromEntries(entries.map(([name, { count }]) => [name, count]));
   }
 }
+
+/** How long some operations took. */
+export interface Durations {
+  readonly count: number;
+  readonly totalMs: number;
+  /** How many took no longer than each bound, in ascending order of the bounds. */
+  readonly buckets: readonly { readonly upToMs: number; readonly count: number }[];
+}
+
+/** Counts durations in fixed buckets, from a round trip on one host to the default timeout. */
+export class Histogram {
+  readonly #counts = new Float64Array(BOUNDS_MS.length);
+  #count = 0;
+  #totalMs = 0;
+
+  add(tookMs: number): void {
+    this.#count += 1;
+    this.#totalMs += tookMs;
+    const at = BOUNDS_MS.findIndex((upToMs) => tookMs <= upToMs);
+    if (at >= 0) (this.#counts[at] as number) += 1;
+  }
+
+  snapshot(): Durations {
+    let count = 0;
+    const buckets = BOUNDS_MS.map((upToMs, at) => {
+      count += this.#counts[at] as number;
+      return { upToMs, count };
+    });
+    return { count: this.#count, totalMs: this.#totalMs, buckets };
+  }
+}
+
+const BOUNDS_MS = [0.25, 0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1e3, 2.5e3, 5e3, 10e3, 30e3];

@@ -203,7 +203,7 @@ test('every metric exists from the start, including those that the dashboard and
         [];
       assert.ok(asked.length > 3);
       assert.deepEqual(
-        asked.filter((name) => !names.has(name)),
+        asked.filter((name) => !names.has(name) && !body.includes(`\n${name}{le=`)),
         [],
       );
     }

@@ -20,6 +20,8 @@ export const LANE = {
   confirmations: 6,
   /** Between a member that flushes and one that joins. An item is one byte: a {@link JOIN_NOTE}. */
   joins: 7,
+  /** The headers of the item that begins in the next frame. */
+  headers: 8,
 } as const;
 
 /** The items of the lane `joins`. Append only. A member skips those that it does not know. */

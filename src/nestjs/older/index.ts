@@ -25,7 +25,7 @@ export async function callListed(
   let refusal: unknown;
   for (const { member, server } of listings) {
     try {
-      return await protocol.requestsTo(server).call(member, request, wait);
+      return await protocol.requestsTo(server, request.pattern).call(member, request, wait);
     } catch (error) {
       if (!(error instanceof GossipError) || error.fields['mayHaveRun'] !== false) throw error;
       refusal = error;

@@ -1,7 +1,7 @@
 import type { IncomingFrame, LaneId } from '../../codec/index.ts';
-import { GrowingBytes, MAX_LINK_FRAME_BYTES } from '../../codec/index.ts';
+import { GrowingBytes, MAX_HEADERS_FRAME_BYTES, MAX_LINK_FRAME_BYTES } from '../../codec/index.ts';
 import { CodecError, StateError } from '../../runtime/index.ts';
-import { HUGE_BYTES, ITEM_COST_BYTES, MAX_UNFINISHED, WINDOW_BYTES } from './lane.ts';
+import { HEADERS_LANE, HUGE_BYTES, ITEM_COST_BYTES, MAX_UNFINISHED, WINDOW_BYTES } from './lane.ts';
 
 /** What the receiving halves of a node's links share. */
 export interface Reception {
@@ -10,13 +10,14 @@ export interface Reception {
   /** Total size of the items larger than `HUGE_BYTES` that are being reassembled. */
   hugeBytes: number;
   /** @param item - null if it was too large */
-  deliver(from: string, lane: string, item: Uint8Array | null): void;
+  deliver(from: string, lane: string, item: Uint8Array | null, headers: Uint8Array | null): void;
 }
 
 /** An item that arrives in pieces. One that is too large has no `bytes`: its pieces are discarded. */
 interface Unfinished {
   readonly bytes: GrowingBytes | null;
   readonly hugeBytes: number;
+  readonly headers: Uint8Array | null;
   leftBytes: number;
 }
 
@@ -37,6 +38,8 @@ export class Incoming {
   readonly #reception: Reception;
   readonly #unfinished = new Map<string, Unfinished>();
   readonly #holds = new Map<string, Hold>();
+  /** Set if the last frame held headers. They belong to the next frame, and to no later one. */
+  #headers: Uint8Array | null = null;
   #isDiscarded = false;
 
   constructor(from: string, reception: Reception, arrived = 0) {
@@ -78,10 +81,16 @@ export class Incoming {
     for (let at = this.arrived - first; at < frames.length && !this.#isDiscarded; at += 1) {
       const frame = frames[at] as IncomingFrame;
       if (this.#holds.size > 0) this.#checkCredit(frame);
-      const item = frame.bytes.length === frame.itemBytes ? frame.bytes : this.#addPiece(frame);
+      const isWhole = frame.bytes.length === frame.itemBytes;
+      const begun = isWhole ? undefined : this.#unfinished.get(frame.lane);
+      const headers = begun === undefined ? this.#headers : begun.headers;
+      const item = isWhole ? frame.bytes : this.#addPiece(frame);
       this.arrived += 1;
       this.unconfirmedBytes += frame.bytes.length + ITEM_COST_BYTES;
-      if (item !== undefined) this.#reception.deliver(this.#from, frame.lane, item);
+      this.#headers = null;
+      if (item === undefined) continue;
+      if (frame.lane === HEADERS_LANE.key) this.#headers = copyHeaders(item);
+      else this.#reception.deliver(this.#from, frame.lane, item, headers);
     }
   }
 
@@ -100,7 +109,7 @@ export class Incoming {
     const hold = this.#holds.get(lane);
     if (hold === undefined || this.#unfinished.has(lane)) return;
     if (hold.lateBytes > 2 * WINDOW_BYTES) throw malformed('a member sends without credit');
-    hold.lateBytes += itemBytes + ITEM_COST_BYTES;
+    hold.lateBytes += itemBytes + (this.#headers?.length ?? 0) + ITEM_COST_BYTES;
   }
 
   /**
@@ -130,10 +139,20 @@ export class Incoming {
       throw new StateError('ERR_STREAM_LIMIT', 'too many large messages are arriving at once');
     }
     this.#reception.hugeBytes += hugeBytes;
-    const item = { bytes: isKept ? new GrowingBytes(leftBytes) : null, hugeBytes, leftBytes };
+    const item = {
+      bytes: isKept ? new GrowingBytes(leftBytes) : null,
+      hugeBytes,
+      headers: this.#headers,
+      leftBytes,
+    };
     this.#unfinished.set(lane, item);
     return item;
   }
+}
+
+/** A view would keep its whole record alive. @returns null if they are too large */
+function copyHeaders(item: Uint8Array | null): Uint8Array | null {
+  return item === null || item.length > MAX_HEADERS_FRAME_BYTES ? null : new Uint8Array(item);
 }
 
 function malformed(text: string): CodecError {

@@ -1,5 +1,5 @@
 import type { LaneId, OutgoingFrame } from '../../codec/index.ts';
-import { totalBytes } from '../../codec/index.ts';
+import { LANE, laneId, totalBytes } from '../../codec/index.ts';
 import type { Waiter } from '../../runtime/index.ts';
 import { Fifo, StateError } from '../../runtime/index.ts';
 
@@ -29,7 +29,7 @@ export interface LaneSource {
 /** The part that uses one kind of lane. */
 export interface LaneHandler {
   /** Gets each item once, in its lane's order, and may keep the bytes. */
-  receive(from: string, lane: LaneId, item: Uint8Array): void;
+  receive(from: string, lane: LaneId, item: Uint8Array, headers: Uint8Array | null): void;
   /** An item that arrived was larger than this node accepts. */
   refused?(from: string, lane: LaneId): void;
   /**
@@ -74,17 +74,30 @@ export class Parcel {
   readonly sizeBytes: number;
   readonly queuedAt: number;
   readonly source: LaneSource | null;
+  readonly headers: Uint8Array | null;
 
-  constructor(lane: Lane, parts: Item, queuedAt: number, source: LaneSource | null) {
+  constructor(
+    lane: Lane,
+    parts: Item,
+    queuedAt: number,
+    source: LaneSource | null,
+    headers: Uint8Array | null,
+  ) {
     this.lane = lane;
     this.parts = parts;
     this.sizeBytes = totalBytes(parts);
     this.queuedAt = queuedAt;
     this.source = source;
+    this.headers = headers;
+  }
+
+  /** Its size with the headers. */
+  get grossBytes(): number {
+    return this.sizeBytes + (this.headers?.length ?? 0);
   }
 }
 
-/** A parcel or a piece of it, kept until it is acknowledged. */
+/** A parcel, a piece of it or its headers, kept until it is acknowledged. */
 export interface Frame extends OutgoingFrame {
   readonly parcel: Parcel;
   readonly isLast: boolean;
@@ -93,6 +106,23 @@ export interface Frame extends OutgoingFrame {
   /** Whether it is a small item that was sent although the node's window was full. */
   isExempt: boolean;
 }
+
+/** Returns the frame that goes just before the first frame of a parcel with headers. */
+export function headersFrame(parcel: Parcel, headers: Uint8Array, isExempt: boolean): Frame {
+  return {
+    laneId: HEADERS_LANE,
+    itemBytes: headers.length,
+    parts: [headers],
+    sizeBytes: headers.length,
+    parcel,
+    isLast: false,
+    position: 0,
+    isExempt,
+  };
+}
+
+/** Releases before 1.1 skip this lane, so an item also arrives if such a process has just replaced its receiver. */
+export const HEADERS_LANE: LaneId = laneId(LANE.headers, '');
 
 /** Picks some of a link's lanes. */
 export type LaneFilter = (lane: Lane) => boolean;

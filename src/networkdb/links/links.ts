@@ -3,7 +3,7 @@ import { decodeLinkGreeting, LANE, LinkRecordWriter, parseLaneKey } from '../../
 import type { LongLivedAcceptor } from '../../memberlist/index.ts';
 import type { Timer, Waiter, WaitOptions } from '../../runtime/index.ts';
 import { formatAddress, randomBelow } from '../../runtime/index.ts';
-import { dropsHalfItems, hasLinks } from '../older/index.ts';
+import { dropsHalfItems, hasLinks, readsHeaders } from '../older/index.ts';
 import type { Uses } from '../replica/context.ts';
 import { FlushTimer } from './flush-timer.ts';
 import type {
@@ -68,7 +68,7 @@ export class Links {
       reception: {
         maxItemBytes: () => state.membership.maxStreamMessageBytes,
         hugeBytes: 0,
-        deliver: (from, lane, item) => this.#deliver(from, lane, item),
+        deliver: (from, lane, item, headers) => this.#deliver(from, lane, item, headers),
       },
       writer: WRITER,
       uplink: new Uplink(state.clock, state.membership),
@@ -164,11 +164,18 @@ export class Links {
   }
 
   /** Queues an item, and opens the link if necessary. */
-  send(member: string, lane: LaneId, item: Item, gate: Gate | null = null): Parcel {
+  send(
+    member: string,
+    lane: LaneId,
+    item: Item,
+    gate: Gate | null = null,
+    headers: Uint8Array | null = null,
+  ): Parcel {
     const link = this.#linkTo(member);
     const isFull = link.outgoing.costBytes > MAX_QUEUED_BYTES;
     const shed = isFull ? link.outgoing.shed() : null;
-    const parcel = link.outgoing.push(lane, item);
+    const sendsHeaders = headers !== null && readsHeaders(this.#state, member);
+    const parcel = link.outgoing.push(lane, item, sendsHeaders ? headers : null);
     parcel.gate = gate;
     this.#flushSoon(link);
     // Later, because a handler may answer a loss by sending.
@@ -406,13 +413,13 @@ export class Links {
   }
 
   /** An item that cannot be read is skipped, because a new connection would only bring it again. */
-  #deliver(from: string, key: string, item: Uint8Array | null): void {
+  #deliver(from: string, key: string, item: Uint8Array | null, headers: Uint8Array | null): void {
     try {
       const lane = this.#laneIds.get(key) ?? this.#parse(key);
       const handler = this.#handlers.get(lane.kind);
       if (lane.kind === LANE.calls || lane.kind === LANE.replies) this.#timer.expectAnswer();
       if (item === null) handler?.refused?.(from, lane);
-      else handler?.receive(from, lane, item);
+      else handler?.receive(from, lane, item, headers);
     } catch (error) {
       this.#state.counters.add('links.unreadable');
       this.#state.logger.warn({ from, error }, 'links: an item could not be read');

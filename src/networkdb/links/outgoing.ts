@@ -4,6 +4,7 @@ import type { Clock } from '../../runtime/index.ts';
 import { CodecError, Fifo } from '../../runtime/index.ts';
 import type { Frame, Item, LaneFilter, LaneSource } from './lane.ts';
 import {
+  headersFrame,
   HUGE_BYTES,
   ITEM_COST_BYTES,
   Lane,
@@ -82,10 +83,10 @@ export class Outgoing {
     return this.#held === 'all' || this.#held.has(id.key);
   }
 
-  push(id: LaneId, item: Item): Parcel {
+  push(id: LaneId, item: Item, headers: Uint8Array | null = null): Parcel {
     const lane = this.#laneOf(id);
     this.#getInLine(lane);
-    return this.#enqueue(lane, item, null);
+    return this.#enqueue(lane, item, null, headers);
   }
 
   wake(id: LaneId, source: LaneSource): void {
@@ -259,22 +260,22 @@ export class Outgoing {
     return lane;
   }
 
-  #enqueue(lane: Lane, item: Item, source: LaneSource | null): Parcel {
-    const parcel = new Parcel(lane, item, this.#clock.now(), source);
+  #enqueue(lane: Lane, item: Item, source: LaneSource | null, headers: Uint8Array | null): Parcel {
+    const parcel = new Parcel(lane, item, this.#clock.now(), source, headers);
     lane.queue.push(parcel);
     lane.count += 1;
-    lane.costBytes += parcel.sizeBytes + ITEM_COST_BYTES;
-    this.costBytes += parcel.sizeBytes + ITEM_COST_BYTES;
+    lane.costBytes += parcel.grossBytes + ITEM_COST_BYTES;
+    this.costBytes += parcel.grossBytes + ITEM_COST_BYTES;
     return parcel;
   }
 
   #settle(parcel: Parcel): void {
-    const { lane, sizeBytes } = parcel;
+    const { lane, grossBytes } = parcel;
     parcel.isSettled = true;
     parcel.onSettled?.();
     lane.count -= 1;
-    lane.costBytes -= sizeBytes + ITEM_COST_BYTES;
-    this.costBytes -= sizeBytes + ITEM_COST_BYTES;
+    lane.costBytes -= grossBytes + ITEM_COST_BYTES;
+    this.costBytes -= grossBytes + ITEM_COST_BYTES;
   }
 
   #dropQueue(lane: Lane): void {
@@ -293,7 +294,8 @@ export class Outgoing {
   }
 
   /**
-   * Makes the next frame from the lane whose turn it is or the next that may send, or returns null if none may.
+   * Makes the next frame from the lane whose turn it is or the next that may send, or returns null if none may. If that
+   * frame holds headers, it also makes the one after it.
    *
    * @param roomBytes - the room in the node's window. A parcel that exceeds both this and `OWN_BYTES` goes in pieces,
    * unless too many already do
@@ -312,17 +314,28 @@ export class Outgoing {
       if (parcel === null) continue;
       const mayCut = lane.unfinished !== null || this.#unfinished.size < MAX_UNFINISHED;
       const maxBytes = mayCut ? Math.max(roomBytes, OWN_BYTES) : Infinity;
-      const frame = lane.cut(parcel, Math.min(maxBytes, MAX_LINK_FRAME_BYTES));
-      this.#frames.push(frame);
-      lane.flightBytes += frame.sizeBytes + ITEM_COST_BYTES;
-      lane.sentBytes += frame.sizeBytes;
-      this.#turnBytes += frame.sizeBytes;
+      const headers = lane.unfinished === null ? this.#addHeaders(parcel, false) : null;
+      const frame = this.#add(lane.cut(parcel, Math.min(maxBytes, MAX_LINK_FRAME_BYTES)));
+      this.#turnBytes += frame.sizeBytes + (headers?.sizeBytes ?? 0);
       if (!frame.isLast) this.#unfinished.add(parcel);
       else if (this.#unfinished.delete(parcel)) this.reviewLanes();
       if (lane.hasUnsent) this.#continueTurn(lane, frame.isLast && this.#turnBytes < PIECE_BYTES);
-      return frame;
+      return headers ?? frame;
     }
     return null;
+  }
+
+  #addHeaders(parcel: Parcel, isExempt: boolean): Frame | null {
+    return parcel.headers && this.#add(headersFrame(parcel, parcel.headers, isExempt));
+  }
+
+  #add(frame: Frame): Frame {
+    const { parcel, sizeBytes } = frame;
+    this.#frames.push(frame);
+    parcel.lane.flightBytes += sizeBytes + ITEM_COST_BYTES;
+    parcel.lane.sentBytes += sizeBytes;
+    if (frame.isExempt) this.#exemptBytes += sizeBytes;
+    return frame;
   }
 
   #mustYield(lane: Lane, isPreferred: LaneFilter): boolean {
@@ -347,10 +360,8 @@ export class Outgoing {
         const maxBytes = OWN_BYTES - Math.max(lane.sentBytes, this.#exemptBytes);
         const parcel = maxBytes > 0 ? this.#startParcel(lane, maxBytes) : null;
         if (parcel === null) break;
-        this.#frames.push({ ...lane.cut(parcel, maxBytes), isExempt: true });
-        lane.flightBytes += parcel.sizeBytes + ITEM_COST_BYTES;
-        lane.sentBytes += parcel.sizeBytes;
-        this.#exemptBytes += parcel.sizeBytes;
+        this.#addHeaders(parcel, true);
+        this.#add({ ...lane.cut(parcel, maxBytes), isExempt: true });
       }
     }
   }
@@ -359,7 +370,7 @@ export class Outgoing {
   #startParcel(lane: Lane, maxBytes: number): Parcel | null {
     if (this.isHeld(lane)) return null;
     for (let parcel = this.#peek(lane); parcel !== null; parcel = this.#peek(lane)) {
-      if (!parcel.isWithdrawn && (parcel.sizeBytes > maxBytes || !this.#mayStart(parcel)))
+      if (!parcel.isWithdrawn && (parcel.grossBytes > maxBytes || !this.#mayStart(parcel)))
         return null;
       lane.queue.take();
       if (!parcel.isWithdrawn) return parcel;
@@ -378,7 +389,7 @@ export class Outgoing {
       const item = source.take();
       if (item === null) return null;
       lane.source ??= source;
-      this.#enqueue(lane, item, source);
+      this.#enqueue(lane, item, source, null);
     }
     return queue.peek() ?? null;
   }

@@ -17,6 +17,7 @@ import type { FlushOptions, FlushResult } from '../replication/flush/flush.ts';
 import { flush } from '../replication/flush/flush.ts';
 import type { TableOptions } from '../tables/table.ts';
 import { Table } from '../tables/table.ts';
+import { TRACING } from '../tracing/events.ts';
 import type { TableCodec } from '../replica/values/codecs.ts';
 import { bytes } from '../replica/values/codecs.ts';
 import type { Change } from '../replica/watch/change.ts';
@@ -217,7 +218,9 @@ export class Network {
    */
   async flush(options: FlushOptions = {}): Promise<FlushResult> {
     this.#engine.state.life.assertOpen();
-    return flush(this.#engine, this.name, options);
+    const run = (): Promise<FlushResult> => flush(this.#engine, this.name, options);
+    if (!TRACING.flush.hasSubscribers) return run();
+    return TRACING.flush.trace({ node: this.node, network: this.name }, run);
   }
 
   /** Names of the active members, this node included, in byte order. */

@@ -126,6 +126,11 @@ export function sharesWhenAllDrain(state: Context, peer: string): boolean {
   return has(state, peer, FEATURE.returns);
 }
 
+/** Whether it reads the headers of a link's items. Since 1.1. */
+export function readsHeaders(state: Context, peer: string): boolean {
+  return has(state, peer, FEATURE.headers);
+}
+
 /**
  * How long a member has been ready at least. Before 0.4 a member is ready from its join, and does not say since when.
  *

@@ -61,6 +61,8 @@ export const FEATURE = {
    * withdrawn items of a link.
    */
   returns: 65536,
+  /** Reads the headers of requests and messages. */
+  headers: 262144,
 } as const;
 
 /** The bits that this version announces. */

@@ -4,11 +4,13 @@ import type { Clock, Counters, GossipError, Logger } from '../../runtime/index.t
 import { failureLogger } from '../../runtime/index.ts';
 import type { TableWarnings } from '../warnings.ts';
 import { unreadableFields } from '../warnings.ts';
+import type { Operations } from './operations.ts';
 
 interface Parts {
   readonly clock: Clock;
   readonly counters: Counters;
   readonly logger: Logger;
+  readonly operations: Operations;
   readonly warn: TableWarnings;
   readonly onListenerThrow: ((error: unknown) => void) | undefined;
 }
@@ -58,7 +60,9 @@ export class Failures {
   }
 
   /** Counts an unreadable value. Call it directly if the error goes to a local caller or to `onUnreadable`. */
-  countUnreadable({ kind }: Place): void {
+  countUnreadable(place: Place): void {
+    const { kind } = place;
+    this.#parts.operations.unreadable(place);
     const { counters } = this.#parts;
     if (kind === 'channel') counters.add('channels.unreadable');
     else if (kind === 'service') counters.add('services.unreadable');

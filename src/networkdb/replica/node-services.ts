@@ -3,6 +3,7 @@ import { Counters, silentLogger, SliceScheduler, Waiters } from '../../runtime/i
 import type { TablesOptions } from '../config.ts';
 import { Failures } from './failures.ts';
 import { Lifecycle } from './lifecycle.ts';
+import { Operations } from './operations.ts';
 import type { Membership } from './peers/membership.ts';
 import { LimitWarnings } from '../store/limit-warnings.ts';
 import { TableWarnings } from '../warnings.ts';
@@ -48,6 +49,7 @@ export interface NodeServices {
   readonly slices: SliceScheduler;
   readonly waiters: Waiters;
   readonly counters: Counters;
+  readonly operations: Operations;
   /** Reports each limit that is reached. */
   readonly limits: LimitWarnings;
   readonly warn: TableWarnings;
@@ -64,6 +66,7 @@ export function nodeServices(
 ): NodeServices {
   const { clock, random, logger = silentLogger, onListenerThrow } = ports;
   const counters = new Counters();
+  const operations = new Operations(clock);
   const warn = new TableWarnings(clock, (...warning) => membership.warn(...warning));
   return {
     localName: membership.localName,
@@ -71,12 +74,13 @@ export function nodeServices(
     clock,
     random,
     logger,
-    failures: new Failures({ clock, counters, logger, warn, onListenerThrow }),
+    failures: new Failures({ clock, counters, logger, operations, warn, onListenerThrow }),
     membership,
     life: new Lifecycle(clock),
     slices: new SliceScheduler(clock),
     waiters: new Waiters(clock),
     counters,
+    operations,
     limits: new LimitWarnings(options.limits, warn),
     warn,
     reloadLeaks: new ReloadLeaks(warn),

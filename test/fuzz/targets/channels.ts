@@ -5,6 +5,7 @@ import {
   decodeCallMessage,
   decodeChannelGreeting,
   decodeChannelReceipt,
+  decodeHeaders,
   decodeLinkGreeting,
   decodeLinkRecord,
   decodeMessageBatch,
@@ -13,6 +14,7 @@ import {
   encodeCallMessage,
   encodeChannelGreeting,
   encodeChannelReceipt,
+  encodeHeaders,
   encodeLinkGreeting,
   encodeWatchListMessage,
   LANE,
@@ -113,6 +115,17 @@ export function channelTargets(): FuzzTarget[] {
         return joined(encodeCallMessage({ kind, id: 2 ** 40, timeoutMs: 500, body }));
       }),
       run: (bytes) => decodeError(decodeCallMessage(bytes).body).message,
+    },
+    {
+      name: 'headers of an item',
+      seeds: [
+        joined(
+          [{ traceparent: '00-ab-cd-01', baggage: 'a=ü' }, { b3: '' }].map((block) =>
+            encodeHeaders(block as never, () => undefined)!,
+          ),
+        ),
+      ],
+      run: decodeHeaders,
     },
     {
       name: 'batch of a channel',

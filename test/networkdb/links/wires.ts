@@ -8,6 +8,7 @@ import type {
 import type { TableContext } from '../../../src/networkdb/replica/context.ts';
 import { Lifecycle } from '../../../src/networkdb/replica/lifecycle.ts';
 import { Links } from '../../../src/networkdb/links/links.ts';
+import { LOCAL_FEATURES } from '../../../src/networkdb/older/capabilities.ts';
 import {
   Counters,
   randomBelow,
@@ -22,7 +23,7 @@ import { VirtualClock } from '../../../src/simulator/index.ts';
 export interface End {
   readonly links: Links;
   readonly counters: Counters;
-  readonly received: { lane: LaneId; item: Uint8Array; at: number }[];
+  readonly received: { lane: LaneId; item: Uint8Array; headers: Uint8Array | null; at: number }[];
   readonly lost: string[];
 }
 
@@ -66,7 +67,7 @@ export class Wires {
       ...{ clock, random, counters, localName, logger: silentLogger },
       life: new Lifecycle(clock),
       waiters: new Waiters(clock),
-      nodes: { get: () => ({ features: 0xffff }), isActive: () => false, isFailed },
+      nodes: { get: () => ({ features: LOCAL_FEATURES }), isActive: () => false, isFailed },
       membership: {
         maxStreamMessageBytes: 4_000_000,
         probeTimeoutMs: 500,
@@ -76,7 +77,8 @@ export class Wires {
     } as unknown as TableContext);
     const end: End = { links, counters, received: [], lost: [] };
     links.handle(LANE.writes, {
-      receive: (_from, lane, item) => end.received.push({ lane, item, at: clock.now() }),
+      receive: (_from, lane, item, headers) =>
+        end.received.push({ lane, item, headers, at: clock.now() }),
       lost: (_member, lane, reason) => end.lost.push(`${lane.name} ${reason}`),
     });
     this.#ends.set(localName, end);

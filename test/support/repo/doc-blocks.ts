@@ -40,6 +40,7 @@ const SUBPATHS: Readonly<Record<string, string>> = {
   'networkdb/nestjs-throttler': 'src/nestjs-throttler/index',
   'networkdb/graphql-subscriptions': 'src/graphql-subscriptions/index',
   'networkdb/nestjs': 'src/nestjs/index',
+  'networkdb/opentelemetry': 'src/opentelemetry/index',
   'networkdb/simulator': 'src/simulator/index',
 };
 

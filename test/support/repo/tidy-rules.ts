@@ -23,6 +23,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   nestjs: ['runtime', 'networkdb'],
   'nestjs-throttler': ['runtime', 'networkdb', 'rate-limit'],
   'graphql-subscriptions': ['runtime', 'networkdb'],
+  opentelemetry: ['runtime', 'networkdb'],
   agent: [],
   leadership: ['runtime'],
   etcd: ['runtime', 'memberlist', 'leadership'],

@@ -2,6 +2,7 @@ import type { MessageBatch, MessageReader } from '../../../codec/index.ts';
 import type { Clock, Timer } from '../../../runtime/index.ts';
 import { Feed, Fifo, SKIPPED, StateError } from '../../../runtime/index.ts';
 import { ITEM_COST_BYTES } from '../../links/lane.ts';
+import type { ReceivedHeaders } from '../../tracing/headers.ts';
 
 /*
  * Senders pause once a megabyte is queued for a reader. If the reader then takes nothing for 10 s, its
@@ -18,19 +19,29 @@ export interface ChannelMessage<T> {
   readonly topics?: readonly string[];
 }
 
-/** Decodes a message for the reader. Must not throw. */
-export type MessageDecoder<T> = (bytes: Uint8Array, arrival: Arrival) => T | typeof SKIPPED;
+/** Decodes a message for the reader. Must not throw. @param index - its place in the batch */
+export type MessageDecoder<T> = (
+  bytes: Uint8Array,
+  arrival: Arrival,
+  index: number,
+) => T | typeof SKIPPED;
 
 /** A batch that has arrived, shared by the feeds that got it. */
 export interface Arrival {
   readonly from: string;
   readonly batch: MessageBatch;
+  readonly headers: ReceivedHeaders | null;
   /** How many messages had arrived at this node before its first. */
   readonly position: number;
   /** The feeds that got it. */
   readerCount: number;
   /** For each message of a `send()`: the feeds that could not decode it, or ended before it. Made on demand. */
   missCounts?: Uint32Array;
+}
+
+/** The memory that a batch occupies while it waits. */
+export function costOf({ batch, headers }: Arrival): number {
+  return batch.messages.sizeBytes + (headers?.sizeBytes ?? 0) + ITEM_COST_BYTES;
 }
 
 /** What a feed tells the channel's other parts. */
@@ -85,10 +96,10 @@ export class ChannelFeed<T> extends Feed<T> {
   }
 
   push(arrival: Arrival): void {
-    const { count, sizeBytes } = arrival.batch.messages;
+    const { count } = arrival.batch.messages;
     if (count === 0) return;
     this.#queue.push(arrival);
-    this.#queuedBytes += sizeBytes + ITEM_COST_BYTES;
+    this.#queuedBytes += costOf(arrival);
     this.bufferedCount += count;
     this.onReadable();
     if (this.isFull && !this.isEnded) this.#stallTimer ??= this.#failIfUnread();
@@ -113,9 +124,9 @@ export class ChannelFeed<T> extends Feed<T> {
     if (this.#leftCount === 0) {
       this.#reader = null;
       this.#queue.take();
-      this.#release(messages.sizeBytes + ITEM_COST_BYTES);
+      this.#release(costOf(arrival));
     }
-    const decoded = this.#decode(message, arrival);
+    const decoded = this.#decode(message, arrival, at);
     if (decoded === SKIPPED && miss(arrival, at, at + 1)) this.#events.unread(arrival.from);
     return decoded;
   }

@@ -1,4 +1,4 @@
-import type { LaneId } from '../../../codec/index.ts';
+import type { LaneId, MessageHeaders } from '../../../codec/index.ts';
 import { LANE, laneId } from '../../../codec/index.ts';
 import type { Place } from '../../../memberlist/index.ts';
 import type { GossipError, ToleratedFields, WaitOptions } from '../../../runtime/index.ts';
@@ -9,14 +9,27 @@ import {
   tolerateFields,
   WAIT_FIELDS,
 } from '../../../runtime/index.ts';
-import { ANY, checkArgument, checkOptions, CODEC, either, FLAG, TEXT } from '../../arguments.ts';
+import {
+  ANY,
+  checkArgument,
+  checkOptions,
+  CODEC,
+  either,
+  FLAG,
+  FUNCTION,
+  TEXT,
+} from '../../arguments.ts';
+import type { LocalNode } from '../../node/local-node.ts';
 import type { Uses } from '../../replica/context.ts';
 import { checkName } from '../../store/names.ts';
 import type { TableCodec } from '../../replica/values/codecs.ts';
 import { decodeMessage, encodeMessage, runsHostCode } from '../../replica/values/codecs.ts';
 import type { Subscription } from '../../replica/watch/subscription.ts';
 import { subscribe } from '../../replica/watch/subscription.ts';
-import type { Arrival, ChannelFeed, ChannelMessage } from './channel-feed.ts';
+import { TRACING } from '../../tracing/events.ts';
+import { packHeaders } from '../../tracing/headers.ts';
+import type { Arrival, ChannelFeed, ChannelMessage, MessageDecoder } from './channel-feed.ts';
+import { ChannelTracer } from './channel-tracer.ts';
 import { ChannelWatch, TOPICS } from './channel-watch.ts';
 import type { Channels } from './channels.ts';
 import type { OwnWatches } from './own-watches.ts';
@@ -24,13 +37,14 @@ import type { Destination } from './senders.ts';
 import { allTopicsKey, channelKey, topicKey } from './watch-keys.ts';
 
 type Context = Uses<
-  'attachments' | 'clock' | 'failures' | 'life' | 'reloadLeaks' | 'warn' | 'watches'
+  'attachments' | 'clock' | 'counters' | 'failures' | 'life' | 'reloadLeaks' | 'warn' | 'watches'
 >;
 
 /** What a channel handle uses of its node. */
 interface ChannelParts {
   readonly state: Context;
   readonly channels: Channels;
+  readonly node: LocalNode;
 }
 
 /** How a channel handle sends. */
@@ -58,6 +72,12 @@ export interface ChannelOptions {
    * @defaultValue false
    */
   readonly afterWrites?: boolean | undefined;
+  /**
+   * Whether tracers see what this handle sends and reads. Turn it off for background traffic that belongs to no request.
+   *
+   * @defaultValue true
+   */
+  readonly traced?: boolean | undefined;
 }
 
 /** How to read a channel. */
@@ -104,6 +124,7 @@ export class Channel<T> {
   readonly #codec: TableCodec<T>;
   readonly #lane: LaneId;
   readonly #toAll: Destination;
+  readonly #tracer: ChannelTracer | null;
 
   /** @throws StateError `ERR_NAME_INVALID`, `ERR_ARGUMENT_INVALID` */
   constructor(
@@ -119,6 +140,7 @@ export class Channel<T> {
       route: either('all', 'watchers'),
       onSlow: either('wait', 'drop'),
       afterWrites: FLAG,
+      traced: FLAG,
     });
     this.name = name;
     this.#parts = parts;
@@ -127,6 +149,7 @@ export class Channel<T> {
     const [isForWatchers, mayDrop] = [options.route === 'watchers', options.onSlow === 'drop'];
     const { afterWrites = false } = options;
     this.#toAll = { to: null, isForWatchers, mayDrop, afterWrites, topics: [] };
+    this.#tracer = options.traced === false ? null : new ChannelTracer(parts.node, this.#lane);
   }
 
   /**
@@ -142,7 +165,9 @@ export class Channel<T> {
    * `ERR_LEFT`, `ERR_CLOSED`; nothing was sent
    */
   publish(message: T, options: PublishOptions = {}): Promise<void> {
-    return this.#send(null, message, options);
+    return TRACING.publish.hasSubscribers
+      ? this.#sendTraced(null, message, options)
+      : this.#send(null, message, options, null);
   }
 
   /**
@@ -153,7 +178,9 @@ export class Channel<T> {
    */
   async send(member: string, message: T, wait: WaitOptions = {}): Promise<void> {
     checkArgument('send', 'member', member, TEXT);
-    return this.#send(member, message, wait);
+    return TRACING.publish.hasSubscribers
+      ? this.#sendTraced(member, message, wait)
+      : this.#send(member, message, wait, null);
   }
 
   /**
@@ -170,7 +197,7 @@ export class Channel<T> {
     checkWait(options);
     checkOptions('channel', options, WATCH_RULES);
     const { state, channels } = this.#parts;
-    const feed = this.#openFeed(options);
+    const feed = this.#openFeed(options, this.#tracer?.watch(this.#decode) ?? this.#decode);
     const parts = {
       feed,
       lane: this.#lane,
@@ -195,18 +222,25 @@ export class Channel<T> {
   ): Subscription {
     checkWait(options);
     checkOptions('subscribe', options, WATCH_RULES);
+    checkArgument('subscribe', 'listener', listener, FUNCTION);
+    const plain = { decode: this.#decode, listener };
+    const reading = this.#tracer?.subscription(plain) ?? plain;
     const kept = { ...options, topics: options.topics && [...options.topics] };
     const overflow = () => ({
       text: `a subscription to the channel ${this.name} fell too far behind, and has lost messages`,
       fields: { network: this.#lane.network, channel: this.name },
     });
-    const open = () => Object.assign(this.#openFeed(kept), { isSubscription: true });
+    const open = () =>
+      Object.assign(this.#openFeed(kept, reading.decode), { isSubscription: true });
     const ready = () => this.#ownWatches.known();
     const source = { place: this.#place, open, ready, resumes: true, overflow };
-    return subscribe(this.#parts.state, source, listener, options.signal);
+    return subscribe(this.#parts.state, source, reading.listener, options.signal);
   }
 
-  #openFeed(options: ChannelWatchOptions): ChannelFeed<Required<ChannelMessage<T>>> {
+  #openFeed(
+    options: ChannelWatchOptions,
+    decode: MessageDecoder<Required<ChannelMessage<T>>>,
+  ): ChannelFeed<Required<ChannelMessage<T>>> {
     this.#assertJoined();
     const { state, channels } = this.#parts;
     const lane = this.#lane;
@@ -225,7 +259,7 @@ export class Channel<T> {
     channels.senders.close(lane);
     count(1);
     const filter = { isLocal: options.local === true, topics };
-    const feed = channels.readers.subscribe(lane, this.#decode, filter, onEnd);
+    const feed = channels.readers.subscribe(lane, decode, filter, onEnd);
     const target = { kind: 'channel', network: lane.network, name: lane.name } as const;
     state.reloadLeaks.opened(target, feed, options.signal);
     feed.runsHostCode = runsHostCode(this.#codec);
@@ -252,7 +286,20 @@ export class Channel<T> {
     }
   };
 
-  async #send(to: string | null, message: T, options: PublishOptions): Promise<void> {
+  #sendTraced(to: string | null, message: T, options: PublishOptions): Promise<void> {
+    const send = (headers: MessageHeaders | null): Promise<void> =>
+      this.#send(to, message, options, headers);
+    return (
+      this.#tracer?.publish(to, (options as PublishOptions | null)?.topics, send) ?? send(null)
+    );
+  }
+
+  async #send(
+    to: string | null,
+    message: T,
+    options: PublishOptions,
+    headers: MessageHeaders | null,
+  ): Promise<void> {
     checkWait(options);
     tolerateFields(to === null ? PUBLISH_FIELDS : SEND_FIELDS, options, this.#parts.state.warn);
     const destination = this.#destination(to, options);
@@ -261,9 +308,10 @@ export class Channel<T> {
     const { senders } = this.#parts.channels;
     const bytes = encodeMessage(this.#codec, message);
     if (to === null && options.topics?.length === 0) return;
-    const sent = senders.send(this.#lane, destination, bytes);
+    const block = headers && packHeaders(headers, this.#parts.state.counters);
+    const sent = senders.send(this.#lane, destination, bytes, block);
     if (destination.mayDrop) {
-      if (senders.isTurnOver(bytes)) await this.#nextTurn();
+      if (senders.isTurnOver(bytes.length + (block?.length ?? 0))) await this.#nextTurn();
     } else if (sent.crowded.length > 0) await senders.untilRoom(this.#lane, sent, options);
     const members = sent.route.without;
     if (members.length === 0) return;

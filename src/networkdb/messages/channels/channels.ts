@@ -53,7 +53,7 @@ export class Channels {
     const older = new OlderMembers(state, {
       received: (from, { network, channel }, messages, pause) => {
         const lane = laneId(LANE.channel, network, channel);
-        readers.deliver(from, lane, { isDirect: false, topics: NO_TOPICS, messages }, pause);
+        readers.deliver(from, lane, { isDirect: false, topics: NO_TOPICS, messages }, null, pause);
       },
       missed: (from) => losses.missed(from),
       lost: (to, reason) => losses.notDelivered(to, reason),
@@ -65,7 +65,7 @@ export class Channels {
     this.older = older;
     this.senders = new Senders(state, { links, older, readers, lists, losses, onPublish, gateFor });
     links.handle(LANE.channel, {
-      receive: (from, lane, item) => this.#receive(from, lane, item),
+      receive: (from, lane, item, headers) => this.#receive(from, lane, item, headers),
       refused: (from) => {
         losses.notRead(from);
         losses.missed(from);
@@ -126,12 +126,14 @@ export class Channels {
     this.readers.stop();
   }
 
-  #receive(from: string, lane: LaneId, item: Uint8Array): void {
+  #receive(from: string, lane: LaneId, item: Uint8Array, headers: Uint8Array | null): void {
     // A view that waits would keep its whole record alive, which the reader's limit does not count.
     const mustCopy =
       this.readers.of(lane)?.keepUp() !== true && 4 * item.length < item.buffer.byteLength;
     const own = mustCopy ? slabCopy(item, 0, item.length) : item;
-    this.readers.deliver(from, lane, decodeMessageBatch(own), () => this.#links.hold(from, lane));
+    this.readers.deliver(from, lane, decodeMessageBatch(own), headers, () =>
+      this.#links.hold(from, lane),
+    );
   }
 }
 

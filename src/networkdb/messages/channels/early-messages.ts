@@ -2,8 +2,8 @@ import type { LaneId } from '../../../codec/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { KeptItems } from '../../links/early-items.ts';
 import { EarlyItems } from '../../links/early-items.ts';
-import { ITEM_COST_BYTES } from '../../links/lane.ts';
 import type { Arrival } from './channel-feed.ts';
+import { costOf } from './channel-feed.ts';
 import type { Losses } from './losses.ts';
 
 /** Keeps what arrives during a join for the first watch of each channel, and reports what no watch gets. */
@@ -25,7 +25,7 @@ export class EarlyMessages extends EarlyItems<Arrival> {
   keep(lane: LaneId, arrival: Arrival): boolean {
     const kept = this.of(lane.network);
     if (kept === undefined) return false;
-    const { isDirect, messages } = arrival.batch;
+    const { isDirect } = arrival.batch;
     // After the join, published messages are kept only so that earlier ones are not followed by a gap.
     if (kept.isSynced && !isDirect && !kept.has(lane)) return false;
     if (kept.isFull) {
@@ -33,7 +33,7 @@ export class EarlyMessages extends EarlyItems<Arrival> {
       if (!isDirect) this.#dropped.set(kept, dropped.add(arrival.from));
       return false;
     }
-    kept.add(lane, arrival, messages.sizeBytes + ITEM_COST_BYTES);
+    kept.add(lane, arrival, costOf(arrival));
     return true;
   }
 

@@ -1,6 +1,7 @@
 import type { LaneId, MessageBatch } from '../../../codec/index.ts';
 import type { WaitOptions } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
+import { ReceivedHeaders } from '../../tracing/headers.ts';
 import type { Arrival, MessageDecoder } from './channel-feed.ts';
 import { ChannelFeed } from './channel-feed.ts';
 import { EarlyMessages } from './early-messages.ts';
@@ -63,8 +64,15 @@ export class Readers {
   }
 
   /** @param pause - pauses the sender, and returns the function that ends the pause */
-  deliver(from: string, lane: LaneId, batch: MessageBatch, pause?: () => () => void): void {
-    const arrival = { from, batch, position: this.#arrivedCount, readerCount: 0 };
+  deliver(
+    from: string,
+    lane: LaneId,
+    batch: MessageBatch,
+    encodedHeaders: Uint8Array | null,
+    pause?: () => () => void,
+  ): void {
+    const headers = encodedHeaders && new ReceivedHeaders(encodedHeaders, this.#state.counters);
+    const arrival = { from, batch, headers, position: this.#arrivedCount, readerCount: 0 };
     this.#arrivedCount += batch.messages.count;
     const watched = this.#watched.get(lane.key);
     if (watched === undefined) {

@@ -4,6 +4,7 @@ import {
   concatBytes,
   decodeMessageBatch,
   MAX_BATCH_BYTES,
+  MAX_HEADERS_FRAME_BYTES,
   writeBatchHead,
 } from '../../../codec/index.ts';
 import type { WaitOptions } from '../../../runtime/index.ts';
@@ -21,7 +22,8 @@ import type { WatchLists } from './watch-lists.ts';
 
 /*
  * Each channel has one open batch, which is encoded once for all its receivers. It closes just before links
- * write, when it is full, or when the channel's next message goes another way.
+ * write, when it is full, or when the channel's next message goes another way. Either all its messages have headers, or
+ * none.
  */
 
 type Context = Uses<'attachments' | 'clock' | 'counters' | 'localName' | 'membership' | 'nodes'>;
@@ -66,6 +68,8 @@ interface Batch extends Sent {
   readonly out: ByteWriter;
   readonly headBytes: number;
   sizeBytes: number;
+  /** A block for each message. */
+  headers: ByteWriter | null;
 }
 
 /** Batches and sends the messages of all channels of a node. */
@@ -85,16 +89,22 @@ export class Senders {
   }
 
   /** @throws StateError `ERR_CHANNEL_LIMIT`, `ERR_MEMBER_UNKNOWN`, `ERR_MESSAGE_TOO_LARGE`; nothing was sent */
-  send(lane: LaneId, destination: Destination, message: Uint8Array): Sent {
+  send(
+    lane: LaneId,
+    destination: Destination,
+    message: Uint8Array,
+    headers: Uint8Array | null,
+  ): Sent {
     checkMessageSize(message, this.#state.membership.maxStreamMessageBytes);
     const sizeBytes = message.length + MAX_LENGTH_BYTES;
-    const batch = this.#batchFor(lane, destination, sizeBytes);
+    const batch = this.#batchFor(lane, destination, sizeBytes, headers);
     const { route, isLocal, out } = batch;
     if (destination.to === null) this.#parts.onPublish(lane.network);
     if (route.linked.length + route.older.length === 0 && !isLocal) {
       this.#parts.links.beforeFlush(this.closeAll);
       return batch;
     }
+    if (headers !== null) (batch.headers ??= this.#takeWriter()).put(headers);
     out.varint(message.length);
     batch.sizeBytes += sizeBytes;
     if (sizeBytes > MAX_BATCH_BYTES) {
@@ -138,8 +148,8 @@ export class Senders {
    * Counts a message whose caller waits for no receiver. A loop of such calls would never let the links write, and
    * healthy receivers would lose messages. @returns whether the caller should yield to the event loop
    */
-  isTurnOver(message: Uint8Array): boolean {
-    this.#turnBytes += message.length + MAX_LENGTH_BYTES;
+  isTurnOver(sizeBytes: number): boolean {
+    this.#turnBytes += sizeBytes + MAX_LENGTH_BYTES;
     if (this.#turnBytes < TURN_BYTES) return false;
     this.#turnBytes = 0;
     return true;
@@ -155,14 +165,19 @@ export class Senders {
     for (const batch of this.#open.values()) this.#close(batch, null);
   };
 
-  #batchFor(lane: LaneId, destination: Destination, sizeBytes: number): Batch {
+  #batchFor(
+    lane: LaneId,
+    destination: Destination,
+    sizeBytes: number,
+    headers: Uint8Array | null,
+  ): Batch {
     const { lists } = this.#parts;
     const everyone = this.#routes.everyone(lane.network);
     const listVersion = destination.isForWatchers ? lists.of(lane.network).members.version : 0;
     // Closing runs listeners and codecs, which may open another batch.
     for (let open = this.#open.get(lane.key); open !== undefined; open = this.#open.get(lane.key)) {
       const isSameRoute = open.everyone === everyone && open.listVersion === listVersion;
-      const fits = open.sizeBytes + sizeBytes <= MAX_BATCH_BYTES;
+      const fits = open.sizeBytes + sizeBytes <= MAX_BATCH_BYTES && takesHeaders(open, headers);
       if (isSameRoute && fits && isSameDestination(open.destination, destination)) return open;
       this.#close(open, null);
     }
@@ -175,7 +190,7 @@ export class Senders {
     const isLocal =
       to === null ? this.#parts.readers.of(lane)?.hasLocal === true : to === this.#state.localName;
     this.#parts.losses.leftOut(route.absent);
-    const out = this.#spareWriters.pop() ?? new ByteWriter(new Uint8Array(WRITER_BYTES));
+    const out = this.#takeWriter();
     const head: BatchHead = { isDirect: to !== null, topics };
     writeBatchHead(out, head);
     const crowded = this.#crowded(lane, route, isLocal);
@@ -191,9 +206,20 @@ export class Senders {
       out,
       headBytes,
       sizeBytes: 0,
+      headers: null,
     };
     this.#open.set(lane.key, batch);
     return batch;
+  }
+
+  #takeWriter(): ByteWriter {
+    return this.#spareWriters.pop() ?? new ByteWriter(new Uint8Array(WRITER_BYTES));
+  }
+
+  /** Returns a writer's bytes, and keeps it for another batch. */
+  #finish(writer: ByteWriter): Uint8Array {
+    if (this.#spareWriters.length < MAX_SPARE_WRITERS) this.#spareWriters.push(writer);
+    return writer.finish();
   }
 
   #route(lane: LaneId, { to, isForWatchers, topics }: Destination, everyone: Route): Route {
@@ -213,16 +239,14 @@ export class Senders {
   }
 
   /** @param large - the batch's only message, which has not been copied into it */
-  #close(
-    { lane, destination, route, isLocal, out, headBytes, sizeBytes }: Batch,
-    large: Uint8Array | null,
-  ): void {
+  #close(batch: Batch, large: Uint8Array | null): void {
+    const { lane, destination, route, isLocal, out, headBytes, sizeBytes } = batch;
     const { gateFor, links, losses, older, readers } = this.#parts;
     const { localName, nodes } = this.#state;
     this.#open.delete(lane.key);
-    const bytes = sizeBytes === 0 ? out.begin().finish() : out.finish();
-    if (this.#spareWriters.length < MAX_SPARE_WRITERS) this.#spareWriters.push(out);
+    const bytes = this.#finish(sizeBytes === 0 ? out.begin() : out);
     if (sizeBytes === 0) return;
+    const headers = batch.headers && this.#finish(batch.headers);
     const item = large === null ? [bytes] : [bytes, large];
     const isActive = (member: string): boolean => nodes.isActive(member);
     const gone: string[] = [];
@@ -237,6 +261,7 @@ export class Senders {
           lane,
           item,
           destination.afterWrites ? gateFor(lane.network, member) : null,
+          headers,
         );
     }
     // A stream to a member without links cannot hold a message back.
@@ -249,7 +274,7 @@ export class Senders {
       dropped.push(localName);
     } else if (isLocal) {
       // A copy, because a reader may modify its messages.
-      readers.deliver(localName, lane, decodeMessageBatch(concatBytes(item)));
+      readers.deliver(localName, lane, decodeMessageBatch(concatBytes(item)), headers);
     }
     for (const member of gone) losses.notDelivered(member, 'gone');
     for (const member of dropped) losses.dropped(member);
@@ -260,6 +285,12 @@ export class Senders {
     const { links } = this.#parts;
     return !links.hasRoom(member, lane) && links.queuedBytes(member) >= DROP_BYTES;
   }
+}
+
+function takesHeaders(batch: Batch, headers: Uint8Array | null): boolean {
+  if (headers === null) return batch.headers === null;
+  if (batch.headers === null) return batch.sizeBytes === 0;
+  return batch.headers.length + headers.length <= MAX_HEADERS_FRAME_BYTES;
 }
 
 function isSameDestination(a: Destination, b: Destination): boolean {

@@ -4,7 +4,7 @@ import { StateError } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { Attachment } from '../../replica/peers/attachments.ts';
 import { noServerError } from './call-errors.ts';
-import type { ServiceLanes } from './callers.ts';
+import type { EncodedRequest, ServiceLanes } from './callers.ts';
 import { DEFAULT_TIMEOUT_MS } from './callers.ts';
 import type { PoolContext, PoolParts } from './server-pool.ts';
 import { ServerPool } from './server-pool.ts';
@@ -32,10 +32,10 @@ export class Balancer {
     this.#parts = parts;
   }
 
-  /** @param body - must not change until the call has ended */
+  /** @param request - must not change until the call has ended */
   async call(
     lanes: ServiceLanes,
-    body: Uint8Array,
+    request: EncodedRequest,
     { signal, timeoutMs = DEFAULT_TIMEOUT_MS }: WaitOptions,
   ): Promise<{ member: string; reply: Uint8Array | null }> {
     const { attachments, clock, life, membership } = this.#state;
@@ -64,7 +64,7 @@ export class Balancer {
       const attempt = { leftMs, unsentMs: Math.min(membership.probeTimeoutMs, leftMs / 2), skips };
       try {
         const wait = { signal, timeoutMs };
-        const reply = await this.#parts.callers.call(member, lanes, body, wait, attempt);
+        const reply = await this.#parts.callers.call(member, lanes, request, wait, attempt);
         pool.learn(member, true);
         return { member, reply };
       } catch (error) {

@@ -1,6 +1,8 @@
 import { fitText, NO_BYTES } from '../../../codec/index.ts';
 import type { ErrorDetails } from '../../../runtime/index.ts';
 import { StateError, utf8 } from '../../../runtime/index.ts';
+import type { CallOutcome } from '../../replica/operations.ts';
+import { interruptionOf } from '../../replica/operations.ts';
 
 /* The errors of a call, and how a handler's error crosses the link. Each says in `mayHaveRun` if a retry is safe. */
 
@@ -47,6 +49,15 @@ export function failedError(to: CallTarget, cause: Error): StateError {
 
 export function fieldsOf({ member, service }: CallTarget, mayHaveRun: boolean): ErrorDetails {
   return { member, service, mayHaveRun };
+}
+
+/** Classifies the error of a call, for the metrics. */
+export function outcomeOf(error: unknown, signal: AbortSignal | undefined): CallOutcome {
+  const interruption = interruptionOf(error, signal);
+  if (interruption !== null) return interruption;
+  const { code } = error as StateError;
+  if (code === 'ERR_CALL_FAILED') return 'failed';
+  return code === 'ERR_CALL_LOST' ? 'lost' : 'refused';
 }
 
 /** Encodes an error's name, message and code. Its stack stays here. Never throws. */

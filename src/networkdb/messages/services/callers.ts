@@ -21,9 +21,21 @@ export interface ServiceLanes {
 /** How the messages of calls leave this node. */
 export interface CallPort {
   /** Sends a message. @returns null if the member is this node */
-  post(member: string, lane: LaneId, message: CallMessage, afterWrites?: boolean): Parcel | null;
+  post(
+    member: string,
+    lane: LaneId,
+    message: CallMessage,
+    afterWrites?: boolean,
+    headers?: Uint8Array | null,
+  ): Parcel | null;
   /** Stops sending a message that nobody needs any more. */
   withdraw(member: string, parcel: Parcel): void;
+}
+
+/** A request as it is sent. */
+export interface EncodedRequest {
+  readonly body: Uint8Array;
+  readonly headers: Uint8Array | null;
 }
 
 /** One of several tries of a call. */
@@ -62,7 +74,7 @@ export class Callers {
   call(
     member: string,
     lanes: ServiceLanes,
-    body: Uint8Array,
+    { body, headers }: EncodedRequest,
     wait: WaitOptions,
     attempt?: Attempt,
   ): Promise<Uint8Array | null> {
@@ -74,7 +86,7 @@ export class Callers {
     this.#lastId = id;
     const service = lanes.calls.name;
     const request = { kind: 'request', id, timeoutMs: Math.ceil(leftMs), body } as const;
-    const parcel = this.#port.post(member, lanes.calls, request, lanes.afterWrites);
+    const parcel = this.#port.post(member, lanes.calls, request, lanes.afterWrites, headers);
     this.#count(lanes.calls, member, 1);
     const skipTimer =
       attempt &&

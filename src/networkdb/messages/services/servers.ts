@@ -10,6 +10,7 @@ import {
 } from '../../../runtime/index.ts';
 import { HOT_RELOAD_CURE } from '../../warnings.ts';
 import type { Uses } from '../../replica/context.ts';
+import type { HandlerOutcome, KeyedPlace } from '../../replica/operations.ts';
 import { EarlyItems } from '../../links/early-items.ts';
 import { encodeError } from './call-errors.ts';
 import type { CallPort, ServiceLanes } from './callers.ts';
@@ -17,7 +18,7 @@ import { HandlerLoad } from './handler-load.ts';
 import { LargeReplies, SMALL_REPLY_BYTES } from './large-replies.ts';
 
 type Context = Uses<
-  'attachments' | 'clock' | 'counters' | 'failures' | 'life' | 'waiters' | 'warn'
+  'attachments' | 'clock' | 'counters' | 'failures' | 'life' | 'operations' | 'waiters' | 'warn'
 >;
 
 /** What a handler knows about a call besides the request. */
@@ -34,15 +35,21 @@ export interface CallContext {
 /** A handler with its codecs. */
 export interface Server {
   readonly lanes: ServiceLanes;
+  /** The service as metrics and logs name it. */
+  readonly place: KeyedPlace;
   /** Decodes a request, or throws. */
   decode(body: Uint8Array): unknown;
   /** Runs the handler. @returns its encoded reply, or null for none */
-  handle(request: unknown, call: CallContext): Promise<Uint8Array | null> | Uint8Array | null;
+  handle(
+    request: unknown,
+    call: CallContext,
+    headers: Uint8Array | null,
+  ): Promise<Uint8Array | null> | Uint8Array | null;
 }
 
 /** A service that this node serves. */
 interface Served {
-  readonly lanes: ServiceLanes;
+  readonly server: Server;
   readonly load: HandlerLoad<Request>;
   /** Runs a call in the async context of `serve()`. */
   readonly run: (request: Request) => Promise<void>;
@@ -124,6 +131,7 @@ interface Request {
   readonly lane: LaneId;
   readonly id: number;
   readonly body: Uint8Array;
+  readonly headers: Uint8Array | null;
   readonly call: RunningCall;
   readonly costBytes: number;
 }
@@ -159,29 +167,37 @@ export class Servers {
     }
     const load = new HandlerLoad<Request>(this.#state, name, (request) => this.#forget(request));
     const run = inContext((request: Request) => this.#run(server, load, request));
-    this.#servers.set(key, { lanes: server.lanes, load, run });
+    this.#servers.set(key, { server, load, run });
     // Later, so that no handler runs inside `serve()`.
     this.#state.life.after(0, () => this.#beginKept(server.lanes.calls));
-    return () => this.#servers.delete(key);
+    return () => {
+      this.#servers.delete(key);
+      this.#state.operations.serviceEnded(server.place);
+    };
   }
 
   serves(lane: LaneId): boolean {
     return this.#servers.has(lane.key);
   }
 
-  request(from: string, lane: LaneId, { id, timeoutMs, body }: CallMessage): void {
+  request(
+    from: string,
+    lane: LaneId,
+    { id, timeoutMs, body }: CallMessage,
+    headers: Uint8Array | null,
+  ): void {
     const call = new RunningCall(this.#state, from, timeoutMs);
     const calls = this.#running.get(from) ?? new Map<number, RunningCall>();
     this.#running.set(from, calls.set(id, call));
-    const costBytes = body.length + CALL_COST_BYTES;
+    const costBytes = body.length + (headers?.length ?? 0) + CALL_COST_BYTES;
     const kept = this.early.of(lane.network);
     if (this.#servers.has(lane.key)) this.#beginKept(lane);
     else if (kept?.isFull === false && !this.#isRefusing) {
       // A view would keep its whole record alive.
-      const request = { lane, id, body: new Uint8Array(body), call, costBytes };
+      const request = { lane, id, body: new Uint8Array(body), headers, call, costBytes };
       return kept.add(lane, request, costBytes);
     }
-    this.#begin({ lane, id, body, call, costBytes });
+    this.#begin({ lane, id, body, headers, call, costBytes });
   }
 
   cancel(from: string, id: number): void {
@@ -258,7 +274,15 @@ export class Servers {
     const served = this.#state.attachments.joined(lane.network) && this.#servers.get(lane.key);
     if (served === undefined || this.#isRefusing) this.#refuse(request, 'unserved');
     else if (served.load.admit(request)) void served.run(request);
-    else this.#refuse(request, 'busy');
+    else {
+      this.#count(served.server, 'refused');
+      this.#refuse(request, 'busy');
+    }
+  }
+
+  #count(server: Server, outcome: HandlerOutcome): void {
+    const isServed = this.#servers.get(server.lanes.calls.key)?.server === server;
+    this.#state.operations.handled(isServed ? server.place : null, outcome);
   }
 
   async #run(server: Server, load: Served['load'], request: Request): Promise<void> {
@@ -268,17 +292,20 @@ export class Servers {
       const decoded = server.decode(request.body);
       isDecoded = true;
       counters.add('services.served');
-      const outcome = server.handle(decoded, request.call);
+      const outcome = server.handle(decoded, request.call, request.headers);
       const reply = outcome instanceof Promise ? await outcome : outcome;
+      this.#count(server, RunningCall.isOutcomeUseless(request.call) ? 'cancelled' : 'ok');
       this.#conclude(server, request, reply === null ? 'empty' : 'reply', reply ?? NO_BYTES);
     } catch (error) {
-      const { call, lane } = request;
-      const place = { kind: 'service', network: lane.network, name: lane.name } as const;
+      const [{ call }, { place }] = [request, server];
       if (isDecoded) {
         counters.add('services.failed');
-        if (!isAbortOf(call, error)) failures.handlerThrew(place, call.from, error);
+        const isAbort = isAbortOf(call, error);
+        this.#count(server, isAbort ? 'cancelled' : 'failed');
+        if (!isAbort) failures.handlerThrew(place, call.from, error);
         this.#conclude(server, request, 'failed', encodeError(error));
       } else {
+        this.#count(server, 'refused');
         failures.unreadable(place, call.from, error as StateError);
         this.#refuse(request, 'unreadable', encodeError((error as Error).cause ?? error));
       }
@@ -317,7 +344,7 @@ export class Servers {
   }
 
   #repliesTo({ key, network, name }: LaneId): LaneId {
-    return this.#servers.get(key)?.lanes.replies ?? laneId(LANE.replies, network, name);
+    return this.#servers.get(key)?.server.lanes.replies ?? laneId(LANE.replies, network, name);
   }
 
   #forget({ id, call }: Request): void {

@@ -17,21 +17,45 @@ import {
   OBJECT,
   TEXT,
 } from '../../arguments.ts';
+import type { LocalNode } from '../../node/local-node.ts';
 import type { Uses } from '../../replica/context.ts';
+import type { KeyedPlace } from '../../replica/operations.ts';
+import { keyed } from '../../replica/operations.ts';
 import { checkMessageSize } from '../../links/lane.ts';
 import { checkName } from '../../store/names.ts';
 import type { TableCodec } from '../../replica/values/codecs.ts';
 import { decodeMessage, encodeMessage, orAbsent } from '../../replica/values/codecs.ts';
-import { failedError, refusedError } from './call-errors.ts';
+import type { TraceEvents } from '../../tracing/events.ts';
+import { TRACING } from '../../tracing/events.ts';
+import { NO_HEADERS, packHeaders, ReceivedHeaders } from '../../tracing/headers.ts';
+import { failedError, outcomeOf, refusedError } from './call-errors.ts';
 import type { ServiceLanes } from './callers.ts';
-import type { CallContext } from './servers.ts';
+import type { CallContext, Server } from './servers.ts';
 import type { Services } from './services.ts';
 
 /** What a service handle uses of its node. */
 interface ServiceParts {
-  readonly state: Uses<'attachments' | 'failures' | 'life' | 'localName' | 'membership' | 'nodes'>;
+  readonly state: Uses<
+    | 'attachments'
+    | 'clock'
+    | 'counters'
+    | 'failures'
+    | 'life'
+    | 'localName'
+    | 'membership'
+    | 'nodes'
+    | 'operations'
+  >;
   readonly services: Services;
+  readonly node: LocalNode;
 }
+
+/** Runs a handler, and encodes its reply. */
+type Answer = (request: unknown, call: CallContext) => ReturnType<Server['handle']>;
+
+/** In place of a member's name, for `callAny()`. No wrong argument of `call()` can equal it. */
+const ANY_MEMBER = Symbol('any member');
+type Target = string | typeof ANY_MEMBER;
 
 /** One codec for requests and replies, or one for each. */
 export type ServiceCodec<Request, Reply> =
@@ -54,6 +78,12 @@ export interface ServiceOptions {
    * @defaultValue false
    */
   readonly afterWrites?: boolean | undefined;
+  /**
+   * What metrics, traces and the logs of failed handlers call the service. Set it if the name contains an ID.
+   *
+   * @defaultValue the service's name
+   */
+  readonly reportAs?: string | undefined;
 }
 
 /** How to serve. */
@@ -68,6 +98,7 @@ export class Service<Request, Reply> {
   readonly name: string;
   readonly #parts: ServiceParts;
   readonly #lanes: ServiceLanes;
+  readonly #place: KeyedPlace;
   readonly #request: TableCodec<Request>;
   readonly #reply: TableCodec<Reply>;
 
@@ -81,11 +112,13 @@ export class Service<Request, Reply> {
   ) {
     checkName('service', name);
     checkArgument('service', 'codec', codec, OBJECT);
-    checkOptions('service', options, { afterWrites: FLAG });
+    checkOptions('service', options, { afterWrites: FLAG, reportAs: TEXT });
+    if (options.reportAs !== undefined) checkName('service', options.reportAs);
     const { request, reply } = 'request' in codec ? codec : { request: codec, reply: codec };
     for (const each of [request, reply]) checkArgument('service', 'codec', each, CODEC);
     this.name = name;
     this.#parts = parts;
+    this.#place = keyed({ kind: 'service', network, name: options.reportAs ?? name });
     this.#request = orAbsent(request as TableCodec<Request>);
     this.#reply = reply as TableCodec<Reply>;
     const [calls, replies] = [
@@ -98,7 +131,7 @@ export class Service<Request, Reply> {
   /**
    * Answers the calls that reach this node. Calls begin in each caller's order, and run concurrently. Calls that
    * arrive during `joinNetwork()` wait for this until a second after it. The handler runs in the
-   * `AsyncLocalStorage` context of this call, never in that of a caller.
+   * `AsyncLocalStorage` context of this call, never in that of a caller. Only a tracer carries a caller's context.
    *
    * @throws StateError `ERR_ARGUMENT_INVALID`, also if this node already serves it; `ERR_NETWORK_NOT_JOINED`,
    * `ERR_LEFT`, `ERR_CLOSED`
@@ -111,14 +144,19 @@ export class Service<Request, Reply> {
     if (options.signal?.aborted === true) return;
     const encode = (reply: Reply): Uint8Array | null =>
       reply === undefined ? null : this.#encode(this.#reply, reply);
+    const answer: Answer = (request, call) => {
+      const reply = handler(request as Request, call);
+      // At once if possible, because the next call may reuse the reply's buffer.
+      return isThenable(reply) ? Promise.resolve(reply).then(encode) : encode(reply);
+    };
     const stop = this.#parts.services.servers.add({
       lanes: this.#lanes,
+      place: this.#place,
       decode: (body) => decodeMessage(this.#request, body),
-      handle: (request, call) => {
-        const reply = handler(request as Request, call);
-        // At once if possible, because the next call may reuse the reply's buffer.
-        return isThenable(reply) ? Promise.resolve(reply).then(encode) : encode(reply);
-      },
+      handle: (request, call, headers) =>
+        TRACING.handle.hasSubscribers
+          ? this.#answerTraced(answer, request, call, headers)
+          : answer(request, call),
     });
     addAbortListener(options.signal, stop);
   }
@@ -145,19 +183,10 @@ export class Service<Request, Reply> {
    * `ERR_NETWORK_NOT_JOINED`, `ERR_LEFT`; nothing was sent
    */
   call(member: string, request: Request, wait?: WaitOptions): Promise<Reply>;
-  async call(member: string, request?: Request, wait: WaitOptions = {}): Promise<Reply> {
-    checkArgument('call', 'member', member, TEXT);
-    const body = this.#prepare('call', request as Request, wait);
-    const { attachments, localName } = this.#parts.state;
-    const target = { member, service: this.name };
-    if (!attachments.isParticipant(this.#lanes.calls.network, member)) {
-      throw refusedError(target, 'unknown');
-    }
-    if (member !== localName && !hasLinks(this.#parts.state, member)) {
-      throw refusedError(target, 'unsupported');
-    }
-    const reply = await this.#parts.services.callers.call(member, this.#lanes, body, wait);
-    return this.#decodeReply(member, reply);
+  call(member: string, request?: Request, wait: WaitOptions = {}): Promise<Reply> {
+    return TRACING.call.hasSubscribers
+      ? this.#callTraced(member, request, wait)
+      : this.#call(member, request, wait, null);
   }
 
   /** Calls any member that serves without a request, if the request's type allows `undefined`. */
@@ -176,11 +205,74 @@ export class Service<Request, Reply> {
    * @throws the other errors of {@link Service.call}
    */
   callAny(request: Request, wait?: WaitOptions): Promise<Reply>;
-  async callAny(request?: Request, wait: WaitOptions = {}): Promise<Reply> {
-    // Copied, because the caller may reuse its buffer before the next member is asked.
-    const body = new Uint8Array(this.#prepare('callAny', request as Request, wait));
-    const { member, reply } = await this.#parts.services.balancer.call(this.#lanes, body, wait);
-    return this.#decodeReply(member, reply);
+  callAny(request?: Request, wait: WaitOptions = {}): Promise<Reply> {
+    return TRACING.call.hasSubscribers
+      ? this.#callTraced(ANY_MEMBER, request, wait)
+      : this.#call(ANY_MEMBER, request, wait, null);
+  }
+
+  #answerTraced(
+    answer: Answer,
+    request: unknown,
+    call: CallContext,
+    frame: Uint8Array | null,
+  ): ReturnType<Answer> {
+    const { node, state } = this.#parts;
+    const { network, name: service } = this.#place;
+    const headers = frame === null ? NO_HEADERS : new ReceivedHeaders(frame, state.counters).of(0);
+    const run = (): ReturnType<Answer> => answer(request, call);
+    const event = { node, network, service, from: call.from, headers, run };
+    return TRACING.handle.trace(event, () => event.run());
+  }
+
+  #callTraced(to: Target, request: Request | undefined, wait: WaitOptions): Promise<Reply> {
+    const { network, name: service } = this.#place;
+    const member = typeof to === 'string' ? to : null;
+    const event = { node: this.#parts.node, network, service, member, headers: {} };
+    return TRACING.call.trace(event, () => this.#call(to, request, wait, event));
+  }
+
+  async #call(
+    to: Target,
+    request: Request | undefined,
+    wait: WaitOptions,
+    event: TraceEvents['call'] | null,
+  ): Promise<Reply> {
+    if (to !== ANY_MEMBER) checkArgument('call', 'member', to, TEXT);
+    const body = this.#prepare(to === ANY_MEMBER ? 'callAny' : 'call', request as Request, wait);
+    const { state, services } = this.#parts;
+    const headers = event && packHeaders(event.headers, state.counters);
+    const startedAt = state.clock.now();
+    try {
+      let decoded: Reply;
+      if (to === ANY_MEMBER) {
+        // Copied, because the caller may reuse its buffer before the next member is asked.
+        const copy = { body: new Uint8Array(body), headers };
+        const { member, reply } = await services.balancer.call(this.#lanes, copy, wait);
+        if (event !== null) event.member = member;
+        decoded = this.#decodeReply(member, reply);
+      } else {
+        this.#assertCallable(to);
+        const reply = await services.callers.call(to, this.#lanes, { body, headers }, wait);
+        decoded = this.#decodeReply(to, reply);
+      }
+      state.operations.called(this.#place, 'ok', startedAt);
+      return decoded;
+    } catch (error) {
+      state.operations.called(this.#place, outcomeOf(error, wait.signal), startedAt);
+      throw error;
+    }
+  }
+
+  #assertCallable(member: string): void {
+    const { attachments, localName } = this.#parts.state;
+    const target = { member, service: this.name };
+    if (!attachments.isParticipant(this.#lanes.calls.network, member)) {
+      throw refusedError(target, 'unknown');
+    }
+    if (member !== localName && !hasLinks(this.#parts.state, member)) {
+      throw refusedError(target, 'unsupported');
+    }
   }
 
   /** Checks that a call can be made. @returns its encoded request */
@@ -197,8 +289,7 @@ export class Service<Request, Reply> {
     try {
       return reply === null ? (undefined as Reply) : decodeMessage(this.#reply, reply);
     } catch (error) {
-      const { network } = this.#lanes.calls;
-      this.#parts.state.failures.countUnreadable({ kind: 'service', network, name: this.name });
+      this.#parts.state.failures.countUnreadable(this.#place);
       throw failedError({ member, service: this.name }, error as Error);
     }
   }

@@ -29,6 +29,7 @@ type Context = Uses<
   | 'localName'
   | 'membership'
   | 'nodes'
+  | 'operations'
   | 'random'
   | 'waiters'
   | 'warn'
@@ -54,7 +55,8 @@ export class Services {
     this.balancer = new Balancer(state, { links, callers: this.callers, servers: this.servers });
     this.#reviews = new Reviews(state, this.#review.bind(this));
     const handler: LaneHandler = {
-      receive: (from, lane, item) => this.#receive(from, lane, decodeCallMessage(item)),
+      receive: (from, lane, item, headers) =>
+        this.#receive(from, lane, decodeCallMessage(item), headers),
       refused: (from) => this.#reviews.owe(from),
       lost: (member) => {
         this.callers.fail(member, ({ isLost }) => isLost);
@@ -90,22 +92,28 @@ export class Services {
     this.servers.review(member, REVIEWS);
   }
 
-  #post(member: string, lane: LaneId, message: CallMessage, afterWrites = false): Parcel | null {
+  #post(
+    member: string,
+    lane: LaneId,
+    message: CallMessage,
+    afterWrites = false,
+    headers: Uint8Array | null = null,
+  ): Parcel | null {
     const { life, localName } = this.#state;
     if (life.isClosed || life.death !== null) return null;
     if (member !== localName) {
       const gate = afterWrites ? this.#gateFor(lane.network, member) : null;
-      return this.#links.send(member, lane, encodeCallMessage(message), gate);
+      return this.#links.send(member, lane, encodeCallMessage(message), gate, headers);
     }
     const copy = { ...message, body: new Uint8Array(message.body) };
-    this.#links.beforeFlush(() => this.#receive(member, lane, copy));
+    this.#links.beforeFlush(() => this.#receive(member, lane, copy, headers));
     return null;
   }
 
-  #receive(from: string, lane: LaneId, message: CallMessage): void {
+  #receive(from: string, lane: LaneId, message: CallMessage, headers: Uint8Array | null): void {
     if (this.#state.life.isClosed) return;
     const { kind, id } = message;
-    if (kind === 'request') this.servers.request(from, lane, message);
+    if (kind === 'request') this.servers.request(from, lane, message, headers);
     else if (kind === 'cancel') this.servers.cancel(from, id);
     else if (kind === 'doubt') this.#reviews.asked(from);
     else if (kind === 'waiting') this.servers.waiting(from, lane, id);

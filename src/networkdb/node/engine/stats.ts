@@ -3,6 +3,7 @@ import type { SliceCounts } from '../../../runtime/index.ts';
 import type { TableLimits } from '../../config.ts';
 import type { LinkStats } from '../../links/link-stats.ts';
 import type { MemoryWatch } from '../../replica/memory-watch.ts';
+import type { OperationStats } from '../../replica/operations.ts';
 import { spaceOf, spacesOf } from '../../store/spaces.ts';
 import type { MemberLag } from '../../replication/repair/compare/lag.ts';
 import type { PeerSyncStats } from '../../replication/repair/sync-stats.ts';
@@ -61,6 +62,8 @@ export interface TableStats {
   readonly lag: Readonly<Record<string, MemberLag>>;
   /** What waits to be sent on each link, by member. */
   readonly links: Readonly<Record<string, LinkStats>>;
+  /** Outcomes and durations of calls and flushes, and unreadable values. */
+  readonly operations: OperationStats;
   readonly slices: SliceCounts;
   readonly clocks: { readonly table: number; readonly network: number };
   /** Event counts since startup, by name. */
@@ -151,6 +154,7 @@ export function collectStats(parts: EngineParts & { readonly memory: MemoryWatch
     peerSyncs: bulkSync.peerSyncs.snapshot(),
     lag: parts.comparison.server.lag.snapshot(),
     links: parts.links.stats(),
+    operations: state.operations.snapshot(new Set(attachments.joinedNetworks())),
     slices: state.slices.counts(),
     clocks: { table: state.tableClock.time, network: state.networkClock.time },
     counters: state.counters.snapshot(),

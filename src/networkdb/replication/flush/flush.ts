@@ -6,6 +6,7 @@ import { knowsSpace } from '../../older/index.ts';
 import type { Rule } from '../../arguments.ts';
 import { ANY, checkOptions, integer } from '../../arguments.ts';
 import type { Uses } from '../../replica/context.ts';
+import { interruptionOf } from '../../replica/operations.ts';
 import { isExpiring, spacesOf } from '../../store/spaces.ts';
 import type { UnknownMembers } from '../inbound/unknown-members.ts';
 import type { Vacancies } from './vacancies.ts';
@@ -15,7 +16,9 @@ import type { Joiners } from './joiners.ts';
 
 /** The parts of the engine that a flush uses. */
 export interface FlushParts {
-  readonly state: Uses<'attachments' | 'clock' | 'localName' | 'nodes' | 'store' | 'waiters'>;
+  readonly state: Uses<
+    'attachments' | 'clock' | 'localName' | 'nodes' | 'operations' | 'store' | 'waiters'
+  >;
   readonly confirmations: Confirmations;
   readonly joiners: Joiners;
   readonly unknown: UnknownMembers;
@@ -79,7 +82,7 @@ export async function flush(
 ): Promise<FlushResult> {
   checkFlush(options);
   const { members = 'all', majorityOf, signal, timeoutMs = TIMEOUT_MS } = options;
-  const { attachments, clock, waiters } = state;
+  const { attachments, clock, operations, waiters } = state;
   attachments.requireJoined(network);
   const startedAt = clock.now();
   const expiring = expiringSpaces(state, network, options.tables);
@@ -150,6 +153,10 @@ export async function flush(
     limit.cancel();
     confirmation.stop();
   });
+  waiter.promise.then(
+    () => operations.flushed('ok', startedAt),
+    (error: unknown) => operations.flushed(interruptionOf(error, signal) ?? 'failed', startedAt),
+  );
   if (waiter.isOpen) {
     if (members === 'all') joiners.ask(network);
     unknown.askNow();

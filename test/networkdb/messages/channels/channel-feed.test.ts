@@ -20,6 +20,7 @@ test('a reader that never catches up does not keep the batches it has read in me
     feed.push({
       from: 'a',
       batch: { isDirect: false, topics: [], messages },
+      headers: null,
       position: 0,
       readerCount: 1,
     });
@@ -48,6 +49,7 @@ function feedOfQuarters() {
       feed.push({
         from,
         batch: { isDirect: true, topics: [], messages },
+        headers: null,
         position: 0,
         readerCount: 1,
       });
@@ -105,7 +107,14 @@ test('a sender hears of a discarded message although the queue began with a half
   // Another watch has read all of the second batch but its first message.
   const messages = { count: 3, sizeBytes: 3, open: () => ({ next: () => new Uint8Array(1) }) };
   const batch = { isDirect: true, topics: [], messages };
-  feed.push({ from: 'c', batch, position: 0, readerCount: 2, missCounts: Uint32Array.of(1, 0, 0) });
+  feed.push({
+    from: 'c',
+    batch,
+    headers: null,
+    position: 0,
+    readerCount: 2,
+    missCounts: Uint32Array.of(1, 0, 0),
+  });
   feed.clear();
   assert.ok(events.includes('unread of c'));
 });

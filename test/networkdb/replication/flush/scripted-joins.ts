@@ -62,7 +62,7 @@ export class ScriptedJoins extends IdleMember {
   }
 
   byLink(from: string, note: Note, network = 'prod'): void {
-    this.#lane.receive(from, laneId(LANE.joins, network), Uint8Array.of(JOIN_NOTE[note]));
+    this.#lane.receive(from, laneId(LANE.joins, network), Uint8Array.of(JOIN_NOTE[note]), null);
   }
 
   byPacket(node: string, note: Note, time: WireTime = 1, network = 'prod'): void {

@@ -84,7 +84,7 @@ class Receiving extends BareOutboxes {
       body: NO_BYTES,
       ...fields,
     });
-    this.links.handlerOf(LANE.writes).receive(from, lane, Buffer.concat(item));
+    this.links.handlerOf(LANE.writes).receive(from, lane, Buffer.concat(item), null);
   }
 
   /** Receives an item. @returns the positions that its receipt names as lacking */

@@ -141,7 +141,12 @@ export class ScriptedLinks {
       lacking: [],
       ...fields,
     });
-    this.handlerOf(LANE.confirmations).receive(from, laneId(LANE.confirmations, network), receipt);
+    this.handlerOf(LANE.confirmations).receive(
+      from,
+      laneId(LANE.confirmations, network),
+      receipt,
+      null,
+    );
   }
 
   /** Returns the writes that were carried since the last call, each as `member key`. */

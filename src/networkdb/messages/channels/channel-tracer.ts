@@ -1,0 +1,80 @@
+import type { LaneId, MessageHeaders } from '../../../codec/index.ts';
+import { NO_TOPICS } from '../../../codec/index.ts';
+import { SKIPPED } from '../../../runtime/index.ts';
+import type { LocalNode } from '../../node/local-node.ts';
+import type { TraceEvents } from '../../tracing/events.ts';
+import { TRACING } from '../../tracing/events.ts';
+import type { ReceivedHeaders } from '../../tracing/headers.ts';
+import { NO_HEADERS } from '../../tracing/headers.ts';
+import type { ChannelMessage, MessageDecoder } from './channel-feed.ts';
+import { TOPICS } from './channel-watch.ts';
+
+type Item<T> = Required<ChannelMessage<T>>;
+
+/** The two steps in which a subscription reads a message. */
+interface Reading<T> {
+  readonly decode: MessageDecoder<Item<T>>;
+  readonly listener: (item: Item<T>) => unknown;
+}
+
+/** Publishes the tracing events of one channel. */
+export class ChannelTracer {
+  readonly #subject: Pick<TraceEvents['publish'], 'node' | 'network' | 'channel'>;
+
+  constructor(node: LocalNode, { network, name }: LaneId) {
+    this.#subject = { node, network, channel: name };
+  }
+
+  /** @param given - the caller's topics, which `send` has yet to check */
+  publish(
+    member: string | null,
+    given: unknown,
+    send: (headers: MessageHeaders) => Promise<void>,
+  ): Promise<void> {
+    const { node, network, channel } = this.#subject;
+    const [areTopics] = TOPICS;
+    const topics = areTopics(given) ? [...(given as string[])] : NO_TOPICS;
+    const event = { node, network, channel, member, topics, headers: {} };
+    return TRACING.publish.trace(event, () => send(event.headers));
+  }
+
+  /** A watch decodes a message at the moment when it yields it. The loop's body is not ours to call. */
+  watch<T>(decode: MessageDecoder<Item<T>>): MessageDecoder<Item<T>> {
+    return (bytes, arrival, index) => {
+      const item = decode(bytes, arrival, index);
+      if (TRACING.deliver.hasSubscribers && item !== SKIPPED)
+        this.#deliver('watch', item, arrival.headers?.of(index), () => undefined);
+      return item;
+    };
+  }
+
+  /** A subscription holds one message at a time, so its listener always gets the one that was decoded last. */
+  subscription<T>({ decode, listener }: Reading<T>): Reading<T> {
+    let headers: ReceivedHeaders | null = null;
+    let lastIndex = 0;
+    return {
+      decode: (bytes, arrival, index) => {
+        headers = arrival.headers;
+        lastIndex = index;
+        return decode(bytes, arrival, index);
+      },
+      listener: (item) =>
+        TRACING.deliver.hasSubscribers
+          ? this.#deliver('subscribe', item, headers?.of(lastIndex), listener)
+          : listener(item),
+    };
+  }
+
+  #deliver<T>(
+    reader: TraceEvents['deliver']['reader'],
+    item: Item<T>,
+    received: MessageHeaders | undefined,
+    listener: Reading<T>['listener'],
+  ): unknown {
+    const { node, network, channel } = this.#subject;
+    const { from, topics } = item;
+    const [headers, run] = [received ?? NO_HEADERS, () => listener(item)];
+    const event = { node, network, channel, from, topics, reader, item, headers, run };
+    return TRACING.deliver.trace(event, () => event.run());
+  }
+}

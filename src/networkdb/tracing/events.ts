@@ -1,0 +1,55 @@
+import type { TraceOutcome } from '../../runtime/index.ts';
+import { TracePoint } from '../../runtime/index.ts';
+import type { LocalNode } from '../node/local-node.ts';
+
+interface Operation extends TraceOutcome {
+  /** The node that runs the operation: its `db.node`. */
+  readonly node: LocalNode;
+  readonly network: string;
+}
+
+interface Sending extends Operation {
+  /** Empty at first. What subscribers of `start` add travels to the receivers. */
+  readonly headers: Record<string, string>;
+}
+
+interface Receiving extends Operation {
+  /** Name of the sending member. */
+  readonly from: string;
+  /** What the sender's subscribers have added. */
+  readonly headers: Readonly<Record<string, string>>;
+  /** Runs the handler or listener. A subscriber of `start` may replace it with a function that calls it in a context. */
+  run: () => unknown;
+}
+
+/** What the subscribers of each `TracingChannel` get. The channel's name is `networkdb:` and the key. */
+export interface TraceEvents {
+  /** A `call()`, or a `callAny()` with all its tries. That one has a `member` only once it has a reply. */
+  call: Sending & { readonly service: string; member: string | null };
+  /** A run of a service's handler. */
+  handle: Receiving & { readonly service: string };
+  /** A `publish()`, or a `send()` to a `member`. */
+  publish: Sending & {
+    readonly channel: string;
+    readonly member: string | null;
+    readonly topics: readonly string[];
+  };
+  /** A message reaches one listener of `subscribe()`, or one `watch()`. */
+  deliver: Receiving & {
+    readonly channel: string;
+    readonly topics: readonly string[];
+    readonly reader: 'subscribe' | 'watch';
+    /** The object that the listener gets, or the watch yields. */
+    readonly item: object;
+  };
+  /** A `flush()`. */
+  flush: Operation;
+}
+
+export const TRACING: { readonly [Name in keyof TraceEvents]: TracePoint<TraceEvents[Name]> } = {
+  call: new TracePoint('networkdb:call'),
+  handle: new TracePoint('networkdb:handle'),
+  publish: new TracePoint('networkdb:publish'),
+  deliver: new TracePoint('networkdb:deliver'),
+  flush: new TracePoint('networkdb:flush'),
+};

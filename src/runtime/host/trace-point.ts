@@ -1,0 +1,98 @@
+import type { Channel } from 'node:diagnostics_channel';
+import { channel } from 'node:diagnostics_channel';
+
+import { isThenable } from './callbacks.ts';
+
+/*
+ * A `TracingChannel` is five channels with agreed names. This file publishes on them itself, because a handler may or
+ * may not return a promise, and `tracePromise()` cannot serve both. Node 20 turns a plain result into a promise, which
+ * would delay the reply. Node 26 prints a warning for it, and publishes no `asyncEnd`.
+ */
+
+/** How a traced operation has ended. */
+export interface TraceOutcome {
+  /** What it has returned or resolved to. */
+  result?: unknown;
+  /** What it has thrown or rejected with. The property exists only after a failure. */
+  error?: unknown;
+}
+
+/** The `TracingChannel` of one kind of operation. Every operation ends with `asyncEnd`, also a synchronous one. */
+export class TracePoint<Event extends TraceOutcome> {
+  readonly #start: Channel;
+  readonly #end: Channel;
+  readonly #asyncStart: Channel;
+  readonly #asyncEnd: Channel;
+  readonly #error: Channel;
+
+  constructor(name: string) {
+    this.#start = channel(`tracing:${name}:start`);
+    this.#end = channel(`tracing:${name}:end`);
+    this.#asyncStart = channel(`tracing:${name}:asyncStart`);
+    this.#asyncEnd = channel(`tracing:${name}:asyncEnd`);
+    this.#error = channel(`tracing:${name}:error`);
+  }
+
+  /** Check this before making an event, so that tracing costs nothing while it is off. */
+  get hasSubscribers(): boolean {
+    return (
+      this.#start.hasSubscribers ||
+      this.#end.hasSubscribers ||
+      this.#asyncStart.hasSubscribers ||
+      this.#asyncEnd.hasSubscribers ||
+      this.#error.hasSubscribers
+    );
+  }
+
+  /** Runs an operation, and publishes its events. @returns its result, with a promise in place of any thenable */
+  trace<Result>(event: Event, run: () => Result): Result {
+    let isPending = false;
+    const traced = (): unknown => {
+      try {
+        const result = run();
+        isPending = isThenable(result);
+        return isPending ? this.#await(event, result) : (event.result = result);
+      } catch (error) {
+        this.#fail(event, error);
+        throw error;
+      } finally {
+        this.#end.publish(event);
+        if (!isPending) this.#finish(event);
+      }
+    };
+    return this.#start.runStores(event, traced) as Result;
+  }
+
+  /** Listens to the first and the last event of each operation. @returns the function that stops that */
+  subscribe(onStart: (event: Event) => void, onFinish: (event: Event) => void): () => void {
+    const [start, finish] = [onStart, onFinish] as [Listener, Listener];
+    this.#start.subscribe(start);
+    this.#asyncEnd.subscribe(finish);
+    return () => {
+      this.#start.unsubscribe(start);
+      this.#asyncEnd.unsubscribe(finish);
+    };
+  }
+
+  async #await(event: Event, pending: unknown): Promise<unknown> {
+    try {
+      return (event.result = await pending);
+    } catch (error) {
+      this.#fail(event, error);
+      throw error;
+    } finally {
+      this.#finish(event);
+    }
+  }
+
+  #fail(event: Event, error: unknown): void {
+    event.error = error;
+    this.#error.publish(event);
+  }
+
+  #finish(event: Event): void {
+    this.#asyncStart.runStores(event, () => this.#asyncEnd.publish(event));
+  }
+}
+
+type Listener = (event: unknown) => void;
