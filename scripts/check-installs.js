@@ -76,10 +76,10 @@ const WAYS = {
     const install = (...names) => project.run(...add, '--ignore-scripts', ...names);
     install(...OLD_FRAMEWORKS);
     install(resolve(tarball));
-    install('@nestjs/microservices@9', 'graphql-subscriptions@1');
+    install('@nestjs/microservices@9', 'graphql-subscriptions@1', '@opentelemetry/api@1.0');
     project.runScript(
       'drivers.cjs',
-      "require('networkdb/nestjs'); require('networkdb/graphql-subscriptions');",
+      "require('networkdb/nestjs'); require('networkdb/graphql-subscriptions'); require('networkdb/opentelemetry');",
     );
   },
   "a clone's folder"(project, add, tools) {

@@ -6,6 +6,8 @@ import { createServer } from 'node:http';
 import process from 'node:process';
 import { setTimeout as delay } from 'node:timers/promises';
 
+import { trace } from '@opentelemetry/api';
+import { NodeTracerProvider } from '@opentelemetry/sdk-trace-node';
 import { json, NetworkDB } from 'networkdb';
 import { Server } from 'socket.io';
 
@@ -144,6 +146,19 @@ const CHECKS = {
     const next = there.asyncIterableIterator('news').next();
     await here.publish('news', 'hello');
     assert.equal((await next).value, 'hello');
+  },
+  async './opentelemetry'({ instrument }) {
+    new NodeTracerProvider().register();
+    const ends = [a, b].map(instrument);
+    const traceId = () => trace.getActiveSpan().spanContext().traceId;
+    const [here, there] = networks.map((network) => network.channel('traced', json()));
+    const heard = new Promise((resolve) => here.subscribe(() => resolve(traceId())));
+    networks[1].service('traced', json()).serve(() => there.publish(1).then(traceId));
+    await trace.getTracer('smoke').startActiveSpan('request', async () => {
+      assert.equal(await networks[0].service('traced', json()).callAny(), traceId());
+      assert.equal(await heard, traceId());
+    });
+    for (const end of ends) end();
   },
   async './simulator'({ simulate }) {
     const { value } = await simulate({ seed: 1, nodes: 3 }, async (world) => {

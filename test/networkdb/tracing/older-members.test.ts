@@ -14,6 +14,7 @@ const SIZES = { request: bytes, reply: json<string>() };
 
 /** Members of any release, which note the size of each message and request, and the header `id` with it. */
 class Scene extends Cluster {
+  readonly connections: { destroy(): void }[] = [];
   readonly #idOf: () => string | undefined;
   #seed = 0;
 
@@ -25,6 +26,12 @@ class Scene extends Cluster {
   async create(Class: typeof NetworkDB, number: number) {
     const host = `10.2.0.${number}`;
     const runtime = createMemoryRuntime({ network: this.network, host, seed: (this.#seed += 1) });
+    const dial = runtime.transport.dial.bind(runtime.transport);
+    runtime.transport.dial = (to, handlers) => {
+      const connection = dial(to, handlers);
+      this.connections.push(connection);
+      return connection;
+    };
     const db = await this.settle(
       Class.create({
         nodeName: `m${number}`,
@@ -39,7 +46,7 @@ class Scene extends Cluster {
     const describe = ({ length }: Uint8Array): string => `${length} ${this.#idOf() ?? 'none'}`;
     network.channel('c').subscribe(({ message }) => heard.push(describe(message)));
     network.service('s', SIZES).serve(describe);
-    return { db, network, heard, runtime };
+    return { db, network, heard };
   }
 
   async member(Class: typeof NetworkDB, number: number) {
@@ -81,11 +88,12 @@ slow(
       code: 'ERR_MESSAGE_TOO_LARGE',
     });
 
-    // Both links fall silent, and repeat their frames on new connections.
+    // Both links break with frames in flight, and repeat them on new connections.
     for (const host of ['10.2.0.2', '10.2.0.3'])
       scene.network.cut('10.2.0.1', host, 'both', 'streams');
     await a.network.channel('c').publish(new Uint8Array(7));
-    await scene.pass(5_000);
+    await scene.pass(100);
+    for (const connection of scene.connections) connection.destroy();
     scene.network.heal();
     await scene.pass(5_000);
     assert.ok(a.db.stats().tables.counters['links.resumed']! >= 2);
