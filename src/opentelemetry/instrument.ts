@@ -45,7 +45,7 @@ class Recorder {
   /** By the item that a reader got. */
   readonly contexts = new WeakMap<object, Context>();
   /** For each node, the functions that end its calls of `instrument()`. */
-  readonly #nodes = new WeakMap<LocalNode, Set<() => void>>();
+  readonly #nodes = new WeakMap<object, Set<() => void>>();
   readonly #spans = new WeakMap<TraceEvent, Span>();
   #unsubscribes: (() => void)[] = [];
   #useCount = 0;

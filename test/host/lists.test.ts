@@ -119,6 +119,7 @@ const ROWS: Record<string, Row> = {
 };
 
 const EXCEPTIONS = {
+  'contextOf() only looks the object up': 'ChannelMessage.topics',
   'the list is data, and selects nothing':
     'Etcd.recordAgents(agents) MemoryNames.set(hosts) MemoryResolver.set(hosts) MemoryTransportOptions.interfaces',
   "Node's resolver is left without a server, so each lookup fails": 'SrvOptions.servers',

@@ -157,6 +157,7 @@ const WARNING: Record<string, Call> = {
 };
 
 const EXCEPTIONS = {
+  'contextOf() only looks the object up': 'contextOf',
   'the object is a record, not options: any member fits as an address':
     'Memberlist.sendBestEffort BroadcastQueue.queue',
   'express-rate-limit passes all its own options': 'ExpressStore.init',

@@ -178,6 +178,7 @@ const ROWS: Record<string, Row> = {
 };
 
 const EXCEPTIONS = {
+  'contextOf() only looks the object up': 'ChannelMessage.message',
   'Keyv passes text': 'NetworkStore.set(value)',
   'nothing is kept or sent':
     'FeedIterator.throw(reason) GossipError.[Symbol.hasInstance](value) RingKeys.remove(key) TableCodec.* Trace.addPacket(bytes)',

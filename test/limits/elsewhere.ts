@@ -39,7 +39,9 @@ export const ELSEWHERE: Readonly<Record<string, readonly Test[]>> = {
     ['networkdb/messages/services/call-any', 'beyond 4,096 services'],
   ],
   // The next request has all its fields.
-  'tracing headers of a request or message': [['networkdb/tracing/events', 'headers beyond 10 KiB']],
+  'tracing headers of a request or message': [
+    ['networkdb/tracing/events', 'headers beyond 10 KiB'],
+  ],
   // Once names have ended, the next service gets one.
   'names in one metric': [['diagnostics/operation-metrics', 'metrics name 100 services']],
   // The dropped lane carries the next item.

@@ -1,10 +1,14 @@
 import type { TraceOutcome } from '../../runtime/index.ts';
 import { TracePoint } from '../../runtime/index.ts';
-import type { LocalNode } from '../node/local-node.ts';
+
+/** A node as events name it. It is the same object as `db.node`. */
+export interface TracedNode {
+  readonly name: string;
+}
 
 interface Operation extends TraceOutcome {
-  /** The node that runs the operation: its `db.node`. */
-  readonly node: LocalNode;
+  /** The node that runs the operation. */
+  readonly node: TracedNode;
   readonly network: string;
 }
 

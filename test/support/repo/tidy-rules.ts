@@ -223,8 +223,12 @@ const BUFFER_FILES = [
   'src/codec/bytes/kept-bytes.ts',
   'src/socket.io/message.ts',
 ];
-/** These use the application's async context, and state that copies of the package share. */
-const HOST_FILES = ['src/runtime/host/callbacks.ts', 'src/runtime/host/shared-state.ts'];
+/** These use the application's async context and tracers, and state that copies of the package share. */
+const HOST_FILES = [
+  'src/runtime/host/callbacks.ts',
+  'src/runtime/host/shared-state.ts',
+  'src/runtime/host/trace-point.ts',
+];
 const PURE_NODE_MODULES = new Set(['node:events', 'node:util']);
 
 /** Finds direct use of time, randomness, sockets or the process in protocol code. */

@@ -1,8 +1,7 @@
 import type { LaneId, MessageHeaders } from '../../../codec/index.ts';
 import { NO_TOPICS } from '../../../codec/index.ts';
 import { SKIPPED } from '../../../runtime/index.ts';
-import type { LocalNode } from '../../node/local-node.ts';
-import type { TraceEvents } from '../../tracing/events.ts';
+import type { TracedNode, TraceEvents } from '../../tracing/events.ts';
 import { TRACING } from '../../tracing/events.ts';
 import type { ReceivedHeaders } from '../../tracing/headers.ts';
 import { NO_HEADERS } from '../../tracing/headers.ts';
@@ -21,7 +20,7 @@ interface Reading<T> {
 export class ChannelTracer {
   readonly #subject: Pick<TraceEvents['publish'], 'node' | 'network' | 'channel'>;
 
-  constructor(node: LocalNode, { network, name }: LaneId) {
+  constructor(node: TracedNode, { network, name }: LaneId) {
     this.#subject = { node, network, channel: name };
   }
 

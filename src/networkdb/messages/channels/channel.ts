@@ -19,13 +19,13 @@ import {
   FUNCTION,
   TEXT,
 } from '../../arguments.ts';
-import type { LocalNode } from '../../node/local-node.ts';
 import type { Uses } from '../../replica/context.ts';
 import { checkName } from '../../store/names.ts';
 import type { TableCodec } from '../../replica/values/codecs.ts';
 import { decodeMessage, encodeMessage, runsHostCode } from '../../replica/values/codecs.ts';
 import type { Subscription } from '../../replica/watch/subscription.ts';
 import { subscribe } from '../../replica/watch/subscription.ts';
+import type { TracedNode } from '../../tracing/events.ts';
 import { TRACING } from '../../tracing/events.ts';
 import { packHeaders } from '../../tracing/headers.ts';
 import type { Arrival, ChannelFeed, ChannelMessage, MessageDecoder } from './channel-feed.ts';
@@ -44,7 +44,7 @@ type Context = Uses<
 interface ChannelParts {
   readonly state: Context;
   readonly channels: Channels;
-  readonly node: LocalNode;
+  readonly node: TracedNode;
 }
 
 /** How a channel handle sends. */

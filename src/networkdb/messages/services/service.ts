@@ -17,7 +17,6 @@ import {
   OBJECT,
   TEXT,
 } from '../../arguments.ts';
-import type { LocalNode } from '../../node/local-node.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { KeyedPlace } from '../../replica/operations.ts';
 import { keyed } from '../../replica/operations.ts';
@@ -25,7 +24,7 @@ import { checkMessageSize } from '../../links/lane.ts';
 import { checkName } from '../../store/names.ts';
 import type { TableCodec } from '../../replica/values/codecs.ts';
 import { decodeMessage, encodeMessage, orAbsent } from '../../replica/values/codecs.ts';
-import type { TraceEvents } from '../../tracing/events.ts';
+import type { TracedNode, TraceEvents } from '../../tracing/events.ts';
 import { TRACING } from '../../tracing/events.ts';
 import { NO_HEADERS, packHeaders, ReceivedHeaders } from '../../tracing/headers.ts';
 import { failedError, outcomeOf, refusedError } from './call-errors.ts';
@@ -47,7 +46,7 @@ interface ServiceParts {
     | 'operations'
   >;
   readonly services: Services;
-  readonly node: LocalNode;
+  readonly node: TracedNode;
 }
 
 /** Runs a handler, and encodes its reply. */
