@@ -130,7 +130,7 @@ slow('metrics name 100 services, and a name ends with its service, its use or it
     assert.deepEqual(named(), [0, 0]);
     await use('next');
     assert.deepEqual(named(), [1, 1]);
-    await Promise.all([a.leave(), b.leave()]);
+    for (const network of [a, b]) network.leave();
     assert.deepEqual(named(), [0, 0]);
     assert.deepEqual(
       [read(caller, 'calls_total'), read(server, 'handled_calls_total')],

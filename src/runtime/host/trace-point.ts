@@ -1,5 +1,5 @@
 import type { Channel } from 'node:diagnostics_channel';
-import { channel } from 'node:diagnostics_channel';
+import { channel, subscribe, unsubscribe } from 'node:diagnostics_channel';
 
 import { isThenable } from './callbacks.ts';
 
@@ -66,11 +66,11 @@ export class TracePoint<Event extends TraceOutcome> {
   /** Listens to the first and the last event of each operation. @returns the function that stops that */
   subscribe(onStart: (event: Event) => void, onFinish: (event: Event) => void): () => void {
     const [start, finish] = [onStart, onFinish] as [Listener, Listener];
-    this.#start.subscribe(start);
-    this.#asyncEnd.subscribe(finish);
+    subscribe(this.#start.name, start);
+    subscribe(this.#asyncEnd.name, finish);
     return () => {
-      this.#start.unsubscribe(start);
-      this.#asyncEnd.unsubscribe(finish);
+      unsubscribe(this.#start.name, start);
+      unsubscribe(this.#asyncEnd.name, finish);
     };
   }
 

@@ -117,7 +117,10 @@ slow(
         channel('tracing:networkdb:handle:start'),
       ];
       start.bindStore(store, (event) => (event as TraceEvents['handle']).from);
-      t.after(() => (start.unbindStore(store), store.disable()));
+      t.after(() => {
+        start.unbindStore(store);
+        store.disable();
+      });
       let runs = 0;
       b.service('s', json()).serve(() => ({
         then: (resolve: (reply: unknown) => void) => resolve([store.getStore(), (runs += 1)]),
