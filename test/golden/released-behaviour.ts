@@ -2,18 +2,28 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { parseArgs } from 'node:util';
 
 import type { Release } from '../../testkit/released.ts';
 import { extractRelease, hasRelease, RELEASES } from '../../testkit/released.ts';
 import type { TestNews } from '../runner/reporter.ts';
 import { runGroup } from '../runner/run-group.ts';
+import type { WarningCodes } from './released-warnings.ts';
+import { codesOf, newWarnings, readWarnings, recordWarnings } from './released-warnings.ts';
 
 /*
  * Runs the last release's application tests, and the programs and runnable blocks of its manual, against today's
- * package in dist/. `released-programs.ts` shows that old programs compile; this shows that they behave as they did.
+ * package in dist/. `released-programs.ts` shows that old programs compile; this shows that they behave as they did,
+ * and raise no new warning.
  *
  *   npm run build && npm run compile && node .test-dist/test/golden/released-behaviour.js
+ *
+ * With `--record FOLDER`, it runs them against the release's own build in FOLDER/dist, and stores their warnings.
  */
+
+const { record } = parseArgs({ options: { record: { type: 'string' } } }).values;
+const RELEASED_WARNINGS = resolve('test/golden/released-warnings.json');
+const RAISED_WARNINGS = 'warnings.jsonl';
 
 /** Modules of the release, each with tests that reach the library only through its entry points. */
 const SUITES = ['test/repo/readme.test.js', 'test/apps/main.js'];
@@ -30,6 +40,15 @@ interface Manifest {
   readonly exports: Readonly<Record<string, string | { readonly default: string }>>;
 }
 
+/** Today's package.json, without the entry points that the release lacks: its tests fail on one that they do not know. */
+function manifestFor(home: string): Manifest {
+  const read = (folder: string): Manifest =>
+    JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')) as Manifest;
+  const [released, today] = [read(home), read('.')];
+  const known = Object.entries(today.exports).filter(([path]) => path in released.exports);
+  return { ...today, exports: Object.fromEntries(known) };
+}
+
 /** Makes a checkout of the release in which the library is today's. @returns its folder */
 function checkOut(release: Release): string {
   const home = resolve('.test-dist', `behaviour-${release}`);
@@ -39,12 +58,12 @@ function checkOut(release: Release): string {
   execFileSync(process.execPath, [compiler, '-p', join(home, 'tsconfig.test.json'), '--noCheck']);
   execFileSync(process.execPath, ['scripts/copy-generated.js', '.test-dist/src'], { cwd: home });
   // The release's test helpers keep its internal modules, but every entry point leads to today's package.
-  const manifest = JSON.parse(readFileSync('package.json', 'utf8')) as Manifest;
+  const manifest = manifestFor(home);
   for (const target of Object.values(manifest.exports)) {
     if (typeof target === 'string') continue;
     const door = join(home, target.default.replace('./dist/', '.test-dist/src/'));
     mkdirSync(dirname(door), { recursive: true });
-    writeFileSync(door, `export * from '${pathToFileURL(target.default).href}';\n`);
+    writeFileSync(door, `export * from '${pathToFileURL(join(home, target.default)).href}';\n`);
   }
   for (const folder of ['src', 'node_modules']) {
     rmSync(join(home, folder), { recursive: true, force: true });
@@ -52,7 +71,8 @@ function checkOut(release: Release): string {
   }
   // The application tests pack their checkout. Without scripts, that packs today's build as it is.
   mkdirSync(join(home, 'dist'));
-  cpSync('dist', join(home, 'dist'), { recursive: true });
+  cpSync(join(record ?? '.', 'dist'), join(home, 'dist'), { recursive: true });
+  recordWarnings(join(home, 'dist'), join(home, RAISED_WARNINGS));
   writeFileSync(join(home, 'package.json'), JSON.stringify({ ...manifest, scripts: {} }));
   return home;
 }
@@ -73,6 +93,12 @@ async function run(release: Release): Promise<string[]> {
     console.log(`${name} of ${release}: ${outcome.passed} passed`);
     failures.push(...outcome.failures, ...(outcome.passed === 0 ? [`${name} ran no test`] : []));
   }
+  const raised = readWarnings(RAISED_WARNINGS);
+  if (record !== undefined)
+    writeFileSync(RELEASED_WARNINGS, JSON.stringify(codesOf(raised), null, 2));
+  failures.push(
+    ...newWarnings(raised, JSON.parse(readFileSync(RELEASED_WARNINGS, 'utf8')) as WarningCodes),
+  );
   const nameOf = (failure: string): string => failure.split('\n', 1).join();
   const stale = Object.keys(CORRECTED).filter((name) => !failures.map(nameOf).includes(name));
   for (const [name, reason] of Object.entries(CORRECTED))

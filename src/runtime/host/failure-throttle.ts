@@ -78,12 +78,14 @@ export class FailureThrottle {
 export function failureLogger(logger: Logger, clock: Clock): Logger {
   if (logger === silentLogger) return logger;
   const throttle = new FailureThrottle(clock);
-  const limited = (level: 'warn' | 'error') => (fields: LogFields, message: string) => {
-    if (!('error' in fields)) return logger[level](fields, message);
-    const error = withoutValues(fields['error']);
-    const unreported = throttle.admit(failureSubject(message, fields), error);
-    if (unreported !== null) logger[level]({ ...fields, error, ...unreported }, message);
-  };
+  const limited =
+    (level: 'warn' | 'error') =>
+    (fields: LogFields, message: string): void => {
+      if (!('error' in fields)) return logger[level](fields, message);
+      const error = withoutValues(fields['error']);
+      const unreported = throttle.admit(failureSubject(message, fields), error);
+      if (unreported !== null) logger[level]({ ...fields, error, ...unreported }, message);
+    };
   return {
     debug: (fields, message) => logger.debug(fields, message),
     info: (fields, message) => logger.info(fields, message),
