@@ -121,3 +121,10 @@ test('a bad value gets an error that names its variable', async (t) => {
     await isRefused('NETWORKDB_ADVERTISE', mapped, { bindAddress: '0.0.0.0' });
   });
 });
+
+test('a start that fails on a path with quotes names them', async (t) => {
+  useEnvironment(t, { NETWORKDB_KEY_FILE: '"/keys"' });
+  await simulate({ seed: 1 }, (world) =>
+    assert.rejects(start(world), { code: 'ERR_FILE', message: /NETWORKDB_KEY_FILE has quotes/ }),
+  );
+});

@@ -6,7 +6,6 @@ import {
   rule,
   sharedState,
   StateError,
-  TransportError,
   Validator,
   Waiters,
 } from '../../../runtime/index.ts';
@@ -193,23 +192,24 @@ function starter(
   return async () => {
     const all = advertised === null ? options : await withAdvertisedHost(options, advertised);
     const db = await NetworkDB.start(all, joinSeeds, signal, service).catch((error: unknown) => {
-      if (
-        !(error instanceof TransportError) ||
-        error.code !== 'ERR_FILE' ||
-        literalValues.length === 0
-      )
-        throw error;
-      // Quotes in a path may be the cause, and there is no node to warn of them.
-      throw new TransportError('ERR_FILE', [error.message, ...literalValues], {
-        ...error.fields,
-        cause: error.cause,
-      });
+      throw withHints(error, literalValues);
     });
     for (const text of literalValues) db.warn('WARN_USAGE', text, { isNote: true });
     if (notice !== null) db.warn('WARN_UNENCRYPTED', notice);
     if (keyConflict !== null) db.warn('WARN_USAGE', keyConflict);
     return db;
   };
+}
+
+/** Adds the warnings about quotes to the error of a file. They may be its cause, and there is no node to raise them. */
+function withHints(error: unknown, hints: readonly string[]): unknown {
+  if (hints.length === 0 || !(error instanceof GossipError) || error.code !== 'ERR_FILE')
+    return error;
+  const SameClass = error.constructor as typeof GossipError;
+  return new SameClass('ERR_FILE', [error.message, ...hints], {
+    ...error.fields,
+    cause: error.cause,
+  });
 }
 
 /** Joins a network, unless another call has. */
