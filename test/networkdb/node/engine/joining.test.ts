@@ -39,7 +39,8 @@ void test('a joiner gets the writes of a member that reuses the address of an un
     ['z-new', 'later'],
   ] as const) {
     const cluster = new Cluster();
-    const [seed, old] = await cluster.spawnJoinedDbs(2);
+    // A seed that probes would notice the restart before the joiner comes.
+    const [seed, old] = await cluster.spawnJoinedDbs(2, { probe: { intervalMs: false } });
     assert.ok(seed && old);
     for (const { db } of [seed, old]) await cluster.settle(db.joinNetwork('prod'));
     old.runtime.crash();
