@@ -144,7 +144,7 @@ export class QueryClient {
 
   async #listen(): Promise<void> {
     const { clusterKeys, config, ports, server } = this.#parts;
-    clusterKeys.requests.useStreams((datagram, from) => clusterKeys.receive(datagram, from));
+    clusterKeys.requests.useStreamsEarly();
     this.#parts.neighbours.startAsCommand();
     const inbound = new Inbound(this.#parts, 'queryClient');
     this.#parts.client.disclaimers = new Disclaimers(this.#parts);

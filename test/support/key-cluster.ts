@@ -57,6 +57,12 @@ export class KeyCluster extends MemberCluster {
     };
   }
 
+  override async spawn(...args: Parameters<MemberCluster['spawn']>): Promise<MemberNode> {
+    const node = await super.spawn(...args);
+    this.#loseOnStreams(node);
+    return node;
+  }
+
   async start(keys: readonly RingKey[], options: KeyNodeOptions = {}): Promise<KeyNode> {
     const { files, seed } = options;
     const [warnings, logged]: [string[], string[]] = [[], []];
@@ -93,6 +99,21 @@ export class KeyCluster extends MemberCluster {
 
   forgetSent(): void {
     this.#sent = [];
+  }
+
+  /** Applies `loses` to the member's streams too. One that loses its datagram, or would lose the answer, carries nothing. */
+  #loseOnStreams({ host, runtime: { transport } }: MemberNode): void {
+    const dial = transport.dial.bind(transport);
+    transport.dial = (to, handlers) => {
+      const connection = dial(to, handlers);
+      const write = connection.write.bind(connection);
+      const isLost = (bytes: Uint8Array): boolean =>
+        isKeyMessage(bytes) &&
+        (this.loses({ from: host, to: to.host, kind: this.#kindOf(bytes) }) ||
+          this.loses({ from: to.host, to: host, kind: 'answer' }));
+      connection.write = (bytes) => isLost(bytes) || write(bytes);
+      return connection;
+    };
   }
 
   #kindOf(datagram: Uint8Array): KeyDatagram['kind'] {

@@ -104,7 +104,7 @@ export class ClusterKeys {
       onReturn: ({ fingerprint }) => context.warn.keyReturned(fingerprint),
       onOlder: () => this.#file?.saveAge(),
     });
-    this.post = new KeyPost(context, this.shared);
+    this.post = new KeyPost(context, this.shared, (datagram, from) => this.receive(datagram, from));
     this.driver = new RotationDriver(context, this.shared, this.post);
     this.requests = new KeyRequests(context, this.shared, this.post);
     this.foreign = new ForeignTraffic(context, this.shared, this.requests);

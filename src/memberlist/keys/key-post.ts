@@ -6,6 +6,7 @@ import { decodeKeyBody, encodeKeyBody, isKeyBody } from '../key-state/key-body.t
 import type { KeyMessage } from '../key-state/key-state.ts';
 import { openingKeys } from '../key-state/outgoing.ts';
 import { readVersion1, writeVersion1 } from '../older/index.ts';
+import { sendOverStream } from './key-stream.ts';
 import type { SharedKeys } from './shared-keys.ts';
 
 type Context = Uses<'config' | 'ports'>;
@@ -23,11 +24,17 @@ export class KeyPost {
   readonly #context: Context;
   readonly #shared: SharedKeys;
   readonly #codec: KeyMessageCodec;
+  readonly #onStreamAnswer: (datagram: Uint8Array, from: Address) => void;
 
-  constructor(context: Context, shared: SharedKeys) {
+  constructor(
+    context: Context,
+    shared: SharedKeys,
+    onStreamAnswer: (datagram: Uint8Array, from: Address) => void,
+  ) {
     const { config, ports } = context;
     this.#context = context;
     this.#shared = shared;
+    this.#onStreamAnswer = onStreamAnswer;
     this.#codec = new KeyMessageCodec({ label: config.label, entropy: ports.entropy });
   }
 
@@ -61,5 +68,17 @@ export class KeyPost {
     const datagram = this.#codec.seal(body, key);
     if (carry === undefined) this.#context.ports.transport.sendPacket(to, datagram);
     else carry(datagram);
+  }
+
+  /** Sends a datagram over a new stream, which also brings the answer. @returns a function that ends the stream */
+  stream(to: Address, key: RingKey, kind: KeyMessage['kind'], token: number): () => void {
+    let end: (() => void) | undefined;
+    const carry = (datagram: Uint8Array): void => {
+      end = sendOverStream(this.#context, to, datagram, (answer) =>
+        this.#onStreamAnswer(answer, to),
+      );
+    };
+    this.send(to, { key, version: 2, carry }, kind, token);
+    return () => end?.();
   }
 }

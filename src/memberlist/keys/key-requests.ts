@@ -3,7 +3,6 @@ import type { Address, Entropy, Timer } from '../../runtime/index.ts';
 import { sameAddress } from '../../runtime/index.ts';
 import type { Uses } from '../member-context.ts';
 import type { KeyPost } from './key-post.ts';
-import { sendOverStream } from './key-stream.ts';
 import { FIRST_REQUEST_TOKEN } from '../key-state/key-state.ts';
 import { requestSeals } from '../key-state/outgoing.ts';
 import type { SharedKeys } from './shared-keys.ts';
@@ -34,7 +33,7 @@ export class KeyRequests {
   readonly #post: KeyPost;
   /** By token. */
   readonly #open = new Map<number, KeyRequest>();
-  #onStreamAnswer: ((datagram: Uint8Array, from: Address) => void) | null = null;
+  #streamAttempts = MEMBER_STREAM_ATTEMPTS;
 
   constructor(context: Context, shared: SharedKeys, post: KeyPost) {
     this.#context = context;
@@ -56,9 +55,9 @@ export class KeyRequests {
     else this.#begin({ to, waiting, isJoin, isCurrent: false, streams: [] });
   }
 
-  /** From now on, a request that gets no answer by packet is also sent over streams. */
-  useStreams(onAnswer: (datagram: Uint8Array, from: Address) => void): void {
-    this.#onStreamAnswer = onAnswer;
+  /** Makes requests try a stream sooner, for a command, which often runs behind a port forward. */
+  useStreamsEarly(): void {
+    this.#streamAttempts = COMMAND_STREAM_ATTEMPTS;
   }
 
   /** Notes an answer. @returns whether it belongs to a request that is open */
@@ -90,22 +89,14 @@ export class KeyRequests {
       if (attempts === MAX_ATTEMPTS) return this.end(token, false);
       for (const key of this.#candidates(request.isJoin)) {
         this.#post.send(request.to, { key, version: 2 }, 'ask', token);
-        if (STREAM_ATTEMPTS.includes(attempts)) this.#askOverStream(request, key, token);
+        if (this.#streamAttempts.includes(attempts))
+          request.streams.push(this.#post.stream(request.to, key, 'ask', token));
         if (attempts === 0 || request.isCurrent) continue;
         this.#post.send(request.to, { key, version: 1 }, 'ask', token);
       }
       request.timer = this.#context.ports.clock.schedule(RETRY_MS, () => send(attempts + 1));
     };
     send(0);
-  }
-
-  #askOverStream({ streams, to }: KeyRequest, key: RingKey, token: number): void {
-    const onAnswer = this.#onStreamAnswer;
-    if (onAnswer === null) return;
-    const carry = (datagram: Uint8Array): void => {
-      streams.push(sendOverStream(this.#context, to, datagram, (answer) => onAnswer(answer, to)));
-    };
-    this.#post.send(to, { key, version: 2, carry }, 'ask', token);
   }
 
   #candidates(isJoin: boolean): readonly RingKey[] {
@@ -131,5 +122,7 @@ export function newToken(entropy: Entropy, taken: ReadonlyMap<number, unknown>):
 const MAX_OPEN = 64;
 const MAX_ATTEMPTS = 8;
 /** The attempts that also use a stream. One would do, but the peer may be between two keys at that moment. */
-const STREAM_ATTEMPTS = [1, 4];
+const COMMAND_STREAM_ATTEMPTS = [1, 4];
+/** A member repeats its whole request later. It waits longer, because a peer before 0.4 warns of such a stream. */
+const MEMBER_STREAM_ATTEMPTS = [4];
 const RETRY_MS = 200;

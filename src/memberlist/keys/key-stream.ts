@@ -3,7 +3,7 @@ import type { Address } from '../../runtime/index.ts';
 import type { Uses } from '../member-context.ts';
 
 /*
- * A port forward passes no UDP, so a command also sends its request for the current key over a stream. The stream
+ * A port forward or a firewall may pass no UDP, so an unanswered request or step is also sent over a stream. The stream
  * carries one key datagram each way, sealed as in a packet, and the same rules decide whether it is answered.
  */
 

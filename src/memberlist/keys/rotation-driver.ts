@@ -1,3 +1,4 @@
+import type { RingKey } from '../../codec/index.ts';
 import type { GossipError, Timer } from '../../runtime/index.ts';
 import { randomFraction, StateError } from '../../runtime/index.ts';
 import { listed } from '../warner.ts';
@@ -39,6 +40,7 @@ interface Order extends NewRotation {
  *
  * Invariant: no member takes a step until all have taken the previous one, so members can always
  * decrypt each other's traffic. Only the rotations that `#patienceMs()` names go on without a silent member.
+ * A process that joins in the middle of a long step is told of it, but not waited for, or a crash loop would hold the step for ever.
  *
  * One member drives. It sends its state to each member until that member echoes it, then takes the next step.
  * There is no election: any member takes over if the driver is silent for a few seconds. Two drivers are
@@ -54,8 +56,12 @@ export class RotationDriver {
   readonly #tokens = new Map<MemberRecord, number>();
   /** Tokens of the members that have reached our state. */
   readonly #followed = new Set<number>();
+  /** The step waits for the members whose tokens are below this. */
+  #awaitedTokens: number | null = null;
   /** Members still to contact in this round. */
   #round: MemberRecord[] = [];
+  /** The streams of this step to members that did not answer packets, each with its start and its end. */
+  readonly #streams = new Map<MemberRecord, { readonly at: number; readonly end: () => void }>();
   #rounds = 0;
   #hasTakenOver = false;
   /** Clock times of the last change, message from another driver, round, and round to all members. */
@@ -111,6 +117,8 @@ export class RotationDriver {
     this.#takeoverJitter = 1 + randomFraction(random);
     this.#round = [];
     this.#rounds = 0;
+    this.#awaitedTokens = null;
+    this.#endStreams();
     const { step } = this.#shared.keys.state;
     for (const order of this.#orders) {
       const isGoingOn = this.#isOurs(order) && step !== 'stopped';
@@ -145,6 +153,7 @@ export class RotationDriver {
 
   stop(): void {
     this.#timer?.cancel();
+    this.#endStreams();
     this.#orders.clear();
     this.#hasTakenOver = false;
   }
@@ -152,7 +161,8 @@ export class RotationDriver {
   /** Schedules a turn if there is work to do. */
   #scheduleTurn(delayMs: number): void {
     this.#timer?.cancel();
-    if (this.#orders.size === 0 && !this.#shared.isRotating && !this.#hasTakenOver) return;
+    if (this.#orders.size === 0 && !this.#shared.isRotating && !this.#hasTakenOver)
+      return this.#endStreams();
     this.#timer = this.#context.ports.clock.schedule(delayMs, () => this.#turn());
   }
 
@@ -198,7 +208,12 @@ export class RotationDriver {
     const able = members.filter((record) => !unable.includes(record));
     const late = able.filter((record) => this.#isLate(record));
     const isOverdue = this.#stepAgeMs() >= this.#patienceMs();
-    if ((late.length > 0 || isBlocked) && !isOverdue) return this.#sendState(able, late);
+    // In a rotation by file, a new process may lack the key, and nobody may send it.
+    const isOpen = isByFile || this.#stepAgeMs() < LATECOMER_MS;
+    const awaited = isOpen ? this.#tokens.size : (this.#awaitedTokens ?? this.#tokens.size);
+    this.#awaitedTokens = awaited;
+    const isWaiting = late.some((record) => (this.#tokens.get(record) ?? 0) < awaited);
+    if ((isWaiting || isBlocked) && !isOverdue) return this.#sendState(able, late);
     if (this.#shared.isRotating) {
       this.#shared.apply({ type: 'advance' });
       return;
@@ -250,7 +265,23 @@ export class RotationDriver {
       this.#post.send(record.address, { key: keyFor1, version: 1 }, 'step', token);
       for (const own of otherKeys)
         this.#post.send(record.address, { key: own, version: 2 }, 'step', token);
+      // Or its UDP may be blocked.
+      if (this.#stepAgeMs() >= STREAM_AFTER_MS) this.#stream(record, stepSeal(keys, false), token);
     }
+  }
+
+  /** Sends our state over a stream, unless the last one to that member may still bring an answer. */
+  #stream(record: MemberRecord, key: RingKey, token: number): void {
+    const at = this.#context.ports.clock.now();
+    const last = this.#streams.get(record);
+    if (last !== undefined && at - last.at < this.#scaled(STREAM_MS)) return;
+    last?.end();
+    this.#streams.set(record, { at, end: this.#post.stream(record.address, key, 'step', token) });
+  }
+
+  #endStreams(): void {
+    for (const { end } of this.#streams.values()) end();
+    this.#streams.clear();
   }
 
   /** Aborts the rotation and keeps the current key. */
@@ -317,6 +348,11 @@ function namesOf(records: readonly MemberRecord[]): readonly string[] {
 const TURN_MS = [20, 1000] as const;
 const ROUND_MS = [50, 5000] as const;
 const FULL_ROUND_MS = [1000, 30_000] as const;
+/** A step does not wait for a member that joins this long after its start. That one asks for the key if it misses it. */
+const LATECOMER_MS = 500;
+/** When a step first tries a stream to a silent member, and the minimum and maximum milliseconds between such streams. */
+const STREAM_AFTER_MS = 1000;
+const STREAM_MS = [2000, 30_000] as const;
 /** A step that takes this long raises a warning. A dead member is detected sooner. */
 const LATE_MS = 30_000;
 /** How long an urgent rotation waits for the members at each step. */

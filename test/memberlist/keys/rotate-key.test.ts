@@ -65,6 +65,22 @@ test('a new member joins with the configured key and gets the current one, until
   await cluster.close();
 });
 
+test('where UDP is blocked, a rotation reaches every member, and a new one gets the key', async () => {
+  const cluster = new MemberCluster();
+  const nodes = await cluster.spawnJoined(3, SEALED);
+  const [first] = nodes as [MemberNode];
+  const failures = countFailures(nodes);
+  cluster.network.dropPacket = () => true;
+  const { fingerprint, missing } = await cluster.settle(
+    first.member.rotateKey({ timeoutMs: 10_000 }),
+  );
+  const joiner = await cluster.spawn(SEALED);
+  await cluster.settle(joiner.member.join([first.host]));
+  assert.deepEqual([...clustersOf([...nodes, joiner])], [fingerprint]);
+  assert.deepEqual([missing, failures()], [[], 0]);
+  await cluster.close();
+});
+
 test('two concurrent rotations converge on one key', async () => {
   const cluster = new MemberCluster({ lossRate: 0.2 });
   const nodes = await cluster.spawnJoined(5, SEALED);
