@@ -18,6 +18,7 @@ import { findIncompatible } from '../config/compatibility.ts';
 import type { KeyCheck } from '../keys/key-check.ts';
 import type { Uses } from '../member-context.ts';
 import { callHook, requireBytes, usesCircleRelay } from '../member-context.ts';
+import { isClosedPort } from '../health/refusals.ts';
 import { pushPullScaleMs } from '../members/formulas.ts';
 import type { MemberFacts, MemberRecord } from '../members/member.ts';
 import { isLivePeer, toMember } from '../members/member.ts';
@@ -40,6 +41,7 @@ type Context = Uses<'config' | 'counters' | 'delegates' | 'local' | 'ports' | 't
   readonly client: StreamClient;
   readonly claims: ClaimHandler;
   readonly namesake: Namesake;
+  readonly prober: { probeNow(name: string): void };
   readonly seeds: {
     refusing(address: Address, error: GossipError): void;
     merged(address: Address, nodes: readonly PushPullNode[]): void;
@@ -211,8 +213,12 @@ export class PushPull {
   /** Runs an exchange with a member beside the periodic rounds. */
   runNow(name: string, done: (hasSucceeded: boolean) => void): void {
     const member = this.#context.table.get(name);
-    if (member === undefined || !isLivePeer(member)) done(false);
-    else this.#runWith(member, (error) => done(error === null));
+    if (member === undefined || !isLivePeer(member)) return done(false);
+    this.#runWith(member, (error) => {
+      // A crash loop can leave dead processes behind faster than the probes take their turns.
+      if (error !== null && isClosedPort(error)) this.#context.prober.probeNow(name);
+      done(error === null);
+    });
   }
 
   #round(chosen?: MemberRecord): void {

@@ -73,7 +73,7 @@ export class BareNode {
   }
 
   join(network: string): void {
-    const standing = { isSynced: true, hasMetPeers: true, readyAt: 0 };
+    const standing = { isSynced: true, hasFetched: true, hasMetPeers: true, readyAt: 0 };
     this.state.attachments.setOwn({
       network,
       time: 1,

@@ -76,6 +76,7 @@ test('a network that the local node left is reaped completely', () => {
     time: 1,
     isLeaving: true,
     isSynced: true,
+    hasFetched: true,
     hasMetPeers: false,
     readyAt: null,
   };

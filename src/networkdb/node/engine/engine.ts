@@ -252,6 +252,7 @@ export class TableEngine {
       isLeaving: false,
       expiresAt: 0,
       isSynced: false,
+      hasFetched: false,
       hasMetPeers: false,
       readyAt: null,
     };
@@ -263,6 +264,7 @@ export class TableEngine {
     const onJoined = early.map((items) => items.begin(network));
     const afterFlushers = this.joiners.own.begin(network);
     this.rounds.joinSync(network, (reason) => {
+      own.hasFetched = true;
       afterFlushers(() => {
         for (const joined of onJoined) joined();
         own.isSynced = true;

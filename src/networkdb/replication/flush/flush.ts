@@ -61,6 +61,12 @@ export interface FlushResult {
 
 const TIMEOUT_MS = 30_000;
 
+/**
+ * A flush does not wait for a process that arrives this long after it began, because that one's first sync fetches the
+ * writes. Otherwise a crash loop would hold the flush for ever, with one new process after another.
+ */
+const LATECOMER_MS = 1_000;
+
 const TABLE_NAMES: Rule = [
   (value) =>
     Array.isArray(value) &&
@@ -106,8 +112,15 @@ export async function flush(
   const fullSize = (now: FlushResult): number =>
     majorityOf ??
     Math.max(listedSize(now), vacancies.fullSize(network), confirmation.reportedSize());
+  const isLatecomer = (name: string): boolean =>
+    attachments.isParticipant(network, name)
+      ? joiners.hasAnnounced(network, name, startedAt + LATECOMER_MS)
+      : unknown.isListedAfter(name, startedAt + LATECOMER_MS);
   const isAwaited = (name: string): boolean =>
-    !hasConfirmed(name) && !canDoWithout(name) && confirmations.canConfirm(name);
+    !hasConfirmed(name) &&
+    !canDoWithout(name) &&
+    !isLatecomer(name) &&
+    confirmations.canConfirm(name);
   const isEnough = (now: FlushResult): boolean => {
     const { holders, missing } = now;
     if (members === 'majority') return 2 * (holders.length + 1) > fullSize(now);

@@ -48,6 +48,7 @@ interface Known {
 interface AnnouncedJoin {
   /** The Lamport time that names it. */
   readonly time: number;
+  readonly heardAt: number;
   /** Whether the member has yet to close it. */
   isOpen: boolean;
 }
@@ -100,9 +101,9 @@ export class Joiners {
     return true;
   }
 
-  /** Whether a member has told this node of its join when it began. */
-  hasAnnounced(network: string, member: string): boolean {
-    return this.#announced.get(network)?.has(member) ?? false;
+  /** Whether a member has told this node of its join when it began. @param after - a clock time */
+  hasAnnounced(network: string, member: string, after: number = -Infinity): boolean {
+    return (this.#announced.get(network)?.get(member)?.heardAt ?? -Infinity) > after;
   }
 
   /** Asks the members that may still be joining. Call this when a flush begins. */
@@ -172,10 +173,11 @@ export class Joiners {
 
   /** A join that has been closed stays closed, whatever packet arrives late. */
   #noteJoin(network: string, member: string, time: number, isOpen: boolean): void {
-    const { nodes } = this.#state;
+    const { clock, nodes } = this.#state;
     const joins = this.#announced.get(network) ?? new Map<string, AnnouncedJoin>();
     const former = joins.get(member);
-    if (former === undefined || time > former.time) joins.set(member, { time, isOpen });
+    if (former === undefined || time > former.time)
+      joins.set(member, { time, isOpen, heardAt: clock.now() });
     else if (time === former.time) former.isOpen &&= isOpen;
     this.#announced.set(network, joins);
     if (joins.size <= nodes.activeCount + MAX_UNLISTED) return;

@@ -165,9 +165,11 @@ export function handleNetworkEvent(
   if (isNew && !hasRoomForAttachment(state, node, network)) return state.drop('limit');
   // A second join without a leave may come from a new process whose predecessor was never declared
   // failed. Our link may still lead to the old process, so redial. A join that only reports that
-  // the member has become ready is no sign of a restart.
+  // the member has become ready is no sign of a restart. Nor is that of a process which was ready
+  // when the link last carried something: members repeat their joins whenever they call a missing seed.
   const hasBecomeReady = known?.isJoining === true && !isJoining;
-  if (kind === 'join' && !isNew && !hasBecomeReady) parts.links.redial(node);
+  const isLinked = parts.links.heardAt(node) > state.clock.now() - (event.readyMs ?? 0);
+  if (kind === 'join' && !isNew && !hasBecomeReady && !isLinked) parts.links.redial(node);
   if (kind === 'join') state.replica.attach(node, network, time, event);
   else state.replica.detach(node, network, time);
   hear(isNew);

@@ -90,6 +90,11 @@ export class UnknownMembers {
     return this.#unknown.has(member);
   }
 
+  /** Whether a member is unknown, and was listed after a time. */
+  isListedAfter(member: string, time: number): boolean {
+    return (this.#unknown.get(member)?.listedAt ?? -Infinity) > time;
+  }
+
   /** The members that may be on a network, although they are not among its participants. */
   mayBeOn(network: string): string[] {
     const { attachments } = this.#state;

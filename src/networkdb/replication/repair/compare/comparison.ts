@@ -42,6 +42,7 @@ import { ComparisonServer } from './server.ts';
 type Context = Uses<
   | 'attachments'
   | 'clock'
+  | 'countdown'
   | 'counters'
   | 'expiry'
   | 'forgotten'
@@ -50,6 +51,7 @@ type Context = Uses<
   | 'localName'
   | 'membership'
   | 'nodes'
+  | 'options'
   | 'random'
   | 'slices'
   | 'store'

@@ -2,11 +2,12 @@ import type { ComparedRange, ComparedSpace, Comparison } from '../../../../codec
 import { knowsTouches } from '../../../older/index.ts';
 import type { Links } from '../../../links/links.ts';
 import type { Uses } from '../../../replica/context.ts';
+import { currentWrite } from '../../../replica/write.ts';
 import type { StoredEntry } from '../../../store/entry.ts';
 import { isLapsed } from '../../../store/entry.ts';
 import { isLasting, networkOf } from '../../../store/spaces.ts';
 import type { BulkSync } from '../bulk-sync.ts';
-import { comparedNetworks, sharedNetworks } from '../peers.ts';
+import { sharedNetworks } from '../peers.ts';
 import type { Route } from './client.ts';
 import { sendComparison } from './client.ts';
 import { LagTracker } from './lag.ts';
@@ -24,6 +25,7 @@ import {
 type Context = Uses<
   | 'attachments'
   | 'clock'
+  | 'countdown'
   | 'counters'
   | 'expiry'
   | 'forgotten'
@@ -31,6 +33,7 @@ type Context = Uses<
   | 'localName'
   | 'membership'
   | 'nodes'
+  | 'options'
   | 'slices'
   | 'store'
 >;
@@ -49,6 +52,9 @@ interface Findings {
 
 /** Maximum number of requests handled concurrently. Other peers retry later. */
 const MAX_CONCURRENT_REQUESTS = 8;
+
+/** A repair that cannot use a stream sends no more packets than fit a receive buffer. The next one sends the rest. */
+const MAX_PACKETS = 128;
 
 /** Slice budget charged per entry examined. */
 const ENTRY_BYTES = 64;
@@ -96,7 +102,10 @@ export class ComparisonServer {
       const answer = { isAnswer: true, number, spaces, ...(hasEntries && { hasEntries, settled }) };
       sendComparison(state, node, route, { ...answer, ...(hasWithheld && { hasWithheld }) });
     };
-    const shared = new Set((isRepair ? comparedNetworks : sharedNetworks)(state, node));
+    // A join may be waiting for a flusher that needs this repair (`flush/evicted-deletes.ts`), so do not wait for its end.
+    const isServed = (network: string): boolean =>
+      !isRepair || state.attachments.joined(network)?.hasFetched === true;
+    const shared = new Set(sharedNetworks(state, node).filter(isServed));
     const spaces = request.spaces.filter(({ name }) => shared.has(networkOf(name)));
     if (spaces.length === 0) {
       // We compare none of these spaces with the sender. An empty answer would mean that the sums
@@ -154,8 +163,22 @@ export class ComparisonServer {
     this.#state.counters.add('tables.comparisons.sent', entries.length);
     this.#bulkSync.tell({ peer, networks: [], entries }, (error) => {
       this.#receivers.delete(peer);
-      if (!this.#state.life.isClosed) done?.(error === null);
+      if (this.#state.life.isClosed) return;
+      if (error !== null) this.#sendInPackets(peer, entries);
+      done?.(error === null);
     });
+  }
+
+  /** Sends the first small entries to a member that no stream reaches. Its TCP may be blocked. */
+  #sendInPackets(peer: string, entries: readonly StoredEntry[]): void {
+    const { clock, membership } = this.#state;
+    const { sender } = membership;
+    const small = entries.filter(({ value }) => value.length < sender.packetRoomBytes);
+    for (const entry of small.slice(0, MAX_PACKETS)) {
+      const message = currentWrite(this.#state, entry, clock.now())?.message;
+      if (message !== undefined && message.length <= sender.packetRoomBytes)
+        sender.sendToMembers([peer], message);
+    }
   }
 
   /**
