@@ -22,6 +22,8 @@ jobs:
             options: --seeds 3000
           - name: with earlier releases
             options: --seeds 1000 --mixed
+          - name: beside sick members
+            options: --seeds 1000 --liveness
     steps:
       - uses: actions/checkout@v5
         with:

@@ -1,7 +1,7 @@
 import { suspicionMinMs } from '../../../src/memberlist/members/formulas.ts';
 import { resolveNetworkDBConfig } from '../../../src/networkdb/index.ts';
 import type { Settings } from '../run/settings.ts';
-import type { Liveness } from './settings.ts';
+import type { Liveness, Sickness } from './settings.ts';
 
 /* The duties of a healthy core, and their bounds. docs/reference/guarantees.md states the same bounds for users. */
 
@@ -32,6 +32,8 @@ export interface Bounds {
   readonly silentMs: number;
   /** For work that needs every member, from the moment when the silent ones have been dropped. */
   readonly everybodyMs: number;
+  /** For healing what the random faults have left: partitions, and members that are not ready. */
+  readonly regroupMs: number;
 }
 
 /** What the cluster may send in one probe interval, for each pair of members. */
@@ -41,21 +43,34 @@ export const TRAFFIC = { packets: 20, connections: 2, bytes: 8_000 } as const;
 const BUSY_FACTOR = 3;
 /** For how many pauses of a stuttering member one piece of work may wait. */
 const PAUSES = 6;
+/** For how many dials that time out, where a member stays alive but no connection reaches it. */
+const DIALS = 2;
 
 export function boundsOf({ profile }: Settings, { busy, core, sick }: Liveness): Bounds {
-  const { probe, suspicion } = resolveNetworkDBConfig({ profile }).memberlist;
+  const { awareness, limits, probe, suspicion } = resolveNetworkDBConfig({ profile }).memberlist;
   const intervalMs = probe.intervalMs as number;
   const factor = busy === null ? 1 : BUSY_FACTOR;
   const size = { memberCount: core + sick.length, probeIntervalMs: intervalMs };
   // Sick members may confirm no suspicion, which then lasts for Lifeguard's longest timeout.
   const suspicionMs = suspicion.maxTimeoutMult * suspicionMinMs({ mult: suspicion.mult, ...size });
-  const killedMs = factor * 10 * intervalMs;
-  const pauseMs = Math.max(0, ...sick.map((it) => (it.kind === 'stuttering' ? it.forMs : 0)));
+  // A lone survivor cannot tell that it is not the one who is cut off. Its probes are stretched, and it has no witness.
+  const isLone = core === 1 && sick.length > 1;
+  const probesMs = (6 + (isLone ? awareness.maxMult * sick.length : 0)) * intervalMs;
+  const silentMs = factor * (probesMs + suspicionMs);
+  const killedMs = isLone ? silentMs : factor * 10 * intervalMs;
+  const delayOf = (it: Sickness): number => {
+    if (it.kind === 'stuttering') return PAUSES * it.forMs;
+    const blocksTcp = it.kind === 'cut one way' && it.mode !== 'packets';
+    return blocksTcp && (it.mode === 'streams' || it.isOnePath)
+      ? DIALS * limits.streamTimeoutMs
+      : 0;
+  };
   return {
     intervalMs,
     promptMs: factor * intervalMs,
     killedMs,
-    silentMs: factor * (6 * intervalMs + suspicionMs),
-    everybodyMs: killedMs + PAUSES * pauseMs,
+    silentMs,
+    everybodyMs: killedMs + Math.max(...sick.map(delayOf)),
+    regroupMs: silentMs + 120 * intervalMs,
   };
 }

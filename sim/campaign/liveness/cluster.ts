@@ -1,4 +1,5 @@
 import { always } from '../../../src/discovery/index.ts';
+import type { Clock } from '../../../src/runtime/index.ts';
 import { randomBelow } from '../../../src/runtime/index.ts';
 import type { SimNode } from '../../../src/simulator/index.ts';
 import type { Fleet, Start, Vessel } from '../run/fleet.ts';
@@ -14,6 +15,7 @@ export interface Dead {
 
 type Of<Kind> = Extract<Sickness, { readonly kind: Kind }>;
 
+const SPARE_STEPS = 8;
 const FOR_EVER_MS = 24 * 3_600_000;
 
 /** The processes of a liveness run after its random faults: a healthy core, and sick members. */
@@ -33,6 +35,7 @@ export class Cluster {
   readonly #others: Vessel[] = [];
   /** Each cuts a sick member off from a host. */
   readonly #cuts: ((host: string) => void)[] = [];
+  #isOver = false;
 
   constructor(fleet: Fleet, plan: Liveness, intervalMs: number) {
     this.fleet = fleet;
@@ -53,9 +56,10 @@ export class Cluster {
     for (const vessel of fleet.vessels) {
       vessel.node.setDateOffset(0);
       vessel.node.db.resume();
+      fleet.enter(vessel, fleet.networks[0] as string, 0);
       fleet.begin(this.#serve(vessel));
     }
-    while (fleet.vessels.length < size) await this.start();
+    while (fleet.vessels.length < size) await this.#start();
     this.#others.push(...fleet.vessels);
     while (this.core.length < plan.core) {
       const at = randomBelow(fleet.world.random, this.#others.length);
@@ -63,8 +67,16 @@ export class Cluster {
     }
   }
 
+  /** Starts a healthy process. It is as busy as the core, or it would notice failures on the core's behalf. */
+  async startNewcomer(): Promise<Vessel> {
+    const vessel = await this.#start();
+    vessel.node.note('is the newcomer');
+    if (this.plan.busy !== null) this.#stall(vessel.node, this.plan.busy);
+    return vessel;
+  }
+
   /** Starts a process, which joins and runs the application. Its seeds are all others, sick or not. */
-  async start(start: Start = {}): Promise<Vessel> {
+  async #start(start: Start = {}): Promise<Vessel> {
     const { fleet } = this;
     const vessel = await fleet.start(start);
     this.starts += 1;
@@ -87,6 +99,12 @@ export class Cluster {
       vessel.node.note(`falls sick: ${JSON.stringify(sickness)}`);
       this.#infect(vessel, sickness);
     }
+  }
+
+  /** Ends the crash loops, and lets a start finish that is under way. */
+  async end(): Promise<void> {
+    this.#isOver = true;
+    await this.fleet.world.sleep(100);
   }
 
   /** Whether a member that others reach is cut off from this one, for packets and streams alike. */
@@ -139,6 +157,7 @@ export class Cluster {
   }
 
   #stall(node: SimNode, { everyMs, forMs }: Stalls): void {
+    grantSpareTime(node.runtime.clock);
     const phase = node.sleep(randomBelow(this.fleet.world.random, everyMs));
     this.fleet.begin(phase.then(() => node.every(everyMs, () => node.pause(forMs))));
   }
@@ -151,12 +170,17 @@ export class Cluster {
       const { name, host, disk } = fleet.crash(vessel);
       this.#noteDead(vessel, false);
       await fleet.world.sleep(scale * downMs);
+      if (this.#isOver) return;
       const kept = {
         address: { host, disk },
         'address and name': { name, host, disk },
         nothing: {},
       };
-      vessel = await this.start(kept[keeps]);
+      vessel = await this.#start(kept[keeps]);
+      // Only by entering the network does a process of the same name show that the former one is gone. As with
+      // `joinCluster()`, the application that crashes runs after that.
+      while (keeps === 'address and name' && vessel.node.db.networks().length === 0)
+        await fleet.world.sleep(scale * 10);
       await fleet.world.sleep(scale * upMs);
     }
   }
@@ -178,4 +202,13 @@ export class Cluster {
   #noteDead({ node }: Vessel, isSilent: boolean): void {
     this.dead.set(node.name, { since: this.fleet.world.now, isSilent });
   }
+}
+
+/** Lets long work take a few steps in each turn, as Node's clock does on a busy loop. The simulator's allows one. */
+function grantSpareTime(clock: Clock): void {
+  let [turnAt, steps] = [0, 0];
+  clock.hasSpareTime = () => {
+    if (clock.now() !== turnAt) [turnAt, steps] = [clock.now(), 0];
+    return (steps += 1) < SPARE_STEPS;
+  };
 }

@@ -30,9 +30,8 @@ export class Duties {
     const cluster = this.#cluster;
     const join = async (): Promise<void> => {
       const flushed = this.#flushed;
-      const vessel = await cluster.start();
+      const vessel = await cluster.startNewcomer();
       const { name } = vessel.node;
-      vessel.node.note('is the newcomer');
       const isAdmitted = (): boolean =>
         cluster.replicas.has(vessel) &&
         cluster.healthy.every(
@@ -53,7 +52,10 @@ export class Duties {
   /** Rotates the key. Every healthy member must then encrypt with another one. */
   rotate(): void {
     const { healthy, fleet } = this.#cluster;
-    const { node } = nth(healthy, fleet.settings.seed) as Replica;
+    // A rotation is documented to pause while its caller cannot reach a live member.
+    const callers = healthy.filter(({ node }) => !this.#cluster.hasBrokenPath(node));
+    const node = nth(callers, fleet.settings.seed)?.node;
+    if (node === undefined) return;
     const primaryOf = (it: Replica): unknown => it.node.db.keyring.list()[0]?.fingerprint;
     const rotate = async (): Promise<void> => {
       await node.sleep(0);
@@ -64,7 +66,7 @@ export class Duties {
       if (late !== undefined) throw new Error(`${late.node.name} still uses the old key`);
     };
     const what = `a rotation by ${node.name}`;
-    this.#referee.time({ duty: 'rotates', what, needsEverybody: true }, rotate());
+    this.#referee.time({ duty: 'rotates', what, needsEverybody: true, steps: 3 }, rotate());
   }
 
   /** Looks at the duties that are no calls: the lists of members, the shards and the scheduled task. */
@@ -123,6 +125,7 @@ export class Duties {
   /** What a request handler does: it writes, flushes and calls. */
   #request(replica: Replica): void {
     const { network, node, service, table } = replica;
+    const { fleet } = this.#cluster;
     const others = this.#cluster.healthy.filter((it) => it !== replica);
     const key = `request ${(this.#requests += 1)}`;
     const time = (duty: 'flushes' | 'calls', what: string, call: Promise<unknown>): void =>
@@ -135,11 +138,27 @@ export class Duties {
         this.#flushToAll(replica, others, key),
       );
     }
-    const other = nth(others, this.#cluster.fleet.world.random.uint32())?.node.name;
+    if (fleet.settings.variant.releases === 'today') {
+      const what = `a call of any member by ${node.name}`;
+      this.#referee.time(
+        { duty: 'calls', what, needsEverybody: true },
+        this.#callAny(replica, key),
+      );
+    }
+    const other = nth(others, fleet.world.random.uint32())?.node.name;
     if (other === undefined) return;
     const members = others.length;
     time('flushes', `a flush to ${members} members`, network.flush({ members, ...PATIENT }));
     time('calls', `a call of ${other}`, service.call(other, key, PATIENT));
+  }
+
+  /** A call that reaches a sick member may fail, so the handler repeats it, once for each of those. */
+  async #callAny({ service }: Replica, request: string): Promise<string> {
+    const wait = { timeoutMs: this.#referee.bounds.promptMs };
+    let call = service.callAny(request, wait);
+    for (let left = this.#cluster.plan.sick.length; left > 0; left -= 1)
+      call = call.catch(() => service.callAny(request, wait));
+    return call;
   }
 
   async #flushToAll({ network }: Replica, others: readonly Replica[], key: string): Promise<void> {

@@ -1,12 +1,19 @@
 import type { Below } from '../run/script.ts';
 import { CALM_KINDS } from '../run/script.ts';
-import type { Fault, Plan } from '../run/settings.ts';
+import type { Fault, Plan, Settings } from '../run/settings.ts';
 import type { Liveness, Sickness, Stalls } from './settings.ts';
 
 /* The plan of a liveness run: the first steps of an ordinary plan, and who stays sick after them. */
 
-/** What a liveness run goes without: tiny limits, which void the bounds, steady traffic of its own, and long waits. */
-export const NOT_IN_LIVENESS: readonly Fault[] = ['tight', 'forge', 'limits', 'flood', 'idle'];
+/** What a liveness run goes without: tiny limits, which void the bounds, lasting traffic of its own, and long waits. */
+export const NOT_IN_LIVENESS: readonly Fault[] = [
+  'tight',
+  'forge',
+  'limits',
+  'flood',
+  'drop',
+  'idle',
+];
 
 const MAX_STEPS = 25;
 const MAX_NODES = 10;
@@ -18,8 +25,8 @@ const BUSY: readonly Stalls[] = [
   { forMs: 130, everyMs: 130 },
 ];
 
-/** Turns an ordinary plan into that of a liveness run. */
-export function livenessPlanOf({ settings, steps }: Plan, below: Below): Plan {
+/** Turns the settings of a seed into those of a liveness run. */
+export function withLiveness(settings: Settings, below: Below): Settings {
   const nodes = Math.min(settings.nodes + below(2), MAX_NODES);
   const sick = below(2) === 0 ? 1 : 1 + below(nodes - 1);
   const liveness: Liveness = {
@@ -31,10 +38,13 @@ export function livenessPlanOf({ settings, steps }: Plan, below: Below): Plan {
     rotatesAfter: below(20),
   };
   const profile = below(10) === 0 ? 'wan' : settings.profile;
-  return {
-    settings: { ...settings, nodes, profile, isEncrypted: true, liveness },
-    steps: steps.filter(({ kind }) => !CALM_KINDS.includes(kind)).slice(0, MAX_STEPS),
-  };
+  return { ...settings, nodes, profile, isEncrypted: true, liveness };
+}
+
+/** Keeps the first steps of a plan that need no calm. */
+export function shortened({ settings, steps }: Plan): Plan {
+  const first = steps.filter(({ kind }) => !CALM_KINDS.includes(kind)).slice(0, MAX_STEPS);
+  return { settings, steps: first.map((step, id) => ({ ...step, id })) };
 }
 
 function sicknessOf(below: Below): Sickness {

@@ -8,6 +8,8 @@ export interface Work {
   readonly what: string;
   /** Whether a promise makes it wait for sick members too. */
   readonly needsEverybody: boolean;
+  /** How many steps it has, each with the whole bound. @defaultValue 1 */
+  readonly steps?: number;
 }
 
 /** Holds measurements against their bounds, and keeps the first breach of each duty. */
@@ -46,10 +48,10 @@ export class Referee {
   }
 
   /** Notes that work has been waiting from `since` until now. */
-  waited({ duty, what, needsEverybody }: Work, since: number): void {
+  waited({ duty, what, needsEverybody, steps = 1 }: Work, since: number): void {
     const { everybodyMs, promptMs } = this.bounds;
     const ms = this.#fleet.world.now - Math.max(since, needsEverybody ? this.silentListedAt : 0);
-    this.measure(duty, `ms for ${what}`, ms, needsEverybody ? everybodyMs : promptMs);
+    this.measure(duty, `ms for ${what}`, ms, steps * (needsEverybody ? everybodyMs : promptMs));
   }
 
   /** @param what - the unit, and what was measured */

@@ -46,9 +46,14 @@ export async function runLiveness(plan: Plan, liveness: Liveness, o: RunOptions)
         fleet.world.network.refusesLinks = false;
         const cluster = new Cluster(fleet, liveness, bounds.intervalMs);
         await cluster.pickCore();
-        if (liveness.isEarly) cluster.sicken();
+        if (liveness.isEarly) {
+          // A core that has no tables must not become ready without those of a sick member.
+          await fleet.world.until(() => cluster.healthy.length > 0, { withinMs: bounds.regroupMs });
+          cluster.sicken();
+        }
         await regroup(cluster, liveness.isEarly ? cluster.core : fleet.vessels, referee);
         await work(cluster, referee);
+        await cluster.end();
       },
     },
     o,
@@ -56,15 +61,15 @@ export async function runLiveness(plan: Plan, liveness: Liveness, o: RunOptions)
   return { ...outcome, shares };
 }
 
-/** Waits until these members are ready, and are each other's peers. The bound is that of an ordinary run. */
+/** Waits until these members are ready, and are each other's peers. */
 async function regroup(
   cluster: Cluster,
   group: readonly Vessel[],
   referee: Referee,
 ): Promise<void> {
   const { world } = cluster.fleet;
-  const { intervalMs } = referee.bounds;
-  const [beganAt, boundMs] = [world.now, world.checks?.boundMs ?? 0];
+  const { intervalMs, regroupMs: boundMs } = referee.bounds;
+  const beganAt = world.now;
   const isApart = (vessel: Vessel): boolean => {
     const network = cluster.replicas.get(vessel)?.network;
     if (network?.standing !== 'ready') return true;

@@ -1,7 +1,7 @@
 import type { TableRoute } from '../../../src/networkdb/index.ts';
 import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
 import { hostPlanOf } from '../host/plan.ts';
-import { livenessPlanOf, NOT_IN_LIVENESS } from '../liveness/plan.ts';
+import { NOT_IN_LIVENESS, shortened, withLiveness } from '../liveness/plan.ts';
 import { oldPlanOf } from '../old/plan.ts';
 import { featureOf, isAct } from '../service/acts.ts';
 import { FEATURES, WOVEN_FEATURES } from '../service/caller.ts';
@@ -115,8 +115,8 @@ export function planOf(seed: number, variant: Variant = PLAIN): Plan {
   const below = (n: number): number => randomBelow(random, n);
   const settings = { ...settingsOf(seed, below), variant };
   if (variant.isLiveness === true) {
-    const faults = settings.faults.filter((fault) => !NOT_IN_LIVENESS.includes(fault));
-    return livenessPlanOf(ordinaryPlanOf({ ...settings, faults }, below), below);
+    const sickened = withLiveness(settings, below);
+    return shortened(reduced(ordinaryPlanOf(sickened, below), { off: NOT_IN_LIVENESS }));
   }
   const isOld = variant.releases === 'today' && seed % OLD_EVERY === FIRST_OLD_SEED;
   if (isOld || variant.isAllOld === true) return oldPlanOf(settings, below, faultOf);

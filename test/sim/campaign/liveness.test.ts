@@ -1,0 +1,86 @@
+// The campaign's liveness mode, without its random faults: today's code passes, and the checks find the faults of 1.0.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import type { Duty } from '../../../sim/campaign/liveness/bounds.ts';
+import { DUTIES } from '../../../sim/campaign/liveness/bounds.ts';
+import type { Liveness, Sickness } from '../../../sim/campaign/liveness/settings.ts';
+import { replayLine } from '../../../sim/campaign/report.ts';
+import type { Outcome } from '../../../sim/campaign/run/outcome.ts';
+import { planOf, reduced } from '../../../sim/campaign/run/plan.ts';
+import { run } from '../../../sim/campaign/run/run.ts';
+import type { Variant } from '../../../sim/campaign/run/settings.ts';
+import { FAULTS, PLAIN } from '../../../sim/campaign/run/settings.ts';
+import { needs } from '../../support/releases.ts';
+import { slow, slowAfterFirst } from '../../support/slow.ts';
+
+const LIVENESS: Variant = { ...PLAIN, isLiveness: true };
+const BUSY = { forMs: 150, everyMs: 800 };
+const LOOP = { kind: 'crash loop', upMs: 10, downMs: 300, keeps: 'address' } as const;
+const CUT = { kind: 'cut one way', direction: 'inbound', mode: 'all', isOnePath: false } as const;
+
+/** Runs two healthy members beside a sick one. */
+async function beside(
+  sick: Sickness,
+  busy: Liveness['busy'],
+  variant = LIVENESS,
+): Promise<Outcome> {
+  const { settings } = reduced(planOf(1, variant), { nodes: 3, off: FAULTS });
+  const liveness = { core: 2, sick: [sick], busy, isEarly: false, joinsAfter: 2, rotatesAfter: 4 };
+  const usual = { profile: 'lan', wire: 'protobuf', route: 'auto', compression: null } as const;
+  return run({ settings: { ...settings, ...usual, liveness }, steps: [] });
+}
+
+const works = slowAfterFirst();
+for (const sick of [
+  { kind: 'vanished' },
+  { kind: 'frozen' },
+  { kind: 'stuttering', forMs: 900, everyMs: 1_000 },
+  LOOP,
+  CUT,
+] as const) {
+  works(`busy members do every duty within its bound beside a sick one: ${sick.kind}`, async () => {
+    const { counts, problem } = await beside(sick, BUSY);
+    assert.equal(problem, null);
+    assert.deepEqual([counts['liveness: admits'], counts['liveness: rotates']], [1, 1]);
+    assert.ok(counts['liveness: flushes']! > 100 && counts['liveness: calls']! > 100);
+  });
+}
+
+slow(
+  'a crash loop at ever new addresses holds up no flush or rotation, and leaves no pile',
+  async () => {
+    assert.equal((await beside({ ...LOOP, keeps: 'nothing' }, null)).problem, null);
+  },
+);
+
+const FAULTS_OF_1_0: readonly (readonly [Duty, Sickness, Liveness['busy']])[] = [
+  ['drops', { kind: 'vanished' }, BUSY],
+  ['traffic', { kind: 'frozen' }, BUSY],
+  ['flushes', LOOP, null],
+  ['shards', { ...LOOP, upMs: 100 }, null],
+  ['rotates', { ...CUT, mode: 'packets' }, null],
+];
+
+for (const [duty, sick, busy] of FAULTS_OF_1_0) {
+  slow(
+    `1.0 fails the duty "${duty}" beside a sick member: ${sick.kind}`,
+    needs('1.0'),
+    async () => {
+      const skip = DUTIES.filter((other) => other !== duty);
+      assert.equal(
+        (await beside(sick, busy, { ...LIVENESS, releases: '1.0', skip })).signature,
+        duty,
+      );
+    },
+  );
+}
+
+test('the seeds that CI runs have every sickness, beside a quiet core and a busy one', () => {
+  const pairs = Array.from({ length: 40 }, (_, at) => {
+    const { busy, sick } = planOf(at + 1, LIVENESS).settings.liveness!;
+    return sick.map(({ kind }) => `${kind} ${busy === null}`);
+  });
+  assert.equal(new Set(pairs.flat()).size, 10);
+  assert.match(replayLine(planOf(1, LIVENESS)), /--seed 1 --seeds 1 --liveness$/);
+});
