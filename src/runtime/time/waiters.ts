@@ -123,6 +123,7 @@ export class Waiters {
       if (settle === null) return;
       const held = settle;
       settle = null;
+      waiter.isOpen = false;
       timer?.cancel();
       removeAbortListener(signal, onAbort);
       this.#open.delete(waiter as Waiter<never>);
@@ -132,11 +133,10 @@ export class Waiters {
     const onAbort = (): void => {
       end('reject', signal?.reason);
     };
-    const waiter: Waiter<T> = {
+    const waiter: Waiter<T> & { isOpen: boolean } = {
       promise,
-      get isOpen() {
-        return settle !== null;
-      },
+      // Not a getter, because V8 is slow to create an object literal that has one.
+      isOpen: true,
       resolve: (value) => {
         end('resolve', value);
       },
