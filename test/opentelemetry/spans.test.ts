@@ -112,6 +112,11 @@ slow('a failed span has the type of its error, and no value that a codec quotes'
     );
     const service = a.service('s', { request: json(), reply: strict });
     for (const request of [0, 1, 'secret']) await assert.rejects(service.call('n2', request));
+    a.channel('c', json()).subscribe(() =>
+      service.call('n2', 'secret').catch((cause: unknown) => {
+        throw new Error(`no stock: ${String((cause as Error).cause)}`, { cause });
+      }),
+    );
     world.node('n2').pause(1_000);
     await assert.rejects(service.call('n2', 1, { timeoutMs: 50 }));
     a.table('t', json()).set('k', 1);
@@ -132,6 +137,9 @@ slow('a failed span has the type of its error, and no value that a codec quotes'
     );
     assert.match(String(failed[0]!.events[0]?.attributes?.['exception.stacktrace']), /spans\.test/);
     assert.deepEqual(failed[5]!.attributes['networkdb.flush.missing'], ['n2']);
+    await a.channel('c', json()).send('n1', 1);
+    await world.sleep(2_000);
+    assert.equal(spans.at(-1)?.status.message, 'the codec refused a value');
     assert.doesNotMatch(
       JSON.stringify(spans.map((span) => [span.status, span.events, span.attributes])),
       /secret/,
