@@ -15,7 +15,7 @@ const [network] = await Promise.all([db.joinNetwork('shop'), other.joinNetwork('
 vitest.afterAll(() => Promise.all([db.close(), other.close()]));
 
 const store = () => new NetworkStore(network);
-vitest.describe('Keyv 5', () => keyvTestSuite(vitest, Keyv5 as never, store));
+vitest.describe('Keyv 5', () => keyvTestSuite(vitest as never, Keyv5 as never, store));
 vitest.describe('Keyv 6', () => {
   // The suite expects one result, as Keyv 5 gives it. Keyv 6 gives one for each key, with any store.
   const outdated = '.deleteMany([keys]) with nonexistent keys resolves to false';

@@ -46,7 +46,7 @@ async function stop(): Promise<void> {
   const closeAll = () => Promise.all(Object.values(frameworks).map(({ close }) => close()));
   await (db === null ? closeAll() : db.stop(closeAll));
   // The process now ends only if no driver has left a timer or a socket behind.
-  process.disconnect();
+  process.channel?.unref();
 }
 
 process.on('message', (order: { id: number; action: string; args: never[] }) => {
