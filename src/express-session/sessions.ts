@@ -1,5 +1,5 @@
 import type { Change, Network, Table } from '../networkdb/index.ts';
-import { bytes } from '../networkdb/index.ts';
+import { bytes, flushPastSuspects } from '../networkdb/index.ts';
 import { StateError } from '../runtime/index.ts';
 import type { SessionTables } from './format.ts';
 import {
@@ -267,27 +267,15 @@ export class Sessions {
     const timeoutMs = this.#waitMs;
     const tables = Object.values(this.#tables).map(({ name }) => name);
     const { node } = this.#network;
-    const others = this.#network.peers().filter((name) => name !== node.name);
-    const healthy = others.filter((name) => !node.isSuspect(name));
     try {
-      // A suspect has probably crashed. It is waited for only if it answers in a healthy member's place.
-      if (healthy.length > 0 && healthy.length < others.length) {
-        const { missing } = await this.#network.flush({
-          tables,
-          timeoutMs,
-          members: healthy.length,
-        });
-        // That list also has the members that are listed, but not yet known to be peers.
-        if (missing.every((name) => others.includes(name) && !healthy.includes(name))) return [];
-      }
-      await this.#network.flush({ tables, timeoutMs });
+      await flushPastSuspects(this.#network, { tables, timeoutMs });
       return [];
     } catch (error) {
       const { code, fields } = error as { code?: string; fields?: { missing?: readonly string[] } };
       if (code !== 'ERR_TIMEOUT') throw error;
       const text = 'sessions: a change was not confirmed in time';
       node.logger.warn({ missing: fields?.missing, timeoutMs }, text);
-      return fields?.missing ?? others;
+      return fields?.missing ?? this.#network.peers().filter((name) => name !== node.name);
     }
   }
 }
