@@ -7,6 +7,7 @@ import { pathToFileURL } from 'node:url';
 import { brokerVersion, startRedis } from '../../../benchmarks/brokers/server.ts';
 import { hasRelease } from '../../../testkit/released.ts';
 import type { App } from '../app.ts';
+import { IS_NEWEST } from '../app.ts';
 import { COMPARISONS } from './comparisons.ts';
 import { installDrivers, installReleased, TSC } from './install.ts';
 import { runPrograms, savePrograms } from './pages.ts';
@@ -143,7 +144,8 @@ export async function drivers(t: TestContext, tarball: string): Promise<void> {
     ]);
     t.diagnostic(/\d+ passed .*\n +Start/.exec(output)?.[0].split('\n')[0] ?? assert.fail(output));
   });
-  await t.test("the drivers pass this repository's lint rules", () => lint(app));
+  // A type assertion that the locked versions need can be a finding with newer ones.
+  if (!IS_NEWEST) await t.test("the drivers pass this repository's lint rules", () => lint(app));
 }
 
 /** `npm run lint` leaves these files out, because their types need the frameworks. */

@@ -14,14 +14,16 @@ await other.join([`127.0.0.1:${db.localMember.port}`]);
 const [network] = await Promise.all([db.joinNetwork('shop'), other.joinNetwork('shop')]);
 vitest.afterAll(() => Promise.all([db.close(), other.close()]));
 
+/** Its types fit only one version of Keyv and of Vitest. */
+const runSuite = keyvTestSuite as (...given: unknown[]) => void;
 const store = () => new NetworkStore(network);
-vitest.describe('Keyv 5', () => keyvTestSuite(vitest as never, Keyv5 as never, store));
+vitest.describe('Keyv 5', () => runSuite(vitest, Keyv5, store));
 vitest.describe('Keyv 6', () => {
   // The suite expects one result, as Keyv 5 gives it. Keyv 6 gives one for each key, with any store.
   const outdated = '.deleteMany([keys]) with nonexistent keys resolves to false';
   const it = (name: string, run: () => unknown) =>
     vitest.it(name, { fails: name === outdated }, run);
-  keyvTestSuite({ ...vitest, it } as never, Keyv6 as never, store);
+  runSuite({ ...vitest, it }, Keyv6, store);
 });
 
 vitest.test(
