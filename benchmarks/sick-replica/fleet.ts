@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import { mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
@@ -29,6 +30,7 @@ export interface Replica {
 }
 
 const REPLICA = fileURLToPath(new URL('replica.js', import.meta.url));
+const FOLDER = temporaryFolder('networkdb-sick-');
 /** Eight replicas and Redis. */
 const MACHINES = 9;
 /** Running requests get this long after the load balancer has dropped a replica. */
@@ -45,7 +47,7 @@ export class Fleet {
   readonly #side: Side;
   readonly #packages: string;
   readonly #conditions: Conditions;
-  readonly #folder = temporaryFolder('networkdb-sick-');
+  readonly #folder = mkdtempSync(join(FOLDER, 'fleet-'));
   readonly #key = randomBytes(32).toString('hex');
   readonly #cleanUps: (() => unknown)[] = [];
   readonly #freeMachines = createMachines(
