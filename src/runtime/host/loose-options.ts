@@ -7,7 +7,7 @@ export type LooseOptions<Options> = {
     ? | Options[Name]
       | undefined
       | (Record<'warn' | 'error', (message: string) => unknown> &
-          ({ log(message: string): unknown } | { readonly fmt: object }))
+          (Record<'log', (message: string) => unknown> | Record<'fmt', object>))
     : undefined extends Options[Name]
       ? | Options[Name]
         | undefined
