@@ -21,6 +21,10 @@ const VERSIONS = 4;
 /** A watcher takes two saves in quick succession for one, and misses one before it has begun to watch. */
 const BETWEEN_SAVES_MS = 500;
 
+/** The first version subscribes as a route does for each client, and the later ones leave a subscriber behind. */
+const CLIENTS = `for (let n = 0; n < 4; n++) (await joinCluster('shop')).network.channel('clients').subscribe(() => {});`;
+const LEAK = `network.table('leaked').subscribe(() => {});`;
+
 interface Seen {
   readonly others: readonly string[];
   readonly greeting: string;
@@ -71,40 +75,48 @@ export async function hotReload(t: TestContext, tarball: string): Promise<void> 
       name.startsWith('bun') &&
       `${process.platform} ${process.arch}` !== 'linux x64' &&
       'SKIPPED: the locked Bun is for Linux on x64';
-    await t.test(`under ${name}, only the newest code answers and listens`, { skip }, async (t) => {
-      const saveVersion = (version: number): void => {
-        const code = shop.replace('Hello', `Hello ${version}`);
-        save(page.quotes('shop.mjs'), code.replace('log(message', `log(message, 'to ${version}'`));
-      };
-      saveVersion(1);
-      const PORT = `${await freePort()}`;
-      const server = app.start(onLaptop(command, ports), { PORT });
-      const replica = new Child<{ news?: string }, Seen>(onLaptop('node replica.mjs', ports), {
-        cwd: app.folder,
-        messages: 'lines',
-      });
-      t.after(() => Promise.all([server.stop(), replica.stop()]));
-      const members = new Set<string>();
-      const expected: string[] = [];
-      for (let version = 1; version <= VERSIONS; version += 1) {
-        if (version > 1) saveVersion(version);
-        await until(
-          () => `version ${version}: ${server.tail()}`,
-          async () => {
-            await ask(`http://${HOST}:${PORT}/`);
-            const { others, greeting } = await replica.ask({}, undefined, LIMIT_MS);
-            for (const member of others) members.add(member);
-            return greeting === `Hello ${version}, Ann`;
-          },
-        );
-        await replica.ask({ news: `news ${version}` }, undefined, LIMIT_MS);
-        expected.push(`news ${version} to ${version}`);
-        await server.prints(new RegExp(`news ${version} to ${version}`), LIMIT_MS);
-        await delay(BETWEEN_SAVES_MS);
-      }
-      assert.deepEqual(server.output.match(/news \d to \d/g), expected);
-      assert.equal(members.size, 1, 'the node outlives the reloads');
-      assert.doesNotMatch(server.output, /WARN_USAGE|already serves/);
-    });
+    await t.test(
+      `under ${name}, only the newest code answers and listens, and only a leak raises a warning`,
+      { skip },
+      async (t) => {
+        const saveVersion = (version: number): void => {
+          const code = shop.replace('Hello', `Hello ${version}`) + (version === 1 ? CLIENTS : LEAK);
+          save(
+            page.quotes('shop.mjs'),
+            code.replace('log(message', `log(message, 'to ${version}'`),
+          );
+        };
+        saveVersion(1);
+        const PORT = `${await freePort()}`;
+        const server = app.start(onLaptop(command, ports), { PORT });
+        const replica = new Child<{ news?: string }, Seen>(onLaptop('node replica.mjs', ports), {
+          cwd: app.folder,
+          messages: 'lines',
+        });
+        t.after(() => Promise.all([server.stop(), replica.stop()]));
+        const members = new Set<string>();
+        const expected: string[] = [];
+        for (let version = 1; version <= VERSIONS; version += 1) {
+          if (version > 1) saveVersion(version);
+          await until(
+            () => `version ${version}: ${server.tail()}`,
+            async () => {
+              await ask(`http://${HOST}:${PORT}/`);
+              const { others, greeting } = await replica.ask({}, undefined, LIMIT_MS);
+              for (const member of others) members.add(member);
+              return greeting === `Hello ${version}, Ann`;
+            },
+          );
+          await replica.ask({ news: `news ${version}` }, undefined, LIMIT_MS);
+          expected.push(`news ${version} to ${version}`);
+          await server.prints(new RegExp(`news ${version} to ${version}`), LIMIT_MS);
+          await delay(BETWEEN_SAVES_MS);
+        }
+        assert.deepEqual(server.output.match(/news \d to \d/g), expected);
+        assert.equal(members.size, 1, 'the node outlives the reloads');
+        assert.match(server.output, /the table leaked gains a subscriber/);
+        assert.doesNotMatch(server.output, /WARN_USAGE(?!.*table leaked)|already serves/);
+      },
+    );
   }
 }

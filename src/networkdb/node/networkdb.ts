@@ -562,9 +562,9 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
     return this.#shutdown.hasBegun;
   }
 
-  /** Says that `joinCluster()` has been called, as it is after each hot reload. @internal */
-  countJoinCall(): void {
-    this.#engine.state.reloadLeaks.nextRound();
+  /** Says which version of which file has called `joinCluster()`, to notice hot reloads. @internal */
+  noteJoinCall(file: string, version: string): void {
+    this.#engine.state.reloadLeaks.calledBy(file, version);
   }
 
   /** Notes a name that `joinCluster()` was called with. @internal */

@@ -15,8 +15,3 @@ export function bareVariable(name: string): string | null {
   const bare = text.replace(/^(["'])(.*)\1$/, '$2').trim();
   return bare === '' ? null : bare;
 }
-
-/** Whether modules may be loaded again in this process. Vite, Next.js and their like set `NODE_ENV`. */
-export function mayHotReload(): boolean {
-  return nodeEnvironment('NODE_ENV') === 'development' || process.execArgv.includes('--hot');
-}

@@ -1,6 +1,7 @@
 // A hot reload evaluates a module again, in a process whose node lives on.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { runInThisContext } from 'node:vm';
 
 import { cronCoordinator } from '../../../src/cron/index.ts';
 import type { JoinedCluster, Network } from '../../../src/index.ts';
@@ -8,7 +9,8 @@ import { joinCluster, json } from '../../../src/index.ts';
 import type { SimProcess } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
 
-type Join = () => Promise<JoinedCluster>;
+/** Calls `joinCluster()` from a version of a file. */
+type Join = (version?: number, file?: string) => Promise<JoinedCluster>;
 
 /** Plays a process whose modules call `join`. @returns the node's warnings of usage */
 async function warningsOf(
@@ -22,7 +24,13 @@ async function warningsOf(
     const { host: bindAddress, runtime } = await new Promise<SimProcess>((resolve) => {
       world.start('dev server', (self) => resolve(self));
     });
-    const join: Join = () => joinCluster('shop', { bindAddress, runtime, seeds: [] });
+    const join: Join = (version = 0, file = 'shop.js') => {
+      const module = runInThisContext(
+        `(join) => (...args) => join(...args) // ${version}`,
+        file,
+      ) as <F>(join: F) => F;
+      return module(joinCluster)('shop', { bindAddress, runtime, seeds: [] });
+    };
     const { db } = await join();
     db.on('warning', ({ code, message }) => code === 'WARN_USAGE' && warnings.push(message));
     await play(join);
@@ -34,7 +42,7 @@ async function warningsOf(
 
 function reloads(count: number, module: (network: Network) => unknown) {
   return async (join: Join): Promise<void> => {
-    for (let at = 0; at < count; at += 1) module((await join()).network);
+    for (let at = 0; at < count; at += 1) module((await join(at)).network);
   };
 }
 
@@ -45,7 +53,7 @@ test('a second serve() names the recipe, and with it only the newest code answer
     const heard: number[] = [];
     let reload: AbortController | undefined;
     for (let version = 1; version <= 5; version += 1) {
-      const { db, network } = await join();
+      const { db, network } = await join(version);
       reload?.abort();
       const { signal } = (reload = new AbortController());
       const [stock, news] = [network.service('stock', json()), network.channel('news', json())];
@@ -95,7 +103,15 @@ test('modules that each make a cron coordinator raise nothing', async () => {
   assert.deepEqual(await warningsOf(reloads(4, (network) => cronCoordinator(network))), []);
 });
 
-test('a route that subscribes for each client raises nothing outside a development server', async () => {
-  const clients = reloads(5, (network) => network.channel('news').subscribe(ignore));
-  for (const mode of ['production', '']) assert.deepEqual(await warningsOf(clients, mode), []);
+test('routes that subscribe for each client raise nothing, also under a development server', async () => {
+  const clients = async (join: Join): Promise<void> => {
+    for (let at = 0; at < 9; at += 1)
+      (await join(0, `route-${at % 3}.js`)).network.channel('news').subscribe(ignore);
+  };
+  assert.deepEqual(await warningsOf(clients), []);
+});
+
+test('reloads raise nothing outside a development server', async () => {
+  const play = reloads(5, (network) => network.channel('news').subscribe(ignore));
+  for (const mode of ['production', '']) assert.deepEqual(await warningsOf(play, mode), []);
 });

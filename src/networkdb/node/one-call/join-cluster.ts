@@ -9,7 +9,7 @@ import {
   Validator,
   Waiters,
 } from '../../../runtime/index.ts';
-import { isWorkerProcess, mayHotReload, nodeClock } from '../../../runtime/node/index.ts';
+import { isWorkerProcess, nodeClock, reloadableCaller } from '../../../runtime/node/index.ts';
 import type { NetworkDBOptions, PlainNetworkDBOptions } from '../../config.ts';
 import { optionPaths } from '../../config.ts';
 import { checkName } from '../../store/names.ts';
@@ -126,13 +126,14 @@ export const joinCluster: {
   const clock = given.runtime?.clock ?? nodeClock();
   const progress = (): string => `still joining ${name}, because ${reasonOf(shared.db, name)},`;
   const outcome = new Waiters(clock).create<JoinedCluster>(progress, { signal, timeoutMs });
+  const caller = reloadableCaller(joinCluster);
   shared.users += 1;
   shared.started
     .then(async (db) => {
       if (!outcome.isOpen) return;
       // A node that an earlier release has started lacks these methods.
       (db as Partial<NetworkDB>).addServiceName?.(name);
-      if (mayHotReload()) (db as Partial<NetworkDB>).countJoinCall?.();
+      if (caller !== null) (db as Partial<NetworkDB>).noteJoinCall?.(caller.file, caller.version);
       const network = await enter(db, name);
       const ready = network.ready().then(async () => network.synced);
       if (waitForReady) await ready;

@@ -7,21 +7,21 @@ export interface WatchTarget {
   readonly name: string;
 }
 
-/** Two modules may well call `joinCluster()` and read the same table, so the third round is the first suspicious one. */
-const SUSPICIOUS_ROUNDS = 3;
+/** A bundler may compile one file twice, so the third version is the first suspicious one. */
+const SUSPICIOUS_VERSIONS = 3;
 
 /**
  * Notices listeners that a hot reload has left running.
  *
- * A reloaded module calls `joinCluster()` again and subscribes again, while the node and the old listener live on. So each
- * call under a development server begins a round, and the node warns, once, if one channel or table has watches without a
- * signal from several rounds. A route that subscribes for each client looks the same at first, but closes its watches.
+ * A reloaded module calls `joinCluster()` again and subscribes again, while the node and the old listener live on. So the
+ * node warns, once, if one channel or table has watches without a signal that followed calls by several versions of one
+ * file. A route that subscribes for each client calls from the same version each time.
  */
 export class ReloadLeaks {
   readonly #warn: TableWarnings;
-  /** For each target, the rounds of its watches. A target is forgotten as soon as one of them is closed. */
-  readonly #open = new Map<string, Set<number>>();
-  #round = 0;
+  /** For each target and file, the versions that have watches. They are forgotten as soon as one watch is closed. */
+  readonly #open = new Map<string, Set<string>>();
+  #caller: { readonly file: string; readonly version: string } | null = null;
   #hasWarned = false;
 
   constructor(warn: TableWarnings) {
@@ -29,23 +29,22 @@ export class ReloadLeaks {
   }
 
   /** Says that `joinCluster()` has been called. */
-  nextRound(): void {
-    this.#round += 1;
+  calledBy(file: string, version: string): void {
+    this.#caller = { file, version };
   }
 
   /** Notes a new watch, and follows its feed to its end. */
   opened(target: WatchTarget, feed: { onEnd: () => void }, signal: AbortSignal | undefined): void {
-    const round = this.#round;
-    if (signal !== undefined || round === 0 || this.#hasWarned) return;
-    const key = JSON.stringify([target.kind, target.network, target.name]);
-    const rounds = this.#open.get(key) ?? new Set<number>();
-    this.#open.set(key, rounds.add(round));
+    if (signal !== undefined || this.#caller === null || this.#hasWarned) return;
+    const key = JSON.stringify([target.kind, target.network, target.name, this.#caller.file]);
+    const versions = this.#open.get(key) ?? new Set();
+    this.#open.set(key, versions.add(this.#caller.version));
     const { onEnd } = feed;
     feed.onEnd = () => {
       onEnd();
       this.#open.delete(key);
     };
-    if (rounds.size < SUSPICIOUS_ROUNDS) return;
+    if (versions.size < SUSPICIOUS_VERSIONS) return;
     this.#hasWarned = true;
     this.#warn.subscribersGrow(target);
   }
