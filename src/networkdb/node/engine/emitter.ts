@@ -23,8 +23,8 @@ interface Subscription {
   readonly deliver: AnyListener;
   /** Each listener's guarded form. */
   readonly calls: WeakMap<object, AnyListener>;
-  /** For each listener that has a signal, what detaches it from that signal. */
-  readonly detachers: Map<object, () => void>;
+  /** For each listener that was only ever added with a signal, those signals and their abort listeners. */
+  readonly signals: Map<object, Map<AbortSignal, () => void>>;
 }
 
 /** Where an emitter's events come from. */
@@ -86,7 +86,8 @@ export class NodeEmitter extends EventEmitter {
   /**
    * Adds an event listener. See {@link NetworkDBEventMap}.
    *
-   * @param options - `signal` removes the listener when it aborts. If it has already aborted, nothing is added
+   * @param options - `signal` removes the listener when it aborts. If it has already aborted, nothing is added. A listener
+   * that was added several times is called once, and stays until all of its signals have aborted
    * @throws StateError with `ERR_ARGUMENT_INVALID` or `ERR_CLOSED`
    */
   override on<N extends Name>(
@@ -94,9 +95,7 @@ export class NodeEmitter extends EventEmitter {
     listener: Listener<NetworkDBEventMap[N]>,
     options?: { readonly signal?: AbortSignal | undefined },
   ): this {
-    return this.#addUntilAborted('on', name, options, () =>
-      this.#add('on', name, listener as AnyListener),
-    );
+    return this.#add('on', name, listener as AnyListener, this.#signalOf('on', options));
   }
 
   /** Like {@link NodeEmitter.on}, for the next such event only. */
@@ -106,9 +105,13 @@ export class NodeEmitter extends EventEmitter {
     options?: { readonly signal?: AbortSignal | undefined },
   ): this {
     checkListener(name, listener);
-    return this.#addUntilAborted('once', name, options, () =>
-      super.once(name, listener as AnyListener),
-    );
+    const signal = this.#signalOf('once', options);
+    if (signal?.aborted === true) return this;
+    super.once(name, listener as AnyListener);
+    // That has appended a wrapper.
+    if (signal !== undefined)
+      this.#keepUntil(signal, name, this.rawListeners(name).at(-1) as AnyListener);
+    return this;
   }
 
   /** Removes an event listener. Safe to call after closing. */
@@ -145,10 +148,21 @@ export class NodeEmitter extends EventEmitter {
     return this.#dropUnused();
   }
 
-  #add(how: 'on' | 'prependListener', name: Name, listener: AnyListener): this {
+  #add(
+    how: 'on' | 'prependListener',
+    name: Name,
+    listener: AnyListener,
+    signal?: AbortSignal,
+  ): this {
+    if (signal?.aborted === true) return this;
     this.#source.assertOpen();
     checkListener(name, listener);
-    if (this.rawListeners(name).includes(listener)) return this;
+    if (this.rawListeners(name).includes(listener)) {
+      if (signal === undefined) this.#releaseSignals(name, listener);
+      else if (this.#subscriptions.get(name)?.signals.has(listener) === true)
+        this.#keepUntil(signal, name, listener);
+      return this;
+    }
     super[how](name, listener);
     const call = (...args: unknown[]): unknown => Reflect.apply(listener, this, args);
     const { calls } = this.#subscriptions.get(name) ?? this.#subscribe(name);
@@ -156,25 +170,36 @@ export class NodeEmitter extends EventEmitter {
       listener,
       guarded(call, (error) => this.#source.threw(name, error)),
     );
+    if (signal !== undefined) this.#keepUntil(signal, name, listener);
     return this;
   }
 
-  /** Lets `add` append a listener, and removes that listener when the signal in the options aborts. */
-  #addUntilAborted(what: 'on' | 'once', name: Name, options: unknown, add: () => void): this {
+  #signalOf(what: 'on' | 'once', options: unknown): AbortSignal | undefined {
+    if (options instanceof AbortSignal) return options;
     tolerateFields({ what, known: ['signal'] }, options, this.#source.warn);
     const { signal } = Object(options) as { readonly signal?: AbortSignal };
     checkWait({ signal });
-    if (signal?.aborted === true) return this;
-    const position = this.listenerCount(name);
-    add();
-    if (signal === undefined) return this;
-    // `once` appends a wrapper, and `on` appends nothing if it already has the listener.
-    const added = this.rawListeners(name)[position] as AnyListener | undefined;
-    if (added === undefined) return this;
-    const remove = (): void => void this.removeListener(name, added);
-    addAbortListener(signal, remove);
-    this.#subscriptions.get(name)?.detachers.set(added, () => removeAbortListener(signal, remove));
-    return this;
+    return signal;
+  }
+
+  /** Removes a listener when this signal and its earlier ones have aborted. */
+  #keepUntil(signal: AbortSignal, name: Name, listener: AnyListener): void {
+    const signals = this.#subscriptions.get(name)?.signals;
+    const own = signals?.get(listener) ?? new Map<AbortSignal, () => void>();
+    if (own.has(signal)) return;
+    const onAbort = (): void => {
+      own.delete(signal);
+      if (own.size === 0) this.removeListener(name, listener);
+    };
+    signals?.set(listener, own.set(signal, onAbort));
+    addAbortListener(signal, onAbort);
+  }
+
+  #releaseSignals(name: Name, listener: object): void {
+    const signals = this.#subscriptions.get(name)?.signals;
+    for (const [signal, onAbort] of signals?.get(listener) ?? [])
+      removeAbortListener(signal, onAbort);
+    signals?.delete(listener);
   }
 
   #subscribe(name: Name): Subscription {
@@ -182,17 +207,17 @@ export class NodeEmitter extends EventEmitter {
     const deliver: AnyListener = (...args) => {
       for (const each of this.rawListeners(name)) calls.get(each)?.(...args);
     };
-    const subscription = { deliver, calls, detachers: new Map<object, () => void>() };
+    const subscription: Subscription = { deliver, calls, signals: new Map() };
     this.#subscriptions.set(name, subscription);
     this.#source.subscribe(name, deliver, () => !this.rawListeners(name).every(isObserver));
     return subscription;
   }
 
   #dropUnused(): this {
-    for (const [name, { deliver, detachers }] of this.#subscriptions) {
-      const remaining = new Set<object>(detachers.size > 0 ? this.rawListeners(name) : []);
-      for (const [listener, detach] of detachers) {
-        if (!remaining.has(listener) && detachers.delete(listener)) detach();
+    for (const [name, { deliver, signals }] of this.#subscriptions) {
+      const remaining = new Set<object>(signals.size > 0 ? this.rawListeners(name) : []);
+      for (const listener of signals.keys()) {
+        if (!remaining.has(listener)) this.#releaseSignals(name, listener);
       }
       if (this.listenerCount(name) > 0) continue;
       this.#subscriptions.delete(name);

@@ -149,3 +149,19 @@ test('a signal removes its own listeners, and is released by those that end othe
   await cluster.close();
   assert.equal(getEventListeners(signal, 'abort').length, 0);
 });
+
+test('a listener that was added several times stays until all of its signals have aborted', async () => {
+  const cluster = new Cluster();
+  const { db } = await cluster.spawnDb();
+  const [first, second] = [new AbortController(), new AbortController()];
+  const [shared, lasting, bare] = [() => 1, () => 2, () => 3];
+  for (const { signal } of [first, first, second]) db.on('join', shared, { signal });
+  db.on('join', lasting, { signal: first.signal }).on('join', lasting);
+  db.on('join', lasting, { signal: second.signal });
+  db.on('join', bare, first.signal as never);
+  first.abort();
+  assert.deepEqual(db.listeners('join'), [shared, lasting]);
+  second.abort();
+  assert.deepEqual(db.listeners('join'), [lasting]);
+  await cluster.close();
+});
