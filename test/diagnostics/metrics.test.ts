@@ -50,6 +50,11 @@ slow('the recipes for prom-client and OpenTelemetry report current values', asyn
   const members = scope?.metrics.find(({ descriptor }) => descriptor.name === 'networkdb_members');
   const [alive] = members?.dataPoints ?? [];
   assert.deepEqual([alive?.attributes, alive?.value], [{ state: 'alive' }, 3]);
+  // The Prometheus exporter appends `_total` to any other name of a counter.
+  for (const metric of scope?.metrics ?? []) {
+    const { name } = metric.descriptor;
+    assert.equal('isMonotonic' in metric, name.endsWith('_total'), name);
+  }
   await shop.close();
 });
 
