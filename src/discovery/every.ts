@@ -1,6 +1,6 @@
 import type { JoinTarget, Seeds } from '../memberlist/index.ts';
 import { withOrigin } from '../memberlist/index.ts';
-import { isOutage, StateError, Validator, within } from '../runtime/index.ts';
+import { isOutage, readThrown, StateError, Validator, within } from '../runtime/index.ts';
 
 /**
  * Polls your function for seed addresses.
@@ -30,7 +30,7 @@ export function every(
         await (clock ? within({ clock, what: 'it', timeoutMs: FIND_MS, signal }, found) : found);
       } catch (error) {
         if (signal.aborted) return;
-        const reason = error instanceof Error ? error.message : String(error);
+        const reason = readThrown(error).message;
         node.warn(`seed discovery failed: ${reason}`, { error });
         const missing = `seed discovery has failed: ${reason}`;
         if (!hasSeeds(latest)) latest = withOrigin([], { missing, isOutage: isOutage(error) });

@@ -1,5 +1,6 @@
 import type { JoinTarget, Seeds } from '../memberlist/index.ts';
 import { originOf, withOrigin } from '../memberlist/index.ts';
+import { readThrown } from '../runtime/index.ts';
 
 /**
  * Merges sources. Whenever one yields a list, yields the latest lists of all of them combined.
@@ -27,7 +28,7 @@ export function together(sources: readonly Seeds[]): Seeds {
           return;
         } catch (error) {
           if (signal.aborted) return;
-          node.warn(error instanceof Error ? error.message : String(error), { error });
+          node.warn(readThrown(error).message, { error });
           await node.pause(RESTART_MS);
         }
       }

@@ -73,6 +73,17 @@ export interface WarningTraits {
   readonly isFailure?: boolean;
 }
 
+/** How a failure of the application's code is reported. */
+interface FailureKind {
+  readonly code: WarningCode;
+  /** A constant. Each group has limits of its own, so that none can hide another. */
+  readonly group: string;
+  /** The callback or codec. */
+  readonly what: string;
+  /** A note's `warning` event also gets its error without values. */
+  readonly isNote?: boolean;
+}
+
 export type Raise = (
   code: WarningCode,
   message: string,
@@ -89,12 +100,13 @@ export type Raise = (
 export class Warner {
   protected readonly throttle: WarningThrottle;
   protected readonly raise: Raise;
-  readonly #failures: FailureThrottle;
+  readonly #clock: Clock;
+  readonly #failures = new Map<string, FailureThrottle>();
 
   constructor(clock: Clock, raise: Raise) {
     this.throttle = new WarningThrottle(clock);
     this.raise = raise;
-    this.#failures = new FailureThrottle(clock);
+    this.#clock = clock;
   }
 
   /**
@@ -106,13 +118,20 @@ export class Warner {
     if (hook === 'on warning' && !this.throttle.isDue(hook)) return;
     const where = place && hook === 'subscribe' ? ` (${place.kind} ${place.name})` : '';
     const text = `a listener (${hook}) threw: ${readThrown(error).message}${where}`;
-    this.failure('WARN_LISTENER', hook, text, { hook, ...(place && placeFields(place)), error });
+    const kind = { code: 'WARN_LISTENER', group: 'listeners', what: hook } as const;
+    this.failure(kind, text, { hook, ...(place && placeFields(place)), error });
   }
 
   /** Passes on a likely mistake in how something is called, or with `fields.error` a failure of the application's code. */
   usage(message: string, fields: LogFields, traits?: Pick<WarningTraits, 'isNote'>): void {
-    if ('error' in Object(fields)) this.failure('WARN_USAGE', message, message, fields, traits);
-    else if (this.throttle.isDue('WARN_USAGE', message))
+    if ('error' in Object(fields)) {
+      const group = traits?.isNote === true ? 'notes' : 'usage';
+      this.failure(
+        { code: 'WARN_USAGE', group, what: meaningOf(message), ...traits },
+        message,
+        fields,
+      );
+    } else if (this.throttle.isDue('WARN_USAGE', message))
       this.raise('WARN_USAGE', message, fields, traits);
   }
 
@@ -121,19 +140,17 @@ export class Warner {
    * that many failures cannot push other warnings out of the journal.
    */
   protected failure(
-    code: WarningCode,
-    what: string,
+    { code, group, what, isNote = false }: FailureKind,
     text: string,
     fields: LogFields,
-    traits: WarningTraits = {},
   ): void {
-    const unreported = this.#failures.admit(
-      failureSubject(what, fields),
-      withoutValues(fields['error']),
-    );
+    const failures = this.#failures.get(group) ?? new FailureThrottle(this.#clock);
+    this.#failures.set(group, failures);
+    const unreported = failures.admit(failureSubject(what, fields), fields['error']);
     if (unreported === null) return;
-    const isNote = traits.isNote === true || !this.throttle.isDue(code, what);
-    this.raise(code, text, { ...fields, ...unreported }, { isNote, isFailure: true });
+    const error = isNote ? withoutValues(fields['error']) : fields['error'];
+    const traits = { isNote: isNote || !this.throttle.isDue(code, what), isFailure: true };
+    this.raise(code, text, { ...fields, error, ...unreported }, traits);
   }
 
   protected limit(name: string, text: string, fields: LogFields, subject: string = name): void {
@@ -159,7 +176,7 @@ export function meaningOf(message: string): string {
 }
 
 export function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
+  return error instanceof Error ? error.message : readThrown(error).message;
 }
 
 /** Formats names for a message, truncating a long list. */

@@ -1,7 +1,13 @@
 import type { Place, Raise } from '../memberlist/index.ts';
-import { listed, messageOf, placeFields, Warner } from '../memberlist/index.ts';
-import type { Clock, Exposure, GossipError, LogFields } from '../runtime/index.ts';
-import { exposedVolumeText, byteSize, TokenBucket, withoutValues } from '../runtime/index.ts';
+import { listed, meaningOf, messageOf, placeFields, Warner } from '../memberlist/index.ts';
+import type { Clock, Exposure, LogFields } from '../runtime/index.ts';
+import {
+  byteSize,
+  codecFailureOf,
+  exposedVolumeText,
+  GossipError,
+  TokenBucket,
+} from '../runtime/index.ts';
 
 /** The cure for handlers and listeners that outlive a reload of their module. */
 export const HOT_RELOAD_CURE =
@@ -47,9 +53,17 @@ export class TableWarnings extends Warner {
     this.raise('WARN_READY_ALONE', text, { network, afterMs });
   }
 
-  /** Passes on a problem in the words of a seed source. */
+  /** Passes on a problem in the words of a seed source. An error that is not the library's comes from the application's code. */
   seeds(message: string, fields: LogFields): void {
-    this.throttled('WARN_SEEDS', message, fields, message);
+    const { error } = { ...fields };
+    if (error === undefined || error instanceof GossipError)
+      this.throttled('WARN_SEEDS', message, fields, message);
+    else
+      this.failure(
+        { code: 'WARN_SEEDS', group: 'seeds', what: meaningOf(message) },
+        message,
+        fields,
+      );
   }
 
   seedSourceFailed(error: unknown): void {
@@ -69,16 +83,33 @@ export class TableWarnings extends Warner {
 
   /** @param from - the member that wrote the value */
   unreadableValue(place: Place, from: string, error: GossipError): void {
-    const text =
-      `a value in the ${place.kind} ${place.name} reads as absent, because its codec could not read ${partOf(error)}: ` +
-      'let the codec accept what is stored, as in docs/use/schemas.md';
-    const fields = { ...unreadableFields(place, from, error), error: withoutValues(error) };
-    this.failure('WARN_USAGE', place.kind, text, fields, { isNote: true });
+    const { kind, network, name } = place;
+    // `status` shows the text, and a field's path can contain the key of a record.
+    const part = this.#secretTables.has(`${network}/${name}`) ? 'it' : partOf(error);
+    const problem =
+      bugOf(error) ??
+      `could not read ${part}: let the codec accept what is stored, as in docs/use/schemas.md`;
+    this.failure(
+      { code: 'WARN_USAGE', group: kind, what: kind, isNote: true },
+      `a value in the ${kind} ${name} reads as absent, because its codec ${problem}`,
+      unreadableFields(place, from, error),
+    );
   }
 
   unreadableMessage(place: Place, from: string, error: GossipError): void {
-    const text = `a message on the channel ${place.name} was skipped, because its codec could not read ${partOf(error)}: open the channel with the same codec on every member`;
-    this.failure('WARN_USAGE', `channel ${place.name}`, text, unreadableFields(place, from, error));
+    const problem =
+      bugOf(error) ??
+      `could not read ${partOf(error)}: open the channel with the same codec on every member`;
+    this.failure(
+      { code: 'WARN_USAGE', group: place.kind, what: `channel ${place.name}` },
+      `a message on the channel ${place.name} was skipped, because its codec ${problem}`,
+      unreadableFields(place, from, error),
+    );
+  }
+
+  schemaReturnsNothing(network: string, table: string): void {
+    const text = `a value written to the table ${table} reads as undefined, because the function given to json() returned nothing: let it return the value`;
+    this.usage(text, { network, table }, { isNote: true });
   }
 
   // Limits
@@ -111,9 +142,15 @@ export class TableWarnings extends Warner {
     this.throttled('WARN_LIMIT', text, { option: 'memoryBytes', limit, usedBytes }, 'memoryBytes');
   }
 
-  /** Passes on a limit in the words of a feature built on networks. */
+  /** Passes on a limit in the words of a feature built on networks, or with `fields.error` a failure of the application's code. */
   featureLimit(message: string, fields: LogFields): void {
-    if (this.throttle.isDue('featureLimit', message) && this.#featureLimits.tryTake())
+    if ('error' in Object(fields))
+      this.failure(
+        { code: 'WARN_LIMIT', group: 'features', what: meaningOf(message) },
+        message,
+        fields,
+      );
+    else if (this.throttle.isDue('featureLimit', message) && this.#featureLimits.tryTake())
       this.raise('WARN_LIMIT', message, fields);
   }
 
@@ -299,7 +336,17 @@ export class TableWarnings extends Warner {
 /** The fields of a report about a value that a codec could not read. */
 export function unreadableFields(place: Place, from: string, error: GossipError): LogFields {
   const { field } = error.fields;
-  return { ...placeFields(place), from, ...(field !== undefined && { field }), error };
+  // Runs for each unreadable value, and a spread is several times slower.
+  return Object.assign(
+    placeFields(place),
+    field === undefined ? { from, error } : { from, field, error },
+  );
+}
+
+function bugOf(error: GossipError): string | null {
+  return codecFailureOf(error)?.isBug === true
+    ? 'has a bug: see the stack of its ReferenceError'
+    : null;
 }
 
 function partOf({ fields: { field } }: GossipError): string {

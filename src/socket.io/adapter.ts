@@ -2,7 +2,7 @@ import type { BroadcastOptions } from 'socket.io-adapter';
 import { Adapter, MessageType } from 'socket.io-adapter';
 
 import type { Clock } from '../runtime/index.ts';
-import { ConfigError, inContext } from '../runtime/index.ts';
+import { ConfigError, inContext, withoutProperties } from '../runtime/index.ts';
 import type { Content, Frames, Message, Packet, Selection } from './message.ts';
 import { isSendable } from './message.ts';
 import type { Parser } from './parser.ts';
@@ -200,7 +200,9 @@ export class NamespaceAdapter extends Adapter implements NamespaceListener {
         this.#servers.answer(from, { nsp, type, data: { requestId, ...this.#ackOf(value) } });
       });
     } catch (error) {
-      this.#servers.warn(`a broadcast from ${from} was not delivered`, { nsp, from }, error);
+      // The application's parser and its listeners of `onAnyOutgoing()` run here.
+      const fields = { nsp, from, error: withoutProperties(error) };
+      this.#servers.warn(`a broadcast from ${from} was not delivered`, fields, error);
       count(0);
     }
   }

@@ -3,7 +3,7 @@ import { MessageType } from 'socket.io-adapter';
 import type { Channel, ChannelWatch, Network, Table } from '../networkdb/index.ts';
 import { bytes, utf8 } from '../networkdb/index.ts';
 import type { LogFields } from '../runtime/index.ts';
-import { closedError, GossipError, inContext, StateError } from '../runtime/index.ts';
+import { closedError, GossipError, inContext, readThrown, StateError } from '../runtime/index.ts';
 import type { Failure, Message } from './message.ts';
 import { messages } from './message.ts';
 import type { Acknowledger, Answers } from './requests.ts';
@@ -313,7 +313,7 @@ function hasCode(error: unknown, codes: readonly string[]): error is GossipError
 }
 
 function textOf(error: unknown): string {
-  return (error instanceof Error ? error.message : String(error)).slice(0, MAX_CAUSE_LENGTH);
+  return readThrown(error).message.slice(0, MAX_CAUSE_LENGTH);
 }
 
 const LIMITS = ['ERR_MESSAGE_TOO_LARGE', 'ERR_CHANNEL_LIMIT'];

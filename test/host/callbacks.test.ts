@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { test } from 'node:test';
+import { inspect } from 'node:util';
 
 import { cronCoordinator } from '../../src/cron/index.ts';
 import { diagnostics } from '../../src/diagnostics/index.ts';
@@ -59,7 +60,7 @@ function decoder(codecOf: (callback: Callback) => TableCodec<unknown>, answer: u
   return {
     answer,
     register({ here, told }, callback) {
-      const onUnreadable = (): void => void told.push('unreadable');
+      const onUnreadable = (unreadable: unknown): void => void told.push(inspect(unreadable));
       void here.table('t', codecOf(callback), { onUnreadable }).watch({ local: true }).next();
       return () => here.table('t', json()).set('key', 1);
     },
@@ -179,7 +180,7 @@ const ROWS: Record<string, Row> = {
         createNamespacedLease: call,
         replaceNamespacedLease: call,
       };
-      const onProblem = (error: unknown): void => void told.push(String(error));
+      const onProblem = (error: unknown): void => void told.push(inspect(error));
       const leases = new Leases(api, 'default', clock);
       const store = new Kubernetes({ leases, clock, random, today: () => world.date, onProblem });
       return async () => {
@@ -365,7 +366,7 @@ const ROWS: Record<string, Row> = {
   'Broadcast.finished': {
     isNotice: true,
     register({ told }, finished) {
-      const onError = (): void => void told.push('onError');
+      const onError = (error: unknown): void => void told.push(inspect(error));
       const queue = new BroadcastQueue({ nodeCount: () => 1, retransmitMult: 1, onError });
       queue.queue({ message: ONE, key: null, finished });
       return () => queue.clear();
@@ -427,8 +428,8 @@ const ROWS: Record<string, Row> = {
     answer: 'secret',
     register(stage, token) {
       const { agent, line } = stage.agent({ token });
-      agent.listen(({ kind }) => {
-        if (agent.status === 'connecting') stage.told.push(kind);
+      agent.listen((event) => {
+        if (agent.status === 'connecting') stage.told.push(inspect(event));
       });
       return async () => {
         line.open();
@@ -461,9 +462,17 @@ const EXCEPTIONS = {
     'simulate(scenario) World.start(main) World.until(condition) SimProcess.every(run)',
 };
 
+/** Their failures reach a remote caller, so they raise no warning. */
+const ONLY_LOGGED = [
+  'Service.serve(handler)',
+  'GatewayOptions.authorize',
+  'GatewayOptions.onRequest',
+  'DiagnosticsOptions.authorize',
+];
+
 const BEHAVIOURS = {
   returns: (answer: unknown) => answer,
-  throws: () => assert.fail('the callback failed'),
+  throws: () => assert.fail(new TypeError('the callback failed')),
   rejects: () => Promise.reject(new Error('the callback failed')),
   hangs: () => new Promise(() => undefined),
 };
@@ -477,7 +486,9 @@ for (const [name, row] of Object.entries(ROWS)) {
     for (const [behaviour, behave] of Object.entries(BEHAVIOURS)) {
       await Stage.run(async (stage) => {
         const { db, here, there, told, world } = stage;
-        const printed = t.mock.method(process, 'emitWarning', (text: string) => told.push(text));
+        const printed = t.mock.method(process, 'emitWarning', (...args: unknown[]) =>
+          told.push(inspect(args)),
+        );
         const stores = new Set<unknown>();
         const callback = (() => {
           stores.add(request.getStore());
@@ -486,7 +497,7 @@ for (const [name, row] of Object.entries(ROWS)) {
         const trigger = await request.run('registering', () => row.register(stage, callback));
         await request
           .run('other', async () => trigger())
-          .catch((error: unknown) => told.push(String(error)));
+          .catch((error: unknown) => told.push(inspect(error)));
         await world.sleep(2_000);
         printed.mock.restore();
 
@@ -494,6 +505,11 @@ for (const [name, row] of Object.entries(ROWS)) {
         const isFault = behaviour !== 'returns' && !(behaviour === 'hangs' && row.isNotice);
         const problems = told.filter((text) => !text.endsWith('something'));
         assert.equal(problems.length > 0, isFault, `${behaviour}: ${told.join('; ')}`);
+        if (behaviour === 'throws') {
+          // A line with a code is a warning, which is printed if there is no logger.
+          const lines = stage.logged.filter((line) => 'code' in line || ONLY_LOGGED.includes(name));
+          assert.match(inspect([told, lines], { depth: 5 }), /at throws /);
+        }
         here.service('echo', utf8()).serve((text) => text);
         assert.equal(await there.service('echo', utf8()).call(db.name, 'alive'), 'alive');
         await db.close();
@@ -541,7 +557,7 @@ test("the listeners of a call's signal run in the handler's context", (t) =>
 test('a listener of socket.io keeps its context, and may throw', async (t) => {
   const { Server } = await import('socket.io');
   t.after(() => request.disable());
-  await Stage.run(async ({ here, there, told, world }) => {
+  await Stage.run(async ({ db, here, there, told, world }) => {
     const adapter = request.run('registering', () => createAdapter(here));
     const server = request.run('other', () => new Server().adapter(adapter));
     const stores: unknown[] = [];
@@ -550,7 +566,16 @@ test('a listener of socket.io keeps its context, and may throw', async (t) => {
     for (let count = 0; count < 2; count += 1) sender.serverSideEmit('news');
     await world.sleep(100);
     assert.deepEqual(stores, ['registering', 'registering']);
-    assert.match(told.join(), /WARN_USAGE socket.io: a listener threw: failure 1/);
+    assert.match(told.join(), /WARN_USAGE socket.io: a listener threw: failure 1$/);
+
+    const errors: unknown[] = [];
+    db.on('warning', ({ fields }) => errors.push(fields['error']));
+    t.mock.method(server.encoder, 'encode', function parserWithBug() {
+      throw new TypeError('a bug');
+    });
+    sender.emit('news');
+    await world.sleep(100);
+    assert.match((errors[0] as Error).stack!, /a bug\n.*parserWithBug/);
   });
 });
 

@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
+import type { TestContext } from 'node:test';
 import { test } from 'node:test';
 import { inspect } from 'node:util';
 
+import { every } from '../../src/discovery/index.ts';
 import { Gateway } from '../../src/gateway/index.ts';
 import type { LogFields, Network, NetworkDB, Warning } from '../../src/index.ts';
 import { json, utf8 } from '../../src/index.ts';
@@ -31,6 +33,25 @@ function withLogger(play: (scene: Scene) => Promise<void> | void): Promise<void>
     db.on('warning', (warning) => warnings.push(warning));
     const network = await db.joinNetwork('shop');
     await play({ db, network, lines, warnings, sleep: (ms) => stage.world.sleep(ms) });
+  });
+}
+
+function withoutLogger(
+  t: TestContext,
+  play: (scene: Omit<Scene, 'lines' | 'warnings'>, printed: string[]) => Promise<void>,
+): Promise<void> {
+  return Stage.run(async (stage) => {
+    const printed: string[] = [];
+    t.mock.method(process, 'emitWarning', (text: string, { detail }: { detail: string }) =>
+      printed.push(`${text}\n${detail}`),
+    );
+    const { runtime, ...options } = stage.options();
+    const db = await stage.node({
+      ...options,
+      runtime: { ...runtime, logger: undefined as never },
+    });
+    const network = await db.joinNetwork('shop');
+    await play({ db, network, sleep: (ms) => stage.world.sleep(ms) }, printed);
   });
 }
 
@@ -145,22 +166,12 @@ test('a listener may throw any value, also for each warning that it hears', () =
   }));
 
 test('without a logger, each failure is printed with its stack', (t) =>
-  Stage.run(async (stage) => {
-    const printed: string[] = [];
-    t.mock.method(process, 'emitWarning', (text: string, { detail }: { detail: string }) =>
-      printed.push(`${text}\n${detail}`),
-    );
-    const { runtime, ...options } = stage.options();
-    const db = await stage.node({
-      ...options,
-      runtime: { ...runtime, logger: undefined as never },
-    });
-    const network = await db.joinNetwork('shop');
+  withoutLogger(t, async ({ network, sleep }, printed) => {
     for (const name of ['room-1', 'room-2']) {
       network.channel(name, utf8()).subscribe(failWith, { local: true });
       await network.channel(name, utf8()).publish('closed');
     }
-    await stage.world.sleep(10);
+    await sleep(10);
     assert.equal(printed.length, 2);
     assert.match(
       printed[1]!,
@@ -188,4 +199,131 @@ test("a gateway warns of failures of tables and of the application's own store",
       warnings.map(({ message }) => message.split(',')[0]),
       ['gateway: tables threw', 'gateway: the store threw'],
     );
+  }));
+
+test('once a listener of warnings fails, its error and the warnings are printed', (t) =>
+  withoutLogger(t, async ({ db, sleep }, printed) => {
+    db.on(
+      'warning',
+      () => Promise.reject(new Error('a bug', { cause: new Error('root') })) as never,
+    );
+    for (const text of ['first', 'second']) db.node.warnOfUsage(text, {});
+    await sleep(10);
+    db.node.warnOfUsage('later', {});
+    assert.deepEqual(
+      printed.map((text) => text.split('\n')[0]),
+      ['first', 'second', 'a listener (on warning) threw: a bug', 'later'],
+    );
+    assert.match(printed[2]!, /\nCaused by: Error: root\n {4}at /);
+  }));
+
+test("a handler's error is logged with its code and causes, but without the request that it carries", () =>
+  withLogger(async ({ db, network, lines }) => {
+    const service = network.service('login', utf8());
+    service.serve((value) => {
+      const cause = Object.assign(new Error('no user', { cause: { value } }), { value });
+      throw Object.assign(new TypeError('invalid', { cause }), { code: 'E_FORM', value });
+    });
+    await assert.rejects(service.call(db.name, SECRET));
+    const shown = inspect(lines, { depth: 9 });
+    assert.match(shown, /TypeError: invalid.*E_FORM.*\[cause\]: Error: no user/s);
+    assert.doesNotMatch(shown, new RegExp(SECRET));
+  }));
+
+test('a scan of unreadable values formats no stack for a repeat, and still finds another failure', () =>
+  withLogger(({ network, warnings }) => {
+    let formatted = 0;
+    const check = (value: unknown): never => {
+      if (value === 99) throw new Error('too large');
+      const get = (): string => `${(formatted += 1)}`;
+      throw Object.defineProperty(new Error(`${String(value)} is invalid`), 'stack', { get });
+    };
+    for (let at = 0; at < 100; at += 1) network.table('t', json()).set(`${at}`, at);
+    assert.deepEqual([...network.table('t', json(check))], []);
+    assert.equal(warnings.length, 2);
+    assert.ok(formatted <= 2, `${formatted} stacks`);
+  }));
+
+test('unreadable states in many topics hide neither a table nor a channel', () =>
+  withLogger(async ({ network, sleep, warnings }) => {
+    const strict = json(checkCard);
+    for (let room = 0; room < 70; room += 1) {
+      network.presence(`room ${room}`, json()).track('ann', 1);
+      network.presence(`room ${room}`, strict).entries();
+    }
+    network.table('cards', json()).set('key', 1);
+    network.table('cards', strict).get('key');
+    network.channel('sales', strict).subscribe(() => undefined, { local: true });
+    await network.channel('sales', json()).publish(1);
+    await sleep(10);
+    assert.deepEqual(
+      warnings.slice(64).map(({ fields }) => fields['table'] ?? fields['channel']),
+      ['cards', 'sales'],
+    );
+  }));
+
+test('a write warns if its schema only asserts, but not if it filters', () =>
+  withLogger(({ network, warnings }) => {
+    const filtered = network.table(
+      'filtered',
+      json((value) => (value === 1 ? value : undefined)),
+    );
+    for (const value of [1, null]) filtered.set('key', value as never);
+    network.table('filtered', json()).set('key', 2);
+    filtered.get('key');
+    network
+      .table(
+        'flags',
+        json<unknown>(() => undefined),
+      )
+      .set('key', 1);
+    assert.match(
+      warnings.map(({ message }) => message).join('\n'),
+      /^.* table flags .*let it return the value$/,
+    );
+  }));
+
+test('a ReferenceError in a schema is called a bug', () =>
+  withLogger(({ network, warnings }) => {
+    network.table('t', json()).set('key', 1);
+    network
+      .table(
+        't',
+        json<unknown>(() => assert.fail(new ReferenceError('typo'))),
+      )
+      .get('key');
+    assert.match(warnings[0]!.message, /its codec has a bug/);
+    assert.equal(String(warnings[0]!.fields['error']), 'ReferenceError: the codec has a bug');
+  }));
+
+test('with logKeys: false, the text that status shows names no field', () =>
+  withLogger(({ network, warnings }) => {
+    network.table('t', json()).set('key', 1);
+    network.table('t', json<unknown>(checkCard), { logKeys: false }).get('key');
+    assert.doesNotMatch(warnings[0]!.message, /card/);
+  }));
+
+test('the caller learns which field of its request was unreadable', () =>
+  withLogger(async ({ db, network }) => {
+    network.service('pay', json(checkCard)).serve((request) => request);
+    await assert.rejects(
+      network.service('pay', json()).call(db.name, 1),
+      /because of the field card\.number$/,
+    );
+  }));
+
+test('each distinct failure of a source of seeds is reported, whatever it throws, and repeats are counted', () =>
+  withLogger(async ({ db, sleep, warnings }) => {
+    const errors = [new Error('down'), new Error('down'), Object.create(null) as Error];
+    let round = 0;
+    await db.join(every(5_000, () => Promise.reject(errors[round++ % 3]!)));
+    await sleep(80_000);
+    const reports = warnings
+      .filter(({ code }) => code === 'WARN_SEEDS')
+      .map(({ fields }) => fields);
+    assert.deepEqual(
+      reports.slice(0, 3).map(({ error }) => error),
+      errors,
+    );
+    assert.ok(reports.some(({ repeated }) => repeated !== undefined));
   }));

@@ -9,11 +9,11 @@ import { Stage } from './stage.ts';
 /* `npm run test:apps` tries the real loggers of pino, winston, NestJS and Sentry. */
 
 /** Makes a listener fail, on a node with this logger. */
-function logFailure(logger: Logger): Promise<void> {
+function logFailure(logger: Logger, error = new Error('100%d broken')): Promise<void> {
   return Stage.run(async (stage) => {
     const { runtime, ...options } = stage.options();
     const db = await stage.node({ ...options, runtime: { ...runtime, logger } });
-    db.on('update', () => assert.fail(new Error('100%d broken')));
+    db.on('update', () => assert.fail(error));
     db.setTags({ role: 'new' });
     await stage.world.sleep(10);
   });
@@ -64,4 +64,34 @@ test('a console prints the message first', async () => {
   });
   await logFailure(new Console(stream));
   assert.ok(output.includes(`networkdb: ${TEXT} {\n  code: 'WARN_LISTENER'`), output);
+});
+
+test("pino gets an error's properties only under err, where users redact them", async () => {
+  const { logger, warnings } = recorder();
+  const error = Object.assign(new Error('invalid'), { code: 'E_FORM', value: 'secret' });
+  await logFailure(Object.assign(logger, { bindings: () => ({}) }), error);
+  assert.deepEqual(warnings[0]?.[0], {
+    code: 'WARN_LISTENER',
+    hook: 'on update',
+    error: { name: 'Error', code: 'E_FORM' },
+    err: error,
+  });
+});
+
+test('winston, NestJS and Sentry get each cause of an error once', async () => {
+  const root = new Error('disk full');
+  const error = new Error('not saved', { cause: new AggregateError([root], 'all failed') });
+  root.cause = error;
+  for (const marks of [
+    { transports: [], log() {} },
+    { info: undefined, log() {} },
+    { fmt: {}, fatal() {} },
+  ]) {
+    const { logger, warnings } = recorder();
+    await logFailure(Object.assign(logger, marks as object), error);
+    assert.deepEqual(JSON.stringify(warnings).match(/(?<=Caused by: )[^\\]*/g), [
+      'AggregateError: all failed',
+      'Error: disk full',
+    ]);
+  }
 });

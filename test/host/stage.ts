@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { inspect } from 'node:util';
 
 import type { AgentOptions } from '../../src/agent/agent.ts';
 import { startAgent } from '../../src/agent/agent.ts';
@@ -57,6 +58,8 @@ export class Stage {
   readonly world: World;
   /** The warnings of all nodes as `CODE text`, their logged problems, and what agents print. */
   readonly told: string[] = [];
+  /** The fields of those warnings and problems. */
+  readonly logged: Readonly<Record<string, unknown>>[] = [];
   db!: NetworkDB;
   peer!: NetworkDB;
   /** The network of `db`. */
@@ -90,8 +93,10 @@ export class Stage {
   } {
     const { name, host, runtime } = this.world.start(`p${(this.#count += 1)}`, () => undefined);
     const { clock, random, entropy, transport, resolver, files } = runtime;
-    const note = (fields: Readonly<Record<string, unknown>>, text: string): void =>
-      void this.told.push(`${String(fields['code'])} ${text}`);
+    const note = (fields: Readonly<Record<string, unknown>>, text: string): void => {
+      this.told.push(`${String(fields['code'])} ${text}`);
+      this.logged.push(fields);
+    };
     const logger = { debug() {}, info() {}, warn: note, error: note };
     const ports = { clock, random, entropy, transport, resolver, files, logger };
     return { nodeName: name, bindAddress: host, allowUnencrypted: true, runtime: ports };
@@ -129,7 +134,7 @@ export class Stage {
           const timer = clock.schedule(ms, run);
           return () => timer.cancel();
         },
-        print: (problem) => this.told.push(`printed ${String(problem)}`),
+        print: (problem) => this.told.push(`printed ${inspect(problem)}`),
       },
     );
     return { agent, line };

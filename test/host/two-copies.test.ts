@@ -139,6 +139,7 @@ const PRIVATE_STATE = {
     'runtime/node/files.ts',
     'runtime/node/transport/receive-buffer.ts',
   ],
+  'a node reports to a logger that its own copy has wrapped': ['runtime/host/host-logger.ts'],
   'each copy runs a lookup of its own': ['runtime/node/names/system-lookup.ts'],
   'each copy listens to a signal by itself': ['runtime/time/waiters.ts'],
   'the simulator looks only into nodes of its own copy': ['networkdb/node/inspector.ts'],

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { hasSubscribers } from 'node:diagnostics_channel';
 
-import { json } from '../../src/index.ts';
+import { json, NetworkDB } from '../../src/index.ts';
 import { slow } from '../support/slow.ts';
 import { traced } from './scene.ts';
 
@@ -186,5 +186,32 @@ slow('a propagator that throws fails no call', () =>
     });
     request('setup', () => b.service('s', json()).serve(current));
     assert.deepEqual([await a.service('s', json()).call('n2'), paths()], ['none', ['n/s']]);
+  }),
+);
+
+slow('the failure of a handler or listener is logged in the trace of its request', () =>
+  traced(async ({ world, request, current, instrument, ends }) => {
+    const lines: string[] = [];
+    const note = (fields: object): unknown => 'error' in fields && lines.push(current());
+    const { host: bindAddress, runtime: ports } = world.start('logged', () => undefined);
+    const runtime = { ...ports, logger: { debug() {}, info() {}, warn: note, error: note } };
+    const db = await request('boot', () => NetworkDB.create({ bindAddress, runtime }));
+    ends.push(instrument(db));
+    const network = await db.joinNetwork('own');
+    const fail = (how: unknown): Promise<never> =>
+      how === 'throws' ? assert.fail('thrown') : Promise.reject(new Error('rejected'));
+    request('setup', () => {
+      network.service('s', json()).serve(fail);
+      network.channel('c', json()).subscribe(({ message }) => fail(message), { local: true });
+    });
+    for (const how of ['throws', 'rejects']) {
+      await assert.rejects(
+        request(`call ${how}`, () => network.service('s', json()).call(db.name, how)),
+      );
+      await request(`message ${how}`, () => network.channel('c', json()).publish(how));
+      await world.sleep(10);
+    }
+    assert.deepEqual(lines, ['call throws', 'message throws', 'call rejects', 'message rejects']);
+    await db.close();
   }),
 );

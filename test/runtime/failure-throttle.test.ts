@@ -33,3 +33,15 @@ test('failures that vary without end are limited, hide no other line of code, an
     );
   assert.deepEqual(fail('chat', 2), { omitted: 44 });
 });
+
+test('lasting failures that fill a limit delay another only by a minute', () => {
+  let now = 0;
+  const throttle = new FailureThrottle({ now: () => now } as Clock);
+  const error = new Error('failed');
+  const reported = new Set<number>();
+  for (; now <= 60_000; now += 60_000) {
+    for (let room = 0; room < 70; room += 1)
+      if (throttle.admit(`room ${room}`, error) !== null) reported.add(room);
+  }
+  assert.equal(reported.size, 70);
+});

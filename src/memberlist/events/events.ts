@@ -1,18 +1,12 @@
 import type { Counters, LogFields, Logger, WarningThrottle } from '../../runtime/index.ts';
-import {
-  failureText,
-  GossipError,
-  guarded,
-  printable,
-  withoutValues,
-} from '../../runtime/index.ts';
+import { guarded, printable, withoutValues } from '../../runtime/index.ts';
 import type { Ports } from '../config/ports.ts';
 import type { Member, MemberRecord } from '../members/member.ts';
 import { toMember } from '../members/member.ts';
 import type { Warner, Warning, WarningCode, WarningTraits } from '../warner.ts';
-import { meaningOf } from '../warner.ts';
 import type { MemberlistDelegates, MemberObserver } from '../delegates/delegates.ts';
 import type { EventItem, EventTap } from './event-stream.ts';
+import { WarningPrinter } from './warning-printer.ts';
 
 /** Two processes claim one name. */
 export interface NameConflict {
@@ -148,11 +142,16 @@ export class MemberEvents {
   onWarning: (warning: Warning, traits: WarningTraits) => void = () => undefined;
   readonly #context: Context;
   readonly #warnings: Logger;
+  readonly #printer: WarningPrinter;
 
   /** @param warnings - a logger without a rate limit, for messages that their callers already limit */
   constructor(context: Context, warnings: Logger) {
     this.#context = context;
     this.#warnings = warnings;
+    this.#printer = new WarningPrinter(
+      context,
+      () => context.delegates.hearsWarnings?.() ?? this.listeners.isHeard('warning'),
+    );
     this.listeners = new Listeners((event, error) => this.#failed(`on ${event}`, error));
   }
 
@@ -191,22 +190,9 @@ export class MemberEvents {
     if ('error' in logged) logged['error'] = withoutValues(logged['error']);
     this.#context.counters.add(`warnings.${code}`);
     this.#warnings.warn(logged, warning.message);
-    this.#printIfUnheard({ ...warning, fields: logged }, traits);
+    this.#printer.printIfUnheard({ ...warning, fields: logged }, traits);
     this.onWarning(warning, traits);
     this.listeners.emit('warning', warning);
-  }
-
-  #printIfUnheard({ code, message, fields }: Warning, { isFailure = false }: WarningTraits): void {
-    const { delegates, ports, throttle } = this.#context;
-    if (ports.hasLogger || (delegates.hearsWarnings?.() ?? this.listeners.isHeard('warning')))
-      return;
-    if (!isFailure && !throttle.isDue(`printed ${code}`, meaningOf(message))) return;
-    // A source of seeds may be the application's own code.
-    const { error } = fields;
-    const showsStack =
-      isFailure ||
-      (code === 'WARN_SEEDS' && error instanceof Error && !(error instanceof GossipError));
-    ports.printWarning(code, message, showsStack ? failureText(fields) : undefined);
   }
 
   #report(record: MemberRecord, hook: keyof MemberObserver, event: MemberChange): void {

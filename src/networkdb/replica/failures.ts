@@ -1,7 +1,7 @@
 import type { Place } from '../../memberlist/index.ts';
 import { placeFields } from '../../memberlist/index.ts';
 import type { Clock, Counters, GossipError, Logger } from '../../runtime/index.ts';
-import { failureLogger } from '../../runtime/index.ts';
+import { failureLogger, logInPresentContext, withoutProperties } from '../../runtime/index.ts';
 import type { TableWarnings } from '../warnings.ts';
 import { unreadableFields } from '../warnings.ts';
 import type { Operations } from './operations.ts';
@@ -19,26 +19,29 @@ interface Parts {
  * Counts and reports the failures of the application's callbacks and codecs. No method throws.
  *
  * A failure that nobody else hears of raises a warning. One that reaches a remote caller is only logged, because the
- * caller gets no stack.
+ * caller gets no stack. Report a callback's failure in the async context in which the callback ran.
  */
 export class Failures {
   readonly #parts: Parts;
-  readonly #logger: Logger;
+  readonly #listenerLog: Logger;
+  readonly #serviceLog: Logger;
 
   constructor(parts: Parts) {
     this.#parts = parts;
-    this.#logger = failureLogger(parts.logger, parts.clock);
+    this.#listenerLog = failureLogger(parts.logger, parts.clock);
+    this.#serviceLog = failureLogger(parts.logger, parts.clock, withoutProperties);
   }
 
   /** A subscriber, or a callback of an add-on, threw or rejected. */
   callbackThrew(hook: string, error: unknown, place?: Place): void {
     this.#parts.counters.add('listeners.failed');
-    this.#parts.warn.listenerThrew(hook, error, place);
+    logInPresentContext(() => this.#parts.warn.listenerThrew(hook, error, place));
   }
 
   /** Like `callbackThrew`, for an event's listener or `onUnreadable`. These also log an error, and fail a simulation. */
   listenerThrew(hook: string, error: unknown, place?: Place): void {
-    this.#logger.error({ hook, ...(place && placeFields(place)), error }, 'a listener threw');
+    const fields = { hook, ...(place && placeFields(place)), error };
+    logInPresentContext(() => this.#listenerLog.error(fields, 'a listener threw'));
     this.#parts.onListenerThrow?.(error);
     this.callbackThrew(hook, error, place);
   }
@@ -46,7 +49,7 @@ export class Failures {
   /** A service's handler threw or rejected, or its reply could not be encoded. */
   handlerThrew(place: Place, from: string, error: unknown): void {
     const text = `the handler of the service ${place.name} failed`;
-    this.#logger.error({ ...placeFields(place), from, error }, text);
+    logInPresentContext(() => this.#serviceLog.error({ ...placeFields(place), from, error }, text));
   }
 
   /** Counts and reports a value, message or request that a codec could not read. @param from - its writer */
@@ -54,7 +57,7 @@ export class Failures {
     this.countUnreadable(place);
     if (place.kind === 'service') {
       const text = `the service ${place.name} could not read a request`;
-      this.#logger.error(unreadableFields(place, from, error), text);
+      this.#serviceLog.error(unreadableFields(place, from, error), text);
     } else if (place.kind === 'channel') this.#parts.warn.unreadableMessage(place, from, error);
     else this.#parts.warn.unreadableValue(place, from, error);
   }

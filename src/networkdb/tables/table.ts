@@ -12,7 +12,7 @@ import type { TableLifetime } from '../store/spaces.ts';
 import { networkOf, spaceOf } from '../store/spaces.ts';
 import type { EntryStore } from '../store/store.ts';
 import type { TableCodec } from '../replica/values/codecs.ts';
-import { encodeMessage, runsHostCode } from '../replica/values/codecs.ts';
+import { encodeMessage, hasReturnedNothing, runsHostCode } from '../replica/values/codecs.ts';
 import type { Change, Unreadable, ValueReader } from '../replica/watch/change.ts';
 import { ABSENT, readWith } from '../replica/watch/change.ts';
 import type {
@@ -460,6 +460,8 @@ export class Table<T> {
   /** Encodes a value as it is stored. */
   #encode(value: T, options: WriteOptions | undefined): Uint8Array {
     const bytes = encodeMessage(this.#codec, value);
+    if (hasReturnedNothing(this.#codec))
+      this.#parts.state.warn.schemaReturnsNothing(networkOf(this.#space), this.name);
     refuseBareTime('write', options);
     if (this.#ttlMs === undefined) {
       checkPlainWrite(options, this.#parts.state.warn);

@@ -34,14 +34,22 @@ export function guarded<Args extends unknown[]>(
   callback: (...args: Args) => unknown,
   report: (error: unknown) => void,
 ): (...args: Args) => void {
-  return inContext((...args: Args) => {
+  return inContext(caught(callback, report));
+}
+
+/** Like {@link guarded}, in the context of each call. */
+export function caught<Args extends unknown[]>(
+  callback: (...args: Args) => unknown,
+  report: (error: unknown) => void,
+): (...args: Args) => void {
+  return (...args) => {
     try {
       const result = callback(...args);
       if (isThenable(result)) result.then(undefined, report);
     } catch (error) {
       report(error);
     }
-  });
+  };
 }
 
 /** Like {@link inContext}, for a callback that must answer at once. @throws as {@link refusePromise} */

@@ -2,7 +2,7 @@ import type { LogFields, Logger } from '../logger.ts';
 import { silentLogger } from '../logger.ts';
 import { printable } from '../text.ts';
 import type { Clock } from '../time/clock.ts';
-import { readThrown, stackText, withoutValues } from './thrown.ts';
+import { codecFailureOf, errorText, readThrown, withoutValues } from './thrown.ts';
 
 /** What a report says about the failures that were not reported before it. */
 export interface Unreported {
@@ -17,7 +17,8 @@ export interface Unreported {
  *
  * Two failures are the same if they have the same subject, come from the same line of code, and have the same message
  * apart from numbers. Messages and names of channels can vary without end, so one line of code gets only a share of a
- * minute's reports, and cannot hide the failures of another.
+ * minute's reports, and cannot hide the failures of another. First reports and repeats are limited separately, so that
+ * lasting failures cannot hide a new one either.
  */
 export class FailureThrottle {
   readonly #clock: Clock;
@@ -25,6 +26,8 @@ export class FailureThrottle {
   readonly #reports = new Map<string, { readonly at: number; repeated: number }>();
   /** The reports of this minute, by the scope of each limit. */
   readonly #spent = new Map<string, number>();
+  /** The latest failures of codecs, by subject and reason. */
+  readonly #ofCodecs = new Map<string, Identity>();
   #minuteBeganAt = -Infinity;
   #omitted = 0;
 
@@ -38,11 +41,11 @@ export class FailureThrottle {
    */
   admit(subject: string, error: unknown): Unreported | null {
     const now = this.#clock.now();
-    const { name, message, frames } = readThrown(error);
-    const line = `${name}${frames.find(isInScript) ?? ''}`;
-    const key = JSON.stringify([subject, line, withoutNumbers(message)]);
+    const identity = this.#identify(subject, error);
+    const { key } = identity;
     const last = this.#reports.get(key);
-    if ((last !== undefined && now - last.at < MINUTE_MS) || !this.#spend(now, subject, line)) {
+    const isDue = last === undefined || now - last.at >= MINUTE_MS;
+    if (!isDue || !this.#spend(now, identity, last === undefined ? 'first' : 'repeat')) {
       if (last === undefined) this.#omitted += 1;
       else last.repeated += 1;
       return null;
@@ -56,16 +59,27 @@ export class FailureThrottle {
     return { ...(repeated > 0 && { repeated }), ...(omitted > 0 && { omitted }) };
   }
 
+  /** One scan can fail on every value of a table, and formatting a stack costs several times as much as the read. */
+  #identify(subject: string, error: unknown): Identity {
+    const failure = codecFailureOf(error);
+    if (failure === null) return identityOf(subject, error);
+    const reason = `${subject} ${withoutNumbers(failure.reason.replace(/".*"/s, ''))}`;
+    const identity = this.#ofCodecs.get(reason) ?? identityOf(subject, withoutValues(error));
+    if (this.#ofCodecs.size >= 2 * MAX_REPORTS) this.#ofCodecs.clear();
+    this.#ofCodecs.set(reason, identity);
+    return identity;
+  }
+
   /** Counts a report, unless it would exceed a limit. */
-  #spend(now: number, subject: string, line: string): boolean {
+  #spend(now: number, { subject, line }: Identity, budget: 'first' | 'repeat'): boolean {
     if (now - this.#minuteBeganAt >= MINUTE_MS) {
       this.#minuteBeganAt = now;
       this.#spent.clear();
     }
     const limits = [
-      ['', MAX_REPORTS],
-      [JSON.stringify([line]), MAX_PER_LINE],
-      [JSON.stringify([line, subject]), MAX_PER_LINE_AND_SUBJECT],
+      [budget, MAX_REPORTS],
+      [JSON.stringify([budget, line]), MAX_PER_LINE],
+      [JSON.stringify([budget, line, subject]), MAX_PER_LINE_AND_SUBJECT],
     ] as const;
     const spent = (scope: string): number => this.#spent.get(scope) ?? 0;
     if (limits.some(([scope, limit]) => spent(scope) >= limit)) return false;
@@ -74,17 +88,40 @@ export class FailureThrottle {
   }
 }
 
-/** Wraps a logger, so that its warnings and errors with a field `error` pass a {@link FailureThrottle}, and quote no codec. */
-export function failureLogger(logger: Logger, clock: Clock): Logger {
+interface Identity {
+  readonly subject: string;
+  /** The error's name and the line of code that threw it. */
+  readonly line: string;
+  /** Equal for repeats of a failure. */
+  readonly key: string;
+}
+
+function identityOf(subject: string, error: unknown): Identity {
+  const { name, message, frames } = readThrown(error);
+  const line = `${name}${frames.find(isInScript) ?? ''}`;
+  return { subject, line, key: JSON.stringify([subject, line, withoutNumbers(message)]) };
+}
+
+/**
+ * Wraps a logger, so that its warnings and errors with a field `error` pass a {@link FailureThrottle}.
+ *
+ * @param redact - returns the error as it may be logged
+ */
+export function failureLogger(
+  logger: Logger,
+  clock: Clock,
+  redact: (error: unknown) => unknown = withoutValues,
+): Logger {
   if (logger === silentLogger) return logger;
   const throttle = new FailureThrottle(clock);
   const limited =
     (level: 'warn' | 'error') =>
     (fields: LogFields, message: string): void => {
       if (!('error' in fields)) return logger[level](fields, message);
-      const error = withoutValues(fields['error']);
+      const { error } = fields;
       const unreported = throttle.admit(failureSubject(message, fields), error);
-      if (unreported !== null) logger[level]({ ...fields, error, ...unreported }, message);
+      if (unreported !== null)
+        logger[level]({ ...fields, error: redact(error), ...unreported }, message);
     };
   return {
     debug: (fields, message) => logger.debug(fields, message),
@@ -103,7 +140,7 @@ export function failureSubject(what: string, fields: LogFields): string {
 /** What a printed warning adds for a failure: its stack, its place, and the counts of {@link Unreported}. */
 export function failureText(fields: LogFields): string {
   const { error, repeated, omitted } = fields;
-  const lines = [stackText(readThrown(error))];
+  const lines = [errorText(error)];
   if (placeOf(fields) !== '') lines.push(`In ${printable(placeOf(fields))}`);
   if (typeof repeated === 'number') lines.push(`Repeats since the last report: ${repeated}`);
   if (typeof omitted === 'number') lines.push(`Other failures that were not reported: ${omitted}`);
@@ -111,9 +148,9 @@ export function failureText(fields: LogFields): string {
 }
 
 function placeOf(fields: LogFields): string {
-  return PLACE_FIELDS.flatMap((kind) =>
-    typeof fields[kind] === 'string' ? `${kind} ${fields[kind]}` : [],
-  ).join(', ');
+  return PLACE_FIELDS.filter((kind) => typeof fields[kind] === 'string')
+    .map((kind) => `${kind} ${fields[kind] as string}`)
+    .join(', ');
 }
 
 /** Masks numbers and hexadecimal ids, but not the digit in a name such as `line2`. */
@@ -126,7 +163,7 @@ function isInScript(frame: string): boolean {
   return /:\d+\)?$/.test(frame) && !/[ (]node:/.test(frame);
 }
 
-const PLACE_FIELDS = ['network', 'table', 'channel', 'service', 'topic'];
+const PLACE_FIELDS = ['network', 'table', 'channel', 'service', 'topic', 'nsp'];
 const MAX_SUBJECT_LENGTH = 1_000;
 const MINUTE_MS = 60_000;
 const MAX_REPORTS = 256;

@@ -2,10 +2,11 @@ import { inspect } from 'node:util';
 
 import type { LogFields, Logger } from '../logger.ts';
 import { printable } from '../text.ts';
-import { guarded } from './callbacks.ts';
-import { readThrown, stackText } from './thrown.ts';
+import { caught, inContext } from './callbacks.ts';
+import { errorText } from './thrown.ts';
 
 type Level = keyof Logger;
+type CodedError = Error & { readonly code?: unknown };
 type Write = (level: Level, fields: LogFields, message: string) => unknown;
 
 /**
@@ -16,18 +17,39 @@ type Write = (level: Level, fields: LogFields, message: string) => unknown;
  */
 export function hostLogger(
   logger: Logger,
-  printWarning: (code: string, message: string) => void,
+  printWarning: (code: string, message: string, detail: string) => void,
 ): Logger {
   let hasFailed = false;
-  const write = guarded(writerFor(logger), (error) => {
+  const write = caught(writerFor(logger), (error) => {
     if (hasFailed) return;
     hasFailed = true;
     const reason = error instanceof Error ? `: ${printable(error.message)}` : '';
-    printWarning('WARN_LISTENER', `the logger threw, so lines are lost${reason}`);
+    printWarning('WARN_LISTENER', `the logger threw, so lines are lost${reason}`, errorText(error));
   });
+  const writeAsRegistered = inContext(write);
   const at = (level: Level) => (fields: LogFields, message: string) =>
-    write(level, mapValues(fields, printableValue), printable(message));
+    (keepsContext ? write : writeAsRegistered)(
+      level,
+      mapValues(fields, printableValue),
+      printable(message),
+    );
   return { debug: at('debug'), info: at('info'), warn: at('warn'), error: at('error') };
+}
+
+let keepsContext = false;
+
+/**
+ * Writes the lines that `report` logs in the present async context, so that a callback's failure is filed with its trace.
+ * Other lines get the context in which the logger was handed over, because the present one may be any request's.
+ */
+export function logInPresentContext(report: () => void): void {
+  const before = keepsContext;
+  keepsContext = true;
+  try {
+    report();
+  } finally {
+    keepsContext = before;
+  }
 }
 
 /** Whether {@link hostLogger} can write to a value. */
@@ -66,9 +88,11 @@ function writerFor(logger: Logger): Write {
   const isPino = 'bindings' in logger;
   return (level, given, message) => {
     const fields = isPino ? besidePinosOwn(given) : given;
-    // pino prints an Error only under the name `err`.
     const { error } = fields;
-    return loose[level](error instanceof Error ? { ...fields, err: error } : fields, message);
+    if (!(error instanceof Error)) return loose[level](fields, message);
+    // pino prints an Error only under the name `err`, so that is where users redact its properties.
+    const { name, code } = error as CodedError;
+    return loose[level]({ ...fields, error: isPino ? { name, code } : error, err: error }, message);
   };
 }
 
@@ -78,11 +102,11 @@ function asText({ error, ...fields }: LogFields, message: string): string {
     Object.keys(fields).length === 0
       ? ''
       : ` ${inspect(fields, { breakLength: Infinity, compact: true })}`;
-  return message + shown + (error === undefined ? '' : `\n${stackText(readThrown(error))}`);
+  return message + shown + (error === undefined ? '' : `\n${errorText(error)}`);
 }
 
 function errorAsText(value: unknown): unknown {
-  return value instanceof Error ? stackText(readThrown(value)) : value;
+  return value instanceof Error ? errorText(value) : value;
 }
 
 /** A line with two fields `hostname` would be filed under the host of another member. */
@@ -106,6 +130,6 @@ function printableValue(value: unknown): unknown {
 /** JSON shows neither the message nor the stack of an Error. */
 function plainError(value: unknown): unknown {
   if (!(value instanceof Error)) return value;
-  const { name, message, stack, code } = value as Error & { readonly code?: unknown };
-  return { name, message, code, stack };
+  const { name, message, code } = value as CodedError;
+  return { name, message, code, stack: errorText(value) };
 }

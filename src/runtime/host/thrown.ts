@@ -15,7 +15,7 @@ export interface Thrown {
 /** Reads any thrown value, also an error of another realm. Never throws. */
 export function readThrown(error: unknown): Thrown {
   try {
-    const { name, message, stack } = Object(error) as Record<string, unknown>;
+    const { name, message = error, stack } = Object(error) as Record<string, unknown>;
     const text = typeof message === 'string' ? message : inspect(error);
     const hasStack = typeof stack === 'string';
     return {
@@ -33,10 +33,61 @@ export function stackText({ name, message, frames }: Thrown): string {
   return [`${name}: ${message}`, ...frames].map(printable).join('\n');
 }
 
+/** Like {@link stackText}, followed by the error's causes and the parts of an `AggregateError`. Never throws. */
+export function errorText(error: unknown): string {
+  return withCauses(error)
+    .map((each) => stackText(readThrown(each)))
+    .join('\nCaused by: ');
+}
+
+/** Lists an error and its causes, nearest first, each as {@link withoutValues} returns it. */
+function withCauses(error: unknown): unknown[] {
+  const found = new Set([error]);
+  const list: unknown[] = [];
+  for (const each of found) {
+    if (list.push(withoutValues(each)) === MAX_CAUSES) break;
+    for (const cause of causesOf(list.at(-1))) found.add(cause);
+  }
+  return list;
+}
+
+function causesOf(error: unknown): unknown[] {
+  const [cause, parts] = [propertyOf(error, 'cause'), propertyOf(error, 'errors')];
+  const isAggregate = propertyOf(error, 'name') === 'AggregateError' && Array.isArray(parts);
+  // A cause that is no error is data, such as the request.
+  return [cause, ...(isAggregate ? (parts as unknown[]).slice(0, MAX_CAUSES) : [])].filter(
+    (each) => typeof propertyOf(each, 'message') === 'string',
+  );
+}
+
+function propertyOf(error: unknown, name: string): unknown {
+  try {
+    return (Object(error) as Record<string, unknown>)[name];
+  } catch {
+    return undefined;
+  }
+}
+
+/** Copies only the name, message, code and frames of an error and its causes. Validators and HTTP clients attach the request. */
+export function withoutProperties(error: unknown): Error {
+  const copies = withCauses(error).map((each) => {
+    const copy = withMessage(each, readThrown(each).message);
+    const code = propertyOf(each, 'code');
+    return typeof code === 'string' || typeof code === 'number'
+      ? Object.assign(copy, { code })
+      : copy;
+  });
+  return copies.reduceRight((cause, copy) =>
+    Object.defineProperty(copy, 'cause', { value: cause, writable: true, configurable: true }),
+  );
+}
+
 /** Copies only the name and the frames of an error whose message or properties may hold a secret. */
 export function withMessage(error: unknown, message: string, name?: string): Error {
   const thrown = { ...readThrown(error), message, ...(name !== undefined && { name }) };
-  return Object.defineProperties(new Error(message), {
+  // pino and `console` show the class.
+  const Class = BUILT_IN_ERRORS.find((each) => each.name === thrown.name) ?? Error;
+  return Object.defineProperties(new Class(message), {
     name: { value: thrown.name, writable: true, configurable: true },
     stack: { value: stackText(thrown), writable: true, configurable: true },
   });
@@ -47,23 +98,40 @@ export function withMessage(error: unknown, message: string, name?: string): Err
  * field's path and the frames remain. Never throws.
  */
 export function withoutValues(error: unknown): unknown {
+  const failure = codecFailureOf(error);
+  if (failure === null) return error;
+  const { thrown, field, isBug } = failure;
+  const subject = field === undefined ? 'a value' : `the field ${field}`;
+  return withMessage(thrown, isBug ? 'the codec has a bug' : `the codec refused ${subject}`);
+}
+
+/** A failure of a codec or schema. */
+export interface CodecFailure {
+  readonly thrown: Error;
+  readonly field: string | undefined;
+  /** The field, or else the error's name and message, which may quote the value. */
+  readonly reason: string;
+  /** Whether the codec is at fault whatever the value. Validators also throw a `TypeError` on purpose. */
+  readonly isBug: boolean;
+}
+
+/** Finds a codec's failure among an error and its causes. Reads no stack, and never throws. */
+export function codecFailureOf(error: unknown): CodecFailure | null {
   try {
     let link = error;
     for (let depth = 0; depth < MAX_CAUSES && link instanceof Error; depth += 1) {
       if (isCodecError(link)) {
-        const { field } = link.fields;
-        const subject = typeof field === 'string' ? `the field ${field}` : 'a value';
-        return withMessage(
-          link.cause instanceof Error ? link.cause : link,
-          `the codec refused ${subject}`,
-        );
+        const thrown = link.cause instanceof Error ? link.cause : link;
+        const field = link.fields['field'] as string | undefined;
+        const reason = field ?? `${thrown.name}: ${thrown.message}`.slice(0, MAX_LENGTH);
+        return { thrown, field, reason, isBug: thrown.name === 'ReferenceError' };
       }
       link = link.cause;
     }
-    return error;
   } catch {
-    return error;
+    // A getter of the application's error has thrown.
   }
+  return null;
 }
 
 /** The cause of a call that was refused as unreadable has the message of the other member's codec. */
@@ -82,6 +150,7 @@ function framesOf(stack: string, message: string): string[] {
     .map((line) => line.slice(0, MAX_LENGTH));
 }
 
+const BUILT_IN_ERRORS = [TypeError, RangeError, ReferenceError, SyntaxError];
 const MAX_LENGTH = 1_000;
 const MAX_LINES = 64;
 const MAX_CAUSES = 8;

@@ -17,6 +17,8 @@ const ORDERS = {
   yup: yup.object({ items: yup.array(yup.object({ price: yup.number().required() })) }),
   zod,
   valibot,
+  'zod.union': z.union([zod, z.object({ lines: z.string() })]),
+  'valibot.union': v.union([valibot, v.object({ lines: v.string() })]),
   'zod.parse': (value) => zod.parse(value),
   'valibot.parse': (value) => v.parse(valibot, value),
 };
@@ -39,5 +41,14 @@ for (const schema of [ajv.compile({ type: 'boolean' }), yup.boolean(), Boolean])
   const flags = network.table('flags', json(schema));
   flags.set('maintenance', false);
   assert.equal(flags.get('maintenance'), false);
+}
+const lookedUp = yup.string().test(async () => assert.fail('nobody would handle this rejection'));
+for (const schema of [
+  yup.object({ names: yup.array(lookedUp) }),
+  yup.object().test(() => Promise.resolve(true)),
+  ajv.compile({ $async: true }),
+]) {
+  const users = network.table('users', json(schema));
+  assert.throws(() => users.set('key', { names: ['ann'] }), /must be synchronous/);
 }
 await db.close();

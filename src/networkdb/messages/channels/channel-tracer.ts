@@ -1,6 +1,6 @@
 import type { LaneId, MessageHeaders } from '../../../codec/index.ts';
 import { NO_TOPICS } from '../../../codec/index.ts';
-import { SKIPPED } from '../../../runtime/index.ts';
+import { caught, inContext, SKIPPED } from '../../../runtime/index.ts';
 import type { TracedNode, TraceEvents } from '../../tracing/events.ts';
 import { TRACING } from '../../tracing/events.ts';
 import type { ReceivedHeaders } from '../../tracing/headers.ts';
@@ -47,20 +47,32 @@ export class ChannelTracer {
     };
   }
 
-  /** A subscription holds one message at a time, so its listener always gets the one that was decoded last. */
-  subscription<T>({ decode, listener }: Reading<T>): Reading<T> {
+  /**
+   * A subscription holds one message at a time, so its listener always gets the one that was decoded last.
+   *
+   * @param report - gets the failure of a traced listener, in the async context that the tracer gave it
+   */
+  subscription<T>({ decode, listener }: Reading<T>, report: (error: unknown) => void): Reading<T> {
     let headers: ReceivedHeaders | null = null;
     let lastIndex = 0;
+    const deliver = (item: Item<T>): void => {
+      let fail = report;
+      const run = (): unknown => {
+        fail = inContext(report);
+        return listener(item);
+      };
+      caught(
+        () => this.#deliver('subscribe', item, headers?.of(lastIndex), run),
+        (error) => fail(error),
+      )();
+    };
     return {
       decode: (bytes, arrival, index) => {
         headers = arrival.headers;
         lastIndex = index;
         return decode(bytes, arrival, index);
       },
-      listener: (item) =>
-        TRACING.deliver.hasSubscribers
-          ? this.#deliver('subscribe', item, headers?.of(lastIndex), listener)
-          : listener(item),
+      listener: (item) => (TRACING.deliver.hasSubscribers ? deliver(item) : listener(item)),
     };
   }
 
@@ -68,11 +80,11 @@ export class ChannelTracer {
     reader: TraceEvents['deliver']['reader'],
     item: Item<T>,
     received: MessageHeaders | undefined,
-    listener: Reading<T>['listener'],
+    run: () => unknown,
   ): unknown {
     const { node, network, channel } = this.#subject;
     const { from, topics } = item;
-    const [headers, run] = [received ?? NO_HEADERS, () => listener(item)];
+    const headers = received ?? NO_HEADERS;
     const event = { node, network, channel, from, topics, reader, item, headers, run };
     return TRACING.deliver.trace(event, () => event.run());
   }

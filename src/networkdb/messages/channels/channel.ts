@@ -224,7 +224,9 @@ export class Channel<T> {
     checkOptions('subscribe', options, WATCH_RULES);
     checkArgument('subscribe', 'listener', listener, FUNCTION);
     const plain = { decode: this.#decode, listener };
-    const reading = this.#tracer?.subscription(plain) ?? plain;
+    const report = (error: unknown): void =>
+      this.#parts.state.failures.callbackThrew('subscribe', error, this.#place);
+    const reading = this.#tracer?.subscription(plain, report) ?? plain;
     const kept = { ...options, topics: options.topics && [...options.topics] };
     const overflow = () => ({
       text: `a subscription to the channel ${this.name} fell too far behind, and has lost messages`,

@@ -25,10 +25,16 @@ const REFUSALS = {
 export function refusedError(
   to: CallTarget,
   reason: keyof typeof REFUSALS,
-  cause?: Error,
+  cause?: Error & { readonly field?: string },
 ): StateError {
   const text = `cannot call ${to.service} on ${to.member}: ${REFUSALS[reason]}`;
-  return new StateError('ERR_CALL_REFUSED', text, { ...fieldsOf(to, false), reason, cause });
+  const details = { ...fieldsOf(to, false), reason, cause };
+  const field = cause?.field;
+  if (field === undefined) return new StateError('ERR_CALL_REFUSED', text, details);
+  return new StateError('ERR_CALL_REFUSED', `${text}, because of the field ${field}`, {
+    ...details,
+    field,
+  });
 }
 
 /** Every member has said that it does not serve. */
@@ -60,12 +66,14 @@ export function outcomeOf(error: unknown, signal: AbortSignal | undefined): Call
   return code === 'ERR_CALL_LOST' ? 'lost' : 'refused';
 }
 
-/** Encodes an error's name, message and code. Its stack stays here. Never throws. */
-export function encodeError(error: unknown): Uint8Array {
+/** Encodes an error's name, message and code, and the invalid field of a request. Its stack stays here. Never throws. */
+export function encodeError(error: unknown, field?: unknown): Uint8Array {
   try {
     const { name, message = error, code } = Object(error) as Record<string, unknown>;
     const text = fitText(String(message), MAX_TEXT_BYTES);
-    return utf8(JSON.stringify({ name: shortValue(name), message: text, code: shortValue(code) }));
+    return utf8(
+      JSON.stringify({ name: shortValue(name), message: text, code: shortValue(code), field }),
+    );
   } catch {
     return NO_BYTES;
   }
@@ -79,12 +87,13 @@ export function decodeError(body: Uint8Array): Error {
   } catch {
     // The call has failed all the same.
   }
-  const { name, message } = fields;
+  const { name, message, field } = fields;
   const error = new Error(
     typeof message === 'string' ? fitText(message, MAX_TEXT_BYTES) : 'unknown error',
   );
   const code = shortValue(fields['code']);
   if (typeof name === 'string') error.name = fitText(name, MAX_NAME_BYTES);
+  if (typeof field === 'string') Object.assign(error, { field: fitText(field, MAX_NAME_BYTES) });
   return code === undefined ? error : Object.assign(error, { code });
 }
 

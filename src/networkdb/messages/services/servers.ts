@@ -32,6 +32,13 @@ export interface CallContext {
   readonly signal: AbortSignal;
 }
 
+/** The part of a request that tracing uses. */
+export interface RequestTrace {
+  readonly headers: Uint8Array | null;
+  /** Calls a function in the async context that a tracer gave the handler. */
+  inHandlerContext?: (run: () => void) => void;
+}
+
 /** A handler with its codecs. */
 export interface Server {
   readonly lanes: ServiceLanes;
@@ -43,7 +50,7 @@ export interface Server {
   handle(
     request: unknown,
     call: CallContext,
-    headers: Uint8Array | null,
+    trace: RequestTrace,
   ): Promise<Uint8Array | null> | Uint8Array | null;
 }
 
@@ -127,11 +134,10 @@ class RunningCall implements CallContext {
 }
 
 /** A request that has arrived and has no answer yet. */
-interface Request {
+interface Request extends RequestTrace {
   readonly lane: LaneId;
   readonly id: number;
   readonly body: Uint8Array;
-  readonly headers: Uint8Array | null;
   readonly call: RunningCall;
   readonly costBytes: number;
 }
@@ -292,7 +298,7 @@ export class Servers {
       const decoded = server.decode(request.body);
       isDecoded = true;
       counters.add('services.served');
-      const outcome = server.handle(decoded, request.call, request.headers);
+      const outcome = server.handle(decoded, request.call, request);
       const reply = outcome instanceof Promise ? await outcome : outcome;
       this.#count(server, RunningCall.isOutcomeUseless(request.call) ? 'cancelled' : 'ok');
       this.#conclude(server, request, reply === null ? 'empty' : 'reply', reply ?? NO_BYTES);
@@ -302,12 +308,14 @@ export class Servers {
         counters.add('services.failed');
         const isAbort = isAbortOf(call, error);
         this.#count(server, isAbort ? 'cancelled' : 'failed');
-        if (!isAbort) failures.handlerThrew(place, call.from, error);
+        const { inHandlerContext = (run: () => void) => run() } = request;
+        if (!isAbort) inHandlerContext(() => failures.handlerThrew(place, call.from, error));
         this.#conclude(server, request, 'failed', encodeError(error));
       } else {
         this.#count(server, 'refused');
         failures.unreadable(place, call.from, error as StateError);
-        this.#refuse(request, 'unreadable', encodeError((error as Error).cause ?? error));
+        const { cause, fields } = error as StateError;
+        this.#refuse(request, 'unreadable', encodeError(cause ?? error, fields['field']));
       }
     }
     load.release(request);

@@ -4,6 +4,7 @@ import {
   addAbortListener,
   checkFields,
   checkWait,
+  inContext,
   isThenable,
   WAIT_FIELDS,
 } from '../../../runtime/index.ts';
@@ -29,7 +30,7 @@ import { TRACING } from '../../tracing/events.ts';
 import { NO_HEADERS, packHeaders, ReceivedHeaders } from '../../tracing/headers.ts';
 import { failedError, outcomeOf, refusedError } from './call-errors.ts';
 import type { ServiceLanes } from './callers.ts';
-import type { CallContext, Server } from './servers.ts';
+import type { CallContext, RequestTrace, Server } from './servers.ts';
 import type { Services } from './services.ts';
 
 /** What a service handle uses of its node. */
@@ -152,9 +153,9 @@ export class Service<Request, Reply> {
       lanes: this.#lanes,
       place: this.#place,
       decode: (body) => decodeMessage(this.#request, body),
-      handle: (request, call, headers) =>
+      handle: (request, call, trace) =>
         TRACING.handle.hasSubscribers
-          ? this.#answerTraced(answer, request, call, headers)
+          ? this.#answerTraced(answer, request, call, trace)
           : answer(request, call),
     });
     addAbortListener(options.signal, stop);
@@ -214,12 +215,16 @@ export class Service<Request, Reply> {
     answer: Answer,
     request: unknown,
     call: CallContext,
-    frame: Uint8Array | null,
+    trace: RequestTrace,
   ): ReturnType<Answer> {
+    const frame = trace.headers;
     const { node, state } = this.#parts;
     const { network, name: service } = this.#place;
     const headers = frame === null ? NO_HEADERS : new ReceivedHeaders(frame, state.counters).of(0);
-    const run = (): ReturnType<Answer> => answer(request, call);
+    const run = (): ReturnType<Answer> => {
+      trace.inHandlerContext = inContext((report) => report());
+      return answer(request, call);
+    };
     const event = { node, network, service, from: call.from, headers, run };
     return TRACING.handle.trace(event, () => event.run());
   }

@@ -63,6 +63,8 @@ function textCodec<T>(toText: (value: T) => string, fromText: (text: string) => 
 /** The codecs that `json()` has made, each with its schema's check. */
 const JSON_CHECKS = new WeakMap<object, ((value: unknown) => unknown) | undefined>();
 
+const RETURNED_NOTHING = new WeakSet<object>();
+
 // Codecs without parameters are created once, so that `Table.readsLike` can compare them.
 const PLAIN_JSON = createJson();
 const UTF8 = textCodec<string>(
@@ -95,7 +97,7 @@ export function json<T>(schema?: Schema<T>): TableCodec<T>;
 export function json<T>(schema?: object): TableCodec<T> {
   return schema === undefined
     ? (PLAIN_JSON as TableCodec<T>)
-    : createJson(checkOf(schema as Schema<T>));
+    : createJson(checkOf(schema as Schema<T>), typeof schema === 'function');
 }
 
 /** Whether a codec runs code of the application: it is the application's own, or has a schema. */
@@ -103,7 +105,12 @@ export function runsHostCode(codec: TableCodec<unknown>): boolean {
   return codec !== bytes && codec !== UTF8 && codec !== PLAIN_JSON;
 }
 
-function createJson<T>(check?: (value: unknown) => T): TableCodec<T> {
+/** Whether a codec's schema is a function that has accepted a written value without returning one, as an assertion does. */
+export function hasReturnedNothing(codec: TableCodec<unknown>): boolean {
+  return RETURNED_NOTHING.has(codec);
+}
+
+function createJson<T>(check?: (value: unknown) => T, isFunction = false): TableCodec<T> {
   const codec = textCodec<T>(
     (value) => {
       const text = JSON.stringify(value) as string | undefined;
@@ -113,7 +120,8 @@ function createJson<T>(check?: (value: unknown) => T): TableCodec<T> {
       if (text === '{}' && isThenable(value)) {
         throw new StateError('ERR_TABLE_CODEC', 'the value is a promise: await it first');
       }
-      check?.(JSON.parse(text));
+      const checked = check?.(JSON.parse(text));
+      if (isFunction && checked === undefined && text !== 'null') RETURNED_NOTHING.add(codec);
       return text;
     },
     (text) => {
@@ -205,10 +213,17 @@ export function decodeKept<T>(codec: TableCodec<T>, kept: KeptBytes): T {
 function codecError(what: 'encode' | 'decode', cause: unknown): StateError {
   if (cause instanceof StateError && cause.code === 'ERR_TABLE_CODEC') return cause;
   const field = fieldOfError(cause);
-  const text = `the codec could not ${what} a value`;
+  const text = `the codec could not ${what} a value${isAboutPromise(cause) ? ': it must be synchronous' : ''}`;
   if (field === undefined) return new StateError('ERR_TABLE_CODEC', text, { cause });
   return new StateError('ERR_TABLE_CODEC', `${text}, because of the field ${field}`, {
     cause,
     field,
   });
+}
+
+/** Recognises the errors of `refusePromise()` and of Yup's `validateSync()`. */
+function isAboutPromise(error: unknown): boolean {
+  // A validator may build its message on demand, at a cost for each unreadable value.
+  const message: unknown = Object.getOwnPropertyDescriptor(Object(error), 'message')?.value;
+  return typeof message === 'string' && / returned a promise\b/i.test(message);
 }

@@ -8,8 +8,17 @@ type Loose = Readonly<Record<string, unknown>>;
 export function fieldOfIssues(issues: unknown): string | undefined {
   const issue = Object(Array.isArray(issues) ? issues[0] : null) as Loose;
   const { path } = issue;
-  if (!Array.isArray(path)) return joined(ajvPath(issue));
-  return joined(path.map((step: unknown) => (Object(step) as Loose)['key'] ?? step));
+  const steps = Array.isArray(path)
+    ? path.map((step: unknown) => (Object(step) as Loose)['key'] ?? step)
+    : ajvPath(issue);
+  return joined(steps) ?? alternativesOf(issue).map(fieldOfIssues).find(Boolean);
+}
+
+/** The issues of each alternative of a union, as zod 4, zod 3 and Valibot list them. */
+function alternativesOf({ errors, unionErrors, issues }: Loose): unknown[] {
+  if (Array.isArray(errors)) return errors;
+  if (Array.isArray(unionErrors)) return unionErrors.map((error: Loose) => error['issues']);
+  return Array.isArray(issues) ? issues.map((issue: unknown) => [issue]) : [];
 }
 
 /** The field that a thrown error of zod, Valibot, Joi or Yup names. Never throws. */

@@ -41,6 +41,7 @@ export function checkOf<T>(schema: Schema<T> | YupSchema<T>): (value: unknown) =
       : null;
   // Yup's Standard Schema always answers with a promise.
   const isYup = typeof given.validateSync === 'function' && '__isYupSchema__' in given;
+  if (isYup && hasAsyncTest(given)) return refuseAsync;
   if (isYup)
     return (value) => refusePromise('a schema', (schema as YupSchema<T>).validateSync(value));
   if (standard !== undefined) return (value) => standardResult<T>(standard, value, parse);
@@ -53,6 +54,26 @@ export function checkOf<T>(schema: Schema<T> | YupSchema<T>): (value: unknown) =
 
 interface YupSchema<T> {
   validateSync(value: unknown): T;
+}
+
+interface YupParts {
+  readonly tests?: readonly { readonly OPTIONS?: { readonly test?: unknown } }[];
+  readonly fields?: object;
+  readonly innerType?: object;
+}
+
+/** `validateSync()` would start such a test and drop its promise, whose rejection ends the process. */
+function hasAsyncTest(schema: unknown): boolean {
+  const { tests = [], fields = {}, innerType } = Object(schema) as YupParts;
+  return (
+    tests.some(({ OPTIONS }) => OPTIONS?.test?.constructor.name === 'AsyncFunction') ||
+    Object.values(fields).some(hasAsyncTest) ||
+    (innerType !== undefined && hasAsyncTest(innerType))
+  );
+}
+
+function refuseAsync(): never {
+  throw new StateError('ERR_TABLE_CODEC', 'the schema of a table must be synchronous');
 }
 
 /**
@@ -79,7 +100,7 @@ function standardResult<T>(
     result.then(undefined, () => undefined);
     // zod also answers with a promise if a transform throws. Its `parse` throws that error itself.
     parse?.(value);
-    throw new StateError('ERR_TABLE_CODEC', 'the schema of a table must be synchronous');
+    return refuseAsync();
   }
   if (result.issues === undefined) return result.value;
   throw mismatch(result.issues);
