@@ -37,6 +37,13 @@ export const BREAKAGES: readonly Breakage[] = [
     noticedBy: 'networkdb/store/rules',
   },
   {
+    name: 'tombstones of expiring tables travel with their values',
+    file: 'networkdb/replica/tombstone-values.js',
+    find: 'return !isExpiring(space);',
+    replace: 'return true;',
+    noticedBy: 'networkdb/replication/conflicts/leftovers',
+  },
+  {
     name: 'deletes of unknown keys leave no tombstone',
     file: 'networkdb/replication/inbound/handlers.js',
     find: 'const residualMs = residualOf(state, write);',

@@ -85,7 +85,7 @@ export class TableWarnings extends Warner {
   unreadableValue(place: Place, from: string, error: GossipError): void {
     const { kind, network, name } = place;
     // `status` shows the text, and a field's path can contain the key of a record.
-    const part = this.#secretTables.has(`${network}/${name}`) ? 'it' : partOf(error);
+    const part = this.hidesKeysOf(network, name) ? 'it' : partOf(error);
     const problem =
       bugOf(error) ??
       `could not read ${part}: let the codec accept what is stored, as in docs/use/schemas.md`;
@@ -185,6 +185,10 @@ export class TableWarnings extends Warner {
   /** Leaves a table's keys out of all later warnings. */
   hideKeysOf(network: string, table: string): void {
     this.#secretTables.add(`${network}/${table}`);
+  }
+
+  hidesKeysOf(network: string, table: string): boolean {
+    return this.#secretTables.has(`${network}/${table}`);
   }
 
   hostileTime(fields: LogFields): void {
@@ -328,8 +332,7 @@ export class TableWarnings extends Warner {
   }
 
   #withoutSecret<T extends Readonly<Record<'network' | 'table' | 'key', string>>>(entry: T): T {
-    const isSecret = this.#secretTables.has(`${entry.network}/${entry.table}`);
-    return isSecret ? { ...entry, key: '(hidden)' } : entry;
+    return this.hidesKeysOf(entry.network, entry.table) ? { ...entry, key: '(hidden)' } : entry;
   }
 }
 

@@ -225,6 +225,11 @@ export class TableEventReader implements ReadTableEvent {
     return this.#keep(this.#value.bytes, this.#value.start, this.#value.end);
   }
 
+  /** Makes the value empty. The encoded event stays as it is. */
+  dropValue(): void {
+    this.#value.start = this.#value.end;
+  }
+
   /** Lets the garbage collector have the input. The value is unusable afterwards. */
   releaseInput(): void {
     this.#reader.buf = this.#value.bytes = NO_BYTES;

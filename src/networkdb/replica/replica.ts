@@ -356,7 +356,7 @@ export class Replica {
   *#writeTombstones(entries: readonly StoredEntry[], expiresAt: number): Generator<number, void> {
     for (const entry of entries) {
       const { space, table, key, owner } = entry;
-      const value = tombstoneValue(this.#services.options, entry.value);
+      const value = tombstoneValue(this.#services.options, space, entry.value);
       if (this.store.get(space, table, key) === undefined) {
         const group = this.store.group(space, owner, 'present');
         const time = entry.time + 1;

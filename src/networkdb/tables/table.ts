@@ -75,8 +75,8 @@ export interface TableOptions {
    */
   readonly cache?: boolean | undefined;
   /**
-   * Whether this node's warnings may name the table's keys. Turn it off if the keys are secrets, such as session ids.
-   * That then holds for all handles of the table. An error that a call throws still names its key.
+   * Whether this node's warnings and error messages may name the table's keys. Turn it off if the keys are secrets, such
+   * as session ids. That then holds for all handles of the table. An error still has its key in `fields`.
    *
    * @defaultValue true
    */

@@ -20,6 +20,7 @@ import { handleUnknownOwner } from '../conflicts/unknown-owners.ts';
 import type { ClusterGossip } from '../gossip/cluster-gossip.ts';
 import type { Links } from '../../links/links.ts';
 import type { DropReason } from '../../replica/node-services.ts';
+import { keepsTombstoneValues } from '../../replica/tombstone-values.ts';
 import type { LamportClock } from '../../store/clocks.ts';
 import { DEADLINE_BYTES } from '../../store/deadlines.ts';
 import type { EntryVersion, StoredEntry } from '../../store/entry.ts';
@@ -196,6 +197,7 @@ export function handleTableEvent(
   // Use the event itself as the version, which saves a copy. The cast is safe: the time may still
   // be out of range here, but `isPlausible` checks it below, before anything is stored.
   const write = event as Write;
+  if (event.isDeleted && !keepsTombstoneValues(space)) event.dropValue();
   if (owner !== source.sender && isFromFormerProcess(state, write)) return state.drop('stale');
   const network = networkOf(space);
   const problem = problemOf(state, event, network);

@@ -1,7 +1,6 @@
 import { compareKept, encodeTableEventMessage, keepBytes } from '../../../codec/index.ts';
 import type { ErrorCode } from '../../../runtime/index.ts';
 import { StateError } from '../../../runtime/index.ts';
-import type { EntryAddress } from '../../replica/watch/change.ts';
 import { knowsTouches } from '../../older/index.ts';
 import { tombstoneValue } from '../../replica/tombstone-values.ts';
 import { outlastsOf } from '../../replica/expiry.ts';
@@ -62,7 +61,7 @@ export class Writer {
   create(address: EntryPlace, value: Uint8Array): void {
     const held = this.#lookUp(address, 'any');
     if (isVisible(held))
-      throw refusal('ERR_ENTRY_EXISTS', address, 'exists', { owner: held.owner });
+      throw this.#refusal('ERR_ENTRY_EXISTS', address, 'exists', { owner: held.owner });
     this.#put(address, value, held);
   }
 
@@ -118,7 +117,7 @@ export class Writer {
       return existed;
     }
     if (!isVisible(held)) return false;
-    const value = isExpiring(address.space) ? '' : tombstoneValue(this.#state.options, held.value);
+    const value = tombstoneValue(this.#state.options, address.space, held.value);
     this.rewrite(address, { isDeleted: true, value }, held);
     return true;
   }
@@ -159,7 +158,8 @@ export class Writer {
     const { countdown, localName: owner, options, replica, tableClock } = this.#state;
     const address = { space, table, key };
     tableClock.witness(outdated.time);
-    const version = { time: outdated.time + 1, owner, isDeleted, value };
+    const kept = isDeleted ? tombstoneValue(options, space, value) : value;
+    const version = { time: outdated.time + 1, owner, isDeleted, value: kept };
     const expiry = isLasting(space) ? NEVER : countdown.after(options.reapEntryMs);
     replica.write(address, version, isDeleted ? expiry : 0, 'local');
     this.#router.publish(address, this.encode(isDeleted ? 'delete' : 'update', address, version));
@@ -168,7 +168,7 @@ export class Writer {
   /** @throws StateError `ERR_VALUE_TOO_LARGE` if writing the value would */
   checkSize(address: EntryPlace, value: Uint8Array): void {
     const { localName: owner, options, tableClock } = this.#state;
-    checkSize(address, value.length, options.limits.maxValueBytes);
+    this.#checkBytes(address, value.length, options.limits.maxValueBytes);
     if (options.oversize !== 'reject') return;
     const version = { time: tableClock.time, owner, isDeleted: false, value: keepBytes(value) };
     this.#checkFitsPacket(address, version);
@@ -192,7 +192,7 @@ export class Writer {
     const problem =
       `needs ${growth} more bytes, but the tables hold ${usedBytes} and limits.maxBytes is ${limitBytes}: ` +
       'delete entries, or raise the limit; those of failed members count too, until networkdb forget removes them';
-    throw refusal('ERR_TABLES_FULL', address, problem, { usedBytes, limitBytes });
+    throw this.#refusal('ERR_TABLES_FULL', address, problem, { usedBytes, limitBytes });
   }
 
   /** Encodes a new write. A tombstone gets the full retention time. */
@@ -233,13 +233,13 @@ export class Writer {
    */
   #checkFitsPacket(address: EntryPlace, version: EntryVersion): void {
     const { length } = this.encode('update', address, { ...version, serial: 0 });
-    checkSize(address, length + RESIDUAL_BYTES, this.#router.gossip.eventRoomBytes);
+    this.#checkBytes(address, length + RESIDUAL_BYTES, this.#router.gossip.eventRoomBytes);
   }
 
   #existing(address: EntryPlace, writers: WritersPolicy): StoredEntry {
     const held = this.#lookUp(address, writers);
     if (isVisible(held)) return held;
-    throw refusal('ERR_ENTRY_NOT_FOUND', address, 'does not exist');
+    throw this.#refusal('ERR_ENTRY_NOT_FOUND', address, 'does not exist');
   }
 
   /** Checks that we may write a key. Returns its entry, which may be hidden or a tombstone. */
@@ -255,7 +255,7 @@ export class Writer {
     const held = expiry.current(address.space, table, key);
     if (writers === 'any' || !isVisible(held) || held.owner === localName) return held;
     const { owner } = held;
-    throw refusal('ERR_ENTRY_NOT_OWNED', address, `belongs to ${owner}`, { owner });
+    throw this.#refusal('ERR_ENTRY_NOT_OWNED', address, `belongs to ${owner}`, { owner });
   }
 
   /** Stores and publishes a value, unless we already own the entry with this value. */
@@ -264,7 +264,7 @@ export class Writer {
     const exists = isVisible(held);
     const kept = keepBytes(value);
     if (exists && held.owner === owner && compareKept(held.value, kept) === 0) return;
-    checkSize(address, value.length, options.limits.maxValueBytes);
+    this.#checkBytes(address, value.length, options.limits.maxValueBytes);
     this.checkRoom(address, value, held);
     const time = stampOf(this.#state, address, held);
     const { seenBefore, blindSince } = blindnessOf(this.#state, address.space, held);
@@ -286,22 +286,27 @@ export class Writer {
     this.#state.replica.write(address, version, 0, 'local', held ?? null);
     this.#router.publish(address, message);
   }
-}
 
-function refusal(code: ErrorCode, address: EntryPlace, problem: string, fields = {}): StateError {
-  const text = `the key ${JSON.stringify(address.key)} ${problem}`;
-  return new StateError(code, text, { ...fieldsOf(address), ...fields });
-}
+  #checkBytes(address: EntryPlace, sizeBytes: number, limitBytes: number): void {
+    if (sizeBytes <= limitBytes) return;
+    const problem = `is too large: ${sizeBytes} bytes, but the limit is ${limitBytes}`;
+    const fields = { sizeBytes, limitBytes };
+    throw this.#refusal('ERR_VALUE_TOO_LARGE', address, problem, fields, 'the value of');
+  }
 
-function checkSize(address: EntryPlace, sizeBytes: number, limitBytes: number): void {
-  if (sizeBytes <= limitBytes) return;
-  throw new StateError(
-    'ERR_VALUE_TOO_LARGE',
-    `the value of ${JSON.stringify(address.key)} is too large: ${sizeBytes} bytes, but the limit is ${limitBytes}`,
-    { ...fieldsOf(address), sizeBytes, limitBytes },
-  );
-}
-
-function fieldsOf({ space, table, key }: EntryPlace): EntryAddress {
-  return { network: networkOf(space), table, key };
+  /** An error may end in a log. So if a table's keys are secrets, its message lacks the key, and loggers skip its fields. */
+  #refusal(
+    code: ErrorCode,
+    { space, table, key }: EntryPlace,
+    problem: string,
+    fields = {},
+    subject = 'the key',
+  ): StateError {
+    const network = networkOf(space);
+    const isSecret = this.#state.warn.hidesKeysOf(network, table);
+    const name = isSecret ? `(hidden) in the table ${table}` : JSON.stringify(key);
+    const details = { network, table, key, ...fields };
+    const error = new StateError(code, `${subject} ${name} ${problem}`, details);
+    return isSecret ? Object.defineProperty(error, 'fields', { enumerable: false }) : error;
+  }
 }

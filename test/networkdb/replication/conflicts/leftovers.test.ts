@@ -2,9 +2,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { utf8 } from '../../../../src/networkdb/index.ts';
+import { spaceOf } from '../../../../src/networkdb/store/spaces.ts';
 import { view } from '../../../../testkit/peers/fake-membership.ts';
-import { memberOf, withMembers } from '../outboxes/members.ts';
-import { at, receiveWrite, twoMembers } from './two-members.ts';
+import { counted, memberOf, withMembers } from '../outboxes/members.ts';
+import { at, count, receiveWrite, twoMembers } from './two-members.ts';
 
 test('a write survives if the former owner of its key leaves and joins again at that moment', async () => {
   await withMembers(3, async (world, [a, b, c]) => {
@@ -35,6 +37,28 @@ test('a flushed write survives if a restarted member hears of its own old entry 
     await world.sleep(6_000);
     for (const { table } of members) assert.equal(table.get('key'), 'new');
   });
+});
+
+test('members go quiet after a restarted member has removed its old entry of an expiring table', async () => {
+  await withMembers(3, async (world, [a, b, c]) => {
+    const open = ({ network }: typeof a) => network.table('e', utf8(), { ttlMs: 60_000 });
+    open(b).set('key', 'old');
+    await b.network.flush();
+    const members = [a, await memberOf(await world.restart(b.node)), c];
+    await world.sleep(3_000);
+    assert.equal(open(a).has('key'), false);
+    const accepted = counted(members, 'tables.accepted');
+    await world.sleep(3_000);
+    assert.equal(counted(members, 'tables.accepted'), accepted);
+  });
+});
+
+test('a tombstone of an expiring table that has a value, as 1.0 sends it, is accepted once', () => {
+  const { self } = twoMembers();
+  const network = spaceOf('prod', 'owner', true);
+  for (let copy = 0; copy < 3; copy += 1)
+    receiveWrite(self, { kind: 'delete', owner: 'peer', network, residualReapSeconds: 600 });
+  assert.equal(count(self, 'tables.accepted'), 1);
 });
 
 for (const own of ['nothing', 'a value', 'a delete'] as const) {
