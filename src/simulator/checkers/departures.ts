@@ -1,6 +1,7 @@
 import { CheckError } from './checker.ts';
 import type {
   AttachmentFact,
+  EntryFact,
   Fact,
   FarewellFact,
   MemberFact,
@@ -101,6 +102,13 @@ export class Departures {
     if (view === undefined || owner === view.start.name || !this.isWatched(owner)) return true;
     const isOn = view.attachments.get(pairId(owner, network))?.state === 'joined';
     return isOn && view.own.get(network) === true;
+  }
+
+  /** Whether a process is on a network, and has heard neither that an owner is there nor that it has left. */
+  isStranger({ life, network, owner }: EntryFact): boolean {
+    const view = this.#views.get(life);
+    if (view?.own.get(network) !== true || view.nodes.get(owner)?.state === 'left') return false;
+    return !view.attachments.has(pairId(owner, network));
   }
 
   #started(fact: StartFact): void {

@@ -47,6 +47,16 @@ test('dropped entries must not come back', () => {
   assertRefused(make, /an owner that is not on the network/, deleted, left, entry('a', 'b', one));
 });
 
+test("a failed stranger's entry may only hide the older write of a third member", () => {
+  const refused = /an owner that is not on the network/;
+  const ofStranger = [...start('c'), tellsOf('c', 'joined', 1), entry('c', 'c', { time: 2 })];
+  const hidden = entry('a', 'c', { time: 2, isHidden: true });
+  feed(make(), written, ofStranger, hidden);
+  assertRefused(make, refused, written, ofStranger, entry('a', 'c', { time: 2 }));
+  const elsewhere = { time: 3, key: 'other', isHidden: true };
+  assertRefused(make, refused, written, ofStranger, entry('a', 'c', elsewhere));
+});
+
 test('an owner may be dropped from a network once its leave is known', () => {
   const left = tellsOf('b', 'left', 2);
   assertRefused(make, expected, written, left, dropped);
