@@ -303,6 +303,33 @@ test('with logKeys: false, the text that status shows names no field', () =>
     assert.doesNotMatch(warnings[0]!.message, /card/);
   }));
 
+test("with logKeys: false, a listener's failed write shows its key in no log line", () =>
+  withLogger(async ({ network, sleep, lines, warnings }) => {
+    const table = network.table('sessions', utf8(), { logKeys: false });
+    const channel = network.channel('logout', utf8());
+    channel.subscribe(({ message }) => table.delete(message), { local: true });
+    await channel.publish(SECRET);
+    await sleep(10);
+    assert.match(warnings[0]!.message, /in the table sessions does not exist/);
+    assert.doesNotMatch(inspect([lines, warnings], { depth: 9 }), new RegExp(SECRET));
+    assert.equal((warnings[0]!.fields['error'] as { fields: LogFields }).fields['key'], SECRET);
+  }));
+
+test('a value that a part of an AggregateError quotes is not logged, but the other parts are', () =>
+  withLogger(async ({ network, sleep, lines }) => {
+    const cards = network.table('cards', json<unknown>(checkCard));
+    const tries = [() => failWith({ message: 'no stock' }), () => cards.set('key', SECRET)];
+    const channel = network.channel('sales', utf8());
+    channel.subscribe(() => Promise.any(tries.map((run) => Promise.resolve().then(run))), {
+      local: true,
+    });
+    await channel.publish('');
+    await sleep(10);
+    const logged = inspect(lines, { depth: 9 });
+    assert.match(logged, /no stock[^]*card\.number/);
+    assert.doesNotMatch(logged, new RegExp(SECRET));
+  }));
+
 test('the caller learns which field of its request was unreadable', () =>
   withLogger(async ({ db, network }) => {
     network.service('pay', json(checkCard)).serve((request) => request);

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { Console } from 'node:console';
 import { Writable } from 'node:stream';
 import { test } from 'node:test';
+import { runInNewContext } from 'node:vm';
 
 import type { Logger } from '../../src/index.ts';
 import { Stage } from './stage.ts';
@@ -13,7 +14,9 @@ function logFailure(logger: Logger, error = new Error('100%d broken')): Promise<
   return Stage.run(async (stage) => {
     const { runtime, ...options } = stage.options();
     const db = await stage.node({ ...options, runtime: { ...runtime, logger } });
-    db.on('update', () => assert.fail(error));
+    db.on('update', () => {
+      throw error;
+    });
     db.setTags({ role: 'new' });
     await stage.world.sleep(10);
   });
@@ -93,5 +96,15 @@ test('winston, NestJS and Sentry get each cause of an error once', async () => {
       'AggregateError: all failed',
       'Error: disk full',
     ]);
+  }
+});
+
+test('an error that is frozen or of another realm reaches the logger as an ordinary one', async () => {
+  for (const error of [Object.freeze(new Error('odd')), runInNewContext("new Error('odd')")]) {
+    const { logger, warnings } = recorder();
+    await logFailure(logger, error as Error);
+    const { err } = warnings[0]![0] as { err: unknown };
+    assert.ok(err instanceof Error && Object.isExtensible(err));
+    assert.match(err.stack!, /^Error: odd\n {4}at /);
   }
 });

@@ -45,3 +45,22 @@ test('lasting failures that fill a limit delay another only by a minute', () => 
   }
   assert.equal(reported.size, 70);
 });
+
+test("errors from one line of a package, or from one wrapper, are told apart by the application's lines", () => {
+  const throttle = new FailureThrottle({ now: () => 0 } as Clock);
+  const errorOf = (message: string, frames: readonly string[], cause?: unknown): object => {
+    const stack = [`Error: ${message}`, ...frames].join('\n    at ');
+    return { message, stack, cause };
+  };
+  const inPackage = (message: string, line: number): object =>
+    errorOf(message, ['/app/node_modules/db/index.js:7:1', `/app/main.js:${line}:1`]);
+  for (let n = 0; n < 20; n += 1) throttle.admit('stock', inPackage('x'.repeat(n), 1));
+  assert.deepEqual(throttle.admit('stock', inPackage('x', 2)), { omitted: 10 });
+
+  const wrapped = (line: number): object =>
+    errorOf('checkout failed', ['/app/main.js:9:1'], errorOf('no', [`/app/pay.js:${line}:1`]));
+  assert.deepEqual(
+    [1, 2, 1].map((line) => throttle.admit('pay', wrapped(line))),
+    [{}, {}, null],
+  );
+});

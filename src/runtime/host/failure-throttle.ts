@@ -2,7 +2,7 @@ import type { LogFields, Logger } from '../logger.ts';
 import { silentLogger } from '../logger.ts';
 import { printable } from '../text.ts';
 import type { Clock } from '../time/clock.ts';
-import { codecFailureOf, errorText, readThrown, withoutValues } from './thrown.ts';
+import { codecFailureOf, errorText, readThrown, withCauses, withoutValues } from './thrown.ts';
 
 /** What a report says about the failures that were not reported before it. */
 export interface Unreported {
@@ -15,8 +15,8 @@ export interface Unreported {
 /**
  * Admits each distinct failure of the application's code once a minute.
  *
- * Two failures are the same if they have the same subject, come from the same line of code, and have the same message
- * apart from numbers. Messages and names of channels can vary without end, so one line of code gets only a share of a
+ * Two failures are the same if they have the same subject, they and their causes come from the same lines of code, and
+ * they have the same message apart from numbers. Messages and names of channels can vary without end, so one line of code gets only a share of a
  * minute's reports, and cannot hide the failures of another. First reports and repeats are limited separately, so that
  * lasting failures cannot hide a new one either.
  */
@@ -90,16 +90,23 @@ export class FailureThrottle {
 
 interface Identity {
   readonly subject: string;
-  /** The error's name and the line of code that threw it. */
+  /** Where the error and its causes were thrown. */
   readonly line: string;
   /** Equal for repeats of a failure. */
   readonly key: string;
 }
 
 function identityOf(subject: string, error: unknown): Identity {
-  const { name, message, frames } = readThrown(error);
-  const line = `${name}${frames.find(isInScript) ?? ''}`;
-  return { subject, line, key: JSON.stringify([subject, line, withoutNumbers(message)]) };
+  const line = [...new Set(withCauses(error).map(originOf))].join();
+  const message = withoutNumbers(readThrown(error).message);
+  return { subject, line, key: JSON.stringify([subject, line, message]) };
+}
+
+/** An error's name and the line that threw it. A package throws for many callers, so the application's line counts too. */
+function originOf(error: unknown): string {
+  const { name, frames } = readThrown(error);
+  const lines = frames.filter(isInScript);
+  return `${name}${lines[0] ?? ''}${lines.find((line) => !line.includes('node_modules')) ?? ''}`;
 }
 
 /**

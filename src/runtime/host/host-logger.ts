@@ -1,9 +1,9 @@
-import { inspect } from 'node:util';
+import { inspect, types } from 'node:util';
 
 import type { LogFields, Logger } from '../logger.ts';
 import { printable } from '../text.ts';
 import { caught, inContext } from './callbacks.ts';
-import { errorText } from './thrown.ts';
+import { errorText, withoutProperties } from './thrown.ts';
 
 type Level = keyof Logger;
 type CodedError = Error & { readonly code?: unknown };
@@ -20,7 +20,10 @@ export function hostLogger(
   printWarning: (code: string, message: string, detail: string) => void,
 ): Logger {
   let hasFailed = false;
-  const write = caught(writerFor(logger), (error) => {
+  const writeLine = writerFor(logger);
+  const writePrintable: Write = (level, fields, message) =>
+    writeLine(level, mapValues(fields, printableValue), printable(message));
+  const write = caught(writePrintable, (error) => {
     if (hasFailed) return;
     hasFailed = true;
     const reason = error instanceof Error ? `: ${printable(error.message)}` : '';
@@ -28,11 +31,7 @@ export function hostLogger(
   });
   const writeAsRegistered = inContext(write);
   const at = (level: Level) => (fields: LogFields, message: string) =>
-    (keepsContext ? write : writeAsRegistered)(
-      level,
-      mapValues(fields, printableValue),
-      printable(message),
-    );
+    (keepsContext ? write : writeAsRegistered)(level, fields, message);
   return { debug: at('debug'), info: at('info'), warn: at('warn'), error: at('error') };
 }
 
@@ -124,6 +123,9 @@ function mapValues(fields: LogFields, change: (value: unknown) => unknown): LogF
 
 function printableValue(value: unknown): unknown {
   if (typeof value === 'string') return printable(value);
+  // Loggers do not know an error of another realm, as under Jest, and pino writes to each error that it prints.
+  if (types.isNativeError(value) && !(value instanceof Error && Object.isExtensible(value)))
+    return withoutProperties(value);
   return Array.isArray(value) ? value.map(printableValue) : value;
 }
 

@@ -40,22 +40,22 @@ export function errorText(error: unknown): string {
     .join('\nCaused by: ');
 }
 
-/** Lists an error and its causes, nearest first, each as {@link withoutValues} returns it. */
-function withCauses(error: unknown): unknown[] {
+/** Lists an error and its causes, nearest first, each without the values that its own causes quote. */
+export function withCauses(error: unknown): unknown[] {
   const found = new Set([error]);
   const list: unknown[] = [];
   for (const each of found) {
-    if (list.push(withoutValues(each)) === MAX_CAUSES) break;
+    if (list.push(redacted(each) ?? each) === MAX_CAUSES) break;
     for (const cause of causesOf(list.at(-1))) found.add(cause);
   }
   return list;
 }
 
-function causesOf(error: unknown): unknown[] {
+function causesOf(error: unknown, maxParts = MAX_CAUSES): unknown[] {
   const [cause, parts] = [propertyOf(error, 'cause'), propertyOf(error, 'errors')];
   const isAggregate = propertyOf(error, 'name') === 'AggregateError' && Array.isArray(parts);
   // A cause that is no error is data, such as the request.
-  return [cause, ...(isAggregate ? (parts as unknown[]).slice(0, MAX_CAUSES) : [])].filter(
+  return [cause, ...(isAggregate ? (parts as unknown[]).slice(0, maxParts) : [])].filter(
     (each) => typeof propertyOf(each, 'message') === 'string',
   );
 }
@@ -98,8 +98,23 @@ export function withMessage(error: unknown, message: string, name?: string): Err
  * field's path and the frames remain. Never throws.
  */
 export function withoutValues(error: unknown): unknown {
+  return redacted(error) ?? (hasCodecPart(error) ? withoutProperties(error) : error);
+}
+
+/** Whether a codec has caused a part of an `AggregateError`, which loggers print too. */
+function hasCodecPart(error: unknown): boolean {
+  const found = new Set([error]);
+  for (const each of found) {
+    if (codecFailureOf(each) !== null || found.size > MAX_PARTS) return true;
+    for (const cause of causesOf(each, MAX_PARTS)) found.add(cause);
+  }
+  return false;
+}
+
+/** @returns null unless a codec has caused the error */
+function redacted(error: unknown): Error | null {
   const failure = codecFailureOf(error);
-  if (failure === null) return error;
+  if (failure === null) return null;
   const { thrown, field, isBug } = failure;
   const subject = field === undefined ? 'a value' : `the field ${field}`;
   return withMessage(thrown, isBug ? 'the codec has a bug' : `the codec refused ${subject}`);
@@ -154,3 +169,5 @@ const BUILT_IN_ERRORS = [TypeError, RangeError, ReferenceError, SyntaxError];
 const MAX_LENGTH = 1_000;
 const MAX_LINES = 64;
 const MAX_CAUSES = 8;
+/** An error with more parts is logged as a copy, unread. */
+const MAX_PARTS = 64;
