@@ -191,14 +191,14 @@ slow('every call that takes options has a row', () => {
 
 const WRITES =
   'EX PX EXAT NX XX KEEPTTL ttl TTL ttlms expires expiresIn expireAt expirationTtl maxAge ifAbsent onlyIfNew overwrite cas';
-const RECEIVERS = 'topic Topics tpoics room rooms to except members';
+const MESSAGES = 'topic Topics tpoics room rooms to except members afterWrites';
 const HARMFUL: Record<string, string> = {
   'Table.create': WRITES,
   'Table.update': WRITES,
   'Table.set': WRITES,
   'Table.get': 'details',
-  'Channel.publish': RECEIVERS,
-  'Channel.send': `topics ${RECEIVERS}`,
+  'Channel.publish': MESSAGES,
+  'Channel.send': `topics ${MESSAGES}`,
 };
 
 for (const [name, fields] of Object.entries(HARMFUL)) {

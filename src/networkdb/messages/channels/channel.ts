@@ -344,7 +344,7 @@ const WATCH_RULES = { signal: ANY, local: FLAG, topics: TOPICS };
 const SEND_FIELDS: ToleratedFields = {
   what: 'send',
   known: WAIT_FIELDS,
-  decisive: ['topics'],
+  decisive: ['topics', 'afterWrites'],
   // How brokers and socket.io name a message's receivers. '0' is a list in place of the options.
   foreign:
     /^(?:to|for|0)$|topic|room|channel|subject|rout|tag|group|member|recipient|receiver|target|only|except|exclude|filter/i,

@@ -14,7 +14,8 @@ import { ServerPool } from './server-pool.ts';
  * not run, so every other outcome ends the call.
  *
  * A request that is still unsent after a while, because the member does not answer a dial for example, is taken back
- * if there is another member to ask. The call returns to the skipped member if all others refuse.
+ * if there is another member to ask. The call returns to the skipped member if all others refuse. It waits longer after
+ * each skip, because on busy hosts every dial is slow, and a call that kept skipping would reach nobody.
  */
 
 type Context = PoolContext & Uses<'life' | 'waiters'>;
@@ -55,13 +56,15 @@ export class Balancer {
       if (member === undefined) throw refusal ?? noServerError(lanes.calls.name);
       if (!attachments.isParticipant(lanes.calls.network, member)) continue;
       asked.add(member);
+      pool.asked(member);
       const leftMs = Math.max(0, deadline - clock.now());
       const skips = (): boolean => {
         if (!pool.hasAlternative(asked)) return false;
         skipped.push(member);
         return true;
       };
-      const attempt = { leftMs, unsentMs: Math.min(membership.probeTimeoutMs, leftMs / 2), skips };
+      const patienceMs = membership.probeTimeoutMs * PATIENCE_GROWTH ** skipped.length;
+      const attempt = { leftMs, unsentMs: Math.min(patienceMs, leftMs / 2), skips };
       try {
         const wait = { signal, timeoutMs };
         const reply = await this.#parts.callers.call(member, lanes, request, wait, attempt);
@@ -107,5 +110,6 @@ export class Balancer {
   }
 }
 
+const PATIENCE_GROWTH = 4;
 /** For a service whose pool was dropped, the node only has to learn again who serves. */
 const MAX_POOLS = 4_096;

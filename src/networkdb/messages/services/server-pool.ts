@@ -40,6 +40,8 @@ export class ServerPool {
   readonly #parts: PoolParts;
   /** A member that restarts or becomes ready gets a new attachment, and so is asked again. */
   readonly #refusals = new WeakMap<Attachment, Refusal>();
+  /** When each member was first asked after it had last been heard. */
+  readonly #askedAt = new WeakMap<Attachment, number>();
   /** The members that have just become ready, with the time until which they may still hold calls back. */
   readonly #newcomers = new Map<string, number>();
   /** Where the search for the next member begins. It starts at random, so that callers do not move in step. */
@@ -76,6 +78,13 @@ export class ServerPool {
   /** Whether a member that a call has not asked yet would probably answer it. */
   hasAlternative(asked: ReadonlySet<string>): boolean {
     return this.#members.some((name) => !asked.has(name) && this.#rank(name) < RANK.suspect);
+  }
+
+  /** Call this when a member gets a request. */
+  asked(member: string): void {
+    const attachment = this.#state.attachments.peer(member, this.lane.network);
+    if (attachment !== undefined && this.#silentSince(member) === Infinity)
+      this.#askedAt.set(attachment, this.#state.clock.now());
   }
 
   /** Notes what a member's answer has shown. */
@@ -116,17 +125,33 @@ export class ServerPool {
 
   /** Infinity for a member whose release has no services. */
   #rank(member: string): number {
-    const { localName, membership } = this.#state;
+    const { localName } = this.#state;
     const { links, servers } = this.#parts;
     const isLocal = member === localName;
     if (!isLocal && !links.supports(member)) return Infinity;
     if (isLocal && !servers.serves(this.lane)) return RANK.joining;
     const [isJoining, hasRefused] = [this.#isJoining(member), !!this.#refusalOf(member)];
-    if (!isLocal && (membership.isSuspect(member) || !links.isUsable(member)))
+    if (!isLocal && this.#isInDoubt(member))
       return isJoining || hasRefused ? RANK.unlikely : RANK.suspect;
     if (isJoining) return RANK.joining;
     if (hasRefused) return RANK.notServing;
     return isDraining(this.#state, member) ? RANK.draining : RANK.ready;
+  }
+
+  /** A count of unanswered calls cannot show a freeze: healthy servers with slow handlers have more. */
+  #isInDoubt(member: string): boolean {
+    const { clock, membership } = this.#state;
+    if (membership.isSuspect(member) || !this.#parts.links.isUsable(member)) return true;
+    const limitMs = Math.max(membership.probeTimeoutMs, MIN_SILENCE_MS);
+    return clock.now() - this.#silentSince(member) > limitMs;
+  }
+
+  /** Since when a member's link has owed the acknowledgement of a request. Infinity if it owes none, or there is no link. */
+  #silentSince(member: string): number {
+    const attachment = this.#state.attachments.peer(member, this.lane.network);
+    const askedAt = (attachment && this.#askedAt.get(attachment)) ?? -Infinity;
+    const heardAt = this.#parts.links.heardAt(member);
+    return heardAt > -Infinity && heardAt <= askedAt ? askedAt : Infinity;
   }
 
   #isJoining(member: string): boolean {
@@ -142,6 +167,8 @@ export class ServerPool {
   }
 }
 
+/** A healthy member acknowledges a request within 0.2 s and a round trip. */
+const MIN_SILENCE_MS = 500;
 const CALLS_PER_RECHECK = 10;
 const MIN_RECHECK_MS = 1_000;
 const MAX_RECHECK_MS = 30_000;

@@ -194,3 +194,32 @@ test('a call needs no request, unless the schema of either side wants one', asyn
     assert.equal((texts satisfies Service<unknown, unknown>).name, 'texts');
   });
 });
+
+slow('on busy hosts, a first call does not skip one healthy server after another', async () => {
+  await simulate({ seed: 1, nodes: 8, network: { latencyMs: 5 } }, async (world) => {
+    const [own, ...others] = await Promise.all(world.nodes.map(({ db }) => db.joinNetwork('n')));
+    for (const network of others) network.service('s', json()).serve(() => 'done');
+    await world.sleep(1_500);
+    for (const node of world.nodes) node.every(1, () => node.pause(130));
+    own!.table('t', json()).set('key', 1);
+    const service = own!.service('s', json(), { afterWrites: true });
+    assert.equal(await service.callAny(1, { timeoutMs: 4_000 }), 'done');
+  });
+});
+
+slow('a frozen server is avoided although the others have more calls running', async () => {
+  await withServers([], async (world) => {
+    for (const name of ['n2', 'n3', 'n4']) {
+      const { clock } = world.node(name).db.node;
+      serviceOf(world, name).serve(
+        () => new Promise((reply) => clock.schedule(3_000, () => reply(name))),
+      );
+    }
+    const before = spread(world, 400, 10_000);
+    await world.sleep(4_000);
+    world.node('n4').pause(60_000);
+    const { n2 = 0, n3 = 0 } = await spread(world, 400, 10_000);
+    assert.ok(n2 + n3 >= 392, `${n2 + n3} of 400`);
+    assert.ok((await before)['n2']! > 125);
+  });
+});
