@@ -12,6 +12,7 @@ import { ask, startLoad } from './load.ts';
 const NEXT = [process.execPath, 'node_modules/next/dist/bin/next'];
 const REVALIDATE_TOKEN = 'token';
 const STORING_MS = 500;
+const PREBUILT = [1, 2];
 
 interface Instance {
   readonly child: Child;
@@ -25,15 +26,17 @@ async function loadedAt({ child, url }: Instance, id: number): Promise<number> {
   return Number(/loaded at (\d+)/.exec(body)![1]);
 }
 
-/** Revalidates a product on one instance, and waits until all others show it anew. @returns when it began */
+/** Revalidates a product on one instance, and waits until all show it anew. @returns when it began */
 async function revalidate(at: Instance, id: number, others: readonly Instance[]): Promise<number> {
-  for (const other of others) await untilCached(other, id);
+  await Promise.all([at, ...others].map((instance) => untilCached(instance, id)));
   const since = Date.now();
   const headers = { authorization: `Bearer ${REVALIDATE_TOKEN}` };
   const { status } = await ask(`${at.url}/revalidate?tag=product-${id}`, 'POST', headers);
   assert.equal(status, 204, at.child.tail());
-  assert.ok((await loadedAt(at, id)) >= since, 'the instance itself serves the old page');
-  for (const other of others) await untilFresh(other, id, since);
+  // Next.js serves a page of its build once more, from the shell of its route, also without our handlers.
+  if (!PREBUILT.includes(id))
+    assert.ok((await loadedAt(at, id)) >= since, 'the instance itself serves the old page');
+  for (const instance of [at, ...others]) await untilFresh(instance, id, since);
   return since;
 }
 
