@@ -10,6 +10,7 @@ import { App, LIMIT_MS } from './app.ts';
 const RUNTIMES = {
   'Node 22': ['node22/bin/node'],
   'Node 24': ['node24/bin/node'],
+  'Node 26': ['node26/bin/node'],
   Bun: ['@oven/bun-linux-x64/bin/bun'],
   Deno: ['@deno/linux-x64-glibc/deno', 'run', '--allow-all'],
 };
@@ -44,18 +45,19 @@ export async function runtimes(t: TestContext, tarball: string): Promise<void> {
     await blog.prints(/start 1/, LIMIT_MS);
     assert.match(await app.run([...command, 'shop'], { NETWORKDB_PORTS }), /start 1/);
   });
-  await t.test("a tables file works under Node's permission model", async () => {
-    const flags = [
-      '--permission',
-      `--allow-fs-read=${app.folder}`,
-      `--allow-fs-write=${app.folder}`,
-    ];
-    const command = [...commandOf(RUNTIMES['Node 24']), ...flags, 'project.mjs', 'shop'];
-    for (const start of [1, 2]) {
-      const output = await app.run(command, { NETWORKDB_PORTS, NETWORKDB_TABLES_FILE: 'tables' });
-      assert.equal(output.trim(), `start ${start}`);
-    }
-  });
+  const files = ['--permission', `--allow-fs-read=${app.folder}`, `--allow-fs-write=${app.folder}`];
+  for (const [name, flags] of [
+    ['Node 24', files],
+    ['Node 26', [...files, '--allow-net']],
+  ] as const) {
+    await t.test(`a tables file works under the permission model of ${name}`, async () => {
+      const command = [...commandOf(RUNTIMES[name]), ...flags, 'project.mjs', 'shop'];
+      for (const start of [1, 2]) {
+        const output = await app.run(command, { NETWORKDB_PORTS, NETWORKDB_TABLES_FILE: name });
+        assert.match(output, new RegExp(`^start ${start}$`, 'm'));
+      }
+    });
+  }
   for (const example of ['feature-flags', 'rolling-restart']) {
     await t.test(`a copy of examples/${example} runs as it is`, async () => {
       cpSync(join('examples', example), join(app.folder, example), { recursive: true });

@@ -1,34 +1,17 @@
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 
 import { metrics as otel } from '@opentelemetry/api';
 import { MeterProvider, MetricReader } from '@opentelemetry/sdk-metrics';
 import { Counter, Gauge, register } from 'prom-client';
-import ts from 'typescript';
 
 import { diagnostics, metrics } from '../../src/diagnostics/index.ts';
 import { metricsText } from '../../src/diagnostics/metrics.ts';
-import { tsBlocks } from '../support/repo/doc-blocks.ts';
+import { runRecipe } from '../support/repo/recipes.ts';
 import { KEY, Shop } from '../support/shop.ts';
 import { slow } from '../support/slow.ts';
 
-/** Runs the block of the manual that imports a package, with the given names in scope. */
-async function runRecipe(library: string, scope: Readonly<Record<string, unknown>>): Promise<void> {
-  const blocks = tsBlocks({
-    path: 'metrics.md',
-    text: readFileSync('docs/reference/metrics.md', 'utf8'),
-  });
-  const { code } = blocks.find((block) => block.code.includes(`from '${library}'`))!;
-  const body = ts.transpile(code.replace(/^(import|export) .*$/gm, ''), {
-    target: ts.ScriptTarget.ES2023,
-  });
-  const source = `export default (scope) => { const { ${Object.keys(scope).join()} } = scope; ${body} }`;
-  const recipe = (await import(`data:text/javascript,${encodeURIComponent(source)}`)) as {
-    default: (given: object) => void;
-  };
-  recipe.default(scope);
-}
+const PAGE = 'docs/reference/metrics.md';
 
 slow('the recipes for prom-client and OpenTelemetry report current values', async () => {
   const shop = await Shop.of(2);
@@ -38,8 +21,8 @@ slow('the recipes for prom-client and OpenTelemetry report current values', asyn
     protected onShutdown = async (): Promise<void> => undefined;
   })();
   otel.setGlobalMeterProvider(new MeterProvider({ readers: [reader] }));
-  await runRecipe('prom-client', { db, metrics, Counter, Gauge });
-  await runRecipe('@opentelemetry/api', { db, metrics, otel });
+  await runRecipe(PAGE, 'prom-client', { db, metrics, Counter, Gauge });
+  await runRecipe(PAGE, '@opentelemetry/api', { db, metrics, otel });
   await register.metrics();
   await shop.add();
   await shop.sleep(5_000);

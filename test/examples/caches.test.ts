@@ -3,9 +3,13 @@ import { execFile } from 'node:child_process';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
 
+import { LRUCache } from 'lru-cache';
+
 import { localCache } from '../../examples/caches/local-cache.ts';
+import { utf8 } from '../../src/index.ts';
 import type { World } from '../../src/simulator/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
+import { runRecipe } from '../support/repo/recipes.ts';
 import { slow } from '../support/slow.ts';
 
 /** Gives each node a cache of a database that the test changes. */
@@ -40,6 +44,21 @@ test('the local cache loads a key once, and keeps neither a failure nor a load t
     database.price = 3;
     await b.invalidate('k');
     assert.equal(await b.get('k'), 3);
+  });
+});
+
+slow("the manual's recipe drops a key on the writer at once, and then on the others", async () => {
+  await simulate({ nodes: 2 }, async (world) => {
+    const open = world.nodes.map(async ({ db }) => {
+      const scope = { LRUCache, utf8, db, network: await db.joinNetwork('n') };
+      const recipe = runRecipe('docs/use/caches.md', 'lru-cache', scope, '{ cache, invalidate }');
+      return recipe as Promise<{ cache: Map<string, object>; invalidate(key: string): unknown }>;
+    });
+    const [writer, other] = await Promise.all(open);
+    for (const { cache } of [writer!, other!]) cache.set('k', {});
+    await writer!.invalidate('k');
+    assert.equal(writer!.cache.has('k'), false);
+    await world.until(() => !other!.cache.has('k'));
   });
 });
 

@@ -60,6 +60,37 @@ slow(
   },
 );
 
+slow('members whose overload has ended confirm writes at once, and go quiet', async () => {
+  const config = { encryption: { keys: ['ab'.repeat(32)] } };
+  await withMembers(
+    5,
+    async (world, members) => {
+      const [writer] = members;
+      const endsAt = world.now + 30_000;
+      for (const [at, { node }] of members.entries())
+        node.every(1, () => void (world.now < endsAt && node.pause(500 + 100 * at)));
+      for (let at = 0; world.now < endsAt; at += 1) {
+        if (at % 10 === 0) void writer.node.db.rotateKey().catch(() => undefined);
+        for (const { lasting, network, node } of members) {
+          lasting.set(`${node.name}-${at}`, 'x');
+          void network.flush({ timeoutMs: 1_000 }).catch(() => undefined);
+        }
+        await world.sleep(500);
+      }
+      await world.sleep(10_000);
+      for (const { lasting, network, node } of members) {
+        lasting.set(node.name, 'x');
+        atMost((await network.flush()).tookMs, 50, 'ms');
+      }
+      assert.ok(members.every(({ lasting }) => lasting.size === 5 * 61));
+      const sent = counted(members, 'tables.sent.events');
+      await world.sleep(10_000);
+      assert.equal(counted(members, 'tables.sent.events'), sent);
+    },
+    config,
+  );
+});
+
 test('polls open no connections beside the dial of a link', async () => {
   await withMembers(3, async (world, [a, b, c]) => {
     for (const { node } of [a, b]) world.cut(node, c.node, 'both', 'streams');

@@ -1,0 +1,28 @@
+import { readFileSync } from 'node:fs';
+
+import ts from 'typescript';
+
+import { tsBlocks } from './doc-blocks.ts';
+
+/**
+ * Runs the block of a page that imports a package. `scope` stands in for its imports and for the names that it assumes.
+ *
+ * @param result - an expression, evaluated after the block
+ */
+export async function runRecipe(
+  path: string,
+  library: string,
+  scope: Readonly<Record<string, unknown>>,
+  result = 'undefined',
+): Promise<unknown> {
+  const blocks = tsBlocks({ path, text: readFileSync(path, 'utf8') });
+  const { code } = blocks.find((block) => block.code.includes(`from '${library}'`))!;
+  const body = ts.transpile(code.replace(/^(import .*|export {};|export )/gm, ''), {
+    target: ts.ScriptTarget.ES2023,
+  });
+  const source = `export default (scope) => { const { ${Object.keys(scope).join()} } = scope; ${body}; return ${result}; }`;
+  const recipe = (await import(`data:text/javascript,${encodeURIComponent(source)}`)) as {
+    default: (given: object) => unknown;
+  };
+  return recipe.default(scope);
+}
