@@ -7,7 +7,7 @@ import { FIRST_REQUEST_TOKEN } from '../key-state/key-state.ts';
 import { requestSeals } from '../key-state/outgoing.ts';
 import type { SharedKeys } from './shared-keys.ts';
 
-type Context = Uses<'counters' | 'ports' | 'table'>;
+type Context = Uses<'config' | 'counters' | 'ports' | 'table'>;
 
 interface KeyRequest {
   readonly to: Address;
@@ -33,12 +33,14 @@ export class KeyRequests {
   readonly #post: KeyPost;
   /** By token. */
   readonly #open = new Map<number, KeyRequest>();
-  #streamAttempts = MEMBER_STREAM_ATTEMPTS;
+  #streamAttempts: readonly number[];
 
   constructor(context: Context, shared: SharedKeys, post: KeyPost) {
     this.#context = context;
     this.#shared = shared;
     this.#post = post;
+    // A Go member would log such a stream as unencrypted.
+    this.#streamAttempts = context.config.wire === 'memberlist' ? [] : MEMBER_STREAM_ATTEMPTS;
   }
 
   /**

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { isKeyMessage } from '../../../src/codec/index.ts';
 import type { KeyRotationResult, RotateKeyOptions } from '../../../src/memberlist/index.ts';
 import type { GossipError } from '../../../src/runtime/index.ts';
 import type { MemberNode } from '../../../testkit/memberlists.ts';
@@ -243,5 +244,24 @@ test('a rotation whose signal is already aborted rejects with the reason and kee
   await assert.rejects(nodes[0]!.member.rotateKey({ signal: AbortSignal.abort(reason) }), reason);
   cluster.runFor(5000);
   assert.deepEqual(clustersOf(nodes), before);
+  await cluster.close();
+});
+
+test("on Go's wire, a joiner with a wrong key sends its request over no stream", async () => {
+  const cluster = new MemberCluster();
+  const seed = await cluster.spawn({ ...SEALED, wire: 'memberlist' });
+  const joiner = await cluster.spawn({ encryption: { keys: [OTHER] }, wire: 'memberlist' });
+  const { transport } = joiner.runtime;
+  const dial = transport.dial.bind(transport);
+  const written: Uint8Array[] = [];
+  transport.dial = (to, handlers) => {
+    const connection = dial(to, handlers);
+    const write = connection.write.bind(connection);
+    connection.write = (bytes) => written.push(bytes) > 0 && write(bytes);
+    return connection;
+  };
+  await assert.rejects(cluster.settle(joiner.member.join([seed.host])));
+  assert.ok(written.length > 0 && joiner.member.stats().counters['keys.asked']! > 0);
+  assert.deepEqual(written.filter(isKeyMessage), []);
   await cluster.close();
 });
