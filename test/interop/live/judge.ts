@@ -70,7 +70,7 @@ const TROUBLE: readonly RegExp[] = [
 ];
 
 /** Go logs these when this machine is too busy to answer a probe in time. */
-const LATE: readonly RegExp[] = [
+export const LATE: readonly RegExp[] = [
   /Failed fallback (TCP )?ping: .*(timeout|deadline)/,
   /Was able to connect to .* (over TCP but UDP|but other) probes failed/,
   /Refuting a suspect message/,

@@ -1,4 +1,5 @@
 import type { Child } from '../../../testkit/child.ts';
+import { LATE } from '../live/judge.ts';
 import { freePort } from '../system/ports.ts';
 import { run, startProgram } from '../system/programs.ts';
 import type { ScenarioContext } from '../system/scenario.ts';
@@ -80,8 +81,10 @@ export class SerfAgent {
     return (await this.members()).find((member) => member.name === name)?.status ?? null;
   }
 
-  /** Returns the error and warning lines of the log. */
+  /** Returns the error and warning lines of the log. As with Go members, a late probe is none. */
   complaints(): string[] {
-    return this.program.output.split('\n').filter((line) => /\[(ERR|WARN)\]/.test(line));
+    return this.program.output
+      .split('\n')
+      .filter((line) => /\[(ERR|WARN)\]/.test(line) && !LATE.some((late) => late.test(line)));
   }
 }

@@ -30,7 +30,8 @@ export interface Run extends Pick<
 /** The results of a run. */
 export interface Tally {
   passed: number;
-  failed: number;
+  /** Titles of the rows that failed. */
+  readonly failed: string[];
   /** Row titles by missing prerequisite. */
   readonly lacking: Map<string, string[]>;
   /** Titles of rows that did not start in time. */
@@ -40,7 +41,7 @@ export interface Tally {
 export async function playRows(rows: readonly SuiteRow[], run: Run): Promise<Tally> {
   const waiting = [...rows];
   const running = new Set<SuiteRow>();
-  const tally: Tally = { passed: 0, failed: 0, lacking: new Map(), late: [] };
+  const tally: Tally = { passed: 0, failed: [], lacking: new Map(), late: [] };
   const isPossible = (row: SuiteRow): boolean => {
     if (row.build !== null && run.programs.of(row.build) === null) return false;
     const beside = [...running];
@@ -80,7 +81,7 @@ async function settle(row: SuiteRow, run: Run, tally: Tally): Promise<void> {
     for (let left = run.retries; ; left -= 1) {
       const isOk = await playOnce(row, built.program, { run, isLast: left <= 0 });
       if (isOk) tally.passed += 1;
-      else if (left <= 0) tally.failed += 1;
+      else if (left <= 0) tally.failed.push(row.title);
       if (isOk || left <= 0) return;
     }
   }
@@ -88,7 +89,7 @@ async function settle(row: SuiteRow, run: Run, tally: Tally): Promise<void> {
 
 function fail(row: SuiteRow, why: string, o: { readonly run: Run; readonly tally: Tally }): void {
   o.run.say(`${row.title} | FAILED, not run\n${indent(why)}`);
-  o.tally.failed += 1;
+  o.tally.failed.push(row.title);
 }
 
 async function playOnce(
@@ -120,12 +121,13 @@ export function sumUp({ passed, failed, lacking, late }: Tally, isLenient: boole
     lines.push(`NOT RUN, since this machine lacks something: ${titles.length}`, indent(why));
     lines.push(...titles.map(indent));
   }
-  return [...lines, `${passed} passed, ${failed} failed`];
+  lines.push(...failed.map((title) => `FAILED: ${title}`));
+  return [...lines, `${passed} passed, ${failed.length} failed`];
 }
 
 /** 0 all passed, 1 some failed, 2 nothing could run here. */
 export function exitCodeOf({ passed, failed }: Tally): 0 | 1 | 2 {
-  if (failed > 0) return 1;
+  if (failed.length > 0) return 1;
   return passed === 0 ? 2 : 0;
 }
 
