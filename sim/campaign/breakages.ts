@@ -175,7 +175,7 @@ export const BREAKAGES: readonly Breakage[] = [
     file: 'memberlist/claims/claims.js',
     find: 'claim.incarnation < record.incarnation || !isMember(record))',
     replace: '!isMember(record))',
-    noticedBy: 175,
+    noticedBy: 36,
   },
   {
     name: 'suspects are never declared dead',
@@ -259,14 +259,14 @@ export const BREAKAGES: readonly Breakage[] = [
     file: 'networkdb/node/queries/newcomers.js',
     find: 'function canReplace(newcomer, place) {',
     replace: 'function canReplace(newcomer, place) { if (place.hasFailed) return false;',
-    noticedBy: 19,
+    noticedBy: 49,
   },
   {
     name: 'members that started together replace each other',
     file: 'networkdb/node/queries/newcomers.js',
     find: 'function canReplace(newcomer, place) {',
     replace: 'function canReplace(newcomer, place) { return true;',
-    noticedBy: 19,
+    noticedBy: 49,
   },
   {
     name: 'messages that leave out a failed member are not reported',
@@ -315,14 +315,14 @@ export const BREAKAGES: readonly Breakage[] = [
     file: 'networkdb/messages/channels/channel.js',
     find: 'if (destination.mayDrop) {',
     replace: 'if (false) {',
-    noticedBy: 109,
+    noticedBy: 11,
   },
   {
     name: 'dropped messages are not reported',
     file: 'networkdb/messages/channels/senders.js',
     find: 'losses.dropped(member);',
     replace: 'void member;',
-    noticedBy: 109,
+    noticedBy: 11,
   },
   {
     name: 'consume() counts refused hits',
