@@ -13,7 +13,8 @@ const OUT = join('.test-dist', 'test');
 const ALONE = 'e2e';
 /** The folders whose groups take longest. They start first, so that no worker ends long after the others. */
 const LONGEST = [ALONE, 'networkdb', 'memberlist', 'cli'];
-const FILES_EACH = 30;
+/** A simulation takes far longer than loading the code, so small groups keep all cores busy. */
+const filesEach = (folder: string): number => (folder === 'sim' ? 5 : 30);
 /** These folders test the project's own tools and pages, not the library. */
 const TOOLING = ['benchmarks', 'mutation', 'repo', 'runner', 'sim'];
 
@@ -50,7 +51,7 @@ export function writeGroups(files: readonly string[], home: string): Group[] {
   const folders = new Set([...LONGEST, ...files.map(folderOf)]);
   return [...folders].flatMap((folder) => {
     const own = files.filter((path) => folderOf(path) === folder);
-    const count = folder === ALONE ? own.length : Math.ceil(own.length / FILES_EACH);
+    const count = folder === ALONE ? own.length : Math.ceil(own.length / filesEach(folder));
     return Array.from({ length: count }, (_, at) => {
       const some = own.filter((_path, i) => i % count === at);
       const imports = [join('runner', 'setup.js'), ...some].map((path) => {
