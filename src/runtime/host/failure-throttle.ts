@@ -16,9 +16,9 @@ export interface Unreported {
  * Admits each distinct failure of the application's code once a minute.
  *
  * Two failures are the same if they have the same subject, they and their causes come from the same lines of code, and
- * they have the same message apart from numbers. Messages and names of channels can vary without end, so one line of code gets only a share of a
- * minute's reports, and cannot hide the failures of another. First reports and repeats are limited separately, so that
- * lasting failures cannot hide a new one either.
+ * they have the same message apart from numbers. Messages and names of channels can vary without end, so one line of
+ * code gets only a share of a minute's reports, and cannot hide the failures of another. First reports and repeats are
+ * limited separately, so that lasting failures cannot hide a new one either.
  */
 export class FailureThrottle {
   readonly #clock: Clock;
