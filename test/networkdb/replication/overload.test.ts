@@ -68,7 +68,9 @@ slow('members whose overload has ended confirm writes at once, and go quiet', as
       const [writer] = members;
       const endsAt = world.now + 30_000;
       for (const [at, { node }] of members.entries())
-        node.every(1, () => void (world.now < endsAt && node.pause(500 + 100 * at)));
+        node.every(1, () => {
+          if (world.now < endsAt) node.pause(500 + 100 * at);
+        });
       for (let at = 0; world.now < endsAt; at += 1) {
         if (at % 10 === 0) void writer.node.db.rotateKey().catch(() => undefined);
         for (const { lasting, network, node } of members) {
