@@ -5,6 +5,7 @@ import type { Uses } from '../member-context.ts';
 import type { KeyPost } from './key-post.ts';
 import { FIRST_REQUEST_TOKEN } from '../key-state/key-state.ts';
 import { requestSeals } from '../key-state/outgoing.ts';
+import { asksKeysByStream } from '../older/index.ts';
 import type { SharedKeys } from './shared-keys.ts';
 
 type Context = Uses<'config' | 'counters' | 'ports' | 'table'>;
@@ -39,8 +40,7 @@ export class KeyRequests {
     this.#context = context;
     this.#shared = shared;
     this.#post = post;
-    // A Go member would log such a stream as unencrypted.
-    this.#streamAttempts = context.config.wire === 'memberlist' ? [] : MEMBER_STREAM_ATTEMPTS;
+    this.#streamAttempts = asksKeysByStream(context.config) ? MEMBER_STREAM_ATTEMPTS : [];
   }
 
   /**

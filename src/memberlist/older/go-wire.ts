@@ -44,6 +44,11 @@ export function listsKeys(config: Config): boolean {
   return !isGoWire(config);
 }
 
+/** Whether a stranger may be asked for its key over a stream. A Go node would log that stream as unencrypted. */
+export function asksKeysByStream(config: Config): boolean {
+  return !isGoWire(config);
+}
+
 /** The options of a packet's envelope. They depend on the recipient only on the memberlist wire. */
 export function envelopeFor(
   { config, endpoints }: { readonly config: Config; readonly endpoints: EndpointIndex },
