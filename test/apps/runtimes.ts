@@ -48,13 +48,13 @@ export async function runtimes(t: TestContext, tarball: string): Promise<void> {
   const files = ['--permission', `--allow-fs-read=${app.folder}`, `--allow-fs-write=${app.folder}`];
   for (const [name, flags] of [
     ['Node 24', files],
-    ['Node 26', [...files, '--allow-net']],
+    ['Node 26', [...files, '--allow-net', '--disable-warning=ExperimentalWarning']],
   ] as const) {
     await t.test(`a tables file works under the permission model of ${name}`, async () => {
       const command = [...commandOf(RUNTIMES[name]), ...flags, 'project.mjs', 'shop'];
       for (const start of [1, 2]) {
         const output = await app.run(command, { NETWORKDB_PORTS, NETWORKDB_TABLES_FILE: name });
-        assert.match(output, new RegExp(`^start ${start}$`, 'm'));
+        assert.equal(output.trim(), `start ${start}`);
       }
     });
   }
