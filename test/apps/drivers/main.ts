@@ -122,10 +122,9 @@ export async function drivers(t: TestContext, tarball: string): Promise<void> {
   });
   await Promise.all(Object.values(upgraded).map(({ child }) => child.stop()));
 
-  const streaming = await startTrio(app);
+  const streaming = await startTrio(app, { SERIALIZER: 'binary' });
   await t.test('a Moleculer upload that is larger than any queue arrives', async () => {
-    // As JSON it takes four times as much.
-    const bytes = 18 * 2 ** 20;
+    const bytes = 72 * 2 ** 20;
     assert.equal(await streaming.a.do('moleculer.upload', 'b.size', bytes), bytes);
   });
   await t.test('a loss fails the response streams of Moleculer', () => breakDownloads(streaming));

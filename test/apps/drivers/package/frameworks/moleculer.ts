@@ -1,9 +1,10 @@
 import { randomUUID } from 'node:crypto';
 import { PassThrough, Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
+import { deserialize, serialize } from 'node:v8';
 
 import type { Context } from 'moleculer';
-import { Errors, ServiceBroker } from 'moleculer';
+import { Errors, Serializers, ServiceBroker } from 'moleculer';
 
 import { NetworkTransporter } from '../examples/drivers/moleculer-transporter.ts';
 import type { Host } from '../host.ts';
@@ -11,6 +12,12 @@ import type { Host } from '../host.ts';
 /** Moleculer 0.14 passes a stream as the parameters, and 0.15 beside them. */
 const IS_0_14 = ServiceBroker.MOLECULER_VERSION.startsWith('0.14');
 const inputOf = (ctx: Context): unknown => Reflect.get(ctx, 'stream') ?? ctx.params;
+
+/** As JSON, a large buffer blocks the event loop for seconds. On a busy machine its member would count as failed. */
+class BinarySerializer extends Serializers.Base {
+  override serialize = serialize;
+  override deserialize = deserialize;
+}
 
 /** A broker with one service, which is named after the role. All of them share the events of the group `mail`. */
 export async function startMoleculer({ role, network, redis, hear }: Host) {
@@ -21,6 +28,7 @@ export async function startMoleculer({ role, network, redis, hear }: Host) {
       logger: false,
       skipProcessEventRegistration: true,
       retryPolicy: { enabled: true },
+      serializer: process.env['SERIALIZER'] === 'binary' ? new BinarySerializer() : 'JSON',
       transporter: network ? new NetworkTransporter(network) : { type: 'Redis', options: redis },
     });
   const broker = open();
