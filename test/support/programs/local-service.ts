@@ -57,7 +57,8 @@ async function serve(): Promise<void> {
   flags.set('checkout', orders.name);
   await told;
   const cell = new Int32Array(new SharedArrayBuffer(4));
-  const endsAt = Date.now() + 120_000;
+  // Only a process that has lost its test may reach this limit. Under Wine, two more starts can take minutes.
+  const endsAt = Date.now() + 600_000;
   while (orders.freezes === true && !existsSync(orders.thawFile) && Date.now() < endsAt)
     Atomics.wait(cell, 0, 0, 100);
 }
