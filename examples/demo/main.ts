@@ -35,7 +35,7 @@ async function run(o: { readonly json: boolean; readonly deadlineMs: number | un
     orchestra.killAll();
   });
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
-    process.once(signal, () => {
+    process.on(signal, () => {
       orchestra.killAll();
       view.end();
       process.exit(SIGNAL_EXIT_CODES[signal]);

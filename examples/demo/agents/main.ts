@@ -85,5 +85,5 @@ function end(): void {
   for (const { child } of gateways.values()) child.kill('SIGKILL');
   process.exit();
 }
-process.once('SIGINT', end);
-process.once('SIGTERM', end);
+process.on('SIGINT', end);
+process.on('SIGTERM', end);
