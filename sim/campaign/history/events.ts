@@ -178,7 +178,14 @@ export interface EventFields {
   /** `networkdb status` has ended. `apart` names the pairs within its reach that were no members to each other meanwhile. */
   surveyed: { verdict: string | null; codes: readonly string[]; apart: readonly string[] };
   /** `networkdb set` has ended and named `holders`. Of the network's `members`, `readers` then read the value. */
-  operated: OnNetwork & { exitCode: number; holders: number; readers: number; members: number };
+  operated: OnNetwork & {
+    exitCode: number;
+    holders: number;
+    readers: number;
+    members: number;
+    /** The members that were ready when the command began, and when it ended. */
+    ready: { before: number; after: number };
+  };
 
   /** An operator distributes this key, and `rotateKey()` never gets it. */
   operatorKey: { key: string };

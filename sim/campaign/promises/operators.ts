@@ -31,13 +31,10 @@ export const OPERATOR_RULES: readonly Rule[] = [
     promise: 'when set exits in a calm cluster, every member holds the value, as it says',
     *check(history) {
       for (const set of history.of('operated')) {
-        const { exitCode, holders, readers, members } = set;
-        if (
-          members === 0
-            ? exitCode !== 0
-            : exitCode === 0 && holders === members && readers === members
-        )
-          continue;
+        const { exitCode, holders, readers, members, ready } = set;
+        // Without a ready member, no change counts as complete. The first one may wait for its seeds after the faults end.
+        const isCodeTrue = exitCode === 0 ? ready.after > 0 : ready.before === 0;
+        if (isCodeTrue && holders === members && readers === members) continue;
         yield `set on ${set.network} exited with ${exitCode} ${when(set)} and named ${holders} holders; ${readers} of ${members} members hold the value`;
       }
     },

@@ -33,6 +33,9 @@ export async function operate(fleet: Fleet, step: Step): Promise<void> {
   if (fleet.settings.variant.releases !== 'today' || fleet.keys.length === 0) return;
   const value = `position ${step.id}`;
   const members = (): Vessel[] => fleet.vessels.filter(({ service }) => service.site(network));
+  const countReady = (): number =>
+    members().filter(({ service }) => service.site(network)?.network.standing !== 'joining').length;
+  const before = countReady();
   const words = ['set', network, SWITCHES, 'main', value];
   const { exitCode, result } = await command<{ holders: number }>(fleet, `set ${step.id}`, words);
   const isHeld = ({ service }: Vessel): boolean =>
@@ -42,6 +45,7 @@ export async function operate(fleet: Fleet, step: Step): Promise<void> {
     ...{ kind: 'operated', network, exitCode, holders: result?.holders ?? 0 },
     readers: members().filter(isHeld).length,
     members: members().length,
+    ready: { before, after: countReady() },
   });
 }
 

@@ -422,6 +422,31 @@ const STORIES: Readonly<Record<string, (s: Story, isKept: boolean) => void>> = {
       holders: 3,
       readers: isKept ? 3 : 2,
       members: 3,
+      ready: { before: 3, after: 3 },
+    });
+  },
+  'operated: set fails although a member is ready': (s, isKept) => {
+    const ready = { before: isKept ? 0 : 1, after: 1 };
+    s.tell('', {
+      kind: 'operated',
+      network,
+      exitCode: 1,
+      holders: 1,
+      readers: 1,
+      members: 1,
+      ready,
+    });
+  },
+  'operated: set succeeds although all members are joining': (s, isKept) => {
+    const ready = { before: 0, after: isKept ? 1 : 0 };
+    s.tell('', {
+      kind: 'operated',
+      network,
+      exitCode: 0,
+      holders: 1,
+      readers: 1,
+      members: 1,
+      ready,
     });
   },
   'unsent: a member has a key that it was not given': (s, isKept) => {
