@@ -47,7 +47,7 @@ jobs:
         with:
           fetch-depth: 0 # the tests build earlier releases from the history
       - run: git config --global --add safe.directory '*'
-      - if: matrix.step == 'etcd' || matrix.step == 'interop' || matrix.step == 'workflows'
+      - if: matrix.step == 'versions' || matrix.step == 'interop' || matrix.step == 'workflows'
         uses: actions/setup-go@v6
         with:
           go-version: '1.26'

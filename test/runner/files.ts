@@ -12,7 +12,7 @@ const OUT = join('.test-dist', 'test');
 /** Tests in this folder wait for real members, so each file gets its own process. */
 const ALONE = 'e2e';
 /** The folders whose groups take longest. They start first, so that no worker ends long after the others. */
-const LONGEST = [ALONE, 'networkdb', 'memberlist', 'cli'];
+const LONGEST = [ALONE, 'networkdb', 'memberlist', 'repo', 'limits', 'cli'];
 /** A simulation takes far longer than loading the code, so small groups keep all cores busy. */
 const filesEach = (folder: string): number => (folder === 'sim' ? 5 : 30);
 /** These folders test the project's own tools and pages, not the library. */
