@@ -39,6 +39,8 @@ export interface Bounds {
 /** What the cluster may send in one probe interval, for each pair of members. */
 export const TRAFFIC = { packets: 20, connections: 2, bytes: 8_000 } as const;
 
+/** How many times as long prompt work may take during a key rotation, whose steps reopen the connections. */
+export const ROTATION_FACTOR = 2;
 /** How many times as long everything may take on a busy core. */
 const BUSY_FACTOR = 3;
 /** For how many pauses of a stuttering member one piece of work may wait. */

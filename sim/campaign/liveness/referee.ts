@@ -1,6 +1,7 @@
 import { BrokenPromise } from '../run/episodic.ts';
 import type { Fleet } from '../run/fleet.ts';
 import type { Bounds, Duty } from './bounds.ts';
+import { ROTATION_FACTOR } from './bounds.ts';
 
 /** Work that the core has begun. */
 export interface Work {
@@ -23,6 +24,7 @@ export class Referee {
   readonly #breaches = new Map<Duty, string>();
   /** With the time at which each began. */
   readonly #running = new Map<Work, number>();
+  #rotationEndedAt = -Infinity;
 
   constructor(fleet: Fleet, bounds: Bounds) {
     this.#fleet = fleet;
@@ -40,6 +42,7 @@ export class Referee {
     call.then(
       () => {
         this.#running.delete(work);
+        if (work.duty === 'rotates') this.#rotationEndedAt = this.#fleet.world.now;
         this.#fleet.count(`liveness: ${work.duty}`);
         this.waited(work, since);
       },
@@ -49,7 +52,9 @@ export class Referee {
 
   /** Notes that work has been waiting from `since` until now. */
   waited({ duty, what, needsEverybody, steps = 1 }: Work, since: number): void {
-    const { everybodyMs, promptMs } = this.bounds;
+    const { everybodyMs } = this.bounds;
+    const meetsRotation = this.isRunning('rotates') || since <= this.#rotationEndedAt;
+    const promptMs = (meetsRotation ? ROTATION_FACTOR : 1) * this.bounds.promptMs;
     const ms = this.#fleet.world.now - Math.max(since, needsEverybody ? this.silentListedAt : 0);
     this.measure(duty, `ms for ${what}`, ms, steps * (needsEverybody ? everybodyMs : promptMs));
   }
