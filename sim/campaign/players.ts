@@ -32,8 +32,8 @@ export async function* playShared(
   const children = Array.from({ length: Math.min(o.jobs, seeds.length) }, () =>
     fork(worker, o.broken === null ? [] : [o.broken]),
   );
+  const waiting = new Map<number, Promise<{ readonly at: number; readonly answer: Answer }>>();
   try {
-    const waiting = new Map<number, Promise<{ readonly at: number; readonly answer: Answer }>>();
     const feed = (at: number): void => {
       const next = left.next();
       const child = children[at];
@@ -53,6 +53,8 @@ export async function* playShared(
       yield answer;
     }
   } finally {
+    // A campaign that stops early still has seeds running, which end with their workers.
+    void Promise.allSettled(waiting.values());
     for (const child of children) child.kill();
   }
 }

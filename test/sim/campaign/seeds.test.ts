@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
 
 import { campaign } from '../../../sim/campaign/campaign.ts';
 import { ENOUGH_RUNS, idleOf } from '../../../sim/campaign/exercised.ts';
@@ -73,13 +74,28 @@ test('a campaign reports the events that it exercised too rarely', () => {
   assert.ok(idleOf({}, 2 * ENOUGH_RUNS).includes('name conflicts: 0 times, expected at least 1'));
 });
 
+const countChildren = (): number =>
+  process.getActiveResourcesInfo().filter((what) => what === 'ProcessWrap').length;
+
 slow('a parallel campaign starts no more processes than it has seeds', async () => {
-  const before = process.getActiveResourcesInfo().filter((what) => what === 'ProcessWrap').length;
+  const before = countChildren();
   const answers = playShared([9], { jobs: 5, broken: null });
   const first = answers.next();
-  const children =
-    process.getActiveResourcesInfo().filter((what) => what === 'ProcessWrap').length - before;
+  const children = countChildren() - before;
   assert.equal((await first).value?.outcome.problem, null);
   await answers.return();
   assert.equal(children, 1);
+});
+
+slow('a parallel campaign that stops early ends its workers without an error', async (t) => {
+  const errors: unknown[] = [];
+  const keep = (error: unknown): void => void errors.push(error);
+  process.on('unhandledRejection', keep);
+  t.after(() => process.off('unhandledRejection', keep));
+  const before = countChildren();
+  const answers = playShared([9, 9], { jobs: 1, broken: null });
+  await answers.next();
+  await answers.return();
+  while (countChildren() > before) await delay(20);
+  assert.deepEqual(errors, []);
 });
