@@ -32,6 +32,8 @@ export interface Bounds {
   readonly silentMs: number;
   /** For work that needs every member, from the moment when the silent ones have been dropped. */
   readonly everybodyMs: number;
+  /** What shards and tasks may take on top, because a member that gets no packets notices a failure only by itself. */
+  readonly deafMs: number;
   /** For healing what the random faults have left: partitions, and members that are not ready. */
   readonly regroupMs: number;
 }
@@ -39,10 +41,10 @@ export interface Bounds {
 /** What the cluster may send in one probe interval, for each pair of members. */
 export const TRAFFIC = { packets: 20, connections: 2, bytes: 8_000 } as const;
 
-/** How many times as long prompt work may take during a key rotation, whose steps reopen the connections. */
-export const ROTATION_FACTOR = 2;
 /** How many times as long everything may take on a busy core. */
 const BUSY_FACTOR = 3;
+/** The same for prompt work. A flush on a new connection needs four round trips, and each can meet two stalls. */
+const BUSY_PROMPT_FACTOR = 5;
 /** For how many pauses of a stuttering member one piece of work may wait. */
 const PAUSES = 6;
 /** For how many dials that time out, where a member stays alive but no connection reaches it. */
@@ -67,12 +69,18 @@ export function boundsOf({ profile }: Settings, { busy, core, sick }: Liveness):
       ? DIALS * limits.streamTimeoutMs
       : 0;
   };
+  const isDeaf = (it: Sickness): boolean =>
+    it.kind === 'cut one way' &&
+    it.direction === 'inbound' &&
+    it.mode === 'packets' &&
+    !it.isOnePath;
   return {
     intervalMs,
-    promptMs: factor * intervalMs,
+    promptMs: (busy === null ? 1 : BUSY_PROMPT_FACTOR) * intervalMs,
     killedMs,
     silentMs,
     everybodyMs: killedMs + Math.max(...sick.map(delayOf)),
+    deafMs: sick.length > 1 && sick.some(isDeaf) ? silentMs : 0,
     regroupMs: silentMs + 120 * intervalMs,
   };
 }

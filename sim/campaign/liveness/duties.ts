@@ -77,14 +77,15 @@ export class Duties {
       if (!node.isRunning || dead.has(node.name)) continue;
       for (const shard of shards) this.#ownedAt.set(shard, fleet.world.now);
     }
+    const owned = { needsEverybody: true, extraMs: this.#referee.bounds.deafMs };
     for (const shard of SHARDS) {
       this.#referee.waited(
-        { duty: 'shards', what: `${shard} to get an owner`, needsEverybody: true },
+        { duty: 'shards', what: `${shard} to get an owner`, ...owned },
         this.#ownedAt.get(shard) ?? this.#beganAt,
       );
     }
     this.#referee.waited(
-      { duty: 'tasks', what: 'the next run of the task', needsEverybody: true },
+      { duty: 'tasks', what: 'the next run of the task', ...owned },
       Math.max(taskRanAt, this.#beganAt),
     );
   }

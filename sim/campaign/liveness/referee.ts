@@ -1,7 +1,6 @@
 import { BrokenPromise } from '../run/episodic.ts';
 import type { Fleet } from '../run/fleet.ts';
 import type { Bounds, Duty } from './bounds.ts';
-import { ROTATION_FACTOR } from './bounds.ts';
 
 /** Work that the core has begun. */
 export interface Work {
@@ -11,6 +10,8 @@ export interface Work {
   readonly needsEverybody: boolean;
   /** How many steps it has, each with the whole bound. @defaultValue 1 */
   readonly steps?: number;
+  /** What it may take on top of the bound. @defaultValue 0 */
+  readonly extraMs?: number;
 }
 
 /** Holds measurements against their bounds, and keeps the first breach of each duty. */
@@ -24,7 +25,6 @@ export class Referee {
   readonly #breaches = new Map<Duty, string>();
   /** With the time at which each began. */
   readonly #running = new Map<Work, number>();
-  #rotationEndedAt = -Infinity;
 
   constructor(fleet: Fleet, bounds: Bounds) {
     this.#fleet = fleet;
@@ -42,7 +42,6 @@ export class Referee {
     call.then(
       () => {
         this.#running.delete(work);
-        if (work.duty === 'rotates') this.#rotationEndedAt = this.#fleet.world.now;
         this.#fleet.count(`liveness: ${work.duty}`);
         this.waited(work, since);
       },
@@ -51,12 +50,11 @@ export class Referee {
   }
 
   /** Notes that work has been waiting from `since` until now. */
-  waited({ duty, what, needsEverybody, steps = 1 }: Work, since: number): void {
-    const { everybodyMs } = this.bounds;
-    const meetsRotation = this.isRunning('rotates') || since <= this.#rotationEndedAt;
-    const promptMs = (meetsRotation ? ROTATION_FACTOR : 1) * this.bounds.promptMs;
+  waited({ duty, what, needsEverybody, steps = 1, extraMs = 0 }: Work, since: number): void {
+    const { everybodyMs, promptMs } = this.bounds;
     const ms = this.#fleet.world.now - Math.max(since, needsEverybody ? this.silentListedAt : 0);
-    this.measure(duty, `ms for ${what}`, ms, steps * (needsEverybody ? everybodyMs : promptMs));
+    const boundMs = steps * (needsEverybody ? everybodyMs : promptMs) + extraMs;
+    this.measure(duty, `ms for ${what}`, ms, boundMs);
   }
 
   /** @param what - the unit, and what was measured */
