@@ -10,6 +10,8 @@ const WINDOW_INTERVALS = 10;
 export async function meterTraffic(cluster: Cluster, referee: Referee): Promise<never> {
   const { fleet, plan } = cluster;
   const members = plan.core + plan.sick.length + 1;
+  // A joiner whose full copy is slow to begin also asks each member for that member's own entries.
+  const copies = plan.busy === null ? 1 : 2;
   for (;;) {
     const before = totalsOf(cluster);
     await fleet.world.sleep(WINDOW_INTERVALS * referee.bounds.intervalMs);
@@ -19,7 +21,8 @@ export async function meterTraffic(cluster: Cluster, referee: Referee): Promise<
     for (const unit of ['packets', 'connections', 'bytes'] as const) {
       // Each start adds a member for two intervals, which also fetches the tables.
       const pairs = (members - 1) * (members * WINDOW_INTERVALS + 4 * starts);
-      const bound = pairs * TRAFFIC[unit] + (unit === 'bytes' ? (1 + starts) * tableBytes : 0);
+      const bound =
+        pairs * TRAFFIC[unit] + (unit === 'bytes' ? (1 + starts) * copies * tableBytes : 0);
       const what = `${unit} in ${WINDOW_INTERVALS} probe intervals`;
       referee.measure('traffic', what, after[unit] - before[unit], bound);
     }
