@@ -12,6 +12,10 @@ export async function meterTraffic(cluster: Cluster, referee: Referee): Promise<
   const members = plan.core + plan.sick.length + 1;
   // A joiner whose full copy is slow to begin also asks each member for that member's own entries.
   const copies = plan.busy === null ? 1 : 2;
+  // Writes are sent again in each pause of a stuttering member, and a long probe interval does not slow that down.
+  const stutters = plan.sick.some(({ kind }) => kind === 'stuttering');
+  const periods =
+    (WINDOW_INTERVALS * referee.bounds.intervalMs) / (stutters ? 1_000 : referee.bounds.intervalMs);
   for (;;) {
     const before = totalsOf(cluster);
     await fleet.world.sleep(WINDOW_INTERVALS * referee.bounds.intervalMs);
@@ -20,7 +24,7 @@ export async function meterTraffic(cluster: Cluster, referee: Referee): Promise<
     const tableBytes = Math.max(...cluster.core.map(({ node }) => node.db.stats().tables.bytes));
     for (const unit of ['packets', 'connections', 'bytes'] as const) {
       // Each start adds a member for two intervals, which also fetches the tables.
-      const pairs = (members - 1) * (members * WINDOW_INTERVALS + 4 * starts);
+      const pairs = (members - 1) * (members * periods + 4 * starts);
       const bound =
         pairs * TRAFFIC[unit] + (unit === 'bytes' ? (1 + starts) * copies * tableBytes : 0);
       const what = `${unit} in ${WINDOW_INTERVALS} probe intervals`;
