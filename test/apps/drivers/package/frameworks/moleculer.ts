@@ -15,8 +15,8 @@ const inputOf = (ctx: Context): unknown => Reflect.get(ctx, 'stream') ?? ctx.par
 
 /** As JSON, a large buffer blocks the event loop for seconds. On a busy machine its member would count as failed. */
 class BinarySerializer extends Serializers.Base {
-  override serialize = serialize;
-  override deserialize = deserialize;
+  override serialize = (packet: unknown): Buffer => serialize(packet);
+  override deserialize = (bytes: Buffer | string): object => deserialize(bytes as Buffer) as object;
 }
 
 /** A broker with one service, which is named after the role. All of them share the events of the group `mail`. */
