@@ -27,6 +27,7 @@ export class Replica {
   readonly child: Child<Order, Told>;
   readonly #heard = new Map<string, unknown[]>();
   #lastId = 0;
+  #outputAtReady = 0;
 
   private constructor(role: string, child: Child<Order, Told>) {
     this.role = role;
@@ -39,7 +40,13 @@ export class Replica {
     const command = [process.execPath, '--expose-gc', `${env['FOLDER'] ?? 'dist'}/replica.js`];
     const replica = new Replica(role, app.startWithMessages(command, { ...env, ROLE: role }));
     await replica.child.next(({ what }) => what === 'ready', LIMIT_MS);
+    replica.#outputAtReady = replica.child.output.length;
     return replica;
+  }
+
+  /** What it has printed since it was ready. On a busy machine, a start rightly warns of a replica that is still loading. */
+  get output(): string {
+    return this.child.output.slice(this.#outputAtReady);
   }
 
   /** Its name as a member. */

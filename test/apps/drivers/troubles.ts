@@ -102,7 +102,7 @@ export async function deploy(app: App, trio: Trio): Promise<number> {
       await old.hears('began', role);
       assert.deepEqual(await old.child.stop('SIGTERM', 60_000), { code: 0, signal: null });
       assert.deepEqual((await Promise.all(slow)).flat(), Array(24).fill('done'));
-      assert.equal(old.child.output, '');
+      assert.equal(old.output, '');
     }
   };
   await Promise.all([load(), replace().finally(() => ended.abort())]);
