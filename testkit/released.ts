@@ -17,6 +17,7 @@ export const RELEASE_COMMITS = {
   '0.4': '1e01fa7',
   '0.5': '07b4ca3',
   '1.0': '418da2b',
+  '1.1': '5c51527',
 } as const;
 
 export type Release = keyof typeof RELEASE_COMMITS;
