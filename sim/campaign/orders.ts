@@ -83,10 +83,11 @@ function partOf(values: CommandValues, seed: number, variant: Variant): Part | n
 }
 
 function variantOf({ liveness, mixed, old, release, skip }: CommandValues): Variant {
-  const only = old === true ? '0.4' : liveness === true ? '1.0' : '0.2';
+  const oldest = old === true ? '0.4' : liveness === true ? '1.0' : '0.2';
+  const only = release === '1.1' ? release : oldest;
   if (release !== undefined && (release !== only || mixed === true)) {
     throw new UsageError(
-      '--release accepts 0.2, or 0.4 with --old, or 1.0 with --liveness, and cannot be combined with --mixed',
+      '--release accepts 0.2, or 0.4 with --old, or 1.0 with --liveness, or 1.1 in each mode, and cannot be combined with --mixed',
     );
   }
   const [mode, other] = Object.entries({ liveness, old, mixed }).flatMap(([name, isOn]) =>

@@ -16,7 +16,7 @@ const HELP = `  --seeds N       seeds to run (default 300)
   --mixed         run some processes on 0.1 to 0.5, built from the git history
   --old           make every seed an old cluster, and not one in 30
   --liveness      keep some members sick for good; the others must do their work within bounds
-  --release R     run all processes on 0.2 (with --old: 0.4, with --liveness: 1.0), and hold them to today's promises
+  --release R     run all processes on 1.1 or 0.2 (with --old: 0.4, with --liveness: 1.0), and hold them to today's promises
   --skip LIST     do not check these promises: later,reported
   --history       run one seed, and print all that happened and that callers were told
   --failures N    stop after N failures (default 3, or 1 with --break)

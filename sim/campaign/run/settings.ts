@@ -50,7 +50,7 @@ export type Fault = (typeof FAULTS)[number];
 /** What the command line adds to a seed. */
 export interface Variant {
   /** Whose code runs: today's, also that of earlier releases, or only that of one, held to today's promises. */
-  readonly releases: 'today' | 'mixed' | '0.2' | '0.4' | '1.0';
+  readonly releases: 'today' | 'mixed' | '0.2' | '0.4' | '1.0' | '1.1';
   /** Whether every seed is an old cluster. */
   readonly isAllOld?: boolean;
   /** Whether every seed is a liveness run. */
