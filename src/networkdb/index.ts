@@ -9,7 +9,7 @@ export type {
 } from './messages/channels/channel.ts';
 export { Channel } from './messages/channels/channel.ts';
 export type { ChannelWatch } from './messages/channels/channel-watch.ts';
-export type { CallContext } from './messages/services/servers.ts';
+export type { CallContext } from './messages/services/running-call.ts';
 export type {
   ServeOptions,
   ServiceCodec,

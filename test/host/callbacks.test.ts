@@ -277,6 +277,12 @@ const ROWS: Record<string, Row> = {
       return () => Promise.all([here, there].map((each) => each.service('s').call(db.name, ONE)));
     },
   },
+  'ServiceOptions.failureOf': {
+    register({ db, here, there }, failureOf) {
+      here.service('s', utf8(), { failureOf }).serve((text) => text);
+      return () => there.service('s', utf8()).call(db.name, 'text');
+    },
+  },
   'NetworkDB.join(targets)': {
     answer: [],
     isPartOfCall: true,
@@ -465,6 +471,7 @@ const EXCEPTIONS = {
 /** Their failures reach a remote caller, so they raise no warning. */
 const ONLY_LOGGED = [
   'Service.serve(handler)',
+  'ServiceOptions.failureOf',
   'GatewayOptions.authorize',
   'GatewayOptions.onRequest',
   'DiagnosticsOptions.authorize',

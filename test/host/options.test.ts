@@ -49,7 +49,6 @@ const REFUSING: Record<string, Call> = {
   'NetworkDB.watch': ({ db }, o) => db.watch(o),
   'Network.table': ({ here }, o) => here.table('t', bytes, o),
   'Network.channel': ({ here }, o) => here.channel('c', bytes, o),
-  'Network.service': ({ here }, o) => here.service('s', bytes, o),
   'Network.presence': ({ here }, o) => here.presence('p', bytes, o),
   'Network.watch': ({ here }, o) => here.watch(o),
   'Network.flush': ({ here }, o) => here.flush(o),
@@ -116,7 +115,7 @@ const REFUSING: Record<string, Call> = {
   'Trace.toText': ({ world }, o) => world.trace.toText(o),
 };
 
-/** Release 0.3 ignored unknown options of these. */
+/** A release ignored unknown options of these. */
 const WARNING: Record<string, Call> = {
   'NetworkDB.join': ({ db, peer }, o) => db.join([addressOf(peer)], o),
   'NetworkDB.waitForMembers': ({ db }, o) => db.waitForMembers(1, o),
@@ -126,6 +125,7 @@ const WARNING: Record<string, Call> = {
   'NodeEmitter.on': ({ db }, o) => db.on('join', () => 1, o),
   'NodeEmitter.once': ({ db }, o) => db.once('join', () => 1, o),
   'NodeEmitter.addListener': ({ db }, o) => db.addListener('join', () => 1, o),
+  'Network.service': ({ here }, o) => here.service('s', bytes, o),
   'Table.create': (stage, o) => table(stage).create('key', ONE, o),
   'Table.set': (stage, o) => table(stage).set('key', ONE, o),
   'Table.update': (stage, o) => {
@@ -197,6 +197,7 @@ const HARMFUL: Record<string, string> = {
   'Table.update': WRITES,
   'Table.set': WRITES,
   'Table.get': 'details',
+  'Network.service': 'afterWrite afterwrites',
   'Channel.publish': MESSAGES,
   'Channel.send': `topics ${MESSAGES}`,
 };

@@ -53,7 +53,7 @@ export class TracePoint<Event extends TraceOutcome> {
         isPending = isThenable(result);
         return isPending ? this.#await(event, result) : (event.result = result);
       } catch (error) {
-        this.#fail(event, error);
+        this.fail(event, error);
         throw error;
       } finally {
         this.#end.publish(event);
@@ -78,14 +78,15 @@ export class TracePoint<Event extends TraceOutcome> {
     try {
       return (event.result = await pending);
     } catch (error) {
-      this.#fail(event, error);
+      this.fail(event, error);
       throw error;
     } finally {
       this.#finish(event);
     }
   }
 
-  #fail(event: Event, error: unknown): void {
+  /** Marks a running operation as failed. `trace` does so for one that throws or rejects. */
+  fail(event: Event, error: unknown): void {
     event.error = error;
     this.#error.publish(event);
   }

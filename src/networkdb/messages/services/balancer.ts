@@ -3,7 +3,7 @@ import type { WaitOptions } from '../../../runtime/index.ts';
 import { StateError } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { Attachment } from '../../replica/peers/attachments.ts';
-import { noServerError } from './call-errors.ts';
+import { assertOpenFor, noServerError } from './call-errors.ts';
 import type { EncodedRequest, ServiceLanes } from './callers.ts';
 import { DEFAULT_TIMEOUT_MS } from './callers.ts';
 import type { PoolContext, PoolParts } from './server-pool.ts';
@@ -33,12 +33,16 @@ export class Balancer {
     this.#parts = parts;
   }
 
-  /** @param request - must not change until the call has ended */
-  async call(
+  /**
+   * @param request - must not change until the call has ended
+   * @param read - decodes a reply, and says whether it reports a failure
+   */
+  async call<Result extends { readonly failure: Error | undefined }>(
     lanes: ServiceLanes,
     request: EncodedRequest,
     { signal, timeoutMs = DEFAULT_TIMEOUT_MS }: WaitOptions,
-  ): Promise<{ member: string; reply: Uint8Array | null }> {
+    read: (member: string, reply: Uint8Array | null) => Result,
+  ): Promise<Result> {
     const { attachments, clock, life, membership } = this.#state;
     const pool = this.#poolOf(lanes.calls);
     const deadline = clock.now() + timeoutMs;
@@ -50,13 +54,14 @@ export class Balancer {
       first = undefined;
     for (; ; first = undefined) {
       signal?.throwIfAborted();
+      assertOpenFor(lanes.calls.name, this.#state);
       life.assertWritable();
       attachments.requireJoined(lanes.calls.network);
       const member = first ?? pool.next(asked) ?? skipped.shift();
       if (member === undefined) throw refusal ?? noServerError(lanes.calls.name);
       if (!attachments.isParticipant(lanes.calls.network, member)) continue;
       asked.add(member);
-      pool.asked(member);
+      const ended = pool.asked(member);
       const leftMs = Math.max(0, deadline - clock.now());
       const skips = (): boolean => {
         if (!pool.hasAlternative(asked)) return false;
@@ -69,13 +74,18 @@ export class Balancer {
         const wait = { signal, timeoutMs };
         const reply = await this.#parts.callers.call(member, lanes, request, wait, attempt);
         pool.learn(member, true);
-        return { member, reply };
+        const result = read(member, reply);
+        ended(result.failure === undefined);
+        return result;
       } catch (error) {
+        const isUnserved = error instanceof StateError && error.fields['reason'] === 'unserved';
+        // An abort counts too, because many callers set their time limit with a signal.
+        if (!isUnserved) ended(false);
         signal?.throwIfAborted();
         if (!(error instanceof StateError)) throw error;
         if (error.code === 'ERR_CALL_FAILED') pool.learn(member, true);
         if (error.code !== 'ERR_CALL_REFUSED') throw error;
-        if (error.fields['reason'] === 'unserved') pool.learn(member, false);
+        if (isUnserved) pool.learn(member, false);
         else if (!skipped.includes(member)) refusal = error;
       }
     }

@@ -1,6 +1,7 @@
 import { fitText, NO_BYTES } from '../../../codec/index.ts';
 import type { ErrorDetails } from '../../../runtime/index.ts';
-import { StateError, utf8 } from '../../../runtime/index.ts';
+import { closedError, StateError, utf8 } from '../../../runtime/index.ts';
+import type { Uses } from '../../replica/context.ts';
 import type { CallOutcome } from '../../replica/operations.ts';
 import { interruptionOf } from '../../replica/operations.ts';
 
@@ -51,6 +52,16 @@ export function lostError(to: CallTarget): StateError {
 export function failedError(to: CallTarget, cause: Error): StateError {
   const text = `${to.service} failed on ${to.member}: ${cause.message}`;
   return new StateError('ERR_CALL_FAILED', text, { ...fieldsOf(to, true), cause });
+}
+
+export function closedCallError(fields: ErrorDetails): StateError {
+  return new StateError('ERR_CLOSED', closedError().message, fields);
+}
+
+/** Call this before a request is sent. @throws StateError `ERR_CLOSED`, which says that the request has not run */
+export function assertOpenFor(service: string, { life }: Uses<'life'>): void {
+  // A crashed process of the simulator has an error of its own.
+  if (life.isClosed && life.death === null) throw closedCallError({ service, mayHaveRun: false });
 }
 
 export function fieldsOf({ member, service }: CallTarget, mayHaveRun: boolean): ErrorDetails {

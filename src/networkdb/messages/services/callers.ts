@@ -6,7 +6,14 @@ import type { Uses } from '../../replica/context.ts';
 import type { Parcel } from '../../links/lane.ts';
 import { tally } from '../../store/map-keys.ts';
 import type { CallTarget } from './call-errors.ts';
-import { decodeError, failedError, fieldsOf, lostError, refusedError } from './call-errors.ts';
+import {
+  closedCallError,
+  decodeError,
+  failedError,
+  fieldsOf,
+  lostError,
+  refusedError,
+} from './call-errors.ts';
 
 type Context = Uses<'clock' | 'life' | 'random' | 'waiters'>;
 
@@ -160,8 +167,6 @@ export class Callers {
 
   /** Fails the calls to a member whose requests pass a test. @returns whether there were any */
   fail(member: string, isAffected: (request: Parcel) => boolean): boolean {
-    // Closing rejects them with its own error.
-    if (this.#state.life.isClosed) return false;
     const { size } = this.#calls;
     for (const call of this.#calls.values()) {
       if (call.member !== member || call.parcel === null || !isAffected(call.parcel)) continue;
@@ -169,6 +174,12 @@ export class Callers {
       call.waiter.reject(mayHaveRun(call) ? lostError(call) : refusedError(call, 'unreachable'));
     }
     return this.#calls.size < size;
+  }
+
+  /** Fails all calls, because this node closes. */
+  stop(): void {
+    for (const call of this.#calls.values())
+      call.waiter.reject(closedCallError(fieldsOf(call, mayHaveRun(call))));
   }
 
   #count({ key }: LaneId, member: string, change: 1 | -1): void {

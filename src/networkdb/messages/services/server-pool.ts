@@ -7,6 +7,7 @@ import type { Uses } from '../../replica/context.ts';
 import type { Attachment } from '../../replica/peers/attachments.ts';
 import type { Callers } from './callers.ts';
 import type { Servers } from './servers.ts';
+import { TrackRecord } from './track-record.ts';
 
 /*
  * Chooses the members that `callAny()` asks. Members do not announce their services, so a caller learns from their
@@ -42,11 +43,15 @@ export class ServerPool {
   readonly #refusals = new WeakMap<Attachment, Refusal>();
   /** When each member was first asked after it had last been heard. */
   readonly #askedAt = new WeakMap<Attachment, number>();
+  /** By attachment, so that a member which restarts has no failures. */
+  readonly #records = new WeakMap<Attachment, TrackRecord>();
+  readonly #ownRecord = new TrackRecord();
   /** The members that have just become ready, with the time until which they may still hold calls back. */
   readonly #newcomers = new Map<string, number>();
   /** Where the search for the next member begins. It starts at random, so that callers do not move in step. */
   #turn: number;
   #callsSinceRecheck = 0;
+  #nextCall = 0;
 
   constructor(state: PoolContext, parts: PoolParts, lane: LaneId) {
     this.lane = lane;
@@ -59,15 +64,21 @@ export class ServerPool {
     return this.#state.attachments.participants(this.lane.network);
   }
 
-  /** Chooses among the members that a call has not asked yet: by rank, then by unanswered calls, then in turn. */
+  /** Chooses among the members that a call has not asked yet: by rank, then by unanswered and failed calls, then in turn. */
   next(asked: ReadonlySet<string>): string | undefined {
     const members = this.#members;
     let best = { at: -1, rank: Infinity, load: 0 };
+    let serverCount: number | undefined;
     for (let step = 0; step < members.length; step += 1) {
       const at = (this.#turn + step) % members.length;
       const member = members[at] as string;
       if (asked.has(member)) continue;
-      const [rank, load] = [this.#rank(member), this.#parts.callers.unanswered(this.lane, member)];
+      const [rank, record] = [this.#rank(member), this.#recordOf(member)];
+      let load = this.#parts.callers.unanswered(this.lane, member);
+      if (record.failures > 0) {
+        serverCount ??= members.filter((name) => this.#rank(name) <= RANK.suspect).length;
+        if (!record.deservesTrial(this.#nextCall, serverCount)) load += record.failures;
+      }
       if (rank < best.rank || (rank === best.rank && load < best.load)) best = { at, rank, load };
       if (rank === RANK.ready && load === 0) break;
     }
@@ -80,11 +91,12 @@ export class ServerPool {
     return this.#members.some((name) => !asked.has(name) && this.#rank(name) < RANK.suspect);
   }
 
-  /** Call this when a member gets a request. */
-  asked(member: string): void {
+  /** Call this when a member gets a request. @returns the function that notes how it has ended */
+  asked(member: string): (hasSucceeded: boolean) => void {
     const attachment = this.#state.attachments.peer(member, this.lane.network);
     if (attachment !== undefined && this.#silentSince(member) === Infinity)
       this.#askedAt.set(attachment, this.#state.clock.now());
+    return this.#recordOf(member).begin(this.#nextCall++);
   }
 
   /** Notes what a member's answer has shown. */
@@ -159,6 +171,14 @@ export class ServerPool {
     if (member === localName) return attachments.joined(this.lane.network)?.readyAt === null;
     const isNew = (this.#newcomers.get(member) ?? -Infinity) > clock.now();
     return isNew || !attachments.isReady(this.lane.network, member);
+  }
+
+  #recordOf(member: string): TrackRecord {
+    const attachment = this.#state.attachments.peer(member, this.lane.network);
+    if (attachment === undefined) return this.#ownRecord;
+    let record = this.#records.get(attachment);
+    if (record === undefined) this.#records.set(attachment, (record = new TrackRecord()));
+    return record;
   }
 
   #refusalOf(member: string): Refusal | undefined {

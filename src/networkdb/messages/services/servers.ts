@@ -1,13 +1,7 @@
 import type { CallMessage, LaneId } from '../../../codec/index.ts';
 import { callNotice, LANE, laneId, NO_BYTES } from '../../../codec/index.ts';
-import type { Timer, WaitOptions } from '../../../runtime/index.ts';
-import {
-  closedError,
-  inContext,
-  readThrown,
-  StateError,
-  TimeoutError,
-} from '../../../runtime/index.ts';
+import type { WaitOptions } from '../../../runtime/index.ts';
+import { closedError, inContext, StateError } from '../../../runtime/index.ts';
 import { HOT_RELOAD_CURE } from '../../warnings.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { HandlerOutcome, KeyedPlace } from '../../replica/operations.ts';
@@ -16,25 +10,19 @@ import { encodeError } from './call-errors.ts';
 import type { CallPort, ServiceLanes } from './callers.ts';
 import { HandlerLoad } from './handler-load.ts';
 import { LargeReplies, SMALL_REPLY_BYTES } from './large-replies.ts';
+import { LastCalls } from './last-calls.ts';
+import type { CallContext } from './running-call.ts';
+import { abandoned, isAbortOf, RunningCall } from './running-call.ts';
 
 type Context = Uses<
   'attachments' | 'clock' | 'counters' | 'failures' | 'life' | 'operations' | 'waiters' | 'warn'
 >;
 
-/** What a handler knows about a call besides the request. */
-export interface CallContext {
-  /** Name of the calling member. */
-  readonly from: string;
-  /**
-   * Aborts when the caller cancelled, timed out, went or counts as failed, or this node closed. If the handler has
-   * read it, what it returns or throws after that is discarded. The timeout counts from the request's arrival.
-   */
-  readonly signal: AbortSignal;
-}
-
-/** The part of a request that tracing uses. */
+/** The part of a request that tracing and metrics use. */
 export interface RequestTrace {
   readonly headers: Uint8Array | null;
+  /** Set if the handler's reply reports a failure. */
+  failure?: Error;
   /** Calls a function in the async context that a tracer gave the handler. */
   inHandlerContext?: (run: () => void) => void;
 }
@@ -44,6 +32,7 @@ export interface Server {
   readonly lanes: ServiceLanes;
   /** The service as metrics and logs name it. */
   readonly place: KeyedPlace;
+  readonly graceMs: number | undefined;
   /** Decodes a request, or throws. */
   decode(body: Uint8Array): unknown;
   /** Runs the handler. @returns its encoded reply, or null for none */
@@ -60,77 +49,6 @@ interface Served {
   readonly load: HandlerLoad<Request>;
   /** Runs a call in the async context of `serve()`. */
   readonly run: (request: Request) => Promise<void>;
-}
-
-/** A call whose handler runs, or that waits for one. Its signal and timer are made on demand, since they cost more than the call. */
-class RunningCall implements CallContext {
-  readonly from: string;
-  readonly #state: Context;
-  readonly #deadline: number;
-  #controller: AbortController | null = null;
-  /** Runs the signal's listeners in the handler's context. */
-  #abortSignal: ((reason: Error) => void) | null = null;
-  #timer: Timer | null = null;
-  #reason: Error | null = null;
-  #abortedAt = Infinity;
-  #isFinished = false;
-  #isCancelled = false;
-
-  constructor(state: Context, from: string, timeoutMs: number) {
-    this.from = from;
-    this.#state = state;
-    this.#deadline = state.clock.now() + timeoutMs;
-  }
-
-  get signal(): AbortSignal {
-    if (this.#controller !== null) return this.#controller.signal;
-    const { clock, life } = this.#state;
-    const controller = new AbortController();
-    this.#controller = controller;
-    this.#abortSignal = inContext((reason: Error) => controller.abort(reason));
-    if (this.#reason !== null) controller.abort(this.#reason);
-    else if (!this.#isFinished) {
-      const timedOut = (): void =>
-        this.abort(new TimeoutError('ERR_TIMEOUT', 'the caller timed out'));
-      this.#timer = life.after(this.#deadline - clock.now(), timedOut);
-    }
-    return this.#controller.signal;
-  }
-
-  get abandonedAt(): number {
-    return Math.min(this.#deadline, this.#abortedAt);
-  }
-
-  /** Whether nobody waits for its reply any more. */
-  static isAbandoned(call: RunningCall): boolean {
-    return call.#reason !== null || call.#state.clock.now() > call.#deadline;
-  }
-
-  static isAborted(call: RunningCall): boolean {
-    return call.#reason !== null;
-  }
-
-  /** Whether the caller has said that it needs no reply, or the handler can have noticed an abort. */
-  static isOutcomeUseless(call: RunningCall): boolean {
-    return call.#isCancelled || (call.#reason !== null && call.#controller !== null);
-  }
-
-  static cancel(call: RunningCall): void {
-    call.#isCancelled = true;
-    call.abort(abandoned('the caller cancelled the call'));
-  }
-
-  abort(reason: Error): void {
-    this.#reason ??= reason;
-    this.#timer?.cancel();
-    this.#abortedAt = Math.min(this.#abortedAt, this.#state.clock.now());
-    this.#abortSignal?.(this.#reason);
-  }
-
-  finish(): void {
-    this.#isFinished = true;
-    this.#timer?.cancel();
-  }
 }
 
 /** A request that has arrived and has no answer yet. */
@@ -154,8 +72,7 @@ export class Servers {
   /** Unanswered calls: by caller, then by the number of the call. */
   readonly #running = new Map<string, Map<number, RunningCall>>();
   #isRefusing = false;
-  /** Set while a leave waits for the running calls. Called when one has ended. */
-  #onEnded: (() => void) | null = null;
+  #lastCalls: LastCalls | null = null;
 
   constructor(state: Context, port: CallPort) {
     this.#state = state;
@@ -210,6 +127,7 @@ export class Servers {
     const call = this.#running.get(from)?.get(id);
     if (call === undefined) this.#largeReplies.withdraw(from, id);
     else RunningCall.cancel(call);
+    this.#lastCalls?.review();
   }
 
   /** Tells a member which of its calls still run for it. */
@@ -232,31 +150,21 @@ export class Servers {
     for (const call of this.#running.get(from)?.values() ?? []) {
       call.abort(abandoned('the caller has gone'));
     }
+    this.#lastCalls?.review();
     return this.#running.has(from);
   }
 
   /**
    * Refuses new calls from now on, as safe to retry.
    *
-   * @returns a promise that resolves when the running calls have ended, or the wait is over; null if none runs
+   * @returns the wait for the running calls; null if no caller waits for one
    */
-  finish(wait: WaitOptions): Promise<void> | null {
+  finish(wait: WaitOptions & { readonly timeoutMs: number }): LastCalls | null {
     this.#isRefusing = true;
     this.early.end();
-    if (!this.#isAwaited) return null;
-    const waiter = this.#state.waiters.create<undefined>('running calls', wait);
-    this.#onEnded = () => {
-      if (!this.#isAwaited) waiter.resolve(undefined);
-    };
-    return waiter.promise.catch(() => undefined);
-  }
-
-  /** Whether a caller still waits for a handler. */
-  get #isAwaited(): boolean {
-    for (const calls of this.#running.values()) {
-      for (const call of calls.values()) if (!RunningCall.isAbandoned(call)) return true;
-    }
-    return false;
+    const calls = [...this.#running.values()].flatMap((ofCaller) => [...ofCaller.values()]);
+    if (calls.every((call) => RunningCall.isAbandoned(call))) return null;
+    return (this.#lastCalls = new LastCalls(this.#state, calls, wait));
   }
 
   stop(): void {
@@ -293,6 +201,7 @@ export class Servers {
 
   async #run(server: Server, load: Served['load'], request: Request): Promise<void> {
     const { counters, failures } = this.#state;
+    RunningCall.setGrace(request.call, server.graceMs);
     let isDecoded = false;
     try {
       const decoded = server.decode(request.body);
@@ -300,7 +209,9 @@ export class Servers {
       counters.add('services.served');
       const outcome = server.handle(decoded, request.call, request);
       const reply = outcome instanceof Promise ? await outcome : outcome;
-      this.#count(server, RunningCall.isOutcomeUseless(request.call) ? 'cancelled' : 'ok');
+      const result = request.failure === undefined ? 'ok' : 'failed';
+      if (result === 'failed') counters.add('services.failed');
+      this.#count(server, RunningCall.isOutcomeUseless(request.call) ? 'cancelled' : result);
       this.#conclude(server, request, reply === null ? 'empty' : 'reply', reply ?? NO_BYTES);
     } catch (error) {
       const [{ call }, { place }] = [request, server];
@@ -360,18 +271,8 @@ export class Servers {
     const calls = this.#running.get(call.from);
     calls?.delete(id);
     if (calls?.size === 0) this.#running.delete(call.from);
-    this.#onEnded?.();
+    this.#lastCalls?.review();
   }
-}
-
-/** Whether a handler has only obeyed its signal, which is no failure of its own. */
-function isAbortOf(call: RunningCall, error: unknown): boolean {
-  if (!RunningCall.isAbandoned(call)) return false;
-  return error === call.signal.reason || readThrown(error).name === 'AbortError';
-}
-
-function abandoned(text: string): StateError {
-  return new StateError('ERR_CALL_LOST', text);
 }
 
 const CALL_COST_BYTES = 2_048;

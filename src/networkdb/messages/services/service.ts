@@ -6,10 +6,14 @@ import {
   checkWait,
   inContext,
   isThenable,
+  synchronous,
+  tolerateFields,
   WAIT_FIELDS,
 } from '../../../runtime/index.ts';
 import { hasLinks } from '../../older/index.ts';
+import type { Rule } from '../../arguments.ts';
 import {
+  ANY,
   checkArgument,
   checkOptions,
   CODEC,
@@ -28,9 +32,10 @@ import { decodeMessage, encodeMessage, orAbsent } from '../../replica/values/cod
 import type { TracedNode, TraceEvents } from '../../tracing/events.ts';
 import { TRACING } from '../../tracing/events.ts';
 import { NO_HEADERS, packHeaders, ReceivedHeaders } from '../../tracing/headers.ts';
-import { failedError, outcomeOf, refusedError } from './call-errors.ts';
+import { assertOpenFor, failedError, outcomeOf, refusedError } from './call-errors.ts';
 import type { ServiceLanes } from './callers.ts';
-import type { CallContext, RequestTrace, Server } from './servers.ts';
+import type { CallContext } from './running-call.ts';
+import type { RequestTrace, Server } from './servers.ts';
 import type { Services } from './services.ts';
 
 /** What a service handle uses of its node. */
@@ -45,13 +50,29 @@ interface ServiceParts {
     | 'membership'
     | 'nodes'
     | 'operations'
+    | 'warn'
   >;
   readonly services: Services;
   readonly node: TracedNode;
 }
 
 /** Runs a handler, and encodes its reply. */
-type Answer = (request: unknown, call: CallContext) => ReturnType<Server['handle']>;
+type Answer = (
+  request: unknown,
+  call: CallContext,
+  trace: RequestTrace,
+  event?: TraceEvents['handle'],
+) => ReturnType<Server['handle']>;
+
+/** A reply that has arrived. */
+interface Result<Reply> {
+  readonly reply: Reply;
+  readonly failure: Error | undefined;
+}
+
+const OPTIONS = { afterWrites: FLAG, reportAs: TEXT, failureOf: FUNCTION };
+const OPTION_FIELDS = { what: 'service', known: Object.keys(OPTIONS), decisive: ['afterWrites'] };
+const DURATION: Rule = [(value) => typeof value === 'number' && value >= 0, 'milliseconds from 0'];
 
 /** In place of a member's name, for `callAny()`. No wrong argument of `call()` can equal it. */
 const ANY_MEMBER = Symbol('any member');
@@ -84,12 +105,27 @@ export interface ServiceOptions {
    * @defaultValue the service's name
    */
   readonly reportAs?: string | undefined;
+  /**
+   * For protocols that send errors as replies: returns the error that a reply reports, if any. The caller still gets
+   * the reply, but metrics, traces and `callAny()` count the call as failed. Set it on both sides. If it throws, the
+   * call rejects with `ERR_CALL_FAILED`.
+   *
+   * @defaultValue no reply is a failure
+   */
+  readonly failureOf?: ((reply: unknown) => Error | undefined) | undefined;
 }
 
 /** How to serve. */
 export interface ServeOptions {
   /** Stops serving. Calls that have begun still get their replies. */
   readonly signal?: AbortSignal | undefined;
+  /**
+   * How long `db.stop()` waits for this handler's running calls, as long as their callers wait too. A stop can take
+   * that much longer, so allow for it in the time after which your platform kills the process.
+   *
+   * @defaultValue 2500
+   */
+  readonly graceMs?: number | undefined;
 }
 
 /** Request and reply between the members of a network. A request is handled at most once. */
@@ -101,6 +137,7 @@ export class Service<Request, Reply> {
   readonly #place: KeyedPlace;
   readonly #request: TableCodec<Request>;
   readonly #reply: TableCodec<Reply>;
+  readonly #failureOf: ServiceOptions['failureOf'];
 
   /** @throws StateError `ERR_NAME_INVALID`, `ERR_ARGUMENT_INVALID` */
   constructor(
@@ -108,24 +145,28 @@ export class Service<Request, Reply> {
     network: string,
     name: string,
     codec: ServiceCodec<Request, Reply>,
-    options: ServiceOptions = {},
+    options: ServiceOptions | null = {},
   ) {
     checkName('service', name);
     checkArgument('service', 'codec', codec, OBJECT);
-    checkOptions('service', options, { afterWrites: FLAG, reportAs: TEXT });
-    if (options.reportAs !== undefined) checkName('service', options.reportAs);
+    // Up to 1.0, `service()` ignored its third argument, whatever that was.
+    tolerateFields(OPTION_FIELDS, options, parts.state.warn);
+    const { afterWrites, reportAs, failureOf } = options ?? {};
+    checkOptions('service', { afterWrites, reportAs, failureOf }, OPTIONS);
+    if (reportAs !== undefined) checkName('service', reportAs);
     const { request, reply } = 'request' in codec ? codec : { request: codec, reply: codec };
     for (const each of [request, reply]) checkArgument('service', 'codec', each, CODEC);
     this.name = name;
     this.#parts = parts;
-    this.#place = keyed({ kind: 'service', network, name: options.reportAs ?? name });
+    this.#place = keyed({ kind: 'service', network, name: reportAs ?? name });
     this.#request = orAbsent(request as TableCodec<Request>);
     this.#reply = reply as TableCodec<Reply>;
+    this.#failureOf = failureOf && synchronous('failureOf', failureOf);
     const [calls, replies] = [
       laneId(LANE.calls, network, name),
       laneId(LANE.replies, network, name),
     ];
-    this.#lanes = { calls, replies, afterWrites: options.afterWrites === true };
+    this.#lanes = { calls, replies, afterWrites: afterWrites === true };
   }
 
   /**
@@ -139,12 +180,18 @@ export class Service<Request, Reply> {
   serve(handler: ServiceHandler<Request, Reply>, options: ServeOptions = {}): void {
     checkArgument('serve', 'handler', handler, FUNCTION);
     checkWait(options);
-    checkFields('serve', options, ['signal']);
+    checkOptions('serve', options, { signal: ANY, graceMs: DURATION });
     this.#assertJoined();
     if (options.signal?.aborted === true) return;
-    const encode = (reply: Reply): Uint8Array | null =>
-      reply === undefined ? null : this.#encode(this.#reply, reply);
-    const answer: Answer = (request, call) => {
+    const answer: Answer = (request, call, trace, event) => {
+      const encode = (reply: Reply): Uint8Array | null => {
+        const body = reply === undefined ? null : this.#encode(this.#reply, reply);
+        const failure = this.#failureOf?.(reply);
+        if (!failure) return body;
+        trace.failure = failure;
+        if (event !== undefined) TRACING.handle.fail(event, failure);
+        return body;
+      };
       const reply = handler(request as Request, call);
       // At once if possible, because the next call may reuse the reply's buffer.
       return isThenable(reply) ? Promise.resolve(reply).then(encode) : encode(reply);
@@ -152,11 +199,12 @@ export class Service<Request, Reply> {
     const stop = this.#parts.services.servers.add({
       lanes: this.#lanes,
       place: this.#place,
+      graceMs: options.graceMs,
       decode: (body) => decodeMessage(this.#request, body),
       handle: (request, call, trace) =>
         TRACING.handle.hasSubscribers
           ? this.#answerTraced(answer, request, call, trace)
-          : answer(request, call),
+          : answer(request, call, trace),
     });
     addAbortListener(options.signal, stop);
   }
@@ -169,16 +217,17 @@ export class Service<Request, Reply> {
     wait?: WaitOptions,
   ): Promise<Reply>;
   /**
-   * Calls the handler of a member, which may be this node. The first four errors below have `fields.mayHaveRun`:
+   * Calls the handler of a member, which may be this node. The first five errors below have `fields.mayHaveRun`:
    * if it is false, a retry cannot run the request twice.
    *
    * @param wait - the default timeout is 30 s. The timeout and the signal also abort the handler's signal
    * @throws StateError `ERR_CALL_REFUSED`: the handler did not run; `fields.reason` says why
    * @throws StateError `ERR_CALL_FAILED`: the handler threw, or its reply is unreadable; see `cause`
-   * @throws StateError `ERR_CALL_LOST`: after the request was sent, the member went, was unreachable for 10 s or
+   * @throws StateError `ERR_CALL_LOST`: after the request was sent, the member went, stayed unreachable or
    * counted this node as failed, or its reply was lost
    * @throws TimeoutError `ERR_TIMEOUT`
-   * @throws the signal's reason, or StateError `ERR_CLOSED`; the handler may have run
+   * @throws StateError `ERR_CLOSED`: this node has closed
+   * @throws the signal's reason; the handler may have run
    * @throws StateError `ERR_MESSAGE_TOO_LARGE`, `ERR_TABLE_CODEC`, `ERR_ARGUMENT_INVALID`,
    * `ERR_NETWORK_NOT_JOINED`, `ERR_LEFT`; nothing was sent
    */
@@ -196,9 +245,9 @@ export class Service<Request, Reply> {
     wait?: WaitOptions,
   ): Promise<Reply>;
   /**
-   * Calls one of the members that serve, which may be this node. It prefers those with the fewest unanswered calls,
-   * and takes turns among equals. Draining members and suspects come last. It tries another member only if the request
-   * has certainly not run, so the request still runs at most once.
+   * Calls one of the members that serve, which may be this node. It prefers those with the fewest unanswered or
+   * lately failed calls, and takes turns among equals. Draining members and suspects come last. It tries another member
+   * only if the request has certainly not run, so the request still runs at most once.
    *
    * @param wait - the timeout covers all tries, and is 30 s by default
    * @throws StateError `ERR_CALL_REFUSED`: every member has refused. `fields.reason` is `unserved` if none serves
@@ -223,7 +272,7 @@ export class Service<Request, Reply> {
     const headers = frame === null ? NO_HEADERS : new ReceivedHeaders(frame, state.counters).of(0);
     const run = (): ReturnType<Answer> => {
       trace.inHandlerContext = inContext((report) => report());
-      return answer(request, call);
+      return answer(request, call, trace, event);
     };
     const event = { node, network, service, from: call.from, headers, run };
     return TRACING.handle.trace(event, () => event.run());
@@ -248,20 +297,23 @@ export class Service<Request, Reply> {
     const headers = event && packHeaders(event.headers, state.counters);
     const startedAt = state.clock.now();
     try {
-      let decoded: Reply;
+      let result: Result<Reply>;
       if (to === ANY_MEMBER) {
         // Copied, because the caller may reuse its buffer before the next member is asked.
         const copy = { body: new Uint8Array(body), headers };
-        const { member, reply } = await services.balancer.call(this.#lanes, copy, wait);
-        if (event !== null) event.member = member;
-        decoded = this.#decodeReply(member, reply);
+        result = await services.balancer.call(this.#lanes, copy, wait, (member, reply) => {
+          if (event !== null) event.member = member;
+          return this.#read(member, reply);
+        });
       } else {
         this.#assertCallable(to);
         const reply = await services.callers.call(to, this.#lanes, { body, headers }, wait);
-        decoded = this.#decodeReply(to, reply);
+        result = this.#read(to, reply);
       }
-      state.operations.called(this.#place, 'ok', startedAt);
-      return decoded;
+      const { reply, failure } = result;
+      if (failure !== undefined && event !== null) TRACING.call.fail(event, failure);
+      state.operations.called(this.#place, failure === undefined ? 'ok' : 'failed', startedAt);
+      return reply;
     } catch (error) {
       state.operations.called(this.#place, outcomeOf(error, wait.signal), startedAt);
       throw error;
@@ -283,18 +335,22 @@ export class Service<Request, Reply> {
   #prepare(method: string, request: Request, wait: WaitOptions): Uint8Array {
     checkWait(wait);
     checkFields(method, wait, WAIT_FIELDS);
+    assertOpenFor(this.name, this.#parts.state);
     const body = this.#encode(this.#request, request);
     wait.signal?.throwIfAborted();
     this.#assertJoined();
     return body;
   }
 
-  #decodeReply(member: string, reply: Uint8Array | null): Reply {
+  #read(member: string, body: Uint8Array | null): Result<Reply> {
+    const target = { member, service: this.name };
     try {
-      return reply === null ? (undefined as Reply) : decodeMessage(this.#reply, reply);
+      const reply = body === null ? (undefined as Reply) : decodeMessage(this.#reply, body);
+      const cause = this.#failureOf?.(reply);
+      return { reply, failure: cause ? failedError(target, cause) : undefined };
     } catch (error) {
       this.#parts.state.failures.countUnreadable(this.#place);
-      throw failedError({ member, service: this.name }, error as Error);
+      throw failedError(target, error as Error);
     }
   }
 

@@ -215,6 +215,7 @@ export class TableEngine {
     this.reaper.stop();
     this.convergence.stop();
     this.bulkSync.stop();
+    this.services.callers.stop();
     this.links.stop();
     this.channels.stop();
     this.services.servers.stop();

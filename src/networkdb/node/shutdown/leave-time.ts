@@ -33,7 +33,7 @@ export class LeaveTime {
   readonly #signal: AbortSignal | undefined;
   readonly #timeoutMs: number;
   readonly #sendingMs: number;
-  readonly #startedAt: number;
+  #startedAt: number;
   #progress: { readonly bytes: number; readonly at: number };
 
   /** @param sendingMs - time for sending data that does not count against the timeout. Only `stop()` has some */
@@ -57,6 +57,11 @@ export class LeaveTime {
     const endsAt = this.#startedAt + this.#sendingMs + this.#timeoutMs;
     const leftMs = Math.max(0, Math.ceil(endsAt - this.#state.clock.now()));
     return { signal: this.#signal, timeoutMs: share * Math.min(leftMs, this.#timeoutMs) };
+  }
+
+  /** Counts the time so far as no more than a fraction of the timeout, so that the later steps keep theirs. */
+  countAtMost(share: number): void {
+    this.#startedAt = Math.max(this.#startedAt, this.#state.clock.now() - share * this.#timeoutMs);
   }
 
   /** When a step must stop sending. @param share - the fraction of the timeout that may have passed by then */

@@ -1,6 +1,7 @@
 import type { Memberlist } from '../../../memberlist/index.ts';
 import type { Waiters, WaitOptions } from '../../../runtime/index.ts';
 import { closedError } from '../../../runtime/index.ts';
+import type { LastCalls } from '../../messages/services/last-calls.ts';
 import { isNameHeld } from '../../replica/peers/membership.ts';
 import type { TablesFile } from '../../tables/file/tables-file.ts';
 import type { TableEngine } from '../engine/engine.ts';
@@ -21,7 +22,7 @@ export interface EndingNode {
 const SLOW_STOP_MS = 20_000;
 const STOP_JOBS_MS = 10_000;
 const STOP_SENDING_MS = 20_000;
-/** The fraction of the leave's timeout that running calls may use. */
+/** The fraction of the leave's timeout that running calls may use, unless `graceMs` gives them more in a stop. */
 const CALLS_SHARE = 0.5;
 
 /** Ends a node. The stop, the leave and the close each run once, and a further call waits for that run. */
@@ -32,6 +33,7 @@ export class Shutdown {
   readonly #waiters: Waiters;
   readonly #node: EndingNode;
   #stop: Stop | null = null;
+  #lastCalls: LastCalls | null = null;
   #leaving: Promise<void> | null = null;
   #closing: Promise<void> | null = null;
 
@@ -75,7 +77,7 @@ export class Shutdown {
       warnLater: () => life.after(SLOW_STOP_MS, () => warn.stopHangs(SLOW_STOP_MS)),
       finishJobs: () => life.jobs.finish(STOP_JOBS_MS, () => warn.jobsHang(STOP_JOBS_MS)),
       leave: async () => {
-        if (this.#engine.node.isOpen) await (this.#leaving ??= this.#leave({}, STOP_SENDING_MS));
+        if (this.#engine.node.isOpen) await (this.#leaving ??= this.#leave({}, 'stop'));
       },
       close: async () => this.close(),
     });
@@ -84,26 +86,28 @@ export class Shutdown {
 
   /** See `NetworkDB.leave`. */
   leave(wait: WaitOptions): Promise<void> {
-    return (this.#leaving ??= this.#leave(wait));
+    return (this.#leaving ??= this.#leave(wait, 'leave'));
   }
 
   /** See `NetworkDB.close`. @returns undefined if the simulated process is dead */
   close(): Promise<void> | undefined {
     if (this.#engine.state.life.death !== null) return undefined;
     this.#engine.state.life.isClosing = true;
+    this.#lastCalls?.hurry();
     this.#closing ??= this.#close();
     return this.#closing;
   }
 
-  /** @param sendingMs - see {@link LeaveTime} */
-  async #leave(wait: WaitOptions, sendingMs = 0): Promise<void> {
+  async #leave(wait: WaitOptions, caller: 'stop' | 'leave'): Promise<void> {
     const { links, services, state } = this.#engine;
-    const time = new LeaveTime(state, links, wait, sendingMs);
-    const calls = services.servers.finish(time.within(CALLS_SHARE));
+    const time = new LeaveTime(state, links, wait, caller === 'stop' ? STOP_SENDING_MS : 0);
+    const calls = (this.#lastCalls = services.servers.finish(time.within(CALLS_SHARE)));
     if (calls !== null) {
       // Drain, so that other members stop choosing this node for their calls while the running ones finish.
       this.#node.drain();
-      await calls;
+      if (caller === 'leave') calls.hurry();
+      await calls.ended();
+      if (caller === 'stop') time.countAtMost(CALLS_SHARE);
     }
     state.life.beginLeave();
     const handedOver = handOverLasting(this.#engine, time);

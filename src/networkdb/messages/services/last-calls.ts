@@ -1,0 +1,57 @@
+import type { Timer, Waiter, WaitOptions } from '../../../runtime/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import { RunningCall } from './running-call.ts';
+
+type Context = Uses<'clock' | 'life' | 'waiters'>;
+
+/** A leave's wait for the running calls. Each holds it up until it ends, its caller gives up, or its grace is over. */
+export class LastCalls {
+  readonly #state: Context;
+  readonly #calls: RunningCall[];
+  readonly #startedAt: number;
+  readonly #usualMs: number;
+  readonly #waiter: Waiter<undefined>;
+  #mostMs = Infinity;
+  #timer: Timer | null = null;
+
+  /** @param wait - its timeout is the grace of the calls that have none of their own */
+  constructor(
+    state: Context,
+    calls: RunningCall[],
+    wait: WaitOptions & { readonly timeoutMs: number },
+  ) {
+    this.#state = state;
+    this.#calls = calls;
+    this.#startedAt = state.clock.now();
+    this.#usualMs = wait.timeoutMs;
+    this.#waiter = state.waiters.create('running calls', { signal: wait.signal });
+    this.review();
+  }
+
+  /** Never rejects. */
+  ended(): Promise<void> {
+    return this.#waiter.promise.catch(() => undefined);
+  }
+
+  /** From now on, no call gets more than the usual grace. */
+  hurry(): void {
+    this.#mostMs = this.#usualMs;
+    this.review();
+  }
+
+  /** Call this when a call has ended or been aborted. */
+  review(): void {
+    const { clock, life } = this.#state;
+    this.#timer?.cancel();
+    for (let call = this.#calls.at(-1); call !== undefined; call = this.#calls.at(-1)) {
+      const graceMs = Math.min(RunningCall.graceOf(call) ?? this.#usualMs, this.#mostMs);
+      const leftMs = Math.min(this.#startedAt + graceMs, call.abandonedAt) - clock.now();
+      if (leftMs > 0 && !RunningCall.isFinished(call)) {
+        this.#timer = life.after(Math.ceil(leftMs), () => this.review());
+        return;
+      }
+      this.#calls.pop();
+    }
+    this.#waiter.resolve(undefined);
+  }
+}
