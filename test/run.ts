@@ -48,7 +48,7 @@ const excepted = new Set(values.except.flatMap((word) => testFiles([word])));
 const files = testFiles(words)
   .filter((path) => !excepted.has(path))
   .filter((path) => !isQuick || !isTooling(path) || cited.has(basename(path)));
-const groups = writeGroups(files, home);
+const groups = writeGroups(files, home, isQuick);
 const waiting = [...groups];
 const failures = groups.length === 0 ? [`no test file matches ${words.join(' ')}`] : [];
 const totals = { passed: 0, skipped: 0, groups: 0 };

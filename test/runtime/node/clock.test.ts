@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { describe, it } from 'node:test';
+import { Worker } from 'node:worker_threads';
 
 import { nodeClock } from '../../../src/runtime/node/index.ts';
 import { clockSuite } from '../../support/ports/clock-suite.ts';
@@ -11,13 +12,9 @@ clockSuite('Node', () => ({ clock: nodeClock(), run: runReal }));
 
 describe('the real clock', () => {
   it('reports a block of the event loop that delays none of its timers', async () => {
-    const clock = nodeClock();
-    const stalls: number[] = [];
-    clock.onStall?.((beganAt, endedAt) => stalls.push(endedAt - beganAt));
-    const distant = clock.schedule(600_000, () => undefined);
-    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 120);
-    await new Promise(setImmediate);
-    distant.cancel();
+    // The clocks of a thread share one watch, which the timers of other tests may keep in its mode for busy loops.
+    const worker = new Worker(new URL('../../support/programs/blocked-clock.js', import.meta.url));
+    const [stalls] = (await once(worker, 'message')) as [number[]];
     assert.equal(stalls.length, 1);
     assert.ok(Math.min(...stalls) >= 115, stalls.join());
   });
