@@ -2,7 +2,7 @@ import type { ChildProcess } from 'node:child_process';
 import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -15,9 +15,8 @@ import { fileURLToPath } from 'node:url';
 
 const NAMES = ['api-1', 'api-2', 'api-3'];
 const LIMIT_MS = 30_000;
-/** Changes are in the files within a second. */
-const WRITTEN_MS = 1_500;
 const folder = mkdtempSync(join(tmpdir(), 'feature-flags-'));
+const fileOf = (name: string): string => join(folder, `${name}.tables`);
 // The processes inherit this key.
 process.env['CLUSTER_KEYS'] = randomBytes(32).toString('hex');
 
@@ -52,12 +51,19 @@ async function startAll(): Promise<{ services: Service[]; seed: string[] }> {
   const services: Service[] = [];
   let seed: string[] = [];
   for (const name of NAMES) {
-    const service = new Service(name, '--file', join(folder, `${name}.tables`), ...seed);
+    const service = new Service(name, '--file', fileOf(name), ...seed);
     services.push(service);
     const port = await service.says(/ready (\d+)/);
     if (seed.length === 0) seed = ['--join', `127.0.0.1:${port}`];
   }
   return { services, seed };
+}
+
+/** Waits until each service has the flag in its file, which usually takes less than a second. */
+async function untilSaved(flag: string): Promise<void> {
+  const signal = AbortSignal.timeout(LIMIT_MS);
+  const hasSaved = (name: string): boolean => readFileSync(fileOf(name), 'utf8').includes(flag);
+  while (!NAMES.every(hasSaved)) await delay(20, null, { signal });
 }
 
 try {
@@ -67,7 +73,7 @@ try {
   for (const service of before.services) await service.says(/dark-mode is true/);
   console.log('a command set the flag and exited: all services have it');
 
-  await delay(WRITTEN_MS);
+  await untilSaved('dark-mode');
   for (const { child } of before.services) child.kill('SIGKILL');
   await Promise.all(before.services.map(({ child }) => once(child, 'exit')));
   console.log('all services were killed');

@@ -14,12 +14,11 @@ import { slow } from '../support/slow.ts';
 /*
  * Encrypted bursts over real sockets between five members in this process. Speed depends on the
  * machine, so it is printed but not asserted. Every entry must arrive, by gossip or bulk sync, even
- * if the kernel drops packets.
+ * if the kernel drops packets. The runner ends a test that is stuck.
  */
 
 const MEMBERS = 5;
 const KEY = new Uint8Array(32).fill(7);
-const LIMIT_MS = 90_000;
 
 async function startCluster(): Promise<NetworkDB[]> {
   const dbs: NetworkDB[] = [];
@@ -41,22 +40,18 @@ async function startCluster(): Promise<NetworkDB[]> {
 for (const creates of [200, 2_000]) {
   slow(`a burst of ${creates} creates reaches all five members over real sockets`, async (t) => {
     const dbs = await startCluster();
-    const [first] = await burstTables(dbs, async (promise) => promise);
+    t.after(() => Promise.all(dbs.map(async (db) => db.close())));
+    const [first, ...others] = await burstTables(dbs, async (promise) => promise);
     assert.ok(first);
     const startedAt = performance.now();
     createBurst(first, creates);
     const isThere = (): boolean => entryCounts(dbs).every((count) => count === creates);
-    while (!isThere() && performance.now() - startedAt < LIMIT_MS) await pause(5);
+    while (!isThere()) await pause(5);
     const tookMs = Math.round(performance.now() - startedAt);
     const { events, packets, streams } = burstTotals(dbs);
     const copies = (events / (creates * (MEMBERS - 1))).toFixed(1);
     t.diagnostic(`${creates} creates, ${MEMBERS} members: ${tookMs} ms until all had all`);
     t.diagnostic(`${copies} copies each, ${packets} packets, ${streams} streams`);
-    const counts = entryCounts(dbs);
-    await Promise.all(dbs.map(async (db) => db.close()));
-    assert.deepEqual(
-      counts,
-      dbs.map(() => creates),
-    );
+    for (const table of others) assert.deepEqual(new Map(table), new Map(first));
   });
 }
