@@ -38,9 +38,10 @@ interface Stranger {
 
 /** Go's log lines for rejected streams. Capitalisation varies between versions. */
 const GO = {
-  // If none of its keys work, our member requests the current keys in a packet that Go cannot read.
+  // If none of its keys work, our member requests the current keys in a packet that Go cannot read. That packet has no
+  // label header, because the label is part of its key. So a Go member with a label rejects it one step sooner.
   mismatch:
-    /failed to receive: no installed keys could decrypt the message from=|unsupported encryption version 227 from=/i,
+    /failed to receive: no installed keys could decrypt the message from=|unsupported encryption version 227 from=|discarding packet with unacceptable label "": from=/i,
   notSealed: /failed to receive: encryption is configured but remote state is not encrypted from=/i,
   sealed: /failed to receive: remote state is encrypted and encryption is not configured from=/i,
   green: /discarding stream with unacceptable label "green": from=/,
