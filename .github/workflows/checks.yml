@@ -1,5 +1,5 @@
-# Runs each step of .ci/run as a job of its own. A job that has begun cannot show as skipped, so there a step that
-# cannot run fails.
+# Runs each step of .ci/run and of .ci/run --release as a job of its own. A job that has begun cannot show as skipped,
+# so there a step that cannot run fails.
 name: Checks
 
 on:
@@ -47,7 +47,7 @@ jobs:
         with:
           fetch-depth: 0 # the tests build earlier releases from the history
       - run: git config --global --add safe.directory '*'
-      - if: matrix.step == 'versions' || matrix.step == 'interop' || matrix.step == 'workflows'
+      - if: contains(fromJSON('["versions", "interop", "scenarios", "workflows"]'), matrix.step)
         uses: actions/setup-go@v6
         with:
           go-version: '1.26'

@@ -12,6 +12,7 @@ import type { SuiteRow } from './suite/row.ts';
 import { FAMILIES } from './suite/row.ts';
 import { allRows, chooseRows, inTurn, quickRows } from './suite/rows.ts';
 import { BUILDS } from './live/builds.ts';
+import { MODES } from './live/modes.ts';
 import { decodeTags, encodeTags, encodeUserEvent, userEventName } from './serf/messages.ts';
 import { junkCounters } from './system/junk.ts';
 import type { Host } from './system/needs.ts';
@@ -41,7 +42,6 @@ async function played(
   const run: Run = {
     jobs: 1,
     retries: 0,
-    limitMs: Infinity,
     isLenient: false,
     isVerbose: false,
     programs: { of: () => null },
@@ -64,9 +64,9 @@ test('an aborted run starts no more rows, and a run without any exits with 2', a
       return FINE;
     },
   });
-  const { tally } = await played([ends, row('too late')], { signal: end.signal });
-  assert.deepEqual(tally.late, ['too late']);
-  assert.equal((await played([row('no time')], { limitMs: 0 })).code, 2);
+  const { said } = await played([ends, row('too late')], { signal: end.signal });
+  assert.match(said, /NOT RUN, since the run was aborted: 1\n {4}too late\n1 passed, 0 failed$/);
+  assert.equal((await played([row('too late')], { signal: end.signal })).code, 2);
 });
 
 test('each row is printed with its result, and failures are counted', async () => {
@@ -160,17 +160,6 @@ test('a row waits for its Go build and does not pass if the build is missing or 
   }
 });
 
-test('rows past the time limit are listed and do not count as passed', async () => {
-  let now = 0;
-  const play = async (): Promise<typeof FINE> => {
-    now += 60;
-    return FINE;
-  };
-  const rows = [row('one', { play }), row('two', { play }), row('three', { play })];
-  const { said } = await played(rows, { limitMs: 100, elapsedMs: () => now });
-  assert.match(said, /NOT RUN for want of time: 1\n {4}three\n2 passed, 0 failed$/);
-});
-
 test('idle rows run concurrently, busy rows one at a time, and exclusive rows alone', async () => {
   const running = new Set<string>();
   const seen: string[] = [];
@@ -203,6 +192,13 @@ test('a quick run has each scenario once, one per family first and exclusive row
   assert.ok(quick.every(({ title }) => all.has(title)) && quick.length * 5 < all.size);
   assert.equal(new Set(quick.map(({ title }) => title)).size, quick.length);
   assert.deepEqual(inTurn([]), []);
+});
+
+test('the sample has each family and each mode', () => {
+  const sample = chooseRows(readOptions(['--sample']));
+  assert.deepEqual(new Set(sample.map(({ family }) => family)), new Set(FAMILIES));
+  const parts = sample.flatMap(({ title }) => title.split(' | '));
+  for (const { name } of MODES) assert.ok(parts.includes(name), name);
 });
 
 test('rows are selected by words, and errors name the invalid option', () => {

@@ -39,8 +39,10 @@ slow('a step that did not run is not ok, and the summary says what is lost', NEE
   assert.equal(status, 0);
 });
 
-slow('a step that did not run fails a strict run, as on GitHub', NEEDS_LINUX, (t) => {
-  assert.equal(run(t, ['kubernetes'], { NETWORKDB_CI_STRICT: '1' }).status, 1);
+slow('a step that did not run whole fails a strict run, as on GitHub', NEEDS_LINUX, (t) => {
+  const statusOf = (step: string): number | null =>
+    run(t, [step], { NETWORKDB_CI_STRICT: '1' }).status;
+  assert.deepEqual(['demo', 'etcd', 'kubernetes'].map(statusOf), [0, 1, 1]);
 });
 
 slow('a suite that may be skipped still fails the run if it fails', NEEDS_LINUX, (t) => {
@@ -49,13 +51,17 @@ slow('a suite that may be skipped still fails the run if it fails', NEEDS_LINUX,
   assert.equal(status, 1);
 });
 
-slow('after 45 minutes a run skips its last steps, unless it is strict', NEEDS_LINUX, (t) => {
+function stepsOf({ stdout }: SpawnSyncReturns<string>): string[] {
+  return stdout.match(/(?<=^(ok|partial|SKIPPED|FAILED) +)\S+/gm) ?? [];
+}
+
+slow('a late run skips nothing, and a release runs all other steps', NEEDS_LINUX, (t) => {
   // Bash counts on from the value of SECONDS that it inherits.
-  const after = (minutes: number, env = {}): string =>
-    run(t, [], { SECONDS: `${minutes * 60}`, ...env }).stdout;
-  assert.match(after(40), /^ok +wine /m);
-  const late = after(45);
-  assert.match(late, /^ok +tests .*\nSKIPPED kubernetes /m);
-  assert.match(late, /^skipped in wine: NOT RUN for want of time: run .ci\/run wine$/m);
-  assert.match(after(45, { NETWORKDB_CI_STRICT: '1' }), /^ok +wine /m);
+  const change = run(t, [], { SECONDS: '9000' });
+  assert.doesNotMatch(change.stdout, /^SKIPPED/m);
+  const release = run(t, ['--release']);
+  const defined = readFileSync('.ci/steps', 'utf8').match(/(?<=^step_)[\w-]+/gm) ?? [];
+  assert.deepEqual(['build', ...stepsOf(change), ...stepsOf(release)].sort(), defined.sort());
+  assert.match(release.stdout, /^To repeat what failed: .ci\/run kubernetes$/m);
+  assert.equal(release.status, 1);
 });

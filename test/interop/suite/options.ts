@@ -3,12 +3,12 @@ import { availableParallelism } from 'node:os';
 export const HELP = `npm run test:interop -- [options]
 
   --quick           run each scenario once, rotating through builds, modes and roles
+  --sample          run the fixed sample of rows that every change must pass
   --only WORDS      run only rows whose title has all these words (case-sensitive); repeatable
   --skip WORDS      skip rows whose title has any of these words
   --list            print the rows and exit
   --jobs N          concurrent rows, 1 or more; default: two per core, 2 to 8. Use 1 for timings
   --retries N       retry a failed row up to N times and report each retry; default 0
-  --minutes N       start no new rows after N minutes; default: no limit
   --where-possible  report a row with missing prerequisites as NOT RUN instead of failed
   --no-install      do not install missing programs with apt-get (the default when root)
   --verbose         print the logs of passing rows too
@@ -22,6 +22,7 @@ export class NotUnderstood extends Error {}
 /** The parsed command line. */
 export interface Options {
   readonly isQuick: boolean;
+  readonly isSample: boolean;
   readonly isList: boolean;
   readonly isLenient: boolean;
   readonly isInstalling: boolean;
@@ -30,11 +31,11 @@ export interface Options {
   readonly skip: readonly string[];
   readonly jobs: number;
   readonly retries: number;
-  readonly limitMs: number;
 }
 
 const FLAGS: readonly string[] = [
   '--quick',
+  '--sample',
   '--list',
   '--where-possible',
   '--no-install',
@@ -52,7 +53,6 @@ export function readOptions(words: readonly string[]): Options {
   const numbers = new Map([
     ['--jobs', Math.min(8, Math.max(2, 2 * availableParallelism()))],
     ['--retries', 0],
-    ['--minutes', Infinity],
   ]);
   const flags = new Set<string>();
   for (let at = 0; at < words.length; at += 1) {
@@ -74,6 +74,7 @@ export function readOptions(words: readonly string[]): Options {
   }
   return {
     isQuick: flags.has('--quick'),
+    isSample: flags.has('--sample'),
     isList: flags.has('--list'),
     isLenient: flags.has('--where-possible'),
     isInstalling: !flags.has('--no-install'),
@@ -82,6 +83,5 @@ export function readOptions(words: readonly string[]): Options {
     skip,
     jobs: numbers.get('--jobs') ?? 1,
     retries: numbers.get('--retries') ?? 0,
-    limitMs: (numbers.get('--minutes') ?? Infinity) * 60_000,
   };
 }

@@ -11,10 +11,7 @@ import type { Outcome, SuiteRow } from './row.ts';
  */
 
 /** The settings and dependencies of a run. */
-export interface Run extends Pick<
-  Options,
-  'jobs' | 'retries' | 'limitMs' | 'isLenient' | 'isVerbose'
-> {
+export interface Run extends Pick<Options, 'jobs' | 'retries' | 'isLenient' | 'isVerbose'> {
   readonly programs: Programs;
   /** Milliseconds since the run began. */
   readonly elapsedMs: () => number;
@@ -34,7 +31,7 @@ export interface Tally {
   readonly failed: string[];
   /** Row titles by missing prerequisite. */
   readonly lacking: Map<string, string[]>;
-  /** Titles of rows that did not start in time. */
+  /** Titles of rows that had not started when the run was aborted. */
   readonly late: string[];
 }
 
@@ -50,7 +47,7 @@ export async function playRows(rows: readonly SuiteRow[], run: Run): Promise<Tal
     return row.company === 'waits' || !beside.some(({ company }) => company === 'works');
   };
   const work = async (): Promise<void> => {
-    while (waiting.length > 0 && run.elapsedMs() < run.limitMs && run.signal?.aborted !== true) {
+    while (waiting.length > 0 && run.signal?.aborted !== true) {
       const at = waiting.findIndex(isPossible);
       const [row] = at < 0 ? [] : waiting.splice(at, 1);
       if (row === undefined) {
@@ -116,7 +113,8 @@ async function playOnce(
 /** Returns the summary lines of the report. */
 export function sumUp({ passed, failed, lacking, late }: Tally, isLenient: boolean): string[] {
   const lines: string[] = [];
-  if (late.length > 0) lines.push(`NOT RUN for want of time: ${late.length}`, ...late.map(indent));
+  if (late.length > 0)
+    lines.push(`NOT RUN, since the run was aborted: ${late.length}`, ...late.map(indent));
   for (const [why, titles] of isLenient ? lacking : []) {
     lines.push(`NOT RUN, since this machine lacks something: ${titles.length}`, indent(why));
     lines.push(...titles.map(indent));

@@ -11,6 +11,7 @@ import type { Scenario } from '../system/scenario.ts';
 import type { Options } from './options.ts';
 import type { Company, RowFamily, SuiteRow } from './row.ts';
 import { FAMILIES } from './row.ts';
+import { SAMPLE } from './sample.ts';
 
 /*
  * All rows: Go members, Serf agents, Docker daemons and network faults.
@@ -48,9 +49,21 @@ export function quickRows(): SuiteRow[] {
   return inTurn([...quickLive().map(liveRow), ...others]);
 }
 
+/** Returns the rows of {@link SAMPLE}. @throws Error if one of them no longer exists */
+export function sampleRows(): SuiteRow[] {
+  const rows = new Map(allRows().map((row) => [row.title, row]));
+  return inTurn(
+    SAMPLE.map((title) => {
+      const row = rows.get(title);
+      if (row === undefined) throw new Error(`the sample names an unknown row: ${title}`);
+      return row;
+    }),
+  );
+}
+
 /** Returns the rows that the options select. */
-export function chooseRows({ isQuick, only, skip }: Options): SuiteRow[] {
-  const rows = isQuick ? quickRows() : allRows();
+export function chooseRows({ isQuick, isSample, only, skip }: Options): SuiteRow[] {
+  const rows = isSample ? sampleRows() : isQuick ? quickRows() : allRows();
   return rows.filter(({ title }) => {
     return only.every((word) => title.includes(word)) && !skip.some((word) => title.includes(word));
   });
