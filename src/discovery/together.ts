@@ -57,6 +57,7 @@ function merged(lists: readonly (readonly JoinTarget[])[]): readonly JoinTarget[
   return withOrigin(lists.flat(), {
     missing: origins.find(({ missing }) => missing !== undefined)?.missing,
     isOutage: origins.some(({ isOutage }) => isOutage === true),
+    unregistered: () => origins.map(({ unregistered }) => unregistered?.()).find(Boolean),
     services: origins.flatMap(({ services = [] }) => services),
   });
 }

@@ -79,3 +79,6 @@ function isSame(a: ReadonlyMap<string, string>, b: ReadonlyMap<string, string>):
 
 const FIRST_RETRY_MS = 200;
 const MAX_RETRY_MS = 5_000;
+
+/** No pause of {@link retryMs} is longer. */
+export const LONGEST_RETRY_MS: number = 1.5 * MAX_RETRY_MS;

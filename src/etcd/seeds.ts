@@ -1,6 +1,6 @@
 import { isAborted } from '../leadership/index.ts';
 import type { JoinTarget, Seeds, Seeker } from '../memberlist/index.ts';
-import { parseJoinTarget } from '../memberlist/index.ts';
+import { parseJoinTarget, withOrigin } from '../memberlist/index.ts';
 import { formatAddress, randomFraction, sleep, utf8 } from '../runtime/index.ts';
 import type { Rpc } from './grpc/api.ts';
 import { COMPARE } from './grpc/api.ts';
@@ -10,6 +10,7 @@ import type { HeartbeatOptions } from './heartbeat.ts';
 import { Lease } from './lease.ts';
 import type { NodeRecord } from './node-records.ts';
 import { encodeNode } from './node-records.ts';
+import { Registration } from './registration.ts';
 
 /** The store's dependencies plus a wall clock. */
 export interface SeedParts extends StoreParts {
@@ -31,11 +32,14 @@ export function registeredSeeds(parts: SeedParts, heartbeat: Required<HeartbeatO
     };
     signal.addEventListener('abort', end, { once: true });
     const told = { ...parts, onProblem: (error: unknown) => warn(node, error) };
-    const registered = register(told, heartbeat, node, own.signal);
+    const registration = new Registration(parts.clock);
+    const registered = register(told, heartbeat, node, registration, own.signal);
     try {
       const live = `${parts.prefix}live/`;
       for await (const addresses of follow(told, live, own.signal)) {
-        yield seedsOf(addresses, live, node);
+        registration.gotList();
+        const unregistered = () => registration.doubt(addresses.has(node.name));
+        yield withOrigin(seedsOf(addresses, live, node), { unregistered });
       }
     } finally {
       signal.removeEventListener('abort', end);
@@ -73,6 +77,7 @@ async function register(
   parts: SeedParts,
   { heartbeatMs, ttlMs }: Required<HeartbeatOptions>,
   node: Seeker,
+  registration: Registration,
   signal: AbortSignal,
 ): Promise<void> {
   const { clock, random, onProblem } = parts;
@@ -102,6 +107,7 @@ async function register(
           since,
         })) {
           await write(parts.rpc, record, { lease, isOnlyIfMissing: address === written }, signal);
+          registration.wrote();
         }
         written = address;
         checkAt = clock.now() + ttlMs;
@@ -109,6 +115,7 @@ async function register(
       tries = 0;
     } catch (error) {
       if (isAborted(signal)) break;
+      registration.failed(error);
       onProblem(error);
       pauseMs = Math.min(pauseMs, retryMs(random, tries));
       tries += 1;

@@ -15,6 +15,7 @@ export interface SeedDoubt {
    * - `silent`: a host or a seed source has not answered, or some of the lookups have failed.
    * - `unheard`: a process in this host's range of ports has not answered. It need not be a seed, or even a member.
    * - `stale`: a DNS answer does not list this node, so it may lack others too.
+   * - `unregistered`: a registry has not accepted this node, so it may have turned others away too.
    * - `timedOut`: a host that is given by its address has let a connection time out, or a seed advertises a wrong address.
    * - `recheck`: a host had answered before a member failed, and has not been asked since.
    * - `otherFamily`: a host has refused the connection over an IP version on which this node does not listen either.
@@ -26,6 +27,7 @@ export interface SeedDoubt {
     | 'silent'
     | 'unheard'
     | 'stale'
+    | 'unregistered'
     | 'timedOut'
     | 'recheck'
     | 'otherFamily';

@@ -35,6 +35,8 @@ export interface ListOrigin {
   readonly missing?: string | undefined;
   /** Whether they are missing because a server is known to be down or out of reach. */
   readonly isOutage?: boolean;
+  /** For the list of a registry: why running members may be unregistered at this moment, if they may. */
+  readonly unregistered?: () => string | undefined;
   /** The parts of the list that are answers of DNS. */
   readonly services?: readonly { readonly name: string; readonly targets: readonly JoinTarget[] }[];
 }

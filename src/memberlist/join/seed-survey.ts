@@ -204,7 +204,9 @@ export class SeedSurvey {
     );
     const ofWorkers = localPorts.filter((it) => this.mayHideWorker(it)).map(unheardWorker);
     const ofNames = [...this.#failedLookups(), ...this.#staleNames()];
-    return [...refusals, ...ofNames, ...ofHosts, ...ofWorkers];
+    const text = this.#origin.unregistered?.();
+    const ofRegistry: SeedDoubt[] = text === undefined ? [] : [{ kind: 'unregistered', text }];
+    return [...refusals, ...ofNames, ...ofRegistry, ...ofHosts, ...ofWorkers];
   }
 
   /** Why the process at an address refused the latest contact, or null if it did not. */

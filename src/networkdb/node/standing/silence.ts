@@ -32,6 +32,7 @@ const WAITS: Readonly<Record<Kind, Readonly<Record<SilentSeeds | 'unset', Wait>>
   silent: { ignore: 'cache', unset: 'cache', wait: 'always' },
   unheard: { ignore: 'cache', unset: 'cache', wait: 'cache' },
   stale: { ignore: 'cache', unset: 'cache', wait: 'cache' },
+  unregistered: { ignore: 'none', unset: 'none', wait: 'always' },
   timedOut: { ignore: 'over', unset: 'over', wait: 'always' },
   otherFamily: { ignore: 'none', unset: 'none', wait: 'always' },
   recheck: { ignore: 'none', unset: 'none', wait: 'always' },
@@ -54,6 +55,8 @@ export function longestSilence(
     if (doubt === undefined) continue;
     if (doubt.kind === 'disputed') return { wait, text: `${doubt.text}; ${REFUSAL_CURE}` };
     if (wait !== 'always') return { wait, text: doubt.text };
+    if (doubt.kind === 'unregistered')
+      return { wait, text: `${doubt.text}; ${AFTER_UNREGISTERED}` };
     const wayOut = doubt.kind === 'outage' ? AFTER_OUTAGE : AFTER_SILENCE;
     return { wait, text: `${doubt.text}; ${wayOut}` };
   }
@@ -82,6 +85,8 @@ export function outnumberingSilence(
 
 const AFTER_OUTNUMBERED =
   "silentSeeds is 'wait', so it waits until they answer (if they are gone for good, delete their pods or take them off the seeds)";
+const AFTER_UNREGISTERED =
+  "silentSeeds is 'wait', so it waits until members can register, or a ready one answers";
 const AFTER_OUTAGE =
   "it waits until a lookup works (repair that, or set silentSeeds to 'ignore' to start without the cluster's tables)";
 const AFTER_SILENCE =
