@@ -34,6 +34,7 @@ console.log(`ready ${db.localMember.port}`);
 
 if (values.set !== undefined) {
   flags.set(values.set, true);
+  await network.flush();
   await db.leave();
   await db.close();
 } else {

@@ -34,7 +34,8 @@ export interface CronOptions {
    */
   readonly stepMs?: number | undefined;
   /**
-   * The full size of the network. Tasks run only while this member is in contact with more than half this many.
+   * The highest number of members that run at once, including the extra ones of a deploy. Tasks run only while this
+   * member is in contact with more than half this many.
    *
    * @defaultValue each side of a partition runs all tasks
    */

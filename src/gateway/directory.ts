@@ -42,7 +42,10 @@ export class GatewayDirectory {
 
   /** Sets the interval for all gateways. */
   setHeartbeat(ms: number): void {
+    const isRepeat = this.#settings.get(RATE) === ms;
     this.#settings.set(RATE, ms);
+    // Only a flush lets a repeated value beat another gateway's earlier call. It spreads even if nobody confirms it.
+    if (isRepeat) this.#network.flush({ tables: [this.#settings.name] }).catch(() => undefined);
     this.#agreedMs = ms;
   }
 

@@ -70,6 +70,16 @@ export class TableWarnings extends Warner {
     this.seeds(`the seed source failed: ${messageOf(error)}`, { error });
   }
 
+  // Majorities
+
+  majorityOutgrown(fields: { network: string; members: number; majorityOf: number }): void {
+    const { network, members, majorityOf } = fields;
+    const text =
+      `${network} has ${members} members, but majorityOf is ${majorityOf}, so both sides of a partition can have a majority: ` +
+      'raise it to the highest number of members that run at once';
+    this.raise('WARN_USAGE', text, fields, { isNote: true });
+  }
+
   // Hot reload
 
   subscribersGrow({ kind, network, name }: Record<'kind' | 'network' | 'name', string>): void {

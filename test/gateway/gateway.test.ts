@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import type { SimGateway } from '../../sim/agents/sockets.ts';
 import { SimFleet } from '../../sim/agents/fleet.ts';
 import type { Agent, AgentEvent } from '../../src/agent/index.ts';
+import { GatewayDirectory } from '../../src/gateway/directory.ts';
 import type { GatewayOptions } from '../../src/gateway/gateway.ts';
 import type { Network } from '../../src/index.ts';
 import { json } from '../../src/index.ts';
@@ -385,5 +386,22 @@ test('an agent retries when its token function throws', async () => {
     const ann = fleet.connect('ann', { token });
     await world.sleep(1_000);
     assert.equal(ann.status, 'connected');
+  });
+});
+
+test("a repeated heartbeat interval beats another gateway's earlier one", async () => {
+  await simulate({ nodes: 2 }, async (world) => {
+    const networks = await Promise.all(world.nodes.map(({ db }) => db.joinNetwork('gateways')));
+    const [a, b] = networks.map((network) => new GatewayDirectory(network, 'ws://a.test', 20_000));
+    a!.setHeartbeat(5_000);
+    await world.sleep(100);
+    world.partition([['n1']]);
+    b!.setHeartbeat(60_000);
+    await world.sleep(100);
+    a!.setHeartbeat(5_000);
+    world.heal();
+    await world.sleep(5_000);
+    b!.refresh();
+    assert.equal(b!.heartbeatMs, 5_000);
   });
 });

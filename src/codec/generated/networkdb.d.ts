@@ -535,6 +535,9 @@ export namespace networkdb {
         /** TableEvent serial. */
         serial: (number|Long);
 
+        /** TableEvent sameSince. */
+        sameSince: (number|Long);
+
         /**
          * Encodes the specified TableEvent message. Does not implicitly {@link networkdb.TableEvent.verify|verify} messages.
          * @param message TableEvent message or plain object to encode
@@ -594,6 +597,9 @@ export namespace networkdb {
 
             /** TableEvent serial */
             serial?: (number|Long|null);
+
+            /** TableEvent sameSince */
+            sameSince?: (number|Long|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

@@ -785,6 +785,8 @@ export const networkdb = $root.networkdb = (() => {
 
         TableEvent.prototype.serial = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 
+        TableEvent.prototype.sameSince = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+
         TableEvent.encode = function (message, writer, _depth) {
             if (!writer)
                 writer = $Writer.create();
@@ -816,6 +818,8 @@ export const networkdb = $root.networkdb = (() => {
                 writer.uint32(/* id 18, wireType 0 =*/144).uint64(message.outlasts);
             if (message.serial != null && $Object.hasOwnProperty.call(message, "serial") && (typeof message.serial === "object" ? message.serial.low || message.serial.high : message.serial !== 0))
                 writer.uint32(/* id 19, wireType 0 =*/152).uint64(message.serial);
+            if (message.sameSince != null && $Object.hasOwnProperty.call(message, "sameSince") && (typeof message.sameSince === "object" ? message.sameSince.low || message.sameSince.high : message.sameSince !== 0))
+                writer.uint32(/* id 20, wireType 0 =*/160).uint64(message.sameSince);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -955,6 +959,15 @@ export const networkdb = $root.networkdb = (() => {
                             message.serial = value;
                         else
                             delete message.serial;
+                        continue;
+                    }
+                case 20: {
+                        if (wireType !== 0)
+                            break;
+                        if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+                            message.sameSince = value;
+                        else
+                            delete message.sameSince;
                         continue;
                     }
                 }

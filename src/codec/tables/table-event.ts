@@ -20,7 +20,7 @@ import { beginGossip, fieldBytes, GOSSIP_TYPE, numberBytes, varintAt } from './e
  * The message in which a write travels:
  *
  *   TableEvent  08 kind  10 time  1a owner  22 network  2a table  32 key  3a value  40 residual time
- *               80 01 seen before  88 01 blind since  90 01 outlasts  98 01 serial
+ *               80 01 seen before  88 01 blind since  90 01 outlasts  98 01 serial  a0 01 same since
  *
  * A bulk sync can hold 100,000 events, so this file avoids the generated code, which allocates for each.
  * `test/codec/tables/table-event.test.ts` checks that the results match those of the generated code.
@@ -46,6 +46,8 @@ export interface TableEvent {
   readonly outlasts?: number;
   /** Our extension for lasting tables: the number of this write or touch. Otherwise 0 or absent. */
   readonly serial?: number;
+  /** Our extension for lasting tables: the time of the write that this one repeats. Otherwise 0 or absent. */
+  readonly sameSince?: number;
 }
 
 /** A table event as the tables use it: its `network` is known as a space, and its value is in the stored form. */
@@ -73,6 +75,7 @@ const SEEN_TAG = 0x80;
 const BLIND_SINCE_TAG = 0x88;
 const OUTLASTS_TAG = 0x90;
 const SERIAL_TAG = 0x98;
+const SAME_SINCE_TAG = 0xa0;
 const TABLE_KINDS = ['invalid', 'create', 'update', 'delete'] as const;
 
 /**
@@ -116,6 +119,7 @@ export function writeTableEvent(
     !isSafe ||
     (event.seenBefore ?? 0) > 0 ||
     (event.outlasts ?? 0) > 0 ||
+    (event.sameSince ?? 0) > 0 ||
     seconds !== (seconds & 0x7fff_ffff) ||
     !ASCII.test(key)
   ) {
@@ -152,7 +156,11 @@ function encodeGeneral(event: KeptTableEvent): Uint8Array {
   const content = { value: arrayOf(event.value), residualReapTime: residualReapSeconds };
   const { seenBefore = 0, blindSince = 0, outlasts = 0, serial = 0 } = event;
   const seen = { seenBefore: toWireTime(seenBefore), blindSince: toWireTime(blindSince) };
-  const lasting = { outlasts: toWireTime(outlasts), serial: toWireTime(serial) };
+  const lasting = {
+    outlasts: toWireTime(outlasts),
+    serial: toWireTime(serial),
+    sameSince: toWireTime(event.sameSince ?? 0),
+  };
   return encodeBody(schema.TableEvent, Object.assign(head, place, content, seen, lasting));
 }
 
@@ -169,9 +177,10 @@ export function decodeTableEvent(data: Uint8Array): TableEvent {
     const { bytes, start, end } = reader.valuePlace;
     const value = slabCopy(bytes, start, end);
     const plain = { kind, time, owner, network: space, table, key, value, residualReapSeconds };
-    const { seenBefore, blindSince, outlasts, serial } = reader;
+    const { seenBefore, blindSince, outlasts, serial, sameSince } = reader;
     const numbered = serial === 0 ? plain : { ...plain, serial };
-    const event = outlasts === 0 ? numbered : { ...numbered, outlasts };
+    const repeated = sameSince === 0 ? numbered : { ...numbered, sameSince };
+    const event = outlasts === 0 ? repeated : { ...repeated, outlasts };
     if (seenBefore === 0) return event;
     return blindSince === 0 ? { ...event, seenBefore } : { ...event, seenBefore, blindSince };
   } finally {
@@ -192,6 +201,7 @@ export class TableEventReader implements ReadTableEvent {
   blindSince = 0;
   outlasts = 0;
   serial = 0;
+  sameSince = 0;
   readonly #value = { bytes: NO_BYTES, start: 0, end: 0 };
   readonly #reader = new FieldReader(NO_BYTES);
   readonly #keep: typeof adoptBytes;
@@ -253,7 +263,7 @@ export class TableEventReader implements ReadTableEvent {
     reader.len = this.#value.start = this.#value.end = end;
     this.kind = 'invalid';
     this.time = this.residualReapSeconds = this.seenBefore = this.blindSince = this.outlasts = 0;
-    this.serial = 0;
+    this.serial = this.sameSince = 0;
     this.owner = this.table = this.key = '';
     this.space = NO_SPACE;
     try {
@@ -273,7 +283,8 @@ export class TableEventReader implements ReadTableEvent {
         else if (tag === VALUE_TAG) {
           this.#value.start = reader.pass();
           this.#value.end = reader.pos;
-        } else reader.skipField(tag);
+        } else if (tag === SAME_SINCE_TAG) this.sameSince = readSafeTime(reader);
+        else reader.skipField(tag);
       }
     } catch (error) {
       throw asCodecError('table event', error);

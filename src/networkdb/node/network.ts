@@ -211,6 +211,9 @@ export class Network {
    * Waits until other members hold every write that this node has made on the network so far. A member holds
    * a write if it has applied that write or a later one to its key.
    *
+   * Call it right after `set()`. In a lasting table, a repeated value is a write only if a flush follows in the same
+   * turn of the event loop.
+   *
    * @param options - default: all members, within 30 s
    * @returns the members that have the writes and those that do not, once enough have them
    * @throws TimeoutError `ERR_TIMEOUT` with `fields.holders` and `fields.missing`; the signal's reason

@@ -131,6 +131,11 @@ export function readsHeaders(state: Context, peer: string): boolean {
   return has(state, peer, FEATURE.headers);
 }
 
+/** Whether its watches would report a repeated value in a space as an update. They do before 1.2. */
+export function reportsRepeats(state: Context, peer: string, space: Space): boolean {
+  return !has(state, peer, FEATURE.repeats) && knowsSpace(state, peer, space);
+}
+
 /**
  * How long a member has been ready at least. Before 0.4 a member is ready from its join, and does not say since when.
  *

@@ -63,6 +63,8 @@ export const FEATURE = {
   returns: 65536,
   /** Reads the headers of requests and messages. */
   headers: 262144,
+  /** Keeps a write that only repeats a value from its watches: see `repeats.ts`. */
+  repeats: 524288,
 } as const;
 
 /** The bits that this version announces. */

@@ -10,9 +10,9 @@ type Context = Uses<'attachments' | 'localName' | 'membership' | 'nodes'>;
 /** Which members may own keys. */
 export interface OwnerOptions {
   /**
-   * The network's size when all members are up. No member is chosen unless this one is in contact with more than half
-   * of them. A member that is cut off notices that within five probe intervals. Every member counts, also one that
-   * joins, drains or lacks the tags.
+   * The highest number of members that run at once, including the extra ones of a deploy. No member is chosen unless
+   * this one is in contact with more than half this many. A member that is cut off notices that within five probe
+   * intervals. Every member counts, also one that joins, drains or lacks the tags.
    *
    * @defaultValue no majority is required
    */

@@ -2,6 +2,7 @@ import type { Timer } from '../../runtime/index.ts';
 import { checkWait } from '../../runtime/index.ts';
 import { ANY, checkArgument, checkOptions, integer, TEXT } from '../arguments.ts';
 import type { Uses } from '../replica/context.ts';
+import type { OutgrownMajorities } from '../replica/outgrown-majorities.ts';
 import { copyTags, TAGS } from '../tags.ts';
 import { Watch } from '../replica/watch/watch.ts';
 import type { Candidates, OwnerOptions } from './candidates.ts';
@@ -48,8 +49,10 @@ const OWNER_RULES = { majorityOf: integer(1), tags: TAGS };
 /** Says which members own a key, and tells listeners and watches when that may have changed. */
 export class Ownership {
   readonly #context: Context;
+  readonly #outgrown: OutgrownMajorities;
   readonly #audience: PeersAudience;
   readonly #feeds = new Map<string, Set<OwnedFeed>>();
+  readonly #majorities = new WeakMap<OwnedFeed, number>();
   readonly #changed = new Set<string>();
   /** The latest one of each network. */
   readonly #suspensions = new Map<string, object>();
@@ -58,8 +61,9 @@ export class Ownership {
   #isReleased = false;
   #countsMajority = false;
 
-  constructor(context: Context, audience: PeersAudience) {
+  constructor(context: Context, outgrown: OutgrownMajorities, audience: PeersAudience) {
     this.#context = context;
+    this.#outgrown = outgrown;
     this.#audience = audience;
   }
 
@@ -75,6 +79,14 @@ export class Ownership {
 
   isWatched(network: string): boolean {
     return this.#feeds.has(network);
+  }
+
+  /** The least `majorityOf` of a network's watches, or Infinity. */
+  leastMajorityOf(network: string): number {
+    let least = Infinity;
+    for (const feed of this.#feeds.get(network) ?? [])
+      least = Math.min(least, this.#majorities.get(feed) ?? Infinity);
+    return least;
   }
 
   /** Resolves once the watches have been told of the changes so far, and waiting readers have had a turn. */
@@ -115,6 +127,7 @@ export class Ownership {
     const feed = new OwnedFeed(localName, distinctKeys(keys), () => this.#claim(network, chosen));
     const feeds = this.#feeds.get(network) ?? new Set();
     this.#feeds.set(network, feeds.add(feed));
+    if (chosen.majorityOf !== undefined) this.#majorities.set(feed, chosen.majorityOf);
     feed.onEnd = () => {
       if (feeds.delete(feed) && feeds.size === 0) this.#feeds.delete(network);
     };
@@ -132,7 +145,10 @@ export class Ownership {
   }
 
   #candidates(network: string, options: OwnerOptions): Candidates {
-    this.#countsMajority ||= options.majorityOf !== undefined;
+    if (options.majorityOf !== undefined) {
+      this.#countsMajority = true;
+      this.#outgrown.noteCall(network, options.majorityOf);
+    }
     return candidates(this.#context, network, options);
   }
 

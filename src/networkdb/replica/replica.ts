@@ -20,7 +20,7 @@ import type {
   StoredEntry,
   TimedEntry,
 } from '../store/entry.ts';
-import { isVisible } from '../store/entry.ts';
+import { isRepeatOf, isVisible } from '../store/entry.ts';
 import { ForgottenDeletes } from '../store/forgotten-deletes.ts';
 import { tally } from '../store/map-keys.ts';
 import type { TableLifetime } from '../store/spaces.ts';
@@ -147,6 +147,7 @@ export class Replica {
     if (origin === 'local' && this.store.occupied > this.#services.options.limits.maxEntries) {
       this.#services.limits.reached('maxEntries', { entries: this.store.occupied });
     }
+    if (lasts && previous !== undefined && isRepeatOf(entry, previous)) return;
     // Network-owned entries never count as local.
     const reported = lasts ? 'remote' : origin;
     if (previous !== undefined && !entry.isLive && !entry.isDeleted)
@@ -396,10 +397,10 @@ export class Replica {
     replaced: StoredEntry | undefined,
   ): StoredEntry {
     const { expiry, store } = this;
-    const { time, isDeleted, value, serial = 0, isTouchedHere = false } = given;
+    const { time, isDeleted, value, serial = 0, sameSince = 0, isTouchedHere = false } = given;
     const outlasts = outlastsOf({ isDeleted, value, outlasts: given.outlasts ?? 0 }, replaced);
     const kept = isDeleted ? '' : value;
-    const version = { time, isDeleted, value: kept, outlasts, serial, isTouchedHere };
+    const version = { time, isDeleted, value: kept, outlasts, serial, sameSince, isTouchedHere };
     if (expiry.hasEnded(version)) {
       const times = { expiresAt: expiry.reapTimeOf(version), now: expiry.now() };
       return store.putLapsed(group, at, version, times);

@@ -65,5 +65,6 @@ export function eventOf(
     blindSince: entry.blindSince,
     outlasts: entry.outlasts,
     serial: entry.serial,
+    sameSince: entry.sameSince,
   };
 }

@@ -34,6 +34,8 @@ export interface EntryVersion {
   readonly outlasts?: number;
   /** Above 0 for a live, lasting entry: the number of its latest write or touch. See `forgotten-deletes.ts`. */
   readonly serial?: number;
+  /** Above 0 if it only repeats a value: the time at which its writer first wrote that. See `repeats.ts`. */
+  readonly sameSince?: number;
 }
 
 /** A write to be stored. */
@@ -88,15 +90,19 @@ export class OwnerGroup {
 const NO_PAGE = -1;
 
 /** What a write says about earlier writes to its key. Few say anything, and the others share one object. */
-type History = Required<Pick<EntryVersion, 'seenBefore' | 'blindSince' | 'outlasts'>>;
+type History = Required<Pick<EntryVersion, 'seenBefore' | 'blindSince' | 'outlasts' | 'sameSince'>>;
 
-const NO_HISTORY: History = { seenBefore: 0, blindSince: 0, outlasts: 0 };
+const NO_HISTORY: History = { seenBefore: 0, blindSince: 0, outlasts: 0, sameSince: 0 };
 
 function historyOf(space: Space, version: NewVersion): History {
-  const { seenBefore = 0, blindSince = 0, outlasts = 0 } = version;
+  const { seenBefore = 0, blindSince = 0, outlasts = 0, sameSince = 0 } = version;
   if (isExpiring(space))
-    return outlasts > 0 ? { seenBefore: 0, blindSince: 0, outlasts } : NO_HISTORY;
-  return seenBefore > 0 ? { seenBefore, blindSince, outlasts: 0 } : NO_HISTORY;
+    return outlasts > 0 || sameSince > 0
+      ? { seenBefore: 0, blindSince: 0, outlasts, sameSince }
+      : NO_HISTORY;
+  return seenBefore > 0 || sameSince > 0
+    ? { seenBefore, blindSince, outlasts: 0, sameSince }
+    : NO_HISTORY;
 }
 
 /**
@@ -189,6 +195,10 @@ export class StoredEntry implements EntryVersion, EntryPlace, Paged {
 
   get outlasts(): number {
     return this.history.outlasts;
+  }
+
+  get sameSince(): number {
+    return this.history.sameSince;
   }
 
   get serial(): number {
@@ -376,6 +386,14 @@ export function isLapsed(entry: StoredEntry): entry is Tombstone {
 export function isSameWrite(space: Space, a: EntryVersion, b: EntryVersion): boolean {
   if (a.time !== b.time || a.owner !== b.owner) return false;
   return !a.isDeleted && !b.isDeleted && isExpiring(space);
+}
+
+/** Whether an entry only repeats the one that it replaces, so that readers have nothing to learn. */
+export function isRepeatOf(entry: StoredEntry, previous: StoredEntry): boolean {
+  const { sameSince } = entry;
+  if (sameSince === 0 || previous.time < sameSince || previous.owner !== entry.owner) return false;
+  // A touch may have moved the deadline, which is part of the value.
+  return entry.isLive && compareKept(entry.value, previous.value) === 0;
 }
 
 /**

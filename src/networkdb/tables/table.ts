@@ -225,8 +225,8 @@ export class Table<T> {
   }
 
   /**
-   * Writes a key, whether or not it exists. Sends nothing if this node already owns it with this value,
-   * unless the table has `ttlMs`: then the write renews the entry.
+   * Writes a key, whether or not it exists. If this node already owns it with this value and deadline, the call sends
+   * nothing, unless the table has `lifetime: 'network'` and you call `Network.flush` in the same turn of the event loop.
    *
    * @throws StateError `ERR_NETWORK_NOT_JOINED`, `ERR_NAME_INVALID`, `ERR_VALUE_TOO_LARGE`, `ERR_TABLES_FULL`,
    * `ERR_ENTRY_NOT_OWNED` (only with `writers: 'owner'`), `ERR_TABLE_CODEC`, `ERR_ARGUMENT_INVALID`,

@@ -55,6 +55,7 @@ const tableEvents = [
     residualReapSeconds: 0,
     seenBefore: 9,
     blindSince: 12,
+    sameSince: 11,
   },
   ...['prod\0\0', 'prod\0\0\0'].map((network) => {
     return { ...lasting, network, value: withDeadline(utf8('v'), 2 ** 41), residualReapSeconds: 0 };

@@ -48,6 +48,7 @@ import type { NetworkDBEventMap } from './event-map.ts';
 import type { ClusterNode, MembershipHandler } from './membership-events.ts';
 import { admitRefused, memberKnown, membershipHandler, nodeReturned } from './membership-events.ts';
 import type { TableStats } from './stats.ts';
+import { OutgrownMajorities } from '../../replica/outgrown-majorities.ts';
 import { TableKinds } from '../../tables/table-kinds.ts';
 import { warnIfLastHolder } from '../../replication/leave/last-holder.ts';
 import { collectStats } from './stats.ts';
@@ -67,6 +68,7 @@ export class TableEngine {
   readonly node: LocalNode;
   readonly listeners: Listeners<NetworkDBEventMap>;
   readonly vacancies: Vacancies;
+  readonly outgrown: OutgrownMajorities;
   readonly links: Links;
   readonly ownership: Ownership;
   readonly bulkSync: BulkSync;
@@ -115,7 +117,8 @@ export class TableEngine {
     this.listeners = new Listeners((event, error) =>
       state.failures.listenerThrew(`on ${event}`, error),
     );
-    this.ownership = new Ownership(state, {
+    this.outgrown = new OutgrownMajorities(state);
+    this.ownership = new Ownership(state, this.outgrown, {
       isListening: () => this.listeners.isHeard('peers'),
       emit: (event) => this.listeners.emit('peers', event),
     });
@@ -170,6 +173,7 @@ export class TableEngine {
     this.reaper = new Reaper(state, this.router, {
       onTick: () => {
         this.kinds.check();
+        this.outgrown.check((network) => this.ownership.leastMajorityOf(network));
         this.memory.check();
         this.memoryExchange.tick();
         admitRefused(this);

@@ -9,6 +9,8 @@ import type { Uses } from '../../replica/context.ts';
 import { interruptionOf } from '../../replica/operations.ts';
 import { isExpiring, spacesOf } from '../../store/spaces.ts';
 import type { UnknownMembers } from '../inbound/unknown-members.ts';
+import type { Writer } from '../local-writes/writer.ts';
+import type { OutgrownMajorities } from '../../replica/outgrown-majorities.ts';
 import type { Vacancies } from './vacancies.ts';
 import { othersOn } from '../repair/peers.ts';
 import type { Confirmations } from './confirmations.ts';
@@ -23,6 +25,8 @@ export interface FlushParts {
   readonly joiners: Joiners;
   readonly unknown: UnknownMembers;
   readonly vacancies: Vacancies;
+  readonly outgrown: OutgrownMajorities;
+  readonly writer: Writer;
 }
 
 /** Options of `Network.flush`. */
@@ -36,7 +40,7 @@ export interface FlushOptions extends WaitOptions {
    */
   readonly members?: 'all' | 'majority' | number | undefined;
   /**
-   * For `members: 'majority'`: the size of the network when all its members are up.
+   * For `members: 'majority'`: the highest number of members that run at once, including the extra ones of a deploy.
    *
    * @defaultValue the current members, plus each failed one until a new member has replaced it or
    * `tables.reapEntryMs` has passed; or the size that a holder counts in this way, if that is greater
@@ -82,7 +86,7 @@ const TABLE_NAMES: Rule = [
  * `fields.missing`; the signal's reason
  */
 export async function flush(
-  { state, confirmations, joiners, unknown, vacancies }: FlushParts,
+  { state, confirmations, joiners, unknown, vacancies, outgrown, writer }: FlushParts,
   network: string,
   options: FlushOptions = {},
 ): Promise<FlushResult> {
@@ -90,6 +94,7 @@ export async function flush(
   const { members = 'all', majorityOf, signal, timeoutMs = TIMEOUT_MS } = options;
   const { attachments, clock, operations, waiters } = state;
   attachments.requireJoined(network);
+  writer.writeRepeats(network, options.tables);
   const startedAt = clock.now();
   const expiring = expiringSpaces(state, network, options.tables);
 
@@ -106,6 +111,7 @@ export async function flush(
   };
   const isEstimated = members === 'majority' && majorityOf === undefined;
   if (isEstimated) vacancies.noteUse(network);
+  if (majorityOf !== undefined) outgrown.noteCall(network, majorityOf);
   // This also counts the members that are listed, but have not yet said whether they are on the network.
   const listedSize = ({ holders, missing }: FlushResult): number =>
     1 + holders.length + missing.length;

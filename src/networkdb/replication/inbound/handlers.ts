@@ -290,7 +290,17 @@ function mergeLasting(parts: HandlerParts, write: Write, source: Source): boolea
   const { state } = parts;
   const { space, table, key, owner, time, isDeleted, seenBefore, blindSince, outlasts } = write;
   const [value, serial] = isDeleted ? ['', 0] : [write.value, write.serial];
-  const version = { time, owner, isDeleted, value, seenBefore, blindSince, outlasts, serial };
+  const version = {
+    time,
+    owner,
+    isDeleted,
+    value,
+    seenBefore,
+    blindSince,
+    outlasts,
+    serial,
+    sameSince: write.sameSince,
+  };
   const held = state.store.get(space, table, key);
   const order = rank(parts, write, version, held);
   if (source.chunk !== undefined) tally(source.chunk.counts, space, 1);

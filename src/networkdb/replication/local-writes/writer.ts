@@ -1,3 +1,4 @@
+import type { KeptBytes } from '../../../codec/index.ts';
 import { compareKept, encodeTableEventMessage, keepBytes } from '../../../codec/index.ts';
 import type { ErrorCode } from '../../../runtime/index.ts';
 import { StateError } from '../../../runtime/index.ts';
@@ -7,6 +8,7 @@ import { outlastsOf } from '../../replica/expiry.ts';
 import { payloadOf, withDeadline } from '../../store/deadlines.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { Router } from '../router.ts';
+import { Repeats } from './repeats.ts';
 import { blindnessOf, serialOf, stampOf } from './stamps.ts';
 import type { EntryPlace, EntryVersion, StoredEntry } from '../../store/entry.ts';
 import { isVisible } from '../../store/entry.ts';
@@ -49,12 +51,14 @@ const RESIDUAL_BYTES = 6;
 export class Writer {
   readonly #state: Context;
   readonly #router: Router;
+  readonly #repeats: Repeats;
   /** The most recently validated table name. */
   #lastTable: string | null = null;
 
   constructor(state: Context, router: Router) {
     this.#state = state;
     this.#router = router;
+    this.#repeats = new Repeats(state);
   }
 
   /** Writes a key that has no visible entry. */
@@ -165,6 +169,16 @@ export class Writer {
     this.#router.publish(address, this.encode(isDeleted ? 'delete' : 'update', address, version));
   }
 
+  /** Writes the values that were repeated in this turn, because a flush is about to confirm them. See `repeats.ts`. */
+  writeRepeats(network: string, tables: readonly string[] | undefined): void {
+    this.#repeats.take(network, tables, (held) => {
+      const address = { space: held.space, table: held.table, key: held.key };
+      const version = this.#nextVersion(address, held.value, held, held.sameSince || held.time);
+      this.#state.replica.write(address, version, 0, 'local', held);
+      this.#router.publish(address, this.encode('update', address, version));
+    });
+  }
+
   /** @throws StateError `ERR_VALUE_TOO_LARGE` if writing the value would */
   checkSize(address: EntryPlace, value: Uint8Array): void {
     const { localName: owner, options, tableClock } = this.#state;
@@ -205,6 +219,7 @@ export class Writer {
       blindSince = 0,
       outlasts = 0,
       serial = 0,
+      sameSince = 0,
     } = version;
     const { space, table, key } = address;
     const residualReapSeconds =
@@ -222,6 +237,7 @@ export class Writer {
       blindSince,
       outlasts,
       serial,
+      sameSince,
     };
     return encodeTableEventMessage(event);
   }
@@ -263,28 +279,33 @@ export class Writer {
     const { localName: owner, options } = this.#state;
     const exists = isVisible(held);
     const kept = keepBytes(value);
-    if (exists && held.owner === owner && compareKept(held.value, kept) === 0) return;
+    if (exists && held.owner === owner && compareKept(held.value, kept) === 0) {
+      if (isLasting(address.space)) this.#repeats.note(held);
+      return;
+    }
     this.#checkBytes(address, value.length, options.limits.maxValueBytes);
     this.checkRoom(address, value, held);
-    const time = stampOf(this.#state, address, held);
-    const { seenBefore, blindSince } = blindnessOf(this.#state, address.space, held);
-    const isDeleted = false;
-    const outlasts = isExpiring(address.space) ? outlastsOf({ isDeleted, value: kept }, held) : 0;
-    const serial = serialOf(this.#state, address);
-    const version = {
-      time,
-      owner,
-      isDeleted,
-      value: kept,
-      seenBefore,
-      blindSince,
-      outlasts,
-      serial,
-    };
+    const version = this.#nextVersion(address, kept, held);
     const message = this.encode(exists ? 'update' : 'create', address, version);
     if (options.oversize === 'reject') this.#checkFitsPacket(address, version);
     this.#state.replica.write(address, version, 0, 'local', held ?? null);
     this.#router.publish(address, message);
+  }
+
+  /** Stamps a value as this node's next write to a key. */
+  #nextVersion(
+    address: EntryPlace,
+    value: KeptBytes,
+    held: StoredEntry | undefined,
+    sameSince = 0,
+  ): EntryVersion {
+    const { localName: owner } = this.#state;
+    const time = stampOf(this.#state, address, held);
+    const { seenBefore, blindSince } = blindnessOf(this.#state, address.space, held);
+    const isDeleted = false;
+    const outlasts = isExpiring(address.space) ? outlastsOf({ isDeleted, value }, held) : 0;
+    const serial = serialOf(this.#state, address);
+    return { time, owner, isDeleted, value, seenBefore, blindSince, outlasts, serial, sameSince };
   }
 
   #checkBytes(address: EntryPlace, sizeBytes: number, limitBytes: number): void {

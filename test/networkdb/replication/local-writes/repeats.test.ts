@@ -1,0 +1,184 @@
+// When a set() of the value that is already there counts as a write.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { programOf } from '../../../../sim/campaign/run/released.ts';
+import type { Network, Table, TableOptions } from '../../../../src/index.ts';
+import { utf8 } from '../../../../src/index.ts';
+import type { SimNode, World } from '../../../../src/simulator/index.ts';
+import { MemoryFiles, simulate } from '../../../../src/simulator/index.ts';
+import { needs } from '../../../support/releases.ts';
+import { slow } from '../../../support/slow.ts';
+
+interface Replica {
+  readonly network: Network;
+  readonly flags: Table<string>;
+  /** The kinds of the changes that its watch has reported. */
+  readonly heard: string[];
+  /** Sets the flag, always with the same deadline if it expires. */
+  set(value: string): void;
+}
+
+const LASTING = { lifetime: 'network' } as const;
+const EXPIRING = { ...LASTING, ttlMs: 60_000 };
+const DEADLINE = Date.UTC(2090, 0);
+
+async function open({ db }: SimNode, options: TableOptions = LASTING): Promise<Replica> {
+  const network = await db.joinNetwork('prod');
+  const flags = network.table('flags', utf8(), options);
+  const heard: string[] = [];
+  flags.subscribe(({ kind }) => heard.push(kind));
+  const expiry = options.ttlMs === undefined ? {} : { expiresAt: DEADLINE };
+  return { network, flags, heard, set: (value) => flags.set('k', value, expiry) };
+}
+
+/** Two replicas that hold the first one's `off`. */
+async function pair(world: World, options?: TableOptions): Promise<[Replica, Replica]> {
+  const [a, b] = [await open(world.node('n1'), options), await open(world.node('n2'), options)];
+  a.set('off');
+  await world.sleep(1_000);
+  return [a, b];
+}
+
+function timeIn({ flags }: Replica): number | undefined {
+  return flags.get('k', { detail: true })?.time;
+}
+
+type Act = (a: Replica, world: World) => unknown;
+
+/** Behind a partition, the second replica writes `on`. The first then repeats `off`, and acts. @returns what stays */
+async function winnerAfter(options: TableOptions, act: Act): Promise<string | undefined> {
+  const { value } = await simulate({ nodes: 2, checks: true }, async (world) => {
+    const [a, b] = await pair(world, options);
+    world.partition([['n1']]);
+    b.set('on');
+    await world.sleep(100);
+    a.set('off');
+    await Promise.all([act(a, world), world.sleep(100).then(() => world.heal())]);
+    await world.sleep(5_000);
+    assert.equal(a.flags.get('k'), b.flags.get('k'));
+    return a.flags.get('k');
+  });
+  return value;
+}
+
+const flush: Act = ({ network }) => network.flush();
+
+test('a repeated value that is flushed beats an earlier write, also with the same deadline', async () => {
+  for (const options of [LASTING, EXPIRING]) assert.equal(await winnerAfter(options, flush), 'off');
+});
+
+test('a flush covers the repeats of its own turn, in its own tables, if those are lasting', async () => {
+  const only = (a: Replica, table: string) => a.network.flush({ tables: [table] });
+  const cases: [string, Act][] = [
+    ['off', (a) => Promise.resolve().then(() => only(a, 'flags'))],
+    ['off', (a) => Promise.all([only(a, 'other'), only(a, 'flags')])],
+    ['on', (a) => only(a, 'other')],
+    ['on', (a, world) => world.sleep(1).then(() => only(a, 'flags'))],
+  ];
+  for (const [winner, act] of cases)
+    assert.equal(await winnerAfter(LASTING, act), winner, String(act));
+  assert.equal(await winnerAfter({}, flush), 'on');
+});
+
+test('a repeat survives a touch before the flush, and undoes no write or delete', async () => {
+  const cases: [string | undefined, Act][] = [
+    ['off', (a) => a.flags.touch('k', { expiresAt: DEADLINE + 1 })],
+    ['other', (a) => a.set('other')],
+    [undefined, (a) => a.flags.delete('k')],
+  ];
+  for (const [winner, act] of cases) {
+    const both: Act = (a, world) => Promise.all([act(a, world), a.network.flush()]);
+    assert.equal(await winnerAfter(EXPIRING, both), winner);
+  }
+});
+
+test('no watch reports a flushed repeat, even if anti-entropy brings the last of several', async () => {
+  for (const options of [LASTING, EXPIRING]) {
+    await simulate({ nodes: 2 }, async (world) => {
+      const [a, b] = await pair(world, options);
+      const repeat = async (): Promise<void> => {
+        const before = timeIn(a);
+        a.set('off');
+        await a.network.flush();
+        assert.notEqual(timeIn(a), before);
+      };
+      await repeat();
+      assert.equal(timeIn(b), timeIn(a));
+      world.partition([['n2']]);
+      await world.sleep(40_000);
+      const third = await open(await world.spawn({ join: [world.node('n1')] }), options);
+      await repeat();
+      await repeat();
+      await world.sleep(10_000);
+      world.heal();
+      await world.until(() => timeIn(b) === timeIn(a), { withinMs: 120_000 });
+      await world.sleep(100);
+      for (const { heard } of [a, b, third]) assert.deepEqual(heard, ['create']);
+    });
+  }
+});
+
+test('a watch reports a repeat that brings a write or a touch which it has missed', async () => {
+  const later = { expiresAt: DEADLINE + 1 };
+  const cases: ((a: Replica) => void)[] = [
+    (a) => ['on', 'off', 'off'].forEach((value) => a.set(value)),
+    ({ flags }) => {
+      flags.touch('k', later);
+      flags.set('k', 'off', later);
+    },
+  ];
+  for (const write of cases) {
+    await simulate({ nodes: 2 }, async (world) => {
+      const [a, b] = await pair(world, EXPIRING);
+      write(a);
+      await a.network.flush();
+      await world.sleep(100);
+      assert.deepEqual(b.heard, ['create', 'update']);
+    });
+  }
+});
+
+test('a repeat of a value from the tables file is saved, and reported if it was blind', async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const b = await open(world.node('n1'));
+    const saving = { name: 'a', files: new MemoryFiles(), config: { tables: { file: '/tables' } } };
+    const codes: string[] = [];
+    world.node('n1').db.on('warning', ({ code }) => codes.push(code));
+    const putAndStop = async (node: SimNode): Promise<void> => {
+      const a = await open(node);
+      a.set('off');
+      await a.network.flush();
+      await node.stop();
+    };
+    await putAndStop(await world.spawn(saving));
+    b.set('on');
+    await world.sleep(1_000);
+    await putAndStop(await world.spawn({ ...saving, join: false }));
+    await open(await world.spawn(saving));
+    await world.until(() => b.flags.get('k') === 'off');
+    await world.until(() => codes.includes('WARN_BLIND_OVERWRITE'));
+  });
+});
+
+slow('repeats stay unsent beside a member of 1.1, until it has failed', needs('1.1'), async () => {
+  const { create } = await programOf('1.1');
+  await simulate({ nodes: 2 }, async (world) => {
+    const [a, b] = await pair(world);
+    world.createDb = create;
+    const node = await world.spawn();
+    const older = await open(node);
+    const first = timeIn(a);
+    a.set('off');
+    await a.network.flush();
+    await world.sleep(100);
+    assert.deepEqual([timeIn(a), older.heard], [first, ['create']]);
+
+    node.pause(40_000);
+    await world.sleep(30_000);
+    a.set('off');
+    await a.network.flush();
+    assert.notEqual(timeIn(b), first);
+    await world.until(() => timeIn(older) === timeIn(a));
+  });
+});
