@@ -50,7 +50,7 @@ async function confirm() {
     network.flush({ members: 'majority', majorityOf, timeoutMs: 10_000 }),
   ]);
   if (REPLICAS || holders.length > 0) return;
-  // The estimate drops a failed replica after 30 minutes, but this list keeps it for a day.
+  // The estimate drops a failed replica after tables.reapEntryMs, but this list keeps it for a day.
   const lost = db.stats().failed.find(({ isReplaced }) => !isReplaced);
   if (lost) throw new Error(`alone without ${lost.name}: if it is gone, use networkdb forget`);
 }

@@ -174,9 +174,9 @@ export interface TableTimings {
    */
   readonly reapPeriodMs: number;
   /**
-   * Milliseconds to keep a failed member's entries, and the tombstones of tables with the lifetime `owner`. After a
-   * partition that lasts longer, deleted entries of such tables can return. Deletes in lasting tables do not depend on
-   * it.
+   * Milliseconds (30 minutes by default) to keep a failed member's entries, and the tombstones of tables with the
+   * lifetime `owner`. After a partition that lasts longer, deleted entries of such tables can return. Deletes in lasting
+   * tables do not depend on it.
    *
    * @defaultValue 1800000
    */
@@ -283,7 +283,8 @@ export interface NetworkDBOptions extends Omit<MemberlistOptions, 'limits'> {
   /**
    * What a new member does if its seeds do not answer. With `wait`, a deploy stalls instead of losing the tables: the
    * member stays joining while a seed is silent and no ready member has sent it the tables. It also waits while more
-   * of its seeds' hosts are silent than have a ready member, as on the smaller side of a partition.
+   * of its seeds' hosts are silent than have a ready member, as on the smaller side of a partition. With
+   * seeds from etcd, it starts no cluster while it cannot register there.
    * `joinCluster()` refuses `wait` if there are no seeds.
    *
    * With `ignore`, it is ready alone after `dns.cacheMs` at the latest, as an offline laptop may need. If the option

@@ -1,6 +1,5 @@
 // The note about a majorityOf that is too low for its network.
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 
 import type { Network } from '../../../src/index.ts';
 import type { World } from '../../../src/simulator/index.ts';
@@ -30,7 +29,7 @@ async function notesAfter(
 const flushWith = (majorityOf: number) => (network: Network) =>
   network.flush({ members: 'majority', majorityOf });
 
-test('a network that has long had room for two majorities raises a note', async () => {
+slow('a network that has long had room for two majorities raises a note', async () => {
   assert.equal(await notesAfter(2, flushWith(1)), 1);
   assert.equal(await notesAfter(3, flushWith(2)), 0);
 });

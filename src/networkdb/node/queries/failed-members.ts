@@ -28,7 +28,7 @@ export interface FailedMember {
   readonly tags: Readonly<Record<string, string>>;
   /** Time since the failure. */
   readonly agoMs: number;
-  /** Whether a new member has taken its place. */
+  /** A hint that a new member has taken its place. It can be wrong around a deploy or a change of scale. */
   readonly isReplaced: boolean;
 }
 
