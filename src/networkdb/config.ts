@@ -138,8 +138,8 @@ export interface TableTimings {
    * value saves traffic and delays writes. Each member that passes a write on by gossip waits as long again. `flush()`
    * sends at once.
    *
-   * With `null`, writes wait 4 ms for a packet and up to 15 ms for a link. The first write after a pause does not wait,
-   * and a link sends as soon as 16 KiB have collected.
+   * With `null`, writes go at once until a member sends about 150 times a second. Beyond that they wait up to 15 ms for a
+   * link, or until 16 KiB have collected. Writes that are less than 4 ms apart wait that long for a packet.
    *
    * @defaultValue null
    */

@@ -15,6 +15,7 @@ export {
 export { asObserver, isObserver } from './host/observers.ts';
 export { isOutage } from './network/outage.ts';
 export type { Clock, Timer } from './time/clock.ts';
+export { atEndOfTurn } from './time/clock.ts';
 export { Validator, withTextHint } from './config.ts';
 export type { ConfigProblem, ErrorCode, ErrorDetails } from './errors.ts';
 export {

@@ -1,4 +1,5 @@
 import type { Clock, Timer } from '../../runtime/index.ts';
+import { atEndOfTurn } from '../../runtime/index.ts';
 
 /**
  * Decides when links write, trading delay against the number of writes.
@@ -7,6 +8,9 @@ import type { Clock, Timer } from '../../runtime/index.ts';
  * for the end of the event loop's turn. While a burst keeps growing they wait a few more turns to fill their records,
  * because a write to each member costs more than a hundred small messages. On a busy host, where turns are long, they
  * skip those extra turns.
+ *
+ * Table writes and their receipts go by turns instead of by time, because the requests that cause them may be far apart
+ * in one turn. The first of a turn is written in a microtask, and all others together at its end.
  */
 export class FlushTimer {
   readonly #clock: Clock;
@@ -17,6 +21,9 @@ export class FlushTimer {
   #queuedBytes = 0;
   #wroteAt = -Infinity;
   #wasBurst = false;
+  /** Whether this turn has had its write for `requestOncePerTurn`, and whether such a request is still open. */
+  #isTurnUsed = false;
+  #isOwed = false;
 
   constructor(clock: Clock, flush: () => void) {
     this.#clock = clock;
@@ -37,8 +44,19 @@ export class FlushTimer {
     else this.#awaitTurn(1);
   }
 
+  /** Schedules a write that the other requests of this turn can share. It holds up no item that `request` is called for. */
+  requestOncePerTurn(): void {
+    if (this.#isScheduled) return;
+    this.#isOwed = true;
+    if (this.#isTurnUsed) return;
+    this.#isTurnUsed = true;
+    atEndOfTurn(this.#clock, this.#endTurn);
+    void Promise.resolve().then(this.#runIfOwed);
+  }
+
   /** Moves a write that waits for a turn of the event loop into a microtask. */
   hurry(): void {
+    if (this.#isOwed) this.request();
     if (this.#turnTimer === null) return;
     this.#turnTimer.cancel();
     this.#turnTimer = null;
@@ -52,6 +70,19 @@ export class FlushTimer {
   expectAnswer(): void {
     this.#wroteAt = -Infinity;
   }
+
+  /** A write at the end of a turn counts for the next one, so a node under load writes only once in each. */
+  readonly #endTurn = (): void => {
+    this.#isTurnUsed = this.#isOwed;
+    if (this.#isTurnUsed) atEndOfTurn(this.#clock, this.#endTurn);
+    this.#runIfOwed();
+  };
+
+  readonly #runIfOwed = (): void => {
+    if (!this.#isOwed || this.#isScheduled) return;
+    this.#isScheduled = true;
+    this.#run();
+  };
 
   #runAtOnce(): void {
     // Use both a microtask and a timer, and write at the first: a test can advance a virtual clock without letting
@@ -82,6 +113,7 @@ export class FlushTimer {
   #run(): void {
     this.#wasBurst = this.#queuedBytes >= BURST_BYTES;
     this.#queuedBytes = 0;
+    this.#isOwed = false;
     try {
       this.#flush();
     } finally {

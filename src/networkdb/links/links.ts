@@ -177,7 +177,7 @@ export class Links {
     const sendsHeaders = headers !== null && readsHeaders(this.#state, member);
     const parcel = link.outgoing.push(lane, item, sendsHeaders ? headers : null);
     parcel.gate = gate;
-    this.#flushSoon(link);
+    this.#flushSoon(link, lane);
     // Later, because a handler may answer a loss by sending.
     if (shed !== null) this.#state.life.after(0, () => this.#report(member, [shed], 'full'));
     return parcel;
@@ -210,7 +210,7 @@ export class Links {
   wake(member: string, lane: LaneId, source: LaneSource): void {
     const link = this.#linkTo(member);
     link.outgoing.wake(lane, source);
-    this.#flushSoon(link);
+    this.#flushSoon(link, lane);
   }
 
   /**
@@ -433,9 +433,11 @@ export class Links {
     return lane;
   }
 
-  #flushSoon(link: Link): void {
+  #flushSoon(link: Link, lane?: LaneId): void {
     this.#toFlush.add(link);
-    this.#timer.request();
+    const isReplication = lane?.kind === LANE.writes || lane?.kind === LANE.confirmations;
+    if (isReplication) this.#timer.requestOncePerTurn();
+    else this.#timer.request();
     // Links that have waited for the window have nothing more to collect, and a turn is long on a busy host.
     if (this.#waiting.size > 0 && this.#owner.uplink.hasRoom) this.#timer.hurry();
   }

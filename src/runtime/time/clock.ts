@@ -41,7 +41,7 @@ export interface Clock {
 
   /**
    * Runs `run` once, at the end of this turn of the event loop. It is for work that need not wait for input, and saves
-   * the further turn that `afterPendingInput` takes. With a clock that lacks it, use `afterPendingInput`.
+   * the further turn that `afterPendingInput` takes. Call it through `atEndOfTurn`, which works with every clock.
    *
    * @internal
    */
@@ -69,4 +69,9 @@ export interface Clock {
    * @internal
    */
   onCrash?(listener: (death: () => StateError) => void): void;
+}
+
+/** Runs `run` once, at the end of this turn of the event loop. In virtual time, a turn is all that happens in one instant. */
+export function atEndOfTurn(clock: Clock, run: () => void): Timer {
+  return clock.afterTurn?.(run) ?? clock.afterPendingInput(run);
 }

@@ -1,6 +1,6 @@
 import type { Space } from '../../../codec/index.ts';
 import type { Address, Timer } from '../../../runtime/index.ts';
-import { randomBelow, sample, Ticker } from '../../../runtime/index.ts';
+import { atEndOfTurn, randomBelow, sample, Ticker } from '../../../runtime/index.ts';
 import { GoPacing } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import { PACKET_WINDOW_MS } from '../../replica/peers/pacing.ts';
@@ -57,12 +57,11 @@ export interface GossipHandBack {
   readonly unanswered: OnUnanswered;
 }
 
-const PROMPT_DELAY_MS = 4;
 /**
- * A local write that comes more than this long after the previous one is sent at the end of the event loop turn,
- * without `PROMPT_DELAY_MS`. Probably no other write would join it, and a timer would wake the process again.
+ * Fresh events are collected for this long. A local write that comes longer after the previous one is sent at the end of
+ * the event loop turn instead: probably no other write would join it, and a timer would wake the process again.
  */
-const PAUSE_MS = 50;
+const PROMPT_DELAY_MS = 4;
 const BACKLOG_BYTES = 65_536;
 const MIN_STREAM_BYTES = 16_384;
 const BATCH_BYTES = 262_144;
@@ -200,7 +199,7 @@ export class GossipRoad {
   add(list: FreshList, write: Write, from?: Address): void {
     const queue = this.#queueOf(write.space);
     const isOwn = list === 'own' || list === 'direct';
-    const isFirst = isOwn && write.at - this.#ownAddedAt > PAUSE_MS;
+    const isFirst = isOwn && write.at - this.#ownAddedAt > PROMPT_DELAY_MS;
     if (isOwn) this.#ownAddedAt = write.at;
     queue.add(list, write, write.message, from);
     this.#busy.add(queue);
@@ -231,7 +230,7 @@ export class GossipRoad {
     const { clock } = this.#state;
     const send = (): void => this.#sendFresh();
     if (delayMs > 0) this.#prompt = clock.schedule(delayMs, send);
-    else this.#prompt = clock.afterTurn?.(send) ?? clock.afterPendingInput(send);
+    else this.#prompt = atEndOfTurn(clock, send);
   }
 
   #queueOf(space: Space): Broadcasts {

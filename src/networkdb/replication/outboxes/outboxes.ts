@@ -7,6 +7,7 @@ import type { Write } from '../../replica/write.ts';
 import { networkOf, spacesOf } from '../../store/spaces.ts';
 import type { LinkHandBack, OutboxOwner } from './outbox.ts';
 import { Outbox } from './outbox.ts';
+import { SAME_MOMENT_MS, SendRate } from './send-rate.ts';
 import type { Errand, TableLane } from './table-lane.ts';
 
 /* The link road: one copy of a write for each member that it is sent to, at that member's pace. */
@@ -27,8 +28,8 @@ type Context = Uses<
 >;
 
 /**
- * Unless `tables.batchMs` is set, writes that follow each other closely are collected for this long, because waking a
- * member costs more than applying ten writes. The first write after a pause does not wait. A flush never does.
+ * Unless `tables.batchMs` is set, a node that sends often (`send-rate.ts`) collects its writes for this long, because
+ * waking a member costs more than applying ten writes. The first write after a pause does not wait. A flush never does.
  */
 const COLLECT_MS = 15;
 
@@ -37,12 +38,6 @@ const COLLECT_MS = 15;
  * does.
  */
 const FULL_BYTES = 16_384;
-
-/**
- * Writes that are queued within this time of the last send go out at once too. They are most likely the same write,
- * being queued for its other recipients.
- */
-const SAME_MOMENT_MS = 0.25;
 
 const WATCH_MS = 1_000;
 
@@ -65,6 +60,7 @@ export class Outboxes implements OutboxOwner {
   readonly #busy = new Set<Outbox>();
   /** When the first of a member's failed dials ended. */
   readonly #refusedSince = new Map<string, number>();
+  readonly #rate: SendRate;
   #sendTimer: Timer | null = null;
   #watchTimer: Timer | null = null;
   #watchRounds = 0;
@@ -75,6 +71,7 @@ export class Outboxes implements OutboxOwner {
 
   constructor(state: Context, links: Links, handBack: LinkHandBack) {
     this.#state = state;
+    this.#rate = new SendRate(state.clock);
     this.links = links;
     this.handBack = handBack;
     links.handle(LANE.confirmations, {
@@ -182,12 +179,13 @@ export class Outboxes implements OutboxOwner {
   schedule(outbox: Outbox, lane: TableLane, delayMs = 0): void {
     const { clock, life, options } = this.#state;
     this.watch(outbox);
-    if (delayMs === 0 && options.batchMs === null && lane.queue.bytes >= FULL_BYTES) {
+    const now = clock.now();
+    const isAdaptive = delayMs === 0 && options.batchMs === null;
+    if (isAdaptive && (this.#rate.count(now) === 'low' || lane.queue.bytes >= FULL_BYTES)) {
       this.#due.delete(lane);
       return outbox.wake(lane);
     }
     if (this.#sendTimer === null) {
-      const now = clock.now();
       const waitMs = Math.max(delayMs, options.batchMs ?? this.#sentAt + COLLECT_MS - now);
       // All lanes that get a write at the same moment are woken at once. The link collects their items.
       const isAtOnce = delayMs === 0 && (waitMs === 0 || now - this.#sentAt < SAME_MOMENT_MS);
