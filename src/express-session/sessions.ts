@@ -1,6 +1,7 @@
 import type { Change, Network, Table } from '../networkdb/index.ts';
 import { bytes, flushPastSuspects } from '../networkdb/index.ts';
 import { StateError } from '../runtime/index.ts';
+import { Extensions } from './extensions.ts';
 import type { SessionTables } from './format.ts';
 import {
   ENDED_MS,
@@ -35,6 +36,7 @@ export class Sessions {
   readonly #network: Network;
   readonly #tables: SessionTables;
   readonly #unseen: UnseenLogouts;
+  readonly #extensions: Extensions;
   readonly #lookups: Lookups;
   readonly #waitMs: number;
 
@@ -43,11 +45,16 @@ export class Sessions {
     this.#network = network;
     this.#waitMs = waitMs;
     this.#unseen = new UnseenLogouts(network.node, unseen);
+    this.#extensions = new Extensions(network.node, live);
     this.#lookups = new Lookups(network, `sessions:${name}`, waitMs, (key) => this.copyOf(key));
     // As bytes, so that sessions are not decoded for every change.
     const rawLive = network.table(live.name, bytes, { lifetime: 'network', ttlMs: ENDED_MS });
     void Promise.all([
-      follow(rawLive, (change) => change.kind !== 'delete' && this.#enforceMarkers(change.key)),
+      follow(rawLive, (change) => {
+        if (change.kind === 'delete') return;
+        this.#extensions.changed(change.key, change.expiresAt ?? 0);
+        this.#enforceMarkers(change.key);
+      }),
       follow(ended, (change) => {
         if (change.kind !== 'delete') this.#enforceMarkers(sessionKeyOf(change.key));
         else if (!change.isExpired) this.#mark(change.key);
@@ -112,7 +119,7 @@ export class Sessions {
 
   /** Extends a session. */
   touch(key: string, ttlMs: number): void {
-    this.#tables.live.touch(key, { ttlMs });
+    this.#extensions.extend(key, ttlMs, this.date);
   }
 
   /** Logs a session out, and waits for the other members. @throws StateError `ERR_TIMEOUT` if one still serves it */
@@ -164,6 +171,7 @@ export class Sessions {
     const { live } = this.#tables;
     try {
       live.set(key, text, { ttlMs });
+      this.#extensions.savedHere(key);
     } catch (error) {
       // express-session saves after it has sent the status, so the application may never notice the error.
       if ((error as { code?: string }).code === 'ERR_VALUE_TOO_LARGE') {

@@ -2,9 +2,10 @@ import type { Session, SessionData } from 'express-session';
 
 import type { LocalNode, Network } from '../networkdb/index.ts';
 import {
+  atEndOfTurn,
+  caught,
   checkFields,
   checkNetwork,
-  guarded,
   sharedState,
   StateError,
   withTextHint,
@@ -80,6 +81,10 @@ export class SessionStore extends Store {
    */
   get(id: string, done: Done<SessionData | null>): void {
     this.#run(done, async () => {
+      const { node } = this.#network;
+      // Handling the requests of a turn back to back costs less than handling each between two reads of sockets. Each
+      // waits by itself, so that it reads what the handler before it has saved.
+      if (node.isOpen) await new Promise<void>((resolve) => atEndOfTurn(node.clock, resolve));
       const key = keyOf(id);
       const data = this.#current(id, await this.#sessions.read(key));
       if (data !== null && leftMsOf(cookieOf(data), this.#sessions.date) === undefined) {
@@ -248,14 +253,14 @@ export class SessionStore extends Store {
     return Math.min(Math.ceil(leftMsOf(cookie, date) ?? this.#ttlMs), MAX_TTL_MS);
   }
 
-  /** Starts the work at once, and calls back in a later turn. */
+  /** Starts the work at once, and calls back from a promise, which carries the caller's async context. */
   #run<T>(done: Done<T> | undefined, work: () => T | Promise<T>): void {
     const { node } = this.#network;
     const unheard: Done<T> = (error) => {
       if (error !== null)
         node.logger.error({ error }, 'sessions: a call without a callback failed');
     };
-    const call = guarded(done ?? unheard, (error) =>
+    const call = caught(done ?? unheard, (error) =>
       node.warnOfUsage('a callback of the session store threw', { error }),
     );
     new Promise<T>((resolve) => resolve(work())).then(

@@ -461,7 +461,8 @@ const EXCEPTIONS = {
   'they only remove a listener':
     'NodeEmitter.off(listener) NodeEmitter.removeListener(listener) Memberlist.off(listener)',
   'they run inside TableCodec.encode and TableCodec.decode': 'ProtobufType.*',
-  'it is read at once, and a failure is thrown to the caller': 'nodes(db).members',
+  'they run at once, and a failure is thrown to the caller':
+    'nodes(db).members LocalNode.collectTouches(work)',
   'ports stand in for the platform, and their callbacks behave as its do': `Clock.* Random.* Entropy.* Transport.* Resolver.* FileStore.* FileLock.* Memory.* TransportHandlers.* StreamHandlers.*
     ClockView.* VirtualClock.* MemoryResolver.* MemoryTransport.*`,
   'a failure must fail the simulation':

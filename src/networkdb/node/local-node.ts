@@ -47,6 +47,11 @@ export interface LocalNode {
    */
   beginJob(): () => void;
   /**
+   * Runs a synchronous function, and lets its calls of `Table.touch` travel together with others. They count on this node
+   * at once. It sends them within 250 ms, or with its next write, flush or leave.
+   */
+  collectTouches?(work: () => void): void;
+  /**
    * Calls a function for each `messagesLost` event, so that an add-on can repair what it shares over channels. If it
    * throws or rejects, the node raises `WARN_LISTENER`.
    *
@@ -89,6 +94,7 @@ export function localNode(
     | 'warn'
   >,
   lossListeners: Set<(loss: MessagesLost) => void>,
+  collectTouches: (work: () => void) => void,
 ): LocalNode {
   const { clock, failures, life, localName, logger, membership, nodes, random, warn } = context;
   const { maxEntries, maxBytes = null } = context.options.limits;
@@ -120,6 +126,7 @@ export function localNode(
       return () => void life.beforeLeave.delete(call);
     },
     beginJob: () => life.jobs.begin(),
+    collectTouches,
     onMessagesLost: (listener) => {
       const call = guarded(listener, (error) => failures.callbackThrew('onMessagesLost', error));
       lossListeners.add(call);

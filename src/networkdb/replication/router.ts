@@ -16,6 +16,7 @@ import type { FreshList } from './gossip/broadcasts.ts';
 import { GossipRoad } from './gossip/gossip.ts';
 import type { Group } from './groups.ts';
 import { groupsOf, isOneMember, membersAmong, oneMember } from './groups.ts';
+import { HeldTouches } from './held-touches.ts';
 import { Outboxes } from './outboxes/outboxes.ts';
 import type { Errand } from './outboxes/table-lane.ts';
 import type { KeptWrite } from './outboxes/write-numbers.ts';
@@ -116,6 +117,7 @@ export class Router {
   readonly gossip: GossipRoad;
   readonly outboxes: Outboxes;
   readonly streams: OneWayStreams;
+  readonly touches: HeldTouches;
   readonly numbers: WriteNumbers = new WriteNumbers();
   readonly #state: Context;
   readonly #links: Links;
@@ -149,27 +151,24 @@ export class Router {
       this.#streamFailed(writes, isRelayed),
     );
     this.#circleRelay = new CircleRelay(state);
+    this.touches = new HeldTouches(state, (touches) => {
+      for (const write of this.#currentWrites(touches))
+        this.#route(write, this.#circles.of(write.space));
+    });
   }
 
   /** Sends a local write. */
   publish(place: EntryPlace, message: Uint8Array): void {
-    const { clock, counters, options } = this.#state;
+    this.touches.release();
     const circle = this.#circles.of(place.space);
-    const write = writeOf(place, message, clock.now(), this.numbers.next(circle.network));
-    const expectsFlush = this.#habits.wrote(circle.network, write.at) && options.route === 'auto';
-    if (this.#isSmall(write)) {
-      const isBusy = this.#busy.count(place.space);
-      const wantsLinks = options.route === 'auto' ? isBusy : options.route === 'links';
-      if ((wantsLinks && this.#linksReachAll(circle)) || this.#savesCopies(write, circle))
-        this.#byLinks(write, circle);
-      else if (expectsFlush && this.#linksReplacePackets(circle))
-        this.#inPlaceOfPackets(write, circle);
-      else this.#byPackets(write, circle);
-    } else if (options.oversize !== 'bulk-only') {
-      if (circle.peers.length > 0) counters.add('tables.oversize.events');
-      this.#lateJoiners.noteLargeWrite();
-      this.#byLinks(write, circle);
-    } else counters.add('tables.oversize.bulkOnly');
+    const number = this.numbers.next(circle.network);
+    this.#route(writeOf(place, message, this.#state.clock.now(), number), circle);
+  }
+
+  /** Sends a local touch later (`held-touches.ts`). It gets its number now, so that a flush covers it. */
+  hold({ space, table, key }: EntryPlace, valueBytes: number): void {
+    const number = this.numbers.next(this.#circles.of(space).network);
+    this.touches.add({ space, table, key, number }, valueBytes);
   }
 
   /**
@@ -222,6 +221,7 @@ export class Router {
    */
   beforeFlush(network: string, members: readonly string[]): readonly Write[] {
     const { attachments, clock } = this.#state;
+    this.touches.release();
     const only =
       members.length === 1 && attachments.participantCount(network) > 2 ? members[0] : undefined;
     if (only !== undefined && this.#links.supports(only))
@@ -276,6 +276,25 @@ export class Router {
   }
 
   // The two roads
+
+  /** Chooses the road of a local write. */
+  #route(write: Write, circle: Circle): void {
+    const { counters, options } = this.#state;
+    const expectsFlush = this.#habits.wrote(circle.network, write.at) && options.route === 'auto';
+    if (this.#isSmall(write)) {
+      const isBusy = this.#busy.count(write.space);
+      const wantsLinks = options.route === 'auto' ? isBusy : options.route === 'links';
+      if ((wantsLinks && this.#linksReachAll(circle)) || this.#savesCopies(write, circle))
+        this.#byLinks(write, circle);
+      else if (expectsFlush && this.#linksReplacePackets(circle))
+        this.#inPlaceOfPackets(write, circle);
+      else this.#byPackets(write, circle);
+    } else if (options.oversize !== 'bulk-only') {
+      if (circle.peers.length > 0) counters.add('tables.oversize.events');
+      this.#lateJoiners.noteLargeWrite();
+      this.#byLinks(write, circle);
+    } else counters.add('tables.oversize.bulkOnly');
+  }
 
   #byPackets(write: Write, circle: Circle): void {
     if (circle.peers.length === 0) return;
@@ -370,9 +389,9 @@ export class Router {
   }
 
   #currentWrites(kept: readonly KeptWrite[]): readonly Write[] {
-    return kept.flatMap(({ number, ...place }) => {
+    return kept.flatMap((place) => {
       const write = currentWrite(this.#state, place, this.#state.clock.now());
-      return write === null ? [] : writeOf(place, write.message, write.at, number);
+      return write === null ? [] : writeOf(place, write.message, write.at, place.number);
     });
   }
 

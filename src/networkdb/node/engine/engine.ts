@@ -113,7 +113,7 @@ export class TableEngine {
     state.replica.onParticipantLeft = (...left) => this.vacancies.participantLeft(...left);
     this.state = state;
     const lossListeners = new Set<(loss: MessagesLost) => void>();
-    this.node = localNode(state, lossListeners);
+    this.node = localNode(state, lossListeners, (work) => this.router.touches.collect(work));
     this.listeners = new Listeners((event, error) =>
       state.failures.listenerThrew(`on ${event}`, error),
     );
@@ -291,6 +291,7 @@ export class TableEngine {
     this.state.life.assertOpen();
     const own = this.state.attachments.requireJoined(network);
     warnIfLastHolder(this.state, network);
+    this.router.touches.release();
     this.confirmations.leaveNetwork(network);
     const time = this.state.networkClock.increment();
     this.state.attachments.stampOwn(own, time, true);

@@ -103,7 +103,8 @@ export class Writer {
     const serial = serialOf(state, address);
     const version = { ...touched, outlasts: outlastsOf(touched, held), serial };
     state.replica.write(address, version, 0, isOwn ? 'local' : 'remote', held);
-    this.#router.publish(address, this.encode('update', address, version));
+    if (this.#router.touches.isCollecting) this.#router.hold(address, bytes.length);
+    else this.#router.publish(address, this.encode('update', address, version));
     return true;
   }
 
