@@ -180,7 +180,7 @@ export class MemberComponents extends MemberContext {
       case 'ping':
         if (request.node !== '' && request.node !== this.local.name) return null;
         if (!this.namesake.answers(request, 'streams')) return null;
-        return { type: 'ack', seq: request.seq, payload: NO_BYTES };
+        return { type: 'ack', seq: request.seq, payload: this.holders.ackPayload(request) };
       case 'user': {
         const deliver = (): void => this.delegates.user?.onUserMessage?.(request.payload);
         callHook(this, 'onUserMessage', deliver, undefined);

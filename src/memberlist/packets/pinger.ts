@@ -142,16 +142,22 @@ export class Pinger {
     };
   }
 
-  /** @returns a function that cancels the ping without calling `done` */
+  /**
+   * @param done - also gets the ack's payload
+   * @param onConnected - called when the peer's host has accepted the connection
+   * @returns a function that cancels the ping without calling `done`
+   */
   streamPing(
     peer: Peer,
     timeoutMs: number,
-    done: (outcome: StreamOutcome, error: GossipError | null) => void,
+    done: (outcome: StreamOutcome, error: GossipError | null, payload?: Uint8Array) => void,
+    onConnected?: () => void,
   ): () => void {
     const { client, ports } = this.#context;
     const ping = this.message(ports.random.uint32(), peer.name);
-    return client.exchange(peer.address, ping, { wantsReply: true, timeoutMs }, (error, reply) => {
-      if (reply?.type === 'ack' && reply.seq === ping.seq) done('answered', null);
+    const options = { wantsReply: true, timeoutMs, ...(onConnected && { onConnected }) };
+    return client.exchange(peer.address, ping, options, (error, reply) => {
+      if (reply?.type === 'ack' && reply.seq === ping.seq) done('answered', null, reply.payload);
       else done(error?.fields['reason'] === 'refused' ? 'refused' : 'silent', error);
     });
   }

@@ -1,8 +1,11 @@
-import { equalBytes } from '../../codec/index.ts';
+import type { PingMessage } from '../../codec/index.ts';
+import { equalBytes, NO_BYTES } from '../../codec/index.ts';
 import type { Address } from '../../runtime/index.ts';
-import { sameAddress, sharedAddressText } from '../../runtime/index.ts';
+import { sameAddress, sharedAddressText, utf8 } from '../../runtime/index.ts';
 import type { ClaimHandler } from '../claims/claims.ts';
+import { isClosedPort } from '../health/refusals.ts';
 import type { Uses } from '../member-context.ts';
+import { probeIntervalMs } from '../members/formulas.ts';
 import type { MemberFacts, MemberRecord } from '../members/member.ts';
 import { isMember } from '../members/member.ts';
 import type { PingContext } from '../packets/pinger.ts';
@@ -81,16 +84,34 @@ export class AddressHolders {
   }
 
   /**
-   * A stream with a ping for this member was closed without an answer, as a node of another name does. That node may not
-   * have announced itself, for lack of a seed. It answers a ping without a name, which a proxy does not.
+   * A stream with a ping for this member was closed without an answer. A proxy does that, and so does a node of another
+   * name, which may not have announced itself for lack of a seed. So this asks who is there.
    */
   declined(record: MemberRecord): void {
     const { config, pinger } = this.#context;
     const { address } = record;
     if (this.#holderOf(address) !== record) return;
-    pinger.streamPing({ name: '', address }, config.probe.timeoutMs, (outcome) => {
-      if (outcome === 'answered' && this.#holderOf(address) === record)
-        this.#endUnlessHeard(record);
+    pinger.streamPing({ name: '', address }, config.probe.timeoutMs, (_outcome, _error, name) => {
+      if (name === undefined || this.#holderOf(address) !== record) return;
+      if (name.length === 0) this.#answeredNamelessly(record);
+      else if (!equalBytes(name, utf8(record.name))) this.#endUnlessHeard(record);
+    });
+  }
+
+  /** What the ack to a ping over a stream carries: this node's name, if the ping asks who is there. */
+  ackPayload({ node }: PingMessage): Uint8Array {
+    return node === '' ? utf8(this.#context.local.name) : NO_BYTES;
+  }
+
+  /**
+   * Go and releases up to 1.1 do not say who they are, so the answer may be the member's own. Its name must be declined
+   * again, and then it gets as long to answer as in a probe.
+   */
+  #answeredNamelessly(record: MemberRecord): void {
+    const { config, pinger } = this.#context;
+    pinger.streamPing(record, config.probe.timeoutMs, (_outcome, error) => {
+      if (error !== null && isClosedPort(error) && this.#holderOf(record.address) === record)
+        this.#endUnlessHeard(record, Math.max(FORMER_HOLDER.timeoutMs, probeIntervalMs(config)));
     });
   }
 
@@ -110,7 +131,7 @@ export class AddressHolders {
     });
   }
 
-  #endUnlessHeard(record: MemberRecord): void {
+  #endUnlessHeard(record: MemberRecord, timeoutMs = FORMER_HOLDER.timeoutMs): void {
     const { claims, counters, local, longLived, pinger, ports } = this.#context;
     const isBusy = this.#doubted.has(record) || this.#doubted.size >= MAX_CHECKS;
     if (isBusy || !isMember(record) || this.#sharing.has(record)) return;
@@ -127,9 +148,9 @@ export class AddressHolders {
       ports.logger.info({ node, ...address }, 'another process has the address of a member');
       claims.dead({ type: 'dead', incarnation, node, from: local.name });
     };
-    const cancels = [pinger.check(record, FORMER_HOLDER, end)];
+    const cancels = [pinger.check(record, { ...FORMER_HOLDER, timeoutMs }, end)];
     if (!pinger.wantsStreamPing(record)) return;
-    const byStream = pinger.streamPing(record, FORMER_HOLDER.timeoutMs, (outcome) => {
+    const byStream = pinger.streamPing(record, timeoutMs, (outcome) => {
       if (outcome === 'answered') end(true);
     });
     cancels.push(byStream);
