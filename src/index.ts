@@ -46,6 +46,7 @@ export type {
   JoinNetworkWait,
   KeyRange,
   Converged,
+  FailureDetector,
   FlushOptions,
   FlushResult,
   AddOnReport,

@@ -1,7 +1,7 @@
 import type { Network, Service } from '../networkdb/index.ts';
 import { json } from '../networkdb/index.ts';
-import type { Timer } from '../runtime/index.ts';
 import { sample } from '../runtime/index.ts';
+import { Distrust } from './distrust.ts';
 
 /*
  * Asks other members for a session. Writers wait for every member, so the local copy is normally the newest. But
@@ -22,63 +22,73 @@ interface Answer extends Copy {
   readonly mayLag: boolean;
 }
 
-/** The process notes that it runs after each such share of a writer's wait, but not more often than `MIN_BEAT_MS`. */
-const BEAT_SHARE = 0.25;
-const MIN_BEAT_MS = 100;
-/**
- * A process that has not noted this for such a share of a writer's wait may have been given up. The gap includes up to
- * one beat, so a stall of 0.9 waits always counts, and one below 0.65 waits never does, unless beats are at their minimum.
- */
-const STALL_SHARE = 0.9;
-/** Time that repairs get after a stall or a return. */
-const CATCH_UP_MS = 10_000;
 /** How many others a member asks for a session. */
 export const MEMBERS_ASKED = 2;
 const RETRY_MS = 50;
+/** How often a lookup checks whether the missing answers are still worth its wait. */
+const REVIEW_MS = 30;
 
 /** Both sides of the questions about one store's sessions. */
 export class Lookups {
   readonly #network: Network;
   readonly #service: Service<string, Answer>;
   readonly #waitMs: number;
-  #timer: Timer | null = null;
-  #ranAt: number;
-  #ranOnDate: number;
-  #lagsUntil = -Infinity;
+  readonly #distrust: Distrust;
 
   constructor(network: Network, name: string, waitMs: number, copyOf: (key: string) => Copy) {
     this.#network = network;
     this.#waitMs = waitMs;
     this.#service = network.service(name, { request: json<string>(), reply: json<Answer>() });
     this.#service.serve((key) => ({ ...copyOf(key), mayLag: this.mayLag }));
-    this.#ranAt = network.node.clock.now();
-    this.#ranOnDate = network.node.clock.wallTime?.() ?? 0;
-    this.#beat();
-    network.node.onRejoin(() => (this.#lagsUntil = network.node.clock.now() + CATCH_UP_MS));
+    this.#distrust = new Distrust(network, waitMs);
   }
 
   /** Whether this member may have missed a change. */
   get mayLag(): boolean {
-    // After a freeze, a request can come before the timer.
-    this.#noteRunning();
-    return this.#ranAt < this.#lagsUntil || !this.#network.isSynced;
+    return this.#distrust.mayLag;
   }
 
-  /** Collects copies until an up-to-date member has one, all have answered, or time is up. Never rejects. */
-  ask(key: string): Promise<Copy[]> {
+  /**
+   * Collects copies until an up-to-date member has one, no further answer is worth the wait, or time is up. Never rejects.
+   *
+   * @param hasOwn - whether this member has a copy that it distrusts
+   */
+  async ask(key: string, hasOwn: boolean): Promise<Copy[]> {
     const { node } = this.#network;
-    const asked = sample(node.random, this.likelyMembers(), MEMBERS_ASKED);
+    const likely = this.likelyMembers();
+    const sound = likely.filter(
+      (name) => !node.isSuspect(name) && node.detector?.hasBrokenLink(name) !== true,
+    );
+    const open = new Set(sample(node.random, sound.length > 0 ? sound : likely, MEMBERS_ASKED));
     const endsAt = node.clock.now() + this.#waitMs;
     const copies: Copy[] = [];
+    if (open.size === 0) return copies;
+    const isWorthWaiting = (): boolean => {
+      // If the only other member is silent after a broken link, it has probably crashed.
+      const lags = likely.length > 1 ? this.mayLag : this.#distrust.wasAway;
+      if (hasOwn && !lags) return false;
+      // This member may be the one that is cut off, so it needs one answer, even a suspect's.
+      return copies.length === 0 || [...open].some((name) => !node.isSuspect(name));
+    };
     return new Promise((resolve) => {
-      const answers = asked.map(async (member) => {
-        const answer = await this.#askOne(member, key, endsAt);
-        if (answer === null) return;
-        copies.push(answer);
-        if (answer.isEnded === true || (answer.text !== undefined && !answer.mayLag))
-          resolve(copies);
-      });
-      void Promise.all(answers).then(() => resolve(copies));
+      const end = (): void => {
+        timer.cancel();
+        open.clear();
+        resolve(copies);
+      };
+      const review = (): void => {
+        if (node.isOpen && isWorthWaiting()) timer = node.clock.schedule(REVIEW_MS, review);
+        else end();
+      };
+      let timer = node.clock.schedule(REVIEW_MS, review);
+      for (const member of open) {
+        void this.#askOne(member, key, endsAt, () => open.has(member)).then((answer) => {
+          open.delete(member);
+          if (answer !== null) copies.push(answer);
+          const isCurrent = answer?.text !== undefined && !answer.mayLag;
+          if (isCurrent || answer?.isEnded === true || open.size === 0) end();
+        });
+      }
     });
   }
 
@@ -98,7 +108,7 @@ export class Lookups {
   }
 
   /**
-   * The other members that are worth asking: not suspects, unless all are, and not joiners, which answer only once they
+   * The other members that are worth asking: not accused ones, unless all are, and not joiners, which answer only once they
    * have fetched the tables. A member that may lag asks joiners too if there is nobody else, because they may have
    * become ready while it was away.
    */
@@ -106,19 +116,26 @@ export class Lookups {
     const network = this.#network;
     const others = network.peers().filter((name) => name !== network.node.name);
     const ready = others.filter((name) => !network.isJoining(name));
-    const asked = ready.length === 0 && this.mayLag ? others : ready;
-    const healthy = asked.filter((name) => !network.node.isSuspect(name));
+    const asked = ready.length === 0 && this.#distrust.wasAway ? others : ready;
+    const healthy = asked.filter(
+      (name) => !Number.isFinite(network.node.detector?.accusedSince(name)),
+    );
     return healthy.length > 0 ? healthy : asked;
   }
 
   stop(): void {
-    this.#timer?.cancel();
+    this.#distrust.stop();
   }
 
   /** A member that has counted this one as failed refuses it for a moment, so a lagging member tries again. */
-  async #askOne(member: string, key: string, endsAt: number): Promise<Answer | null> {
+  async #askOne(
+    member: string,
+    key: string,
+    endsAt: number,
+    isWanted = (): boolean => true,
+  ): Promise<Answer | null> {
     const { node } = this.#network;
-    for (;;) {
+    while (isWanted()) {
       try {
         const timeoutMs = Math.max(1, Math.ceil(endsAt - node.clock.now()));
         return readAnswer(await this.#service.call(member, key, { timeoutMs }));
@@ -129,22 +146,7 @@ export class Lookups {
       }
       await new Promise<void>((resolve) => node.clock.schedule(RETRY_MS, resolve));
     }
-  }
-
-  #beat(): void {
-    this.#noteRunning();
-    const beatMs = Math.max(MIN_BEAT_MS, BEAT_SHARE * this.#waitMs);
-    this.#timer = this.#network.node.clock.schedule(beatMs, () => this.#beat());
-  }
-
-  /** The monotonic clock stands still while a machine is suspended. Only the date shows that. */
-  #noteRunning(): void {
-    const { clock } = this.#network.node;
-    const [now, date] = [clock.now(), clock.wallTime?.() ?? 0];
-    const awayMs = Math.max(now - this.#ranAt, date - this.#ranOnDate);
-    if (awayMs > STALL_SHARE * this.#waitMs) this.#lagsUntil = now + CATCH_UP_MS;
-    this.#ranAt = now;
-    this.#ranOnDate = date;
+    return null;
   }
 }
 

@@ -1,7 +1,8 @@
 import type { Change, Network, Table } from '../networkdb/index.ts';
-import { bytes, flushPastSuspects } from '../networkdb/index.ts';
+import { bytes, flushForReaders } from '../networkdb/index.ts';
 import { StateError } from '../runtime/index.ts';
 import { Extensions } from './extensions.ts';
+import { canSaveWithout } from './distrust.ts';
 import type { SessionTables } from './format.ts';
 import {
   ENDED_MS,
@@ -87,7 +88,7 @@ export class Sessions {
     if (own.text === undefined && this.#network.standing === 'left')
       throw new StateError('ERR_NETWORK_NOT_JOINED', 'sessions: this node has left the network');
     if (own.text !== undefined && !this.#lookups.mayLag) return own;
-    const copies = [...(await this.#lookups.ask(key)), this.copyOf(key)];
+    const copies = [...(await this.#lookups.ask(key, own.text !== undefined)), this.copyOf(key)];
     return copies.find(({ isEnded }) => isEnded === true) ?? copies.reduce(newerOf);
   }
 
@@ -107,7 +108,7 @@ export class Sessions {
     if (ttlMs <= 0) this.#deleteIfHeld(key);
     else if (!isEnded) this.#set(key, text, ttlMs);
     else if (!ended.has(key)) this.#mark(key);
-    const missing = await this.#spread();
+    const missing = await this.#spread(live.has(key));
     if (live.has(key)) await this.#confirmSave(key, missing);
     return isEnded ? 'ended' : 'written';
   }
@@ -269,14 +270,19 @@ export class Sessions {
   /**
    * Waits for the other members. One that hangs must not fail every login, so a timeout is only logged.
    *
+   * @param isSave - a save skips more suspects than a change that ends a session
    * @returns the members that were waited for in vain
    */
-  async #spread(): Promise<readonly string[]> {
+  async #spread(isSave = false): Promise<readonly string[]> {
     const timeoutMs = this.#waitMs;
     const tables = Object.values(this.#tables).map(({ name }) => name);
     const { node } = this.#network;
     try {
-      await flushPastSuspects(this.#network, { tables, timeoutMs });
+      await flushForReaders(
+        this.#network,
+        { tables, timeoutMs },
+        (suspects, holders) => isSave && canSaveWithout(node, suspects, holders),
+      );
       return [];
     } catch (error) {
       const { code, fields } = error as { code?: string; fields?: { missing?: readonly string[] } };

@@ -1,7 +1,7 @@
 import { EventEmitter } from 'node:events';
 
 import type { Network, Table } from '../networkdb/index.ts';
-import { flushPastSuspects, utf8 } from '../networkdb/index.ts';
+import { flushForReaders, utf8 } from '../networkdb/index.ts';
 import { checkNetwork } from '../runtime/index.ts';
 import { cacheKeyOf, prefixOf, tableKeyOf } from './keys.ts';
 
@@ -158,7 +158,7 @@ export class NetworkStore extends EventEmitter {
   /** The next request may go to any replica. One that hangs is reported, and catches up later. */
   async #spread(): Promise<void> {
     try {
-      await flushPastSuspects(this.#network, { tables: [this.#table.name], timeoutMs: WAIT_MS });
+      await flushForReaders(this.#network, { tables: [this.#table.name], timeoutMs: WAIT_MS });
     } catch (error) {
       this.#report(error, 'a change was not confirmed');
     }

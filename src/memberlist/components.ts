@@ -29,6 +29,8 @@ import { PathSize } from './probe/path-size.ts';
 import { Pinger } from './packets/pinger.ts';
 import { ProbeAnswers } from './probe/probe-answers.ts';
 import { Prober } from './probe/probe.ts';
+import { BrokenLinks } from './probe/broken-links.ts';
+import { EarlySuspicions } from './probe/early-suspicions.ts';
 import { RollCall } from './probe/roll-call.ts';
 import { Namesake } from './push-pull/namesake.ts';
 import { PushPull } from './push-pull/push-pull.ts';
@@ -58,6 +60,8 @@ export class MemberComponents extends MemberContext {
   readonly streamGossip: StreamGossip = new StreamGossip(this);
   readonly claims: ClaimHandler = new ClaimHandler(this);
   readonly prober: Prober = new Prober(this);
+  readonly brokenLinks: BrokenLinks = new BrokenLinks(this);
+  readonly early: EarlySuspicions = new EarlySuspicions(this);
   readonly rollCall: RollCall = new RollCall(this);
   readonly holders: AddressHolders = new AddressHolders(this);
   readonly namesake: Namesake = new Namesake(this);

@@ -54,6 +54,15 @@ export class MemberInternals {
       },
       pushPull: (member, done) => parts.pushPull.runNow(member, done),
       silentMembers: () => parts.rollCall.silentMembers(),
+      overdue: (member) => void parts.prober.probeQuietly(member),
+      suspicionOf: (member) => parts.early.reasonFor(member),
+      accusedSince: (member) => {
+        const record = parts.table.get(member);
+        return record?.state === 'suspect' ? record.stateChangedAt : Infinity;
+      },
+      hasBrokenLink: (member) => parts.brokenLinks.isUnanswered(member),
+      suspectedAt: () => parts.early.suspectedAt,
+      suspectAfterMs: () => parts.config.probe.intervalMs || Infinity,
     };
   }
 

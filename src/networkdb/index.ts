@@ -119,4 +119,5 @@ export { inspect } from './node/inspector.ts';
 export { endOf, hashIn, isRemnant } from './store/remnants.ts';
 export type * from './node/queries/lines.ts';
 export { entryLimit } from './store/room.ts';
-export { flushPastSuspects } from './node/flush-past-suspects.ts';
+export { flushForReaders } from './node/flush-for-readers.ts';
+export type { FailureDetector } from './node/failure-detector.ts';

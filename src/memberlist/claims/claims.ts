@@ -23,6 +23,7 @@ import {
   matchesRecord,
 } from '../members/precedence.ts';
 import { Absences } from './absences.ts';
+import { CrashLoops } from './crash-loops.ts';
 import { FalsePositiveGuard } from './false-positives.ts';
 import { asExchange, ClaimBroadcaster } from './broadcast-claim.ts';
 import { Suspicion } from './suspicion.ts';
@@ -49,6 +50,7 @@ interface Context
     >,
     PingContext,
     GossipContext {
+  readonly early: { heardOfOwn(): void; wasReported(record: MemberRecord): boolean };
   readonly holders: {
     announced(record: MemberRecord, isOwnJoiner: boolean): void;
     ifReplaced(record: MemberRecord, run: () => void): void;
@@ -80,6 +82,7 @@ export class ClaimHandler {
   readonly #verifying = new Set<string>();
   readonly #falsePositives: FalsePositiveGuard;
   readonly #absences: Absences;
+  readonly #crashLoops: CrashLoops;
   #isLeaving = false;
 
   constructor(context: Context) {
@@ -87,6 +90,7 @@ export class ClaimHandler {
     this.#broadcasts = new ClaimBroadcaster(context);
     this.#falsePositives = new FalsePositiveGuard(context);
     this.#absences = new Absences(context);
+    this.#crashLoops = new CrashLoops(context);
   }
 
   /**
@@ -165,9 +169,10 @@ export class ClaimHandler {
   }
 
   suspect(claim: SuspectMessage): void {
-    const { table, local, counters, events, ports } = this.#context;
+    const { table, local, counters, delegates, early, events, ports } = this.#context;
     const record = table.get(claim.node);
     if (record === undefined) return;
+    if (record === local) early.heardOfOwn();
     if (claim.incarnation < record.incarnation) return this.#oldAccusation(record, claim.from);
     const known = this.#suspicions.get(claim.node);
     if (known !== undefined) {
@@ -182,7 +187,8 @@ export class ClaimHandler {
     ports.logger.info({ node: claim.node, from: claim.from }, 'member is suspect');
     this.#broadcasts.spread(claim);
     this.#context.rollCall.suspected(record);
-    events.suspected(record);
+    delegates.bearings?.onSuspect();
+    if (!early.wasReported(record)) events.suspected(record);
     this.#addRefusal(record, claim);
   }
 
@@ -229,7 +235,7 @@ export class ClaimHandler {
 
   #possibleConfirmations(): number {
     const { config, rollCall, table } = this.#context;
-    const count = table.memberCount();
+    const count = table.memberCount() - this.#crashLoops.shortLivedCount();
     // Members that are only missing never leave the verdict to this node alone.
     const peers = Math.max(1, count - 1 - rollCall.missing.size);
     return Math.min(expectedConfirmations(config.suspicion.mult, count), peers);
@@ -417,6 +423,8 @@ export class ClaimHandler {
     }
     const hasChanged = !equalBytes(record.metadata, claim.metadata);
     this.#falsePositives.beforeAlive(record, claim.startId);
+    if (isNewcomer && !wasGone) this.#crashLoops.ended(record, false);
+    if (isNewcomer) this.#crashLoops.arrived(record);
     record.take(facts);
     this.#enter(record, 'alive', claim.incarnation);
     counters.add('claims.alive');
@@ -426,7 +434,9 @@ export class ClaimHandler {
     if (wasGone) this.#absences.joined(record);
     if (wasGone) events.joined(record);
     else if (hasChanged) events.updated(record);
-    if (isNewcomer && !wasGone) events.onRestart(record);
+    if (!isNewcomer || wasGone) return;
+    events.onRestart(record);
+    this.reviewSuspicions();
   }
 
   /** Handles a duplicate that the fast path missed, because of an admission hook or the form of its address. */
@@ -512,6 +522,7 @@ export class ClaimHandler {
   #enter(record: MemberRecord, state: MemberRecord['state'], incarnation: number): void {
     this.#suspicions.get(record.name)?.cancel();
     this.#suspicions.delete(record.name);
+    if (state === 'dead' || state === 'left') this.#crashLoops.ended(record, state === 'left');
     record.incarnation = incarnation;
     if (record.state !== state) record.enter(state, this.#context.ports.clock.now());
     if (!isMember(record)) this.#context.rollCall.gone(record);

@@ -45,6 +45,9 @@ export interface Joining {
   readonly knowsReadyMember: boolean;
 }
 
+/** A suspect has missed a probe, or its link broke and a dial was then refused, or accepted and closed. */
+export type SuspicionReason = 'silent' | 'refused' | 'closed';
+
 /** What the layer above can ask. */
 export interface Bearings {
   /** Empty if the seeds are current and all have replied. Failures come before their consequences. */
@@ -76,6 +79,18 @@ export interface Bearings {
   pushPull(member: string, done: (hasSucceeded: boolean) => void): void;
   /** The members that missed the latest roll call. From the first call on, every suspicion starts one. */
   silentMembers(): ReadonlySet<string>;
+  /** Probes a member out of turn, because its confirmation is overdue. */
+  overdue(member: string): void;
+  /** Why a member is a suspect, early or not. Null if it is none. */
+  suspicionOf(member: string): SuspicionReason | null;
+  /** Since when a member has been gossiped as suspect, or Infinity. */
+  accusedSince(member: string): number;
+  /** Whether a member, or else any member, has not answered since its link broke. */
+  hasBrokenLink(member?: string): boolean;
+  /** When this node last learnt that another may have suspected it. */
+  suspectedAt(): number;
+  /** The probe interval, or Infinity without probes. */
+  suspectAfterMs(): number;
 }
 
 /** What the layer above is told. */
@@ -86,6 +101,8 @@ export interface BearingsDelegate {
   onNameHolder(): void;
   /** `silentMembers()` has changed. */
   onSilence(): void;
+  /** A member has become a suspect, early or not. */
+  onSuspect(): void;
   /** Others had counted this node as failed. */
   onRejoin(): void;
   /** Whether a member with this metadata wants to be told that it counted as failed. */

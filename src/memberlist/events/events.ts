@@ -160,7 +160,10 @@ export class MemberEvents {
   }
 
   suspected(record: MemberRecord): void {
-    this.listeners.emit('suspect', toMember(record));
+    this.listeners.emit(
+      'suspect',
+      toMember({ ...record.facts, incarnation: record.incarnation, state: 'suspect' }),
+    );
   }
 
   gone(record: MemberRecord): void {

@@ -12,6 +12,7 @@ import { SAFE_PACKET_BYTES } from '../packets/packet-sender.ts';
 import { isClosedPort } from '../health/refusals.ts';
 import { MissingNacks } from '../health/missing-nacks.ts';
 import type { AddressHolders } from './address-holders.ts';
+import type { EarlySuspicions } from './early-suspicions.ts';
 import type { PathSize } from './path-size.ts';
 import type { PingContext, StreamOutcome } from '../packets/pinger.ts';
 import { STREAM_PING_SHARE } from '../packets/pinger.ts';
@@ -32,7 +33,9 @@ type Context = Uses<
   | 'warn'
 > &
   PingContext & {
+    readonly brokenLinks: { wasRefused(record: MemberRecord): boolean };
     readonly claims: ClaimHandler;
+    readonly early: EarlySuspicions;
     readonly holders: AddressHolders;
     readonly longLived: { heardAt(member: string): number };
     readonly ownAddress: OwnAddress;
@@ -57,10 +60,15 @@ interface Probe {
   /** The helpers that were asked for a nack. */
   readonly nackers: MemberRecord[];
   nacks: number;
+  helperCount: number;
   stream: 'untried' | 'unwanted' | 'pending' | StreamOutcome;
   sentBytes: number;
   hasExpired: boolean;
   isIndirect: boolean;
+  /** Whether the target's silence only makes it an early suspect, and nothing counts towards this node's health. */
+  readonly isQuiet: boolean;
+  /** Whether the host refused a dial when the link broke, and has accepted none since. */
+  wasRefused: boolean;
 }
 
 /**
@@ -78,7 +86,8 @@ interface Probe {
  *
  * A host refuses connections to a dead process's port, but not to a slow, paused or unreachable member.
  * A helper that is also refused accuses X at once, and two such accusers leave X little time to refute
- * (`suspicion.ts`).
+ * (`suspicion.ts`). A container's address goes before a helper can dial, so a node that was refused right after
+ * its link broke (`broken-links.ts`) accuses X by itself.
  *
  * @remarks SWIM section 4.1 and 4.3; Lifeguard section IV-A: the interval is stretched by local health,
  * and missing nacks count against this node. A ping to a suspect includes the suspicion, so that it
@@ -141,6 +150,23 @@ export class Prober {
     return true;
   }
 
+  /**
+   * Probes a member out of turn, but accuses it only if its port refuses. Silence makes it an early suspect.
+   *
+   * @returns whether such a probe is running
+   */
+  probeQuietly(name: string): boolean {
+    const { config, table } = this.#context;
+    const { intervalMs } = config.probe;
+    const record = table.get(name);
+    if (intervalMs === false || record === undefined || !isMember(record)) return false;
+    const quiet = [...this.#running].filter(({ isQuiet }) => isQuiet);
+    if (quiet.some((probe) => probe.record === record && probe.stream === 'untried')) return true;
+    if (quiet.length >= MAX_QUIET) return false;
+    this.#begin(record, intervalMs, true);
+    return true;
+  }
+
   /** A roll call has ended, which may explain why helpers sent no nack. */
   excuseHelpers(): void {
     this.#missingNacks.review();
@@ -165,7 +191,7 @@ export class Prober {
     this.#reaping = reaped.length > 0 ? ports.clock.afterPendingInput(() => this.#reap()) : null;
   }
 
-  #begin(record: MemberRecord, intervalMs: number): Probe {
+  #begin(record: MemberRecord, intervalMs: number, isQuiet = false): Probe {
     const { awareness, config, counters, listening, local, pinger, ports, sender } = this.#context;
     const startedAt = ports.clock.now();
     const lengthMs = awareness.scale(intervalMs);
@@ -185,6 +211,7 @@ export class Prober {
       },
       late: [
         { afterMs: STREAM_PING_SHARE * config.probe.timeoutMs, run: () => this.#tryStream(probe) },
+        { afterMs: REFUSAL_SHARE * config.probe.timeoutMs, run: () => this.#upholdRefusal(probe) },
         { afterMs: config.probe.timeoutMs, run: () => this.#askHelpers(probe) },
         { afterMs: overdueMs, run: () => this.#overdue(probe) },
         ...Array.from({ length: awareness.score }, (_, at) => (at + 1) * intervalMs).flatMap(
@@ -202,13 +229,16 @@ export class Prober {
       seq,
       startedAt,
       endsAt: listening.now() + lengthMs,
-      successDelta: -1,
+      successDelta: isQuiet ? 0 : -1,
       nackers: [],
       nacks: 0,
+      helperCount: 0,
       stream: 'untried',
       sentBytes: 0,
       hasExpired: false,
       isIndirect: false,
+      isQuiet,
+      wasRefused: false,
     };
     this.#running.add(probe);
     const ping = pinger.message(seq, record.name);
@@ -248,6 +278,7 @@ export class Prober {
     const isHelper = (each: MemberRecord): boolean =>
       isLivePeer(each) && each !== record && !rollCall.isUnreachable(each);
     const helpers = table.pick(config.probe.indirectChecks, isHelper);
+    probe.helperCount = helpers.length;
     for (const helper of helpers) {
       const wantsNack = config.probe.nacks && sendsNacks(helper);
       if (wantsNack) probe.nackers.push(helper);
@@ -260,7 +291,19 @@ export class Prober {
       });
     }
     this.#tryStream(probe);
-    if (probe.stream === 'refused' && helpers.length === 0) this.#accuse(probe);
+  }
+
+  /** Without a helper that could bear witness, this node's word is enough. */
+  #refused(probe: Probe): void {
+    this.#askHelpers(probe);
+    if (this.#running.has(probe) && probe.helperCount === 0) this.#accuse(probe);
+  }
+
+  /** No helper has reached the target, and its host has accepted no dial since it refused one. */
+  #upholdRefusal(probe: Probe): void {
+    if (!probe.wasRefused || !isSameProcess(probe) || this.#isHeard(probe)) return;
+    probe.stream = 'refused';
+    this.#accuse(probe);
   }
 
   #isHeard({ record, startedAt }: Probe): boolean {
@@ -268,7 +311,7 @@ export class Prober {
   }
 
   #overdue(probe: Probe): void {
-    if (probe.stream !== 'answered' && !this.#isHeard(probe))
+    if (!probe.isQuiet && probe.stream !== 'answered' && !this.#isHeard(probe))
       this.#context.rollCall.overdue(probe.record);
   }
 
@@ -279,28 +322,34 @@ export class Prober {
 
   #tryStream(probe: Probe): void {
     if (probe.stream !== 'untried') return;
-    const { config, counters, holders, listening, pinger } = this.#context;
+    const { brokenLinks, config, counters, holders, listening, pinger } = this.#context;
     probe.stream = pinger.wantsStreamPing(probe.record) ? 'pending' : 'unwanted';
     if (probe.stream === 'unwanted') return;
     const { intervalMs, timeoutMs: directMs } = config.probe;
     const leftMs = Math.max(1, probe.endsAt - listening.now());
     const isShort = intervalMs !== false && directMs > MAX_TIMEOUT_SHARE * intervalMs;
+    probe.wasRefused = brokenLinks.wasRefused(probe.record);
     pinger.streamPing(
       probe.record,
       isShort ? Math.max(leftMs, directMs) : leftMs,
       (outcome, error) => {
         probe.stream = outcome;
         if (outcome === 'refused') counters.add('probes.refused');
-        else if (error !== null && isClosedPort(error)) holders.declined(probe.record);
+        else if (error !== null && isClosedPort(error)) {
+          probe.wasRefused = false;
+          holders.declined(probe.record);
+        }
         if (probe.hasExpired) this.#conclude(probe);
-        else if (outcome === 'refused') this.#askHelpers(probe);
+        else if (outcome === 'refused') this.#refused(probe);
       },
+      () => (probe.wasRefused = false),
     );
+    if (probe.wasRefused) this.#askHelpers(probe);
   }
 
   #succeed(probe: Probe, roundTripMs: number, payload: Uint8Array): void {
     if (!this.#running.has(probe)) return;
-    const { awareness, claims, delegates, holders, pathSize } = this.#context;
+    const { awareness, claims, delegates, early, holders, pathSize } = this.#context;
     const { record, isIndirect } = probe;
     const { ping } = delegates;
     if (!isIndirect && ping?.onPingComplete !== undefined) {
@@ -309,6 +358,7 @@ export class Prober {
     }
     awareness.apply(probe.successDelta);
     claims.answered(record);
+    early.answered(record);
     if (!isIndirect) {
       this.roundTripMs = (this.roundTripMs + roundTripMs) / 2;
       pathSize.answered(record);
@@ -319,7 +369,7 @@ export class Prober {
 
   #conclude(probe: Probe): void {
     if (!this.#running.has(probe)) return;
-    const { awareness, counters } = this.#context;
+    const { awareness, counters, early } = this.#context;
     const { record } = probe;
     if (!isSameProcess(probe)) {
       counters.add('probes.void');
@@ -329,14 +379,26 @@ export class Prober {
       this.#context.rollCall.answeredByStream();
       this.#context.streamGossip.answeredByStream(record);
       this.#checkUdp(record);
+      early.answered(record);
     } else if (this.#isHeard(probe)) {
       counters.add('probes.answeredByLink');
+      early.answered(record);
     } else {
       if (probe === this.#current) this.#missingNacks.charge(probe.nackers, probe.nacks);
       counters.add('probes.failed');
-      this.#accuse(probe);
+      if (!probe.isQuiet || probe.stream === 'refused') this.#accuse(probe);
+      if (probe.isQuiet || early.has(record)) this.#suspectEarly(probe);
     }
     this.#end(probe);
+  }
+
+  /** Nobody else may suspect the member, so this node probes it until it answers or is accused. */
+  #suspectEarly(probe: Probe): void {
+    const { incarnation, record } = probe;
+    if (!isMember(record) || record.incarnation !== incarnation) return;
+    this.#context.early.missedProbe(record);
+    // A listener of the event may have stopped this node.
+    if (this.#running.delete(probe) && record.state === 'alive') this.probeQuietly(record.name);
   }
 
   #checkUdp(record: MemberRecord): void {
@@ -359,5 +421,9 @@ function isSameProcess({ record, facts }: Probe): boolean {
 
 /** No probe begins out of turn while this many are running. */
 const MAX_RUNNING = 32;
+/** Quiet probes leave room for those that can accuse. */
+const MAX_QUIET = 16;
+/** After this share of the probe timeout, a helper would have reported an answer or a refusal. */
+const REFUSAL_SHARE = 0.75;
 /** Direct timeouts above this share of the interval leave a stream too little time, so it gets more. */
 const MAX_TIMEOUT_SHARE = 0.8;

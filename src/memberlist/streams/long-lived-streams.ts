@@ -48,7 +48,8 @@ interface Context extends Uses<'config' | 'counters' | 'delegates' | 'keyring' |
   readonly queries: {
     accept(greeting: Uint8Array, stream: LongLivedStream, asker: Asker): AcceptedStream;
   };
-  readonly prober: { readonly roundTripMs: number; probeNow(node: string): void };
+  readonly prober: { readonly roundTripMs: number };
+  readonly brokenLinks: { broke(node: string, wasDialled: boolean, isOwnDoing: boolean): void };
 }
 
 /** Who is at the other end of a stream, and when its last whole record arrived. */
@@ -192,7 +193,7 @@ export class LongLivedStreams {
     isForQuery: boolean,
     node?: string,
   ) {
-    const { clusterKeys, counters, keyring, ports, prober } = this.#context;
+    const { brokenLinks, clusterKeys, counters, keyring, ports } = this.#context;
     const origin: Origin = { node, heardAt: -Infinity };
     const sealer = new RecordSealer(sealKey);
     const opener = new RecordOpener(openKey);
@@ -200,9 +201,18 @@ export class LongLivedStreams {
     const keysNow = (): unknown =>
       isForQuery ? clusterKeys.shared.withdrawals : keyring.openers();
     const keysAtStart = keysNow();
+    let isBroken = false;
+    // A stream that closes unexpectedly is an early sign of a dead member.
+    const noteBreak = (): void => {
+      if (isBroken || origin.node === undefined || !this.#open.has(end)) return;
+      isBroken = true;
+      brokenLinks.broke(origin.node, node !== undefined, isOwnDoing);
+    };
+    let isOwnDoing = false;
     const mayCarry = (): boolean => {
       if (!this.#open.has(end)) return false;
       if (keysNow() === keysAtStart && !sealer.isSpent) return true;
+      isOwnDoing = true;
       // Unlike `close`, this notifies the layer above.
       connection.destroy();
       return false;
@@ -243,12 +253,13 @@ export class LongLivedStreams {
         onDrain: () => {
           if (this.#open.has(end)) handlers.onDrain?.();
         },
-        onEnd: () => connection.end(),
+        onEnd: () => {
+          noteBreak();
+          connection.end();
+        },
         onClose: (error) => {
-          if (!this.#open.delete(end)) return;
-          // A stream that closes unexpectedly is an early sign of a dead member.
-          if (node !== undefined) prober.probeNow(node);
-          handlers.onClose(error);
+          noteBreak();
+          if (this.#open.delete(end)) handlers.onClose(error);
         },
       };
     };

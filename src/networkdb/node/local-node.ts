@@ -3,6 +3,9 @@ import { guarded, inContext, refusePromise } from '../../runtime/index.ts';
 import type { MessagesLost } from '../messages/channels/losses.ts';
 import { isDraining } from '../ownership/candidates.ts';
 import type { Uses } from '../replica/context.ts';
+import { isSuspectedHere } from '../replica/peers/membership.ts';
+import type { FailureDetector } from './failure-detector.ts';
+import { failureDetector } from './failure-detector.ts';
 
 /** One row of an add-on's state, for the operators' tools. They know the kinds `task` and `gateway`. */
 export interface AddOnReport {
@@ -31,8 +34,10 @@ export interface LocalNode {
   readonly isOpen: boolean;
   /** Whether `drain()` is in force, so that the add-on should take no new work. */
   readonly isDraining: boolean;
-  /** Whether a member has missed its probes and may soon be declared failed. */
+  /** Whether a member has missed a probe, or its link has broken and its port is closed. It may still be alive. */
   isSuspect(member: string): boolean;
+  /** The details of suspicions, for an add-on that skips suspects. */
+  readonly detector?: FailureDetector | undefined;
   /**
    * Calls a function when `db.leave()` begins. What it writes or publishes before it returns is still sent, so an
    * add-on that collects changes can pass on its last ones. If it throws or rejects, the node raises `WARN_LISTENER`.
@@ -119,7 +124,8 @@ export function localNode(
     get isDraining() {
       return isDraining({ nodes }, localName);
     },
-    isSuspect: (member) => membership.isSuspect(member),
+    isSuspect: (member) => isSuspectedHere(membership, member),
+    detector: failureDetector(context),
     beforeLeave: (listener) => {
       const call = guarded(listener, (error) => failures.callbackThrew('beforeLeave', error));
       life.beforeLeave.add(call);

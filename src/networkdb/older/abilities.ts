@@ -126,6 +126,11 @@ export function sharesWhenAllDrain(state: Context, peer: string): boolean {
   return has(state, peer, FEATURE.returns);
 }
 
+/** Whether its add-ons learn that it was suspected, or that a link has broken. Since 1.2. */
+export function hearsOfSuspicion(state: Context, peer: string): boolean {
+  return has(state, peer, FEATURE.suspicions);
+}
+
 /** Whether it reads the headers of a link's items. Since 1.1. */
 export function readsHeaders(state: Context, peer: string): boolean {
   return has(state, peer, FEATURE.headers);

@@ -65,6 +65,8 @@ export const FEATURE = {
   headers: 262144,
   /** Keeps a write that only repeats a value from its watches: see `repeats.ts`. */
   repeats: 524288,
+  /** Tells its add-ons of its broken links and of suspicions against it, so its session store can be skipped at once. */
+  suspicions: 1048576,
 } as const;
 
 /** The bits that this version announces. */

@@ -118,6 +118,7 @@ export function delegatesOf(
       onSeeds: () => standings.reviewSoon(),
       onNameHolder: () => standings.nameHolderChanged(),
       onSilence: () => ownership.reviewAll(),
+      onSuspect: () => reconsiderFlushes(parts),
       onRejoin: () => parts.rejoined(),
       hearsOfFailure,
     },
@@ -134,6 +135,10 @@ export function delegatesOf(
       onUpdate: (member) => events.nodeUpdated(clusterNode(member)),
     },
   };
+}
+
+function reconsiderFlushes({ confirmations, state }: EngineParts): void {
+  for (const network of state.attachments.joinedNetworks()) confirmations.reconsider(network);
 }
 
 function clusterNode(member: Member, startId: Uint8Array = NO_BYTES): ClusterNode {
@@ -206,12 +211,12 @@ export function nodeReturned(parts: EngineParts, name: string): void {
 
 /** Resumes what has waited to learn a member's networks. @param missed - see `UnknownMembersHooks` */
 export function memberKnown(parts: EngineParts, name: string, missed: readonly string[]): void {
-  const { channels, confirmations, joiners, returning, state } = parts;
+  const { channels, joiners, returning } = parts;
   returning.compare(name);
   // Report the messages that we published without this member as lost. Skip a network whose join the member announced
   // to us: it was not on that network before, so it has missed nothing.
   if (missed.some((network) => !joiners.hasAnnounced(network, name))) channels.leftOut(name);
-  for (const network of state.attachments.joinedNetworks()) confirmations.reconsider(network);
+  reconsiderFlushes(parts);
 }
 
 function nodeGone(parts: EngineParts, node: ClusterNode): void {
@@ -239,7 +244,7 @@ function nodeGone(parts: EngineParts, node: ClusterNode): void {
   parts.services.memberGone(node.name, record.state === 'left');
   parts.joiners.memberGone(node.name);
   parts.unknown.memberGone(node.name);
-  for (const network of state.attachments.joinedNetworks()) parts.confirmations.reconsider(network);
+  reconsiderFlushes(parts);
   parts.standings.review();
 }
 

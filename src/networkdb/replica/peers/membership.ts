@@ -118,3 +118,9 @@ export class MembershipBridge {
 export function isNameHeld({ bearings }: Pick<Membership, 'bearings'>): boolean {
   return (bearings?.nameHolder() ?? null) !== null;
 }
+
+/** Whether a member is gossiped as suspect, or this node suspects it early. Writes still take every route to the latter. */
+export function isSuspectedHere(membership: Membership, member: string): boolean {
+  const reason = membership.bearings?.suspicionOf(member);
+  return reason === undefined ? membership.isSuspect(member) : reason !== null;
+}

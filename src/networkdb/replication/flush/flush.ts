@@ -7,6 +7,7 @@ import type { Rule } from '../../arguments.ts';
 import { ANY, checkOptions, integer } from '../../arguments.ts';
 import type { Uses } from '../../replica/context.ts';
 import { interruptionOf } from '../../replica/operations.ts';
+import { isSuspectedHere } from '../../replica/peers/membership.ts';
 import { isExpiring, spacesOf } from '../../store/spaces.ts';
 import type { UnknownMembers } from '../inbound/unknown-members.ts';
 import type { Writer } from '../local-writes/writer.ts';
@@ -19,7 +20,14 @@ import type { Joiners } from './joiners.ts';
 /** The parts of the engine that a flush uses. */
 export interface FlushParts {
   readonly state: Uses<
-    'attachments' | 'clock' | 'localName' | 'nodes' | 'operations' | 'store' | 'waiters'
+    | 'attachments'
+    | 'clock'
+    | 'localName'
+    | 'membership'
+    | 'nodes'
+    | 'operations'
+    | 'store'
+    | 'waiters'
   >;
   readonly confirmations: Confirmations;
   readonly joiners: Joiners;
@@ -52,6 +60,13 @@ export interface FlushOptions extends WaitOptions {
    * @defaultValue all tables
    */
   readonly tables?: readonly string[] | undefined;
+  /**
+   * For `members: 'all'`: `skip` stops waiting for a member once it is a suspect, and lists it in `missing`. A suspect
+   * may be alive, and then serves its old values until the writes reach it.
+   *
+   * @defaultValue 'wait'
+   */
+  readonly suspects?: 'wait' | 'skip' | undefined;
 }
 
 /** The result of `Network.flush`. */
@@ -79,6 +94,8 @@ const TABLE_NAMES: Rule = [
   'an array of one or more table names',
 ];
 
+const SUSPECTS: Rule = [(value) => value === 'wait' || value === 'skip', "'wait' or 'skip'"];
+
 /**
  * Waits until enough members hold this node's writes to a network.
  *
@@ -91,7 +108,7 @@ export async function flush(
   options: FlushOptions = {},
 ): Promise<FlushResult> {
   checkFlush(options);
-  const { members = 'all', majorityOf, signal, timeoutMs = TIMEOUT_MS } = options;
+  const { members = 'all', majorityOf, signal, suspects, timeoutMs = TIMEOUT_MS } = options;
   const { attachments, clock, operations, waiters } = state;
   attachments.requireJoined(network);
   writer.writeRepeats(network, options.tables);
@@ -126,6 +143,7 @@ export async function flush(
     !hasConfirmed(name) &&
     !canDoWithout(name) &&
     !isLatecomer(name) &&
+    !(suspects === 'skip' && isSuspectedHere(state.membership, name)) &&
     confirmations.canConfirm(name);
   const isEnough = (now: FlushResult): boolean => {
     const { holders, missing } = now;
@@ -204,12 +222,16 @@ function expiringSpaces(
 
 function checkFlush(options: FlushOptions): void {
   checkWait(options);
-  const rules = { members: ANY, majorityOf: integer(1), tables: TABLE_NAMES };
+  const rules = { members: ANY, majorityOf: integer(1), suspects: SUSPECTS, tables: TABLE_NAMES };
   checkOptions('flush', options, { ...rules, signal: ANY, timeoutMs: ANY });
   const { members = 'all', majorityOf } = options;
   if (members !== 'all' && members !== 'majority' && !(Number.isInteger(members) && members > 0)) {
     const text = "members must be 'all', 'majority' or an integer of 1 or more";
     throw new StateError('ERR_ARGUMENT_INVALID', text, { argument: 'members', value: members });
+  }
+  if (options.suspects === 'skip' && members !== 'all') {
+    const text = "flush: suspects: 'skip' needs members: 'all'";
+    throw new StateError('ERR_ARGUMENT_INVALID', text, { argument: 'suspects', value: 'skip' });
   }
   if (majorityOf !== undefined && members !== 'majority') {
     const text = "flush: majorityOf needs members: 'majority'";

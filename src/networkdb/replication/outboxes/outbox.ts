@@ -32,6 +32,7 @@ type Context = Uses<
   | 'counters'
   | 'life'
   | 'limits'
+  | 'membership'
   | 'options'
   | 'pacer'
   | 'store'
@@ -103,7 +104,10 @@ export class Outbox implements LaneOwner {
     this.member = member;
     this.network = network;
     this.#joined = state.attachments.own(network);
-    this.#silence = new SilenceWatch(state, owner.links, member, (keys) => this.#handBack(keys));
+    this.#silence = new SilenceWatch(state, owner.links, member, (keys) => {
+      state.membership.bearings?.overdue(member);
+      this.#handBack(keys);
+    });
   }
 
   /** Whether the member has stopped answering. If nothing is on its way to it, a ping finds out when that ends. */

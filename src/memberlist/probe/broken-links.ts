@@ -1,0 +1,117 @@
+import { isClosedPort } from '../health/refusals.ts';
+import type { Uses } from '../member-context.ts';
+import type { MemberRecord } from '../members/member.ts';
+import { isMember } from '../members/member.ts';
+import type { PingContext } from '../packets/pinger.ts';
+import type { EarlySuspicions } from './early-suspicions.ts';
+
+/*
+ * Finds out why the other side has closed a link. The host of a killed process does that, but so do a proxy, a change
+ * of keys and an idle link.
+ *
+ *   ping ──▶ an ack ends the check
+ *   dial ──▶ after two round trips, because a container's address goes soon after its process
+ *   no ack within a twentieth of the probe timeout, and the port is closed ──▶ an early suspicion
+ *
+ * The member runs the same check on this node. So until the ack comes, this node may be a suspect without knowing it.
+ */
+
+type Context = Uses<'config' | 'listening' | 'table'> &
+  PingContext & {
+    readonly early: Pick<EarlySuspicions, 'answered' | 'closedPort' | 'heardOfOwn' | 'reasonFor'>;
+    readonly prober: {
+      readonly roundTripMs: number;
+      probeNow(name: string): boolean;
+      probeQuietly(name: string): boolean;
+    };
+  };
+
+/** The share of the probe timeout in which an ack prevents the suspicion. */
+const ACK_SHARE = 0.05;
+const MAX_DIAL_DELAY_MS = 5;
+
+/** The checks of one node. */
+export class BrokenLinks {
+  readonly #context: Context;
+  /** The running checks, each with what its dial has found so far. */
+  readonly #checks = new Map<MemberRecord, { port?: 'closed' | 'refused' | 'open' }>();
+
+  constructor(context: Context) {
+    this.#context = context;
+    context.table.watch((record) => {
+      if (!isMember(record)) this.#checks.delete(record);
+    });
+  }
+
+  /** Whether a member, or else any member, has not answered since its link broke. It lasts a probe interval at most. */
+  isUnanswered(name?: string): boolean {
+    if (name === undefined) return this.#checks.size > 0;
+    const record = this.#context.table.get(name);
+    return record !== undefined && this.#checks.has(record);
+  }
+
+  /** Whether the member's host has refused the dial of a running check. */
+  wasRefused(record: MemberRecord): boolean {
+    return this.#checks.get(record)?.port === 'refused';
+  }
+
+  /**
+   * A link has closed, and the layer above did not ask for that.
+   *
+   * @param wasDialled - only the end that had dialled accuses a silent member, as in all releases. More accusers would
+   * bring the verdict forward
+   * @param isOwnDoing - whether this node has closed it, for a change of keys
+   */
+  broke(name: string, wasDialled: boolean, isOwnDoing: boolean): void {
+    const { config, prober, table } = this.#context;
+    const { intervalMs } = config.probe;
+    const record = table.get(name);
+    if (intervalMs === false || record === undefined || !isMember(record)) return;
+    const isProbed = wasDialled ? prober.probeNow(name) : !isOwnDoing && prober.probeQuietly(name);
+    if (!isOwnDoing && !this.#checks.has(record)) this.#check(record, intervalMs, isProbed);
+  }
+
+  #check(record: MemberRecord, intervalMs: number, mayDial: boolean): void {
+    const { config, early, listening, pinger, prober, sender } = this.#context;
+    const check: { port?: 'closed' | 'refused' | 'open' } = {};
+    const { incarnation } = record;
+    const ackMs = ACK_SHARE * config.probe.timeoutMs;
+    let isAckLate = false;
+    const isRunning = (): boolean => this.#checks.get(record) === check;
+    const judge = (): void => {
+      if (!isAckLate || !isRunning() || record.incarnation !== incarnation) return;
+      if (check.port === 'closed' || check.port === 'refused') early.closedPort(record, check.port);
+    };
+    const dial = (): void => {
+      if (!mayDial || !isRunning() || !pinger.wantsStreamPing(record)) return;
+      pinger.streamPing(record, intervalMs, (outcome, error) => {
+        if (outcome !== 'silent') check.port = outcome === 'refused' ? 'refused' : 'open';
+        else if (error !== null && isClosedPort(error)) check.port = 'closed';
+        judge();
+      });
+    };
+    const ackLate = (): void => {
+      isAckLate = true;
+      judge();
+    };
+    const seq = pinger.acks.register(intervalMs, {
+      clock: listening,
+      onAck: () => {
+        if (isRunning()) this.#checks.delete(record);
+        early.answered(record);
+      },
+      onExpire: () => {
+        if (!isRunning()) return;
+        this.#checks.delete(record);
+        // The member lives, but packets were lost. One of them may have said that it suspects this node.
+        if (check.port !== undefined && early.reasonFor(record.name) === null) early.heardOfOwn();
+      },
+      late: [
+        { afterMs: Math.min(2 * prober.roundTripMs, MAX_DIAL_DELAY_MS, ackMs), run: dial },
+        { afterMs: ackMs, run: ackLate },
+      ],
+    });
+    this.#checks.set(record, check);
+    sender.sendTogether(record.address, [pinger.message(seq, record.name)]);
+  }
+}

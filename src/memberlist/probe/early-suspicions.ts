@@ -1,0 +1,97 @@
+import { equalBytes } from '../../codec/index.ts';
+import type { SuspicionReason } from '../delegates/bearings.ts';
+import type { Uses } from '../member-context.ts';
+import type { MemberRecord } from '../members/member.ts';
+import { isMember, suspectClaim } from '../members/member.ts';
+import type { PingContext } from '../packets/pinger.ts';
+
+/*
+ * Suspicions that begin out of turn, after a broken link or an overdue confirmation. They let callers stop waiting for
+ * a member that has probably crashed.
+ *
+ * Invariant: an early suspicion brings no verdict nearer. It has no timeout, leaves the member's record as it is, and is
+ * not gossiped, because every member that heard it would start a timeout. Only the suspect is told, so that it knows
+ * that writers may have gone on without it. Any sign of life ends the suspicion.
+ */
+
+type Context = Uses<'counters' | 'delegates' | 'events' | 'local' | 'ports' | 'table'> &
+  PingContext & { readonly longLived: { heardAt(member: string): number } };
+
+interface Entry extends Pick<MemberRecord, 'incarnation' | 'startId'> {
+  readonly reason: SuspicionReason;
+  readonly since: number;
+}
+
+/** The early suspicions of one node. */
+export class EarlySuspicions {
+  /** When this node last learnt that another may have suspected it, early or not. */
+  suspectedAt: number = -Infinity;
+  readonly #context: Context;
+  readonly #entries = new Map<MemberRecord, Entry>();
+
+  constructor(context: Context) {
+    this.#context = context;
+    context.table.watch((record) => {
+      const entry = this.#entries.get(record);
+      if (entry === undefined) return;
+      const isSame =
+        entry.incarnation === record.incarnation && equalBytes(entry.startId, record.startId);
+      if (!isSame || !isMember(record)) this.#entries.delete(record);
+    });
+  }
+
+  /** Why a member is a suspect, early or not. Null if it is none. */
+  reasonFor(name: string): SuspicionReason | null {
+    const { longLived, table } = this.#context;
+    const record = table.get(name);
+    if (record === undefined) return null;
+    const entry = this.#entries.get(record);
+    if (entry !== undefined && longLived.heardAt(name) <= entry.since) return entry.reason;
+    return record.state === 'suspect' ? 'silent' : null;
+  }
+
+  has(record: MemberRecord): boolean {
+    return this.#entries.has(record);
+  }
+
+  /** Whether the event `suspect` has been raised for the member's present silence. */
+  wasReported(record: MemberRecord): boolean {
+    return this.#entries.get(record)?.reason === 'silent';
+  }
+
+  /** A member's link has broken, and its port is closed. That raises no event: the news of its leave may be on its way. */
+  closedPort(record: MemberRecord, reason: 'closed' | 'refused'): void {
+    if (!this.#entries.has(record)) this.#enter(record, reason);
+  }
+
+  /** A member has missed a whole probe out of turn. */
+  missedProbe(record: MemberRecord): void {
+    if (this.wasReported(record)) return;
+    this.#enter(record, 'silent');
+    if (record.state === 'alive') this.#context.events.suspected(record);
+  }
+
+  /** A member has answered. If it has not refuted its suspicion, it may not have heard of it, so it is told again. */
+  answered(record: MemberRecord): void {
+    if (this.#entries.delete(record)) this.#tell(record);
+  }
+
+  heardOfOwn(): void {
+    this.suspectedAt = this.#context.ports.clock.now();
+  }
+
+  #enter(record: MemberRecord, reason: SuspicionReason): void {
+    const { counters, delegates, ports } = this.#context;
+    const { incarnation, name: node, startId } = record;
+    if (!this.#entries.has(record)) counters.add('suspicions.early');
+    this.#entries.set(record, { incarnation, startId, reason, since: ports.clock.now() });
+    ports.logger.debug({ node, reason }, 'member is suspected early');
+    this.#tell(record);
+    delegates.bearings?.onSuspect();
+  }
+
+  #tell(record: MemberRecord): void {
+    const { local, sender } = this.#context;
+    sender.sendTogether(record.address, [suspectClaim(record, local)]);
+  }
+}
