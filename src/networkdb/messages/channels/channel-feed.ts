@@ -44,6 +44,11 @@ export function costOf({ batch, headers }: Arrival): number {
   return batch.messages.sizeBytes + (headers?.sizeBytes ?? 0) + ITEM_COST_BYTES;
 }
 
+/** The part of that which is due to headers. They bear the fixed cost too, because they make batches small. */
+function headerCostOf({ headers }: Arrival): number {
+  return headers === null ? 0 : headers.sizeBytes + ITEM_COST_BYTES;
+}
+
 /** What a feed tells the channel's other parts. */
 export interface FeedEvents {
   /** The queue is no longer full. */
@@ -57,6 +62,8 @@ export interface FeedEvents {
 /** Queues a channel's messages for one reader. */
 export class ChannelFeed<T> extends Feed<T> {
   bufferedCount = 0;
+  /** The part of `queuedBytes` that is due to headers. */
+  headerBytes = 0;
   /** Whether it gets what this node publishes. */
   isLocal = false;
   /** A subscription never stops reading. It can only wait for the listeners of earlier messages. */
@@ -100,6 +107,7 @@ export class ChannelFeed<T> extends Feed<T> {
     if (count === 0) return;
     this.#queue.push(arrival);
     this.#queuedBytes += costOf(arrival);
+    this.headerBytes += headerCostOf(arrival);
     this.bufferedCount += count;
     this.onReadable();
     if (this.isFull && !this.isEnded) this.#stallTimer ??= this.#failIfUnread();
@@ -124,6 +132,7 @@ export class ChannelFeed<T> extends Feed<T> {
     if (this.#leftCount === 0) {
       this.#reader = null;
       this.#queue.take();
+      this.headerBytes -= headerCostOf(arrival);
       this.#release(costOf(arrival));
     }
     const decoded = this.#decode(message, arrival, at);
@@ -144,7 +153,7 @@ export class ChannelFeed<T> extends Feed<T> {
       if (isUnread || this.#hasOverflowed) senders.add(arrival.from);
       this.#reader = null;
     }
-    this.bufferedCount = 0;
+    this.bufferedCount = this.headerBytes = 0;
     this.#release(this.#queuedBytes);
     for (const from of senders) this.#events.unread(from);
   }

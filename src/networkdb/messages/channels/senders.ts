@@ -14,6 +14,8 @@ import type { Uses } from '../../replica/context.ts';
 import type { GateFor } from '../../links/lane.ts';
 import { checkMessageSize } from '../../links/lane.ts';
 import type { Links } from '../../links/links.ts';
+import type { Room } from './backlogs.ts';
+import { Backlogs } from './backlogs.ts';
 import type { Losses } from './losses.ts';
 import type { Readers } from './readers.ts';
 import type { Route } from './routes.ts';
@@ -70,6 +72,7 @@ interface Batch extends Sent {
   sizeBytes: number;
   /** A block for each message. */
   headers: ByteWriter | null;
+  count: number;
 }
 
 /** Batches and sends the messages of all channels of a node. */
@@ -77,6 +80,7 @@ export class Senders {
   readonly #state: Context;
   readonly #parts: SenderParts;
   readonly #routes: Routes;
+  readonly #backlogs: Backlogs;
   /** By the key of the lane. */
   readonly #open = new Map<string, Batch>();
   readonly #spareWriters: ByteWriter[] = [];
@@ -86,6 +90,7 @@ export class Senders {
     this.#state = state;
     this.#parts = parts;
     this.#routes = new Routes(state);
+    this.#backlogs = new Backlogs(parts.links, parts.readers);
   }
 
   /** @throws StateError `ERR_CHANNEL_LIMIT`, `ERR_MEMBER_UNKNOWN`, `ERR_MESSAGE_TOO_LARGE`; nothing was sent */
@@ -93,10 +98,11 @@ export class Senders {
     lane: LaneId,
     destination: Destination,
     message: Uint8Array,
-    headers: Uint8Array | null,
+    givenHeaders: Uint8Array | null,
   ): Sent {
     checkMessageSize(message, this.#state.membership.maxStreamMessageBytes);
     const sizeBytes = message.length + MAX_LENGTH_BYTES;
+    const headers = givenHeaders && this.#unlessUnwanted(lane, destination, givenHeaders);
     const batch = this.#batchFor(lane, destination, sizeBytes, headers);
     const { route, isLocal, out } = batch;
     if (destination.to === null) this.#parts.onPublish(lane.network);
@@ -106,6 +112,7 @@ export class Senders {
     }
     if (headers !== null) (batch.headers ??= this.#takeWriter()).put(headers);
     out.varint(message.length);
+    batch.count += 1;
     batch.sizeBytes += sizeBytes;
     if (sizeBytes > MAX_BATCH_BYTES) {
       // A copy, because the caller may reuse its buffer while the message waits.
@@ -165,6 +172,18 @@ export class Senders {
     for (const batch of this.#open.values()) this.#close(batch, null);
   };
 
+  /** Drops headers that no receiver has room for. They would only cut a burst into many small batches. */
+  #unlessUnwanted(lane: LaneId, destination: Destination, headers: Uint8Array): Uint8Array | null {
+    const open = destination.mayDrop ? this.#open.get(lane.key) : undefined;
+    if (!open?.count || !isSameDestination(open.destination, destination)) return headers;
+    const { route, isLocal } = open;
+    if (isLocal && this.#backlogs.roomHere(lane) === 'all') return headers;
+    for (const member of route.linked)
+      if (this.#backlogs.roomAt(member, lane) === 'all') return headers;
+    this.#state.counters.add('links.droppedHeaders', route.linked.length + Number(isLocal));
+    return null;
+  }
+
   #batchFor(
     lane: LaneId,
     destination: Destination,
@@ -207,6 +226,7 @@ export class Senders {
       headBytes,
       sizeBytes: 0,
       headers: null,
+      count: 0,
     };
     this.#open.set(lane.key, batch);
     return batch;
@@ -242,7 +262,7 @@ export class Senders {
   #close(batch: Batch, large: Uint8Array | null): void {
     const { lane, destination, route, isLocal, out, headBytes, sizeBytes } = batch;
     const { gateFor, links, losses, older, readers } = this.#parts;
-    const { localName, nodes } = this.#state;
+    const { counters, localName, nodes } = this.#state;
     this.#open.delete(lane.key);
     const bytes = this.#finish(sizeBytes === 0 ? out.begin() : out);
     if (sizeBytes === 0) return;
@@ -251,18 +271,21 @@ export class Senders {
     const isActive = (member: string): boolean => nodes.isActive(member);
     const gone: string[] = [];
     const dropped: string[] = [];
+    const headersIf = (room: Room): Uint8Array | null => {
+      if (headers === null || room === 'all') return headers;
+      counters.add('links.droppedHeaders', batch.count);
+      return null;
+    };
     for (const member of route.linked) {
+      const room = destination.mayDrop ? this.#backlogs.roomAt(member, lane) : 'all';
       // One that has left since the batch began still reads for a moment.
       if (!isActive(member) && nodes.get(member)?.state !== 'left') gone.push(member);
-      else if (destination.mayDrop && this.#isFarBehind(member, lane)) dropped.push(member);
-      else
-        links.send(
-          member,
-          lane,
-          item,
-          destination.afterWrites ? gateFor(lane.network, member) : null,
-          headers,
-        );
+      else if (room === 'nothing') dropped.push(member);
+      else {
+        const gate = destination.afterWrites ? gateFor(lane.network, member) : null;
+        const parcel = links.send(member, lane, item, gate, headersIf(room));
+        if (destination.mayDrop) this.#backlogs.chargeHeaders(member, parcel);
+      }
     }
     // A stream to a member without links cannot hold a message back.
     if (destination.afterWrites) gone.push(...route.older);
@@ -270,20 +293,14 @@ export class Senders {
       older.send(route.older.filter(isActive), lane, bytes.subarray(headBytes), large);
       gone.push(...route.older.filter((member) => !isActive(member)));
     }
-    if (isLocal && destination.mayDrop && readers.queuedBytes(lane) >= DROP_BYTES) {
-      dropped.push(localName);
-    } else if (isLocal) {
+    if (isLocal) {
+      const room = destination.mayDrop ? this.#backlogs.roomHere(lane) : 'all';
+      if (room === 'nothing') dropped.push(localName);
       // A copy, because a reader may modify its messages.
-      readers.deliver(localName, lane, decodeMessageBatch(concatBytes(item)), headers);
+      else readers.deliver(localName, lane, decodeMessageBatch(concatBytes(item)), headersIf(room));
     }
     for (const member of gone) losses.notDelivered(member, 'gone');
     for (const member of dropped) losses.dropped(member);
-  }
-
-  /** A channel that the member keeps up with loses nothing, however much waits on the others. */
-  #isFarBehind(member: string, lane: LaneId): boolean {
-    const { links } = this.#parts;
-    return !links.hasRoom(member, lane) && links.queuedBytes(member) >= DROP_BYTES;
   }
 }
 
@@ -302,8 +319,6 @@ function isSameDestination(a: Destination, b: Destination): boolean {
 
 /** With this much queued, even a reader waits. It stays well below the size at which queues are dropped. */
 const MAX_PASS_BYTES = 33_554_432;
-/** Half of what a link queues at most, so that calls, writes and other channels still find room. */
-const DROP_BYTES = 33_554_432;
 /** A quarter of a link's credit, so that acknowledgements can keep up. */
 const TURN_BYTES = 262_144;
 const MAX_LENGTH_BYTES = 5;

@@ -7,6 +7,8 @@ import { bytes } from '../../../../src/index.ts';
 import type { World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import { talkers } from '../../../support/channels.ts';
+import { slow } from '../../../support/slow.ts';
+import { carryHeaders } from '../../tracing/tracer.ts';
 
 const MIB = 2 ** 20;
 /** More than the 64 MiB at which a link would give up its queue. */
@@ -76,3 +78,56 @@ test('a loop of calls lets the event loop turn', async () => {
     assert.ok(hasTurned);
   });
 });
+
+const BAGGAGE = { baggage: 'x'.repeat(8_000) };
+
+slow('headers take no room from messages, at other members or in a local listener', async (t) => {
+  await simulate({ nodes: 2 }, async (world) => {
+    const [a] = await talkers(world);
+    const [channel, tracer] = [feedOf(world, 'n1'), carryHeaders(t)];
+    const counts = { kept: 0, bare: 0 };
+    const count = (): number => (counts['baggage' in tracer.received ? 'kept' : 'bare'] += 1);
+    for (const name of ['n1', 'n2']) feedOf(world, name).subscribe(count, { local: true });
+    tracer.sent = BAGGAGE;
+    // Together the messages are a quarter of a mebibyte below the limit.
+    for (let left = 10_000; left > 0; left -= 1) void channel.publish(new Uint8Array(70));
+    for (let left = 31; left > 0; left -= 1) void channel.publish(new Uint8Array(MIB));
+    void channel.publish(new Uint8Array(1));
+    await world.sleep(3_000);
+    const { kept, bare } = counts;
+    assert.deepEqual([kept + bare, a!.lost], [2 * 10_032, []]);
+    assert.equal(world.node('n1').db.stats().tables.counters['links.droppedHeaders'], bare);
+    await channel.publish(new Uint8Array(1));
+    await world.sleep(100);
+    assert.deepEqual(counts, { kept: kept + 2, bare });
+  });
+});
+
+slow(
+  'only the receiver that is behind loses headers, and its next process gets them',
+  async (t) => {
+    await simulate({ nodes: 3 }, async (world) => {
+      await talkers(world);
+      const [channel, tracer] = [feedOf(world, 'n1'), carryHeaders(t)];
+      const kept = { n2: 0, n3: 0 };
+      const listen = (name: keyof typeof kept): unknown =>
+        feedOf(world, name).subscribe(() => (kept[name] += Number('baggage' in tracer.received)));
+      listen('n2');
+      tracer.sent = BAGGAGE;
+      world.node('n3').crash();
+      for (let number = 0; number < 1_500; number += 1) {
+        await channel.publish(new Uint8Array(1));
+        if (number % 100 === 0) await world.sleep(25);
+      }
+      await world.sleep(60_000);
+      assert.ok(world.node('n1').db.stats().tables.counters['links.droppedHeaders']! > 400);
+      await world.restart(world.node('n3'));
+      await world.node('n3').db.joinNetwork('n');
+      listen('n3');
+      await world.sleep(2_000);
+      await channel.publish(new Uint8Array(1));
+      await world.sleep(100);
+      assert.deepEqual(kept, { n2: 1_501, n3: 1 });
+    });
+  },
+);

@@ -1,0 +1,63 @@
+import type { LaneId } from '../../../codec/index.ts';
+import type { Parcel } from '../../links/lane.ts';
+import { ITEM_COST_BYTES } from '../../links/lane.ts';
+import type { Links } from '../../links/links.ts';
+import type { Readers } from './readers.ts';
+
+/** What a receiver has room for. */
+export type Room = 'all' | 'messages' | 'nothing';
+
+/**
+ * Decides what a channel with `onSlow: 'drop'` still queues for a receiver. Headers have a budget of their own, so they
+ * take no room from messages: an HTTP client's baggage can be a thousand times the size of each.
+ */
+export class Backlogs {
+  readonly #links: Links;
+  readonly #readers: Readers;
+  /** By member: the cost of the headers that such channels have queued, if any. */
+  readonly #headerBytes = new Map<string, number>();
+
+  constructor(links: Links, readers: Readers) {
+    this.#links = links;
+    this.#readers = readers;
+  }
+
+  roomAt(member: string, lane: LaneId): Room {
+    const room = roomBeside(this.#links.queuedBytes(member), this.#headerBytes.get(member) ?? 0);
+    // A channel that the member keeps up with loses no message, however much waits on the others.
+    return room === 'nothing' && this.#links.hasRoom(member, lane) ? 'messages' : room;
+  }
+
+  /** The room in the fullest of this node's own watches. */
+  roomHere(lane: LaneId): Room {
+    let least: Room = 'all';
+    for (const { queuedBytes, headerBytes } of this.#readers.of(lane)?.full ?? []) {
+      const room = roomBeside(queuedBytes, headerBytes);
+      if (least === 'all' || room === 'nothing') least = room;
+    }
+    return least;
+  }
+
+  /** Counts a parcel's headers while it waits. They bear its fixed cost too, because they make batches small. */
+  chargeHeaders(member: string, parcel: Parcel): void {
+    if (parcel.headers === null) return;
+    const costBytes = parcel.headers.length + ITEM_COST_BYTES;
+    this.#charge(member, costBytes);
+    parcel.onSettled = () => this.#charge(member, -costBytes);
+  }
+
+  #charge(member: string, costBytes: number): void {
+    const total = (this.#headerBytes.get(member) ?? 0) + costBytes;
+    if (total === 0) this.#headerBytes.delete(member);
+    else this.#headerBytes.set(member, total);
+  }
+}
+
+function roomBeside(queuedBytes: number, headerBytes: number): Room {
+  if (queuedBytes - headerBytes >= MAX_MESSAGE_BYTES) return 'nothing';
+  return headerBytes < MAX_HEADER_BYTES ? 'all' : 'messages';
+}
+
+/** Together they leave 24 of a link's 64 MiB to calls, writes and other channels. */
+const MAX_MESSAGE_BYTES = 33_554_432;
+const MAX_HEADER_BYTES = 8_388_608;
