@@ -107,34 +107,41 @@ test('unreadable values are counted by name, and only a trusted scraper gets nam
     }
   }));
 
-slow('metrics name 100 services, and a name ends with its service, its use or its network', () =>
-  withThree(async ([a, b], world) => {
-    const [caller, server] = [world.node('n1').db, world.node('n2').db];
-    const named = (): number[] =>
-      [read(caller, 'calls_by_service_total'), read(server, 'handled_calls_by_service_total')].map(
-        (samples) => Object.keys(samples).length,
+slow(
+  'metrics name 100 services, and an idle name gives way to a new one without starting over',
+  () =>
+    withThree(async ([a, b], world) => {
+      const [caller, server] = [world.node('n1').db, world.node('n2').db];
+      const named = (): number[] =>
+        [
+          read(caller, 'calls_by_service_total'),
+          read(server, 'handled_calls_by_service_total'),
+        ].map((samples) => Object.keys(samples).length);
+      const use = (name: string, signal?: AbortSignal): Promise<unknown> => {
+        b.service(name, json()).serve(() => world.sleep(20), { signal });
+        return a.service(name, json()).call('n2');
+      };
+      const end = new AbortController();
+      for (let at = 0; at < 120; at += 1) await use(`client-${at}`, end.signal);
+      assert.deepEqual(named(), [100, 100]);
+      const running = a.service('client-0', json()).call('n2');
+      await world.sleep(10);
+      end.abort();
+      await running;
+      assert.deepEqual(named(), [100, 0]);
+      await world.sleep(601_000);
+      assert.deepEqual(named(), [100, 0]);
+      const countOf = (name: string): unknown =>
+        read(caller, 'calls_by_service_total')[`n ${name} ok`];
+      await use('next');
+      assert.deepEqual(['next', 'client-0', 'client-1'].map(countOf), [1, 2, undefined]);
+      await use('client-1');
+      assert.deepEqual([countOf('client-1'), named()], [2, [100, 2]]);
+      for (const network of [a, b]) network.leave();
+      assert.deepEqual(named(), [0, 0]);
+      assert.deepEqual(
+        [read(caller, 'calls_total'), read(server, 'handled_calls_total')],
+        [{ ok: 123 }, { ok: 123 }],
       );
-    const use = (name: string, signal?: AbortSignal): Promise<unknown> => {
-      b.service(name, json()).serve(() => world.sleep(20), { signal });
-      return a.service(name, json()).call('n2');
-    };
-    const end = new AbortController();
-    for (let at = 0; at < 120; at += 1) await use(`client-${at}`, end.signal);
-    assert.deepEqual(named(), [100, 100]);
-    const running = a.service('client-0', json()).call('n2');
-    await world.sleep(10);
-    end.abort();
-    await running;
-    assert.deepEqual(named(), [100, 0]);
-    await world.sleep(601_000);
-    assert.deepEqual(named(), [0, 0]);
-    await use('next');
-    assert.deepEqual(named(), [1, 1]);
-    for (const network of [a, b]) network.leave();
-    assert.deepEqual(named(), [0, 0]);
-    assert.deepEqual(
-      [read(caller, 'calls_total'), read(server, 'handled_calls_total')],
-      [{ ok: 122 }, { ok: 122 }],
-    );
-  }),
+    }),
 );

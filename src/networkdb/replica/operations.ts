@@ -9,7 +9,7 @@ export type HandlerOutcome = 'ok' | 'failed' | 'refused' | 'cancelled';
 type FlushOutcome = 'ok' | 'failed' | 'timeout' | 'cancelled';
 
 type Counts<Key extends string> = Readonly<Record<Key, number>>;
-/** Figures for up to 100 services, tables, channels or topics that are in use. */
+/** Figures for up to 100 services, tables, channels or topics. */
 type ByPlace<Figures> = readonly (Place & Readonly<Figures>)[];
 
 /** The calls, flushes and unreadable values of one node. */
@@ -67,8 +67,8 @@ export class Operations {
   /** @param service - null if this node no longer serves it */
   handled(service: KeyedPlace | null, outcome: HandlerOutcome): void {
     this.#handled[outcome] += 1;
-    // The row does not expire, because `serviceEnded` removes it.
-    const row = service && this.#handledByService.use(service, Infinity);
+    // Time stands still for these rows, so none becomes idle: `serviceEnded` removes them.
+    const row = service && this.#handledByService.use(service, 0);
     if (row !== null) row.outcomes[outcome] += 1;
   }
 
@@ -88,9 +88,8 @@ export class Operations {
       rows.delete(service);
   }
 
-  /** Also removes the rows that are idle, or of other networks than these. */
+  /** Also removes the rows of other networks than these. */
   snapshot(networks: ReadonlySet<string>): OperationStats {
-    const usedSince = this.#clock.now() - IDLE_MS;
     const copy = <Row extends { outcomes: object }>(row: Row): Row => ({
       ...row,
       outcomes: { ...row.outcomes },
@@ -98,13 +97,13 @@ export class Operations {
     return {
       calls: { ...this.#calls },
       callDurations: this.#callDurations.snapshot(),
-      callsByService: this.#callsByService.retain(networks, usedSince).map(copy),
+      callsByService: this.#callsByService.retain(networks).map(copy),
       handled: { ...this.#handled },
-      handledByService: this.#handledByService.retain(networks, usedSince).map(copy),
+      handledByService: this.#handledByService.retain(networks).map(copy),
       flushes: { ...this.#flushes },
       flushDurations: this.#flushDurations.snapshot(),
       unreadable: { ...this.#unreadable },
-      unreadableByName: this.#unreadableByName.retain(networks, usedSince),
+      unreadableByName: this.#unreadableByName.retain(networks),
     };
   }
 }
@@ -121,36 +120,67 @@ export function interruptionOf(
   return hasGone ? 'cancelled' : null;
 }
 
-/** Figures for a limited number of places. A new place displaces none, because that would reset counters in use. */
+interface Row<Figures> {
+  readonly place: Place;
+  readonly figures: Figures;
+  usedAt: number;
+}
+
+/**
+ * Figures for a limited number of places. A counter that starts over hides rare failures. So an idle row gives way only
+ * when another place needs the room, and it counts on from its former figures if it returns.
+ */
 class Rows<Figures extends object> {
   readonly #create: () => Figures;
-  readonly #rows = new Map<string, { place: Place; figures: Figures; usedAt: number }>();
+  readonly #rows = new Map<string, Row<Figures>>();
+  /** The rows that have given way, oldest first. */
+  readonly #displaced = new Map<string, Row<Figures>>();
+  /** No row is idle before this time. It saves a search at each use of a place without a row. */
+  #idleAt = -Infinity;
 
   constructor(create: () => Figures) {
     this.#create = create;
   }
 
   /** @returns null if there is no room for another place */
-  use(place: KeyedPlace, usedAt: number): Figures | null {
-    let row = this.#rows.get(place.key);
-    if (row === undefined) {
-      if (this.#rows.size >= MAX_ROWS) return null;
-      const { key, ...named } = place;
-      this.#rows.set(key, (row = { place: named, figures: this.#create(), usedAt }));
-    }
-    row.usedAt = usedAt;
+  use(place: KeyedPlace, now: number): Figures | null {
+    const row = this.#rows.get(place.key) ?? this.#admit(place, now);
+    if (row === undefined) return null;
+    row.usedAt = now;
     return row.figures;
   }
 
   delete({ key }: KeyedPlace): void {
     this.#rows.delete(key);
+    this.#displaced.delete(key);
   }
 
-  /** Keeps only the rows of some networks that were used lately. @returns those */
-  retain(networks: ReadonlySet<string>, usedSince: number): (Place & Figures)[] {
-    for (const [key, { place, usedAt }] of this.#rows)
-      if (usedAt < usedSince || !networks.has(place.network)) this.#rows.delete(key);
+  /** Keeps only the rows of some networks. @returns those that have not given way */
+  retain(networks: ReadonlySet<string>): (Place & Figures)[] {
+    for (const rows of [this.#rows, this.#displaced])
+      for (const [key, { place }] of rows) if (!networks.has(place.network)) rows.delete(key);
     return Array.from(this.#rows.values(), ({ place, figures }) => ({ ...place, ...figures }));
+  }
+
+  #admit({ key, kind, network, name }: KeyedPlace, now: number): Row<Figures> | undefined {
+    const former = this.#displaced.get(key);
+    if (this.#rows.size >= MAX_ROWS && !this.#displaceIdlest(now)) return former;
+    const row = former ?? { place: { kind, network, name }, figures: this.#create(), usedAt: now };
+    this.#displaced.delete(key);
+    this.#rows.set(key, row);
+    return row;
+  }
+
+  /** @returns whether a row was idle */
+  #displaceIdlest(now: number): boolean {
+    if (now < this.#idleAt) return false;
+    const [key, row] = [...this.#rows].reduce((a, b) => (b[1].usedAt < a[1].usedAt ? b : a));
+    this.#idleAt = row.usedAt + IDLE_MS;
+    if (now < this.#idleAt) return false;
+    this.#rows.delete(key);
+    const [oldest = key] = this.#displaced.set(key, row).keys();
+    if (this.#displaced.size > MAX_DISPLACED) this.#displaced.delete(oldest);
+    return true;
   }
 }
 
@@ -164,4 +194,5 @@ function noneHandled(): Record<HandlerOutcome, number> {
 
 /** Each row is several time series, and a program may have a service for every client. */
 const MAX_ROWS = 100;
+const MAX_DISPLACED = 1_000;
 const IDLE_MS = 600_000;

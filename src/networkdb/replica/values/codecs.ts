@@ -80,25 +80,41 @@ export function utf8(): TableCodec<string> {
   return UTF8;
 }
 
-/** Creates a codec for JSON values that a compiled validator of Ajv or a schema of Yup checks. */
-export function json<T>(
-  schema:
-    | { (value: unknown): value is T; readonly schema: object | boolean }
-    | { readonly __isYupSchema__: boolean; validateSync(value: unknown): T },
-): TableCodec<T>;
-/**
- * Creates a codec for JSON values, stored as UTF-8.
- *
- * @param schema - validates values on read, and on write after a JSON round trip. Reads return its
- * result. Without a schema, values are parsed but not checked against `T`
- * @throws StateError `ERR_ARGUMENT_INVALID` if the schema has an unsupported form
- */
-export function json<T>(schema?: Schema<T>): TableCodec<T>;
-export function json<T>(schema?: object): TableCodec<T> {
+interface AjvValidator<T> {
+  (value: unknown): value is T;
+  readonly schema: object | boolean;
+}
+
+interface YupValidator<T> {
+  readonly __isYupSchema__: boolean;
+  validateSync(value: unknown): T;
+}
+
+// The overloads are those of a method, so that a wrapper that takes only a `Schema` has this type too.
+/* eslint-disable @typescript-eslint/unified-signatures -- one signature would infer `T` from any type guard, as if it were Ajv's */
+/** @function */
+export const json: {
+  /** Creates a codec for JSON values that a compiled validator of Ajv checks. */
+  call<T>(schema: AjvValidator<T>): TableCodec<T>;
+  /**
+   * Creates a codec for JSON values, stored as UTF-8.
+   *
+   * @param schema - validates values on read, and on write after a JSON round trip. Reads return its
+   * result. Without a schema, values are parsed but not checked against `T`
+   * @throws StateError `ERR_ARGUMENT_INVALID` if the schema has an unsupported form
+   */
+  call<T>(schema?: Schema<T> | YupValidator<T>): TableCodec<T>;
+  /** The same, for a wrapper that passes on any of them. */
+  call<T>(schema?: Schema<T> | YupValidator<T> | AjvValidator<T>): TableCodec<T>;
+  /** The same as a value. TypeScript infers no `T` in `schemas.map(json)`, so write `json<T>` to have it checked. */
+  // eslint-disable-next-line @typescript-eslint/no-explicit-any -- programs assign the result to codecs of their own types
+  call<T>(schema?: Schema<T>): TableCodec<unknown extends T ? any : T>;
+}['call'] = function json<T>(schema?: object): TableCodec<T> {
   return schema === undefined
     ? (PLAIN_JSON as TableCodec<T>)
     : createJson(checkOf(schema as Schema<T>), typeof schema === 'function');
-}
+};
+/* eslint-enable @typescript-eslint/unified-signatures */
 
 /** Whether a codec runs code of the application: it is the application's own, or has a schema. */
 export function runsHostCode(codec: TableCodec<unknown>): boolean {
