@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import { runInNewContext } from 'node:vm';
 
 import type { Logger } from '../../src/index.ts';
+import { StateError } from '../../src/index.ts';
 import { Stage } from './stage.ts';
 
 /* `npm run test:apps` tries the real loggers of pino, winston, NestJS and Sentry. */
@@ -57,7 +58,7 @@ test("the fields of pino's own lines are left to it", () =>
     assert.deepEqual(warnings, [[{ node: 'b', 'networkdb.hostname': 'web-2' }, 'text']]);
   }));
 
-test('a console prints the message first', async () => {
+async function printedFor(error?: Error): Promise<string> {
   let output = '';
   const stream = new Writable({
     write(chunk, _, done) {
@@ -65,8 +66,39 @@ test('a console prints the message first', async () => {
       done();
     },
   });
-  await logFailure(new Console(stream));
+  await logFailure(new Console(stream), error);
+  return output;
+}
+
+test('a console prints the message first', async () => {
+  const output = await printedFor();
   assert.ok(output.includes(`networkdb: ${TEXT} {\n  code: 'WARN_LISTENER'`), output);
+});
+
+test('a console prints no control character of an error, wherever it is', async () => {
+  const text = 'red\x1b[31m\x9b2J\r\u202e\nnetworkdb: forged';
+  for (const error of [
+    new Error(text),
+    new Error('outer', { cause: new Error(text) }),
+    new AggregateError([new Error(text)]),
+    Object.assign(new Error('outer'), { original: new Error(text) }),
+    Object.assign(new Error('outer'), { name: text }),
+  ]) {
+    const output = await printedFor(Object.assign(error, { status: 418 }));
+    assert.doesNotMatch(output, /[^\P{C}\n]|^networkdb: forged/mu);
+    assert.match(output, /red\\[^]*status: 418/);
+  }
+});
+
+test('an error that a codec has caused is logged with its code, and without the value', async () => {
+  const refusal = new StateError('ERR_TABLE_CODEC', 'refused', { cause: new Error('secret') });
+  const wrapped = Object.assign(new Error('secret', { cause: refusal }), { code: 'E_ORDER' });
+  for (const error of [refusal, wrapped]) {
+    const { logger, warnings } = recorder();
+    await logFailure(logger, error);
+    const { code, message } = (warnings[0]![0] as { error: typeof error }).error;
+    assert.deepEqual([code, message], [error.code, 'the codec refused a value']);
+  }
 });
 
 test("pino gets an error's properties only under err, where users redact them", async () => {

@@ -78,7 +78,8 @@ function writerFor(logger: Logger): Write {
   }
   // `console`
   if ('table' in logger && 'dir' in logger) {
-    return (level, fields, message) => loose[level]('%s', `networkdb: ${message}`, fields);
+    return (level, fields, message) =>
+      loose[level]('%s', `networkdb: ${message}`, forTerminal(fields));
   }
   // `Sentry.logger`
   if ('fmt' in logger && 'fatal' in logger) {
@@ -95,12 +96,27 @@ function writerFor(logger: Logger): Write {
   };
 }
 
+/**
+ * `console` prints an error's message unescaped, wherever the error is nested, and that message may quote a peer. So this
+ * checks the text that the fields would become, and gives that text, escaped, in place of fields that are not safe.
+ */
+function forTerminal(fields: LogFields): LogFields | string {
+  const text = inspect(fields, { colors: false });
+  const escaped = printableLines(text);
+  return escaped === text ? fields : escaped;
+}
+
+/** `inspect()` indents the lines of a nested value, so none can pass for a log line. */
+function printableLines(text: string): string {
+  return text.split('\n').map(printable).join('\n');
+}
+
 /** NestJS's loggers disagree on what further arguments mean: a context, a stack, or another line. So they get one text. */
 function asText({ error, ...fields }: LogFields, message: string): string {
   const shown =
     Object.keys(fields).length === 0
       ? ''
-      : ` ${inspect(fields, { breakLength: Infinity, compact: true })}`;
+      : ` ${printableLines(inspect(fields, { breakLength: Infinity, compact: true }))}`;
   return message + shown + (error === undefined ? '' : `\n${errorText(error)}`);
 }
 

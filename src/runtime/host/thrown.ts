@@ -70,16 +70,20 @@ function propertyOf(error: unknown, name: string): unknown {
 
 /** Copies only the name, message, code and frames of an error and its causes. Validators and HTTP clients attach the request. */
 export function withoutProperties(error: unknown): Error {
-  const copies = withCauses(error).map((each) => {
-    const copy = withMessage(each, readThrown(each).message);
-    const code = propertyOf(each, 'code');
-    return typeof code === 'string' || typeof code === 'number'
-      ? Object.assign(copy, { code })
-      : copy;
-  });
+  const copies = withCauses(error).map((each) =>
+    withCodeOf(each, withMessage(each, readThrown(each).message)),
+  );
   return copies.reduceRight((cause, copy) =>
     Object.defineProperty(copy, 'cause', { value: cause, writable: true, configurable: true }),
   );
+}
+
+/** Programs match on the code, so a copy must keep it. */
+function withCodeOf(error: unknown, copy: Error): Error {
+  const code = propertyOf(error, 'code');
+  return typeof code === 'string' || typeof code === 'number'
+    ? Object.assign(copy, { code })
+    : copy;
 }
 
 /** Copies only the name and the frames of an error whose message or properties may hold a secret. */
@@ -95,7 +99,7 @@ export function withMessage(error: unknown, message: string, name?: string): Err
 
 /**
  * Returns an error as it may be logged. Codecs and schemas quote values, so if one of them caused the error, only the
- * field's path and the frames remain. Never throws.
+ * code, the field's path and the frames remain. Never throws.
  */
 export function withoutValues(error: unknown): unknown {
   return redacted(error) ?? (hasCodecPart(error) ? withoutProperties(error) : error);
@@ -117,7 +121,8 @@ function redacted(error: unknown): Error | null {
   if (failure === null) return null;
   const { thrown, field, isBug } = failure;
   const subject = field === undefined ? 'a value' : `the field ${field}`;
-  return withMessage(thrown, isBug ? 'the codec has a bug' : `the codec refused ${subject}`);
+  const message = isBug ? 'the codec has a bug' : `the codec refused ${subject}`;
+  return withCodeOf(error, withMessage(thrown, message));
 }
 
 /** A failure of a codec or schema. */
