@@ -22,7 +22,7 @@ interface Scene extends Pick<typeof Ours, 'contextOf' | 'instrument'> {
   readonly paths: () => string[];
 }
 
-/** Simulates three instrumented members with the real SDK, which is loaded only now so that quick tests need not. */
+/** Simulates three instrumented members with the real SDK, which is loaded only now so that other tests need not. */
 export async function traced(scenario: (scene: Scene) => Promise<void>): Promise<void> {
   const api = await import('@opentelemetry/api');
   const { context, propagation, ROOT_CONTEXT, trace } = api;

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { hasSubscribers } from 'node:diagnostics_channel';
+import { test } from 'node:test';
 
 import { json, NetworkDB } from '../../src/index.ts';
-import { slow } from '../support/slow.ts';
 import { traced } from './scene.ts';
 
-slow('spans have the names, kinds, attributes and links of the semantic conventions', () =>
+test('spans have the names, kinds, attributes and links of the semantic conventions', () =>
   traced(async ({ api, networks: [a, b, c], world, request, paths, spans }) => {
     b.service('stock', json()).serve(async () => {
       await b.flush();
@@ -60,10 +60,9 @@ slow('spans have the names, kinds, attributes and links of the semantic conventi
       spans.flatMap(({ links }) => links.map((link) => link.context.spanId)),
       [spanId, spanId],
     );
-  }),
-);
+  }));
 
-slow('no handler, listener or watch loop sees the trace or baggage of an unrelated request', () =>
+test('no handler, listener or watch loop sees the trace or baggage of an unrelated request', () =>
   traced(async ({ api, contextOf, networks: [a, b, plain], ends, world, request, current }) => {
     ends[2]!();
     const seen: [expected: unknown, actual: string][] = [];
@@ -101,10 +100,9 @@ slow('no handler, listener or watch loop sees the trace or baggage of an unrelat
       [],
     );
     assert.equal(seen.length, 60 * 14);
-  }),
-);
+  }));
 
-slow('a failed span has the type of its error, and no value that a codec quotes', () =>
+test('a failed span has the type of its error, and no value that a codec quotes', () =>
   traced(async ({ api, networks: [a, b], world, spans }) => {
     const strict = json((value) => (value === 'secret' ? assert.fail(value) : value));
     b.service('s', { request: strict, reply: json() }).serve((request) =>
@@ -144,10 +142,9 @@ slow('a failed span has the type of its error, and no value that a codec quotes'
       JSON.stringify(spans.map((span) => [span.status, span.events, span.attributes])),
       /secret/,
     );
-  }),
-);
+  }));
 
-slow('a trace that is not sampled makes no span on any member', () =>
+test('a trace that is not sampled makes no span on any member', () =>
   traced(async ({ api: { context, trace }, networks: [a, b], spans }) => {
     const unsampled = { traceId: 'a'.repeat(32), spanId: 'b'.repeat(16), traceFlags: 0 };
     b.service('s', json()).serve(() => trace.getActiveSpan()?.spanContext().traceId);
@@ -155,28 +152,24 @@ slow('a trace that is not sampled makes no span on any member', () =>
       a.service('s', json()).call('n2'),
     );
     assert.deepEqual([reply, spans], [unsampled.traceId, []]);
-  }),
-);
+  }));
 
-slow(
-  'instrument() may be called twice, and its end finishes the open spans and then unsubscribes',
-  () =>
-    traced(async ({ instrument, networks: [a, b], ends, world, paths }) => {
-      assert.throws(() => instrument(Promise.resolve() as never), { code: 'ERR_ARGUMENT_INVALID' });
-      const again = instrument(world.node('n1').db);
-      b.service('s', json()).serve(() => world.sleep(100));
-      await a.flush();
-      for (const end of [again, again]) end();
-      const open = a.service('s', json()).call('n2');
-      await world.sleep(50);
-      for (const end of ends) end();
-      await Promise.all([open, a.flush()]);
-      assert.deepEqual(paths(), ['flush n', 'n/s', 'n/s > n/s']);
-      assert.equal(hasSubscribers('tracing:networkdb:call:start'), false);
-    }),
-);
+test('instrument() may be called twice, and its end finishes the open spans and then unsubscribes', () =>
+  traced(async ({ instrument, networks: [a, b], ends, world, paths }) => {
+    assert.throws(() => instrument(Promise.resolve() as never), { code: 'ERR_ARGUMENT_INVALID' });
+    const again = instrument(world.node('n1').db);
+    b.service('s', json()).serve(() => world.sleep(100));
+    await a.flush();
+    for (const end of [again, again]) end();
+    const open = a.service('s', json()).call('n2');
+    await world.sleep(50);
+    for (const end of ends) end();
+    await Promise.all([open, a.flush()]);
+    assert.deepEqual(paths(), ['flush n', 'n/s', 'n/s > n/s']);
+    assert.equal(hasSubscribers('tracing:networkdb:call:start'), false);
+  }));
 
-slow('a propagator that throws fails no call', () =>
+test('a propagator that throws fails no call', () =>
   traced(async ({ api: { propagation }, networks: [a, b], request, current, paths }) => {
     propagation.disable();
     propagation.setGlobalPropagator({
@@ -186,10 +179,9 @@ slow('a propagator that throws fails no call', () =>
     });
     request('setup', () => b.service('s', json()).serve(current));
     assert.deepEqual([await a.service('s', json()).call('n2'), paths()], ['none', ['n/s']]);
-  }),
-);
+  }));
 
-slow('the failure of a handler or listener is logged in the trace of its request', () =>
+test('the failure of a handler or listener is logged in the trace of its request', () =>
   traced(async ({ world, request, current, instrument, ends }) => {
     const lines: string[] = [];
     const note = (fields: object): unknown => 'error' in fields && lines.push(current());
@@ -213,5 +205,4 @@ slow('the failure of a handler or listener is logged in the trace of its request
     }
     assert.deepEqual(lines, ['call throws', 'message throws', 'call rejects', 'message rejects']);
     await db.close();
-  }),
-);
+  }));

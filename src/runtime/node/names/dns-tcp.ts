@@ -7,6 +7,7 @@ import type { Address } from '../../network/transport.ts';
 import type { AddressRecord } from './dns-message.ts';
 import { decodeAnswer, encodeQuestion } from './dns-message.ts';
 import { realTimeout } from '../timers.ts';
+import { untraced } from '../untraced.ts';
 
 /*
  * Sends one DNS query over its own TCP connection:
@@ -41,7 +42,7 @@ export function askOverTcp(
   done: (error: GossipError | null, hosts: readonly string[]) => void,
 ): void {
   const id = randomInt(0x1_0000);
-  const socket = connect({ host: server.host, port: server.port, noDelay: true });
+  const socket = untraced(() => connect({ host: server.host, port: server.port, noDelay: true }));
   let unread: Uint8Array = new Uint8Array(0);
   let isOver = false;
   const finish = (error: GossipError | null, hosts: readonly string[]): void => {

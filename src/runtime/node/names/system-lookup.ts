@@ -2,6 +2,7 @@ import { lookup } from 'node:dns';
 
 import { TimeoutError } from '../../errors.ts';
 import { realTimeout, soon } from '../timers.ts';
+import { untraced } from '../untraced.ts';
 
 /** The address family to look up; 0 means both. */
 export type Family = 0 | 4 | 6;
@@ -32,9 +33,11 @@ export const systemLookup: SystemLookup = (host, family, done) => {
     for (const caller of callers) caller(cause, addresses);
   };
   try {
-    lookup(host, { family, all: true, verbatim: true }, (cause, found) => {
-      answer(cause, cause === null ? found.map(({ address }) => address) : []);
-    });
+    untraced(() =>
+      lookup(host, { family, all: true, verbatim: true }, (cause, found) => {
+        answer(cause, cause === null ? found.map(({ address }) => address) : []);
+      }),
+    );
   } catch (cause) {
     soon(() => answer(cause, []));
   }

@@ -2,6 +2,7 @@ import { createServer, Socket } from 'node:net';
 
 import type { Badges } from '../../network/badges.ts';
 import { realImmediate, realTimeout, soon } from '../timers.ts';
+import { untraced } from '../untraced.ts';
 import type { BadgePaths } from './badge-paths.ts';
 import { systemCode } from './sockets.ts';
 
@@ -69,7 +70,7 @@ export class NodeBadges implements Badges {
     this.#open.add(close);
     socket.on('error', (error) => end(IS_HELD.get(systemCode(error)) ?? null));
     try {
-      socket.connect({ path: this.#paths.find(name) }, () => end(true));
+      untraced(() => socket.connect({ path: this.#paths.find(name) }, () => end(true)));
     } catch {
       end(null);
     }

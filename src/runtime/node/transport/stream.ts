@@ -18,6 +18,7 @@ import type {
 } from '../../network/transport.ts';
 import type { Timer } from '../../time/clock.ts';
 import { realTimeout, soon } from '../timers.ts';
+import { untraced } from '../untraced.ts';
 
 /*
  * Implements `StreamConnection` over one TCP connection.
@@ -155,7 +156,7 @@ export class NodeStream implements StreamConnection {
       this.#fail(dialFailed(this.remote, `no answer within ${dialTimeoutMs} ms`)),
     );
     try {
-      this.#socket.connect({ host, port, lookup: refuseName });
+      untraced(() => this.#socket.connect({ host, port, lookup: refuseName }));
     } catch (cause) {
       this.#fail(dialFailed(this.remote, messageOf(cause), cause));
     }
