@@ -1,10 +1,12 @@
+import type { Logger } from '../logger.ts';
+
 /**
  * Options as programs write them. An optional one may be `undefined`, as an unset environment variable is, also inside a
  * group and under `exactOptionalPropertyTypes`. The `logger` may be that of NestJS or Sentry.
  */
 export type LooseOptions<Options> = {
   readonly [Name in keyof Options]: Name extends 'logger'
-    ? Options[Name] | undefined | OtherLogger
+    ? Exclude<Options[Name], Logger> | InlineLogger | undefined | OtherLogger
     : undefined extends Options[Name]
       ? | Options[Name]
         | undefined
@@ -14,12 +16,15 @@ export type LooseOptions<Options> = {
 
 /**
  * A logger of NestJS or Sentry. Its `warn` and `error` have no signature, because TypeScript gives an inline function no
- * parameter types if a union offers two. The absent `info` keeps those of `Logger` from an inline logger for NestJS.
+ * parameter types if a union offers two.
  */
 type OtherLogger = Record<'warn' | 'error', CallableFunction> &
-  (Record<'log', (message: string) => unknown> | Record<'fmt', object>) & {
-    readonly info?: CallableFunction | undefined;
-  };
+  (Record<'log', (message: string) => unknown> | Record<'fmt', object>);
+
+/** A `Logger`. An inline logger for NestJS gets its parameters' types from here too, and its first argument is text. */
+type InlineLogger = Pick<Logger, 'debug' | 'info'> &
+  // eslint-disable-next-line @typescript-eslint/no-explicit-any -- no other type can be used both as fields and as text
+  Record<'warn' | 'error', (fields: any, message: string) => void>;
 
 /** A group of options. `encryption` is an interface, which no `Record` matches. */
 type Group = Readonly<Record<string, unknown>> | { readonly keyFile?: unknown };

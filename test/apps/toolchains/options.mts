@@ -22,6 +22,8 @@ for (const logger of [
   await Memberlist.create(options);
   etcd('http://127.0.0.1:2379', { logger, password: env.PASSWORD });
 }
+await NetworkDB.create({ logger: { log() {}, warn: (text) => text.trim(), error() {} } });
+await NetworkDB.create({ logger: { debug() {}, info() {}, warn: ({ code }) => code, error() {} } });
 // @ts-expect-error -- a misspelt option is still refused
 await joinCluster('shop', { tables: { flie: env.TABLES } });
 

@@ -21,6 +21,11 @@ import { usesOf } from './uses.ts';
 const [, , TODAY = '.'] = process.argv;
 const HOME = join('.test-dist', 'fakes');
 const COMPILER = resolve('node_modules', 'typescript-native', 'bin', 'tsc');
+const STRICTNESSES = [
+  { strict: false },
+  { strict: true },
+  { strict: true, exactOptionalPropertyTypes: true },
+];
 /** After an error of syntax or configuration, the compiler checks no types. Then this line would pass. */
 const WRONG_LINE = 'some<string>() satisfies number;';
 
@@ -29,15 +34,14 @@ function errorsOf(
   api: Declarations,
   uses: readonly Use[],
   folder: string,
-  exactOptionalPropertyTypes: boolean,
+  strictness: object,
 ): Map<Use, string> {
   const compilerOptions = {
     target: 'es2023',
     lib: ['es2023', 'esnext.disposable'],
     module: 'nodenext',
     types: ['node'],
-    strict: true,
-    exactOptionalPropertyTypes,
+    ...strictness,
     skipLibCheck: true,
     noEmit: true,
     paths: Object.fromEntries(Array.from(entryPoints(folder), ([path, file]) => [path, [file]])),
@@ -68,11 +72,11 @@ function check(release: Release): string[] {
   const uses = callables.flatMap((callable) => usesOf(api, callable));
   const checked = new Set<Use>();
   const broken = new Map<string, string>();
-  for (const isExact of [false, true]) {
-    const invalid = errorsOf(api, uses, folder, isExact);
+  for (const strictness of STRICTNESSES) {
+    const invalid = errorsOf(api, uses, folder, strictness);
     const valid = uses.filter((use) => !invalid.has(use));
     for (const use of valid) checked.add(use);
-    for (const [{ name, form, code }, error] of errorsOf(api, valid, TODAY, isExact))
+    for (const [{ name, form, code }, error] of errorsOf(api, valid, TODAY, strictness))
       broken.set(`${name}, ${form}`, `\n  ${code}\n  ${error}`);
   }
   const names = new Set(Array.from(checked, ({ name }) => name));

@@ -56,6 +56,7 @@ function* statementsOf(
   const result = (declaration.type && api.spell(declaration.type)) ?? 'any';
 
   for (const some of beginningsOf(names)) yield ['call', `${head}: ${result} => ${real}(${some});`];
+  yield ['call with inferred arguments', `${real}(${names.map(() => 'some()').join(', ')});`];
   for (const [at, symbol] of signature.parameters.entries()) {
     // Only the library can supply a constructor's argument whose type is not exported.
     if (isConstructor && parameters[at]!.type.startsWith(inferred)) continue;

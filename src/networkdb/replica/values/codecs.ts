@@ -80,22 +80,21 @@ export function utf8(): TableCodec<string> {
   return UTF8;
 }
 
-interface AjvValidator<T> {
-  (value: unknown): value is T;
-  readonly schema: object | boolean;
-}
-
 interface YupValidator<T> {
   readonly __isYupSchema__: boolean;
   validateSync(value: unknown): T;
 }
 
-// The overloads are those of a method, so that a wrapper that takes only a `Schema` has this type too.
+// The overloads are those of a method, so that a wrapper that takes only a `Schema` has this type too. Ajv's type is
+// written out, because an interface would give a generic argument, as in `json(load())`, no type to infer from.
 /* eslint-disable @typescript-eslint/unified-signatures -- one signature would infer `T` from any type guard, as if it were Ajv's */
 /** @function */
 export const json: {
   /** Creates a codec for JSON values that a compiled validator of Ajv checks. */
-  call<T>(schema: AjvValidator<T>): TableCodec<T>;
+  call<T>(schema: {
+    (value: unknown): value is T;
+    readonly schema: object | boolean;
+  }): TableCodec<T>;
   /**
    * Creates a codec for JSON values, stored as UTF-8.
    *
@@ -105,7 +104,12 @@ export const json: {
    */
   call<T>(schema?: Schema<T> | YupValidator<T>): TableCodec<T>;
   /** The same, for a wrapper that passes on any of them. */
-  call<T>(schema?: Schema<T> | YupValidator<T> | AjvValidator<T>): TableCodec<T>;
+  call<T>(
+    schema?:
+      | Schema<T>
+      | YupValidator<T>
+      | { (value: unknown): value is T; readonly schema: object | boolean },
+  ): TableCodec<T>;
   /** The same as a value. TypeScript infers no `T` in `schemas.map(json)`, so write `json<T>` to have it checked. */
   // eslint-disable-next-line @typescript-eslint/no-explicit-any -- programs assign the result to codecs of their own types
   call<T>(schema?: Schema<T>): TableCodec<unknown extends T ? any : T>;

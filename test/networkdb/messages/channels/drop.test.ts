@@ -114,14 +114,15 @@ slow(
         feedOf(world, name).subscribe(() => (kept[name] += Number('baggage' in tracer.received)));
       listen('n2');
       tracer.sent = BAGGAGE;
-      world.node('n3').crash();
+      const former = world.node('n3');
+      former.crash();
       for (let number = 0; number < 1_500; number += 1) {
         await channel.publish(new Uint8Array(1));
-        if (number % 100 === 0) await world.sleep(25);
+        if (number % 100 === 0) await world.sleep(10);
       }
-      await world.sleep(60_000);
+      await world.sleep(5_000);
       assert.ok(world.node('n1').db.stats().tables.counters['links.droppedHeaders']! > 400);
-      await world.restart(world.node('n3'));
+      await world.restart(former);
       await world.node('n3').db.joinNetwork('n');
       listen('n3');
       await world.sleep(2_000);
