@@ -1,14 +1,26 @@
 import { PubSubEngine } from 'graphql-subscriptions';
 
-import type { Channel, Network, Subscription, TableCodec } from '../networkdb/index.ts';
+import type { Channel, Network, TableCodec } from '../networkdb/index.ts';
 import { json } from '../networkdb/index.ts';
 import type { Clock } from '../runtime/index.ts';
-import { checkNetwork, waitAtMost } from '../runtime/index.ts';
+import { checkFields, checkNetwork, StateError, waitAtMost } from '../runtime/index.ts';
 
 /** A member of an enum may be a number. */
 type Trigger = string | number;
 type Triggers = Trigger | readonly Trigger[];
 type Payloads<T> = ReturnType<typeof PubSubEngine.prototype.asyncIterableIterator<T>>;
+type Audience = ReturnType<Channel<unknown>['audience']>;
+
+/** Options of {@link NetworkPubSub}. */
+export interface NetworkPubSubOptions {
+  /**
+   * Whether a message is decoded once, so that all subscribers of its trigger on this replica get the same object, as with
+   * `RedisPubSub`. Resolvers must then not change a payload. Otherwise each subscriber decodes its own copy.
+   *
+   * @defaultValue false
+   */
+  readonly sharePayloads?: boolean | undefined;
+}
 
 /**
  * This engine sends to all members, so a subscription hears it at once. The copied driver of 1.0 sends only to the
@@ -20,16 +32,32 @@ const READY_MS = 100;
 export class NetworkPubSub extends PubSubEngine {
   readonly #channel: Channel<unknown>;
   readonly #clock: Clock;
-  readonly #subscriptions = new Map<number, Subscription>();
+  readonly #sharesPayloads: boolean;
+  /** Subscribers of the same triggers share one subscription to the channel. */
+  readonly #audiences = new Map<string, Audience>();
+  /** By ID: the function that ends the subscription. */
+  readonly #subscriptions = new Map<number, () => void>();
   #lastId = 0;
 
   /**
    * @param name - of the channel. Engines with the same name on one network hear each other
    * @param codec - of the payloads
    */
-  constructor(network: Network, name = 'graphql', codec: TableCodec<unknown> = json()) {
+  constructor(
+    network: Network,
+    name = 'graphql',
+    codec: TableCodec<unknown> = json(),
+    options: NetworkPubSubOptions = {},
+  ) {
     super();
     checkNetwork('NetworkPubSub', network);
+    checkFields('NetworkPubSub', options, ['sharePayloads']);
+    const { sharePayloads = false } = options;
+    if (typeof sharePayloads !== 'boolean') {
+      const text = 'NetworkPubSub: sharePayloads must be true or false';
+      throw new StateError('ERR_ARGUMENT_INVALID', text, { argument: 'sharePayloads' });
+    }
+    this.#sharesPayloads = sharePayloads;
     this.#channel = network.channel(name, codec, { onSlow: 'drop' });
     this.#clock = network.node.clock;
   }
@@ -39,19 +67,37 @@ export class NetworkPubSub extends PubSubEngine {
     return this.#channel.publish(payload ?? null, { topics: [String(trigger)] });
   }
 
-  /** Calls a function with each payload of the triggers. @returns the ID for `unsubscribe()` */
-  async subscribe(triggers: Triggers, onMessage: (payload: unknown) => unknown): Promise<number> {
-    const options = { topics: topicsOf(triggers), local: true };
-    const subscription = this.#channel.subscribe(({ message }) => onMessage(message), options);
+  /**
+   * Calls a function with each payload of the triggers.
+   *
+   * @param _options - has no effect; `PubSubEngine` takes it
+   * @returns the ID for `unsubscribe()`
+   */
+  async subscribe(
+    triggers: Triggers,
+    // As in the base class, the listener chooses the type of its payload.
+    // eslint-disable-next-line @typescript-eslint/no-explicit-any
+    onMessage: (payload: any, ...unused: any[]) => unknown,
+    _options?: object,
+  ): Promise<number> {
+    const topics = topicsOf(triggers);
+    const key = JSON.stringify(topics);
+    const audience =
+      this.#audiences.get(key) ?? this.#channel.audience(topics, this.#sharesPayloads);
+    const subscription = audience.add(onMessage);
     const id = ++this.#lastId;
-    this.#subscriptions.set(id, subscription);
+    this.#audiences.set(key, audience);
+    this.#subscriptions.set(id, () => {
+      subscription.close();
+      if (audience.isEmpty) this.#audiences.delete(key);
+    });
     await waitAtMost(this.#clock, READY_MS, subscription.ready);
     return id;
   }
 
   /** Ends a subscription. */
   unsubscribe(id: number): void {
-    this.#subscriptions.get(id)?.close();
+    this.#subscriptions.get(id)?.();
     this.#subscriptions.delete(id);
   }
 

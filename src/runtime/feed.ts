@@ -1,5 +1,7 @@
 import { inContext } from './host/callbacks.ts';
-import type { Clock, Timer } from './time/clock.ts';
+import type { Clock } from './time/clock.ts';
+import type { Tally } from './time/read-budget.ts';
+import { ReadBudget } from './time/read-budget.ts';
 import { addAbortListener, removeAbortListener } from './time/waiters.ts';
 
 /*
@@ -8,14 +10,8 @@ import { addAbortListener, removeAbortListener } from './time/waiters.ts';
  *   source ─▶ feed ─▶ iterator ─▶ for await
  *
  * Each kind of feed bounds its unread items in its own way. The iterator handles promises and signals.
- * A fast reader with a backlog would block the event loop, so it pauses after 128 items, or later
- * if the clock has spare time.
+ * A fast reader with a backlog would block the event loop, so it reads within a budget.
  */
-
-/** How many items a reader gets before it yields to the event loop. */
-export const ITEMS_PER_TURN = 128;
-/** Few, because the reader's own work on each item counts too. */
-export const ITEMS_PER_SPARE_STEP = 16;
 
 /** Returned by a feed that did some work and has no item yet, so that the iterator can count the work. */
 export const SKIPPED: unique symbol = Symbol('skipped');
@@ -34,6 +30,12 @@ export abstract class Feed<T> {
    * it has no place in that order, like a table's initial entries.
    */
   position: number | null = null;
+  /** Whether initial entries are still to come, or were in the item that was taken last. */
+  isInitial = false;
+  /** Set by a source whose iterators share a budget. */
+  budget: ReadBudget | null = null;
+  /** Set by the reader. Whether it wants items, and waits behind other readers. It must not count as slow then. */
+  isHeldBack: () => boolean = () => false;
   /** Set by the reader. Called when the feed may have items, or has ended. */
   onReadable: () => void = () => undefined;
   /** Set by the reader. Called when unread items were lost. */
@@ -42,6 +44,11 @@ export abstract class Feed<T> {
   onEnd: () => void = () => undefined;
 
   abstract get bufferedCount(): number;
+
+  /** Whether the feed risks losing items if its reader goes on waiting for others. */
+  isFarBehind(): boolean {
+    return false;
+  }
 
   /** Returns the next item. Must not throw. */
   abstract take(): Taken<T>;
@@ -67,12 +74,12 @@ interface Waiter<T> {
 export class FeedIterator<T> implements AsyncIterableIterator<T, undefined>, AsyncDisposable {
   readonly #feed: Feed<T>;
   readonly #signal: AbortSignal | undefined;
-  readonly #clock: Clock | undefined;
+  readonly #budget: ReadBudget | undefined;
+  readonly #tally: Tally = { turn: 0, count: 0 };
   readonly #waiters: Waiter<T>[] = [];
   /** Serves the waiting calls from outside `next`. */
   readonly #wake: () => void;
-  #taken = 0;
-  #pause: Timer | null = null;
+  #isPaused = false;
   #failure: { readonly reason: unknown } | null = null;
   #isFinished = false;
   #isServing = false;
@@ -81,15 +88,17 @@ export class FeedIterator<T> implements AsyncIterableIterator<T, undefined>, Asy
   constructor(feed: Feed<T>, signal: AbortSignal | undefined, clock?: Clock) {
     this.#feed = feed;
     this.#signal = signal;
-    this.#clock = clock;
+    this.#budget = feed.budget ?? (clock && new ReadBudget(clock));
+    this.#budget?.join();
     const serve = (): void => this.#serve();
     // The reader's codec must not see the async context of whoever wrote the item.
     this.#wake = feed.runsHostCode ? inContext(serve) : serve;
+    feed.isHeldBack = () => this.#isPaused && this.#budget?.isContended === true;
     feed.onFailure = (reason) => this.#fail(reason);
     feed.onReadable = () => {
       // The signal must not keep an ended, unread feed in memory.
       if (feed.isEnded) removeAbortListener(signal, this.#onAbort);
-      if (this.#waiters.length > 0) this.#wake();
+      if (this.#waiters.length > 0 && !this.#isPaused) this.#wake();
     };
     if (signal?.aborted === true) this.#onAbort();
     else addAbortListener(signal, this.#onAbort);
@@ -151,31 +160,25 @@ export class FeedIterator<T> implements AsyncIterableIterator<T, undefined>, Asy
 
   /** Resolves pending `next` calls, within this event loop turn's budget. */
   #resolveWaiters(): void {
-    while (this.#waiters.length > 0 && !this.#isFinished && this.#pause === null) {
-      if (this.#taken >= ITEMS_PER_TURN && this.#pauses()) return;
+    while (this.#waiters.length > 0 && !this.#isFinished && !this.#isPaused) {
+      if (this.#budget?.allows(this.#tally) === false) {
+        this.#isPaused = true;
+        return this.#budget.wait(this.#tally, this.#resume);
+      }
       const value = this.#feed.take();
       if (value === null) {
         if (this.#feed.isEnded) this.#finish();
         return;
       }
-      this.#taken += 1;
+      this.#budget?.spend(this.#tally, this.#feed.isFarBehind());
       if (value !== SKIPPED) this.#waiters.shift()?.resolve({ done: false, value });
     }
   }
 
-  /** Pauses until a later turn, unless there is time for a few more items. */
-  #pauses(): boolean {
-    if (this.#clock === undefined || this.#clock.hasSpareTime?.() === true) {
-      this.#taken -= ITEMS_PER_SPARE_STEP;
-      return false;
-    }
-    this.#pause = this.#clock.afterPendingInput(() => {
-      this.#pause = null;
-      this.#taken = 0;
-      this.#wake();
-    });
-    return true;
-  }
+  readonly #resume = (): void => {
+    this.#isPaused = false;
+    this.#wake();
+  };
 
   #fail(reason: unknown): void {
     if (this.#isFinished) return;
@@ -188,53 +191,9 @@ export class FeedIterator<T> implements AsyncIterableIterator<T, undefined>, Asy
   #finish(): void {
     if (this.#isFinished) return;
     this.#isFinished = true;
-    this.#pause?.cancel();
+    this.#budget?.leave();
     this.#feed.clear();
     this.#feed.end();
     for (const waiter of this.#waiters.splice(0)) waiter.resolve({ done: true, value: undefined });
-  }
-}
-
-/** Compact after this many items are taken, to release their slots. */
-const COMPACT_AT = 1024;
-/** A short queue keeps its array, because many are emptied after every item. */
-const KEPT_SLOTS = 64;
-
-/** A queue that, unlike `Array.shift`, does not move the other items on every removal. */
-export class Fifo<T> {
-  length = 0;
-  #items: (T | undefined)[] = [];
-  #head = 0;
-
-  push(item: T): void {
-    this.#items[this.#head + this.length] = item;
-    this.length += 1;
-  }
-
-  /** Returns the oldest item without removing it. */
-  peek(): T | undefined {
-    return this.#items[this.#head];
-  }
-
-  /** Removes and returns the oldest item. */
-  take(): T | undefined {
-    const item = this.#items[this.#head];
-    if (item === undefined) return undefined;
-    this.#items[this.#head] = undefined;
-    this.#head += 1;
-    this.length -= 1;
-    if (this.length === 0) {
-      if (this.#items.length > KEPT_SLOTS) this.#items = [];
-      this.#head = 0;
-    } else if (this.#head >= COMPACT_AT && this.#head >= this.length) {
-      this.#items = this.#items.slice(this.#head);
-      this.#head = 0;
-    }
-    return item;
-  }
-
-  clear(): void {
-    this.#items = [];
-    this.#head = this.length = 0;
   }
 }

@@ -108,6 +108,8 @@ export {
   Waiters,
 } from './time/waiters.ts';
 export * from './feed.ts';
+export * from './fifo.ts';
+export * from './time/read-budget.ts';
 export * from './host/callbacks.ts';
 export * from './host/failure-throttle.ts';
 export * from './host/host-logger.ts';

@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict';
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { test } from 'node:test';
 
 import { NetworkPubSub } from '../../src/graphql-subscriptions/index.ts';
 import { json } from '../../src/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
+import { countCalls, upTo, withPair } from '../support/readers.ts';
 
 test('a frozen replica does not delay a GraphQL subscription, which hears what is published in the next line', async () => {
   await simulate({ nodes: 3 }, async (world) => {
@@ -38,3 +40,63 @@ test('a GraphQL subscription waits 100 ms at most for publishers that send only 
     assert.deepEqual(heard, ['at once']);
   });
 });
+
+test('GraphQL clients get one object with sharePayloads, and otherwise a copy each', () =>
+  withPair(async (a, b, world) => {
+    for (const sharePayloads of [true, undefined]) {
+      const pubsub = new NetworkPubSub(a, 'graphql', json(), { sharePayloads });
+      const payloads: unknown[] = [];
+      await pubsub.subscribe('news', (payload: { id: number }) => payloads.push(payload), {});
+      const next = pubsub.asyncIterableIterator('news').next();
+      await new NetworkPubSub(b).publish('news', { id: 1 });
+      await world.sleep(100);
+      payloads.push((await next).value);
+      assert.deepEqual(payloads, [{ id: 1 }, { id: 1 }]);
+      assert.equal(new Set(payloads).size, sharePayloads ? 1 : 2);
+    }
+  }));
+
+test('many GraphQL clients are served over several turns, in order across triggers, and before stop() resolves', () =>
+  withPair(async (a, _b, world) => {
+    const [pubsub, calls, heard] = [new NetworkPubSub(a), countCalls(a), [] as number[]];
+    for (const trigger of [0, 1])
+      for (const client of upTo(300))
+        void pubsub.subscribe(trigger, (at: number) => calls.add(heard.push(300 * at + client)));
+    await world
+      .node('n1')
+      .db.stop(() => Promise.all(upTo(9).map((at) => pubsub.publish(at % 2, at))));
+    assert.deepEqual(heard, upTo(2_700));
+    assert.equal(calls.mostInOneTurn, 1_024);
+    await assert.rejects(pubsub.subscribe(0, calls.add), { code: /ERR_LEFT|ERR_CLOSED/ });
+  }));
+
+test('GraphQL clients of one trigger keep their own context, failures, beginning and end', () =>
+  withPair(async (a, _b, world) => {
+    const [pubsub, heard] = [new NetworkPubSub(a), [] as string[]];
+    const client = new AsyncLocalStorage<string>();
+    world.node('n1').db.on('warning', ({ code }) => heard.push(code));
+    const join = (name: string, then?: () => void): Promise<number> =>
+      client.run(name, () =>
+        pubsub.subscribe('news', (at: number) => {
+          heard.push(`${client.getStore()} ${at}`);
+          then?.();
+        }),
+      );
+    await join('first', () => pubsub.unsubscribe(gone));
+    const gone = await join('gone');
+    await join('faulty', () => assert.fail('a bug'));
+    await pubsub.publish('news', 1);
+    await join('late');
+    await pubsub.publish('news', 2);
+    await world.sleep(100);
+    await pubsub.close();
+    await join('new');
+    await pubsub.publish('news', 3);
+    await world.sleep(100);
+    client.disable();
+    assert.ok(heard.includes('WARN_LISTENER'));
+    assert.deepEqual(
+      heard.filter((each) => each !== 'WARN_LISTENER'),
+      ['first 1', 'faulty 1', 'first 2', 'faulty 2', 'late 2', 'new 3'],
+    );
+  }));

@@ -65,3 +65,17 @@ slow(
       ]);
     }),
 );
+
+slow(
+  'a GraphQL message makes one span for all clients of a replica, whose listeners run in its trace',
+  () =>
+    traced(async ({ networks: [a, b], world, request, current, paths }) => {
+      const [pubsub, traces] = [new NetworkPubSub(b), [] as string[]];
+      for (const client of 'xyz')
+        await request(client, () => pubsub.subscribe('news', () => traces.push(current())));
+      await request('r', () => new NetworkPubSub(a).publish('news', 1));
+      await world.sleep(100);
+      assert.deepEqual(traces, ['r', 'r', 'r']);
+      assert.deepEqual(paths(), ['r > publish graphql', 'r > publish graphql > process graphql']);
+    }),
+);

@@ -4,19 +4,8 @@ import { test } from 'node:test';
 import type { Change, Network, TableWatchOptions } from '../../../src/index.ts';
 import { json } from '../../../src/index.ts';
 import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
-import type { World } from '../../../src/simulator/index.ts';
-import { simulate } from '../../../src/simulator/index.ts';
+import { withPair } from '../../support/readers.ts';
 import { slow } from '../../support/slow.ts';
-
-async function withPair(
-  run: (a: Network, b: Network, world: World) => Promise<void>,
-): Promise<void> {
-  await simulate({ seed: 1, nodes: 2 }, async (world) => {
-    const [a, b] = await Promise.all(world.nodes.map(({ db }) => db.joinNetwork('n')));
-    await world.sleep(1_000);
-    await run(a!, b!, world);
-  });
-}
 
 /** A run of `a` that is longer than a turn of the event loop allows, and then `a` and `b` at random. */
 function letters(): string[] {

@@ -102,6 +102,10 @@ export class ChannelFeed<T> extends Feed<T> {
     return this.#queuedBytes;
   }
 
+  override isFarBehind(): boolean {
+    return this.#queuedBytes >= FAR_BEHIND_BYTES;
+  }
+
   push(arrival: Arrival): void {
     const { count } = arrival.batch.messages;
     if (count === 0) return;
@@ -175,7 +179,8 @@ export class ChannelFeed<T> extends Feed<T> {
   #failIfUnread(): Timer {
     this.#hasRead = false;
     return this.#clock.schedule(STALL_TIMEOUT_MS, () => {
-      if (this.#hasRead || this.isSubscription) this.#stallTimer = this.#failIfUnread();
+      if (this.#hasRead || this.isSubscription || this.isHeldBack())
+        this.#stallTimer = this.#failIfUnread();
       else this.overflow('a channel watch was not read for 10 s while a megabyte was queued');
     });
   }
@@ -191,4 +196,6 @@ function miss(arrival: Arrival, start: number, end: number): boolean {
 }
 
 const FULL_BYTES = 1_048_576;
+/** Other members pause long before this, but this node's own messages may keep coming until they are dropped. */
+const FAR_BEHIND_BYTES = 4 * FULL_BYTES;
 const STALL_TIMEOUT_MS = 10_000;

@@ -16,6 +16,9 @@ interface Reading<T> {
   readonly listener: (item: Item<T>) => unknown;
 }
 
+/** Runs a listener in the trace of a message. Never throws. */
+export type TracedCall = (listener: () => unknown) => void;
+
 /** Publishes the tracing events of one channel. */
 export class ChannelTracer {
   readonly #subject: Pick<TraceEvents['publish'], 'node' | 'network' | 'channel'>;
@@ -42,7 +45,7 @@ export class ChannelTracer {
     return (bytes, arrival, index) => {
       const item = decode(bytes, arrival, index);
       if (TRACING.deliver.hasSubscribers && item !== SKIPPED)
-        this.#deliver('watch', item, arrival.headers?.of(index), () => undefined);
+        trace(this.#event('watch', item, arrival.headers?.of(index), () => undefined));
       return item;
     };
   }
@@ -55,17 +58,8 @@ export class ChannelTracer {
   subscription<T>({ decode, listener }: Reading<T>, report: (error: unknown) => void): Reading<T> {
     let headers: ReceivedHeaders | null = null;
     let lastIndex = 0;
-    const deliver = (item: Item<T>): void => {
-      let fail = report;
-      const run = (): unknown => {
-        fail = inContext(report);
-        return listener(item);
-      };
-      caught(
-        () => this.#deliver('subscribe', item, headers?.of(lastIndex), run),
-        (error) => fail(error),
-      )();
-    };
+    const deliver = (item: Item<T>): void =>
+      this.delivery(item, headers?.of(lastIndex), report)(() => listener(item));
     return {
       decode: (bytes, arrival, index) => {
         headers = arrival.headers;
@@ -76,16 +70,41 @@ export class ChannelTracer {
     };
   }
 
-  #deliver<T>(
+  /** Traces the first listener of a message. Further ones only run in the context that the tracer has made for it. */
+  delivery<T>(
+    item: Item<T>,
+    headers: MessageHeaders | undefined,
+    report: (error: unknown) => void,
+  ): TracedCall {
+    let run: (() => unknown) | null = null;
+    const event = this.#event('subscribe', item, headers, () => run?.());
+    return (listener) => {
+      const isFirst = run === null;
+      let fail = report;
+      run = () => {
+        fail = inContext(report);
+        return listener();
+      };
+      caught(
+        () => (isFirst ? trace(event) : event.run()),
+        (error) => fail(error),
+      )();
+    };
+  }
+
+  #event<T>(
     reader: TraceEvents['deliver']['reader'],
     item: Item<T>,
     received: MessageHeaders | undefined,
     run: () => unknown,
-  ): unknown {
+  ): TraceEvents['deliver'] {
     const { node, network, channel } = this.#subject;
     const { from, topics } = item;
     const headers = received ?? NO_HEADERS;
-    const event = { node, network, channel, from, topics, reader, item, headers, run };
-    return TRACING.deliver.trace(event, () => event.run());
+    return { node, network, channel, from, topics, reader, item, headers, run };
   }
+}
+
+function trace(event: TraceEvents['deliver']): unknown {
+  return TRACING.deliver.trace(event, () => event.run());
 }

@@ -23,11 +23,12 @@ import type { Uses } from '../../replica/context.ts';
 import { checkName } from '../../store/names.ts';
 import type { TableCodec } from '../../replica/values/codecs.ts';
 import { decodeMessage, encodeMessage, runsHostCode } from '../../replica/values/codecs.ts';
-import type { Subscription } from '../../replica/watch/subscription.ts';
+import type { Subscribed, Subscription } from '../../replica/watch/subscription.ts';
 import { subscribe } from '../../replica/watch/subscription.ts';
 import type { TracedNode } from '../../tracing/events.ts';
 import { TRACING } from '../../tracing/events.ts';
 import { packHeaders } from '../../tracing/headers.ts';
+import { Audience } from './audience.ts';
 import type { Arrival, ChannelFeed, ChannelMessage, MessageDecoder } from './channel-feed.ts';
 import { ChannelTracer } from './channel-tracer.ts';
 import { ChannelWatch, TOPICS } from './channel-watch.ts';
@@ -198,6 +199,7 @@ export class Channel<T> {
     checkOptions('channel', options, WATCH_RULES);
     const { state, channels } = this.#parts;
     const feed = this.#openFeed(options, this.#tracer?.watch(this.#decode) ?? this.#decode);
+    feed.budget = state.watches.readers.of(this.#place).budget;
     const parts = {
       feed,
       lane: this.#lane,
@@ -224,25 +226,53 @@ export class Channel<T> {
     checkOptions('subscribe', options, WATCH_RULES);
     checkArgument('subscribe', 'listener', listener, FUNCTION);
     const plain = { decode: this.#decode, listener };
-    const report = (error: unknown): void =>
-      this.#parts.state.failures.callbackThrew('subscribe', error, this.#place);
-    const reading = this.#tracer?.subscription(plain, report) ?? plain;
+    const reading = this.#tracer?.subscription(plain, this.#report) ?? plain;
+    const source = this.#source(options, reading.decode);
+    return subscribe(this.#parts.state, source, reading.listener, options.signal);
+  }
+
+  /**
+   * Opens one subscription for the many clients of a driver. It includes what this node publishes.
+   *
+   * @param decodesOnce - whether all listeners get the same object
+   * @throws as {@link Channel.subscribe}
+   * @internal
+   */
+  audience(topics: readonly string[], decodesOnce: boolean): Audience {
+    const { state, channels } = this.#parts;
+    const options = { topics, local: true };
+    checkOptions('subscribe', options, WATCH_RULES);
+    const source = this.#source(options, (bytes, arrival, index) => ({ bytes, arrival, index }));
+    return new Audience({
+      subscribe: (pass, hasMore) => subscribe(state, { ...source, hasMore }, pass, undefined),
+      admit: () => {
+        this.#assertJoined();
+        // What this node has sent so far precedes the listener.
+        channels.senders.close(this.#lane);
+        return { position: channels.readers.startOf(this.#lane), ready: this.#ownWatches.known() };
+      },
+      decode: this.#decode,
+      decodesOnce,
+      tracer: this.#tracer,
+      report: this.#report,
+    });
+  }
+
+  readonly #report = (error: unknown): void =>
+    this.#parts.state.failures.callbackThrew('subscribe', error, this.#place);
+
+  #source<Item>(options: ChannelWatchOptions, decode: MessageDecoder<Item>): Subscribed<Item> {
     const kept = { ...options, topics: options.topics && [...options.topics] };
     const overflow = () => ({
       text: `a subscription to the channel ${this.name} fell too far behind, and has lost messages`,
       fields: { network: this.#lane.network, channel: this.name },
     });
-    const open = () =>
-      Object.assign(this.#openFeed(kept, reading.decode), { isSubscription: true });
+    const open = () => Object.assign(this.#openFeed(kept, decode), { isSubscription: true });
     const ready = () => this.#ownWatches.known();
-    const source = { place: this.#place, open, ready, resumes: true, overflow };
-    return subscribe(this.#parts.state, source, reading.listener, options.signal);
+    return { place: this.#place, open, ready, resumes: true, overflow };
   }
 
-  #openFeed(
-    options: ChannelWatchOptions,
-    decode: MessageDecoder<Required<ChannelMessage<T>>>,
-  ): ChannelFeed<Required<ChannelMessage<T>>> {
+  #openFeed<Item>(options: ChannelWatchOptions, decode: MessageDecoder<Item>): ChannelFeed<Item> {
     this.#assertJoined();
     const { state, channels } = this.#parts;
     const lane = this.#lane;

@@ -63,6 +63,11 @@ export class Readers {
     return this.#watched.get(key);
   }
 
+  /** The position of the first message that a feed would get if it were opened now. */
+  startOf({ key }: LaneId): number {
+    return this.#watched.get(key)?.early?.[0]?.position ?? this.#arrivedCount;
+  }
+
   /** @param pause - pauses the sender, and returns the function that ends the pause */
   deliver(
     from: string,

@@ -6,6 +6,7 @@ import { isNameHeld } from '../../replica/peers/membership.ts';
 import type { TablesFile } from '../../tables/file/tables-file.ts';
 import type { TableEngine } from '../engine/engine.ts';
 import { takeLastItems } from './last-items.ts';
+import { untilRead } from './last-reads.ts';
 import { deliverBacklog, finishMessages, handOverLasting } from './leave-steps.ts';
 import { LeaveTime } from './leave-time.ts';
 import { Stop } from './stop.ts';
@@ -24,6 +25,10 @@ const STOP_JOBS_MS = 10_000;
 const STOP_SENDING_MS = 20_000;
 /** The fraction of the leave's timeout that running calls may use, unless `graceMs` gives them more in a stop. */
 const CALLS_SHARE = 0.5;
+/** The fraction for which a stop lets listeners catch up while they can still write. Small, because the hand-over waits. */
+const LISTENERS_SHARE = 0.2;
+const UNREAD =
+  'this member has left before its listeners got all that had arrived; the rest is lost if the process exits now';
 
 /** Ends a node. The stop, the leave and the close each run once, and a further call waits for that run. */
 export class Shutdown {
@@ -109,6 +114,8 @@ export class Shutdown {
       await calls.ended();
       if (caller === 'stop') time.countAtMost(CALLS_SHARE);
     }
+    if (caller === 'stop' && state.watches.isDelivering)
+      await untilRead(state, time.within(LISTENERS_SHARE));
     state.life.beginLeave();
     const handedOver = handOverLasting(this.#engine, time);
     if (handedOver.length > 0) await Promise.allSettled(handedOver);
@@ -117,6 +124,8 @@ export class Shutdown {
     // Even after a failed hand-over, the others should not take this node for failed.
     const announced = this.#announceLeave(time);
     await announced.catch(ignore);
+    const isRead = state.watches.readers.isEmpty || (await untilRead(state, time.within(1)));
+    if (!isRead) state.warn.featureLimit(UNREAD, {});
     await Promise.all([...handedOver, announced]);
   }
 

@@ -1,5 +1,5 @@
 import type { Place } from '../../../memberlist/index.ts';
-import type { Feed, LogFields } from '../../../runtime/index.ts';
+import type { Feed, LogFields, Tally } from '../../../runtime/index.ts';
 import {
   addAbortListener,
   guarded,
@@ -9,16 +9,20 @@ import {
 } from '../../../runtime/index.ts';
 import { checkArgument, FUNCTION } from '../../arguments.ts';
 import type { Uses } from '../context.ts';
-import type { Dispatched, DispatcherShare } from './dispatcher.ts';
+import type { Dispatched } from './dispatcher.ts';
 import { Dispatcher } from './dispatcher.ts';
+import type { ReaderGroup } from './reader-groups.ts';
 
-type Context = Uses<'clock' | 'failures' | 'warn' | 'watches'>;
+type Context = Uses<'failures' | 'warn' | 'watches'>;
 
 /** A listener's subscription to a channel or a table. It ends when it is closed, its `signal` aborts, or the node closes. */
 export interface Subscription extends Disposable, AsyncDisposable {
   /**
-   * Resolves when the listener is sure to get what happens from then on. Only a channel with `route: 'watchers'` needs
-   * time for that, and rejects with `ERR_CLOSED` if the node closes first. It does not wait for a table's existing entries.
+   * For a table, resolves when the listener has been called with the existing entries, or the subscription has ended. It
+   * does not wait for the listener's promises.
+   *
+   * For a channel, resolves when the listener is sure to get what is published from then on. That takes time only with
+   * `route: 'watchers'`, and rejects with `ERR_CLOSED` if the node closes first.
    */
   readonly ready: Promise<void>;
   /** Stops calling the listener, at once. Never throws, and may be called twice. */
@@ -29,8 +33,13 @@ export interface Subscription extends Disposable, AsyncDisposable {
 export interface Subscribed<T> {
   readonly place: Place;
   readonly open: () => Feed<T>;
-  /** Called once the feed is open. */
+  /** Called once the feed is open. Without it, `ready` waits for the feed's initial entries. */
   readonly ready?: () => Promise<void>;
+  /**
+   * For a listener that stands for many, and calls one of them each time: whether it wants the same item again. Such a
+   * listener must not throw, and sets the async context itself.
+   */
+  readonly hasMore?: () => boolean;
   /** Whether a new feed can take the place of one that has overflowed. A table's would repeat its entries. */
   readonly resumes: boolean;
   /** Whether an item says that the feed has overflowed and started over, so that the warning is due. */
@@ -47,9 +56,9 @@ export function subscribe<T>(
   signal: AbortSignal | undefined,
 ): Subscription {
   checkArgument('subscribe', 'listener', listener, FUNCTION);
-  const { close } = new Subscriber(state, source, listener, signal);
+  const { close, initialized } = new Subscriber(state, source, listener, signal);
   return {
-    ready: source.ready?.() ?? Promise.resolve(),
+    ready: source.ready?.() ?? initialized,
     close,
     [Symbol.dispose]: close,
     [Symbol.asyncDispose]: () => {
@@ -64,13 +73,14 @@ class Subscriber<T> implements Dispatched {
   position = 0;
   readonly serial: number;
   index = 0;
-  itemCount = 0;
-  period: object | null = null;
+  readonly tally: Tally = { turn: 0, count: 0 };
+  /** Resolves when the listener has had the initial entries, or will get no more. */
+  readonly initialized: Promise<void>;
   readonly deliver: () => void;
   readonly #state: Context;
   readonly #source: Subscribed<T>;
   readonly #signal: AbortSignal | undefined;
-  readonly #share: DispatcherShare;
+  readonly #group: ReaderGroup;
   /** Takes an item from outside `deliver`. */
   readonly #wake: () => void;
   /** For the items without a position, so that a large snapshot holds up no other subscriber. */
@@ -78,6 +88,7 @@ class Subscriber<T> implements Dispatched {
   #feed: Feed<T>;
   /** Null while it waits for the feed. */
   #item: T | typeof SKIPPED | null = null;
+  #onInitialized: (() => void) | null = null;
   #hasOverflowed = false;
   #isClosed = false;
 
@@ -91,12 +102,14 @@ class Subscriber<T> implements Dispatched {
     this.#source = source;
     this.#signal = signal;
     this.#feed = this.#open();
-    this.#share = state.watches.dispatchers.acquire(source.place);
-    this.serial = this.#share.serial;
-    this.deliver = guarded(
-      () => this.#deliver(listener),
-      (error) => state.failures.callbackThrew('subscribe', error, source.place),
-    );
+    this.#group = state.watches.readers.of(source.place);
+    this.#group.budget.join();
+    this.serial = this.#group.dispatcher.nextSerial();
+    this.initialized = new Promise((resolve) => (this.#onInitialized = resolve));
+    const deliver = (): unknown => this.#deliver(listener);
+    const report = (error: unknown): void =>
+      state.failures.callbackThrew('subscribe', error, source.place);
+    this.deliver = source.hasMore === undefined ? guarded(deliver, report) : deliver;
     const take = (): void => this.#take();
     // The codec must not see the async context of whoever wrote the item.
     this.#wake = this.#feed.runsHostCode ? inContext(take) : take;
@@ -109,13 +122,15 @@ class Subscriber<T> implements Dispatched {
     if (this.#isClosed) return;
     this.#isClosed = true;
     removeAbortListener(this.#signal, this.close);
-    this.#share.release();
+    this.#noteInitialized();
+    this.#group.budget.leave();
     this.#feed.clear();
     this.#feed.end();
   };
 
   #open(): Feed<T> {
     const feed = this.#source.open();
+    feed.isHeldBack = () => this.#group.budget.isContended;
     feed.onReadable = () => {
       if (this.#item === null) this.#wake();
     };
@@ -129,13 +144,30 @@ class Subscriber<T> implements Dispatched {
 
   #deliver(listener: (item: T) => unknown): unknown {
     const item = this.#item as T | typeof SKIPPED;
+    this.#spend();
     try {
       if (item === SKIPPED) return undefined;
       if (this.#source.showsOverflow?.(item) === true) this.#warnOfOverflow();
       return this.#isClosed ? undefined : listener(item);
     } finally {
-      this.#take();
+      if (this.#source.hasMore?.() === true && !this.#isClosed) this.#repeat();
+      else this.#take();
     }
+  }
+
+  #repeat(): void {
+    // The shared limit counts calls, but a reader's own limit counts items.
+    this.tally.count -= 1;
+    this.#group.dispatcher.add(this);
+  }
+
+  #spend(): void {
+    this.#group.budget.spend(this.tally, this.#feed.isFarBehind());
+  }
+
+  #noteInitialized(): void {
+    this.#onInitialized?.();
+    this.#onInitialized = null;
   }
 
   #take(): void {
@@ -144,20 +176,22 @@ class Subscriber<T> implements Dispatched {
     while (!this.#isClosed) {
       const feed = this.#feed;
       const item = feed.take();
+      if (!feed.isInitial) this.#noteInitialized();
       if (item === null) {
         if (this.#hasOverflowed) this.#recover();
         else if (feed.isEnded) this.close();
         else break;
         continue;
       }
-      const dispatcher =
-        feed.position === null
-          ? (this.#ownDispatcher ??= new Dispatcher(this.#state.clock))
-          : this.#share.dispatcher;
-      if (item === SKIPPED && dispatcher.admit(this)) continue;
+      const { budget, dispatcher } = this.#group;
+      if (item === SKIPPED && budget.allows(this.tally)) {
+        this.#spend();
+        continue;
+      }
       this.#item = item;
       this.position = feed.position ?? 0;
-      return dispatcher.add(this);
+      if (feed.position !== null) return dispatcher.add(this);
+      return (this.#ownDispatcher ??= new Dispatcher(budget)).add(this);
     }
     this.#item = null;
   }

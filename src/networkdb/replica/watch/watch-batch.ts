@@ -23,6 +23,7 @@ export class BatchFeed<T> extends Feed<readonly T[]> {
     this.#delayMs = ms;
     items.onReadable = () => (items.isEnded ? this.end() : this.onReadable());
     items.onFailure = (reason) => this.onFailure(reason);
+    items.isHeldBack = () => this.isHeldBack();
     this.onEnd = () => items.end();
   }
 
@@ -30,9 +31,14 @@ export class BatchFeed<T> extends Feed<readonly T[]> {
     return this.#items.bufferedCount;
   }
 
+  override isFarBehind(): boolean {
+    return this.#items.isFarBehind();
+  }
+
   take(): readonly T[] | typeof SKIPPED | null {
     if (this.#batch.length === 0) this.#dueAt = this.#items.readableSince + this.#delayMs;
     const item = this.#items.take();
+    if (this.#batch.length === 0) this.isInitial = this.#items.isInitial;
     if (item === SKIPPED) return SKIPPED;
     if (item !== null) return this.#batch.push(item) < this.#max ? SKIPPED : this.#takeBatch();
     if (this.#batch.length === 0) return null;

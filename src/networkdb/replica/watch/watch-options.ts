@@ -38,7 +38,8 @@ export interface WatchOptions {
   /** Ends the watch; a waiting `next` rejects with its reason. */
   readonly signal?: AbortSignal | undefined;
   /**
-   * Maximum number of unread changes, at least 1. The initial entries do not count.
+   * Maximum number of unread changes, at least 1. The initial entries do not count, nor do up to 32,768 changes that
+   * arrive while the reader waits behind other readers of the table.
    *
    * @defaultValue 65536
    */

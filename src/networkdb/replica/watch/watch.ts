@@ -3,11 +3,11 @@ import type { Address, Clock, SliceScheduler } from '../../../runtime/index.ts';
 import { Feed, FeedIterator, Fifo, SKIPPED, StateError } from '../../../runtime/index.ts';
 import type { NodeRecord, NodeTable } from '../peers/nodes.ts';
 import type { OwnerGroup, StoredEntry } from '../../store/entry.ts';
-import { isLasting, spacesOf } from '../../store/spaces.ts';
+import { isLasting, networkOf, spacesOf } from '../../store/spaces.ts';
 import type { EntryStore, FrozenTable } from '../../store/store.ts';
 import type { Change, NodeChange, Notice, ValueReader } from './change.ts';
 import { NODE_TABLE, toChange } from './change.ts';
-import { Dispatchers } from './dispatcher.ts';
+import { ReaderGroups } from './reader-groups.ts';
 import { BatchFeed } from './watch-batch.ts';
 import { WatchIndex } from './watch-index.ts';
 import type { AnyWatchOptions, Scope } from './watch-options.ts';
@@ -75,13 +75,17 @@ const DELIVERY_BYTES = 64;
 const SKIPS_PER_READ = 16;
 /** A reader is behind when this share of its buffer is used. */
 const BEHIND_SHARE = 1 / 16;
+/** With this many unread changes, a reader no longer waits for the others. */
+const FAR_BEHIND = 16_384;
+/** Leaves room for what arrives until a reader that is far behind has sped up. */
+const MAX_EXCUSED = 2 * FAR_BEHIND;
 
 /** Delivers changes to all watches of one node. */
 export class WatchHub {
   readonly state: WatchedState;
   readonly feeds: WatchIndex<ChangeSink> = new WatchIndex();
-  /** They order the listeners of tables, and those of channels too. */
-  readonly dispatchers: Dispatchers;
+  /** Those of tables, and those of channels too. */
+  readonly readers: ReaderGroups;
   /** Number of the newest change set. */
   sequence = 0;
   readonly #backlog = new Fifo<ChangeSet>();
@@ -91,12 +95,17 @@ export class WatchHub {
 
   constructor(state: WatchedState) {
     this.state = state;
-    this.dispatchers = new Dispatchers(state.clock);
+    this.readers = new ReaderGroups(state.clock);
   }
 
   /** Whether some changes have not been delivered yet. */
   get hasBacklog(): boolean {
     return this.#backlog.length > 0;
+  }
+
+  /** Whether changes or messages are on their way to readers that could take them. */
+  get isDelivering(): boolean {
+    return this.hasBacklog || this.readers.hasWaiting;
   }
 
   /**
@@ -107,7 +116,12 @@ export class WatchHub {
   open<T>(options: AnyWatchOptions, read: ValueReader<T>, scope: Scope): SingleOrBatched<Change<T>>;
   open<T>(options: AnyWatchOptions, read: ValueReader<T>): SingleOrBatched<Change<T> | NodeChange>;
   open<T>(options: AnyWatchOptions, read: ValueReader<T>, scope?: Scope): Watch<unknown> {
-    return new Watch(this.openFeed(options, read, scope), options.signal, this.state.clock);
+    const feed = this.openFeed(options, read, scope);
+    const space = scope?.spaces[0];
+    const network = space === undefined ? options.network : networkOf(space);
+    const name = scope?.table ?? options.table;
+    feed.budget = this.readers.of({ kind: 'table', network, name }).budget;
+    return new Watch(feed, options.signal, this.state.clock);
   }
 
   /** Like `open`, for a reader that is no iterator. That reader must obey `options.signal` itself. */
@@ -159,6 +173,7 @@ export class WatchHub {
 
   /** Delivers all pending changes, then ends every watch. */
   end(): void {
+    this.readers.end();
     this.#deliverAll();
     for (const feed of this.feeds.all()) feed.end();
   }
@@ -212,6 +227,7 @@ export class WatchHub {
 export class WatchFeed<T> extends Feed<Change<T> | NodeChange> {
   /** For a watch of batches: a time at or before the arrival of the oldest queued change. */
   readableSince = 0;
+  override isInitial = true;
   readonly #hub: WatchHub;
   readonly #options: AnyWatchOptions;
   readonly #read: ValueReader<T>;
@@ -227,6 +243,8 @@ export class WatchFeed<T> extends Feed<Change<T> | NodeChange> {
   #startsAfter = 0;
   /** Changes were lost since the snapshot. */
   #isStale = false;
+  /** Changes that arrived while the reader was held back. They do not count against `buffer`. */
+  #excusedCount = 0;
   /** Set while the reader is behind, so that a busy host does not apply changes faster than it reads them. */
   #endBrake: (() => void) | null = null;
 
@@ -255,6 +273,10 @@ export class WatchFeed<T> extends Feed<Change<T> | NodeChange> {
     return this.#buffer.length;
   }
 
+  override isFarBehind(): boolean {
+    return this.#buffer.length >= FAR_BEHIND;
+  }
+
   /** Buffers a notice if it is newer than the snapshot. */
   offer(
     notice: Notice,
@@ -265,7 +287,9 @@ export class WatchFeed<T> extends Feed<Change<T> | NodeChange> {
     if (this.#isStale || sequence <= this.#startsAfter || (origin === 'local' && !local)) return;
     // The reader of another watch may have ended this one since the hub found it.
     if (this.isEnded) return;
-    if (this.#buffer.length < buffer) {
+    this.#excusedCount = Math.min(this.#excusedCount, this.#buffer.length);
+    if (this.#excusedCount < MAX_EXCUSED && this.isHeldBack()) this.#excusedCount += 1;
+    if (this.#buffer.length < buffer + this.#excusedCount) {
       const isFirst = this.#buffer.length === 0 && this.#snapshot === null;
       if (isFirst && this.#isBatched) this.readableSince = this.#hub.state.clock.now();
       this.#buffer.push(notice);
@@ -302,6 +326,7 @@ export class WatchFeed<T> extends Feed<Change<T> | NodeChange> {
     const notice = this.#snapshot?.next().value;
     if (notice !== undefined) return notice;
     this.#snapshot = null;
+    this.isInitial = false;
     this.position = this.#positions.take() ?? null;
     if (!this.#isStale) return this.#buffer.take() ?? null;
     this.#restart();

@@ -1,0 +1,26 @@
+import type { Timer, WaitOptions } from '../../../runtime/index.ts';
+import type { Uses } from '../../replica/context.ts';
+
+/**
+ * Waits until no listener or loop waits for its turn, because a program usually exits after it has left. It does not wait
+ * for a listener's promise, or for a loop that is busy with an item. Never rejects.
+ *
+ * @returns false if the wait ended first
+ */
+export function untilRead(
+  { clock, waiters, watches }: Uses<'clock' | 'waiters' | 'watches'>,
+  wait: WaitOptions,
+): Promise<boolean> {
+  // Only a later turn shows what is left, because readers run in microtasks.
+  const checkLater = (): Timer =>
+    clock.afterPendingInput(() => {
+      if (watches.isDelivering) timer = checkLater();
+      else waiter.resolve(true);
+    });
+  let timer = checkLater();
+  const waiter = waiters.create<boolean>('listeners to get what has arrived', wait);
+  return waiter.promise.catch(() => {
+    timer.cancel();
+    return !watches.isDelivering;
+  });
+}

@@ -1,0 +1,121 @@
+import { Fifo } from '../fifo.ts';
+import type { Clock, Timer } from './clock.ts';
+
+/*
+ * Readers run in microtasks, so a backlog would block the event loop. In one turn, each reader gets 128 items, and all
+ * readers of a budget get 1,024 together. Both limits stretch while the clock has spare time.
+ *
+ * Readers that must wait are served round-robin, one per microtask. The work of one reader has then mostly been done when
+ * the clock is asked about the next.
+ *
+ * Sharing slows each reader, but not every source. A long turn is better than a loss, so the shared limit does not apply
+ * in a turn that serves a reader who is far behind.
+ */
+
+const ITEMS_PER_READER = 128;
+const ITEMS_PER_TURN = 1_024;
+/** Few, because the reader's own work on each item counts too. */
+const ITEMS_PER_SPARE_STEP = 16;
+const RESOLVED = Promise.resolve();
+
+/** How many items were read in a turn. */
+export interface Tally {
+  turn: number;
+  count: number;
+}
+
+/** Decides how much some readers may read before the event loop gets a turn. */
+export class ReadBudget {
+  readonly #clock: Clock;
+  readonly #onUnused: (() => void) | undefined;
+  readonly #total: Tally = { turn: 0, count: 0 };
+  readonly #queue = new Fifo<() => void>();
+  /** Readers that have reached their own limit. They join the queue in the next turn, so they hold up nobody. */
+  readonly #resting: (() => void)[] = [];
+  #nextTurn: Timer | null = null;
+  #readerCount = 0;
+  #isServingQueue = false;
+
+  /** @param onUnused - called when the last reader has left */
+  constructor(clock: Clock, onUnused?: () => void) {
+    this.#clock = clock;
+    this.#onUnused = onUnused;
+  }
+
+  /** Whether a reader waits. */
+  get hasWaiting(): boolean {
+    return this.#queue.length + this.#resting.length > 0;
+  }
+
+  /** Whether a reader waits, and others may be the cause. */
+  get isContended(): boolean {
+    return this.#readerCount > 1 && this.hasWaiting;
+  }
+
+  join(): void {
+    this.#readerCount += 1;
+  }
+
+  /** Call this once for each `join`. */
+  leave(): void {
+    if ((this.#readerCount -= 1) > 0) return;
+    this.#nextTurn?.cancel();
+    this.#onUnused?.();
+  }
+
+  /** Whether a reader may take an item now. */
+  allows(reader: Tally): boolean {
+    if (reader.turn !== this.#total.turn) reader.count = 0;
+    reader.turn = this.#total.turn;
+    if (!this.#hasRoom(reader, ITEMS_PER_READER)) return false;
+    if (this.#queue.length > 0 && !this.#isServingQueue) return false;
+    return this.#hasRoom(this.#total, ITEMS_PER_TURN);
+  }
+
+  /** Counts an item that a reader was allowed. */
+  spend(reader: Tally, isFarBehind: boolean): void {
+    reader.count += 1;
+    this.#total.count += 1;
+    if (!isFarBehind) return;
+    this.lift();
+    this.#awaitTurn();
+  }
+
+  /** Calls `retry` when a reader that was not allowed an item should ask again. */
+  wait(reader: Tally, retry: () => void): void {
+    if (reader.count >= ITEMS_PER_READER) this.#resting.push(retry);
+    else this.#queue.push(retry);
+    this.#awaitTurn();
+  }
+
+  /** Suspends the shared limit until the readers next yield. */
+  lift(): void {
+    this.#total.count = -Infinity;
+  }
+
+  #hasRoom(tally: Tally, limit: number): boolean {
+    if (tally.count < limit) return true;
+    if (this.#clock.hasSpareTime?.() !== true) return false;
+    tally.count = limit - ITEMS_PER_SPARE_STEP;
+    return true;
+  }
+
+  #awaitTurn(): void {
+    if (this.#readerCount === 0) return;
+    this.#nextTurn ??= this.#clock.afterPendingInput(() => {
+      this.#nextTurn = null;
+      this.#total.turn += 1;
+      this.#total.count = 0;
+      for (const retry of this.#resting.splice(0)) this.#queue.push(retry);
+      if (this.#queue.length > 0) this.#serveQueue();
+    });
+  }
+
+  readonly #serveQueue = (): void => {
+    if (!this.#hasRoom(this.#total, ITEMS_PER_TURN)) return this.#awaitTurn();
+    this.#isServingQueue = true;
+    this.#queue.take()?.();
+    this.#isServingQueue = false;
+    if (this.#queue.length > 0) void RESOLVED.then(this.#serveQueue);
+  };
+}
