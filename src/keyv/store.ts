@@ -31,8 +31,8 @@ export class NetworkStore extends EventEmitter {
   namespace: string | undefined;
   readonly #network: Network;
   readonly #table: Table<string>;
-  /** Keyv 5 searches `url` for the name of a database, and throws if a store with an iterator has none. */
-  readonly #opts = { url: '' };
+  /** Keyv 5 offers `iterator()` only if it finds the name of a database that it knows in `url`. */
+  readonly #opts = { url: 'networkdb:instead-of-redis' };
   #isInKeyv5 = false;
 
   /** @param name - of the table. Stores with the same name on one network share their entries */
@@ -69,7 +69,7 @@ export class NetworkStore extends EventEmitter {
     return Promise.all(keys.map((key) => this.has(key)));
   }
 
-  /** Yields the keys and texts of the namespace, except keys of over about 1,000 bytes. Only Keyv 6 uses it. */
+  /** Yields the keys and texts of the namespace, except keys of over about 1,000 bytes. */
   // eslint-disable-next-line @typescript-eslint/require-await
   async *iterator(): AsyncGenerator<[key: string, text: string], void> {
     for (const entry of this.#table.entries({ prefix: prefixOf(this.namespace) })) {

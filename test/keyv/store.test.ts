@@ -37,6 +37,22 @@ test('the Keyv store shares entries with any key, until they expire or their nam
   });
 });
 
+test("Keyv 5's iterator lists a namespace, so that a loop can delete by pattern", async () => {
+  await simulate({ nodes: 2 }, async (world) => {
+    const [[a, b], [other]] = [await keyvsOf(world, 'shop'), await keyvsOf(world, 'shop 2')];
+    const keys = ['cart:1', 'user:1', 'user:ü'];
+    for (const key of keys) await Promise.all([a.set(key, { key }), other.set(key, 0)]);
+    const listed: unknown[] = [];
+    for await (const [key, value] of b.iterator!(undefined) as AsyncIterable<[string, unknown]>) {
+      listed.push(value);
+      if (key.startsWith('user:')) await b.delete(key);
+    }
+    assert.deepEqual(new Set(listed), new Set(keys.map((key) => ({ key }))));
+    assert.deepEqual(await a.hasMany(keys), [true, false, false]);
+    assert.deepEqual(await other.getMany(keys), [0, 0, 0]);
+  });
+});
+
 test('the Keyv store keeps namespaces apart without key prefixes, and drops a value that it cannot replace', async () => {
   await simulate({ nodes: 1 }, async (world) => {
     const network = await world.node('n1').db.joinNetwork('n');
