@@ -2,12 +2,14 @@ import type { ReadPacket, WritePacket } from '@nestjs/microservices';
 import { ClientProxy } from '@nestjs/microservices';
 
 import type { Network } from '../networkdb/index.ts';
-import { checkNetwork, sleep, TimeoutError } from '../runtime/index.ts';
+import { checkNetwork, SATISFIED, sleep, TimeoutError } from '../runtime/index.ts';
 import { callListed, isCopiedServer } from './older/index.ts';
 import type { Answer, Event, Request } from './protocol.ts';
-import { CALL_MS, Protocol, serverOf } from './protocol.ts';
+import { CALL_MS, isListener, mainIdOf, Protocol, serverOf } from './protocol.ts';
 
 const CLOSE_MS = 2_000;
+/** Stands for the member in the span of a request that has no server. */
+const NOBODY = '(no server)';
 
 /** The client of the NestJS transport. Provide it wherever you would inject a `ClientProxy`. */
 export class NetworkClient extends ClientProxy {
@@ -77,10 +79,15 @@ export class NetworkClient extends ClientProxy {
     const end = (last: WritePacket): void => {
       if (this.#waiting.delete(request.id)) callback({ ...last, isDisposed: true });
     };
-    this.#waiting.set(request.id, callback);
+    let hasValue = false;
+    this.#waiting.set(request.id, (answer) => {
+      hasValue = answer.err === undefined;
+      callback(answer);
+    });
     this.#ask(request, cancelled.signal).then(end, (err: unknown) => end({ err }));
     return (): void => {
-      if (this.#waiting.delete(request.id)) cancelled.abort();
+      // To leave a stream after some values is no failure. To give up before the first, as `timeout()` does, is one.
+      if (this.#waiting.delete(request.id)) cancelled.abort(hasValue ? SATISFIED : undefined);
     };
   }
 
@@ -97,13 +104,24 @@ export class NetworkClient extends ClientProxy {
     const wait = { signal, timeoutMs: CALL_MS };
     const listings = protocol.listingsOf(request.pattern);
     const [first, second] = listings;
-    if (first === undefined)
-      throw new Error(`no server has a handler of the pattern ${request.pattern}`);
+    if (first === undefined) return this.#refuse(request);
     // The server's own service keeps the order of requests with different patterns, as Redis does.
     if (second === undefined)
-      return protocol.requestsTo(first.server, request.pattern).call(first.member, request, wait);
+      return protocol
+        .requestsTo(mainIdOf(first), request.pattern)
+        .call(first.member, request, wait);
     if (listings.some(isCopiedServer)) return callListed(protocol, listings, request, wait);
+    if (isListener(first)) return protocol.listenersOf(request.pattern).callAny(request, wait);
     return protocol.requestsOf(request.pattern).callAny(request, wait);
+  }
+
+  /** The node refuses a call of an unknown member at once, and records that in its metrics and traces. */
+  async #refuse(request: Request): Promise<never> {
+    await this.#protocol
+      .requestsOf(request.pattern)
+      .call(NOBODY, request)
+      .catch(() => undefined);
+    throw new Error(`no server has a handler of the pattern ${request.pattern}`);
   }
 
   /** A message without a topic follows the events to every server, and names the service that takes the receipts. */

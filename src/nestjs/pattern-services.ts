@@ -1,6 +1,6 @@
-import type { Network, ServiceHandler } from '../networkdb/index.ts';
+import type { Network, Service, ServiceHandler } from '../networkdb/index.ts';
 import { sharedState } from '../runtime/index.ts';
-import type { Protocol, Request } from './protocol.ts';
+import type { Request } from './protocol.ts';
 
 /* A node serves a service only once, but two microservices in one process may handle one pattern. They take turns. */
 
@@ -15,9 +15,12 @@ interface Shared {
 const served = sharedState('nestjs patterns 1', () => new WeakMap<Network, Map<string, Shared>>());
 
 /** Answers the calls of a pattern's service. @returns the function that stops that; call it once */
-export function servePattern(protocol: Protocol, pattern: string, handler: Handler): () => void {
-  const service = protocol.requestsOf(pattern);
-  const ofNetwork = served.get(protocol.network) ?? new Map<string, Shared>();
+export function servePattern(
+  network: Network,
+  service: Service<Request, string>,
+  handler: Handler,
+): () => void {
+  const ofNetwork = served.get(network) ?? new Map<string, Shared>();
   const shared: Shared = ofNetwork.get(service.name) ?? {
     handlers: [],
     unused: new AbortController(),
@@ -27,7 +30,7 @@ export function servePattern(protocol: Protocol, pattern: string, handler: Handl
     let turn = 0;
     const next = (): Handler => handlers[turn++ % handlers.length] as Handler;
     service.serve((request, call) => next()(request, call), { signal: unused.signal });
-    served.set(protocol.network, ofNetwork.set(service.name, shared));
+    served.set(network, ofNetwork.set(service.name, shared));
   }
   handlers.push(handler);
   return () => {

@@ -37,11 +37,34 @@ export interface Listing {
 /** The longest that a call may take. In Nest, the caller sets a limit with the operator `timeout()`. */
 export const CALL_MS: number = 30 * 86_400_000;
 const MAX_SERVICE_BYTES = 255;
+const LISTENER = '-on';
 const REQUESTS = { request: json<Request>(), reply: utf8() };
 
 export const keyOf = (pattern: string, server = ''): string =>
   `${encodeURIComponent(pattern)} ${server}`;
 export const serverOf = (key: string): string => key.slice(key.indexOf(' ') + 1);
+
+/**
+ * The ID under which a server lists the patterns that have only `@EventPattern`. It does not serve their
+ * `requestsOf()`. The dash makes a client of 1.1 call it by this ID instead, as that calls a server of 1.0.
+ */
+export const listenerIdOf = (server: string): string => server + LISTENER;
+export const isListener = ({ server }: Listing): boolean => server.endsWith(LISTENER);
+export const mainIdOf = (listing: Listing): string =>
+  isListener(listing) ? listing.server.slice(0, -LISTENER.length) : listing.server;
+
+/** Nest's errors are any values. A span gets only the message, because the rest may be a payload. */
+export function errorOf(err: unknown): Error {
+  if (err instanceof Error) return err;
+  const { message = err } = Object(err) as { message?: unknown };
+  return new Error(typeof message === 'string' ? message : 'the Nest handler failed');
+}
+
+/** Nest puts `err` first in a packet, so a good reply need not be parsed. */
+function failureOf(reply: unknown): Error | undefined {
+  if (typeof reply !== 'string' || !reply.startsWith('{"err":')) return undefined;
+  return errorOf((JSON.parse(reply) as { err: unknown }).err);
+}
 
 /** The channel, the table and the services of the clients and servers with one name. */
 export class Protocol {
@@ -65,19 +88,29 @@ export class Protocol {
     return [0, 1, 2].map(() => random.uint32().toString(36)).join('');
   }
 
+  /** The servers that may get a request. Mere listeners count only if the pattern has no `@MessagePattern`. */
   listingsOf(pattern: string): Listing[] {
     const entries = [...this.servers.entries({ prefix: keyOf(pattern) })];
-    return entries.map(({ owner, key }) => ({ member: owner, server: serverOf(key) }));
+    const all = entries.map(({ owner, key }) => ({ member: owner, server: serverOf(key) }));
+    return all.every(isListener) ? all : all.filter((listing) => !isListener(listing));
   }
 
-  /** The service that all servers of a pattern share. */
+  /** The service that the servers with a `@MessagePattern` share. */
   requestsOf(pattern: string): Service<Request, string> {
-    return this.network.service(this.#nameOf(`:${pattern}`), REQUESTS);
+    return this.network.service(this.#nameOf(`:${pattern}`), REQUESTS, { failureOf });
+  }
+
+  /** The service that the servers with only an `@EventPattern` share. */
+  listenersOf(pattern: string): Service<Request, string> {
+    return this.requestsTo(this.#nameOf(` on:${pattern}`), pattern);
   }
 
   /** The service of one server, for all its patterns. @param pattern - names a call in metrics and traces */
   requestsTo(server: string, pattern = '*'): Service<Request, string> {
-    return this.network.service(server, REQUESTS, { reportAs: this.#nameOf(`:${pattern}`) });
+    return this.network.service(server, REQUESTS, {
+      failureOf,
+      reportAs: this.#nameOf(`:${pattern}`),
+    });
   }
 
   answersTo(client: string): Service<Answer, undefined> {

@@ -7,9 +7,11 @@ import type { Listing, Protocol, Request } from '../protocol.ts';
  * over. In a rolling deploy, the first new server would then get all requests.
  */
 
+const UUID_LENGTH = 36;
+
 /** Only those servers have a UUID as their ID. */
 export function isCopiedServer({ server }: Listing): boolean {
-  return server.includes('-');
+  return server.length === UUID_LENGTH;
 }
 
 /** Calls a random server, suspects last. If it refuses the request without running it, the next one gets it. */

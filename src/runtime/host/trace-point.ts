@@ -17,6 +17,18 @@ export interface TraceOutcome {
   error?: unknown;
 }
 
+/** A driver's listener resolves to this if its framework has dealt with an error. Only the trace then shows a failure. */
+export class HandledError {
+  readonly error: Error;
+
+  constructor(error: Error) {
+    this.error = error;
+  }
+}
+
+/** The reason with which a driver aborts a call whose caller has all that it wants. Such a call has not failed. */
+export const SATISFIED: symbol = Symbol.for('networkdb satisfied');
+
 /** The `TracingChannel` of one kind of operation. Every operation ends with `asyncEnd`, also a synchronous one. */
 export class TracePoint<Event extends TraceOutcome> {
   readonly #start: Channel;
@@ -76,9 +88,12 @@ export class TracePoint<Event extends TraceOutcome> {
 
   async #await(event: Event, pending: unknown): Promise<unknown> {
     try {
-      return (event.result = await pending);
+      const result = await pending;
+      if (result instanceof HandledError) this.fail(event, result.error);
+      else event.result = result;
+      return result;
     } catch (error) {
-      this.fail(event, error);
+      if (error !== SATISFIED) this.fail(event, error);
       throw error;
     } finally {
       this.#finish(event);
