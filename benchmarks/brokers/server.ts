@@ -56,6 +56,12 @@ export async function startRedis(): Promise<Server> {
   return start('redis', port, ['--port', `${port}`, ...redisArguments()], null);
 }
 
+/** Starts a NATS server without TLS. */
+export async function startNats(): Promise<Server> {
+  const port = await freePort();
+  return start('nats', port, ['--addr', HOST, '--port', `${port}`], null);
+}
+
 /** Starts a server that accepts only TLS. @param replicas - for Redis; their processor time counts as the server's */
 export async function startWithTls(broker: Broker, replicas = 0): Promise<Server> {
   const folder = temporaryFolder(`${broker}-`);

@@ -6,10 +6,10 @@ import type { TestContext } from 'node:test';
 import { freePort } from '../interop/system/ports.ts';
 import { App, LIMIT_MS, until } from './app.ts';
 
-const FRAMEWORKS =
-  '@nestjs/cache-manager cache-manager @nestjs/microservices @nestjs/throttler graphql-subscriptions';
+/** Without a key, a node stays on loopback. */
+const KEYLESS = ['env', '-u', 'CLUSTER_KEYS', '-u', 'NETWORKDB_SEEDS'];
 
-/** Adds the drivers to a CommonJS project from `nest new`, whose settings for TypeScript and Jest stay as they are. */
+/** Follows the manual in a CommonJS project from `nest new`, whose tests and settings stay as they are. */
 export async function nestNew(t: TestContext, tarball: string): Promise<void> {
   const app = await App.install(t, 'test/apps/nest-new', tarball);
   await app.run(
@@ -19,40 +19,50 @@ export async function nestNew(t: TestContext, tarball: string): Promise<void> {
   );
   const shop = join(app.folder, 'shop');
   assert.doesNotMatch(readFileSync(join(shop, 'package.json'), 'utf8'), /"type": "module"/);
-  const npm = (...args: string[]) => app.run(['npm', ...args], {}, 'shop');
-  await npm('install', '--ignore-scripts', tarball, ...FRAMEWORKS.split(' '));
+  const page = readFileSync('docs/start/frameworks.md', 'utf8');
+  const packages = /^npm install (@nestjs.*)$/m.exec(page)![1]!.split(' ');
+  const env = {
+    PORT: `${await freePort()}`,
+    NETWORKDB_PORTS: `${app.firstPort}-${app.firstPort + 7}`,
+  };
+  const npm = (...args: string[]) => app.run([...KEYLESS, 'npm', ...args], env, 'shop');
+  await npm('install', '--ignore-scripts', tarball, ...packages, 'graphql-subscriptions');
+  for (const [code, path] of page.matchAll(/^\/\/ (src\/\S+)\n[^]*?(?=^```)/gm))
+    writeFileSync(join(shop, path!), code);
+  extendModule(join(shop, 'src/app.module.ts'));
+  await npm('run', 'build');
+  const running = app.start([...KEYLESS, process.execPath, 'dist/main'], env, 'shop');
+  const price = () =>
+    fetch(`http://localhost:${env.PORT}/price`).then((answer) => answer.text(), String);
+  await until(
+    () => `a price: ${running.tail()}`,
+    async () => (await price()).includes('"price":12'),
+  );
 
-  await t.test("the manual's nest.ts builds, serves and stops", async () => {
-    const [code] = /^\/\/ nest\.ts\n[^]*?(?=^```)/m.exec(
-      readFileSync('docs/start/frameworks.md', 'utf8'),
-    )!;
-    writeFileSync(join(shop, 'src/main.ts'), code);
-    await npm('run', 'build');
-    const env = {
-      PORT: `${await freePort()}`,
-      NETWORKDB_PORTS: `${app.firstPort}-${app.firstPort + 7}`,
-    };
-    // Without a key, it stays on loopback.
-    const command = [
-      'env',
-      '-u',
-      'CLUSTER_KEYS',
-      '-u',
-      'NETWORKDB_SEEDS',
-      process.execPath,
-      'dist/main',
-    ];
-    const child = app.start(command, env, 'shop');
-    const page = () =>
-      fetch(`http://localhost:${env.PORT}`).then((answer) => answer.text(), String);
-    await until(
-      () => `a price: ${child.tail()}`,
-      async () => (await page()).includes('"price":12'),
-    );
-    assert.deepEqual(await child.stop('SIGTERM', LIMIT_MS), { code: 0, signal: null });
-  });
-  await t.test('its Jest runs each driver', async () => {
+  // With `--runInBand`, a node that stays open keeps Jest from exiting.
+  await t.test('its unit test, and one of each driver, pass and exit', async () => {
     cpSync(join(app.folder, 'drivers.spec.ts'), join(shop, 'src/drivers.spec.ts'));
     assert.match(await npm('test', '--', '--runInBand'), /Tests: +2 passed/);
   });
+  await t.test(
+    'its end-to-end tests pass and exit, apart from the running application',
+    async () => {
+      cpSync(join(app.folder, 'cluster.e2e-spec.ts'), join(shop, 'test/cluster.e2e-spec.ts'));
+      assert.match(await npm('run', 'test:e2e', '--', '--runInBand'), /Tests: +3 passed/);
+    },
+  );
+  await t.test('the application has kept its own answer, and stops', async () => {
+    assert.ok((await price()).endsWith(`"from":${running.pid}}`));
+    assert.deepEqual(await running.stop('SIGTERM', LIMIT_MS), { code: 0, signal: null });
+  });
+}
+
+function extendModule(path: string): void {
+  const imports = `
+    import { ClusterModule } from './cluster.module';
+    import { PricesController } from './prices.controller';`;
+  const code = readFileSync(path, 'utf8')
+    .replace('imports: [', '$&ClusterModule, ')
+    .replace('controllers: [', '$&PricesController, ');
+  writeFileSync(path, imports + code);
 }

@@ -7,6 +7,9 @@ interface Manifest {
   readonly devDependencies?: Record<string, string>;
 }
 
+/** As the manual says, because cache-manager 7 misreads Keyv 6. */
+const HELD: Readonly<Record<string, string>> = { 'cache-manager': '7', keyv: '5' };
+
 const manifestOf = (folder: string) =>
   JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')) as Manifest;
 
@@ -15,7 +18,9 @@ export function unpin(folder: string): void {
   const manifest = manifestOf(folder);
   for (const ranges of [manifest.dependencies ?? {}, manifest.devDependencies ?? {}]) {
     for (const [name, range] of Object.entries(ranges))
-      ranges[name] = range.startsWith('npm:') ? range.replace(/@(?=\d)/, '@^') : 'latest';
+      ranges[name] = range.startsWith('npm:')
+        ? range.replace(/@(?=\d)/, '@^')
+        : (HELD[name] ?? 'latest');
   }
   writeFileSync(join(folder, 'package.json'), JSON.stringify(manifest));
   rmSync(join(folder, 'package-lock.json'), { force: true });

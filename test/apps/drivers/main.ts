@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path';
 import type { TestContext } from 'node:test';
 import { pathToFileURL } from 'node:url';
 
-import { brokerVersion, startRedis } from '../../../benchmarks/brokers/server.ts';
+import { brokerVersion, startNats, startRedis } from '../../../benchmarks/brokers/server.ts';
 import { hasRelease } from '../../../testkit/released.ts';
 import type { App } from '../app.ts';
 import { IS_NEWEST } from '../app.ts';
@@ -33,6 +33,17 @@ export async function drivers(t: TestContext, tarball: string): Promise<void> {
   savePrograms(app);
   await app.run(TSC);
   await app.run([...TSC, '-p', 'tsconfig.next.json']);
+
+  await t.test(
+    "the Nest transport keeps the contracts of Nest's own for Redis and NATS",
+    async (t) => {
+      t.diagnostic(await brokerVersion('nats'));
+      const nats = await startNats();
+      t.after(nats.stop);
+      const ports = { REDIS_PORT: `${redis.port}`, NATS_PORT: `${nats.port}` };
+      await app.run([process.execPath, '--test-reporter=spec', 'dist/contracts/main.js'], ports);
+    },
+  );
 
   const onRedis = await startTrio(app, { REDIS_PORT: `${redis.port}` });
   const ours = await startTrio(app);
@@ -65,26 +76,22 @@ export async function drivers(t: TestContext, tarball: string): Promise<void> {
       await b.reaches(undefined, 'cache.get', '/page');
     },
   );
+  await t.test(
+    "wrap() of Nest's cache loads a value once for all replicas, and iterator() lists it",
+    async () => {
+      const { a, b } = ours;
+      assert.deepEqual(await a.do('cache.wrap', 'user:1'), { loadedBy: 'a' });
+      await b.reaches(['user:1'], 'cache.keys');
+      for (const each of [a, b])
+        assert.deepEqual(await each.do('cache.wrap', 'user:1'), { loadedBy: 'a' });
+    },
+  );
   await t.test('a GraphQL trigger may be a number', async () => {
     assert.equal(await ours.a.do('graphql.echo', 7), 'echo');
   });
   await t.test('a Moleculer broker announces its services as soon as it has started', async () => {
     assert.equal(await ours.a.do('moleculer.knowsNewcomer'), true);
   });
-  await t.test('a Nest server closes only when its handlers of events have ended', async () => {
-    assert.equal(await ours.a.do('nest.closeDuringEvent'), true);
-  });
-  await t.test(
-    "Nest's shutdown hooks wait for requests, but not long for an endless stream",
-    async () => {
-      const close = (kind: string) =>
-        ours.a.do<{ steps: string[]; ms: number }>('nest.closeDuringRequest', kind);
-      for (const kind of ['promise', 'stream'])
-        assert.deepEqual((await close(kind)).steps, ['handler', 'hook']);
-      const { ms } = await close('endless');
-      assert.ok(ms < 8_000, `closing took ${ms} ms`);
-    },
-  );
   await t.test('a Nest server starts although the tables are full', async () => {
     assert.equal(await ours.a.do('nest.listenWhenFull'), 'a');
   });
@@ -157,7 +164,7 @@ async function lint(app: App): Promise<void> {
       { files: ['**/*.ts'], languageOptions: { parserOptions } },
       {
         // Beside the drivers lies test code, and Nest declares its modules and options as classes.
-        files: ['*.ts', 'frameworks/*.ts'],
+        files: ['*.ts', 'contracts/*.ts', 'frameworks/*.ts'],
         rules: {
           ...rules.find((each) => each.files?.includes('test/**/*.ts')).rules,
           '@typescript-eslint/no-extraneous-class': 'off',
@@ -170,6 +177,7 @@ async function lint(app: App): Promise<void> {
     process.execPath,
     resolve('node_modules/eslint/bin/eslint.js'),
     '*.ts',
+    'contracts',
     'examples',
     'frameworks',
   ]);

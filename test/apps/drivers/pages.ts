@@ -14,21 +14,42 @@ const PAGES = ['start/frameworks', 'use/write-a-driver', 'reference/drivers'];
 const BLOCK = /^```(?:js|typescript)\n([^]*?)^```$/gm;
 const COPIED = ['examples/next-cache-tags/instrumentation.js'];
 const FOLDER = 'pages';
+/** The reader's own part of the recipe for NestJS. It fails if this replica serves before its `onModuleInit()`. */
+const APP_MODULE = `
+  import assert from 'node:assert/strict';
+  import { Inject, Module } from '@nestjs/common';
+  import { type JoinedCluster, utf8 } from 'networkdb';
+  import { ClusterModule } from './cluster.module.js';
+  import { PricesController } from './prices.controller.js';
+
+  @Module({ imports: [ClusterModule], controllers: [PricesController] })
+  export class AppModule {
+    constructor(@Inject('CLUSTER') private readonly cluster: JoinedCluster) {}
+    onModuleInit() {
+      const servers = this.cluster.network.table('nestjs', utf8(), { ttlMs: Infinity });
+      assert.deepEqual([...servers.ownEntries()], []);
+    }
+  }`;
 
 /** Saves each program under the name in its first line, with the drivers beside it. */
 export function savePrograms(app: App): void {
   const folder = join(app.folder, FOLDER);
-  mkdirSync(folder);
+  mkdirSync(join(folder, 'src'), { recursive: true });
   cpSync('examples/drivers', folder, { recursive: true });
   const copies = COPIED.map((path) => readFileSync(path, 'utf8'));
   for (const page of PAGES) {
     for (const [, code = ''] of readFileSync(`docs/${page}.md`, 'utf8').matchAll(BLOCK)) {
-      const name = /^\/\/ ([\w-]+\.(?:mjs|ts))\n/.exec(code)?.[1];
+      const name = /^\/\/ ([\w./-]+\.(?:mjs|ts))\n/.exec(code)?.[1];
       if (name !== undefined) writeFileSync(join(folder, name), code);
       else assert.ok(copies.includes(code), `${page} shows code that nothing runs:\n${code}`);
     }
   }
-  cpSync(join(folder, 'nest.ts'), join(folder, 'nest-commonjs.cts'));
+  writeFileSync(join(folder, 'src/app.module.ts'), APP_MODULE);
+  cpSync(join(folder, 'src'), join(folder, 'commonjs'), { recursive: true });
+  for (const base of [folder, join(app.folder, 'dist', FOLDER)]) {
+    mkdirSync(join(base, 'commonjs'), { recursive: true });
+    writeFileSync(join(base, 'commonjs/package.json'), '{ "type": "commonjs" }');
+  }
 }
 
 interface Started {
@@ -85,13 +106,13 @@ export async function runPrograms(t: TestContext, app: App): Promise<void> {
       }),
     );
   }
-  for (const file of ['nest.js', 'nest-commonjs.cjs'])
+  for (const file of ['src/main.js', 'commonjs/main.js'])
     await t.test(`two replicas of the manual's ${file} serve a price, and count the requests`, () =>
       withTwo(file, async (a, b) => {
-        const first = await fetch(a);
+        const first = await fetch(`${a}/price`);
         assert.equal(first.headers.get('x-ratelimit-remaining'), '99');
         assert.match(await first.text(), /"product":"lamp","price":12/);
-        assert.match(await (await fetch(b)).text(), /"product":"lamp","price":12/);
+        assert.match(await (await fetch(`${b}/price`)).text(), /"product":"lamp","price":12/);
       }),
     );
   await t.test("two replicas of the manual's chat.ts pass a message on", () =>

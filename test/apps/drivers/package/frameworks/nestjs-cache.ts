@@ -30,6 +30,12 @@ export async function startCacheManager({ role, network }: Host) {
     page: async () => (await fetch(`${url}/page`)).text(),
     get: (key: string) => cache.get(key),
     set: (key: string, value: unknown, ttl?: number) => cache.set(key, value, ttl),
+    wrap: (key: string) => cache.wrap(key, () => ({ loadedBy: role })),
+    async keys() {
+      const keys: unknown[] = [];
+      for await (const [key] of cache.stores[0]!.iterator!(undefined)) keys.push(key);
+      return keys;
+    },
     delete: (key: string) => cache.del(key),
     clear: () => cache.clear(),
     close: () => app.close(),

@@ -26,7 +26,6 @@ import {
   tap,
   throwError,
   timeout,
-  timer,
 } from 'rxjs';
 
 import { NetworkClient, NetworkServer } from '../examples/drivers/nestjs-transport.ts';
@@ -192,50 +191,6 @@ export async function startMicroservice({ role, network, redis, hear }: Host) {
       const answer = await lastValueFrom(new NetworkClient(full).send<unknown>('anywhere', 1));
       await db.stop(() => app.close());
       return answer;
-    },
-    /** Closes a second microservice while it handles an event. @returns whether the handler had ended by then */
-    async closeDuringEvent() {
-      const handler = { began: (): void => undefined, hasEnded: false };
-      @Controller()
-      class Busy {
-        @EventPattern('busy')
-        async work(@Payload() ms: number) {
-          handler.began();
-          handler.hasEnded = await delay(ms, true);
-        }
-      }
-      const app = await listen(Busy);
-      await new Promise<void>((resolve) => {
-        handler.began = resolve;
-        client.emit('busy', 300);
-      });
-      await app.close();
-      return handler.hasEnded;
-    },
-    /** Closes a second microservice while it handles a request. @returns what happened in order, and the time to close */
-    async closeDuringRequest(kind: 'promise' | 'stream' | 'endless') {
-      const steps: string[] = [];
-      let began = (): void => undefined;
-      @Controller()
-      class Busy {
-        @MessagePattern('busy.ask')
-        work() {
-          began();
-          const end = () => steps.push('handler');
-          if (kind === 'promise') return delay(3_000).then(end);
-          return kind === 'stream' ? concat(of(1), timer(300).pipe(tap(end))) : NEVER;
-        }
-        onModuleDestroy() {
-          steps.push('hook');
-        }
-      }
-      const app = await listen(Busy);
-      const request = client.send('busy.ask', 1).subscribe({ error: () => steps.push('error') });
-      await new Promise<void>((resolve) => (began = resolve));
-      const start = performance.now();
-      await app.close();
-      request.unsubscribe();
-      return { steps, ms: performance.now() - start };
     },
     async close() {
       await Promise.all(apps.map((app) => app.close()));

@@ -1,0 +1,32 @@
+import { Cache } from '@nestjs/cache-manager';
+import { Test } from '@nestjs/testing';
+import type { JoinedCluster } from 'networkdb';
+import { NetworkServer } from 'networkdb/nestjs';
+import request from 'supertest';
+
+import { AppModule } from '../src/app.module';
+
+it.each(['first', 'second'])(
+  'gives the %s test a cluster and a cache of its own',
+  async (name) => {
+    const module = await Test.createTestingModule({ imports: [AppModule] }).compile();
+    const app = module.createNestApplication();
+    const { db, network } = app.get<JoinedCluster>('CLUSTER');
+    try {
+      app.connectMicroservice({ strategy: new NetworkServer(network) });
+      await app.init();
+      await app.startAllMicroservices();
+      await app.listen(0, '127.0.0.1');
+      await request(app.getHttpServer())
+        .get('/price')
+        .expect({ product: 'lamp', price: 12, from: process.pid });
+      expect(db.members()).toHaveLength(1);
+      for (const loaded of [name, 'loaded twice'])
+        expect(await app.get(Cache).wrap('test', () => ({ loaded }))).toEqual({ loaded: name });
+    } finally {
+      await app.close();
+    }
+    expect(db.node.isOpen).toBe(false);
+  },
+  60_000,
+);
