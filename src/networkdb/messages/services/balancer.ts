@@ -1,6 +1,6 @@
 import type { LaneId } from '../../../codec/index.ts';
 import type { WaitOptions } from '../../../runtime/index.ts';
-import { StateError } from '../../../runtime/index.ts';
+import { SATISFIED, StateError } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { Attachment } from '../../replica/peers/attachments.ts';
 import { assertOpenFor, noServerError } from './call-errors.ts';
@@ -80,7 +80,7 @@ export class Balancer {
       } catch (error) {
         const isUnserved = error instanceof StateError && error.fields['reason'] === 'unserved';
         // An abort counts too, because many callers set their time limit with a signal.
-        if (!isUnserved) ended(false);
+        if (!isUnserved) ended(error === SATISFIED);
         signal?.throwIfAborted();
         if (!(error instanceof StateError)) throw error;
         if (error.code === 'ERR_CALL_FAILED') pool.learn(member, true);
