@@ -29,13 +29,22 @@ export async function ask(url: string, method = 'GET', headers = {}): Promise<An
   }
 }
 
-/** Sends requests until it is stopped or the test ends. @returns stops it, and gives all answers */
-export function startLoad(t: TestContext, nextUrl: () => string): () => Promise<Answer[]> {
+/**
+ * Sends requests until it is stopped or the test ends.
+ *
+ * @param send - lets a test see which requests are open
+ * @returns stops it, and gives all answers
+ */
+export function startLoad(
+  t: TestContext,
+  nextUrl: () => string,
+  send: (url: string) => Promise<Answer> = ask,
+): () => Promise<Answer[]> {
   const answers: Answer[] = [];
   const ended = new AbortController();
   const clients = Array.from({ length: CLIENTS }, async () => {
     while (!ended.signal.aborted) {
-      answers.push(await ask(nextUrl()));
+      answers.push(await send(nextUrl()));
       await delay(PAUSE_MS);
     }
   });
