@@ -106,8 +106,8 @@ export const HANDLERS: Contract[] = [
       @Controller()
       class Audit {
         @EventPattern('order')
-        async note() {
-          heard += 1;
+        async note(@Payload() count: number) {
+          heard += count;
           await until(() => !isHolding);
           return 'noted';
         }
