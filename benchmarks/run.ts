@@ -17,6 +17,7 @@ import {
   FLOOR,
   OURS,
   play,
+  playInTurns,
 } from './framework/programs.ts';
 import { brokerRows } from './brokers/rows.ts';
 import type { BenchReport } from './framework/report.ts';
@@ -48,7 +49,7 @@ const BENCH: Command = {
   --rows WORDS    comma-separated rows to run: part of a row name, a benchmark (lzw),
                   or a benchmark and its size or part (creates:10000, load-tables:flood)
   --runs N        runs per benchmark and side (default 1 to 5, fewer for slow benchmarks).
-                  A run of a load is a warm-up and the median of three passes
+                  A run of a load is a warm-up and several passes, which the sides take in turns
   --budget MS     measuring time for each microbenchmark figure (default 150); loads last in proportion
   --quick         one run and one pass, with a third of that budget: a rough look
   --json          print one line of JSON instead of tables
@@ -180,7 +181,7 @@ async function measure(
     const extent = { size, budgetMs, parts: [...parts] };
     for (let at = 0; at < countOf(row); at += 1) {
       const isPeerFirst = at % 2 === 1;
-      pairs.push(await playBoth(bench, extent, peer?.side ?? null, { isPeerFirst, failures }));
+      pairs.push(...(await playBoth(bench, extent, peer?.side ?? null, { isPeerFirst, failures })));
       progress.add(1, key);
     }
     found.set(key, pairs);
@@ -191,30 +192,32 @@ async function measure(
 }
 
 /**
- * Runs each side once, in alternating order. A failed run is recorded and returns no figures, so that the remaining
- * benchmarks still run.
+ * Runs each side once, in alternating order, or both in turns. A failed run is recorded and returns no figures, so that
+ * the remaining benchmarks still run.
  */
 async function playBoth(
   bench: string,
   extent: Extent,
   peer: Side | null,
   o: { readonly isPeerFirst: boolean; readonly failures: Failure[] },
-): Promise<PairOfRuns> {
-  const { size } = extent;
-  const playOne = async (side: Side): Promise<Figures> => {
-    try {
-      return await play(side, bench, extent);
-    } catch (error) {
-      o.failures.push({ side: side.name, bench, size, reason: (error as Error).message.trim() });
-      return {};
-    }
+): Promise<PairOfRuns[]> {
+  const failed = (side: string, error: unknown): Figures => {
+    o.failures.push({ side, bench, size: extent.size, reason: (error as Error).message.trim() });
+    return {};
   };
-  if (peer === null) return { ours: await playOne(OURS), peer: null };
+  const playOne = (side: Side): Promise<Figures> =>
+    play(side, bench, extent).catch((error: unknown) => failed(side.name, error));
+  if (peer === null) return [{ ours: await playOne(OURS), peer: null }];
+  if (peer.takesTurns) {
+    return playInTurns(peer, bench, extent).catch((error: unknown) => [
+      { ours: failed(`ours or ${peer.name}`, error), peer: {} },
+    ]);
+  }
   if (o.isPeerFirst) {
     const theirs = await playOne(peer);
-    return { ours: await playOne(OURS), peer: theirs };
+    return [{ ours: await playOne(OURS), peer: theirs }];
   }
-  return { ours: await playOne(OURS), peer: await playOne(peer) };
+  return [{ ours: await playOne(OURS), peer: await playOne(peer) }];
 }
 
 function headText({ command, date, commit, node, cpu, load, peer }: BenchReport): string {

@@ -12,12 +12,19 @@ const PATIENCE_MS = 90_000;
 /** Late acknowledgements and retransmissions within this time belong to a round's cost. */
 const TAIL_MS = 250;
 
+/** V8 would take the wait for the other system's turn for idleness, shrink the heap, and drop compiled code. */
+const STAY_WARM = [
+  '--no-memory-reducer',
+  '--retain-maps-for-n-gc=1000',
+  '--min-semi-space-size=16',
+];
+
 /** A handle on `worker.ts`. */
 export class Worker {
   readonly child: Child<Order, Answer> = Child.node(
     new URL('./worker.js', import.meta.url),
     [],
-    process.execArgv,
+    [...STAY_WARM, ...process.execArgv],
   );
   #id = 0;
 
@@ -90,6 +97,17 @@ export class Processes {
     }
   }
 
+  /** Like `use`, for several systems that are up at the same time. */
+  static async useAll(
+    [setup, ...rest]: readonly Setup[],
+    use: (sides: readonly Processes[]) => Promise<void>,
+  ): Promise<void> {
+    if (setup === undefined) return use([]);
+    return Processes.use(setup, (side) =>
+      Processes.useAll(rest, (others) => use([side, ...others])),
+    );
+  }
+
   /** The process that sends. */
   get first(): Worker {
     return this.workers[0] as Worker;
@@ -100,10 +118,10 @@ export class Processes {
   }
 
   /** Runs some work. @returns the processor time of all processes and the server, in microseconds */
-  async cpuMicrosOf(work: () => Promise<unknown>): Promise<number> {
+  async cpuMicrosOf(work: () => Promise<unknown>, tailMs: number = TAIL_MS): Promise<number> {
     const before = await this.#cpuMicros();
     await work();
-    await pause(TAIL_MS);
+    await pause(tailMs);
     return (await this.#cpuMicros()) - before;
   }
 

@@ -25,7 +25,6 @@ const write = (name: string, part: string, aim: Aim): Line[] => [
 
 const service = (name: string, part: string, aim: Aim = {}): Line[] => [
   [`HTTP, ${name}: a request`, `${part}.cpu`, 'us cpu', { ...aim, only: 'redis' }],
-  [`HTTP, ${name}: requests per CPU second`, `${part}.rate`, '1/s', { only: 'redis' }],
   [`HTTP, ${name}: p50`, `${part}.p50`, 'ms', { only: 'redis' }],
   [`HTTP, ${name}: p99`, `${part}.p99`, 'ms', { only: 'redis' }],
 ];
@@ -35,10 +34,11 @@ const LINES: readonly (readonly [bench: string, size: number, lines: readonly Li
     'load-service',
     3,
     [
-      ...service('1 % writes', 'writes-1', { target: 0.7 }),
+      ...service('1 % writes', 'writes-1', { target: 0.8 }),
       ...service('10 % writes', 'writes-10'),
       ...service('50 % writes', 'writes-50'),
       ...service('1 % writes at full speed', 'flood'),
+      ...service('50 % writes at full speed', 'flood-50'),
       ...service('1 % writes, Redis with disableTouch', 'no-touch'),
     ],
   ],

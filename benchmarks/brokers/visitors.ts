@@ -6,7 +6,7 @@ import { now, repeat } from './pacing.ts';
 
 /* The clients of `shop.ts`. They take turns, and each request of a visitor goes to another replica than its last. */
 
-export const VISITORS = 1_000;
+export const VISITORS = 2_000;
 
 /** Requests in progress at full speed. */
 const CONCURRENCY = 64;
@@ -34,6 +34,11 @@ export class Visitors {
   readonly #all = Array.from({ length: VISITORS }, (_, at): Visitor => {
     return { cookie: '', items: 0, requests: at, latest: Promise.resolve() };
   });
+
+  /** Reads them from the cookies, which have the form `NAME=s:ID.SIGNATURE`. */
+  sessionIds(): string[] {
+    return this.#all.map(({ cookie }) => /=s:([^.]*)/.exec(decodeURIComponent(cookie))?.[1] ?? '');
+  }
 
   /** A given rate holds even while answers are late. @returns how long each request took, in milliseconds */
   async send(ports: readonly number[], traffic: Traffic): Promise<number[]> {

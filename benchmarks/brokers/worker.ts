@@ -3,6 +3,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 
+import type { Store } from 'express-session';
 import type { Server } from 'socket.io';
 
 import type { Client, Online, Payload, Place, Routing } from './clients/client.ts';
@@ -10,6 +11,7 @@ import { HOST } from './clients/client.ts';
 import type { Load } from './pacing.ts';
 import { now, repeat, timeEach } from './pacing.ts';
 import type { Broker } from './server.ts';
+import type { SessionAge } from './shop.ts';
 
 /* One process of a service. It does what its parent asks through `processes.ts`, with the same code for every system. */
 
@@ -38,6 +40,7 @@ function payloadOf(n: number, bytes: number): Payload {
 
 let client: Client;
 let online: Online;
+let store: Store;
 let io: Server;
 let serving: Promise<void> | undefined;
 let userCount = 0;
@@ -137,8 +140,11 @@ const COMMANDS = {
   /** Starts an HTTP server. @param settings - a table that this process writes or follows. @returns its port */
   async startShop(settings: string, mustExtend: boolean): Promise<number> {
     const { startShop } = await import('./shop.ts');
-    const store = await offered(client.sessionStore?.(mustExtend));
+    store = await offered(client.sessionStore?.(mustExtend));
     return startShop(store, offered(client.copyOf?.(settings)));
+  },
+  async ageSessions(ages: readonly SessionAge[]): Promise<void> {
+    await (await import('./shop.ts')).ageSessions(store, ages);
   },
 
   /** Starts a socket.io server with one client, which is in one room. */

@@ -2,42 +2,28 @@ import { median, quantile } from '../../testkit/report/statistics.ts';
 import { pause } from '../clusters/cluster.ts';
 import type { AnyBench, Extent, Figures } from '../framework/bench.ts';
 import { benchOf, check } from '../framework/bench.ts';
-import { FULL_BUDGET_MS, warmMedian } from '../framework/passes.ts';
+import { FULL_BUDGET_MS, medianOf } from '../framework/passes.ts';
 import type { Routing } from './clients/client.ts';
 import type { Load } from './pacing.ts';
+import type { Part, Workload } from './parts.ts';
+import { followedTable, freshName } from './parts.ts';
 import type { Round, Worker } from './processes.ts';
 import { Processes } from './processes.ts';
-import type { Traffic } from './visitors.ts';
-import { VISITORS, Visitors } from './visitors.ts';
+import { HTTP_SERVICE } from './service.ts';
 import type { System } from './worker.ts';
 
 /*
  * What services do with sessions, tables, presence, channels and socket.io. A workload starts its processes once, warms
- * them up, and runs its parts one after the other, each in several passes. A part's figures are named `PART.FIGURE`.
+ * them up, and runs its parts one after the other, each in several passes. The systems take turns with each pass, so that
+ * a change in the machine's speed affects both. A part's figures are named `PART.FIGURE`.
  */
-
-/** @param scale - 1 for the full duration of a part, less for a quick run */
-type Part = (processes: Processes, scale: number) => Promise<Figures>;
-
-interface Workload {
-  /** Null if each part needs new processes, because it harms them or measures their start. */
-  readonly warmUp: Part | null;
-  /** Whether the server has a replica for each process but the first, and so as many copies as we have. */
-  readonly isReplicated?: true;
-  readonly parts: Readonly<Record<string, Part>>;
-}
-
-let names = 0;
-
-/** A name for a table or channel that no earlier round has used. */
-const freshName = (): string => `round${(names += 1)}`;
 
 /** A load of `seconds` at a steady rate. */
 const steady = (bytes: number, perSecond: number, seconds: number): Load => {
   return { bytes, perSecond, count: perSecond * seconds };
 };
 
-const scaled = <L extends Load | Traffic>(load: L, scale: number): L => {
+const scaled = (load: Load, scale: number): Load => {
   return { ...load, count: Math.max(1, Math.round(load.count * scale)) };
 };
 
@@ -48,13 +34,6 @@ function figuresOf({ cpuMicros, tookMs, delays }: Round): Figures {
     p50: quantile(delays, 0.5),
     p99: quantile(delays, 0.99),
   };
-}
-
-/** Has all but the first process follow a new table, one after the other, since the first of them creates it. */
-async function followedTable({ others }: Processes): Promise<string> {
-  const table = freshName();
-  for (const worker of others) await worker.call('follow', table);
-  return table;
 }
 
 const writes =
@@ -206,44 +185,8 @@ const fault =
     return { failed, longestMs };
   };
 
-function httpService(): Workload {
-  const visitors = new Visitors();
-  const ports = { extending: [] as number[], plain: [] as number[] };
-  const paced = { perSecond: 1_000, count: 10_000 };
-  const warmUp: Part = async (processes) => {
-    const { first, others, workers } = processes;
-    const [settings, load] = [await followedTable(processes), { bytes: 100, count: 50 }];
-    await processes.round(others, load.count, () => first.call('write', settings, load));
-    ports.extending = await Promise.all(workers.map((w) => w.call('startShop', settings, true)));
-    ports.plain = await Promise.all(workers.map((w) => w.call('startShop', settings, false)));
-    await visitors.send(ports.extending, { count: 10 * VISITORS, writeEvery: 1 });
-    // Our store extends a session a minute after its last write. This minute changes each session once, at even
-    // intervals, so that each later pass pays for its share of those extensions.
-    await visitors.send(ports.extending, { ...paced, count: 61 * VISITORS, writeEvery: 61 });
-    return {};
-  };
-  const visits =
-    (full: Traffic, shops: keyof typeof ports = 'extending'): Part =>
-    async (processes, scale) => {
-      let durations: number[] = [];
-      const cpuMicros = await processes.cpuMicrosOf(async () => {
-        durations = await visitors.send(ports[shops], scaled(full, scale));
-      });
-      const cpu = cpuMicros / durations.length;
-      return { cpu, rate: 1e6 / cpu, p50: median(durations), p99: quantile(durations, 0.99) };
-    };
-  const parts = {
-    'writes-1': visits({ ...paced, writeEvery: 100 }),
-    'no-touch': visits({ ...paced, writeEvery: 100 }, 'plain'),
-    flood: visits({ count: 30_000, writeEvery: 100 }),
-    'writes-10': visits({ ...paced, writeEvery: 10 }),
-    'writes-50': visits({ ...paced, writeEvery: 2 }),
-  };
-  return { warmUp, parts };
-}
-
 const WORKLOADS: Readonly<Record<string, Workload>> = {
-  'load-service': httpService(),
+  'load-service': HTTP_SERVICE,
   'load-tables': {
     warmUp: async (processes) => {
       await writes(steady(2_000, 2_000, 1))(processes, 1);
@@ -304,33 +247,53 @@ const WORKLOADS: Readonly<Record<string, Workload>> = {
   'load-faults': { warmUp: null, parts: { killed: fault('SIGKILL'), frozen: fault('SIGSTOP') } },
 };
 
-/** Runs a workload on a system. @param packages - the folder with the peers' clients */
+/**
+ * Runs a workload on some systems.
+ *
+ * @param packages - the folder with the peers' clients
+ * @returns for each pass, the figures of each system
+ */
 export async function playWorkload(
   name: string,
   { size, budgetMs, parts: chosen }: Extent,
-  system: System,
+  systems: readonly System[],
   packages = '',
-): Promise<Figures> {
+): Promise<Figures[][]> {
   const workload = WORKLOADS[name];
   if (workload === undefined) throw new Error(`unknown benchmark ${name}`);
-  const { warmUp } = workload;
+  const { warmUp, passes: fullPasses = 3 } = workload;
   const replicas = workload.isReplicated ? size - 1 : 0;
+  const setups = systems.map((system) => ({ system, size, replicas, packages }));
   const parts = Object.entries(workload.parts).filter(([part]) => chosen?.includes(part) ?? true);
-  const figures: Record<string, number> = {};
-  for (const group of warmUp === null ? parts.map((part) => [part]) : [parts]) {
-    await Processes.use({ system, size, replicas, packages }, async (processes) => {
-      await warmUp?.(processes, 1);
-      for (const [part, play] of group) {
-        const pass = (): Promise<Figures> => play(processes, budgetMs / FULL_BUDGET_MS);
-        const found = await (warmUp === null ? pass() : warmMedian(budgetMs, pass));
-        for (const [figure, value] of Object.entries(found)) figures[`${part}.${figure}`] = value;
-      }
-    });
+  const scale = budgetMs / FULL_BUDGET_MS;
+  const passes: Record<string, number>[][] = [];
+  const note = (pass: number, system: System, part: string, found: Figures): void => {
+    const figures = ((passes[pass] ??= [])[systems.indexOf(system)] ??= {});
+    for (const [figure, value] of Object.entries(found)) figures[`${part}.${figure}`] = value;
+  };
+  if (warmUp === null) {
+    for (const [part, play] of parts) {
+      for (const setup of setups)
+        note(0, setup.system, part, await Processes.use(setup, (fresh) => play(fresh, scale)));
+    }
+    return passes;
   }
-  return figures;
+  await Processes.useAll(setups, async (sides) => {
+    for (const side of sides) await warmUp(side, 1);
+    for (const [part, play] of parts) {
+      // A first pass measures mostly the compiler.
+      for (const side of sides) await play(side, scale);
+      for (let pass = 0; pass < (scale < 1 ? 1 : fullPasses); pass += 1) {
+        for (const side of sides) note(pass, side.system, part, await play(side, scale));
+      }
+    }
+  });
+  return passes;
 }
 
-/** Our side of the workloads. */
+/** Our side of the workloads by itself, for profiles. */
 export const LOAD_BENCHES: readonly AnyBench[] = Object.keys(WORKLOADS).map((name) => {
-  return benchOf({ name, subject: {}, play: (_, extent) => playWorkload(name, extent, 'ours') });
+  const play = async (_: unknown, extent: Extent): Promise<Figures> =>
+    medianOf((await playWorkload(name, extent, ['ours'])).flat());
+  return benchOf({ name, subject: {}, play });
 });

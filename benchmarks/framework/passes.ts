@@ -14,6 +14,11 @@ export async function warmMedian(budgetMs: number, pass: () => Promise<Figures>)
   await pass();
   const passes = [await pass()];
   while (budgetMs >= FULL_BUDGET_MS && passes.length < 3) passes.push(await pass());
+  return medianOf(passes);
+}
+
+/** The median of each figure. */
+export function medianOf(passes: readonly Figures[]): Figures {
   return Object.fromEntries(
     Object.keys(passes[0] ?? {}).map((name) => {
       return [name, median(passes.flatMap((figures) => figures[name] ?? []))];

@@ -7,6 +7,7 @@ import { hasRelease, releasedBenchmarks } from '../../testkit/released.ts';
 import type { Extent, Figures } from './bench.ts';
 import { outputOf, temporaryFolder } from './output.ts';
 import { installPackages } from './install.ts';
+import type { PairOfRuns } from './results.ts';
 import type { Broker } from '../brokers/server.ts';
 import { brokerVersion } from '../brokers/server.ts';
 import { installSwim } from '../swim/install.ts';
@@ -20,6 +21,8 @@ export interface Side {
   readonly args: readonly string[];
   /** Replaces `args` for some benchmarks, by name. */
   readonly argsOf?: Readonly<Record<string, readonly string[]>>;
+  /** Whether the program runs our side too, in turns with its own. */
+  readonly takesTurns?: true;
 }
 
 /** The longest run is `scale:1000`, with a quarter of an hour on an idle machine. */
@@ -35,7 +38,12 @@ export const OURS: Side = {
 
 /** The bare mesh, which needs no packages. */
 export const FLOOR = {
-  side: { name: 'floor', program: process.execPath, args: [LOAD_PLAYER, 'floor', ''] },
+  side: {
+    name: 'floor',
+    program: process.execPath,
+    args: [LOAD_PLAYER, 'floor', ''],
+    takesTurns: true,
+  },
   version: 'floor',
 } as const;
 
@@ -84,7 +92,12 @@ export async function findBroker(
     resolve('benchmarks/brokers/package'),
   );
   return {
-    side: { name: broker, program: process.execPath, args: [LOAD_PLAYER, broker, packages] },
+    side: {
+      name: broker,
+      program: process.execPath,
+      args: [LOAD_PLAYER, broker, packages],
+      takesTurns: true,
+    },
     version,
   };
 }
@@ -112,10 +125,22 @@ export function buildReleased(): { readonly side: Side; readonly version: string
 
 /** Runs a benchmark on one side. @throws Error when its check failed */
 export async function play(side: Side, bench: string, extent: Extent): Promise<Figures> {
+  return ((await lastLineOf(side, bench, extent)) as { readonly figures: Figures }).figures;
+}
+
+/** Runs a benchmark on a side that `takesTurns`. @returns one pair for each pass. @throws Error when a check failed */
+export async function playInTurns(
+  side: Side,
+  bench: string,
+  extent: Extent,
+): Promise<PairOfRuns[]> {
+  return ((await lastLineOf(side, bench, extent)) as { readonly pairs: PairOfRuns[] }).pairs;
+}
+
+async function lastLineOf(side: Side, bench: string, extent: Extent): Promise<unknown> {
   const { size, budgetMs, parts = [] } = extent;
   const args = [...(side.argsOf?.[bench] ?? side.args), bench, `${size}`, `${budgetMs}`];
   if (parts.length > 0) args.push(parts.join(','));
   const text = await outputOf(side.program, args, { timeout: PLAY_LIMIT_MS });
-  const line: unknown = JSON.parse(text.trim().split('\n').at(-1) ?? '');
-  return (line as { readonly figures: Figures }).figures;
+  return JSON.parse(text.trim().split('\n').at(-1) ?? '');
 }

@@ -35,7 +35,7 @@ export function rowsTable({ rows, peer }: BenchReport): ReportTable {
       row.isMet === null ? '' : row.isMet ? 'yes' : 'NO',
     ]),
     notes: [
-      'Figures are medians over all runs. The ratio is the median of the ratios of paired runs.',
+      'A row shows the pair of runs with the median ratio, or without a peer the median run.',
     ],
   };
 }

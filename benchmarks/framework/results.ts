@@ -2,16 +2,16 @@ import { median } from '../../testkit/report/statistics.ts';
 import type { Figures } from './bench.ts';
 import type { Row, Unit } from '../rows.ts';
 
-/** Aggregates the runs of a row. Ratios are computed within each pair of consecutive runs. */
+/** Aggregates the runs of a row. It shows the pair of runs with the median ratio, so that its cells agree. */
 
 /** One row of a result. */
 export interface RowResult {
   readonly name: string;
   readonly unit: Unit;
-  /** Median over the runs; null when it was never measured. */
+  /** Without a pair, the median over the runs. Null when it was never measured. */
   readonly ours: number | null;
   readonly peer: number | null;
-  /** Median of the ratios of the pairs; null without a peer. */
+  /** `ours` divided by `peer`; null without a peer. */
   readonly ratio: number | null;
   /** The smallest and largest ratio. */
   readonly ratioSpread: readonly [number, number] | null;
@@ -45,20 +45,24 @@ export function resultOf(row: Row, pairs: readonly PairOfRuns[]): RowResult {
   const { name, unit, target, limit = null, bench, size, figure } = row;
   const ours = pairs.flatMap((pair) => pair.ours[figure] ?? []);
   const peer = pairs.flatMap((pair) => pair.peer?.[figure] ?? []);
-  const ratios = pairs.flatMap((pair) => {
+  const compared = pairs.flatMap((pair) => {
     const [a, b] = [pair.ours[figure], pair.peer?.[figure]];
-    return a === undefined || b === undefined || b === 0 ? [] : [a / b];
+    return a === undefined || b === undefined || b === 0
+      ? []
+      : [{ ours: a, peer: b, ratio: a / b }];
   });
+  const ratios = compared.map(({ ratio }) => ratio);
+  const shown = compared.toSorted((a, b) => a.ratio - b.ratio)[compared.length >> 1];
   const middle = (values: readonly number[]): number | null =>
     values.length === 0 ? null : median(values);
-  const ratio = middle(ratios);
-  const own = middle(ours);
+  const ratio = shown?.ratio ?? null;
+  const own = shown?.ours ?? middle(ours);
   const hasFailed = ours.length < pairs.length && (target ?? limit) !== null;
   return {
     name,
     unit,
     ours: own,
-    peer: middle(peer),
+    peer: shown?.peer ?? middle(peer),
     ratio,
     ratioSpread: ratios.length === 0 ? null : [Math.min(...ratios), Math.max(...ratios)],
     target,

@@ -80,7 +80,7 @@ const REPORT: BenchReport = {
   failures: [],
 };
 
-test('a ratio is the median over paired runs, and growth is the slope between sizes', () => {
+test('a row shows the pair of runs with the median ratio, and growth is the slope between sizes', () => {
   const pairs = [
     { ours: { ms: 2 }, peer: { ms: 10 } },
     { ours: { ms: 9 }, peer: { ms: 10 } },
@@ -88,7 +88,7 @@ test('a ratio is the median over paired runs, and growth is the slope between si
     { ours: { ms: 3 }, peer: {} },
   ];
   const result = resultOf(ROW, pairs);
-  assert.equal(result.ratio, 0.3);
+  assert.deepEqual([result.ours, result.peer, result.ratio], [30, 100, 0.3]);
   assert.deepEqual(result.ratioSpread, [0.2, 0.9]);
   assert.equal(result.isMet, true);
   assert.equal(resultOf({ ...ROW, target: 0.25 }, pairs).isMet, false);
@@ -96,7 +96,7 @@ test('a ratio is the median over paired runs, and growth is the slope between si
   const limited = resultOf({ ...ROW, target: null, limit: 5 }, [{ ours: { ms: 6 }, peer: null }]);
   assert.equal(limited.isMet, false);
   const large = { ...ROW, name: 'sync of 1000', size: 1000 };
-  const results = [result, resultOf(large, [{ ours: { ms: 600 }, peer: { ms: 10 } }])];
+  const results = [result, resultOf(large, [{ ours: { ms: 3_000 }, peer: { ms: 10 } }])];
   const [growth] = growthOf(results);
   assert.ok(growth?.ours !== null && growth !== undefined && Math.abs(growth.ours - 1) < 1e-9);
   const report = { ...REPORT, rows: results, growth: growthOf(results) };
