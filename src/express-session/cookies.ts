@@ -19,15 +19,15 @@ export interface Cookie {
 export interface CookieSettings {
   /** Infinity if the cookie ends with the browser. */
   readonly lifeMs: number;
-  /** The other attributes that a save would store. An object among them is given as its JSON. */
-  readonly attributes: ReadonlyMap<string, unknown>;
+  /** The other attributes that a save would store, and their values. An object is given as its JSON. */
+  readonly names: readonly string[];
+  readonly values: readonly unknown[];
 }
 
 /** express-session reads the clock twice to set `originalMaxAge`, which therefore drifts by milliseconds. */
 const MIN_DRIFT_MS = 20;
 const MAX_DRIFT_MS = 1_000;
 const DRIFT_SHARE = 0.01;
-const TIME_FIELDS = new Set(['expires', 'maxAge', 'originalMaxAge']);
 
 export function cookieOf(data: SessionData): Cookie {
   return (data as { cookie?: Cookie | null }).cookie ?? {};
@@ -37,15 +37,19 @@ export function settingsOf(cookie: Cookie): CookieSettings {
   const { expires, originalMaxAge } = cookie;
   const stored = (cookie.toJSON?.() ?? cookie) as Record<string, unknown>;
   // express-session sends the cookie again after a change if `expires` is false, but not if it is null.
-  const attributes = new Map<string, unknown>().set('expires', expires === false);
-  for (const name of Object.keys(stored)) {
+  const names = ['expires'];
+  const values: unknown[] = [expires === false];
+  for (const name in stored) {
     const value = stored[name];
-    if (value === undefined || typeof value === 'function' || TIME_FIELDS.has(name)) continue;
-    attributes.set(name, typeof value === 'object' ? JSON.stringify(value) : value);
+    if (value === undefined || typeof value === 'function') continue;
+    if (name === 'expires' || name === 'maxAge' || name === 'originalMaxAge') continue;
+    names.push(name);
+    values.push(typeof value === 'object' ? JSON.stringify(value) : value);
   }
   return {
     lifeMs: Number.isFinite(originalMaxAge) ? Number(originalMaxAge) : Infinity,
-    attributes,
+    names,
+    values,
   };
 }
 
@@ -56,15 +60,22 @@ export function haveSameLife(a: CookieSettings, b: CookieSettings): boolean {
 }
 
 export function areSame(a: CookieSettings, b: CookieSettings): boolean {
-  for (const [name, value] of a.attributes)
-    if (!Object.is(value, b.attributes.get(name))) return false;
-  return a.attributes.size === b.attributes.size && haveSameLife(a, b);
+  return (
+    a.names.length === b.names.length &&
+    a.names.every((name, at) => Object.is(a.values[at], b.values[b.names.indexOf(name)])) &&
+    haveSameLife(a, b)
+  );
 }
 
 /** The time that a cookie has left, or undefined if it ends with the browser. */
 export function leftMsOf(cookie: Cookie, date: number): number | undefined {
-  const times = [cookie.maxAge, dateOf(cookie) - date, cookie.originalMaxAge];
-  return times.find(Number.isFinite) as number | undefined;
+  const { maxAge } = cookie;
+  if (Number.isFinite(maxAge)) return maxAge as number;
+  return [dateOf(cookie) - date, cookie.originalMaxAge].find(Number.isFinite) as number | undefined;
+}
+
+export function endsWithBrowser(cookie: Cookie): boolean {
+  return !Number.isFinite(cookie.originalMaxAge) && leftMsOf(cookie, 0) === undefined;
 }
 
 /** Moves the date of a stored cookie to the deadline of its entry, if touches have extended that. */

@@ -18,6 +18,7 @@ import { GossipError, StateError } from '../runtime/index.ts';
  */
 
 const FORMAT = 2;
+const PLAIN_ID = /^[\w-]*$/;
 const VERSION_MARK = /^(\d+):/;
 
 /** A logout is kept at least this long, for its session to meet it. */
@@ -38,6 +39,7 @@ export function openTables(network: Network, name: string): SessionTables {
 
 /** An id from `genid` may contain a slash, which keys may not on the memberlist wire. @throws StateError `ERR_NAME_INVALID` */
 export function keyOf(id: string): string {
+  if (typeof id === 'string' && PLAIN_ID.test(id)) return id;
   try {
     return encodeURIComponent(id);
   } catch {

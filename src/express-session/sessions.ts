@@ -40,6 +40,8 @@ export class Sessions {
   readonly #extensions: Extensions;
   readonly #lookups: Lookups;
   readonly #waitMs: number;
+  /** Only `@fastify/session` replaces generations. Without it, no change needs a search for their markers. */
+  #hasSeenGenerations = false;
 
   constructor(network: Network, name: string, waitMs: number) {
     const { live, ended, unseen } = (this.#tables = openTables(network, name));
@@ -57,6 +59,7 @@ export class Sessions {
         this.#enforceMarkers(change.key);
       }),
       follow(ended, (change) => {
+        this.#hasSeenGenerations ||= sessionKeyOf(change.key) !== change.key;
         if (change.kind !== 'delete') this.#enforceMarkers(sessionKeyOf(change.key));
         else if (!change.isExpired) this.#mark(change.key);
       }),
@@ -82,12 +85,16 @@ export class Sessions {
   }
 
   /** Reads a session, with the help of other members if it is missing here or may be stale. */
-  async read(key: string): Promise<Copy> {
+  read(key: string): Copy | Promise<Copy> {
     const own = this.copyOf(key);
     if (own.isEnded === true) return own;
     if (own.text === undefined && this.#network.standing === 'left')
       throw new StateError('ERR_NETWORK_NOT_JOINED', 'sessions: this node has left the network');
     if (own.text !== undefined && !this.#lookups.mayLag) return own;
+    return this.#readWithOthers(key, own);
+  }
+
+  async #readWithOthers(key: string, own: Copy): Promise<Copy> {
     const copies = [...(await this.#lookups.ask(key, own.text !== undefined)), this.copyOf(key)];
     return copies.find(({ isEnded }) => isEnded === true) ?? copies.reduce(newerOf);
   }
@@ -219,7 +226,7 @@ export class Sessions {
   /** Called when a session or one of its markers has changed. They can arrive in either order. */
   #enforceMarkers(key: string): void {
     this.#enforceLogout(key);
-    this.#outlastReplacedGeneration(key);
+    if (this.#hasSeenGenerations) this.#outlastReplacedGeneration(key);
   }
 
   /**

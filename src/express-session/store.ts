@@ -11,9 +11,18 @@ import {
   withTextHint,
 } from '../runtime/index.ts';
 import { Store } from './base-store.cjs';
-import type { Cookie, CookieSettings } from './cookies.ts';
-import { areSame, cookieOf, haveSameLife, leftMsOf, settingsOf, withDeadline } from './cookies.ts';
+import type { Cookie } from './cookies.ts';
+import {
+  areSame,
+  cookieOf,
+  endsWithBrowser,
+  haveSameLife,
+  leftMsOf,
+  settingsOf,
+  withDeadline,
+} from './cookies.ts';
 import { generationKeyOf, generationOf, idOf, keyOf, parseSession, withoutId } from './format.ts';
+import { LoadedCookies } from './loaded.ts';
 import type { Copy } from './lookups.ts';
 import { Sessions } from './sessions.ts';
 
@@ -60,8 +69,6 @@ export class SessionStore extends Store {
   readonly #network: Network;
   readonly #sessions: Sessions;
   readonly #ttlMs: number;
-  /** What each cookie was when it was loaded. It tells an outdated cookie from one that a request changed. */
-  readonly #loaded = new WeakMap<Cookie, CookieSettings>();
 
   /** Use {@link sessionStore}. */
   constructor(network: Network, options: SessionStoreOptions = {}) {
@@ -86,15 +93,17 @@ export class SessionStore extends Store {
       // waits by itself, so that it reads what the handler before it has saved.
       if (node.isOpen) await new Promise<void>((resolve) => atEndOfTurn(node.clock, resolve));
       const key = keyOf(id);
-      const data = this.#current(id, await this.#sessions.read(key));
-      if (data !== null && leftMsOf(cookieOf(data), this.#sessions.date) === undefined) {
+      const found = this.#sessions.read(key);
+      const copy = 'then' in found ? await found : found;
+      const data = this.#current(id, copy);
+      if (data !== null && endsWithBrowser(cookieOf(data))) {
         try {
           this.#extend(key, this.#ttlMs);
         } catch {
           // A node that is leaving can still read, but no longer write.
         }
       }
-      return data && this.#noteLoaded(data);
+      return data && noteLoaded(data, copy.expiresAt);
     });
   }
 
@@ -104,7 +113,8 @@ export class SessionStore extends Store {
       const text = 'sessions: networkdb cannot find express-session; install both in one project';
       throw new StateError('ERR_ARGUMENT_INVALID', text);
     }
-    return this.#noteLoaded(super.createSession(...given));
+    const deadline = LoadedCookies.get(cookieOf(given[1]))?.deadline;
+    return noteLoaded(super.createSession(...given), deadline);
   }
 
   /**
@@ -140,25 +150,7 @@ export class SessionStore extends Store {
    * has changed the cookie, the new one is saved.
    */
   override touch(id: string, data: SessionData, done?: Done): void {
-    this.#run(done, async () => {
-      const [key, cookie] = [keyOf(id), cookieOf(data)];
-      const [given, loaded] = [settingsOf(cookie), this.#loaded.get(cookie)];
-      const ttlMs = this.#ttlOf(cookie);
-      // Most requests end here, without decoding their session again.
-      if (loaded !== undefined && areSame(given, loaded) && !this.#isWorthExtending(key, ttlMs))
-        return;
-      const held = sessionIn(this.#sessions.copyOf(key));
-      const stored = held === null ? undefined : settingsOf(cookieOf(held));
-      if (!areSame(given, loaded ?? stored ?? given) || (loaded === undefined && ttlMs <= 0)) {
-        const latest = sessionIn(await this.#sessions.read(key));
-        if (latest === null) return;
-        const outcome = await this.#save(key, { ...latest, cookie: cookie as never });
-        if (outcome === 'ended') this.#reportIgnoredSave(data);
-      } else if (stored !== undefined && haveSameLife(stored, given) && ttlMs > 0) {
-        // Otherwise the session has gone, or another request has changed its life since this one loaded it.
-        this.#extend(key, ttlMs);
-      }
-    });
+    this.#run(done, () => (this.#needsTouch(cookieOf(data)) ? this.#touch(id, data) : undefined));
   }
 
   /**
@@ -198,24 +190,42 @@ export class SessionStore extends Store {
       : data;
   }
 
-  #noteLoaded<T extends SessionData>(data: T): T {
-    const cookie = cookieOf(data);
-    this.#loaded.set(cookie, settingsOf(cookie));
-    return data;
+  /** Most requests need none, which shows without a look at the tables. A closed node must still fail the call. */
+  #needsTouch(cookie: Cookie): boolean {
+    const loaded = LoadedCookies.get(cookie);
+    return (
+      loaded === undefined ||
+      !this.#network.node.isOpen ||
+      isWorthExtending(this.#ttlOf(cookie), loaded.deadline - this.#sessions.date) ||
+      !areSame(settingsOf(cookie), loaded.settings)
+    );
+  }
+
+  async #touch(id: string, data: SessionData): Promise<void> {
+    const [key, cookie] = [keyOf(id), cookieOf(data)];
+    const [given, loaded] = [settingsOf(cookie), LoadedCookies.get(cookie)?.settings];
+    const ttlMs = this.#ttlOf(cookie);
+    const { text } = this.#sessions.copyOf(key);
+    const stored = text === undefined ? undefined : settingsOf(cookieOf(parseSession(text)));
+    if (!areSame(given, loaded ?? stored ?? given) || (loaded === undefined && ttlMs <= 0)) {
+      const latest = sessionIn(await this.#sessions.read(key));
+      if (latest === null) return;
+      const outcome = await this.#save(key, { ...latest, cookie: cookie as never });
+      if (outcome === 'ended') this.#reportIgnoredSave(data);
+    } else if (stored !== undefined && haveSameLife(stored, given) && ttlMs > 0) {
+      // Otherwise the session has gone, or another request has changed its life since this one loaded it.
+      this.#extend(key, ttlMs);
+    }
   }
 
   #extend(key: string, ttlMs: number): void {
-    if (this.#isWorthExtending(key, ttlMs)) this.#sessions.touch(key, ttlMs);
-  }
-
-  #isWorthExtending(key: string, ttlMs: number): boolean {
-    return ttlMs - this.#sessions.leftMs(key) >= Math.min(TOUCH_SHARE * ttlMs, MAX_TOUCH_STEP_MS);
+    if (isWorthExtending(ttlMs, this.#sessions.leftMs(key))) this.#sessions.touch(key, ttlMs);
   }
 
   /** @returns `ended` if nothing was stored because the session had been logged out */
   async #save(key: string, data: SessionData): Promise<'written' | 'ended'> {
     const cookie = cookieOf(data);
-    const [given, loaded] = [settingsOf(cookie), this.#loaded.get(cookie)];
+    const [given, loaded] = [settingsOf(cookie), LoadedCookies.get(cookie)?.settings];
     let ttlMs = this.#ttlOf(cookie);
     // Setting `maxAge` to 0, or `expires` to the past, is a way to log out.
     if (ttlMs <= 0 && given.lifeMs <= 0) {
@@ -236,7 +246,7 @@ export class SessionStore extends Store {
    */
   #reportIgnoredSave(data: SessionData): void {
     const { node } = this.#network;
-    if (this.#loaded.has(cookieOf(data))) {
+    if (LoadedCookies.get(cookieOf(data)) !== undefined) {
       node.logger.warn(
         {},
         'sessions: a change was not saved, because its session was logged out meanwhile',
@@ -293,6 +303,16 @@ function sessionsOf(network: Network, name: string, waitMs: number): Sessions {
 
 function sessionIn({ text, expiresAt }: Copy): SessionData | null {
   return text === undefined ? null : withDeadline(parseSession(text), expiresAt);
+}
+
+function noteLoaded<T extends SessionData>(data: T, deadline = 0): T {
+  const cookie = cookieOf(data);
+  LoadedCookies.set(cookie, { settings: settingsOf(cookie), deadline });
+  return data;
+}
+
+function isWorthExtending(ttlMs: number, leftMs: number): boolean {
+  return ttlMs - leftMs >= Math.min(TOUCH_SHARE * ttlMs, MAX_TOUCH_STEP_MS);
 }
 
 function changed(): Error {
