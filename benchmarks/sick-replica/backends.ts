@@ -16,7 +16,7 @@ export interface Backend {
   readonly sessions: Store;
   readonly hits: object;
   readSetting(key: string): Promise<string | null | undefined>;
-  /** Resolves when every replica would read the value. */
+  /** Resolves when every healthy replica would read the value. */
   writeSetting(key: string, value: string): Promise<unknown>;
   publish(text: string): Promise<unknown>;
   /** Has any replica do a job. */
@@ -40,9 +40,12 @@ export async function loadBackend(setup: Setup): Promise<Connect> {
   return setup.side === 'Redis' ? onRedis(setup) : onNetworkDB(setup.side, setup.nodeName);
 }
 
-async function onNetworkDB(side: 'networkdb' | Release, nodeName?: string): Promise<Connect> {
+async function onNetworkDB(
+  side: 'networkdb' | 'skip' | Release,
+  nodeName?: string,
+): Promise<Connect> {
   const load = <Module>(path: string): Promise<Module> =>
-    side === 'networkdb' ? import(`../../src/${path}`) : loadRelease(side, path);
+    side === 'networkdb' || side === 'skip' ? import(`../../src/${path}`) : loadRelease(side, path);
   const { joinCluster, utf8 } = await load<typeof Library>('index.js');
   const { sessionStore } = await load<typeof Sessions>('express-session/index.js');
   const { expressStore } = await load<typeof RateLimit>('rate-limit/index.js');
@@ -60,14 +63,10 @@ async function onNetworkDB(side: 'networkdb' | Release, nodeName?: string): Prom
       readSetting: (key) => Promise.resolve(settings.get(key)),
       writeSetting: (key, value) => {
         settings.set(key, value);
-        return network.flush();
+        return network.flush(side === 'skip' ? { suspects: 'skip' } : {});
       },
       publish: (text) => news.publish(text),
-      // Release 1.0 lacks callAny().
-      call: (job) =>
-        side === 'networkdb'
-          ? jobs.callAny(job, wait)
-          : jobs.call(network.membersFor(job)[0]!, job, wait),
+      call: (job) => jobs.callAny(job, wait),
       rotateKey: () => db.rotateKey(),
       stop: (endRequests) => db.stop(endRequests),
     };

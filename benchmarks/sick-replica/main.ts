@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 
-import { releaseFolder } from '../../testkit/released.ts';
+import { releaseFolder, RELEASES } from '../../testkit/released.ts';
 import type { Command, CommandValues } from '../../testkit/report/command.ts';
 import { numberOf, readValues, UsageError } from '../../testkit/report/command.ts';
 import type { Cell } from '../../testkit/report/report.ts';
@@ -17,7 +17,10 @@ import { canThrottle } from './throttle.ts';
 import type { Outcome } from './visitors.ts';
 import { Visitors } from './visitors.ts';
 
-const SIDES: readonly Side[] = ['networkdb', 'Redis', '1.0'];
+const LAST_RELEASE = RELEASES.at(-1)!;
+const SIDES: readonly Side[] = ['skip', 'Redis', 'networkdb', LAST_RELEASE];
+const FLUSHES =
+  "skip flushes settings with suspects: 'skip'; networkdb and a release use the default flush";
 const WARM_UP_MS = 3_000;
 const SLOW_MS = 500;
 /** An event that takes longer is cut short, as when overloaded replicas never let a new one in. */
@@ -28,7 +31,8 @@ const COMMAND: Command = {
   summary:
     'What one sick replica costs the requests to the healthy ones. Needs Linux, root, ip and redis-server.',
   help: `  --rows A,B    of ${EVENTS.map(({ name }) => name).join(', ')} (default: all, in about 25 minutes)
-  --sides A,B   of ${SIDES.join(', ')} (default: the first two)
+  --sides A,B   of ${SIDES.join(', ')} (default: the first two).
+                ${FLUSHES}
   --rate N      requests a second (default: 30, and 15 for scale-starved)
   --out FILE    writes the outcome of each request as JSON`,
   options: {
@@ -45,8 +49,8 @@ async function run(values: CommandValues): Promise<number> {
   const sides = chosen(values, 'sides', SIDES, String) ?? SIDES.slice(0, 2);
   if (process.platform !== 'linux' || process.getuid?.() !== 0)
     throw new UsageError('each replica gets a network namespace, which needs Linux and root');
-  const notes = sides.includes('Redis') ? [await brokerVersion('redis')] : [];
-  if (sides.includes('1.0')) releaseFolder('1.0');
+  const notes = sides.includes('Redis') ? [FLUSHES, await brokerVersion('redis')] : [FLUSHES];
+  if (sides.includes(LAST_RELEASE)) releaseFolder(LAST_RELEASE);
   const packages = await installPackages('express', 'benchmarks/sick-replica/package');
   const rows: Cell[][] = [];
   const requests: Record<string, Outcome[]> = {};

@@ -1,7 +1,10 @@
 import type { Release } from '../../testkit/released.ts';
 
-/** What the replicas share their state through: today's library, an earlier release, or Redis. */
-export type Side = 'networkdb' | Release | 'Redis';
+/**
+ * What the replicas share their state through: today's library, an earlier release, or Redis. `skip` is today's library
+ * with `flush({ suspects: 'skip' })` for its settings, where the other sides of ours use the default flush.
+ */
+export type Side = 'networkdb' | 'skip' | Release | 'Redis';
 
 /** A replica's argument, as JSON. */
 export interface Setup {
