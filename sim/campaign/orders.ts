@@ -93,7 +93,8 @@ function variantOf({ liveness, mixed, old, release, skip }: CommandValues): Vari
   const [mode, other] = Object.entries({ liveness, old, mixed }).flatMap(([name, isOn]) =>
     isOn === true ? name : [],
   );
-  if (other !== undefined) throw new UsageError(`--${mode} cannot be combined with --${other}`);
+  if (other !== undefined && !(mode === 'liveness' && other === 'mixed'))
+    throw new UsageError(`--${mode} cannot be combined with --${other}`);
   const releases = release === undefined ? (mixed === true ? 'mixed' : 'today') : only;
   const variant = {
     releases,

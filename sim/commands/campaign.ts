@@ -13,7 +13,7 @@ import { UsageError } from '../../testkit/report/command.ts';
 const HELP = `  --seeds N       seeds to run (default 300)
   --seed S        first seed (default 1); a seed always gives the same run
   --jobs N        worker processes, at most one per seed (default 1)
-  --mixed         run some processes on 0.1 to 0.5, built from the git history
+  --mixed         run some processes on earlier releases (with --liveness: the last one), built from the git history
   --old           make every seed an old cluster, and not one in 30
   --liveness      keep some members sick for good; the others must do their work within bounds
   --release R     run all processes on 1.1 or 0.2 (with --old: 0.4, with --liveness: 1.0), and hold them to today's promises

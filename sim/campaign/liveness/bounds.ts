@@ -10,6 +10,7 @@ export const DUTIES = [
   'stays',
   'drops',
   'flushes',
+  'skips',
   'calls',
   'shards',
   'tasks',
@@ -30,6 +31,8 @@ export interface Bounds {
   readonly killedMs: number;
   /** For dropping a member that is silent. */
   readonly silentMs: number;
+  /** For suspecting the only sick member, if that is dead. Otherwise null. */
+  readonly suspectMs: number | null;
   /** For work that needs every member, from the moment when the silent ones have been dropped. */
   readonly everybodyMs: number;
   /** What shards and tasks may take on top, because a member that gets no packets notices a failure only by itself. */
@@ -41,6 +44,8 @@ export interface Bounds {
 /** What the cluster may send in one probe interval, for each pair of members. */
 export const TRAFFIC = { packets: 20, connections: 2, bytes: 8_000 } as const;
 
+const DEAD: readonly Sickness['kind'][] = ['frozen', 'vanished', 'killed'];
+
 /** How many times as long everything may take on a busy core. */
 const BUSY_FACTOR = 3;
 /** The same for prompt work. A flush on a new connection needs four round trips, and each can meet two stalls. */
@@ -50,13 +55,19 @@ const PAUSES = 6;
 /** For how many dials that time out, where a member stays alive but no connection reaches it. */
 const DIALS = 2;
 
-export function boundsOf({ profile }: Settings, { busy, core, sick }: Liveness): Bounds {
+export function boundsOf({ profile, variant }: Settings, { busy, core, sick }: Liveness): Bounds {
   const { awareness, limits, probe, suspicion } = resolveNetworkDBConfig({ profile }).memberlist;
   const intervalMs = probe.intervalMs as number;
   const factor = busy === null ? 1 : BUSY_FACTOR;
   const size = { memberCount: core + sick.length, probeIntervalMs: intervalMs };
-  // Sick members may confirm no suspicion, which then lasts for Lifeguard's longest timeout.
-  const suspicionMs = suspicion.maxTimeoutMult * suspicionMinMs({ mult: suspicion.mult, ...size });
+  // Processes at ever new addresses use up the probes, so the first suspicion of another member may come late.
+  const lasting = sick.filter((it) => it.kind !== 'crash loop' || it.keeps === 'nothing');
+  const isOneDead = lasting.length === 1 && lasting.every(({ kind }) => DEAD.includes(kind));
+  // Sick members may confirm no suspicion, which then lasts for Lifeguard's longest timeout. Since 1.2, nobody waits for a
+  // crash loop to confirm, but the loop may take as long as the shortest timeout to show.
+  const isConfirmed = isOneDead && core > 1 && variant.releases !== 'mixed';
+  const timeouts = isConfirmed ? 2 : suspicion.maxTimeoutMult;
+  const suspicionMs = timeouts * suspicionMinMs({ mult: suspicion.mult, ...size });
   // A lone survivor cannot tell that it is not the one who is cut off. Its probes are stretched, and it has no witness.
   const isLone = core === 1 && sick.length > 1;
   const probesMs = (6 + (isLone ? awareness.maxMult * sick.length : 0)) * intervalMs;
@@ -64,6 +75,7 @@ export function boundsOf({ profile }: Settings, { busy, core, sick }: Liveness):
   const killedMs = isLone ? silentMs : factor * 10 * intervalMs;
   const delayOf = (it: Sickness): number => {
     if (it.kind === 'stuttering') return PAUSES * it.forMs;
+    if (it.kind === 'resetting proxy') return PAUSES * it.turnMs + it.downMs;
     const blocksTcp = it.kind === 'cut one way' && it.mode !== 'packets';
     return blocksTcp && (it.mode === 'streams' || it.isOnePath)
       ? DIALS * limits.streamTimeoutMs
@@ -79,6 +91,7 @@ export function boundsOf({ profile }: Settings, { busy, core, sick }: Liveness):
     promptMs: (busy === null ? 1 : BUSY_PROMPT_FACTOR) * intervalMs,
     killedMs,
     silentMs,
+    suspectMs: isOneDead && sick.length === 1 ? factor * intervalMs : null,
     everybodyMs: killedMs + Math.max(...sick.map(delayOf)),
     deafMs: sick.length > 1 && sick.some(isDeaf) ? silentMs : 0,
     regroupMs: silentMs + 120 * intervalMs,

@@ -2,6 +2,7 @@ import { always } from '../../../src/discovery/index.ts';
 import type { Clock } from '../../../src/runtime/index.ts';
 import { randomBelow } from '../../../src/runtime/index.ts';
 import type { SimNode } from '../../../src/simulator/index.ts';
+import { Sidecar } from '../../clusters/sidecar.ts';
 import type { Fleet, Start, Vessel } from '../run/fleet.ts';
 import type { Liveness, Sickness, Stalls } from './settings.ts';
 import { Replica } from './replica.ts';
@@ -15,6 +16,8 @@ export interface Dead {
 
 type Of<Kind> = Extract<Sickness, { readonly kind: Kind }>;
 
+/** For how many probe intervals a resetting proxy runs between two restarts. */
+const PROXY_UP_INTERVALS = 8;
 const SPARE_STEPS = 8;
 const FOR_EVER_MS = 24 * 3_600_000;
 
@@ -27,6 +30,8 @@ export class Cluster {
   readonly replicas = new Map<Vessel, Replica>();
   /** By name. */
   readonly dead = new Map<string, Dead>();
+  /** The names of the sick members that answer every probe in time. */
+  readonly answering = new Set<string>();
   /** When a member that is not dead last ran the scheduled task. */
   taskRanAt = 0;
   /** How many processes it has started. */
@@ -147,7 +152,13 @@ export class Cluster {
       case 'vanished':
         this.fleet.crash(vessel, true);
         return this.#noteDead(vessel, true);
+      case 'killed':
+        return this.fleet.begin(this.#kill(vessel, sickness));
+      case 'resetting proxy':
+        this.answering.add(node.name);
+        return this.fleet.begin(this.#resetConnections(node, sickness));
       case 'stuttering':
+        if (2 * sickness.forMs < this.#intervalMs) this.answering.add(node.name);
         return this.#stall(node, sickness);
       case 'crash loop':
         return this.fleet.begin(this.#crashLoop(vessel, sickness));
@@ -160,6 +171,33 @@ export class Cluster {
     grantSpareTime(node.runtime.clock);
     const phase = node.sleep(randomBelow(this.fleet.world.random, everyMs));
     this.fleet.begin(phase.then(() => node.every(everyMs, () => node.pause(forMs))));
+  }
+
+  /** A container's host resets its links, and refuses connections until the address goes. */
+  async #kill(vessel: Vessel, { addressGoesAfterMs }: Of<'killed'>): Promise<void> {
+    const { world } = this.fleet;
+    const { host } = vessel.node;
+    const cut = (other: string): void => {
+      if (other !== host) world.network.cut(other, host, 'oneWay');
+    };
+    this.fleet.crash(vessel);
+    // A member that is busy or far away dials too late to be refused.
+    this.#noteDead(vessel, true);
+    await world.sleep(addressGoesAfterMs);
+    for (const other of world.processes) cut(other.host);
+    this.#cuts.push(cut);
+  }
+
+  async #resetConnections(node: SimNode, { downMs, turnMs }: Of<'resetting proxy'>): Promise<void> {
+    const { world } = this.fleet;
+    const sidecar = new Sidecar(node);
+    let count = 0;
+    sidecar.resets = () => (count += 1) % 5 === 0;
+    if (turnMs > 0) this.#stall(node, { forMs: turnMs, everyMs: turnMs });
+    while (!this.#isOver) {
+      await sidecar.restart(world.sleep(downMs));
+      await world.sleep(PROXY_UP_INTERVALS * this.#intervalMs);
+    }
   }
 
   async #crashLoop(first: Vessel, { downMs, keeps, upMs }: Of<'crash loop'>): Promise<void> {

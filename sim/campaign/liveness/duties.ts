@@ -120,6 +120,8 @@ export class Duties {
     node.db.on('fail', ({ name }) => {
       if (this.#cluster.core.some((vessel) => vessel.node.name === name))
         this.#referee.breach('stays', `${node.name} declared the healthy ${name} failed`);
+      else if (this.#cluster.answering.has(name))
+        this.#referee.breach('stays', `${node.name} declared ${name} failed, which answers`);
     });
   }
 
@@ -139,7 +141,15 @@ export class Duties {
         this.#flushToAll(replica, others, key),
       );
     }
-    if (fleet.settings.variant.releases === 'today') {
+    const { suspectMs } = this.#referee.bounds;
+    if (suspectMs !== null && network.node.detector !== undefined) {
+      const what = `a flush past suspects by ${node.name}`;
+      this.#referee.time(
+        { duty: 'skips', what, needsEverybody: false, extraMs: suspectMs },
+        network.flush({ suspects: 'skip', ...PATIENT }),
+      );
+    }
+    if (fleet.settings.variant.releases !== '1.0') {
       const what = `a call of any member by ${node.name}`;
       this.#referee.time(
         { duty: 'calls', what, needsEverybody: true },

@@ -32,7 +32,7 @@ export function withLiveness(settings: Settings, below: Below): Settings {
   const liveness: Liveness = {
     core: nodes - sick,
     busy: below(2) === 0 ? oneOf(BUSY, below) : null,
-    sick: Array.from({ length: sick }, () => sicknessOf(below)),
+    sick: Array.from({ length: sick }, () => sicknessOf(settings, below)),
     isEarly: below(3) === 0,
     joinsAfter: below(20),
     rotatesAfter: below(20),
@@ -47,12 +47,22 @@ export function shortened({ settings, steps }: Plan): Plan {
   return { settings, steps: first.map((step, id) => ({ ...step, id })) };
 }
 
-function sicknessOf(below: Below): Sickness {
-  const kind = oneOf(['frozen', 'vanished', 'stuttering', 'crash loop', 'cut one way'], below);
+function sicknessOf({ variant }: Settings, below: Below): Sickness {
+  const kind = oneOf(
+    ['frozen', 'vanished', 'stuttering', 'crash loop', 'cut one way', 'killed', 'resetting proxy'],
+    below,
+  );
   switch (kind) {
     case 'frozen':
     case 'vanished':
       return { kind };
+    case 'killed':
+      return { kind, addressGoesAfterMs: oneOf([0, 20, 200], below) };
+    case 'resetting proxy': {
+      // Members of 1.1 declare a member with longer turns failed after one reset.
+      const turnMs = oneOf(variant.releases === 'mixed' ? [0, 80] : [0, 80, 350], below);
+      return { kind, downMs: oneOf([10, 300, 1_500], below), turnMs };
+    }
     case 'stuttering': {
       const forMs = oneOf([400, 900, 3_000, 8_000], below);
       return { kind, forMs, everyMs: forMs + oneOf([0, 20, 100, 1_000], below) };

@@ -11,6 +11,14 @@ export interface Stalls {
 /** A fault of one member that never ends. */
 export type Sickness =
   | { readonly kind: 'frozen' | 'vanished' }
+  | { readonly kind: 'killed'; readonly addressGoesAfterMs: number }
+  | {
+      readonly kind: 'resetting proxy';
+      /** How long the proxy is down in each restart. In between, it resets one new connection in five. */
+      readonly downMs: number;
+      /** How long each turn of the member's event loop takes. It answers every probe in time. */
+      readonly turnMs: number;
+    }
   | ({ readonly kind: 'stuttering' } & Stalls)
   | {
       readonly kind: 'crash loop';

@@ -45,15 +45,18 @@ const MIXES: readonly (readonly Release[])[] = [
 ];
 
 /** Every release that some run of a campaign uses. */
-export function releasesOf({ releases }: Settings['variant']): readonly Release[] {
-  if (releases === 'mixed') return [...new Set(MIXES.flat())];
+export function releasesOf({ isLiveness, releases }: Settings['variant']): readonly Release[] {
+  // Releases before 1.1 promise no liveness.
+  if (releases === 'mixed')
+    return isLiveness === true ? [...LATEST, TODAY] : [...new Set(MIXES.flat())];
   return [releases === 'today' ? TODAY : releases];
 }
 
 /** The programs that the processes of a run take in turn. @throws Error if the git history lacks a release */
 export async function programsOf({ seed, variant }: Settings): Promise<readonly Program[]> {
   const mix = MIXES[seed % MIXES.length] ?? [];
-  return Promise.all((variant.releases === 'mixed' ? mix : releasesOf(variant)).map(programOf));
+  const isDrawn = variant.releases === 'mixed' && variant.isLiveness !== true;
+  return Promise.all((isDrawn ? mix : releasesOf(variant)).map(programOf));
 }
 
 /** Loads a release, and builds it if needed. */

@@ -183,6 +183,11 @@ export class MemoryStream implements StreamConnection {
     this.#fail(streamClosed(this.remote, 'destroyed'));
   }
 
+  /** Breaks the stream for both ends, as a proxy between them does. */
+  reset(): void {
+    this.#fail(streamClosed(this.remote, 'reset'));
+  }
+
   /** Whether its owner has destroyed it. */
   get isDropped(): boolean {
     return this.#isDropped;

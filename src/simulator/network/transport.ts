@@ -147,6 +147,11 @@ export class MemoryTransport implements Transport, StreamAcceptor {
     return stream;
   }
 
+  /** Breaks all open streams, as a proxy does that restarts. @internal */
+  resetStreams(): void {
+    for (const stream of [...this.#streams]) stream.reset();
+  }
+
   /** Counts open streams and bound ports. @internal */
   held(): { readonly streams: number; readonly ports: number } {
     return { streams: this.#streams.size, ports: this.#bound === null ? 0 : 1 };

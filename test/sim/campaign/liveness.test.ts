@@ -17,6 +17,7 @@ import { slow, slowAfterFirst } from '../../support/slow.ts';
 const LIVENESS: Variant = { ...PLAIN, isLiveness: true };
 const BUSY = { forMs: 150, everyMs: 800 };
 const LOOP = { kind: 'crash loop', upMs: 10, downMs: 300, keeps: 'address' } as const;
+const PROXY = { kind: 'resetting proxy', downMs: 10, turnMs: 350 } as const;
 const CUT = { kind: 'cut one way', direction: 'inbound', mode: 'all', isOnePath: false } as const;
 
 /** Runs two healthy members beside a sick one. */
@@ -38,6 +39,8 @@ for (const sick of [
   { kind: 'stuttering', forMs: 900, everyMs: 1_000 },
   LOOP,
   CUT,
+  PROXY,
+  { kind: 'killed', addressGoesAfterMs: 20 },
 ] as const) {
   works(`busy members do every duty within its bound beside a sick one: ${sick.kind}`, async () => {
     const { counts, problem } = await beside(sick, BUSY);
@@ -76,11 +79,21 @@ for (const [duty, sick, busy] of FAULTS_OF_1_0) {
   );
 }
 
+slow(
+  '1.1 declares a member failed that answers behind a resetting proxy',
+  needs('1.1'),
+  async () => {
+    const skip = DUTIES.filter((other) => other !== 'stays');
+    const { signature } = await beside(PROXY, null, { ...LIVENESS, releases: '1.1', skip });
+    assert.equal(signature, 'stays');
+  },
+);
+
 test('the seeds that CI runs have every sickness, beside a quiet core and a busy one', () => {
   const pairs = Array.from({ length: 40 }, (_, at) => {
     const { busy, sick } = planOf(at + 1, LIVENESS).settings.liveness!;
     return sick.map(({ kind }) => `${kind} ${busy === null}`);
   });
-  assert.equal(new Set(pairs.flat()).size, 10);
+  assert.equal(new Set(pairs.flat()).size, 14);
   assert.match(replayLine(planOf(1, LIVENESS)), /--seed 1 --seeds 1 --liveness$/);
 });
