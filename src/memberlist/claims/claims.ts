@@ -244,6 +244,7 @@ export class ClaimHandler {
   /** Records that a member answered a direct or indirect probe. */
   answered(record: MemberRecord): void {
     this.#suspicions.get(record.name)?.answered();
+    this.#crashLoops.answered(record);
   }
 
   /** If the suspect refuses our connections, adds this node as an accuser and shortens the suspicion. */

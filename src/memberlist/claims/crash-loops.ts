@@ -10,12 +10,12 @@ const YOUNG_INTERVALS = 5;
 const LOOP_INTERVALS = 30;
 
 /**
- * Knows the processes that will probably die before they can confirm a suspicion: the young ones, but only while young
- * ones are dying. So a deploy or a first start changes no timeout.
+ * Knows the processes that will probably die before they can confirm a suspicion. While young processes are dying, those
+ * are the recent arrivals that have not been seen to outlive their youth. So a deploy or a first start changes no timeout.
  */
 export class CrashLoops {
   readonly #context: Context;
-  /** When each young member arrived. */
+  /** When each of those arrived. */
   readonly #arrivals = new Map<MemberRecord, number>();
   #loopsUntil = -Infinity;
 
@@ -30,6 +30,11 @@ export class CrashLoops {
     if (now - local.stateChangedAt >= this.#ms(YOUNG_INTERVALS)) this.#arrivals.set(record, now);
   }
 
+  /** A member has answered a probe. */
+  answered(record: MemberRecord): void {
+    if (!this.#isYoung(record)) this.#arrivals.delete(record);
+  }
+
   /** A process has ended. Call it before its record changes. */
   ended(record: MemberRecord, hasLeft: boolean): void {
     if (!hasLeft && this.#isYoung(record))
@@ -39,9 +44,10 @@ export class CrashLoops {
 
   /** How many members no suspicion should wait for. */
   shortLivedCount(): number {
-    if (this.#context.ports.clock.now() >= this.#loopsUntil) return 0;
-    for (const record of this.#arrivals.keys())
-      if (!this.#isYoung(record)) this.#arrivals.delete(record);
+    const now = this.#context.ports.clock.now();
+    if (now >= this.#loopsUntil) return 0;
+    for (const [record, arrivedAt] of this.#arrivals)
+      if (now - arrivedAt >= this.#ms(LOOP_INTERVALS)) this.#arrivals.delete(record);
     return this.#arrivals.size;
   }
 
