@@ -80,6 +80,8 @@ export class FakeNode implements Membership {
   isUp = true;
   readonly maxStreamMessageBytes = 67_108_864;
   readonly probeTimeoutMs = 500;
+  readonly toleratedSilenceMs = 0;
+  readonly hasReadAll = false;
   readonly roundTripMs = 0;
   #isNudged = false;
 

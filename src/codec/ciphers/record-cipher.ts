@@ -150,6 +150,11 @@ export class RecordOpener {
     this.#cipher = cipherFor(key);
   }
 
+  /** Whether a part of the next record has arrived. */
+  get isMidRecord(): boolean {
+    return this.#queue.length > 0;
+  }
+
   /**
    * Takes the next bytes of the stream.
    *

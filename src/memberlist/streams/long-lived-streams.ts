@@ -19,6 +19,7 @@ import type {
   LongLivedHandlers,
   LongLivedStream,
 } from '../delegates/long-lived.ts';
+import { probeIntervalMs } from '../members/formulas.ts';
 import type { ServedStream } from './stream-server.ts';
 import type { StreamClient } from './stream-client.ts';
 
@@ -60,6 +61,8 @@ interface Origin {
 
 /** Manages a member's long-lived streams. */
 export class LongLivedStreams {
+  /** Whether nothing waits on their stream behind the records that are being delivered. */
+  hasReadAll = false;
   readonly #context: Context;
   readonly #open = new Map<LongLivedStream, Origin>();
   readonly #inboundCounts = { links: 0, queries: 0 };
@@ -76,6 +79,12 @@ export class LongLivedStreams {
   /** How long data may delay a probe that shares its path. */
   get probeTimeoutMs(): number {
     return this.#context.config.probe.timeoutMs;
+  }
+
+  /** The silence that the options tolerate: two probe intervals to notice it, and a suspicion among 100 members. */
+  get toleratedSilenceMs(): number {
+    const { config } = this.#context;
+    return (2 + 2 * config.suspicion.mult) * probeIntervalMs(config);
   }
 
   /** The average round trip of the latest probes. */
@@ -233,6 +242,7 @@ export class LongLivedStreams {
       if (!mayCarry()) return;
       try {
         const records = opener.push(bytes);
+        this.hasReadAll = connection.hasReadAll === true && !opener.isMidRecord;
         if (records.length === 0) handlers.onPartOfRecord?.();
         else origin.heardAt = ports.clock.now();
         for (const record of records) {

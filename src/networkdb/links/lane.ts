@@ -9,7 +9,7 @@ export type Item = readonly Uint8Array[];
 /**
  * Why items were lost:
  *
- * - `silent`: the link made no progress for 10 s, or for a minute on a slow uplink.
+ * - `silent`: the link made no progress within `patienceMs()`, or at least a minute on a slow uplink.
  * - `gone`: the other process failed, left, restarted or forgot the link.
  * - `full`: too much was queued.
  * - `closed`: this node closed.

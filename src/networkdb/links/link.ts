@@ -9,6 +9,7 @@ import { Incoming } from './incoming.ts';
 import type { Lane, LaneFilter, LinkLoss } from './lane.ts';
 import { WINDOW_BYTES } from './lane.ts';
 import { Outgoing } from './outgoing.ts';
+import { patienceMs } from './patience.ts';
 import { Silence } from './silence.ts';
 import type { Stalls } from './stalls.ts';
 import { SLOW_MS } from './stalls.ts';
@@ -134,6 +135,7 @@ export class Link {
     this.#silence = new Silence(state.clock, {
       isWaiting: () => this.#hasWork,
       isUplinkSlow: () => owner.isUplinkSlow(),
+      patienceMs: () => patienceMs(state),
       doubt: (isLastChance) => {
         this.connections.doubt();
         if (isLastChance) this.connections.hurry();
@@ -378,7 +380,8 @@ export class Link {
       if (!isIdle) this.usedAt = this.#state.clock.now();
       this.#idleTimer = this.#checkIdleLater(isIdle ? idleChecks + 1 : 0);
       if (isIdle && idleChecks === 1) this.connections.disconnect();
-      if (isIdle && idleChecks === 3) this.end(null);
+      const lastCheck = 2 + Math.ceil(patienceMs(this.#state) / IDLE_CHECK_MS);
+      if (isIdle && idleChecks === lastCheck) this.end(null);
     });
   }
 }

@@ -3,10 +3,10 @@ import type { Clock, Timer } from '../../runtime/index.ts';
 /*
  * Watches a link that waits for the other end:
  *
- *   progress ── 2.5 s without ──▶ doubt: dial a second connection ── 10 s without ──▶ give up
+ *   progress ── 2.5 s without ──▶ doubt: dial a second connection ── its patience without ──▶ give up
  *
  * A firewall may forget a connection that was quiet, so its first use is doubted after one second. A link whose
- * bytes may still wait behind those of other links, on a slow uplink, gets up to a minute.
+ * bytes may still wait behind those of other links, on a slow uplink, gets at least a minute.
  *
  * Each check adds its planned interval to the silence, not the time that really passed. So a stall of this process is
  * not blamed on the member.
@@ -16,6 +16,7 @@ import type { Clock, Timer } from '../../runtime/index.ts';
 export interface SilenceEvents {
   isWaiting(): boolean;
   isUplinkSlow(): boolean;
+  patienceMs(): number;
   /** @param isLastChance - whether the next check may give up */
   doubt(isLastChance: boolean): void;
   giveUp(): void;
@@ -73,7 +74,7 @@ export class Silence {
     this.#hasProgress = false;
     this.#timer = null;
     if (!isWaiting) return;
-    const limitMs = events.isUplinkSlow() ? MAX_SILENT_ON_SLOW_UPLINK_MS : MAX_SILENT_MS;
+    const limitMs = Math.max(events.patienceMs(), events.isUplinkSlow() ? SLOW_UPLINK_MS : 0);
     if (this.#silentMs >= limitMs) return events.giveUp();
     this.#checkAfter(CHECK_MS);
     if (this.#silentMs > 0) events.doubt(this.#silentMs + CHECK_MS >= limitMs);
@@ -83,5 +84,4 @@ export class Silence {
 const CHECK_MS = 2_500;
 const QUIET_MS = 10_000;
 const CHECK_AFTER_QUIET_MS = 1_000;
-const MAX_SILENT_MS = 10_000;
-const MAX_SILENT_ON_SLOW_UPLINK_MS = 60_000;
+const SLOW_UPLINK_MS = 60_000;

@@ -543,7 +543,8 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
    * Use this to end a node. It drains, awaits the callback and running cron jobs, leaves and closes, in that order.
    * Each step runs even if an earlier one fails. Call it from your signal handler; the library installs none.
    *
-   * Jobs get 10 s. The leave waits for lasting entries and queued messages as long as they make progress, up to 20 s.
+   * Jobs get 10 s, and running calls their `graceMs`. The leave waits for lasting entries and queued messages as long as
+   * they make progress, up to 20 s.
    *
    * A second call joins the same stop. Its callback runs too, and the leave waits for it unless it has begun. A call from
    * inside a callback ends the wait for that callback.

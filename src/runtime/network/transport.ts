@@ -38,6 +38,12 @@ export interface StreamConnection {
    * @internal
    */
   bufferFor?(sizeBytes: number): Uint8Array | null;
+  /**
+   * Whether the latest `onData` has brought all bytes that had arrived. A transport that cannot tell omits it.
+   *
+   * @internal
+   */
+  readonly hasReadAll?: boolean;
   /** Closes our direction after the queued bytes. The peer may still send. */
   end(): void;
   /**

@@ -71,6 +71,7 @@ export class Wires {
       membership: {
         maxStreamMessageBytes: 4_000_000,
         probeTimeoutMs: 500,
+        toleratedSilenceMs: 0,
         roundTripMs: 0,
         openStream,
       },

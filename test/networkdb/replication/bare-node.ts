@@ -46,6 +46,8 @@ export class BareNode {
       localName: 'self',
       maxStreamMessageBytes: 0,
       probeTimeoutMs: 500,
+      toleratedSilenceMs: 0,
+      hasReadAll: false,
       roundTripMs: 0,
       sender: {
         packetRoomBytes: PACKET_ROOM_BYTES,

@@ -5,7 +5,7 @@ import { ITEM_COST_BYTES } from '../../links/lane.ts';
 import type { ReceivedHeaders } from '../../tracing/headers.ts';
 
 /*
- * Senders pause once a megabyte is queued for a reader. If the reader then takes nothing for 10 s, its
+ * Senders pause once a megabyte is queued for a reader. If the reader then takes nothing in time, its
  * watch fails, so that it cannot block them any longer.
  */
 
@@ -74,6 +74,7 @@ export class ChannelFeed<T> extends Feed<T> {
   waitsBeforeRead: number = Infinity;
   usedPasses = 0;
   readonly #clock: Clock;
+  readonly #patienceMs: number;
   readonly #decode: MessageDecoder<T>;
   readonly #events: FeedEvents;
   readonly #queue = new Fifo<Arrival>();
@@ -86,8 +87,9 @@ export class ChannelFeed<T> extends Feed<T> {
   #hasRead = false;
   #hasOverflowed = false;
 
-  constructor(clock: Clock, decode: MessageDecoder<T>, events: FeedEvents) {
+  constructor(clock: Clock, patienceMs: number, decode: MessageDecoder<T>, events: FeedEvents) {
     super();
+    this.#patienceMs = patienceMs;
     this.#clock = clock;
     this.#decode = decode;
     this.#events = events;
@@ -178,10 +180,13 @@ export class ChannelFeed<T> extends Feed<T> {
 
   #failIfUnread(): Timer {
     this.#hasRead = false;
-    return this.#clock.schedule(STALL_TIMEOUT_MS, () => {
+    return this.#clock.schedule(this.#patienceMs, () => {
       if (this.#hasRead || this.isSubscription || this.isHeldBack())
         this.#stallTimer = this.#failIfUnread();
-      else this.overflow('a channel watch was not read for 10 s while a megabyte was queued');
+      else
+        this.overflow(
+          `a channel watch was not read for ${this.#patienceMs / 1_000} s while a megabyte was queued`,
+        );
     });
   }
 }
@@ -198,4 +203,3 @@ function miss(arrival: Arrival, start: number, end: number): boolean {
 const FULL_BYTES = 1_048_576;
 /** Other members pause long before this, but this node's own messages may keep coming until they are dropped. */
 const FAR_BEHIND_BYTES = 4 * FULL_BYTES;
-const STALL_TIMEOUT_MS = 10_000;

@@ -116,7 +116,7 @@ export interface PublishOptions extends WaitOptions {
  * Sends messages to the current members of a network, which read them with `watch`. Messages are not stored.
  *
  * Each watch reads each message once, in the order in which its sender used this channel. If messages are lost,
- * for instance to a member that is unreachable for 10 s, both sender and receiver emit `messagesLost`.
+ * for instance to a member that stays unreachable, both sender and receiver emit `messagesLost`.
  */
 export class Channel<T> {
   /** The name that it was opened with. */
@@ -189,7 +189,7 @@ export class Channel<T> {
    * arrived during the join. A message that the codec cannot decode is skipped, raises `WARN_USAGE`, and is counted as
    * `channels.unreadable`.
    *
-   * A slow reader makes the senders of this channel wait. The watch fails if it is not read for 10 s while a
+   * A slow reader makes the senders of this channel wait. The watch fails if it is not read for 10 s (by default) while a
    * megabyte is queued.
    *
    * @throws StateError `ERR_ARGUMENT_INVALID`, `ERR_NETWORK_NOT_JOINED`, `ERR_CLOSED`; from the loop `ERR_WATCH_OVERFLOW`

@@ -18,7 +18,7 @@ export interface MessagesLost {
   /** The member that they were meant for. */
   readonly to: string;
   /**
-   * On the sender: `silent` (no acknowledgement for 10 s, of the messages or of the writes that they must follow),
+   * On the sender: `silent` (no acknowledgement in time, of the messages or of the writes that they must follow),
    * `gone` (the receiver failed, left or restarted), `full`
    * (64 MiB were queued for it, or 32 MiB with `onSlow: 'drop'`), `closed` (this node closed first) or `unread` (they arrived, but no watch read
    * or could decode them). On the receiver: `missed`.

@@ -3,6 +3,7 @@ import { encodeWatchListMessage } from '../../../codec/index.ts';
 import type { Waiter } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { Links } from '../../links/links.ts';
+import { patienceMs, USUAL_PATIENCE_MS } from '../../links/patience.ts';
 import { tally } from '../../store/map-keys.ts';
 import { listLane } from './watch-keys.ts';
 
@@ -14,7 +15,7 @@ import { listLane } from './watch-keys.ts';
  * is not awaited. It is told later that its copy was out of date, and reports what it left out as lost.
  */
 
-type Context = Uses<'life' | 'nodes' | 'waiters'>;
+type Context = Uses<'life' | 'membership' | 'nodes' | 'waiters'>;
 
 interface Subscriber {
   /** The newest version that it has confirmed. */
@@ -69,6 +70,7 @@ export class OwnWatches {
       // Few callers await it, and closing must not raise an unhandled rejection.
       waiter.promise.catch(() => undefined);
       this.#waiters.set(version, waiter);
+      if (patienceMs(this.#state) > USUAL_PATIENCE_MS) this.#passSilentLater(version);
     }
     return waiter.promise;
   }
@@ -141,6 +143,17 @@ export class OwnWatches {
       };
       this.#links.send(member, this.#lane, [encodeWatchListMessage(changes)]);
     }
+  }
+
+  /** Starts and requests await a watch, so they do not wait longer for a silent member where links do. */
+  #passSilentLater(version: number): void {
+    this.#state.life.after(USUAL_PATIENCE_MS, () => {
+      for (const [member, { applied, state }] of this.#subscribers) {
+        const isAwaited = state === 'current' && applied < version;
+        if (isAwaited && !this.#links.isOpen(member)) this.resync(member);
+      }
+      if (this.#waiters.has(version)) this.#passSilentLater(version);
+    });
   }
 
   #isKnown(version: number): boolean {

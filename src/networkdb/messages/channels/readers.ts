@@ -1,5 +1,6 @@
 import type { LaneId, MessageBatch } from '../../../codec/index.ts';
 import type { WaitOptions } from '../../../runtime/index.ts';
+import { patienceMs } from '../../links/patience.ts';
 import type { Uses } from '../../replica/context.ts';
 import { ReceivedHeaders } from '../../tracing/headers.ts';
 import type { Arrival, MessageDecoder } from './channel-feed.ts';
@@ -9,7 +10,7 @@ import type { Losses } from './losses.ts';
 import { Passes } from './passes.ts';
 import { WatchedChannel } from './watched-channel.ts';
 
-type Context = Uses<'clock' | 'counters' | 'life' | 'localName' | 'waiters'>;
+type Context = Uses<'clock' | 'counters' | 'life' | 'localName' | 'membership' | 'waiters'>;
 
 /** Passes arriving messages to this node's watches, and pauses the senders of a channel that is read slowly. */
 export class Readers {
@@ -36,7 +37,9 @@ export class Readers {
     onEnd: () => void,
   ): ChannelFeed<T> {
     const watched = this.#watched.get(lane.key) ?? new WatchedChannel();
-    const feed: ChannelFeed<T> = new ChannelFeed(this.#state.clock, decode, {
+    // A reader may await a call or a flush, so it gets as long as a silent member.
+    const limitMs = patienceMs(this.#state);
+    const feed: ChannelFeed<T> = new ChannelFeed(this.#state.clock, limitMs, decode, {
       resume: () => {
         this.passes.noteRoom(feed);
         watched.hasRoomAgain(feed);

@@ -6,7 +6,7 @@ import { MemberWatches } from './member-watches.ts';
 import { OwnWatches } from './own-watches.ts';
 import { listLane } from './watch-keys.ts';
 
-type Context = Uses<'attachments' | 'life' | 'nodes' | 'waiters'>;
+type Context = Uses<'attachments' | 'life' | 'membership' | 'nodes' | 'waiters'>;
 
 /** Who watches what in one network. */
 export interface NetworkWatches {

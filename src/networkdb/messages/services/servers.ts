@@ -52,7 +52,7 @@ interface Served {
 }
 
 /** A request that has arrived and has no answer yet. */
-interface Request extends RequestTrace {
+export interface Request extends RequestTrace {
   readonly lane: LaneId;
   readonly id: number;
   readonly body: Uint8Array;
@@ -78,7 +78,7 @@ export class Servers {
     this.#state = state;
     this.#port = port;
     this.#largeReplies = new LargeReplies(port);
-    this.early = new EarlyItems(state, (request) => this.#beginLate(request));
+    this.early = new EarlyItems(state, (request) => this.#begin(request));
   }
 
   /** @returns the function that stops serving @throws StateError `ERR_ARGUMENT_INVALID` */
@@ -103,24 +103,30 @@ export class Servers {
     return this.#servers.has(lane.key);
   }
 
-  request(
+  /** Notes a request, so that a cancellation finds it. Pass the result to `start`. */
+  arrived(
     from: string,
     lane: LaneId,
     { id, timeoutMs, body }: CallMessage,
     headers: Uint8Array | null,
-  ): void {
+  ): Request {
     const call = new RunningCall(this.#state, from, timeoutMs);
     const calls = this.#running.get(from) ?? new Map<number, RunningCall>();
     this.#running.set(from, calls.set(id, call));
     const costBytes = body.length + (headers?.length ?? 0) + CALL_COST_BYTES;
+    return { lane, id, body, headers, call, costBytes };
+  }
+
+  /** Runs a request, refuses it, or keeps it for a `serve()` that may come. */
+  start(request: Request): void {
+    const { lane, body, costBytes } = request;
     const kept = this.early.of(lane.network);
     if (this.#servers.has(lane.key)) this.#beginKept(lane);
     else if (kept?.isFull === false && !this.#isRefusing) {
       // A view would keep its whole record alive.
-      const request = { lane, id, body: new Uint8Array(body), headers, call, costBytes };
-      return kept.add(lane, request, costBytes);
+      return kept.add(lane, { ...request, body: new Uint8Array(body) }, costBytes);
     }
-    this.#begin({ lane, id, body, headers, call, costBytes });
+    this.#begin(request);
   }
 
   cancel(from: string, id: number): void {
@@ -175,19 +181,18 @@ export class Servers {
   }
 
   #beginKept(lane: LaneId): void {
-    for (const request of this.early.of(lane.network)?.take(lane) ?? []) this.#beginLate(request);
-  }
-
-  #beginLate(request: Request): void {
-    if (RunningCall.isAbandoned(request.call)) this.#refuse(request, 'unserved');
-    else this.#begin(request);
+    for (const request of this.early.of(lane.network)?.take(lane) ?? []) this.#begin(request);
   }
 
   #begin(request: Request): void {
     const { lane } = request;
     const served = this.#state.attachments.joined(lane.network) && this.#servers.get(lane.key);
     if (served === undefined || this.#isRefusing) this.#refuse(request, 'unserved');
-    else if (served.load.admit(request)) void served.run(request);
+    else if (RunningCall.isAbandoned(request.call)) {
+      this.#count(served.server, 'cancelled');
+      // A caller that only seemed to have gone still waits, and may safely try elsewhere.
+      this.#answer(request, 'unserved', NO_BYTES);
+    } else if (served.load.admit(request)) void served.run(request);
     else {
       this.#count(served.server, 'refused');
       this.#refuse(request, 'busy');

@@ -210,11 +210,15 @@ export class Service<Request, Reply> {
   }
 
   /** Calls a member without a request, if the request's type allows `undefined`. */
-  call<Own>(
-    this: Service<Own, Reply> & (undefined extends Own ? unknown : never),
+  // A type parameter here would leave the parameters of a fake or a wrapper without types. The inner condition
+  // is for programs without `strictNullChecks`, where every type allows `undefined`.
+  call(
     member: string,
-    request?: Request,
-    wait?: WaitOptions,
+    ...rest:
+      | [request: Request, wait?: WaitOptions]
+      | (Request extends (undefined extends string ? never : NonNullable<unknown> | null)
+          ? never
+          : [request?: Request, wait?: WaitOptions])
   ): Promise<Reply>;
   /**
    * Calls the handler of a member, which may be this node. The first five errors below have `fields.mayHaveRun`:

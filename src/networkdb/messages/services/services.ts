@@ -9,10 +9,12 @@ import {
 import type { Uses } from '../../replica/context.ts';
 import type { GateFor, LaneHandler, Parcel } from '../../links/lane.ts';
 import type { Links } from '../../links/links.ts';
+import { Arrivals } from './arrivals.ts';
 import { Balancer } from './balancer.ts';
 import type { CallPort } from './callers.ts';
 import { Callers } from './callers.ts';
 import { Reviews } from './reviews.ts';
+import type { Request } from './servers.ts';
 import { Servers } from './servers.ts';
 
 /*
@@ -44,6 +46,7 @@ export class Services {
   readonly #links: Links;
   readonly #gateFor: GateFor;
   readonly #reviews: Reviews;
+  readonly #arrivals: Arrivals<Request>;
 
   constructor(state: Context, links: Links, gateFor: GateFor) {
     this.#state = state;
@@ -54,6 +57,7 @@ export class Services {
     this.servers = new Servers(state, port);
     this.balancer = new Balancer(state, { links, callers: this.callers, servers: this.servers });
     this.#reviews = new Reviews(state, this.#review.bind(this));
+    this.#arrivals = new Arrivals(state, (request) => this.servers.start(request));
     const handler: LaneHandler = {
       receive: (from, lane, item, headers) =>
         this.#receive(from, lane, decodeCallMessage(item), headers),
@@ -113,12 +117,18 @@ export class Services {
   #receive(from: string, lane: LaneId, message: CallMessage, headers: Uint8Array | null): void {
     if (this.#state.life.isClosed) return;
     const { kind, id } = message;
-    if (kind === 'request') this.servers.request(from, lane, message, headers);
+    if (kind === 'request') this.#queue(from, this.servers.arrived(from, lane, message, headers));
     else if (kind === 'cancel') this.servers.cancel(from, id);
     else if (kind === 'doubt') this.#reviews.asked(from);
     else if (kind === 'waiting') this.servers.waiting(from, lane, id);
     else if (kind === 'running') this.callers.running(from, REVIEWS, id);
     else this.callers.answered(from, kind, message);
+  }
+
+  /** Lets a cancellation that is right behind a request pass it. */
+  #queue(from: string, request: Request): void {
+    if (from !== this.#state.localName) this.#arrivals.add(from, request);
+    else this.#links.beforeFlush(() => this.servers.start(request));
   }
 }
 

@@ -3,6 +3,7 @@ import { decodeChannelReceipt, encodeChannelGreeting } from '../../../codec/inde
 import type { LongLivedHandlers, LongLivedStream } from '../../../memberlist/index.ts';
 import type { Timer, Waiter, WaitOptions } from '../../../runtime/index.ts';
 import { CodecError } from '../../../runtime/index.ts';
+import { patienceMs } from '../../links/patience.ts';
 import type { Uses } from '../../replica/context.ts';
 
 /*
@@ -13,7 +14,7 @@ import type { Uses } from '../../replica/context.ts';
  * Invariant: a batch stays queued until it is acknowledged. If the stream breaks, the next one resumes
  * after the last batch received, with no loss or duplicates.
  *
- * The queue is dropped and a new session starts if the member acknowledges nothing for 10 s, fails or leaves,
+ * The queue is dropped and a new session starts if the member acknowledges nothing in time, fails or leaves,
  * or if the queue overflows. The member detects the loss from the new session number.
  */
 
@@ -209,7 +210,7 @@ export class Outbox {
         this.#silentChecks = this.#hasProgress ? 0 : this.#silentChecks + 1;
         this.#hasProgress = false;
         this.#scheduleCheck();
-        if (this.#silentChecks >= MAX_SILENT_CHECKS) this.#dropSession('silent');
+        if (this.#silentChecks * CHECK_MS >= patienceMs(this.#state)) this.#dropSession('silent');
         else if (this.#silentChecks > 0 && this.#stream !== null) {
           // During a partition TCP backs off its retransmissions, so a new connection recovers sooner.
           this.#disconnect();
@@ -250,5 +251,3 @@ const WINDOW_BYTES = 1_048_576;
 const MAX_QUEUED_BYTES = 67_108_864;
 const RETRY_MS = 250;
 const CHECK_MS = 2_500;
-/** Amounts to 10 s of silence, plus at most one check interval. */
-const MAX_SILENT_CHECKS = 4;

@@ -80,6 +80,16 @@ export class MembershipBridge {
     return this.#memberlist?.internals.longLived.probeTimeoutMs ?? Infinity;
   }
 
+  /** How long the options let a member be silent. */
+  get toleratedSilenceMs(): number {
+    return this.#memberlist?.internals.longLived.toleratedSilenceMs ?? 0;
+  }
+
+  /** Whether nothing waits on their stream behind the records that are being delivered. */
+  get hasReadAll(): boolean {
+    return this.#memberlist?.internals.longLived.hasReadAll ?? false;
+  }
+
   /** The average round trip of the latest probes, or 0 before the first. */
   get roundTripMs(): number {
     return this.#memberlist?.internals.longLived.roundTripMs ?? 0;

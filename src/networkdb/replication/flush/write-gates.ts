@@ -1,6 +1,7 @@
 import type { Timer } from '../../../runtime/index.ts';
 import type { Gate, GateFor, LinkLoss } from '../../links/lane.ts';
 import type { Links } from '../../links/links.ts';
+import { patienceMs } from '../../links/patience.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { Attachment } from '../../replica/peers/attachments.ts';
 import { tupleKey } from '../../store/map-keys.ts';
@@ -18,7 +19,7 @@ import type { Confirmations } from './confirmations.ts';
  * does not succeed in time, the waiting items are dropped and reported as lost: a gate never opens without one.
  */
 
-type Context = Uses<'attachments' | 'life' | 'localName' | 'nodes'>;
+type Context = Uses<'attachments' | 'life' | 'localName' | 'membership' | 'nodes'>;
 
 /** What a member has confirmed. It counts only for that process, and until the member joins the network anew. */
 interface Confirmed {
@@ -119,9 +120,10 @@ export class WriteGates {
         else if (this.#links.queuedBytes(member) === 0) end(null);
       },
     });
+    const limitMs = patienceMs(this.#state);
     // Steps are counted instead of time, so that a stall of this process is not blamed on the member.
     const wait = (waitedMs: number, idleMs: number): void => {
-      if (idleMs >= PATIENCE_MS || waitedMs >= MAX_PATIENCE_MS) return end('silent');
+      if (idleMs >= limitMs || waitedMs >= limitMs + BACKLOG_MS) return end('silent');
       timer = life.after(STEP_MS, () =>
         wait(waitedMs + STEP_MS, this.#links.isBehindWithWrites(member) ? 0 : idleMs + STEP_MS),
       );
@@ -141,10 +143,8 @@ export class WriteGates {
 
 /** Gossip still reaches everybody if up to this share of the members does not pass a write on. */
 const MAX_SINGLE_SHARE = 0.1;
-/** As long as a link waits for a silent member. */
-const PATIENCE_MS = 10_000;
-/** The limit while a backlog of writes is still being sent. */
-const MAX_PATIENCE_MS = 60_000;
+/** How much longer a gate waits while a backlog of writes is still being sent. */
+const BACKLOG_MS = 50_000;
 const STEP_MS = 1_000;
 /** For this many writes after a confirmation, a second copy of each is taken to cost less than another audit. */
 const KEPT_COMPLETE_WRITES = 16_384;

@@ -32,6 +32,8 @@ import { untraced } from '../untraced.ts';
 
 /** `write` returns false at this queue size. Node's own high-water mark varies between versions. */
 const HIGH_WATER_BYTES = 64 * 1024;
+/** Node asks the system for this much at a time, so a shorter read has emptied the socket. */
+const READ_BYTES = 64 * 1024;
 /** A quiet stream that stays open is probed this often, so that a firewall keeps it, or its loss is noticed. */
 const KEEPALIVE_MS = 20_000;
 const MAX_TIMEOUT_MS = 0x7fff_ffff;
@@ -50,6 +52,7 @@ export interface StreamOwner {
 /** A dialled or accepted stream. */
 export class NodeStream implements StreamConnection {
   readonly remote: Address;
+  hasReadAll = false;
   readonly #owner: StreamOwner;
   readonly #socket: Socket;
   #handlers: StreamHandlers;
@@ -191,6 +194,7 @@ export class NodeStream implements StreamConnection {
       this.#fail(streamTooLong(this.remote, { sizeBytes: this.#receivedBytes, limitBytes }));
       return;
     }
+    this.hasReadAll = chunk.length < READ_BYTES;
     // Each read has its own memory, so the handler may keep the view. Use a plain array, because
     // a Buffer's `slice` does not copy.
     const bytes = new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length);

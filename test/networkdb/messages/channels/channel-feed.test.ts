@@ -8,7 +8,7 @@ import { ChannelFeed } from '../../../../src/networkdb/messages/channels/channel
 import { VirtualClock } from '../../../../src/simulator/index.ts';
 
 test('a reader that never catches up does not keep the batches it has read in memory', async () => {
-  const feed = new ChannelFeed(new VirtualClock(), ({ length }) => length, {
+  const feed = new ChannelFeed(new VirtualClock(), 10_000, ({ length }) => length, {
     resume: () => undefined,
     unread: () => undefined,
     waitCount: () => 0,
@@ -37,7 +37,7 @@ test('a reader that never catches up does not keep the batches it has read in me
 /** A feed whose batches take a quarter of a megabyte each. */
 function feedOfQuarters() {
   const [clock, events] = [new VirtualClock(), [] as string[]];
-  const feed = new ChannelFeed(clock, ({ length }) => length, {
+  const feed = new ChannelFeed(clock, 10_000, ({ length }) => length, {
     resume: () => events.push('resumed'),
     unread: (from) => events.push(`unread of ${from}`),
     waitCount: () => 0,

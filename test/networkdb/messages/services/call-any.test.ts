@@ -1,42 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import type { GossipError, Service } from '../../../../src/index.ts';
+import type { Service } from '../../../../src/index.ts';
 import { json, utf8 } from '../../../../src/index.ts';
 import type { World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
-import { talkers } from '../../../support/channels.ts';
 import { slow } from '../../../support/slow.ts';
-
-const serviceOf = (world: World, name: string): Service<unknown, string> =>
-  world.node(name).db.network('n')!.service<unknown, string>('s', json());
-
-/** Runs a test with four members. The given ones serve, and reply with their names. */
-async function withServers(servers: string[], run: (world: World) => Promise<void>): Promise<void> {
-  await simulate({ seed: 1, nodes: 4 }, async (world) => {
-    await talkers(world);
-    for (const name of servers) serviceOf(world, name).serve(() => name);
-    await world.sleep(2_000);
-    await run(world);
-  });
-}
-
-/** Makes a call from n1 every 10 ms, each with a new handle. @returns how often each reply or error code came */
-async function spread(
-  world: World,
-  count: number,
-  timeoutMs = 300,
-): Promise<Record<string, number>> {
-  const calls: Promise<string>[] = [];
-  for (let at = 0; at < count; at += 1) {
-    const call = serviceOf(world, 'n1').callAny(at, { timeoutMs });
-    calls.push(call.catch((error: unknown) => (error as GossipError).code));
-    await world.sleep(10);
-  }
-  const counts: Record<string, number> = {};
-  for (const outcome of await Promise.all(calls)) counts[outcome] = (counts[outcome] ?? 0) + 1;
-  return counts;
-}
+import { serviceOf, spread, withServers } from './cluster.ts';
 
 const refusalsOf = (world: World, name: string): number =>
   world.node(name).db.stats().tables.counters['services.refused'] ?? 0;
@@ -222,4 +192,12 @@ slow('a frozen server is avoided although the others have more calls running', a
     assert.ok(n2 + n3 >= 392, `${n2 + n3} of 400`);
     assert.ok((await before)['n2']! > 125);
   });
+});
+
+test('a fake or a wrapper of call() needs no annotations', async () => {
+  type Call = Service<string, number>['call'];
+  const fake: Call = (member, sku) => Promise.resolve(member.length + sku.length);
+  const named: Call = (member, sku, wait) => fake(member, sku, wait);
+  const passing: Call = (...all) => named(...all);
+  assert.equal(await passing('n1', 'lamp'), 6);
 });

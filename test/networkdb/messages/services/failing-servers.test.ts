@@ -1,0 +1,84 @@
+import assert from 'node:assert/strict';
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import { test } from 'node:test';
+
+import { slow, slowAfterFirst } from '../../../support/slow.ts';
+import { hang, serviceOf, spread, withServers } from './cluster.ts';
+
+const fail = (): never => assert.fail('no database');
+const failureOf = (reply: unknown): Error | undefined =>
+  reply === 'sorry' ? new Error('no database') : undefined;
+
+const variant = slowAfterFirst();
+for (const [fault, handler, abortMs] of [
+  ['throws', fail, 1_000],
+  ['replies with an error', () => 'sorry', 1_000],
+  ['hangs until the timeout', hang, 1_000],
+  ['hangs until its caller aborts', hang, 250],
+] as const) {
+  variant(`callAny() avoids a broken server until it succeeds: it ${fault}`, () =>
+    withServers(['n1', 'n2', 'n3'], async (world) => {
+      let [isBroken, count] = [true, 0];
+      serviceOf(world, 'n4').serve(() => {
+        count += 1;
+        return isBroken ? handler() : 'n4';
+      });
+      const caller = serviceOf(world, 'n1', { failureOf });
+      for (let at = 0; at < 100; at += 1) {
+        const end = new AbortController();
+        world.node('n1').db.node.clock.schedule(abortMs, () => end.abort());
+        await caller.callAny(at, { timeoutMs: 300, signal: end.signal }).catch(() => undefined);
+      }
+      assert.equal(count, 5, 'in the rounds 1, 2, 4, 8 and 16');
+      isBroken = false;
+      await spread(world, 64);
+      assert.deepEqual(await spread(world, 8), { n1: 2, n2: 2, n3: 2, n4: 2 });
+    }),
+  );
+}
+
+slow('a server that fails most calls at once gets no more than its share', () =>
+  withServers([], async (world) => {
+    let count = 0;
+    const work = (): Promise<string> => world.sleep(500).then(() => 'done');
+    for (const name of ['n1', 'n2', 'n3']) serviceOf(world, name).serve(work);
+    serviceOf(world, 'n4').serve(() => ((count += 1) % 4 === 0 ? work() : fail()));
+    await spread(world, 400, 1_000);
+    assert.ok(count <= 100, `${count} of 400`);
+  }),
+);
+
+slow('calls still spread when all servers fail', () =>
+  withServers([], async (world) => {
+    for (const { name } of world.nodes) serviceOf(world, name).serve(fail);
+    assert.deepEqual(await spread(world, 80), { ERR_CALL_FAILED: 80 });
+    for (const { db } of world.nodes)
+      assert.equal(db.stats().tables.counters['services.served'], 20);
+  }),
+);
+
+slow('a handler that throws on purpose drives no calls to a server that hangs', () =>
+  withServers([], async (world) => {
+    serviceOf(world, 'n2').serve((at) => (Number(at) % 3 === 0 ? fail() : 'n2'));
+    serviceOf(world, 'n3').serve(hang);
+    const counts = await spread(world, 200, 5_000);
+    assert.ok(counts['ERR_TIMEOUT']! <= 3, JSON.stringify(counts));
+  }),
+);
+
+test('a reply that reports a failure arrives, and fails in the metrics and traces of both sides', (t) =>
+  withServers([], async (world) => {
+    const traced: string[] = [];
+    const note = (event: unknown): void =>
+      void traced.push((event as { error: Error }).error.message);
+    for (const name of ['tracing:networkdb:call:error', 'tracing:networkdb:handle:error']) {
+      subscribe(name, note);
+      t.after(() => unsubscribe(name, note));
+    }
+    const service = serviceOf(world, 'n1', { failureOf });
+    service.serve(String);
+    for (const text of ['fine', 'sorry']) assert.equal(await service.call('n1', text), text);
+    const { calls, handled } = world.node('n1').db.stats().tables.operations;
+    assert.deepEqual([calls.ok, calls.failed, handled.ok, handled.failed], [1, 1, 1, 1]);
+    assert.deepEqual(traced, ['no database', 's failed on n1: no database']);
+  }));
