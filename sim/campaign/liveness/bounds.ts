@@ -12,6 +12,7 @@ export const DUTIES = [
   'flushes',
   'skips',
   'calls',
+  'avoids',
   'shards',
   'tasks',
   'admits',

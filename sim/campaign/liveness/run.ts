@@ -7,6 +7,7 @@ import type { Outcome, RunOptions } from '../run/outcome.ts';
 import { programsOf } from '../run/released.ts';
 import type { Plan } from '../run/settings.ts';
 import { boundsOf } from './bounds.ts';
+import { avoidBrokenServer } from './broken-server.ts';
 import { Cluster } from './cluster.ts';
 import { Duties } from './duties.ts';
 import type { Liveness } from './settings.ts';
@@ -101,6 +102,8 @@ async function work(cluster: Cluster, referee: Referee): Promise<void> {
   fleet.begin(meterTraffic(cluster, referee));
   fleet.begin(world.sleep(plan.joinsAfter * intervalMs).then(() => duties.admit()));
   fleet.begin(world.sleep(plan.rotatesAfter * intervalMs).then(() => duties.rotate()));
+  const avoided = avoidBrokenServer(cluster, referee);
+  fleet.begin(avoided);
   // A run outlasts every bound, or work that never ends would pass.
   const workMs = Math.max(WORK_INTERVALS * intervalMs, referee.bounds.everybodyMs + 5 * intervalMs);
   const isOver = (): boolean =>
@@ -112,4 +115,6 @@ async function work(cluster: Cluster, referee: Referee): Promise<void> {
     duties.inspect();
     referee.check();
   }
+  await avoided;
+  referee.check();
 }

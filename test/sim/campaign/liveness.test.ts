@@ -97,3 +97,9 @@ test('the seeds that CI runs have every sickness, beside a quiet core and a busy
   assert.equal(new Set(pairs.flat()).size, 14);
   assert.match(replayLine(planOf(1, LIVENESS)), /--seed 1 --seeds 1 --liveness$/);
 });
+
+slow('1.1 fails the duty "avoids" beside a broken server', needs('1.1'), async () => {
+  const skip = DUTIES.filter((other) => other !== 'avoids');
+  const variant = { ...LIVENESS, releases: '1.1', skip } as const;
+  assert.equal((await beside({ kind: 'vanished' }, null, variant)).signature, 'avoids');
+});
