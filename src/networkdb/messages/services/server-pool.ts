@@ -43,9 +43,8 @@ export class ServerPool {
   readonly #refusals = new WeakMap<Attachment, Refusal>();
   /** When each member was first asked after it had last been heard. */
   readonly #askedAt = new WeakMap<Attachment, number>();
-  /** By attachment, so that a member which restarts has no failures. */
-  readonly #records = new WeakMap<Attachment, TrackRecord>();
-  readonly #ownRecord = new TrackRecord();
+  /** By name, because each announcement of a member replaces its attachment, and any join can cause one. */
+  readonly #records = new Map<string, TrackRecord>();
   /** The members that have just become ready, with the time until which they may still hold calls back. */
   readonly #newcomers = new Map<string, number>();
   /** Where the search for the next member begins. It starts at random, so that callers do not move in step. */
@@ -73,9 +72,9 @@ export class ServerPool {
       const at = (this.#turn + step) % members.length;
       const member = members[at] as string;
       if (asked.has(member)) continue;
-      const [rank, record] = [this.#rank(member), this.#recordOf(member)];
+      const [rank, record] = [this.#rank(member), this.#records.get(member)];
       let load = this.#parts.callers.unanswered(this.lane, member);
-      if (record.failures > 0) {
+      if (record !== undefined && record.failures > 0) {
         serverCount ??= members.filter((name) => this.#rank(name) <= RANK.suspect).length;
         if (!record.deservesTrial(this.#nextCall, serverCount)) load += record.failures;
       }
@@ -96,7 +95,9 @@ export class ServerPool {
     const attachment = this.#state.attachments.peer(member, this.lane.network);
     if (attachment !== undefined && this.#silentSince(member) === Infinity)
       this.#askedAt.set(attachment, this.#state.clock.now());
-    return this.#recordOf(member).begin(this.#nextCall++);
+    const record = this.#records.get(member) ?? new TrackRecord();
+    if (this.#records.set(member, record).size > this.#members.length) this.#forgetDeparted();
+    return record.begin(this.#nextCall++);
   }
 
   /** Notes what a member's answer has shown. */
@@ -173,12 +174,10 @@ export class ServerPool {
     return isNew || !attachments.isReady(this.lane.network, member);
   }
 
-  #recordOf(member: string): TrackRecord {
-    const attachment = this.#state.attachments.peer(member, this.lane.network);
-    if (attachment === undefined) return this.#ownRecord;
-    let record = this.#records.get(attachment);
-    if (record === undefined) this.#records.set(attachment, (record = new TrackRecord()));
-    return record;
+  #forgetDeparted(): void {
+    for (const name of this.#records.keys())
+      if (!this.#state.attachments.isParticipant(this.lane.network, name))
+        this.#records.delete(name);
   }
 
   #refusalOf(member: string): Refusal | undefined {

@@ -48,6 +48,16 @@ slow('a server that fails most calls at once gets no more than its share', () =>
   }),
 );
 
+slow('the failures of a server still count after another member has joined', () =>
+  withServers(['n1'], async (world) => {
+    serviceOf(world, 'n2').serve(fail);
+    await spread(world, 40);
+    await (await world.spawn()).db.joinNetwork('n');
+    await world.sleep(2_000);
+    assert.deepEqual(await spread(world, 8), { n1: 8 });
+  }),
+);
+
 slow('calls still spread when all servers fail', () =>
   withServers([], async (world) => {
     for (const { name } of world.nodes) serviceOf(world, name).serve(fail);
