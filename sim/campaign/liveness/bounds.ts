@@ -12,12 +12,12 @@ export const DUTIES = [
   'flushes',
   'skips',
   'calls',
-  'avoids',
   'shards',
   'tasks',
   'admits',
   'rotates',
   'traffic',
+  'avoids',
 ] as const;
 
 export type Duty = (typeof DUTIES)[number];

@@ -58,6 +58,7 @@ type Phase = 'connecting' | 'open' | 'closed';
 /** A dialled or accepted stream. */
 export class MemoryStream implements StreamConnection {
   readonly remote: Address;
+  hasReadAll = false;
   readonly #fabric: Fabric;
   readonly #owner: StreamOwner;
   #handlers: StreamHandlers;
@@ -295,7 +296,11 @@ export class MemoryStream implements StreamConnection {
       return;
     }
     this.#fabric.counters.add('streams.bytes', bytes.length);
+    const next = this.#peer === null ? undefined : this.#peer.#underWay[0];
+    this.hasReadAll = next === undefined || next.arrivesAt > this.#fabric.clock.now();
     this.#handlers.onData(bytes);
+    // A paused process gets these bytes later, when more may lie behind them.
+    this.hasReadAll = false;
   }
 
   #opened(): void {
