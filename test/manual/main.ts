@@ -9,6 +9,7 @@ import { LIMIT_MS } from '../apps/app.ts';
 import { Page } from './page.ts';
 import type { Language } from './reader.ts';
 import { Reader } from './reader.ts';
+import { toggleFlags } from './toggles.ts';
 
 /*
  * Follows the README and the guide word for word, against the packed package, and compares what they promise.
@@ -179,4 +180,13 @@ await test('a reader follows the manual', async (t) => {
   await t.test('the README', () => followReadme(reader));
   for (const language of LANGUAGES)
     await t.test(`the guide, in ${language}`, () => followGuide(reader, language));
+  await t.test(
+    "the guide's service keeps each confirmed PUT through a freeze and a partition",
+    async (t) => {
+      const guide = new Page('docs/start/guide.md');
+      guide.nextCommands();
+      reader.save('guide-0', { 'main.mjs': guide.next('js') }, 'JavaScript');
+      t.diagnostic(`${await toggleFlags(join(reader.home, 'guide-0'))} PUTs were confirmed`);
+    },
+  );
 });
