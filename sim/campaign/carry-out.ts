@@ -45,7 +45,10 @@ async function whole(orders: Orders): Promise<number> {
   progress.clear();
   const elapsedMs = performance.now() - startedAt;
   const isOrdinary =
-    variant.releases === 'today' && variant.isAllOld !== true && variant.isLiveness !== true;
+    variant.releases === 'today' &&
+    variant.isAllOld !== true &&
+    variant.isAllShops !== true &&
+    variant.isLiveness !== true;
   const isEnough = broken === null && isOrdinary && findings.runs >= ENOUGH_RUNS;
   const idle = isEnough ? idleOf(findings.counts, findings.runs) : [];
   const hasFailed = findings.failures.length > 0;

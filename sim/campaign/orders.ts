@@ -8,6 +8,7 @@ import type { Fault, Plan, Variant } from './run/settings.ts';
 import { planOf, reduced } from './run/plan.ts';
 import { FAULTS, PLAIN } from './run/settings.ts';
 import { rangesOf } from './report.ts';
+import { SHOP_PROMISES } from './shop/shop.ts';
 
 /**
  * Parses the campaign's options into plain data, which `--break` can pass to another process. Rejects options that
@@ -82,15 +83,15 @@ function partOf(values: CommandValues, seed: number, variant: Variant): Part | n
   };
 }
 
-function variantOf({ liveness, mixed, old, release, skip }: CommandValues): Variant {
+function variantOf({ liveness, mixed, old, release, shop, skip }: CommandValues): Variant {
   const oldest = old === true ? '0.4' : liveness === true ? '1.0' : '0.2';
-  const only = release === '1.1' ? release : oldest;
+  const only = release === '1.1' || shop === true ? '1.1' : oldest;
   if (release !== undefined && (release !== only || mixed === true)) {
     throw new UsageError(
       '--release accepts 0.2, or 0.4 with --old, or 1.0 with --liveness, or 1.1 in each mode, and cannot be combined with --mixed',
     );
   }
-  const [mode, other] = Object.entries({ liveness, old, mixed }).flatMap(([name, isOn]) =>
+  const [mode, other] = Object.entries({ liveness, old, shop, mixed }).flatMap(([name, isOn]) =>
     isOn === true ? name : [],
   );
   if (other !== undefined && !(mode === 'liveness' && other === 'mixed'))
@@ -99,12 +100,17 @@ function variantOf({ liveness, mixed, old, release, skip }: CommandValues): Vari
   const variant = {
     releases,
     ...(old === true && { isAllOld: true }),
+    ...(shop === true && { isAllShops: true }),
     ...(liveness === true && { isLiveness: true }),
   } as const;
   if (typeof skip !== 'string') return { ...variant, skip: [] };
   const names = skip.split(',');
   const known: readonly string[] =
-    old === true ? ['known'] : liveness === true ? DUTIES : RULES.map(({ name }) => name);
+    old === true
+      ? ['known']
+      : liveness === true
+        ? DUTIES
+        : [...RULES.map(({ name }) => name), ...SHOP_PROMISES];
   const unknown = names.find((name) => !known.includes(name));
   if (unknown === undefined) return { ...variant, skip: names };
   throw new UsageError(`--skip accepts ${known.join(', ')}, not '${unknown}'`);

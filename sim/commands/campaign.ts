@@ -16,6 +16,7 @@ const HELP = `  --seeds N       seeds to run (default 300)
   --mixed         run some processes on earlier releases (with --liveness: the last one), built from the git history
   --old           make every seed an old cluster, and not one in 30
   --liveness      keep some members sick for good; the others must do their work within bounds
+  --shop          make every seed a tuned service with sessions, and with flags whose values repeat
   --release R     run all processes on 1.1 or 0.2 (with --old: 0.4, with --liveness: 1.0), and hold them to today's promises
   --skip LIST     do not check these promises: later,reported
   --history       run one seed, and print all that happened and that callers were told
@@ -41,6 +42,7 @@ export const campaignCommand: Command = {
     mixed: { type: 'boolean' },
     old: { type: 'boolean' },
     liveness: { type: 'boolean' },
+    shop: { type: 'boolean' },
     release: { type: 'string' },
     skip: { type: 'string' },
     history: { type: 'boolean' },

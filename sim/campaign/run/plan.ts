@@ -5,6 +5,7 @@ import { NOT_IN_LIVENESS, shortened, withLiveness } from '../liveness/plan.ts';
 import { oldPlanOf } from '../old/plan.ts';
 import { featureOf, isAct } from '../service/acts.ts';
 import { FEATURES, WOVEN_FEATURES } from '../service/caller.ts';
+import { shopPlanOf } from '../shop/plan.ts';
 import { turnoverPlanOf } from '../turnover/plan.ts';
 import type { Below, Step, StepKind } from './script.ts';
 import { scriptOf } from './script.ts';
@@ -99,6 +100,10 @@ const FIRST_HOST_SEED = 14;
 const TURNOVER_EVERY = 30;
 const FIRST_TURNOVER_SEED = 19;
 
+/** One seed in so many is a tuned service with flags and sessions, whose values repeat. */
+const SHOP_EVERY = 15;
+const FIRST_SHOP_SEED = 7;
+
 /** In how many of 24 runs a fault is drawn. */
 const SHARES: Partial<Record<Fault, number>> = {
   ...Object.fromEntries(FEATURES.map((feature) => [feature, 18])),
@@ -118,12 +123,15 @@ export function planOf(seed: number, variant: Variant = PLAIN): Plan {
     const sickened = withLiveness(settings, below);
     return shortened(reduced(ordinaryPlanOf(sickened, below), { off: NOT_IN_LIVENESS }));
   }
+  if (variant.isAllShops === true) return shopPlanOf(settings, below, faultOf);
   const isOld = variant.releases === 'today' && seed % OLD_EVERY === FIRST_OLD_SEED;
   if (isOld || variant.isAllOld === true) return oldPlanOf(settings, below, faultOf);
   if (variant.releases === 'today' && seed % HOST_EVERY === FIRST_HOST_SEED)
     return hostPlanOf(settings, below, faultOf);
   if (variant.releases === 'today' && seed % TURNOVER_EVERY === FIRST_TURNOVER_SEED)
     return turnoverPlanOf(settings, below, faultOf);
+  if (['today', '1.1'].includes(variant.releases) && seed % SHOP_EVERY === FIRST_SHOP_SEED)
+    return shopPlanOf(settings, below, faultOf);
   return ordinaryPlanOf(settings, below);
 }
 

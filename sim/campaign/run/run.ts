@@ -5,6 +5,7 @@ import { runLiveness } from '../liveness/run.ts';
 import { runOld } from '../old/run.ts';
 import { BreachError } from '../promises/index.ts';
 import { SLOW_READ_MS } from '../service/messages.ts';
+import { runShop } from '../shop/run.ts';
 import { runTurnover } from '../turnover/run.ts';
 import type { Recovery } from './calm.ts';
 import { breachesIn, encore, recover, rest } from './calm.ts';
@@ -33,6 +34,7 @@ export async function run(plan: Plan, o: RunOptions = {}): Promise<Outcome> {
   if (settings.isOld) return runOld(plan, o);
   if (settings.isSharedHost) return runSharedHost(plan, o);
   if (settings.isTurnover === true) return runTurnover(plan, o);
+  if (settings.shop !== undefined) return runShop(plan, o);
   if (settings.liveness !== undefined) return runLiveness(plan, settings.liveness, o);
   const programs = await programsOf(settings);
   const state: { fleet: Fleet | null } & Recovery = { fleet: null, calmMs: 0, calmShare: 0 };

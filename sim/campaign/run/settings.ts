@@ -1,5 +1,5 @@
 import type { Profile, WireName } from '../../../src/memberlist/index.ts';
-import type { TableRoute } from '../../../src/networkdb/index.ts';
+import type { NetworkDBOptions, TableRoute } from '../../../src/networkdb/index.ts';
 import type { Liveness } from '../liveness/settings.ts';
 import { FEATURES, WOVEN_FEATURES } from '../service/caller.ts';
 import type { Step } from './script.ts';
@@ -53,6 +53,8 @@ export interface Variant {
   readonly releases: 'today' | 'mixed' | '0.2' | '0.4' | '1.0' | '1.1';
   /** Whether every seed is an old cluster. */
   readonly isAllOld?: boolean;
+  /** Whether every seed is a shop. */
+  readonly isAllShops?: boolean;
   /** Whether every seed is a liveness run. */
   readonly isLiveness?: boolean;
   /** Names of promises that are not checked. */
@@ -72,6 +74,8 @@ export interface Settings {
   readonly isSharedHost: boolean;
   /** Whether the run only replaces and loses members (`turnover/plan.ts`). It uses only some of the other settings. */
   readonly isTurnover?: true;
+  /** How the nodes and session stores are tuned, if the run is a shop (`shop/plan.ts`). It uses few of the other settings. */
+  readonly shop?: { readonly options: NetworkDBOptions; readonly waitMs: number };
   /** Who stays sick after the steps, if this is a liveness run (`liveness/plan.ts`). */
   readonly liveness?: Liveness;
   readonly faults: readonly Fault[];
