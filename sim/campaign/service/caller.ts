@@ -43,7 +43,7 @@ export const SINCE: Readonly<Record<Feature, Release>> = {
   sessions: '0.5',
   // The stores need no node, so a process of any release uses today's.
   locks: '0.1',
-  order: 'today',
+  order: '1.1',
 };
 
 /** What all members of a run agree on. */
