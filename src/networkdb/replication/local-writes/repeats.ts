@@ -1,3 +1,4 @@
+import { atEndOfTurn } from '../../../runtime/index.ts';
 import { reportsRepeats } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { StoredEntry } from '../../store/entry.ts';
@@ -28,7 +29,7 @@ export class Repeats {
   }
 
   note(entry: StoredEntry): void {
-    if (this.#noted.size === 0) this.#forgetAfterTurn();
+    if (this.#noted.size === 0) atEndOfTurn(this.#state.clock, () => this.#noted.clear());
     const network = networkOf(entry.space);
     const tables = this.#noted.get(network) ?? new Map<string, Set<StoredEntry>>();
     const entries = tables.get(entry.table);
@@ -58,12 +59,5 @@ export class Repeats {
         if (isVisible(held) && held.time === time && held.owner === owner) write(held);
       }
     }
-  }
-
-  #forgetAfterTurn(): void {
-    const { clock } = this.#state;
-    const forget = (): void => this.#noted.clear();
-    if (clock.afterTurn === undefined) clock.afterPendingInput(forget);
-    else clock.afterTurn(forget);
   }
 }
