@@ -21,11 +21,10 @@ import { usesOf } from './uses.ts';
 const [, , TODAY = '.'] = process.argv;
 const HOME = join('.test-dist', 'fakes');
 const COMPILER = resolve('node_modules', 'typescript-native', 'bin', 'tsc');
-const STRICTNESSES = [
-  { strict: false },
-  { strict: true },
-  { strict: true, exactOptionalPropertyTypes: true },
-];
+const STRICTNESSES = {
+  lax: { strict: false },
+  strict: { strict: true, exactOptionalPropertyTypes: true },
+};
 /** After an error of syntax or configuration, the compiler checks no types. Then this line would pass. */
 const WRONG_LINE = 'some<string>() satisfies number;';
 
@@ -72,12 +71,12 @@ function check(release: Release): string[] {
   const uses = callables.flatMap((callable) => usesOf(api, callable));
   const checked = new Set<Use>();
   const broken = new Map<string, string>();
-  for (const strictness of STRICTNESSES) {
+  for (const [mode, strictness] of Object.entries(STRICTNESSES)) {
     const invalid = errorsOf(api, uses, folder, strictness);
     const valid = uses.filter((use) => !invalid.has(use));
     for (const use of valid) checked.add(use);
     for (const [{ name, form, code }, error] of errorsOf(api, valid, TODAY, strictness))
-      broken.set(`${name}, ${form}`, `\n  ${code}\n  ${error}`);
+      broken.set(`${name}, ${form} (${mode})`, `\n  ${code}\n  ${error}`);
   }
   const names = new Set(Array.from(checked, ({ name }) => name));
   const known = UPGRADE_STEPS[release] ?? [];

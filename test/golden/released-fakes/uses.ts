@@ -82,7 +82,7 @@ function* statementsOf(
     `const fake: Real = (${all}) => { [${all}] = some<[${typed}]>(); throw 0; };`,
   ];
   yield ['wrapper', `const wrapper: Real = (${all}) => ${real}(${all});`];
-  yield ['wrapper', `const wrapper: Real = (...all) => ${real}(...all);`];
+  yield ['wrapper that spreads', `const wrapper: Real = (...all) => ${real}(...all);`];
   yield ['typed wrapper', `const wrapper: Real = ${head}: ${result} => ${real}(${all});`];
   yield [
     'wrapper with Parameters<>',
