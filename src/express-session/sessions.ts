@@ -1,5 +1,5 @@
 import type { Change, Network, Table } from '../networkdb/index.ts';
-import { bytes, flushForReaders } from '../networkdb/index.ts';
+import { flushForReaders } from '../networkdb/index.ts';
 import { StateError } from '../runtime/index.ts';
 import { Extensions } from './extensions.ts';
 import { canSaveWithout } from './distrust.ts';
@@ -50,10 +50,8 @@ export class Sessions {
     this.#unseen = new UnseenLogouts(network.node, unseen);
     this.#extensions = new Extensions(network.node, live);
     this.#lookups = new Lookups(network, `sessions:${name}`, waitMs, (key) => this.copyOf(key));
-    // As bytes, so that sessions are not decoded for every change.
-    const rawLive = network.table(live.name, bytes, { lifetime: 'network', ttlMs: ENDED_MS });
     void Promise.all([
-      follow(rawLive, (change) => {
+      follow(live, (change) => {
         if (change.kind === 'delete') return;
         this.#extensions.changed(change.key, change.expiresAt ?? 0);
         this.#enforceMarkers(change.key);

@@ -1,5 +1,5 @@
 import type { KeptBytes, Space } from '../../codec/index.ts';
-import { bytesOf } from '../../codec/index.ts';
+import { bytesOf, slabAlloc } from '../../codec/index.ts';
 import { isExpiring } from './spaces.ts';
 
 /*
@@ -12,9 +12,9 @@ export const DEADLINE_BYTES = 6;
 /** The latest deadline, in the year 10889. */
 export const MAX_DEADLINE: number = 2 ** 48 - 1;
 
-/** Returns the stored form of a value that expires. */
+/** Returns the stored form of a value that expires. It is cut from a slab, so copy it to keep it. */
 export function withDeadline(payload: Uint8Array, deadline: number): Uint8Array {
-  const bytes = new Uint8Array(DEADLINE_BYTES + payload.length);
+  const bytes = slabAlloc(DEADLINE_BYTES + payload.length);
   for (let at = DEADLINE_BYTES - 1, rest = deadline; at >= 0; at -= 1) {
     bytes[at] = rest % 256;
     rest = Math.floor(rest / 256);
@@ -70,20 +70,25 @@ export class DeadlineQueue<T extends { readonly deadline: number; index: number 
   /** Puts an item into a gap, after moving the gap up or down to where the item belongs. */
   #settle(item: T, gap: number): void {
     const heap = this.#heap;
-    const deadlineAt = (index: number): number => heap[index]?.deadline ?? Infinity;
+    const { deadline } = item;
     let at = gap;
-    for (;;) {
-      const parent = (at - 1) >> 1;
-      const child = deadlineAt(2 * at + 2) < deadlineAt(2 * at + 1) ? 2 * at + 2 : 2 * at + 1;
-      const next = at > 0 && deadlineAt(parent) > item.deadline ? parent : child;
-      if (next === child && deadlineAt(child) >= item.deadline) break;
-      const moved = heap[next] as T;
-      heap[at] = moved;
-      moved.index = at;
-      heap[next] = item;
-      at = next;
+    while (at > 0 && (heap[(at - 1) >> 1] as T).deadline > deadline)
+      at = this.#move((at - 1) >> 1, at);
+    for (let child = 2 * at + 1; child < heap.length; child = 2 * at + 1) {
+      const hasSibling = child + 1 < heap.length;
+      if (hasSibling && (heap[child + 1] as T).deadline < (heap[child] as T).deadline) child += 1;
+      if ((heap[child] as T).deadline >= deadline) break;
+      at = this.#move(child, at);
     }
     heap[at] = item;
     item.index = at;
+  }
+
+  /** Moves an item into the gap. @returns the new gap */
+  #move(from: number, gap: number): number {
+    const moved = this.#heap[from] as T;
+    this.#heap[gap] = moved;
+    moved.index = gap;
+    return from;
   }
 }

@@ -104,6 +104,11 @@ export class EntryStore {
     return this.#spaces.has(space);
   }
 
+  /** The same for one table. */
+  hasTable(space: Space, table: string): boolean {
+    return this.#spaces.get(space)?.tables.has(table) ?? false;
+  }
+
   /** Returns the entry, even if hidden or deleted, or undefined. */
   get(space: Space, table: string, key: string): StoredEntry | undefined {
     const entry = this.#spaces.get(space)?.tables.get(table)?.get(key);

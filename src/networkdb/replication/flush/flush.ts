@@ -96,6 +96,15 @@ const TABLE_NAMES: Rule = [
 
 const SUSPECTS: Rule = [(value) => value === 'wait' || value === 'skip', "'wait' or 'skip'"];
 
+const RULES = {
+  members: ANY,
+  majorityOf: integer(1),
+  suspects: SUSPECTS,
+  tables: TABLE_NAMES,
+  signal: ANY,
+  timeoutMs: ANY,
+};
+
 /**
  * Waits until enough members hold this node's writes to a network.
  *
@@ -215,15 +224,14 @@ function expiringSpaces(
   tables: readonly string[] | undefined,
 ): Space[] {
   const isCovered = (space: Space): boolean =>
-    tables?.some((table) => store.frozen(space, table) !== undefined) ??
+    tables?.some((table) => store.hasTable(space, table)) ??
     store.groupsOf(space).some(({ owner, entries }) => owner === localName && entries.size > 0);
   return spacesOf(network).filter((space) => isExpiring(space) && isCovered(space));
 }
 
 function checkFlush(options: FlushOptions): void {
   checkWait(options);
-  const rules = { members: ANY, majorityOf: integer(1), suspects: SUSPECTS, tables: TABLE_NAMES };
-  checkOptions('flush', options, { ...rules, signal: ANY, timeoutMs: ANY });
+  checkOptions('flush', options, RULES);
   const { members = 'all', majorityOf } = options;
   if (members !== 'all' && members !== 'majority' && !(Number.isInteger(members) && members > 0)) {
     const text = "members must be 'all', 'majority' or an integer of 1 or more";

@@ -99,9 +99,10 @@ export class Writer {
       this.#put(address, bytes, held);
       return true;
     }
-    const touched = { time, owner, isDeleted: false, value: keepBytes(bytes), isTouchedHere: true };
+    const [value, isDeleted] = [keepBytes(bytes), false];
     const serial = serialOf(state, address);
-    const version = { ...touched, outlasts: outlastsOf(touched, held), serial };
+    const outlasts = outlastsOf({ isDeleted, value }, held);
+    const version = { time, owner, isDeleted, value, isTouchedHere: true, outlasts, serial };
     state.replica.write(address, version, 0, isOwn ? 'local' : 'remote', held);
     if (this.#router.touches.isCollecting) this.#router.hold(address, bytes.length);
     else this.#router.publish(address, this.encode('update', address, version));

@@ -9,7 +9,8 @@ type Context = Uses<'attachments' | 'localName' | 'nodes'>;
 
 /** The other members of a network, in name order. */
 export function othersOn({ attachments, localName }: Context, network: string): string[] {
-  return attachments.participants(network).filter((name) => name !== localName);
+  // V8 filters a frozen array several times slower than a copy of it.
+  return [...attachments.participants(network)].filter((name) => name !== localName);
 }
 
 /** The other members of some networks that support comparisons. */
