@@ -152,8 +152,8 @@ slow('mere listeners get Nest requests only while their pattern has no other han
   }),
 );
 
-slow("the Nest transport of 1.1 works with today's listeners and clients", async (t) => {
-  if (!hasRelease('1.1')) return t.skip('the git history lacks release 1.1');
+const skip = !hasRelease('1.1') && 'SKIPPED: the git history lacks release 1.1';
+slow("the Nest transport of 1.1 works with today's listeners and clients", { skip }, async () => {
   const { firstValueFrom } = await import('rxjs');
   const old = await loadRelease<{
     NetworkClient: typeof NetworkClient;
