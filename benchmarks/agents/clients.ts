@@ -17,7 +17,7 @@ export interface BenchClient {
 /** An agent that knows these gateways. */
 export function agentClient(id: string, gateways: readonly string[]): BenchClient {
   const agent: Agent = connectAgent({ gateways, token: id, WebSocket });
-  const news = agent.table<number>('news');
+  const news = agent.table<string>('news');
   let connections = 0;
   agent.listen((event) => {
     if (event.kind === 'status' && event.status === 'connected') connections += 1;
@@ -27,7 +27,7 @@ export function agentClient(id: string, gateways: readonly string[]): BenchClien
       return connections;
     },
     get received() {
-      return news.get('last') ?? 0;
+      return Number.parseInt(news.get('last') ?? '0');
     },
     close: () => {
       agent.close();
@@ -52,7 +52,7 @@ export function socketIoClient(url: string): BenchClient {
     else if (text === '2') socket.send('3');
     else if (text.startsWith('40')) client.connections += 1;
     else if (text.startsWith('42'))
-      client.received = (JSON.parse(text.slice(2)) as [string, number])[1];
+      client.received = Number.parseInt((JSON.parse(text.slice(2)) as [string, string])[1]);
   });
   return client;
 }

@@ -18,11 +18,12 @@ import type { Figures, ServerCommand, ServerReply } from './messages.ts';
  * Compares gateways with socket.io and its Redis adapter. Each server is a process, and this process
  * runs all clients. Both sides use their defaults: a heartbeat every 20 s, a ping every 25 s.
  *
- *   node .test-dist/benchmarks/agents/main.js [idle] [fanout] [failover] [options]
+ *   node .test-dist/benchmarks/agents/main.js [idle] [fanout] [crowd] [failover] [options]
  *
  *   --idle 10000    clients of the idle server
  *   --rest 50       seconds over which idle CPU is measured
  *   --spread 1000   clients that receive each change
+ *   --crowd 2000    clients of one server that receive changes of 2 KB; this part also runs our adapter for socket.io
  *   --lost 1000     agents on the gateway that is killed
  *   --others 2000   agents on the two surviving gateways
  *   --settle 30     seconds to wait for down reports; must cover failure detection and the grace period
@@ -34,6 +35,7 @@ const { values, positionals } = parseArgs({
     idle: { type: 'string', default: '10000' },
     rest: { type: 'string', default: '50' },
     spread: { type: 'string', default: '1000' },
+    crowd: { type: 'string', default: '2000' },
     lost: { type: 'string', default: '1000' },
     others: { type: 'string', default: '2000' },
     settle: { type: 'string', default: '30' },
@@ -41,7 +43,7 @@ const { values, positionals } = parseArgs({
 });
 
 const SERVER = fileURLToPath(new URL('server.js', import.meta.url));
-const PARTS = ['idle', 'fanout', 'failover'];
+const PARTS = ['idle', 'fanout', 'crowd', 'failover'];
 const CHANGES = 40;
 const PARALLEL_CONNECTS = 100;
 
@@ -51,7 +53,7 @@ interface Server {
   readonly member: string;
 }
 
-/** One of the two products. */
+/** One of the products. */
 interface Side {
   readonly name: string;
   readonly args: (running: readonly Server[]) => readonly string[];
@@ -64,7 +66,8 @@ const GATEWAY: Side = {
   connect: (index, url) => agentClient(`${new URL(url).port}-${index}`, [url]),
 };
 
-async function installSocketIo(): Promise<Side> {
+/** @returns socket.io with the Redis adapter, and with ours */
+async function installSocketIo(): Promise<Side[]> {
   const folder = temporaryFolder('networkdb-bench-socket.io-');
   for (const file of ['package.json', 'package-lock.json']) {
     copyFileSync(join('benchmarks/agents/package', file), join(folder, file));
@@ -74,11 +77,15 @@ async function installSocketIo(): Promise<Side> {
   process.once('exit', () => {
     redis.stop();
   });
-  return {
-    name: 'socket.io',
-    args: () => ['socket.io', folder, String(redis.port)],
-    connect: (_, url) => socketIoClient(url),
-  };
+  const connect: Side['connect'] = (_, url) => socketIoClient(url);
+  return [
+    { name: 'socket.io', args: () => ['socket.io', folder, String(redis.port)], connect },
+    {
+      name: 'socket.io on networkdb',
+      args: (running) => ['adapter', folder, ...running.map(({ member }) => member)],
+      connect,
+    },
+  ];
 }
 
 async function start(side: Side, count: number): Promise<[Server, ...Server[]]> {
@@ -180,6 +187,34 @@ async function measureFanout(side: Side): Promise<void> {
   stop(servers, clients);
 }
 
+/** Measures what another server's changes cost a server with many clients: one at a time, and then in a burst. */
+async function measureCrowd(side: Side): Promise<void> {
+  const servers = await start(side, 2);
+  const [sender, crowded] = servers as [Server, Server];
+  const clients = await connectAll(side, [crowded], Number(values.crowd));
+  let value = 0;
+  const play = async (rounds: number, count: number): Promise<Figures> => {
+    for (let round = 0; round < rounds; round += 1) {
+      value += count;
+      send(sender, { kind: 'change', value, count, bytes: 2_000 });
+      await untilAll(clients, ({ received }) => received === value);
+    }
+    // Lets the server time its last turn.
+    await wait(20);
+    return figuresOf(crowded);
+  };
+  const warm = await play(CHANGES / 2, 1);
+  const steady = await play(CHANGES, 1);
+  send(crowded, { kind: 'timeTurns' });
+  const burst = await play(1, CHANGES);
+  stop(servers, clients);
+  const each = (from: Figures, to: Figures): string =>
+    ((to.cpuMs.before - from.cpuMs.after) / CHANGES).toFixed(1);
+  console.log(
+    `${side.name}, 2 KB to ${clients.length} clients: ${each(warm, steady)} ms of processor time; in a burst of ${CHANGES}, ${each(steady, burst)} ms each and a longest turn of ${burst.longestTurnMs.toFixed(0)} ms`,
+  );
+}
+
 /** Kills one of three gateways. */
 async function measureFailover(): Promise<void> {
   const [victim, ...survivors] = await start(GATEWAY, 3);
@@ -199,9 +234,14 @@ async function measureFailover(): Promise<void> {
 const parts = positionals.length > 0 ? positionals : PARTS;
 if (parts.some((part) => !PARTS.includes(part))) throw new Error(`choose from ${PARTS.join(', ')}`);
 console.log(`Node ${process.version}, ${availableParallelism()} cores, ${cpus()[0]?.model ?? ''}`);
-const sides = parts.every((part) => part === 'failover') ? [] : [GATEWAY, await installSocketIo()];
+const sides = parts.every((part) => part === 'failover')
+  ? []
+  : [GATEWAY, ...(await installSocketIo())];
 for (const part of parts) {
   if (part === 'failover') await measureFailover();
-  else for (const side of sides) await (part === 'idle' ? measureIdle : measureFanout)(side);
+  else if (part === 'crowd') for (const side of sides) await measureCrowd(side);
+  else
+    for (const side of sides.slice(0, 2))
+      await (part === 'idle' ? measureIdle : measureFanout)(side);
 }
 process.exit();

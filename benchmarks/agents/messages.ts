@@ -5,13 +5,23 @@ export interface Figures {
   readonly heap: number;
   /** CPU time so far, before the collection and after it. */
   readonly cpuMs: { readonly before: number; readonly after: number };
+  /** The most processor time between two turns of the event loop, since the command `timeTurns`. */
+  readonly longestTurnMs: number;
   /** Agents that it reported down. */
   readonly downs: number;
 }
 
 /** A message to a server process. */
 export type ServerCommand =
-  { readonly kind: 'figures' } | { readonly kind: 'change'; readonly value: number };
+  | { readonly kind: 'figures' }
+  | { readonly kind: 'timeTurns' }
+  /** Makes `count` changes at once, of which the last has `value`. */
+  | {
+      readonly kind: 'change';
+      readonly value: number;
+      readonly count?: number;
+      readonly bytes?: number;
+    };
 
 /** A message from a server process. */
 export type ServerReply =

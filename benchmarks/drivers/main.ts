@@ -13,7 +13,7 @@ import type { Order, Told, Work } from './orders.ts';
  * Each of our drivers beside the Redis driver that it replaces: the real framework in three processes,
  * encrypted on both sides, in turns.
  *
- *   npm run bench:drivers
+ *   npm run bench:drivers [-- WORK...]
  *
  * Processor time counts the three processes, their pacing timer and the server. Each figure is the median of three runs.
  */
@@ -25,16 +25,25 @@ const WARM_UP = { count: 5_000, perSecond: 2_000 };
 const SUBSCRIBE_MS = 1_000;
 const LIMIT_MS = 120_000;
 
-/** `a` starts every operation. It times calls, and `b` and `c` time the messages that reach them. */
-const ROWS: readonly { work: Work; name: string; timedAt: string }[] = [
+/**
+ * `a` starts every operation. It times calls, and `b` and `c` time the messages that reach them. A row of
+ * heavy operations divides all counts and rates by `slowerBy`.
+ */
+const ROWS: readonly { work: Work; name: string; timedAt: string; slowerBy?: number }[] = [
   { work: 'request', name: 'NestJS request to one server', timedAt: 'a' },
   { work: 'event', name: 'NestJS event to three servers', timedAt: 'bc' },
   { work: 'throttle', name: 'NestJS throttler, one hit', timedAt: 'a' },
   { work: 'graphql', name: 'GraphQL message to three servers', timedAt: 'bc' },
+  { work: 'graphql-clients', name: 'GraphQL, 2 KB to 2,000 clients', timedAt: 'b', slowerBy: 10 },
   { work: 'moleculer', name: 'Moleculer call', timedAt: 'a' },
   { work: 'bentocache', name: 'BentoCache invalidation', timedAt: 'bc' },
 ];
 const ROLES = ['a', 'b', 'c'];
+
+const works: readonly string[] = ROWS.map(({ work }) => work);
+const chosen = process.argv.length > 2 ? process.argv.slice(2) : works;
+if (!chosen.every((work) => works.includes(work)))
+  throw new Error(`choose from ${works.join(', ')}`);
 
 const redis = await startWithTls('redis');
 const packed = temporaryFolder('networkdb-packed-');
@@ -44,7 +53,10 @@ const after = (cleanUp: unknown): void => void cleanUps.push(cleanUp as () => un
 const app = await installDrivers({ after }, join(packed, readdirSync(packed)[0]!));
 
 /** Starts three workers. @returns them, and a function that measures one run */
-async function startSide({ work, timedAt }: (typeof ROWS)[number], isOnRedis: boolean) {
+async function startSide(
+  { work, timedAt, slowerBy = 1 }: (typeof ROWS)[number],
+  isOnRedis: boolean,
+) {
   const env = { REDIS_PORT: `${redis.port}`, REDIS_CERTIFICATE: redis.certificate ?? '' };
   const command = [process.execPath, 'dist/worker.js', work];
   const workers = ROLES.map((ROLE) =>
@@ -69,19 +81,21 @@ async function startSide({ work, timedAt }: (typeof ROWS)[number], isOnRedis: bo
     (isOnRedis ? await redis.cpuMicros() : 0);
   const measure = async (): Promise<number[]> => {
     const before = await cpuMicros();
-    const latencies = (await play(COUNT, PER_SECOND)).flatMap((told) => told.latencies);
+    const latencies = (await play(COUNT / slowerBy, PER_SECOND / slowerBy)).flatMap(
+      (told) => told.latencies,
+    );
     const spent = (await cpuMicros()) - before;
     if (!latencies.every(Number.isFinite)) throw new Error(`an operation of ${work} has failed`);
-    return [median(latencies), quantile(latencies, 0.99), spent / COUNT];
+    return [median(latencies), quantile(latencies, 0.99), spent / (COUNT / slowerBy)];
   };
-  await play(WARM_UP.count, WARM_UP.perSecond);
+  await play(WARM_UP.count / slowerBy, WARM_UP.perSecond / slowerBy);
   return { workers, measure };
 }
 
 try {
   await app.run(TSC);
   console.log('| work | figure | networkdb | Redis | ratio |\n| --- | --- | --- | --- | --- |');
-  for (const row of ROWS) {
+  for (const row of ROWS.filter(({ work }) => chosen.includes(work))) {
     const sides = [await startSide(row, false), await startSide(row, true)];
     const runs: number[][][] = [];
     while (runs.length < RUNS) runs.push([await sides[0]!.measure(), await sides[1]!.measure()]);

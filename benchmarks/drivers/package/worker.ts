@@ -1,5 +1,10 @@
 import { setTimeout as delay } from 'node:timers/promises';
 
+import { RedisPubSub } from 'graphql-redis-subscriptions';
+import type { PubSubEngine } from 'graphql-subscriptions';
+import { json } from 'networkdb';
+import { NetworkPubSub } from 'networkdb/graphql-subscriptions';
+
 import { startBentoCache } from './frameworks/bentocache.ts';
 import { startGraphQL } from './frameworks/graphql.ts';
 import { startMoleculer } from './frameworks/moleculer.ts';
@@ -20,6 +25,15 @@ const { host } = await openHost((_what, value) => {
   if (host.role !== 'a') arrived(Array.isArray(value) ? value[0] : value);
 });
 
+const CLIENTS = 2_000;
+/** 2 KB as JSON. */
+const SCORES = Array.from({ length: 43 }, (_, id) => ({
+  id,
+  team: `team ${id}`,
+  home: 10,
+  away: 12,
+}));
+
 /** Starts a framework. @returns one operation */
 const STARTS: Record<Work, () => Promise<(sentAt: number) => Promise<unknown>>> = {
   async request() {
@@ -38,6 +52,24 @@ const STARTS: Record<Work, () => Promise<(sentAt: number) => Promise<unknown>>> 
     const { subscribe, publish } = await startGraphQL(host);
     await subscribe('news', 'news');
     return (sentAt) => publish('news', sentAt);
+  },
+  /** Each client is a resolver's iterator. Sockets and queries would cost both sides the same, and hide the drivers. */
+  async 'graphql-clients'() {
+    const { network, redis, role } = host;
+    const engine = network
+      ? new NetworkPubSub(network, 'graphql', json(), { sharePayloads: true })
+      : new RedisPubSub({ connection: redis });
+    const pubsub = engine as PubSubEngine;
+    const readCounts = new Map<number, number>();
+    const read = async (): Promise<void> => {
+      for await (const { sentAt } of pubsub.asyncIterableIterator<{ sentAt: number }>('scores')) {
+        const count = (readCounts.get(sentAt) ?? 0) + 1;
+        readCounts.set(sentAt, count);
+        if (count === CLIENTS) arrived(sentAt);
+      }
+    };
+    for (let left = role === 'b' ? CLIENTS : 0; left > 0; left -= 1) void read();
+    return (sentAt) => pubsub.publish('scores', { sentAt, scores: SCORES });
   },
   async moleculer() {
     const { waitFor, call } = await startMoleculer(host);
