@@ -181,6 +181,12 @@ export class NamespaceAdapter extends Adapter implements NamespaceListener {
     return frames && this.#parser?.decode(frames);
   }
 
+  /** How many sockets here a broadcast reaches at most. */
+  #sizeOf({ rooms }: Selection): number {
+    if (rooms.length === 0) return this.sids.size;
+    return rooms.reduce((sum, room) => sum + (this.rooms.get(room)?.size ?? 0), 0);
+  }
+
   /** Passes another server's broadcast to the clients here. */
   #deliver(from: string, data: DataOf<MessageType.BROADCAST>): void {
     const { name: nsp } = this.#namespace;
@@ -190,6 +196,7 @@ export class NamespaceAdapter extends Adapter implements NamespaceListener {
       const type = MessageType.BROADCAST_CLIENT_COUNT;
       this.#servers.answer(from, { nsp, type, data: { requestId, clientCount } });
     };
+    this.#servers.countSockets(this.#sizeOf(data.opts));
     try {
       const values = this.#decode(data.frames) ?? data.packet?.data;
       if (values === undefined) throw new TypeError('the servers have different parsers');

@@ -56,6 +56,7 @@ export class Servers {
   );
   #watches: AbortController | null = null;
   #heard: ChannelWatch<Message> | null = null;
+  #servedSockets = 0;
 
   /** @throws StateError `ERR_NAME_INVALID`, `ERR_ARGUMENT_INVALID` */
   constructor(network: Network, name: string, route: 'all' | 'watchers') {
@@ -190,6 +191,16 @@ export class Servers {
     });
   }
 
+  /**
+   * Counts the sockets that another server's broadcast reaches, and yields to the event loop after many. The clock cannot
+   * measure that work, because socket.io writes most of a burst only afterwards.
+   */
+  countSockets(count: number): void {
+    if ((this.#servedSockets += count) < SOCKETS_PER_TURN) return;
+    this.#servedSockets = 0;
+    this.#heard?.endTurn();
+  }
+
   /** Raises `WARN_LIMIT`. */
   warn(text: string, fields: LogFields, error?: unknown): void {
     const cause = error === undefined ? '' : `: ${textOf(error)}`;
@@ -318,4 +329,5 @@ function textOf(error: unknown): string {
 
 const LIMITS = ['ERR_MESSAGE_TOO_LARGE', 'ERR_CHANNEL_LIMIT'];
 const ALONE = ['ERR_LEFT', 'ERR_CLOSED', 'ERR_NETWORK_NOT_JOINED'];
+const SOCKETS_PER_TURN = 1_024;
 const MAX_CAUSE_LENGTH = 200;

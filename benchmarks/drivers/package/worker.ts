@@ -62,7 +62,8 @@ const STARTS: Record<Work, () => Promise<(sentAt: number) => Promise<unknown>>> 
     const pubsub = engine as PubSubEngine;
     const readCounts = new Map<number, number>();
     const read = async (): Promise<void> => {
-      for await (const { sentAt } of pubsub.asyncIterableIterator<{ sentAt: number }>('scores')) {
+      const payloads: AsyncIterable<{ sentAt: number }> = pubsub.asyncIterableIterator('scores');
+      for await (const { sentAt } of payloads) {
         const count = (readCounts.get(sentAt) ?? 0) + 1;
         readCounts.set(sentAt, count);
         if (count === CLIENTS) arrived(sentAt);

@@ -93,9 +93,14 @@ export class ReadBudget {
     this.#total.count = -Infinity;
   }
 
+  /** Makes the readers yield before their next item, even if the clock has spare time. */
+  exhaust(): void {
+    this.#total.count = Infinity;
+  }
+
   #hasRoom(tally: Tally, limit: number): boolean {
     if (tally.count < limit) return true;
-    if (this.#clock.hasSpareTime?.() !== true) return false;
+    if (tally.count === Infinity || this.#clock.hasSpareTime?.() !== true) return false;
     tally.count = limit - ITEMS_PER_SPARE_STEP;
     return true;
   }

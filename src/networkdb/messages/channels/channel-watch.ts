@@ -63,6 +63,11 @@ export class ChannelWatch<T> extends Watch<Required<ChannelMessage<T>>> {
     return list.known();
   }
 
+  /** Leaves further messages to a later turn. Unlike a pause in the loop, `db.stop()` waits for it. @internal */
+  endTurn(): void {
+    this.#parts.feed.budget?.exhaust();
+  }
+
   /** Stops reading a topic. Messages that have arrived stay queued. */
   deleteTopic(topic: string): void {
     const { feed, lane, list, readers } = this.#parts;

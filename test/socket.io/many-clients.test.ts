@@ -1,0 +1,25 @@
+import assert from 'node:assert/strict';
+
+import { createAdapter } from '../../src/socket.io/index.ts';
+import { countCalls, upTo, withPair } from '../support/readers.ts';
+import { slow } from '../support/slow.ts';
+import { Client, serverOf } from './in-memory.ts';
+
+slow("another server's burst reaches many clients in order, over several turns", () =>
+  withPair(async (a, b, world) => {
+    const [crowded, sender] = [a, b].map((each) => serverOf({ adapter: createAdapter(each) }));
+    const clients = await Promise.all(
+      upTo(64).map((at) => Client.connect(world, crowded!, `${at}`)),
+    );
+    const calls = countCalls(a);
+    for (const { socket } of clients) await socket.onAnyOutgoing(calls.add).join('room');
+    for (const at of upTo(40)) (at < 20 ? sender! : sender!.to('room')).emit('news', at);
+    await world.sleep(100);
+    for (const { got } of clients)
+      assert.deepEqual(
+        got.map(([, at]) => at),
+        upTo(40),
+      );
+    assert.equal(calls.mostInOneTurn, 1_024);
+  }),
+);
