@@ -49,8 +49,7 @@ export class ServerPool {
   readonly #newcomers = new Map<string, number>();
   /** Where the search for the next member begins. It starts at random, so that callers do not move in step. */
   #turn: number;
-  #callsSinceRecheck = 0;
-  #nextCall = 0;
+  #callCount = 0;
 
   constructor(state: PoolContext, parts: PoolParts, lane: LaneId) {
     this.lane = lane;
@@ -76,7 +75,7 @@ export class ServerPool {
       let load = this.#parts.callers.unanswered(this.lane, member);
       if (record !== undefined && record.failures > 0) {
         serverCount ??= members.filter((name) => this.#rank(name) <= RANK.suspect).length;
-        if (!record.deservesTrial(this.#nextCall, serverCount)) load += record.failures;
+        if (!record.deservesTrial(this.#callCount, serverCount)) load += record.failures;
       }
       if (rank < best.rank || (rank === best.rank && load < best.load)) best = { at, rank, load };
       if (rank === RANK.ready && load === 0) break;
@@ -97,7 +96,7 @@ export class ServerPool {
       this.#askedAt.set(attachment, this.#state.clock.now());
     const record = this.#records.get(member) ?? new TrackRecord();
     if (this.#records.set(member, record).size > this.#members.length) this.#forgetDeparted();
-    return record.begin(this.#nextCall++);
+    return record.begin(this.#callCount);
   }
 
   /** Notes what a member's answer has shown. */
@@ -120,8 +119,7 @@ export class ServerPool {
 
   /** Counts a call. @returns now and then a member that has refused, because it may have begun to serve since */
   takeRecheck(): string | undefined {
-    if ((this.#callsSinceRecheck += 1) < CALLS_PER_RECHECK) return undefined;
-    this.#callsSinceRecheck = 0;
+    if ((this.#callCount += 1) % CALLS_PER_RECHECK !== 0) return undefined;
     const now = this.#state.clock.now();
     let due: { member: string; refusal: Refusal } | undefined;
     for (const member of this.#members) {

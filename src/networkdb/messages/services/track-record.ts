@@ -22,7 +22,7 @@ export class TrackRecord {
     return this.#failedCount - this.#forgivenCount;
   }
 
-  /** Whether the server has paused for long enough. @param call - the number of the next call among all of the service */
+  /** Whether the server has paused for long enough. @param call - the number of a call among all of the service */
   deservesTrial(call: number, serverCount: number): boolean {
     return call - this.#latestCall >= Math.max(1, this.#pauseRounds) * serverCount;
   }
