@@ -216,6 +216,7 @@ export class Service<Request, Reply> {
     member: string,
     ...rest:
       | [request: Request, wait?: WaitOptions]
+      // eslint-disable-next-line @typescript-eslint/no-generated-empty-object-type -- it means every defined value
       | (Request extends (undefined extends string ? never : NonNullable<unknown> | null)
           ? never
           : [request?: Request, wait?: WaitOptions])

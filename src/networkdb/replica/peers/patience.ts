@@ -1,4 +1,4 @@
-import type { Uses } from '../replica/context.ts';
+import type { Uses } from '../context.ts';
 
 /** The patience with the default timings, and with all faster ones. */
 export const USUAL_PATIENCE_MS = 10_000;
