@@ -41,9 +41,11 @@ class Replica {
 
   /** Waits until it confirms a write with exactly this many others. */
   async confirmsWith(others: number): Promise<void> {
-    await eventually(async () =>
-      assert.equal(await holdersOf(this.put('probe', String(Date.now()))), others),
-    );
+    const endsAt = Date.now() + LIMIT_MS;
+    while ((await holdersOf(this.put('probe', String(Date.now())))) !== others) {
+      assert.ok(Date.now() < endsAt, `no write had ${others} holders:\n${this.process.tail()}`);
+      await sleep(250);
+    }
   }
 }
 
@@ -128,14 +130,4 @@ async function holdersOf(put: Child): Promise<number | null> {
   await put.ended(LIMIT_MS);
   const match = /saved here and on (\d) other/.exec(put.output);
   return match && Number(match[1]);
-}
-
-async function eventually(check: () => Promise<void>): Promise<void> {
-  for (const endsAt = Date.now() + LIMIT_MS; ; await sleep(250)) {
-    try {
-      return await check();
-    } catch (error) {
-      if (Date.now() > endsAt) throw error;
-    }
-  }
 }

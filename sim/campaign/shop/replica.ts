@@ -53,9 +53,8 @@ export class Replica {
   }
 
   async logIn(id: string): Promise<void> {
-    await promisify(this.#sessions.set.bind(this.#sessions))(id, {
-      cookie: { originalMaxAge: null },
-    });
+    const data = { cookie: { originalMaxAge: null } };
+    await promisify(this.#sessions.set.bind(this.#sessions))(id, data);
   }
 
   async logOut(id: string): Promise<void> {
