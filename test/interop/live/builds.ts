@@ -48,7 +48,8 @@ export const SERF: GoProgram = {
   tags: '',
 };
 
-const BUILD_LIMIT_MS = 300_000;
+/** Ends a build that is stuck. Its rows then fail, because a slow machine is no reason to skip them. */
+const BUILD_LIMIT_MS = 900_000;
 const GO_FOLDER = resolve('test/interop/go');
 
 /** This machine lacks a prerequisite. The message is meant for the user. */
@@ -123,7 +124,7 @@ export async function buildProgram(
   if (code === 0) return program;
   const why = `${build.name} was not built:\n${output.trim()}`;
   const isOffline =
-    /proxy\.golang|dial tcp|no such host|i\/o timeout|Forbidden|toolchain not available|requires go >=|invalid go version|unknown directive|GOPROXY|ended after/i;
+    /proxy\.golang|dial tcp|no such host|i\/o timeout|Forbidden|toolchain not available|requires go >=|invalid go version|unknown directive|GOPROXY/i;
   throw isOffline.test(output)
     ? new Missing(`${why}\nIs the Go module proxy reachable?`)
     : new Error(why);
