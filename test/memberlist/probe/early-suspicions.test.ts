@@ -148,18 +148,18 @@ for (const [keeps, start] of [
     await simulate({ nodes: 3 }, async (world) => {
       const [first, second, frozen] = world.nodes as [SimNode, SimNode, SimNode];
       const events = await link(world);
-      const has = (kind: string): boolean =>
-        events.includes(`${first.name}: ${kind} ${frozen.name}`);
-      // Nine steps outlast the shortest suspicion.
-      for (let step = 0, left = 9; left > 0 && step < 60; step += 1) {
+      const isAlive = (): boolean =>
+        first.db.members().some(({ name, state }) => name === frozen.name && state === 'alive');
+      // Eleven steps outlast the shortest suspicion among 20 members, as dead processes pile up.
+      for (let step = 0, left = 11; left > 0 && step < 60; step += 1) {
         if (step === 4) frozen.pause(60_000);
-        if (has('suspect')) left -= 1;
+        if (!isAlive()) left -= 1;
         const looping = await world.spawn({ ...start, join: [first, second] });
         await world.sleep(400);
         looping.crash();
         await world.sleep(100);
       }
-      assert.ok(has('fail'));
+      assert.ok(events.includes(`${first.name}: fail ${frozen.name}`));
     });
   });
 }
