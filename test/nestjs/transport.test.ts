@@ -8,7 +8,8 @@ import { bytes } from '../../src/index.ts';
 import type { NetworkClient, NetworkServer } from '../../src/nestjs/index.ts';
 import type { World } from '../../src/simulator/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
-import { hasRelease, loadRelease } from '../../testkit/released.ts';
+import { loadRelease } from '../../testkit/released.ts';
+import { needs } from '../support/releases.ts';
 import { slow } from '../support/slow.ts';
 
 /* Routing and waits, with Nest 11 in the simulator. `test/apps/drivers/` compares Nest 12 with Redis. */
@@ -152,30 +153,33 @@ slow('mere listeners get Nest requests only while their pattern has no other han
   }),
 );
 
-const skip = !hasRelease('1.1') && 'SKIPPED: the git history lacks release 1.1';
-slow("the Nest transport of 1.1 works with today's listeners and clients", { skip }, async () => {
-  const { firstValueFrom } = await import('rxjs');
-  const old = await loadRelease<{
-    NetworkClient: typeof NetworkClient;
-    NetworkServer: typeof NetworkServer;
-  }>('1.1', 'nestjs/index.js');
-  await play(3, async (scene) => {
-    const { networks, serve, world } = scene;
-    const client = new old.NetworkClient(networks[0]!);
-    let runs = 0;
-    for (const at of [1, 2]) {
-      await serve(at, () => (runs += 1), true);
-      assert.equal(await firstValueFrom(client.send('who', 1)), at);
-    }
-    await firstValueFrom(client.emit('who', 1));
-    const began = world.now;
-    await client.close();
-    assert.ok(world.now - began < 1_000, 'a receipt is missing');
-    assert.equal(runs, 4);
-    await Promise.all([serve(1, () => 'old', false, old.NetworkServer), serve(2, () => 'new')]);
-    assert.deepEqual(await load(scene), { old: 100, new: 100 });
-  });
-});
+slow(
+  "the Nest transport of 1.1 works with today's listeners and clients",
+  needs('1.1'),
+  async () => {
+    const { firstValueFrom } = await import('rxjs');
+    const old = await loadRelease<{
+      NetworkClient: typeof NetworkClient;
+      NetworkServer: typeof NetworkServer;
+    }>('1.1', 'nestjs/index.js');
+    await play(3, async (scene) => {
+      const { networks, serve, world } = scene;
+      const client = new old.NetworkClient(networks[0]!);
+      let runs = 0;
+      for (const at of [1, 2]) {
+        await serve(at, () => (runs += 1), true);
+        assert.equal(await firstValueFrom(client.send('who', 1)), at);
+      }
+      await firstValueFrom(client.emit('who', 1));
+      const began = world.now;
+      await client.close();
+      assert.ok(world.now - began < 1_000, 'a receipt is missing');
+      assert.equal(runs, 4);
+      await Promise.all([serve(1, () => 'old', false, old.NetworkServer), serve(2, () => 'new')]);
+      assert.deepEqual(await load(scene), { old: 100, new: 100 });
+    });
+  },
+);
 
 slow('a Nest client avoids a server that answers with errors, until it recovers', async () => {
   const { throwError } = await import('rxjs');

@@ -23,6 +23,9 @@ it.each(['first', 'second'])(
       expect(db.members()).toHaveLength(1);
       for (const loaded of [name, 'loaded twice'])
         expect(await app.get(Cache).wrap('test', () => ({ loaded }))).toEqual({ loaded: name });
+      const keys: unknown[] = [];
+      for await (const [key] of app.get(Cache).stores[0].iterator!(undefined)) keys.push(key);
+      expect(keys).toEqual(['/price', 'test']);
     } finally {
       await app.close();
     }

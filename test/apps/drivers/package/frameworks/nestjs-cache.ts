@@ -19,7 +19,10 @@ export async function startCacheManager({ role, network }: Host) {
   }
 
   const stores = network ? { stores: [new NetworkStore(network)] } : {};
-  @Module({ imports: [CacheModule.register({ ...stores, ttl: 3_600_000 })], controllers: [Pages] })
+  @Module({
+    imports: [CacheModule.register({ ...stores, namespace: 'shop', ttl: 3_600_000 })],
+    controllers: [Pages],
+  })
   class AppModule {}
   const app = await NestFactory.create(AppModule, { logger: false, forceCloseConnections: true });
   await app.listen(0, HOST);
