@@ -4,6 +4,7 @@ import type { Channel, Network, TableCodec } from '../networkdb/index.ts';
 import { json } from '../networkdb/index.ts';
 import type { Clock } from '../runtime/index.ts';
 import { checkFields, checkNetwork, StateError, waitAtMost } from '../runtime/index.ts';
+import { PayloadIterator } from './payload-iterator.ts';
 
 /** A member of an enum may be a number. */
 type Trigger = string | number;
@@ -103,7 +104,8 @@ export class NetworkPubSub extends PubSubEngine {
 
   /** Yields the payloads of the triggers, for a resolver's `subscribe`. */
   override asyncIterableIterator<T>(triggers: Triggers): Payloads<T> {
-    return super.asyncIterableIterator<T>(topicsOf(triggers));
+    // The base class names its own iterator, whose private fields no other class can match.
+    return new PayloadIterator<T>(this, topicsOf(triggers)) as unknown as Payloads<T>;
   }
 
   /** Ends all subscriptions of this engine. */

@@ -100,3 +100,28 @@ test('GraphQL clients of one trigger keep their own context, failures, beginning
       ['first 1', 'faulty 1', 'first 2', 'faulty 2', 'late 2', 'new 3'],
     );
   }));
+
+test('a GraphQL iterator subscribes when it is first read, keeps unread payloads, and unsubscribes however it ends', (t) =>
+  withPair(async (a, _b, world) => {
+    const pubsub = new NetworkPubSub(a);
+    const { mock: unsubscribed } = t.mock.method(pubsub, 'unsubscribe');
+    const payloads = pubsub.asyncIterableIterator(['x', 'y']);
+    await pubsub.publish('x', 'too early');
+    const reads = [payloads.next(), payloads.next()];
+    for (const at of upTo(3)) await pubsub.publish(at % 2 ? 'x' : 'y', at);
+    await world.sleep(10);
+    reads.push(payloads.next(), payloads.next(), payloads.return(), payloads.next());
+    const results = (await Promise.all(reads)).map(({ done, value }): unknown =>
+      done ? 'end' : value,
+    );
+    assert.deepEqual(results, [0, 1, 2, 'end', 'end', 'end']);
+    assert.equal(unsubscribed.callCount(), 2);
+
+    const thrown = pubsub.asyncIterableIterator('x');
+    const first = thrown.next();
+    await assert.rejects(thrown.throw(new Error('gone')), /gone/);
+    assert.equal((await first).done, true);
+    const refused = pubsub.asyncIterableIterator(['x', 'too long'.repeat(200)]);
+    await assert.rejects(refused.next(), { code: 'ERR_ARGUMENT_INVALID' });
+    assert.equal(unsubscribed.callCount(), 4);
+  }));
