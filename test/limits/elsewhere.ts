@@ -42,6 +42,10 @@ export const ELSEWHERE: Readonly<Record<string, readonly Test[]>> = {
   'tracing headers of a request or message': [
     ['networkdb/tracing/events', 'headers beyond 10 KiB'],
   ],
+  // The next message has its headers.
+  "headers queued, with `onSlow: 'drop'`": [
+    ['networkdb/messages/channels/drop', 'headers take no room'],
+  ],
   // Once names have ended, the next service gets one.
   'names in one metric': [['diagnostics/operation-metrics', 'metrics name 100 services']],
   // The dropped lane carries the next item.

@@ -23,10 +23,12 @@ const OVERLOADED = [
   'networkdb/kubernetes: kubernetes',
 ];
 
-/** The uses that conflict with those of a later release. Each has a step in docs/run/upgrading.md. */
+/** The uses that conflict with those of another release. Each has a step in docs/run/upgrading.md. */
 export const UPGRADE_STEPS: Partial<Record<Release, readonly string[]>> = {
   '1.0': [
     ...WIDENED.map((name) => `${name}, fake that passes its arguments to typed code (strict)`),
     ...OVERLOADED.map((name) => `${name}, wrapper that spreads (lax)`),
   ],
+  // The generic overload that broke every fake of 1.0 also let `call` pass for a function without its required request.
+  '1.1': ['value', 'bound value'].map((form) => `networkdb: Service.call, ${form} (strict)`),
 };

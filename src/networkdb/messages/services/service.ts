@@ -89,6 +89,13 @@ export type ServiceHandler<Request, Reply> = (
   call: CallContext,
 ) => Reply | Promise<Reply>;
 
+/** A member's name, if the request may be `undefined`. Without `strictNullChecks`, every request may. */
+type MemberIfOptional<Request> = undefined extends string
+  ? string
+  : Request extends NonNullable<unknown> | null
+    ? never
+    : string;
+
 /** How a service handle sends. */
 export interface ServiceOptions {
   /**
@@ -209,18 +216,8 @@ export class Service<Request, Reply> {
     addAbortListener(options.signal, stop);
   }
 
-  /** Calls a member without a request, if the request's type allows `undefined`. */
-  // A type parameter here would leave the parameters of a fake or a wrapper without types. The inner condition
-  // is for programs without `strictNullChecks`, where every type allows `undefined`.
-  call(
-    member: string,
-    ...rest:
-      | [request: Request, wait?: WaitOptions]
-      // eslint-disable-next-line @typescript-eslint/no-generated-empty-object-type -- it means every defined value
-      | (Request extends (undefined extends string ? never : NonNullable<unknown> | null)
-          ? never
-          : [request?: Request, wait?: WaitOptions])
-  ): Promise<Reply>;
+  // A fake's parameters get the union of all overloads. So none may have a type parameter, which would leave them untyped,
+  // or an optional request. The rest parameters let a fake take three arguments, and a wrapper spread them.
   /**
    * Calls the handler of a member, which may be this node. The first five errors below have `fields.mayHaveRun`:
    * if it is false, a retry cannot run the request twice.
@@ -236,6 +233,10 @@ export class Service<Request, Reply> {
    * @throws StateError `ERR_MESSAGE_TOO_LARGE`, `ERR_TABLE_CODEC`, `ERR_ARGUMENT_INVALID`,
    * `ERR_NETWORK_NOT_JOINED`, `ERR_LEFT`; nothing was sent
    */
+  call(member: string, request: Request, wait?: WaitOptions, ...ignored: unknown[]): Promise<Reply>;
+  /** Calls a member without a request, if the request's type allows `undefined`. */
+  call(member: MemberIfOptional<Request>, ...none: never[]): Promise<Reply>;
+  /** The same as the first form. `Parameters<>` reads this one. */
   call(member: string, request: Request, wait?: WaitOptions): Promise<Reply>;
   call(member: string, request?: Request, wait: WaitOptions = {}): Promise<Reply> {
     return TRACING.call.hasSubscribers
