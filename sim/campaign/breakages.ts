@@ -306,8 +306,8 @@ export const BREAKAGES: readonly Breakage[] = [
   {
     name: 'a subscription waits for its listener',
     file: 'networkdb/replica/watch/subscription.js',
-    find: 'finally { this.#take(); }',
-    replace: 'finally { if (item === SKIPPED) this.#take(); }',
+    find: 'else this.#take();',
+    replace: 'else if (item === SKIPPED) this.#take();',
     noticedBy: 2,
   },
   {
