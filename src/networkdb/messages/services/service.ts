@@ -92,7 +92,7 @@ export type ServiceHandler<Request, Reply> = (
 /** A member's name, if the request may be `undefined`. Without `strictNullChecks`, every request may. */
 type MemberIfOptional<Request> = undefined extends string
   ? string
-  : Request extends NonNullable<unknown> | null
+  : Request extends NonNullable<unknown> | null // eslint-disable-line @typescript-eslint/no-generated-empty-object-type -- all but undefined
     ? never
     : string;
 
@@ -233,6 +233,7 @@ export class Service<Request, Reply> {
    * @throws StateError `ERR_MESSAGE_TOO_LARGE`, `ERR_TABLE_CODEC`, `ERR_ARGUMENT_INVALID`,
    * `ERR_NETWORK_NOT_JOINED`, `ERR_LEFT`; nothing was sent
    */
+  // eslint-disable-next-line @typescript-eslint/unified-signatures -- `Parameters<>` must not see the rest parameter
   call(member: string, request: Request, wait?: WaitOptions, ...ignored: unknown[]): Promise<Reply>;
   /** Calls a member without a request, if the request's type allows `undefined`. */
   call(member: MemberIfOptional<Request>, ...none: never[]): Promise<Reply>;
