@@ -1,7 +1,7 @@
 import type { CallMessage, LaneId } from '../../../codec/index.ts';
 import { callNotice } from '../../../codec/index.ts';
 import type { Waiter, WaitOptions } from '../../../runtime/index.ts';
-import { randomBelow, TimeoutError } from '../../../runtime/index.ts';
+import { randomBelow, SATISFIED, TimeoutError } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { Parcel } from '../../links/lane.ts';
 import { tally } from '../../store/map-keys.ts';
@@ -109,7 +109,7 @@ export class Callers {
       timer.cancel();
       skipTimer?.cancel();
       this.#calls.delete(id);
-      if (call.isAnswered || parcel === null || parcel.isSettled)
+      if (call.isAnswered || signal?.reason === SATISFIED || parcel === null || parcel.isSettled)
         this.#count(lanes.calls, member, -1);
       else parcel.onSettled = () => this.#count(lanes.calls, member, -1);
       if (parcel !== null) this.#port.withdraw(member, parcel);
