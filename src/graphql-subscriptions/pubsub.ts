@@ -79,6 +79,7 @@ export class NetworkPubSub extends PubSubEngine {
     // As in the base class, the listener chooses the type of its payload.
     // eslint-disable-next-line @typescript-eslint/no-explicit-any
     onMessage: (payload: any, ...unused: any[]) => unknown,
+    // eslint-disable-next-line @typescript-eslint/no-unused-vars
     _options?: object,
   ): Promise<number> {
     const topics = topicsOf(triggers);

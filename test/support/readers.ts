@@ -21,10 +21,11 @@ export function countCalls({ node }: Network) {
   const calls = {
     total: 0,
     mostInOneTurn: 0,
-    add: (_item?: unknown): void => {
+    add: <T>(result: T): T => {
       if (inTurn === 0) node.clock.schedule(0, () => (inTurn = 0));
       calls.total += 1;
       calls.mostInOneTurn = Math.max(calls.mostInOneTurn, (inTurn += 1));
+      return result;
     },
   };
   return calls;

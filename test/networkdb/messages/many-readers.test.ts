@@ -100,8 +100,11 @@ slow(
 test('stop() lets listeners get what has arrived while they can still write', () =>
   withPair(async (a, _b, world) => {
     const [table, calls] = [a.table('t', json()), countCalls(a)];
-    for (const at of upTo(100))
-      table.subscribe(() => calls.add(a.table('u', json()).set(`${at}`, 1)), { local: true });
+    const write = (at: number): void => {
+      a.table('u', json()).set(`${at}`, 1);
+      calls.add(at);
+    };
+    for (const at of upTo(100)) table.subscribe(() => write(at), { local: true });
     await world.node('n1').db.stop(() => {
       for (const at of upTo(30)) table.set('key', at);
     });

@@ -102,6 +102,7 @@ export class Audience {
     if (item === SKIPPED) return undefined;
     if (tracer === null || !TRACING.deliver.hasSubscribers) return onMessage(item.message);
     round.traced ??= tracer.delivery(item, arrival.headers?.of(index), report);
-    return round.traced(() => onMessage(item.message));
+    round.traced(() => onMessage(item.message));
+    return undefined;
   }
 }
