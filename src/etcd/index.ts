@@ -11,3 +11,5 @@ export type { Term } from '../leadership/index.ts';
 export type { Consistency, NodeInfo } from './nodes.ts';
 export { NodeList, nodes } from './nodes.ts';
 export type { EtcdOptions } from './options.ts';
+// The declarations of a program that exports `etcd` as a value need this name.
+export type { LooseOptions } from '../runtime/index.ts';

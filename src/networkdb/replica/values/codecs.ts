@@ -80,10 +80,11 @@ export function utf8(): TableCodec<string> {
   return UTF8;
 }
 
-interface YupValidator<T> {
+/** An alias, because the declarations of a program that exports `json` could not name an interface. */
+type YupValidator<T> = {
   readonly __isYupSchema__: boolean;
   validateSync(value: unknown): T;
-}
+};
 
 // The overloads are those of a method, so that a wrapper that takes only a `Schema` has this type too. Ajv's type is
 // written out, because an interface would give a generic argument, as in `json(load())`, no type to infer from.
