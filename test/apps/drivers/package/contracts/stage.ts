@@ -91,7 +91,7 @@ async function ours(): Promise<Means> {
   return {
     options: () => ({ strategy: new NetworkServer(far) }),
     client: new NetworkClient(near),
-    close: async () => void (await Promise.all([a.close(), b.close()])),
+    close: () => a.close().then(() => b.close()),
   };
 }
 
