@@ -10,7 +10,7 @@ import type { EarlySuspicions } from './early-suspicions.ts';
  * of keys and an idle link.
  *
  *   ping ──▶ an ack ends the check
- *   dial ──▶ after two round trips, because a container's address goes soon after its process
+ *   dial ──▶ at once, because a container's address goes soon after its process
  *   no ack within a twentieth of the probe timeout, and the port is closed ──▶ an early suspicion
  *
  * The member runs the same check on this node. So until the ack comes, this node may be a suspect without knowing it.
@@ -20,7 +20,6 @@ type Context = Uses<'config' | 'listening' | 'table'> &
   PingContext & {
     readonly early: Pick<EarlySuspicions, 'answered' | 'closedPort' | 'heardOfOwn' | 'reasonFor'>;
     readonly prober: {
-      readonly roundTripMs: number;
       probeNow(name: string): boolean;
       probeQuietly(name: string): boolean;
     };
@@ -28,7 +27,9 @@ type Context = Uses<'config' | 'listening' | 'table'> &
 
 /** The share of the probe timeout in which an ack prevents the suspicion. */
 const ACK_SHARE = 0.05;
-const MAX_DIAL_DELAY_MS = 5;
+/** In a larger cluster the ack gets a head start, or all would dial a member that closes its links for a new key. */
+const MAX_MEMBERS_AT_ONCE = 16;
+const HEAD_START_MS = 5;
 
 /** The checks of one node. */
 export class BrokenLinks {
@@ -72,7 +73,7 @@ export class BrokenLinks {
   }
 
   #check(record: MemberRecord, intervalMs: number, mayDial: boolean): void {
-    const { config, early, listening, pinger, prober, sender } = this.#context;
+    const { config, early, listening, pinger, sender, table } = this.#context;
     const check: { port?: 'closed' | 'refused' | 'open' } = {};
     const { incarnation } = record;
     const ackMs = ACK_SHARE * config.probe.timeoutMs;
@@ -94,6 +95,7 @@ export class BrokenLinks {
       isAckLate = true;
       judge();
     };
+    const isLarge = table.memberCount() > MAX_MEMBERS_AT_ONCE;
     const seq = pinger.acks.register(intervalMs, {
       clock: listening,
       onAck: () => {
@@ -107,11 +109,12 @@ export class BrokenLinks {
         if (check.port !== undefined && early.reasonFor(record.name) === null) early.heardOfOwn();
       },
       late: [
-        { afterMs: Math.min(2 * prober.roundTripMs, MAX_DIAL_DELAY_MS, ackMs), run: dial },
+        ...(isLarge ? [{ afterMs: Math.min(HEAD_START_MS, ackMs), run: dial }] : []),
         { afterMs: ackMs, run: ackLate },
       ],
     });
     this.#checks.set(record, check);
     sender.sendTogether(record.address, [pinger.message(seq, record.name)]);
+    if (!isLarge) dial();
   }
 }
