@@ -6,6 +6,7 @@ import type { SessionData } from 'express-session';
 
 import type { World } from '../../src/simulator/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
+import { slow } from '../support/slow.ts';
 import type { Store } from './stores.ts';
 import { data, storesOf, tableOf, usersAt } from './stores.ts';
 
@@ -114,5 +115,22 @@ test('a full batch of extensions does not wait', async () => {
     for (const id of ids) await store.touch(id, FRESH);
     await world.sleep(20);
     assert.equal(ids.filter((id) => minutesLeft(world, 1, id) === 60).length, 64);
+  });
+});
+
+slow('comparisons do not take collected extensions for lost writes', async () => {
+  await simulate({ nodes: 3 }, async (world) => {
+    const stores = await storesOf(world);
+    const ids = Array.from({ length: 600 }, (_, at) => `s${at}`);
+    await Promise.all(ids.map((id) => stores[0].set(id, aged())));
+    await world.sleep(4_000);
+    for (const [at, id] of ids.entries()) {
+      await stores[at % 3]!.touch(id, FRESH);
+      await world.sleep(10);
+    }
+    const fetched = world.nodes.map(
+      ({ db }) => db.stats().tables.counters['tables.comparisons.fetched'] ?? 0,
+    );
+    assert.ok(Math.max(...fetched) <= ids.length / 100, fetched.join());
   });
 });

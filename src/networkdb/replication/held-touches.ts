@@ -6,8 +6,8 @@ import type { KeptWrite } from './outboxes/write-numbers.ts';
  * Touches that are stored here, but not sent yet. Nobody waits for them, and waking a member costs more than applying
  * ten of them, so they travel together.
  *
- * They leave ahead of this node's next write, flush or leave. That wakes the members anyway, and keeps all writes in
- * their order. Only the keys are held, so a touch that another member's write has beaten meanwhile is never sent.
+ * They leave ahead of this node's next write, flush, comparison or leave. That wakes the members anyway, and keeps all
+ * writes in their order. Only the keys are held, so a touch that another member's write has beaten is never sent.
  */
 
 const HOLD_MS = 250;

@@ -126,7 +126,9 @@ export class TableEngine {
     this.links = new Links(state);
     this.bulkSync = new BulkSync(state);
     const arrivals = new Arrivals(state.clock);
-    this.comparison = new TableComparison(state, this.bulkSync, this.links, arrivals);
+    this.comparison = new TableComparison(state, this.bulkSync, this.links, arrivals, () =>
+      this.router.touches.release(),
+    );
     this.convergence = new ConvergenceMonitor(state, this.comparison.client);
     this.memoryExchange = new MemoryExchange(state, this.comparison.client);
     this.router = new Router(state, this.links, new LateJoiners(state, this.bulkSync));

@@ -63,6 +63,7 @@ export class ScriptedNode extends BareNode {
       isBehindWithWrites: () => false,
     },
     this.arrivals,
+    () => undefined,
   );
   readonly rounds: SyncRounds = new SyncRounds({
     state: this.state,

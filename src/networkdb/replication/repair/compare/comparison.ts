@@ -98,6 +98,11 @@ export class TableComparison {
   readonly server: ComparisonServer;
   readonly #state: Context;
   readonly #arrivals: Arrivals;
+  /**
+   * Sends the touches that this node has collected. A touch has the time of an old write, so a repair would take it for
+   * lost, fetch it, and invite further repairs.
+   */
+  readonly #sendTouches: () => void;
   readonly #backoffs = new Map<string, { readonly lengthMs: number; readonly endsAt: number }>();
   /** Members that probably hold entries that we lack. */
   #urgent = new Set<string>();
@@ -123,7 +128,14 @@ export class TableComparison {
   /** The latest sample of the table clock. It counts as settled at the next sample. */
   #sample = { time: 0, at: 0 };
 
-  constructor(state: Context, bulkSync: BulkSync, links: LinkBacklogs, arrivals: Arrivals) {
+  constructor(
+    state: Context,
+    bulkSync: BulkSync,
+    links: LinkBacklogs,
+    arrivals: Arrivals,
+    sendTouches: () => void,
+  ) {
+    this.#sendTouches = sendTouches;
     this.#state = state;
     this.#arrivals = arrivals;
     this.client = new ComparisonClient(state);
@@ -227,6 +239,7 @@ export class TableComparison {
       throw new CodecError('ERR_CODEC_MALFORMED', 'a comparison names a key space twice');
     }
     if (!this.#state.nodes.isActive(node) || !compares(this.#state, node)) return;
+    this.#sendTouches();
     this.#sampleClock();
     // The peer has sent entries, and says up to which time it thinks that writes have spread. We
     // adopt that time if it is later than ours. Otherwise we would treat those entries as still in
