@@ -1,5 +1,5 @@
 import type { MemoryTransport, SimNode } from '../../src/simulator/index.ts';
-import type { MemoryStream } from '../../src/simulator/network/stream.ts';
+import { MemoryStream } from '../../src/simulator/network/stream.ts';
 
 /** A proxy that carries all connections of one process, and none of its packets. */
 export class Sidecar {
@@ -13,8 +13,8 @@ export class Sidecar {
     const dial = transport.dial.bind(transport);
     transport.acceptStream = (dialler) => (this.resets() ? dialler.turnAway() : accept(dialler));
     transport.dial = (to, handlers) => {
-      const stream = dial(to, handlers) as MemoryStream;
-      if (this.resets()) stream.reset();
+      const stream = dial(to, handlers);
+      if (stream instanceof MemoryStream && this.resets()) stream.reset();
       return stream;
     };
   }
