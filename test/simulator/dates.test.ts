@@ -34,6 +34,32 @@ test('converge() waits for entries that expire, except where the date is past th
   });
 });
 
+for (const change of ['delete', 'touch', 'tie'] as const) {
+  test(`converge() waits for a flushed ${change} in a table that expires`, async () => {
+    await simulate({ nodes: 2, checks: true }, async (world) => {
+      const networks = await Promise.all(world.nodes.map(({ db }) => db.joinNetwork('n')));
+      const flush = () => Promise.all(networks.map((network) => network.flush()));
+      const [here, there] = networks.map((network) =>
+        network.table('t', utf8(), { lifetime: 'network', ttlMs: 60_000 }),
+      );
+      assert.ok(here !== undefined && there !== undefined);
+      here.set('k', 'v');
+      there.set('other', 'v');
+      await flush();
+      await world.converge();
+      world.clog('n1', 'n2', 900);
+      if (change === 'tie') {
+        here.set('k', 'here');
+        there.set('k', 'there');
+      } else here[change]('k');
+      const flushed = flush();
+      await world.converge();
+      assert.deepEqual([...there.entries()], [...here.entries()]);
+      await flushed;
+    });
+  });
+}
+
 test('while links are refused, tables still spread and requests fail', async () => {
   await simulate({ nodes: 2, checks: true }, async (world) => {
     world.network.refusesLinks = true;

@@ -1,11 +1,16 @@
 import type { Checker } from './checker.ts';
 import type { ExpiringFact, Fact } from './facts.ts';
 import { placeText, versionText } from './facts.ts';
+import { compareVersions } from './version-order.ts';
 
 /*
  * Tells when the entries of tables with `ttlMs` have spread. Each member expires them by its own date, so members
  * need not hold the same ones. But each must have stored what a running member wrote, if it has not expired there.
+ * And none may still show a version that another member has deleted, replaced or extended.
  */
+
+type Networks = ReadonlyMap<string, readonly string[]>;
+type DateOf = (life: string) => number;
 
 /** Follows the entries that expire. */
 export class ExpiringChecker implements Checker {
@@ -31,15 +36,37 @@ export class ExpiringChecker implements Checker {
   }
 
   /**
-   * Lists the writes that have not reached a member.
+   * Lists the changes that have not reached a member.
    *
    * @param networks - the networks that each running process has joined
    * @param dateOf - the date of a process, in milliseconds since 1970
    */
-  problems(
-    networks: ReadonlyMap<string, readonly string[]>,
-    dateOf: (life: string) => number,
-  ): string[] {
+  problems(networks: Networks, dateOf: DateOf): string[] {
+    return [...this.#missing(networks, dateOf), ...this.#outdated(networks, dateOf)];
+  }
+
+  #outdated(networks: Networks, dateOf: DateOf): string[] {
+    const held = [...networks].flatMap(([life, joined]) =>
+      [...(this.#stored.get(life) ?? [])].filter(
+        ([, fact]) => joined.includes(fact.network) && fact.isHeld(),
+      ),
+    );
+    const newest = new Map<string, ExpiringFact>();
+    for (const [id, fact] of held) {
+      const spreads = fact.deadline === 0 ? fact.isOwn : fact.deadline > dateOf(fact.life);
+      if (spreads && compareVersions(fact, newest.get(id) ?? fact) >= 0) newest.set(id, fact);
+    }
+    return held.flatMap(([id, fact]) => {
+      const winner = newest.get(id) ?? fact;
+      const isShown = !fact.isDeleted && fact.deadline > dateOf(fact.life);
+      if (!isShown || compareVersions(winner, fact) <= 0) return [];
+      return [
+        `${placeText(fact)}: ${fact.life} has it ${versionText(fact)}, but it is ${versionText(winner)}`,
+      ];
+    });
+  }
+
+  #missing(networks: Networks, dateOf: DateOf): string[] {
     const written = [...this.#stored.values()].flatMap((stored) =>
       [...stored].filter(([, fact]) => fact.isOwn && fact.deadline > dateOf(fact.life)),
     );

@@ -67,6 +67,9 @@ export function watchNode(
       ...entryOf(entry),
       network: networkOf(entry.space),
       ...more,
+      isHeld: () =>
+        entry.group.state === 'present' &&
+        sums.store?.get(entry.space, entry.table, entry.key) === entry,
     };
   };
   // The checkers' rules are those of entries that stay. Of expiring ones, only the spread, sums and sizes are checked.
