@@ -170,7 +170,7 @@ export class FeedIterator<T> implements AsyncIterableIterator<T, undefined>, Asy
         if (this.#feed.isEnded) this.#finish();
         return;
       }
-      this.#budget?.spend(this.#tally, this.#feed.isFarBehind());
+      this.#budget?.spend(this.#tally, this.#feed);
       if (value !== SKIPPED) this.#waiters.shift()?.resolve({ done: false, value });
     }
   }

@@ -196,9 +196,9 @@ export class Servers {
    * measure that work, because socket.io writes most of a burst only afterwards.
    */
   countSockets(count: number): void {
-    if ((this.#servedSockets += count) < SOCKETS_PER_TURN) return;
+    if ((this.#servedSockets += count) < SOCKETS_PER_STEP) return;
     this.#servedSockets = 0;
-    this.#heard?.endTurn();
+    this.#heard?.endStep();
   }
 
   /** Raises `WARN_LIMIT`. */
@@ -329,5 +329,5 @@ function textOf(error: unknown): string {
 
 const LIMITS = ['ERR_MESSAGE_TOO_LARGE', 'ERR_CHANNEL_LIMIT'];
 const ALONE = ['ERR_LEFT', 'ERR_CLOSED', 'ERR_NETWORK_NOT_JOINED'];
-const SOCKETS_PER_TURN = 1_024;
+const SOCKETS_PER_STEP = 1_024;
 const MAX_CAUSE_LENGTH = 200;

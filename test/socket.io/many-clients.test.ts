@@ -23,3 +23,19 @@ slow("another server's burst reaches many clients in order, over several turns",
     assert.equal(calls.mostInOneTurn, 1_024);
   }),
 );
+
+slow('a busy server keeps up with steady broadcasts to many clients', () =>
+  withPair(async (a, b, world) => {
+    const [crowded, sender] = [a, b].map((each) => serverOf({ adapter: createAdapter(each) }));
+    const [client] = await Promise.all(
+      upTo(256).map((at) => Client.connect(world, crowded!, `${at}`)),
+    );
+    world.node('n1').every(1, () => world.node('n1').pause(100));
+    for (const at of upTo(300)) {
+      sender!.emit('news', at);
+      await world.sleep(4);
+    }
+    await world.sleep(1_000);
+    assert.equal(client!.got.length, 300);
+  }),
+);

@@ -1,9 +1,11 @@
 import { Fifo } from '../fifo.ts';
+import { CatchUp } from './catch-up.ts';
 import type { Clock, Timer } from './clock.ts';
 
 /*
  * Readers run in microtasks, so a backlog would block the event loop. In one turn, each reader gets 128 items, and all
- * readers of a budget get 1,024 together. Both limits stretch while the clock has spare time.
+ * readers of a budget get a step of 1,024 together. Both limits stretch while the clock has spare time, and readers that
+ * fall behind get further steps (`catch-up.ts`).
  *
  * Readers that must wait are served round-robin, one per microtask. The work of one reader has then mostly been done when
  * the clock is asked about the next.
@@ -13,7 +15,7 @@ import type { Clock, Timer } from './clock.ts';
  */
 
 const ITEMS_PER_READER = 128;
-const ITEMS_PER_TURN = 1_024;
+const ITEMS_PER_STEP = 1_024;
 /** Few, because the reader's own work on each item counts too. */
 const ITEMS_PER_SPARE_STEP = 16;
 const RESOLVED = Promise.resolve();
@@ -27,6 +29,7 @@ export interface Tally {
 /** Decides how much some readers may read before the event loop gets a turn. */
 export class ReadBudget {
   readonly #clock: Clock;
+  readonly #catchUp: CatchUp;
   readonly #onUnused: (() => void) | undefined;
   readonly #total: Tally = { turn: 0, count: 0 };
   readonly #queue = new Fifo<() => void>();
@@ -39,6 +42,7 @@ export class ReadBudget {
   /** @param onUnused - called when the last reader has left */
   constructor(clock: Clock, onUnused?: () => void) {
     this.#clock = clock;
+    this.#catchUp = new CatchUp(clock);
     this.#onUnused = onUnused;
   }
 
@@ -69,14 +73,15 @@ export class ReadBudget {
     reader.turn = this.#total.turn;
     if (!this.#hasRoom(reader, ITEMS_PER_READER)) return false;
     if (this.#queue.length > 0 && !this.#isServingQueue) return false;
-    return this.#hasRoom(this.#total, ITEMS_PER_TURN);
+    return this.#hasSharedRoom();
   }
 
   /** Counts an item that a reader was allowed. */
-  spend(reader: Tally, isFarBehind: boolean): void {
+  spend(reader: Tally, feed: { readonly bufferedCount: number; isFarBehind(): boolean }): void {
     reader.count += 1;
     this.#total.count += 1;
-    if (!isFarBehind) return;
+    this.#catchUp.noteBacklog(feed.bufferedCount);
+    if (!feed.isFarBehind()) return;
     this.lift();
     this.#awaitTurn();
   }
@@ -93,9 +98,14 @@ export class ReadBudget {
     this.#total.count = -Infinity;
   }
 
-  /** Makes the readers yield before their next item, even if the clock has spare time. */
+  /** Uses up a step, even if the clock has spare time. */
   exhaust(): void {
-    this.#total.count = Infinity;
+    if (!this.#catchUp.takeStep()) this.#total.count = Infinity;
+  }
+
+  #hasSharedRoom(): boolean {
+    if (this.#total.count >= ITEMS_PER_STEP && this.#catchUp.takeStep()) this.#total.count = 0;
+    return this.#hasRoom(this.#total, ITEMS_PER_STEP);
   }
 
   #hasRoom(tally: Tally, limit: number): boolean {
@@ -106,9 +116,11 @@ export class ReadBudget {
   }
 
   #awaitTurn(): void {
-    if (this.#readerCount === 0) return;
-    this.#nextTurn ??= this.#clock.afterPendingInput(() => {
+    if (this.#readerCount === 0 || this.#nextTurn !== null) return;
+    const yieldedAt = this.#clock.now();
+    this.#nextTurn = this.#clock.afterPendingInput(() => {
       this.#nextTurn = null;
+      this.#catchUp.resumed(yieldedAt);
       this.#total.turn += 1;
       this.#total.count = 0;
       for (const retry of this.#resting.splice(0)) this.#queue.push(retry);
@@ -117,7 +129,7 @@ export class ReadBudget {
   }
 
   readonly #serveQueue = (): void => {
-    if (!this.#hasRoom(this.#total, ITEMS_PER_TURN)) return this.#awaitTurn();
+    if (!this.#hasSharedRoom()) return this.#awaitTurn();
     this.#isServingQueue = true;
     this.#queue.take()?.();
     this.#isServingQueue = false;

@@ -97,6 +97,39 @@ slow(
     }),
 );
 
+slow('readers keep up with steady changes on a busy host, and a later burst gets short turns', () =>
+  withPair(async (a, b, world) => {
+    const [node, table, calls] = [world.node('n1'), b.table('t', json()), countCalls(a)];
+    let hear = (sentAt: number): void => void (lagMs = Math.max(lagMs, world.now - sentAt));
+    let lagMs = 0;
+    for (let left = 200; left > 0; left -= 1)
+      a.table('t', json<number>()).subscribe((change) => 'value' in change && hear(change.value));
+    const rest = node.every(1, () => node.pause(100));
+    for (const at of upTo(600)) {
+      table.set(`${at}`, world.now);
+      await world.sleep(5);
+    }
+    await world.sleep(2_000);
+    assert.ok(lagMs > 0 && lagMs < 1_000, `${lagMs} ms behind`);
+    rest();
+    await world.sleep(1_000);
+    hear = calls.add;
+    for (const at of upTo(20)) table.set(`${at}`, 0);
+    await world.sleep(1_000);
+    assert.deepEqual([calls.total, calls.mostInOneTurn], [4_000, 1_024]);
+  }),
+);
+
+test('stop() lets listeners get their backlog before its callback closes them', () =>
+  withPair(async (a, _b, world) => {
+    const [table, calls] = [a.table('t', json()), countCalls(a)];
+    const all = upTo(100).map(() => table.subscribe(calls.add, { local: true }));
+    for (const at of upTo(40)) table.set('key', at);
+    await new Promise<void>((go) => a.node.clock.afterPendingInput(go));
+    await world.node('n1').db.stop(() => all.forEach((each) => each.close()));
+    assert.equal(calls.total, 4_000);
+  }));
+
 test('stop() lets listeners get what has arrived while they can still write', () =>
   withPair(async (a, _b, world) => {
     const [table, calls] = [a.table('t', json()), countCalls(a)];

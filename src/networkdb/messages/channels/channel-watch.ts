@@ -63,8 +63,8 @@ export class ChannelWatch<T> extends Watch<Required<ChannelMessage<T>>> {
     return list.known();
   }
 
-  /** Leaves further messages to a later turn. Unlike a pause in the loop, `db.stop()` waits for it. @internal */
-  endTurn(): void {
+  /** Uses up a step of the channel's budget. Unlike a pause in the loop, `db.stop()` waits for the rest. @internal */
+  endStep(): void {
     this.#parts.feed.budget?.exhaust();
   }
 

@@ -21,6 +21,7 @@ export interface EndingNode {
 
 /** `stop()` warns if its callbacks take this long. By default Kubernetes kills a pod after 30 s, so warn earlier. */
 const SLOW_STOP_MS = 20_000;
+const STOP_READS_MS = 1_000;
 const STOP_JOBS_MS = 10_000;
 const STOP_SENDING_MS = 20_000;
 /** The fraction of the leave's timeout that running calls may use, unless `graceMs` gives them more in a stop. */
@@ -73,12 +74,17 @@ export class Shutdown {
 
   /** See `NetworkDB.stop`. */
   stop(callback: (() => unknown) | undefined): Promise<void> {
-    const { life, warn } = this.#engine.state;
+    const { state } = this.#engine;
+    const { life, warn, watches } = state;
     this.#stop ??= new Stop({
       drain: () => {
         this.#node.drain();
         return this.#engine.ownership.reported();
       },
+      finishReads: () =>
+        this.#engine.node.isOpen && watches.readers.hasPostponed
+          ? untilRead(state, { timeoutMs: STOP_READS_MS })
+          : null,
       warnLater: () => life.after(SLOW_STOP_MS, () => warn.stopHangs(SLOW_STOP_MS)),
       finishJobs: () => life.jobs.finish(STOP_JOBS_MS, () => warn.jobsHang(STOP_JOBS_MS)),
       leave: async () => {

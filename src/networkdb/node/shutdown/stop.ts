@@ -5,6 +5,8 @@ import { CallScope } from '../../../runtime/index.ts';
 export interface Stoppable {
   /** Resolves when the watches have reported the keys that the drain took. */
   drain(): Promise<void>;
+  /** Resolves when listeners have had their backlog, or their time. Null if they have none. */
+  finishReads(): Promise<unknown> | null;
   /** Starts the timer that warns of a callback that does not finish. */
   warnLater(): Timer;
   /** Resolves when no job of an add-on runs, or they have had their time. */
@@ -18,11 +20,14 @@ export interface Stoppable {
 export class Stop {
   /** Resolves when the node is closed, with the error of its leave if that failed. */
   readonly ended: Promise<{ readonly error: unknown } | null>;
+  /** Callbacks wait for this, because they close the servers and subscriptions that the backlog is meant for. */
+  readonly #reads: Promise<unknown> | null;
   readonly #callbacks: Promise<unknown>[] = [];
   /** Inside a callback, the function that ends the wait for it. */
   readonly #inside = new CallScope<() => void>();
 
   constructor(node: Stoppable) {
+    this.#reads = node.finishReads();
     this.ended = this.#run(node, node.drain());
   }
 
@@ -32,6 +37,7 @@ export class Stop {
     this.#inside.current?.();
     let endWait: () => void = () => undefined;
     this.#callbacks.push(new Promise<void>((resolve) => (endWait = resolve)));
+    if (this.#reads !== null) await this.#reads;
     const result = new Promise((resolve) =>
       resolve(callback && this.#inside.run(endWait, callback)),
     );

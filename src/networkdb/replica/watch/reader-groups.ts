@@ -35,6 +35,11 @@ export class ReaderGroups {
     );
   }
 
+  /** Whether a budget has put a reader off until a later turn. */
+  get hasPostponed(): boolean {
+    return [...this.#bySource.values()].some(({ budget }) => budget.hasWaiting);
+  }
+
   /** The caller must join the group's budget at once, because the group ends when its last reader leaves. */
   of({ kind, network, name }: Source): ReaderGroup {
     const key = JSON.stringify([kind, network, name]);

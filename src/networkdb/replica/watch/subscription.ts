@@ -162,7 +162,7 @@ class Subscriber<T> implements Dispatched {
   }
 
   #spend(): void {
-    this.#group.budget.spend(this.tally, this.#feed.isFarBehind());
+    this.#group.budget.spend(this.tally, this.#feed);
   }
 
   #noteInitialized(): void {
