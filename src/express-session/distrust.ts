@@ -8,6 +8,8 @@ import type { Timer } from '../runtime/index.ts';
  *   a writer skips a member                 the member knows from
  *   after `waitMs`, or a missed probe       its own stall, or the news that it was suspected or counted as failed
  *   at once, if its port is closed          that news, or its own end of the broken link
+ *
+ * A member that is cut off has none of these signs. So a missed probe counts only if the member's host answers.
  */
 
 /** The process notes that it runs after each such share of the writers' patience. */
@@ -31,7 +33,7 @@ export function canSaveWithout(
   const reasons = members.map((name) =>
     detector?.runsOn(name) === true ? detector.reasonFor(name) : null,
   );
-  if (reasons.includes(null)) return false;
+  if (reasons.includes(null) || reasons.includes('unreachable')) return false;
   const [reason, second] = reasons.filter((each) => each !== 'silent');
   // Two members whose links have just broken might ask only each other.
   if (second !== undefined) return false;

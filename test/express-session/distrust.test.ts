@@ -122,3 +122,32 @@ for (const [tuning, waitMs, intervalMs] of [
     });
   });
 }
+
+for (const nodes of [2, 3]) {
+  test(`a save waits for a suspect that is cut off, because it cannot know, of ${nodes}`, async () => {
+    await simulate({ nodes }, async (world) => {
+      const { writer, reader, sick } = await shop(world, { waitMs: 5_000 });
+      world.partition([[sick]]);
+      const read = writer.set('s', data('new')).then(() => reader.user('s'));
+      await world.until(() => world.nodes[0]!.db.node.isSuspect(sick.name));
+      await world.sleep(300);
+      world.heal();
+      assert.equal(await read, 'new');
+    });
+  });
+
+  test(`a save skips a frozen suspect, but not when it is cut off later, of ${nodes}`, async () => {
+    await simulate({ nodes }, async (world) => {
+      const { writer, reader, sick } = await shop(world, { waitMs: 5_000 });
+      sick.pause(2_000);
+      assert.ok((await msFor(world, writer.set('s', data('new')))) < 1_300);
+      await sick.sleep(1);
+      assert.equal(await reader.user('s'), 'new');
+      await world.sleep(12_000);
+      world.partition([[sick]]);
+      void world.sleep(1_600).then(() => world.heal());
+      await writer.set('s', data('newer'));
+      assert.equal(await reader.user('s'), 'newer');
+    });
+  });
+}

@@ -45,8 +45,11 @@ export interface Joining {
   readonly knowsReadyMember: boolean;
 }
 
-/** A suspect has missed a probe, or its link broke and a dial was then refused, or accepted and closed. */
-export type SuspicionReason = 'silent' | 'refused' | 'closed';
+/**
+ * A suspect has missed a probe, with or without a sign of its host. Or its link broke, and a dial was then refused, or
+ * accepted and closed.
+ */
+export type SuspicionReason = 'silent' | 'unreachable' | 'refused' | 'closed';
 
 /** What the layer above can ask. */
 export interface Bearings {

@@ -18,7 +18,7 @@ type Context = Uses<'counters' | 'delegates' | 'events' | 'local' | 'ports' | 't
   PingContext & { readonly longLived: { heardAt(member: string): number } };
 
 interface Entry extends Pick<MemberRecord, 'incarnation' | 'startId'> {
-  readonly reason: SuspicionReason;
+  readonly reason: Exclude<SuspicionReason, 'unreachable'>;
   readonly since: number;
 }
 
@@ -28,6 +28,8 @@ export class EarlySuspicions {
   suspectedAt: number = -Infinity;
   readonly #context: Context;
   readonly #entries = new Map<MemberRecord, Entry>();
+  /** The members whose host has accepted or refused the dial of an unanswered probe, with their incarnation then. */
+  readonly #reachedHosts = new WeakMap<MemberRecord, number>();
 
   constructor(context: Context) {
     this.#context = context;
@@ -46,8 +48,16 @@ export class EarlySuspicions {
     const record = table.get(name);
     if (record === undefined) return null;
     const entry = this.#entries.get(record);
-    if (entry !== undefined && longLived.heardAt(name) <= entry.since) return entry.reason;
-    return record.state === 'suspect' ? 'silent' : null;
+    const isEarly = entry !== undefined && longLived.heardAt(name) <= entry.since;
+    if (isEarly && entry.reason !== 'silent') return entry.reason;
+    if (!isEarly && record.state !== 'suspect') return null;
+    return this.#reachedHosts.get(record) === record.incarnation ? 'silent' : 'unreachable';
+  }
+
+  /** A probe's dial has shown whether the path to a member's host works. */
+  dialled(record: MemberRecord, hasReachedHost: boolean): void {
+    if (hasReachedHost) this.#reachedHosts.set(record, record.incarnation);
+    else this.#reachedHosts.delete(record);
   }
 
   has(record: MemberRecord): boolean {
@@ -73,6 +83,7 @@ export class EarlySuspicions {
 
   /** A member has answered. If it has not refuted its suspicion, it may not have heard of it, so it is told again. */
   answered(record: MemberRecord): void {
+    this.#reachedHosts.delete(record);
     if (this.#entries.delete(record)) this.#tell(record);
   }
 
@@ -80,7 +91,7 @@ export class EarlySuspicions {
     this.suspectedAt = this.#context.ports.clock.now();
   }
 
-  #enter(record: MemberRecord, reason: SuspicionReason): void {
+  #enter(record: MemberRecord, reason: Entry['reason']): void {
     const { counters, delegates, ports } = this.#context;
     const { incarnation, name: node, startId } = record;
     if (!this.#entries.has(record)) counters.add('suspicions.early');

@@ -322,18 +322,23 @@ export class Prober {
 
   #tryStream(probe: Probe): void {
     if (probe.stream !== 'untried') return;
-    const { brokenLinks, config, counters, holders, listening, pinger } = this.#context;
+    const { brokenLinks, config, counters, early, holders, listening, pinger } = this.#context;
     probe.stream = pinger.wantsStreamPing(probe.record) ? 'pending' : 'unwanted';
     if (probe.stream === 'unwanted') return;
     const { intervalMs, timeoutMs: directMs } = config.probe;
     const leftMs = Math.max(1, probe.endsAt - listening.now());
     const isShort = intervalMs !== false && directMs > MAX_TIMEOUT_SHARE * intervalMs;
     probe.wasRefused = brokenLinks.wasRefused(probe.record);
+    let isConnected = false;
+    const noteHost = (isReached: boolean): void => {
+      if (this.#running.has(probe)) early.dialled(probe.record, isReached);
+    };
     pinger.streamPing(
       probe.record,
       isShort ? Math.max(leftMs, directMs) : leftMs,
       (outcome, error) => {
         probe.stream = outcome;
+        if (!isConnected) noteHost(error !== null && isClosedPort(error));
         if (outcome === 'refused') counters.add('probes.refused');
         else if (error !== null && isClosedPort(error)) {
           probe.wasRefused = false;
@@ -342,7 +347,11 @@ export class Prober {
         if (probe.hasExpired) this.#conclude(probe);
         else if (outcome === 'refused') this.#refused(probe);
       },
-      () => (probe.wasRefused = false),
+      () => {
+        isConnected = true;
+        probe.wasRefused = false;
+        noteHost(true);
+      },
     );
     if (probe.wasRefused) this.#askHelpers(probe);
   }

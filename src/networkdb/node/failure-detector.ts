@@ -11,10 +11,14 @@ export interface FailureDetector {
   /** When this node last learnt that another may have suspected it, or -Infinity. */
   readonly suspectedAt: number;
   /**
-   * Why a member is a suspect, or null. `silent`: it has missed a probe. `refused`: its link broke, and its host refuses
-   * connections. `closed`: its link broke, and connections are accepted and closed, as by a sidecar.
+   * Why a member is a suspect, or null.
+   *
+   * - `silent`: it has missed a probe although its host answers, as a frozen process does.
+   * - `unreachable`: it has missed a probe, and this node has no sign of its host. It may be running, and know nothing.
+   * - `refused`: its link broke, and its host refuses connections.
+   * - `closed`: its link broke, and connections are accepted and closed, as by a sidecar.
    */
-  reasonFor(member: string): 'silent' | 'refused' | 'closed' | null;
+  reasonFor(member: string): 'silent' | 'unreachable' | 'refused' | 'closed' | null;
   /** Since when the cluster has gossiped a member as suspect. Infinity if it does not, as during an early suspicion. */
   accusedSince(member: string): number;
   /**
