@@ -16,9 +16,9 @@ export type LooseOptions<Options> = {
 
 /**
  * A logger of NestJS or Sentry. Its `warn` and `error` have no signature, because TypeScript gives an inline function no
- * parameter types if a union offers two.
+ * parameter types if a union offers two. With `CallableFunction`, Vitest's `fn()` would infer a type that cannot be called.
  */
-type OtherLogger = Record<'warn' | 'error', CallableFunction> &
+type OtherLogger = Record<'warn' | 'error', object> &
   (Record<'log', (message: string) => unknown> | Record<'fmt', object>);
 
 /** A `Logger`. An inline logger for NestJS gets its parameters' types from here too, and its first argument is text. */

@@ -8,7 +8,7 @@ import { releaseFolder, RELEASES } from '../../../testkit/released.ts';
 import { Declarations, entryPoints } from './declarations.ts';
 import { UPGRADE_STEPS } from './upgrade-steps.ts';
 import type { Use } from './uses.ts';
-import { usesOf } from './uses.ts';
+import { HELPERS, usesOf } from './uses.ts';
 
 /*
  * An overload or a union keeps every call compiling, yet breaks programs that fake, wrap or pass the function. So this
@@ -47,7 +47,7 @@ function errorsOf(
   };
   const lines = [...uses.map(({ code }) => code), WRONG_LINE, ...api.imports];
   mkdirSync(HOME, { recursive: true });
-  writeFileSync(join(HOME, 'uses.ts'), `${lines.join('\n')}\ndeclare function some<T>(): T;\n`);
+  writeFileSync(join(HOME, 'uses.ts'), lines.join('\n') + HELPERS);
   writeFileSync(join(HOME, 'tsconfig.json'), JSON.stringify({ compilerOptions }));
   const { stdout, stderr } = spawnSync(process.execPath, [COMPILER, '--pretty', 'false'], {
     cwd: HOME,

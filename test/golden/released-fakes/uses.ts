@@ -15,6 +15,17 @@ type Statement = readonly [form: string, code: string];
 /** A conditional type can treat each of these differently. */
 const TYPE_ARGUMENTS = ['{ id: 1 }', 'string | undefined', 'boolean', 'void', 'unknown', 'any'];
 
+/**
+ * What the uses may call. Like Vitest's `fn()`, `mockFunction()` infers its type from the place where it stands, and may
+ * be a class if that place suggests a type that is no plain function.
+ */
+export const HELPERS = `
+  declare function some<T>(): T;
+  type Plain = (...all: any[]) => any;
+  declare function mockFunction<T extends Plain | (new () => object) = Plain>():
+    (T extends Plain ? Plain : new () => object) & { [Key in keyof T]: T[Key] };
+`;
+
 /** The ways in which programs fake, wrap, pass and call a function. */
 export function usesOf(api: Declarations, callable: Callable): Use[] {
   const { name, owner, key, generics, signatures } = callable;
@@ -61,6 +72,8 @@ function* statementsOf(
     // Only the library can supply a constructor's argument whose type is not exported.
     if (isConstructor && parameters[at]!.type.startsWith(inferred)) continue;
     for (const { path, parameterCount } of api.callbacksIn(symbol)) {
+      const mocked = names.with(at, replaced(`p${at}`, path, 'mockFunction()'));
+      yield ['mock as a callback', `${head} => ${real}(${mocked.join(', ')});`];
       const own = Array.from({ length: parameterCount }, (_, index) => `q${index}`);
       for (const some of beginningsOf(own).slice(1)) {
         const list = names.with(at, replaced(`p${at}`, path, `(${some}) => some<never>()`));
