@@ -24,6 +24,8 @@ export async function nestNew(t: TestContext, tarball: string): Promise<void> {
   const env = {
     PORT: `${await freePort()}`,
     NETWORKDB_PORTS: `${app.firstPort}-${app.firstPort + 7}`,
+    // The tests get this too, as from a `.env` file, and must leave the running application's file alone.
+    NETWORKDB_TABLES_FILE: join(shop, '.tables'),
   };
   const npm = (...args: string[]) => app.run([...KEYLESS, 'npm', ...args], env, 'shop');
   await npm('install', '--ignore-scripts', tarball, ...packages, 'graphql-subscriptions');
@@ -48,7 +50,7 @@ export async function nestNew(t: TestContext, tarball: string): Promise<void> {
     'its end-to-end tests pass and exit, apart from the running application',
     async () => {
       cpSync(join(app.folder, 'cluster.e2e-spec.ts'), join(shop, 'test/cluster.e2e-spec.ts'));
-      assert.match(await npm('run', 'test:e2e', '--', '--runInBand'), /Tests: +3 passed/);
+      assert.match(await npm('run', 'test:e2e', '--', '--runInBand'), /Tests: +4 passed/);
     },
   );
   await t.test('the application has kept its own answer, and stops', async () => {

@@ -33,3 +33,14 @@ it.each(['first', 'second'])(
   },
   60_000,
 );
+
+it('keeps two modules apart that are open at once', async () => {
+  const compile = () => Test.createTestingModule({ imports: [AppModule] }).compile();
+  const [first, second] = [await compile(), await compile()];
+  try {
+    await first.get(Cache).set('owner', 'first');
+    expect(await second.get(Cache).get('owner')).toBeUndefined();
+  } finally {
+    await Promise.all([first.close(), second.close()]);
+  }
+}, 60_000);
