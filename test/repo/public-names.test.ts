@@ -1,10 +1,12 @@
 // Compares each subpath's exports with a manually kept list, so that every change shows up in review.
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
+import { posix } from 'node:path';
 import { test } from 'node:test';
 
 import ts from 'typescript';
 
+import { readFiles } from '../support/repo/source-files.ts';
 import { slow } from '../support/slow.ts';
 
 interface PublicNames {
@@ -71,6 +73,17 @@ slow('every subpath exports exactly the listed names', () => {
   );
   const listed = JSON.parse(readFileSync(LIST, 'utf8')) as Record<string, PublicNames>;
   assert.deepEqual(found, listed, `update ${LIST}, and note the change in CHANGELOG.md`);
+});
+
+test('the folder of every entry point has a test that a quick run does not skip', () => {
+  const hasQuickTest = (entry: string): boolean =>
+    readFiles([posix.dirname(entry).replace('src', 'test')], ['.test.ts']).some(({ text }) =>
+      /^\s*(test|it)\(/m.test(text),
+    );
+  assert.deepEqual(
+    [...entryFiles().values()].filter((entry) => !hasQuickTest(entry)),
+    [],
+  );
 });
 
 test('resolvers that ignore the exports map still find the types of every subpath', () => {
