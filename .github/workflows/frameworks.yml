@@ -22,6 +22,6 @@ jobs:
           fetch-depth: 0 # a test builds release 1.0 from the history
           persist-credentials: false
       - run: git config --global --add safe.directory '*'
-      - run: bash .ci/apt-install etcd-server && bash .ci/apt-install redis-server
+      - run: bash .ci/apt-install etcd-server redis-server nats-server
       - run: npm ci --ignore-scripts
       - run: npm run test:apps -- --newest
