@@ -251,7 +251,7 @@ export class Sessions<State> {
 
   /**
    * Gossiping a presence entry costs about as much as accepting the connection. When many agents move
-   * at once, accept them first: their old entries keep them listed for much longer than this delay.
+   * at once, accept them first: their old entries keep them listed meanwhile.
    */
   #publishDelayMs(): number {
     const { graceMs, directory } = this.#parts;
@@ -469,7 +469,8 @@ const SWEEP_MS = 1_000;
 const STALL_MS = 1_000;
 /** Moves per sweep that are published without delay. */
 const PROMPT_MOVES = 32;
-const MAX_PUBLISH_DELAY_MS = 1_000;
+/** Less than it takes to declare a killed gateway failed, which would show its moved agents as unknown. */
+const MAX_PUBLISH_DELAY_MS = 200;
 /** When an agent is asked for a fresh token, before the expiry. The first is as long as a request may take. */
 const RENEW_MS = [30_000, 5_000];
 const MAX_TIMER_MS = 2 ** 31 - 1;
