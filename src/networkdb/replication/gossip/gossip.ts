@@ -57,11 +57,13 @@ export interface GossipHandBack {
   readonly unanswered: OnUnanswered;
 }
 
-/**
- * Fresh events are collected for this long. A local write that comes longer after the previous one is sent at the end of
- * the event loop turn instead: probably no other write would join it, and a timer would wake the process again.
- */
 const PROMPT_DELAY_MS = 4;
+/**
+ * A local write that comes more than this long after the previous one is sent at the end of the event loop turn,
+ * without `PROMPT_DELAY_MS`. Probably no other write would join it, and a timer would wake the process again. With a
+ * shorter pause, one packet for each write would exceed what a Go member may get.
+ */
+const PAUSE_MS = 8;
 const BACKLOG_BYTES = 65_536;
 const MIN_STREAM_BYTES = 16_384;
 const BATCH_BYTES = 262_144;
@@ -199,7 +201,7 @@ export class GossipRoad {
   add(list: FreshList, write: Write, from?: Address): void {
     const queue = this.#queueOf(write.space);
     const isOwn = list === 'own' || list === 'direct';
-    const isFirst = isOwn && write.at - this.#ownAddedAt > PROMPT_DELAY_MS;
+    const isFirst = isOwn && write.at - this.#ownAddedAt > PAUSE_MS;
     if (isOwn) this.#ownAddedAt = write.at;
     queue.add(list, write, write.message, from);
     this.#busy.add(queue);
