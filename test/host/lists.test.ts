@@ -119,6 +119,7 @@ const ROWS: Record<string, Row> = {
 };
 
 const EXCEPTIONS = {
+  'these rest parameters exist only in the types': 'Service.call(ignored) Service.call(none)',
   'contextOf() only looks the object up': 'ChannelMessage.topics',
   'the list is data, and selects nothing':
     'Etcd.recordAgents(agents) MemoryNames.set(hosts) MemoryResolver.set(hosts) MemoryTransportOptions.interfaces',
