@@ -125,13 +125,13 @@ export default defineConfig(
   },
   {
     // The page's code runs in a browser, and has types of its own.
-    files: ['src/page/browser/*.tsx'],
-    languageOptions: { parserOptions: { project: './src/page/browser/tsconfig.json' } },
+    files: ['src/tools/page/browser/*.tsx'],
+    languageOptions: { parserOptions: { project: './src/tools/page/browser/tsconfig.json' } },
   },
   {
     files: ['src/**/*.ts'],
     // Agents run in browsers too, and take time and chance from there.
-    ignores: ['src/runtime/node/**', 'src/agent/ports.ts'],
+    ignores: ['src/runtime/node/**', 'src/add-ons/agent/ports.ts'],
     rules: {
       'no-restricted-globals': ['error', ...ambientGlobals],
       'no-restricted-properties': ['error', ...ambientProperties],
@@ -147,7 +147,7 @@ export default defineConfig(
     files: [
       'src/codec/bytes/bytes.ts',
       'src/codec/bytes/kept-bytes.ts',
-      'src/socket.io/message.ts',
+      'src/drivers/socket.io/message.ts',
     ],
     rules: { 'no-restricted-imports': ['error', nodeModulesOfBytes] },
   },

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 
 import { build } from 'esbuild';
 
-const source = join('src', 'page', 'browser');
+const source = join('src', 'tools', 'page', 'browser');
 const { outputFiles } = await build({
   entryPoints: [join(source, 'main.tsx'), join(source, 'style.css')],
   outdir: 'unused',
@@ -18,7 +18,7 @@ const textOf = (ending) => outputFiles.find(({ path }) => path.endsWith(ending))
 const licence = readFileSync(join('node_modules', 'preact', 'LICENSE'), 'utf8');
 const script = `/*! This script contains Preact.\n\n${licence}*/\n${textOf('.js')}`;
 
-const folder = join(process.argv[2] ?? 'dist', 'page');
+const folder = join(process.argv[2] ?? 'dist', 'tools', 'page');
 mkdirSync(folder, { recursive: true });
 writeFileSync(
   join(folder, 'bundle.js'),

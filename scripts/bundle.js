@@ -9,14 +9,13 @@ import { fileURLToPath } from 'node:url';
 import { build, transform } from 'esbuild';
 import { rollup } from 'rollup';
 
-const { bin, exports } = JSON.parse(readFileSync('package.json', 'utf8'));
-const paths = [
-  ...Object.values(exports).flatMap((target) => target.default ?? []),
-  ...Object.values(bin).map((path) => `./${path}`),
-];
-const input = Object.fromEntries(
-  paths.map((path) => [path.slice('./dist/'.length, -'.js'.length), path]),
-);
+const { exports } = JSON.parse(readFileSync('package.json', 'utf8'));
+const paths = Object.values(exports).flatMap((target) => target.default ?? []);
+const input = {
+  ...Object.fromEntries(paths.map((path) => [path.slice('./dist/'.length, -'.js'.length), path])),
+  // Users' scripts and images start the command by this path.
+  'cli/networkdb': './dist/tools/cli/networkdb.js',
+};
 
 /**
  * Node scans a CommonJS file for its exports before an ES module can import it, which for these two costs a quarter of
@@ -67,7 +66,7 @@ const withoutComments = {
   name: 'without-comments',
   renderChunk: async (code, { name }) => {
     // Browsers download the agent, which must stay under 3 KB compressed. The rest keeps its names for stack traces.
-    const minify = name === 'agent/index' ? { minify: true } : { minifyWhitespace: true };
+    const minify = name === 'add-ons/agent/index' ? { minify: true } : { minifyWhitespace: true };
     const options = { target: 'es2023', lineLimit: 160, sourcemap: 'external', ...minify };
     const squeezed = await transform(code, options);
     return { code: squeezed.code, map: squeezed.map };

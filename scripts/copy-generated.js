@@ -5,8 +5,8 @@ import { join } from 'node:path';
 
 const PATHS = [
   'codec/generated',
-  'express-session/base-store.cjs',
-  'express-session/base-store.d.cts',
+  'drivers/express-session/base-store.cjs',
+  'drivers/express-session/base-store.d.cts',
 ];
 
 for (const path of PATHS) {

@@ -1,7 +1,7 @@
 import { WebSocket } from 'ws';
 
-import type { Agent } from '../../src/agent/index.ts';
-import { connectAgent } from '../../src/agent/index.ts';
+import type { Agent } from '../../src/add-ons/agent/index.ts';
+import { connectAgent } from '../../src/add-ons/agent/index.ts';
 
 /* The clients of both sides. They stay connected and receive increasing numbers. */
 

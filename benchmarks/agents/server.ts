@@ -4,7 +4,7 @@ import { createRequire } from 'node:module';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 
-import { serveAgents } from '../../src/gateway/index.ts';
+import { serveAgents } from '../../src/add-ons/gateway/index.ts';
 import { json, NetworkDB } from '../../src/index.ts';
 import type { Figures, ServerCommand, ServerReply } from './messages.ts';
 
@@ -51,7 +51,7 @@ async function serveNetworkdb(seeds: readonly string[]) {
 }
 
 async function serveWithAdapter([folder = '', ...seeds]: readonly string[]) {
-  const { createAdapter } = await import('../../src/socket.io/index.ts');
+  const { createAdapter } = await import('../../src/drivers/socket.io/index.ts');
   const db = await NetworkDB.create({ bindAddress: HOST, bindPort: 0 });
   await db.join(seeds);
   const adapter = createAdapter(await db.joinNetwork('bench'));

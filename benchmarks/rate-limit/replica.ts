@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 
 import { NetworkDB } from '../../src/index.ts';
-import { expressStore } from '../../src/rate-limit/index.ts';
+import { expressStore } from '../../src/add-ons/rate-limit/index.ts';
 import type { Order, Told } from './messages.ts';
 
 /* One replica with a store of express-rate-limit: replica.js ours SEED_PORT | redis PORT PACKAGES CERTIFICATE */

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 
 import session from 'express-session';
 
-import { sessionStore } from '../../src/express-session/index.ts';
+import { sessionStore } from '../../src/drivers/express-session/index.ts';
 import { NetworkDB } from '../../src/index.ts';
 
 /* One replica of a site with logins: replica.js networkdb SEED_PORTS | connect-redis PORT PACKAGES */

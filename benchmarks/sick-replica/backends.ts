@@ -4,9 +4,9 @@ import { join } from 'node:path';
 
 import type { Store } from 'express-session';
 
-import type * as Sessions from '../../src/express-session/index.ts';
+import type * as Sessions from '../../src/drivers/express-session/index.ts';
 import type * as Library from '../../src/index.ts';
-import type * as RateLimit from '../../src/rate-limit/index.ts';
+import type * as RateLimit from '../../src/add-ons/rate-limit/index.ts';
 import type { Release } from '../../testkit/released.ts';
 import { loadRelease } from '../../testkit/released.ts';
 import type { Setup } from './messages.ts';
@@ -44,11 +44,14 @@ async function onNetworkDB(
   side: 'networkdb' | 'skip' | Release,
   nodeName?: string,
 ): Promise<Connect> {
-  const load = <Module>(path: string): Promise<Module> =>
-    side === 'networkdb' || side === 'skip' ? import(`../../src/${path}`) : loadRelease(side, path);
+  // Up to 1.1, the folders had no groups.
+  const load = <Module>(path: string, group = ''): Promise<Module> =>
+    side === 'networkdb' || side === 'skip'
+      ? import(`../../src/${group}${path}`)
+      : loadRelease(side, path);
   const { joinCluster, utf8 } = await load<typeof Library>('index.js');
-  const { sessionStore } = await load<typeof Sessions>('express-session/index.js');
-  const { expressStore } = await load<typeof RateLimit>('rate-limit/index.js');
+  const { sessionStore } = await load<typeof Sessions>('express-session/index.js', 'drivers/');
+  const { expressStore } = await load<typeof RateLimit>('rate-limit/index.js', 'add-ons/');
   return async () => {
     const { db, network } = await joinCluster('site', nodeName === undefined ? {} : { nodeName });
     const settings = network.table('settings', utf8(), { lifetime: 'network' });

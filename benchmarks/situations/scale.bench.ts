@@ -1,7 +1,7 @@
 import type { TableNode } from '../../sim/tables/cluster.ts';
 import { tableOf } from '../../sim/tables/cluster.ts';
 import type { Network } from '../../src/index.ts';
-import { rateLimiter } from '../../src/rate-limit/index.ts';
+import { rateLimiter } from '../../src/add-ons/rate-limit/index.ts';
 import { randomBelow } from '../../src/runtime/index.ts';
 import type { AnyBench, Figures } from '../framework/bench.ts';
 import { benchOf, check } from '../framework/bench.ts';

@@ -1,8 +1,8 @@
-import type { Agent, AgentOptions } from '../../src/agent/agent.ts';
-import { startAgent } from '../../src/agent/agent.ts';
-import type { GatewayOptions } from '../../src/gateway/gateway.ts';
-import { Gateway } from '../../src/gateway/gateway.ts';
-import type { AgentGrant } from '../../src/gateway/index.ts';
+import type { Agent, AgentOptions } from '../../src/add-ons/agent/agent.ts';
+import { startAgent } from '../../src/add-ons/agent/agent.ts';
+import type { GatewayOptions } from '../../src/add-ons/gateway/gateway.ts';
+import { Gateway } from '../../src/add-ons/gateway/gateway.ts';
+import type { AgentGrant } from '../../src/add-ons/gateway/index.ts';
 import type { SimNode, World } from '../../src/simulator/index.ts';
 import type { SimGateway } from './sockets.ts';
 import { Sockets } from './sockets.ts';

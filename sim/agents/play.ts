@@ -1,4 +1,4 @@
-import type { Agent } from '../../src/agent/index.ts';
+import type { Agent } from '../../src/add-ons/agent/index.ts';
 import { json } from '../../src/networkdb/index.ts';
 import { randomBelow } from '../../src/runtime/index.ts';
 import type { SimNode, World } from '../../src/simulator/index.ts';

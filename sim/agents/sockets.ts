@@ -1,5 +1,5 @@
-import type { AgentPorts, AgentSocket } from '../../src/agent/ports.ts';
-import type { Gateway } from '../../src/gateway/gateway.ts';
+import type { AgentPorts, AgentSocket } from '../../src/add-ons/agent/ports.ts';
+import type { Gateway } from '../../src/add-ons/gateway/gateway.ts';
 import type { TextSocket, TextSocketHandlers } from '../../src/runtime/index.ts';
 import { randomFraction } from '../../src/runtime/index.ts';
 import type { SimNode, World } from '../../src/simulator/index.ts';

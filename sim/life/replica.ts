@@ -2,13 +2,13 @@ import { promisify } from 'node:util';
 
 import type { SessionData } from 'express-session';
 
-import { cronCoordinator } from '../../src/cron/index.ts';
-import type { SessionStore } from '../../src/express-session/index.ts';
-import { sessionStore } from '../../src/express-session/index.ts';
+import { cronCoordinator } from '../../src/add-ons/cron/index.ts';
+import type { SessionStore } from '../../src/drivers/express-session/index.ts';
+import { sessionStore } from '../../src/drivers/express-session/index.ts';
 import type { Network, Table } from '../../src/index.ts';
 import { NetworkDB, utf8 } from '../../src/index.ts';
-import type { RateLimiter } from '../../src/rate-limit/index.ts';
-import { rateLimiter } from '../../src/rate-limit/index.ts';
+import type { RateLimiter } from '../../src/add-ons/rate-limit/index.ts';
+import { rateLimiter } from '../../src/add-ons/rate-limit/index.ts';
 import type { MemoryFiles, SimProcess, World } from '../../src/simulator/index.ts';
 
 /* One replica of the service that lives a long life: it has settings, sessions, a rate limit and a scheduled task. */

@@ -43,7 +43,7 @@ slow('a service that uses no etcd does not load HTTP/2', async () => {
     return (await promisify(execFile)(process.execPath, args)).stdout;
   };
   assert.doesNotMatch(await loaded('index.js'), /NativeModule http2/);
-  assert.match(await loaded('etcd/index.js'), /NativeModule http2/);
+  assert.match(await loaded('coordination/etcd/index.js'), /NativeModule http2/);
 });
 
 test('a node with a custom clock or transport ignores NETWORKDB_SEEDS', async (t) => {

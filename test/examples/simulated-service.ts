@@ -3,8 +3,8 @@ import * as events from 'node:events';
 import { readFileSync } from 'node:fs';
 import { runInThisContext } from 'node:vm';
 
-import * as cron from '../../src/cron/index.ts';
-import * as diagnostics from '../../src/diagnostics/index.ts';
+import * as cron from '../../src/add-ons/cron/index.ts';
+import * as diagnostics from '../../src/tools/diagnostics/index.ts';
 import type { JoinClusterOptions } from '../../src/index.ts';
 import { joinCluster, utf8 } from '../../src/index.ts';
 import type { SimProcess, World } from '../../src/simulator/index.ts';

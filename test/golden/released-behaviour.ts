@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { dirname, join, resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
 
@@ -40,13 +40,29 @@ interface Manifest {
   readonly exports: Readonly<Record<string, string | { readonly default: string }>>;
 }
 
+function readManifest(folder: string): Manifest {
+  return JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')) as Manifest;
+}
+
 /** Today's package.json, without the entry points that the release lacks: its tests fail on one that they do not know. */
 function manifestFor(home: string): Manifest {
-  const read = (folder: string): Manifest =>
-    JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')) as Manifest;
-  const [released, today] = [read(home), read('.')];
+  const [released, today] = [readManifest(home), readManifest('.')];
   const known = Object.entries(today.exports).filter(([path]) => path in released.exports);
   return { ...today, exports: Object.fromEntries(known) };
+}
+
+/** Replaces the release's entry points, compiled and as source, with modules that export today's. */
+function redirectEntryPoints(home: string, today: Manifest): void {
+  const sourceOf = (path: string): string => path.replace('./dist/', 'src/').replace(/js$/, 'ts');
+  const redirect = (path: string, to: string): void =>
+    writeFileSync(join(home, path), `export * from ${JSON.stringify(to)};\n`);
+  for (const [subpath, old] of Object.entries(readManifest(home).exports)) {
+    const target = today.exports[subpath];
+    if (typeof old !== 'object' || typeof target !== 'object') continue;
+    const built = pathToFileURL(join(home, target.default)).href;
+    redirect(old.default.replace('./dist/', '.test-dist/src/'), built);
+    redirect(sourceOf(old.default), resolve(sourceOf(target.default)));
+  }
 }
 
 /** Makes a checkout of the release in which the library is today's. @returns its folder */
@@ -59,16 +75,8 @@ function checkOut(release: Release): string {
   execFileSync(process.execPath, ['scripts/copy-generated.js', '.test-dist/src'], { cwd: home });
   // The release's test helpers keep its internal modules, but every entry point leads to today's package.
   const manifest = manifestFor(home);
-  for (const target of Object.values(manifest.exports)) {
-    if (typeof target === 'string') continue;
-    const door = join(home, target.default.replace('./dist/', '.test-dist/src/'));
-    mkdirSync(dirname(door), { recursive: true });
-    writeFileSync(door, `export * from '${pathToFileURL(join(home, target.default)).href}';\n`);
-  }
-  for (const folder of ['src', 'node_modules']) {
-    rmSync(join(home, folder), { recursive: true, force: true });
-    symlinkSync(resolve(folder), join(home, folder), 'junction');
-  }
+  redirectEntryPoints(home, manifest);
+  symlinkSync(resolve('node_modules'), join(home, 'node_modules'), 'junction');
   // The application tests pack their checkout. Without scripts, that packs today's build as it is.
   mkdirSync(join(home, 'dist'));
   cpSync(join(record ?? '.', 'dist'), join(home, 'dist'), { recursive: true });

@@ -2,14 +2,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { cronCoordinator } from '../../src/cron/index.ts';
-import { sessionStore } from '../../src/express-session/index.ts';
-import { NetworkPubSub } from '../../src/graphql-subscriptions/index.ts';
-import { NetworkStore } from '../../src/keyv/index.ts';
-import { NetworkThrottlerStorage } from '../../src/nestjs-throttler/index.ts';
-import { expressStore, rateLimiter } from '../../src/rate-limit/index.ts';
+import { cronCoordinator } from '../../src/add-ons/cron/index.ts';
+import { sessionStore } from '../../src/drivers/express-session/index.ts';
+import { NetworkPubSub } from '../../src/drivers/graphql-subscriptions/index.ts';
+import { NetworkStore } from '../../src/drivers/keyv/index.ts';
+import { NetworkThrottlerStorage } from '../../src/drivers/nestjs-throttler/index.ts';
+import { expressStore, rateLimiter } from '../../src/add-ons/rate-limit/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
-import { createAdapter } from '../../src/socket.io/index.ts';
+import { createAdapter } from '../../src/drivers/socket.io/index.ts';
 
 const ADD_ONS = { cronCoordinator, createAdapter, expressStore, rateLimiter, sessionStore };
 

@@ -3,11 +3,11 @@ import type { TestContext } from 'node:test';
 import { test } from 'node:test';
 import { inspect } from 'node:util';
 
-import { every } from '../../src/discovery/index.ts';
-import { Gateway } from '../../src/gateway/index.ts';
+import { every } from '../../src/coordination/discovery/index.ts';
+import { Gateway } from '../../src/add-ons/gateway/index.ts';
 import type { LogFields, Network, NetworkDB, Warning } from '../../src/index.ts';
 import { json, utf8 } from '../../src/index.ts';
-import { TestSocket } from '../gateway/test-socket.ts';
+import { TestSocket } from '../add-ons/gateway/test-socket.ts';
 import { Stage } from './stage.ts';
 
 /* Where the author of a callback or schema sees its failures. */

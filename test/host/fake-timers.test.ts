@@ -13,7 +13,7 @@ import { KEY } from './stage.ts';
 /* The fake timers of `node:test`. `npm run test:apps` tries those of Vitest and Jest. */
 
 const EXCEPTIONS = {
-  "Nest is slow to load, and test/nestjs/ shows that these use the node's clock":
+  "Nest is slow to load, and test/drivers/nestjs/ shows that these use the node's clock":
     'NetworkClient.* NetworkServer.close',
   'it waits for a server, on the same timers as a node': 'Etcd.* Kubernetes.withLock',
   "it waits for a gateway, and an agent uses its platform's timers": 'Agent.request',

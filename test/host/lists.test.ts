@@ -6,12 +6,12 @@ import { test } from 'node:test';
 
 import { WebSocket } from 'ws';
 
-import { diagnostics } from '../../src/diagnostics/index.ts';
-import { etcd } from '../../src/etcd/index.ts';
-import { serveAgents } from '../../src/gateway/index.ts';
-import { NetworkPubSub } from '../../src/graphql-subscriptions/index.ts';
+import { diagnostics } from '../../src/tools/diagnostics/index.ts';
+import { etcd } from '../../src/coordination/etcd/index.ts';
+import { serveAgents } from '../../src/add-ons/gateway/index.ts';
+import { NetworkPubSub } from '../../src/drivers/graphql-subscriptions/index.ts';
 import { joinCluster, NetworkDB, utf8 } from '../../src/index.ts';
-import { NetworkStore } from '../../src/keyv/index.ts';
+import { NetworkStore } from '../../src/drivers/keyv/index.ts';
 import { slow } from '../support/slow.ts';
 import { assertComplete } from './public-api.ts';
 import { KEY, Stage } from './stage.ts';

@@ -1,16 +1,16 @@
 import assert from 'node:assert/strict';
 import { createServer } from 'node:http';
 
-import { cronCoordinator } from '../../src/cron/index.ts';
-import { serveAgents } from '../../src/gateway/index.ts';
-import { NetworkPubSub } from '../../src/graphql-subscriptions/index.ts';
+import { cronCoordinator } from '../../src/add-ons/cron/index.ts';
+import { serveAgents } from '../../src/add-ons/gateway/index.ts';
+import { NetworkPubSub } from '../../src/drivers/graphql-subscriptions/index.ts';
 import type { Network } from '../../src/index.ts';
 import { joinCluster, NetworkDB, utf8 } from '../../src/index.ts';
-import { NetworkStore } from '../../src/keyv/index.ts';
-import { kubernetes } from '../../src/kubernetes/index.ts';
+import { NetworkStore } from '../../src/drivers/keyv/index.ts';
+import { kubernetes } from '../../src/coordination/kubernetes/index.ts';
 import { Memberlist } from '../../src/memberlist/public.ts';
-import { NetworkThrottlerStorage } from '../../src/nestjs-throttler/index.ts';
-import { expressStore, rateLimiter } from '../../src/rate-limit/index.ts';
+import { NetworkThrottlerStorage } from '../../src/drivers/nestjs-throttler/index.ts';
+import { expressStore, rateLimiter } from '../../src/add-ons/rate-limit/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
 import { addressOf, KEY, NO_API } from './stage.ts';
 

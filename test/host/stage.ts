@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { inspect } from 'node:util';
 
-import type { AgentOptions } from '../../src/agent/agent.ts';
-import { startAgent } from '../../src/agent/agent.ts';
-import type { Agent, AgentSocket, AgentSocketClass } from '../../src/agent/index.ts';
-import { ambientPorts } from '../../src/agent/ports.ts';
+import type { AgentOptions } from '../../src/add-ons/agent/agent.ts';
+import { startAgent } from '../../src/add-ons/agent/agent.ts';
+import type { Agent, AgentSocket, AgentSocketClass } from '../../src/add-ons/agent/index.ts';
+import { ambientPorts } from '../../src/add-ons/agent/ports.ts';
 import type { Network, NetworkDBOptions, RuntimeOptions } from '../../src/index.ts';
 import { NetworkDB } from '../../src/index.ts';
 import type { MemberlistDelegates, MemberlistOptions } from '../../src/memberlist/public.ts';

@@ -4,12 +4,12 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 
-import { sessionStore } from '../../src/express-session/index.ts';
-import { Gateway } from '../../src/gateway/index.ts';
+import { sessionStore } from '../../src/drivers/express-session/index.ts';
+import { Gateway } from '../../src/add-ons/gateway/index.ts';
 import * as ours from '../../src/index.ts';
-import { rateLimiter } from '../../src/rate-limit/index.ts';
-import { createAdapter } from '../../src/socket.io/index.ts';
-import { TestSocket } from '../gateway/test-socket.ts';
+import { rateLimiter } from '../../src/add-ons/rate-limit/index.ts';
+import { createAdapter } from '../../src/drivers/socket.io/index.ts';
+import { TestSocket } from '../add-ons/gateway/test-socket.ts';
 import { readFiles } from '../support/repo/source-files.ts';
 import { slow } from '../support/slow.ts';
 import { KEY, Stage } from './stage.ts';
@@ -84,7 +84,9 @@ slow('joinCluster() of two copies gives one node', async () => {
 });
 
 slow('session stores of two copies hold the same sessions', async () => {
-  const theirs = await copyOf<{ sessionStore: typeof sessionStore }>('express-session/index.js');
+  const theirs = await copyOf<{ sessionStore: typeof sessionStore }>(
+    'drivers/express-session/index.js',
+  );
   await Stage.run(async ({ here }) => {
     const [one, other] = [sessionStore(here), theirs.sessionStore(here)];
     const session = { cookie: { originalMaxAge: 60_000 } };
@@ -94,7 +96,7 @@ slow('session stores of two copies hold the same sessions', async () => {
 });
 
 slow('rate limiters of two copies count together', async () => {
-  const theirs = await copyOf<{ rateLimiter: typeof rateLimiter }>('rate-limit/index.js');
+  const theirs = await copyOf<{ rateLimiter: typeof rateLimiter }>('add-ons/rate-limit/index.js');
   await Stage.run(({ here }) => {
     const limiters = [rateLimiter, theirs.rateLimiter].map((make) =>
       make(here, { name: 'r', windowMs: 60_000 }),
@@ -107,7 +109,9 @@ slow('rate limiters of two copies count together', async () => {
 });
 
 slow("socket.io adapters of two copies know each other's servers", async () => {
-  const theirs = await copyOf<{ createAdapter: typeof createAdapter }>('socket.io/index.js');
+  const theirs = await copyOf<{ createAdapter: typeof createAdapter }>(
+    'drivers/socket.io/index.js',
+  );
   const { Server } = await import('socket.io');
   await Stage.run(({ here }) => {
     new Server().adapter(createAdapter(here));

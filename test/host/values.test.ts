@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { sessionStore } from '../../src/express-session/index.ts';
+import { sessionStore } from '../../src/drivers/express-session/index.ts';
 import type { Memberlist } from '../../src/memberlist/public.ts';
-import { NetworkPubSub } from '../../src/graphql-subscriptions/index.ts';
+import { NetworkPubSub } from '../../src/drivers/graphql-subscriptions/index.ts';
 import { bytes } from '../../src/index.ts';
 import { slow, slowAfterFirst } from '../support/slow.ts';
 import { assertComplete } from './public-api.ts';

@@ -5,7 +5,7 @@
 
 type Test = readonly [file: string, name: string];
 
-const GUARDS = 'gateway/guards';
+const GUARDS = 'add-ons/gateway/guards';
 const LINKS = 'networkdb/links/links';
 const OWNERS = 'networkdb/replication/conflicts/unknown-owners';
 const PARTS = 'limits/parts';
@@ -27,7 +27,7 @@ export const ELSEWHERE: Readonly<Record<string, readonly Test[]>> = {
   // When a peer's memory closes the gaps, the ranges merge and the doubt ends.
   'ranges of serial numbers': [['networkdb/store/forgotten-deletes', 'at the limit of ranges']],
   // The latest logout holds at another member, and so does that of a real session.
-  'logouts of unknown sessions': [['express-session/logouts', 'the oldest give way']],
+  'logouts of unknown sessions': [['drivers/express-session/logouts', 'the oldest give way']],
   // With one receiver fewer, the next message has a route.
   'receivers of one message': [['networkdb/messages/channels/routes', 'the limit of 1,024']],
   // Once the receiver has room, the next message arrives.
@@ -47,7 +47,7 @@ export const ELSEWHERE: Readonly<Record<string, readonly Test[]>> = {
     ['networkdb/messages/channels/drop', 'headers take no room'],
   ],
   // Once names have ended, the next service gets one.
-  'names in one metric': [['diagnostics/operation-metrics', 'metrics name 100 services']],
+  'names in one metric': [['tools/diagnostics/operation-metrics', 'metrics name 100 services']],
   // The dropped lane carries the next item.
   'queued on one link': [[LINKS, 'above 64 MiB the largest lane is dropped']],
   // The next item reopens the connection.
@@ -85,19 +85,19 @@ export const ELSEWHERE: Readonly<Record<string, readonly Test[]>> = {
   // The agent connects again.
   'heartbeats, states and rejected requests': [[GUARDS, 'too many heartbeats or states']],
   // The agents get the view and later changes.
-  'one view of a table': [['gateway/subscriptions', 'arrives when it has shrunk']],
+  'one view of a table': [['add-ons/gateway/subscriptions', 'arrives when it has shrunk']],
   // The agent gets the latest value.
   'changes for a slow agent': [[GUARDS, 'a slow reader gets a snapshot']],
   // The gateway has room again.
   'handshakes at once': [[GUARDS, 'limited in total and per address']],
   // The same client reads the next answer.
   'An answer must begin within 3 s and end within 30 s': [
-    ['etcd/client', 'an oversized response is rejected'],
+    ['coordination/etcd/client', 'an oversized response is rejected'],
   ],
   // The same store then takes a lock with a shorter name.
   "A request must fit into etcd's `--max-request-bytes`": [
-    ['etcd/with-etcd/store', 'a lock name is refused if etcd finds it too large'],
-    ['kubernetes/leases', 'a Lease that is too large is refused at once'],
+    ['coordination/etcd/with-etcd/store', 'a lock name is refused if etcd finds it too large'],
+    ['coordination/kubernetes/leases', 'a Lease that is too large is refused at once'],
   ],
   // The next packet is delivered.
   packet: [['memberlist/cluster/upstream-bugs-unreported', 'a packet inflates to at most 1 MiB']],

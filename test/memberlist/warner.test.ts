@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { diagnostics } from '../../src/diagnostics/index.ts';
+import { diagnostics } from '../../src/tools/diagnostics/index.ts';
 import { NetworkDB } from '../../src/index.ts';
 import { Warnings } from '../../src/memberlist/warnings.ts';
 import { createMemoryRuntime } from '../../src/simulator/index.ts';

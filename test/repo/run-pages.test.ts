@@ -19,7 +19,7 @@ import { NEEDS_UNIX } from '../support/systems.ts';
 
 /* Runs the commands and programs of the pages on key files, backups and workers, against real members on loopback. */
 
-const CLI = fileURLToPath(new URL('../../src/cli/networkdb.js', import.meta.url));
+const CLI = fileURLToPath(new URL('../../src/tools/cli/networkdb.js', import.meta.url));
 const LIBRARY = new URL('../../src/index.js', import.meta.url).href;
 const LIMIT_MS = 120_000;
 

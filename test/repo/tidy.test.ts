@@ -60,10 +60,10 @@ test('an import that breaks the layers or bypasses index.ts is found', () => {
     ['src/networkdb/a.ts', "import { x } from '../runtime/node/clock.ts';"],
     ['src/networkdb/a.ts', "import { x } from '../index.ts';"],
     ['src/networkdb/a.ts', "import { x } from '../../test/support/x.ts';"],
-    ['src/discovery/a.ts', "import { x } from '../networkdb/index.ts';"],
+    ['src/coordination/discovery/a.ts', "import { x } from '../../networkdb/index.ts';"],
     ['src/simulator/a.ts', "import { x } from '../runtime/node/index.ts';"],
     ['src/runtime/index.ts', "export * from './node/index.ts';"],
-    ['src/diagnostics/a.ts', "import { x } from '../cli/index.ts';"],
+    ['src/tools/diagnostics/a.ts', "import { x } from '../cli/index.ts';"],
     ['src/novel/a.ts', "import { x } from '../runtime/index.ts';"],
   ];
   for (const [path, line] of broken) {
@@ -79,7 +79,7 @@ test('the imports that the layers allow are not findings', () => {
     ['src/memberlist/a.ts', "import { x } from '../codec/index.ts';"],
     ['src/networkdb/networkdb.ts', "import { x } from '../runtime/node/index.ts';"],
     ['src/runtime/node/clock.ts', "import type { Clock } from '../clock.ts';"],
-    ['src/cli/main.ts', "import { x } from '../simulator/index.ts';"],
+    ['src/tools/cli/main.ts', "import { x } from '../../simulator/index.ts';"],
     ['src/index.ts', "export { x } from './networkdb/index.ts';"],
     ['src/index.ts', "import { Reader } from 'protobufjs/minimal.js';"],
     ['src/codec/a.ts', "// import { x } from '../networkdb/index.ts';"],
@@ -129,11 +129,11 @@ test('a question about a wire, a version or the traits of a member is found outs
     ['src/memberlist', "const hasSums = this.#context.wire.name !== 'protobuf';"],
     ['src/memberlist', 'const hasNacks = (peer.versions[1] ?? 0) >= 4;'],
     ['src/memberlist', 'const hasPorts = config.protocolVersion > 1;'],
-    ['src/cli', 'const isNew = member.canAct;'],
-    ['src/survey', 'const { canAnswer } = member;'],
-    ['src/page', 'const isNew = traitsOf(node).canAct;'],
-    ['src/cron', 'const at = run.times?.[0] ?? run.dueAt;'],
-    ['src/cron', 'const isOld = run.times === undefined;'],
+    ['src/tools/cli', 'const isNew = member.canAct;'],
+    ['src/tools/survey', 'const { canAnswer } = member;'],
+    ['src/tools/page', 'const isNew = traitsOf(node).canAct;'],
+    ['src/add-ons/cron', 'const at = run.times?.[0] ?? run.dueAt;'],
+    ['src/add-ons/cron', 'const isOld = run.times === undefined;'],
   ];
   for (const [folder, line] of broken) {
     assert.equal(checkOlderDoors([sample(`${folder}/one.ts`, line)]).length, 1, line);

@@ -1,8 +1,8 @@
 import { setImmediate as turn } from 'node:timers/promises';
 
-import { readBackup } from '../../src/cli/backup.ts';
-import type { NumberedEntry } from '../../src/cli/export-format.ts';
-import { run } from '../../src/cli/run.ts';
+import { readBackup } from '../../src/tools/cli/backup.ts';
+import type { NumberedEntry } from '../../src/tools/cli/export-format.ts';
+import { run } from '../../src/tools/cli/run.ts';
 import type { Terminal } from '../../src/runtime/index.ts';
 import { utf8 } from '../../src/runtime/index.ts';
 import type { MemoryFiles } from '../../src/simulator/index.ts';

@@ -8,8 +8,8 @@ import type { Socket } from 'socket.io-client';
 import { io as connect } from 'socket.io-client';
 
 import { NetworkDB } from '../../src/index.ts';
-import type { SocketIoAdapterOptions } from '../../src/socket.io/index.ts';
-import { createAdapter } from '../../src/socket.io/index.ts';
+import type { SocketIoAdapterOptions } from '../../src/drivers/socket.io/index.ts';
+import { createAdapter } from '../../src/drivers/socket.io/index.ts';
 
 /* socket.io servers with real clients, on loopback. */
 

@@ -1,5 +1,5 @@
-import type { Call, Request, Response, Rpc } from '../../src/etcd/grpc/api.ts';
-import { COMPARE, DELETED } from '../../src/etcd/grpc/api.ts';
+import type { Call, Request, Response, Rpc } from '../../src/coordination/etcd/grpc/api.ts';
+import { COMPARE, DELETED } from '../../src/coordination/etcd/grpc/api.ts';
 import type { Clock, Timer } from '../../src/runtime/index.ts';
 import { TransportError } from '../../src/runtime/index.ts';
 

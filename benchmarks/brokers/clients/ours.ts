@@ -71,11 +71,11 @@ export async function openOurs({ index, size, port }: Place): Promise<Client> {
     },
     call: (payload) => echo.call(nameOf(1), payload),
     adapter: async (route) => {
-      const { createAdapter } = await import('../../../src/socket.io/index.ts');
+      const { createAdapter } = await import('../../../src/drivers/socket.io/index.ts');
       return createAdapter(network, { route });
     },
     sessionStore: async () => {
-      const { sessionStore } = await import('../../../src/express-session/index.ts');
+      const { sessionStore } = await import('../../../src/drivers/express-session/index.ts');
       return sessionStore(network);
     },
     copiesSent: () => db.stats().tables.counters['tables.sent.events'] ?? 0,

@@ -16,7 +16,7 @@ import { fileURLToPath } from 'node:url';
 const HOST = '127.0.0.1';
 const NAMES = ['gateway-1', 'gateway-2', 'gateway-3'];
 const GATEWAY = fileURLToPath(new URL('gateway.js', import.meta.url));
-const AGENT = new URL('../../../src/agent/', import.meta.url);
+const AGENT = new URL('../../../src/add-ons/agent/', import.meta.url);
 // The processes inherit this key.
 process.env['CLUSTER_KEYS'] = randomBytes(32).toString('hex');
 

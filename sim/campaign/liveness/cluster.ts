@@ -1,4 +1,4 @@
-import { always } from '../../../src/discovery/index.ts';
+import { always } from '../../../src/coordination/discovery/index.ts';
 import type { Clock } from '../../../src/runtime/index.ts';
 import { randomBelow } from '../../../src/runtime/index.ts';
 import type { SimNode } from '../../../src/simulator/index.ts';

@@ -1,8 +1,8 @@
-import { Etcd } from '../../../src/etcd/index.ts';
-import type { Rpc } from '../../../src/etcd/grpc/api.ts';
-import type { LeaseApi } from '../../../src/kubernetes/index.ts';
-import { Kubernetes } from '../../../src/kubernetes/index.ts';
-import { Leases } from '../../../src/kubernetes/leases.ts';
+import { Etcd } from '../../../src/coordination/etcd/index.ts';
+import type { Rpc } from '../../../src/coordination/etcd/grpc/api.ts';
+import type { LeaseApi } from '../../../src/coordination/kubernetes/index.ts';
+import { Kubernetes } from '../../../src/coordination/kubernetes/index.ts';
+import { Leases } from '../../../src/coordination/kubernetes/leases.ts';
 import type { Clock, Timer } from '../../../src/runtime/index.ts';
 import { randomFraction, SeededRandom, sleep, TransportError } from '../../../src/runtime/index.ts';
 import type { SimNode, World } from '../../../src/simulator/index.ts';

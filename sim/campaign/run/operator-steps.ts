@@ -1,4 +1,4 @@
-import { run } from '../../../src/cli/run.ts';
+import { run } from '../../../src/tools/cli/run.ts';
 import { utf8 } from '../../../src/networkdb/index.ts';
 import type { Terminal } from '../../../src/runtime/index.ts';
 import type { SimProcess } from '../../../src/simulator/index.ts';

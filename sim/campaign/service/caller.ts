@@ -1,8 +1,8 @@
-import type { cronCoordinator } from '../../../src/cron/index.ts';
-import type { Etcd } from '../../../src/etcd/index.ts';
-import type { sessionStore } from '../../../src/express-session/index.ts';
+import type { cronCoordinator } from '../../../src/add-ons/cron/index.ts';
+import type { Etcd } from '../../../src/coordination/etcd/index.ts';
+import type { sessionStore } from '../../../src/drivers/express-session/index.ts';
 import type { NetworkDB } from '../../../src/index.ts';
-import type { rateLimiter } from '../../../src/rate-limit/index.ts';
+import type { rateLimiter } from '../../../src/add-ons/rate-limit/index.ts';
 import type { Release, Told } from '../history/events.ts';
 
 /** The parts of the product that a run may leave unused. */

@@ -1,5 +1,5 @@
 import type { Network } from '../../../src/networkdb/index.ts';
-import type { RateLimiter } from '../../../src/rate-limit/index.ts';
+import type { RateLimiter } from '../../../src/add-ons/rate-limit/index.ts';
 import type { EventFields } from '../history/events.ts';
 import { CLIENTS } from '../history/events.ts';
 import type { Caller } from './caller.ts';

@@ -1,4 +1,4 @@
-import type { Term } from '../../../src/leadership/index.ts';
+import type { Term } from '../../../src/coordination/leadership/index.ts';
 import { LOCK_TTL_MS } from '../history/events.ts';
 import type { Caller } from './caller.ts';
 import { outcomeOf } from './caller.ts';

@@ -2,8 +2,8 @@ import { promisify } from 'node:util';
 
 import type { SessionData } from 'express-session';
 
-import type { SessionStore } from '../../../src/express-session/index.ts';
-import { generationOf } from '../../../src/express-session/format.ts';
+import type { SessionStore } from '../../../src/drivers/express-session/index.ts';
+import { generationOf } from '../../../src/drivers/express-session/format.ts';
 import type { Network } from '../../../src/networkdb/index.ts';
 import type { Caller } from './caller.ts';
 import { outcomeOf } from './caller.ts';

@@ -1,4 +1,4 @@
-import type { CronCoordinator } from '../../../src/cron/index.ts';
+import type { CronCoordinator } from '../../../src/add-ons/cron/index.ts';
 import type { Network } from '../../../src/networkdb/index.ts';
 import type { EventFields } from '../history/events.ts';
 import { TICKER } from '../history/events.ts';

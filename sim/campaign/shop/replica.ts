@@ -1,6 +1,6 @@
 import { promisify } from 'node:util';
 
-import type { SessionStore } from '../../../src/express-session/index.ts';
+import type { SessionStore } from '../../../src/drivers/express-session/index.ts';
 import type { Network, Table } from '../../../src/networkdb/index.ts';
 import { utf8 } from '../../../src/networkdb/index.ts';
 import type { SimNode } from '../../../src/simulator/index.ts';

@@ -1,4 +1,4 @@
-import { metrics } from '../../../src/diagnostics/index.ts';
+import { metrics } from '../../../src/tools/diagnostics/index.ts';
 import type { SimNode, World } from '../../../src/simulator/index.ts';
 import { BrokenPromise } from '../run/episodic.ts';
 import { askStatus } from '../run/operator-steps.ts';

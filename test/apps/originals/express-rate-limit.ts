@@ -6,7 +6,7 @@ import { test } from 'node:test';
 
 import fc from 'fast-check';
 
-import { expressStore } from '../../../src/rate-limit/index.ts';
+import { expressStore } from '../../../src/add-ons/rate-limit/index.ts';
 import type { World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
 

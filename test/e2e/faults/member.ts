@@ -1,7 +1,7 @@
 import { createServer } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { diagnostics } from '../../../src/diagnostics/index.ts';
+import { diagnostics } from '../../../src/tools/diagnostics/index.ts';
 import { json, NetworkDB, utf8 } from '../../../src/index.ts';
 
 /*

@@ -4,7 +4,7 @@ import { setPriority } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-import type { View, ViewAnswer } from '../../../src/page/view.ts';
+import type { View, ViewAnswer } from '../../../src/tools/page/view.ts';
 import { Child } from '../../../testkit/child.ts';
 import type { Machine } from '../../interop/system/namespaces.ts';
 import { createMachines } from '../../interop/system/namespaces.ts';
@@ -21,7 +21,7 @@ type Tool = (typeof TOOLS)[number];
 let turn: Promise<unknown> = Promise.resolve();
 
 const MEMBER = fileURLToPath(new URL('member.js', import.meta.url));
-const COMMAND = fileURLToPath(new URL('../../../src/cli/networkdb.js', import.meta.url));
+const COMMAND = fileURLToPath(new URL('../../../src/tools/cli/networkdb.js', import.meta.url));
 /** Prints the first view that is no older than this program. */
 const READ_VIEW = `
   const began = Date.now();

@@ -1,6 +1,6 @@
-import { readAgentMessage } from '../../../src/gateway/messages.ts';
-import { readRelayMessage } from '../../../src/gateway/older/index.ts';
-import { readRelayCall } from '../../../src/gateway/relay.ts';
+import { readAgentMessage } from '../../../src/add-ons/gateway/messages.ts';
+import { readRelayMessage } from '../../../src/add-ons/gateway/older/index.ts';
+import { readRelayCall } from '../../../src/add-ons/gateway/relay.ts';
 import { CodecError } from '../../../src/runtime/errors.ts';
 import { utf8 } from '../samples.ts';
 import type { FuzzTarget } from '../target.ts';

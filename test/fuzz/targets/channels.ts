@@ -28,7 +28,7 @@ import {
 } from '../../../src/codec/index.ts';
 import { decodeError, encodeError } from '../../../src/networkdb/messages/services/call-errors.ts';
 import { decodeValue } from '../../../src/networkdb/replica/values/codecs.ts';
-import { messages } from '../../../src/socket.io/message.ts';
+import { messages } from '../../../src/drivers/socket.io/message.ts';
 import { joined, utf8 } from '../samples.ts';
 import type { FuzzTarget } from '../target.ts';
 

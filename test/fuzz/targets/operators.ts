@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
 
 import { fileText } from '../../../src/runtime/index.ts';
-import { ExportReader } from '../../../src/cli/export-format.ts';
+import { ExportReader } from '../../../src/tools/cli/export-format.ts';
 import { LineReader } from '../../../src/memberlist/delegates/query.ts';
 import { CodecError, utf8 } from '../../../src/runtime/index.ts';
-import { readStatus } from '../../../src/survey/index.ts';
+import { readStatus } from '../../../src/tools/survey/index.ts';
 import type { FuzzTarget } from '../target.ts';
 
 const STATUS = [

@@ -1,5 +1,5 @@
-import { CALLS } from '../../../src/etcd/grpc/api.ts';
-import { decode, encode } from '../../../src/etcd/grpc/protobuf.ts';
+import { CALLS } from '../../../src/coordination/etcd/grpc/api.ts';
+import { decode, encode } from '../../../src/coordination/etcd/grpc/protobuf.ts';
 import type { FuzzTarget } from '../target.ts';
 
 /** Responses from etcd, or from any other server at its address. */

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 
-import { etcd } from '../../../src/etcd/index.ts';
-import { kubernetes } from '../../../src/kubernetes/index.ts';
+import { etcd } from '../../../src/coordination/etcd/index.ts';
+import { kubernetes } from '../../../src/coordination/kubernetes/index.ts';
 import { leaseApi } from './client.ts';
 
 /* A process that stands for an office, and tells of its terms. On SIGTERM it resigns, and must then end by itself. */

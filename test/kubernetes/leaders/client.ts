@@ -3,7 +3,7 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 
-import type { LeaseApi } from '../../../src/kubernetes/index.ts';
+import type { LeaseApi } from '../../../src/coordination/kubernetes/index.ts';
 import { run } from '../sandbox/programs.ts';
 
 /* The real `@kubernetes/client-node`. It is large, so it is installed for a run and not with the repository. */

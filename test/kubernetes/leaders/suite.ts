@@ -4,8 +4,8 @@ import type { AddressInfo } from 'node:net';
 import { connect, createServer } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 
-import { etcd } from '../../../src/etcd/index.ts';
-import { kubernetes } from '../../../src/kubernetes/index.ts';
+import { etcd } from '../../../src/coordination/etcd/index.ts';
+import { kubernetes } from '../../../src/coordination/kubernetes/index.ts';
 import { Child } from '../../../testkit/child.ts';
 import { until } from '../../interop/system/until.ts';
 import type { Server } from '../sandbox/control-plane.ts';

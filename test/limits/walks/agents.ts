@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 
 import { json } from '../../../src/index.ts';
-import type { TestSocket } from '../../gateway/test-socket.ts';
-import { gatewayOf } from '../../gateway/test-socket.ts';
+import type { TestSocket } from '../../add-ons/gateway/test-socket.ts';
+import { gatewayOf } from '../../add-ons/gateway/test-socket.ts';
 import type { Cure, Scene, Walk, Walks } from '../scene.ts';
 import { keys } from '../scene.ts';
 

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 
-import { cronCoordinator } from '../../../src/cron/index.ts';
+import { cronCoordinator } from '../../../src/add-ons/cron/index.ts';
 import type { NetworkDBOptions, Table } from '../../../src/index.ts';
 import { bytes, json, utf8 } from '../../../src/index.ts';
 import { FileFullError } from '../../../src/networkdb/tables/file/whole-texts.ts';
-import { rateLimiter } from '../../../src/rate-limit/index.ts';
-import { MESSAGES } from '../../../src/rate-limit/message.ts';
+import { rateLimiter } from '../../../src/add-ons/rate-limit/index.ts';
+import { MESSAGES } from '../../../src/add-ons/rate-limit/message.ts';
 import type { Clock, FileStore, GossipError } from '../../../src/runtime/index.ts';
 import { MemoryFiles } from '../../../src/simulator/index.ts';
 import type { Member, Scene, Walk, Walks } from '../scene.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 
-import { entryLine, FIRST_LINE, LAST_LINE } from '../../../src/cli/export-format.ts';
+import { entryLine, FIRST_LINE, LAST_LINE } from '../../../src/tools/cli/export-format.ts';
 import { toHex } from '../../../src/codec/index.ts';
 import type { AnswerLine, MemberQueries } from '../../../src/memberlist/index.ts';
 import { startCommand } from '../../support/command.ts';

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 
 import { keyFingerprint } from '../../../src/codec/index.ts';
-import { metrics } from '../../../src/diagnostics/index.ts';
+import { metrics } from '../../../src/tools/diagnostics/index.ts';
 import { keyFileText, parseKeyFile } from '../../../src/memberlist/keys/key-file-text.ts';
 import { MemoryFiles } from '../../../src/simulator/index.ts';
 import type { MemberNode } from '../../../testkit/memberlists.ts';

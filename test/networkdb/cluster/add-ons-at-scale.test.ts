@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 
-import { cronCoordinator } from '../../../src/cron/index.ts';
+import { cronCoordinator } from '../../../src/add-ons/cron/index.ts';
 import { utf8 } from '../../../src/index.ts';
-import { rateLimiter } from '../../../src/rate-limit/index.ts';
+import { rateLimiter } from '../../../src/add-ons/rate-limit/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
-import { createAdapter } from '../../../src/socket.io/index.ts';
-import { Client, serverOf } from '../../socket.io/in-memory.ts';
+import { createAdapter } from '../../../src/drivers/socket.io/index.ts';
+import { Client, serverOf } from '../../drivers/socket.io/in-memory.ts';
 import { gather } from '../../support/channels.ts';
 import { slow } from '../../support/slow.ts';
 

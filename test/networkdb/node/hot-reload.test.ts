@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runInThisContext } from 'node:vm';
 
-import { cronCoordinator } from '../../../src/cron/index.ts';
+import { cronCoordinator } from '../../../src/add-ons/cron/index.ts';
 import type { JoinedCluster, Network } from '../../../src/index.ts';
 import { joinCluster, json } from '../../../src/index.ts';
 import type { SimProcess } from '../../../src/simulator/index.ts';

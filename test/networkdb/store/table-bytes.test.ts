@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { test } from 'node:test';
 
-import { metricsText } from '../../../src/diagnostics/metrics.ts';
+import { metricsText } from '../../../src/tools/diagnostics/metrics.ts';
 import { NetworkDB, utf8 } from '../../../src/index.ts';
 import { createMemoryRuntime, simulate } from '../../../src/simulator/index.ts';
 import { slow } from '../../support/slow.ts';

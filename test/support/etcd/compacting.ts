@@ -1,4 +1,4 @@
-import { etcd } from '../../../src/etcd/index.ts';
+import { etcd } from '../../../src/coordination/etcd/index.ts';
 
 /*
  * Compacts an etcd until killed. Runs as a child process, because each process has one compactor.

@@ -10,8 +10,8 @@ import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { promisify } from 'node:util';
 
-import { list } from '../../../src/etcd/directory.ts';
-import { EtcdClient } from '../../../src/etcd/grpc/client.ts';
+import { list } from '../../../src/coordination/etcd/directory.ts';
+import { EtcdClient } from '../../../src/coordination/etcd/grpc/client.ts';
 import { nodeClock } from '../../../src/runtime/node/index.ts';
 
 /*

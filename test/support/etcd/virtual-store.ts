@@ -1,6 +1,6 @@
-import { Etcd } from '../../../src/etcd/etcd.ts';
-import type { Call, Response, Rpc } from '../../../src/etcd/grpc/api.ts';
-import type { SeedParts } from '../../../src/etcd/seeds.ts';
+import { Etcd } from '../../../src/coordination/etcd/etcd.ts';
+import type { Call, Response, Rpc } from '../../../src/coordination/etcd/grpc/api.ts';
+import type { SeedParts } from '../../../src/coordination/etcd/seeds.ts';
 import { SeededRandom, sleep, TransportError } from '../../../src/runtime/index.ts';
 import { VirtualClock } from '../../../src/simulator/index.ts';
 import { passTime } from '../pass-time.ts';

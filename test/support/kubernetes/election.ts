@@ -1,7 +1,7 @@
-import type { CampaignParts } from '../../../src/kubernetes/campaign.ts';
-import type { LeaseApi, Term } from '../../../src/kubernetes/index.ts';
-import { Kubernetes } from '../../../src/kubernetes/index.ts';
-import { Leases } from '../../../src/kubernetes/leases.ts';
+import type { CampaignParts } from '../../../src/coordination/kubernetes/campaign.ts';
+import type { LeaseApi, Term } from '../../../src/coordination/kubernetes/index.ts';
+import { Kubernetes } from '../../../src/coordination/kubernetes/index.ts';
+import { Leases } from '../../../src/coordination/kubernetes/leases.ts';
 import { SeededRandom } from '../../../src/runtime/index.ts';
 import { VirtualClock } from '../../../src/simulator/index.ts';
 import { passTime } from '../pass-time.ts';

@@ -1,4 +1,4 @@
-import { etcd } from '../../../src/etcd/index.ts';
+import { etcd } from '../../../src/coordination/etcd/index.ts';
 import type { GossipError } from '../../../src/index.ts';
 
 /*

@@ -8,7 +8,7 @@ import type { ReadableSpan } from '@opentelemetry/sdk-trace-node';
 import { NodeTracerProvider, NoopSpanProcessor } from '@opentelemetry/sdk-trace-node';
 
 import { json, NetworkDB } from '../../../src/index.ts';
-import { instrument } from '../../../src/opentelemetry/index.ts';
+import { instrument } from '../../../src/drivers/opentelemetry/index.ts';
 
 /*
  * One of three traced members: `node traced-member.js ROLE [SEED]`. `web` answers HTTP requests with a call of `stock`,

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import process from 'node:process';
 import { setTimeout as wait } from 'node:timers/promises';
 
-import { etcd } from '../../../src/etcd/index.ts';
+import { etcd } from '../../../src/coordination/etcd/index.ts';
 
 /*
  * Makes each kind of call to etcd: a write, a large read, a watch and lease renewals. Any runtime can run it.

@@ -60,10 +60,10 @@ const MAY_IMPORT_NODE_RUNTIME = [
  */
 const NODE_RUNTIME_FILES = [
   ...['simulate', 'trace', 'arguments'].map((name) => `src/simulator/${name}.ts`),
-  'src/express-session/cookies.ts',
-  'src/keyv/keys.ts',
-  'src/nestjs/protocol.ts',
-  'src/nestjs-throttler/storage.ts',
+  'src/drivers/express-session/cookies.ts',
+  'src/drivers/keyv/keys.ts',
+  'src/drivers/nestjs/protocol.ts',
+  'src/drivers/nestjs-throttler/storage.ts',
 ];
 
 const NODE_RUNTIME = 'src/runtime/node/';
@@ -72,7 +72,7 @@ const NODE_DOORS = ['index.ts', 'http/index.ts', 'http2/index.ts', 'websocket/in
   (path) => `${NODE_RUNTIME}${path}`,
 );
 /** The source of time and randomness for agents, which run in browsers. */
-const AGENT_PORTS = 'src/agent/ports.ts';
+const AGENT_PORTS = 'src/add-ons/agent/ports.ts';
 
 /** Finds imports that break the layering or bypass a folder's index.ts. */
 export function checkDirections(files: readonly SourceFile[]): string[] {
@@ -107,16 +107,20 @@ function directionProblem(edge: ImportEdge): string | null {
   const allowed = MAY_IMPORT[from];
   if (allowed === undefined) return `the folder ${from} has no rule`;
   if (!allowed.includes(to)) return `${from} may not use ${to}`;
-  return edge.to === doorOf(to) ? null : 'not through its index.ts';
+  return edge.to === doorOf(edge.to) ? null : 'not through its index.ts';
 }
+
+/** These folders of src/ only hold other folders. */
+export const GROUPS: readonly string[] = ['tools', 'drivers', 'add-ons', 'coordination'];
 
 function folderOf(path: string): string {
-  const parts = path.split('/');
-  return parts.length === 2 ? 'root' : (parts[1] as string);
+  return doorOf(path) === 'src/index.ts' ? 'root' : (doorOf(path).split('/').at(-2) as string);
 }
 
-function doorOf(folder: string): string {
-  return folder === 'root' ? 'src/index.ts' : `src/${folder}/index.ts`;
+/** Returns the index.ts through which other folders reach a file. */
+function doorOf(path: string): string {
+  const folders = path.split('/').slice(0, -1);
+  return [...folders.slice(0, GROUPS.includes(folders[1] ?? '') ? 3 : 2), 'index.ts'].join('/');
 }
 
 /** Finds import cycles, including type imports. Reports each once. */
@@ -172,7 +176,7 @@ const RELEASE_EXPRESSIONS: readonly (readonly [folder: string, pattern: RegExp])
   ['src/memberlist/', /^[\w.#]*\bwire(\.name)? [!=]== '\w+'$/],
   ['src/memberlist/', /\bversions\[\d\]$/],
   ['src/memberlist/', /^[\w.#]*\bprotocolVersion [<>!=]=* \d+$/],
-  ['src/cron/', /\btimes(\?\.\[\d\]| [!=]== undefined)$/],
+  ['src/add-ons/cron/', /\btimes(\?\.\[\d\]| [!=]== undefined)$/],
 ];
 
 /** Finds code outside the folders `older/` that asks which release a peer runs, or that gets in past their index.ts. */
@@ -221,7 +225,7 @@ const AMBIENT_MEMBERS = new Set(['Date.now', 'Math.random', 'crypto.getRandomVal
 const BUFFER_FILES = [
   'src/codec/bytes/bytes.ts',
   'src/codec/bytes/kept-bytes.ts',
-  'src/socket.io/message.ts',
+  'src/drivers/socket.io/message.ts',
 ];
 /** These use the application's async context and tracers, and state that copies of the package share. */
 const HOST_FILES = [

@@ -6,7 +6,7 @@ import {
   namesSeeds,
   splitSeeds,
   written,
-} from '../../../discovery/index.ts';
+} from '../../../coordination/discovery/index.ts';
 import type { JoinTarget, Seeds } from '../../../memberlist/index.ts';
 import { parseJoinTarget } from '../../../memberlist/index.ts';
 import {

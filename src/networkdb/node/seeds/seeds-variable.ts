@@ -12,7 +12,7 @@ import { SEEDS_VARIABLE } from '../one-call/environment.ts';
  */
 export async function seedsFromEnvironment(runtime: RuntimeOptions = {}): Promise<Seeds | null> {
   if (hasPorts(runtime) || nodeEnvironment(SEEDS_VARIABLE) === null) return null;
-  const { env, namesSeeds } = await import('../../../discovery/index.ts');
+  const { env, namesSeeds } = await import('../../../coordination/discovery/index.ts');
   return namesSeeds(nodeEnvironment(SEEDS_VARIABLE)) ? env(SEEDS_VARIABLE) : null;
 }
 

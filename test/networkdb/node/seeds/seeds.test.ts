@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { every } from '../../../../src/discovery/index.ts';
+import { every } from '../../../../src/coordination/discovery/index.ts';
 import type { JoinTarget, Seeds, Warning } from '../../../../src/index.ts';
 import type { SimNode, World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { metrics } from '../../../../src/diagnostics/index.ts';
+import { metrics } from '../../../../src/tools/diagnostics/index.ts';
 import type { NetworkDBOptions } from '../../../../src/index.ts';
 import type { World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';

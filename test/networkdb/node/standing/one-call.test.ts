@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import { test } from 'node:test';
 
-import { every } from '../../../../src/discovery/index.ts';
+import { every } from '../../../../src/coordination/discovery/index.ts';
 import type { GossipError, JoinClusterOptions } from '../../../../src/index.ts';
 import { joinCluster } from '../../../../src/index.ts';
 import { planCluster } from '../../../../src/networkdb/node/one-call/cluster-options.ts';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { cronCoordinator } from '../../../../src/cron/index.ts';
-import { every } from '../../../../src/discovery/index.ts';
+import { cronCoordinator } from '../../../../src/add-ons/cron/index.ts';
+import { every } from '../../../../src/coordination/discovery/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import { slow, slowAfterFirst } from '../../../support/slow.ts';
 import { hostOf, ownedBy, reasonOf, SHARDS, startReplica } from './replicas.ts';

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { metricsText } from '../../../../src/diagnostics/metrics.ts';
-import { every } from '../../../../src/discovery/index.ts';
+import { metricsText } from '../../../../src/tools/diagnostics/metrics.ts';
+import { every } from '../../../../src/coordination/discovery/index.ts';
 import type { NetworkDBOptions, Seeds } from '../../../../src/index.ts';
 import { NetworkDB } from '../../../../src/index.ts';
 import { withVariables } from '../../../../src/networkdb/node/seeds/seeds-variable.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { cronCoordinator } from '../../../../src/cron/index.ts';
+import { cronCoordinator } from '../../../../src/add-ons/cron/index.ts';
 import type { GossipError, Network } from '../../../../src/index.ts';
 import { json } from '../../../../src/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';

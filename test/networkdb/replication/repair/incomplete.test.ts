@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { test } from 'node:test';
 
-import { diagnostics } from '../../../../src/diagnostics/index.ts';
+import { diagnostics } from '../../../../src/tools/diagnostics/index.ts';
 import type { NetworkDB } from '../../../../src/index.ts';
 import { slow } from '../../../support/slow.ts';
 import { memberOf, withMembers } from '../outboxes/members.ts';

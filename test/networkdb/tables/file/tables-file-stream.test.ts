@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 
-import { metrics } from '../../../../src/diagnostics/index.ts';
+import { metrics } from '../../../../src/tools/diagnostics/index.ts';
 import type { Table } from '../../../../src/index.ts';
 import { NetworkDB, utf8 } from '../../../../src/index.ts';
 import { LogFile } from '../../../../src/networkdb/tables/file/log-file.ts';

@@ -1,0 +1,186 @@
+import type { Network, Table } from '../../networkdb/index.ts';
+import { json } from '../../networkdb/index.ts';
+import type { Clock } from '../../runtime/index.ts';
+import type { Call, Run } from './calls.ts';
+import { beats, claimedAt, covers } from './calls.ts';
+import type { Times } from './older/index.ts';
+
+/*
+ * Tracks which member has claimed each run of a task.
+ *
+ * Each member keeps one entry per task, listing its latest runs. An entry per run would leave a
+ * tombstone per run, and a shared entry would lose one of two concurrent claims. Entries disappear
+ * with their owner, but its runs must stay claimed for members with slower clocks, so received
+ * claims are cached here.
+ */
+
+export const CLAIMS_TABLE = 'cron';
+
+/** Maximum characters in a task name, which is part of an entry key. */
+export const MAX_TASK_LENGTH = 200;
+
+/** The entry of one member for one task. */
+interface Claim {
+  readonly task: string;
+  /** When the runs were due, the latest first, in milliseconds since 1970. */
+  readonly runs: readonly number[];
+  /** For each run. Members of 0.2 neither write nor read this. */
+  readonly times: readonly (Times | null)[];
+}
+
+/** The claims on a network, as this member knows them. */
+export class Claims {
+  readonly #localName: string;
+  readonly #clock: Clock;
+  readonly #table: Table<Claim>;
+  /** Runs by task and member. Both maps keep the most recently updated key last. */
+  readonly #runs = new Map<string, Map<string, readonly Run[]>>();
+  readonly #listeners = new Set<() => void>();
+  #isOver = false;
+
+  constructor(network: Network) {
+    this.#localName = network.node.name;
+    this.#clock = network.node.clock;
+    this.#table = network.table(CLAIMS_TABLE, json(checkClaim));
+    for (const { owner, value } of this.#table.entries()) this.#note(owner, value);
+    void this.#follow();
+  }
+
+  /** Whether any member has claimed a run that covers the call. */
+  isTaken(call: Call): boolean {
+    return this.#all(call.task).some((run) => covers(run, call, run.member === this.#localName));
+  }
+
+  /** Whether another member has a better claim to the run that this member took for the call. */
+  isBeaten(call: Call, own: Run): boolean {
+    return this.#all(call.task).some(
+      (run) => run.member !== own.member && covers(run, call, false) && beats(run, own),
+    );
+  }
+
+  /**
+   * The task's latest run. Ties go to the lowest name, so all members agree.
+   *
+   * @param until - ignores runs due after this, which come from a clock that is ahead
+   */
+  latest(task: string, until: number = Infinity): Run | undefined {
+    let latest: Run | undefined;
+    for (const run of this.#all(task)) {
+      if (run.dueAt > until || (latest !== undefined && run.dueAt < latest.dueAt)) continue;
+      if (run.dueAt !== latest?.dueAt || run.member < latest.member) latest = run;
+    }
+    return latest;
+  }
+
+  /** Reads this member's claims again, since another coordinator on the node may have added one. */
+  rereadOwn(task: string): void {
+    const claim = this.#table.get(this.#keyOf(task));
+    if (claim !== undefined) this.#note(this.#localName, claim);
+  }
+
+  /** Claims the call's run for this member. @throws any error from `Table.set` */
+  take({ task, dueAt, at, plannedAt, periodMs }: Call, now: number): Run {
+    const run: Run = { member: this.#localName, dueAt, times: [at, plannedAt + periodMs, now] };
+    this.#write(task, [run, ...this.#own(task)].slice(0, MAX_RUNS));
+    return run;
+  }
+
+  /** Takes a claim back. @throws any error from `Table.set` */
+  withdraw(task: string, own: Run): void {
+    const kept = this.#own(task).filter((run) => claimedAt(run) !== claimedAt(own));
+    this.#write(task, kept);
+  }
+
+  /** Waits until a member claims the call's run. @returns false on timeout or when the node closes */
+  taken(call: Call, withinMs: number): Promise<boolean> {
+    return new Promise((resolve) => {
+      const end = (isTaken: boolean): void => {
+        timer.cancel();
+        this.#listeners.delete(listener);
+        resolve(isTaken);
+      };
+      const timer = this.#clock.schedule(withinMs, () => {
+        end(false);
+      });
+      const listener = (): void => {
+        if (this.#isOver || this.isTaken(call)) end(!this.#isOver);
+      };
+      this.#listeners.add(listener);
+    });
+  }
+
+  async #follow(): Promise<void> {
+    try {
+      // The watch ends with the node. Without a signal, each new coordinator would look like a listener that a hot reload has left.
+      const { signal } = new AbortController();
+      for await (const change of this.#table.watch({ overflow: 'resync', signal })) {
+        if (change.kind === 'resync') continue;
+        // If a member claims a run just before it leaves, the claim may arrive only in the delete event.
+        this.#note(change.owner, change.kind === 'delete' ? change.previous : change.value);
+        this.#notify();
+      }
+    } catch {
+      // The simulated process crashed.
+    }
+    this.#isOver = true;
+    this.#notify();
+  }
+
+  #all(task: string): Run[] {
+    return [...(this.#runs.get(task)?.values() ?? [])].flat();
+  }
+
+  #own(task: string): readonly Run[] {
+    return this.#runs.get(task)?.get(this.#localName) ?? [];
+  }
+
+  #keyOf(task: string): string {
+    return JSON.stringify([task, this.#localName]);
+  }
+
+  #write(task: string, own: readonly Run[]): void {
+    const runs = own.map(({ dueAt }) => dueAt);
+    const claim = { task, runs, times: own.map(({ times }) => times ?? null) };
+    this.#table.set(this.#keyOf(task), claim);
+    this.#note(this.#localName, claim);
+  }
+
+  #note(member: string, { task, runs, times }: Claim): void {
+    const claims = this.#runs.get(task) ?? new Map<string, readonly Run[]>();
+    const list = runs.map((dueAt, at) => ({ member, dueAt, times: times[at] ?? undefined }));
+    putLast(claims, member, list, MAX_MEMBERS);
+    putLast(this.#runs, task, claims, MAX_TASKS);
+  }
+
+  #notify(): void {
+    for (const listener of [...this.#listeners]) listener();
+  }
+}
+
+/** Moves an entry to the end and evicts the oldest if the map exceeds `max`. */
+function putLast<V>(map: Map<string, V>, key: string, value: V, max: number): void {
+  map.delete(key);
+  map.set(key, value);
+  const [first] = map.keys();
+  if (first !== undefined && map.size > max) map.delete(first);
+}
+
+function checkClaim(value: unknown): Claim {
+  const { task, runs, times = [] } = value as Partial<Claim>;
+  const isList = Array.isArray(runs) && runs.length <= MAX_RUNS && runs.every(Number.isFinite);
+  const isName = typeof task === 'string' && task.length <= MAX_TASK_LENGTH;
+  const hasTimes = Array.isArray(times) && times.length <= MAX_RUNS && times.every(isTimes);
+  if (!isName || !isList || !hasTimes) throw new TypeError('invalid cron task claim');
+  return { task, runs, times };
+}
+
+function isTimes(value: unknown): boolean {
+  if (value === null) return true;
+  return Array.isArray(value) && value.length === 3 && value.every(Number.isFinite);
+}
+
+/** Runs published per task. Clocks may differ by this many periods before a run is duplicated. */
+const MAX_RUNS = 8;
+/** Number of recent claimants remembered per task. */
+const MAX_MEMBERS = 8;
+export const MAX_TASKS = 4096;

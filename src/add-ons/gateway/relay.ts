@@ -1,0 +1,63 @@
+import type { Network, Service } from '../../networkdb/index.ts';
+import { json, utf8 } from '../../networkdb/index.ts';
+import { GossipError } from '../../runtime/index.ts';
+import { OlderRelay } from './older/index.ts';
+
+/** What one gateway wants from another: to run an agent's request, or to disconnect the agent. */
+export interface RelayCall {
+  readonly kind: 'ask' | 'remove';
+  /** The agent. */
+  readonly id: string;
+  readonly body?: unknown;
+}
+
+/** How a call ended. After `lost` it may have run; after `notRun` it did not. */
+export type RelayResult = { readonly text: string } | 'lost' | 'notRun';
+
+/** Sends calls to other gateways, and answers theirs. */
+export class Relay {
+  readonly #service: Service<RelayCall, string>;
+  readonly #older: OlderRelay;
+
+  /** @param signal - ends the serving, and the calls to gateways of 0.2 */
+  constructor(
+    network: Network,
+    serve: (call: RelayCall) => Promise<string> | string,
+    signal: AbortSignal,
+  ) {
+    this.#service = network.service<RelayCall, string>('gateway', {
+      request: json(readRelayCall),
+      reply: utf8(),
+    });
+    this.#service.serve((call) => serve(call), { signal });
+    this.#older = new OlderRelay(network, (id, body) => serve({ kind: 'ask', id, body }), signal);
+    signal.addEventListener('abort', () => this.#older.stop());
+  }
+
+  /** Calls another gateway. Never rejects. */
+  async call(member: string, call: RelayCall, timeoutMs: number): Promise<RelayResult> {
+    try {
+      return { text: await this.#service.call(member, call, { timeoutMs }) };
+    } catch (error) {
+      const { reason, mayHaveRun } = error instanceof GossipError ? error.fields : NO_FIELDS;
+      if (reason !== 'unsupported' || call.kind !== 'ask')
+        return mayHaveRun === false ? 'notRun' : 'lost';
+      const text = await this.#older.ask(member, call, timeoutMs);
+      return text === null ? 'lost' : { text };
+    }
+  }
+
+  /** Ends the calls to gateways of 0.2 that are gone. */
+  sweep(): void {
+    this.#older.sweep();
+  }
+}
+
+/** @throws TypeError unless the value is a call */
+export function readRelayCall(value: unknown): RelayCall {
+  const { kind, id, body } = (value ?? {}) as Record<string, unknown>;
+  if ((kind === 'ask' || kind === 'remove') && typeof id === 'string') return { kind, id, body };
+  throw new TypeError('invalid relay call');
+}
+
+const NO_FIELDS: GossipError['fields'] = {};

@@ -1,0 +1,208 @@
+import type { Channel, ChannelMessage, Network } from '../../networkdb/index.ts';
+import type { Timer } from '../../runtime/index.ts';
+import { MAX_SHARES } from './counts.ts';
+import type { Message } from './message.ts';
+import { MESSAGES } from './message.ts';
+import { opinionOf } from './older/index.ts';
+import { Sender } from './sender.ts';
+import type { Jump, Windows } from './windows.ts';
+
+/*
+ * Keeps the counts of one name equal on all members. A process publishes its changed shares in numbered messages,
+ * and is silent while it takes no hits. It asks another for everything whenever it may have missed something: at its
+ * start, when that member appears or returns, when the node reports lost messages, and when it sees a gap.
+ *
+ * An answer also has the shares of processes that have gone, so their hits count until the window ends. It is
+ * repeated if a process turns out to have gone at about that time, since that one may not have answered for itself.
+ */
+
+/** How often the members are looked at, and the least time between two questions to one. */
+const CHECK_MS = 1_000;
+/** A process that spoke this long after a member asked has had time to answer it. */
+const ANSWER_MS = 5_000;
+
+interface Peer {
+  readonly process: string;
+  seq: number;
+  /** When it last asked us, and we last heard from it. */
+  askedUsAt: number;
+  heardAt: number;
+}
+
+/** Decides when the limiters of a name ask and answer each other. */
+export class Exchange {
+  /** Resolves once the other members know of this limiter. */
+  readonly ready: Promise<void>;
+  readonly sender: Sender;
+  readonly #network: Network;
+  readonly #windows: Windows;
+  readonly #channel: Channel<Message>;
+  readonly #stop = new AbortController();
+  readonly #peers = new Map<string, Peer>();
+  /** The members that are being answered, and whether that answer is outdated. */
+  readonly #answering = new Map<string, boolean>();
+  /** Members to ask at the next check, and those that were asked since the last. */
+  readonly #toAsk = new Set<string>();
+  readonly #asked = new Set<string>();
+  readonly #listeners: readonly (() => void)[];
+  #members: ReadonlySet<string>;
+  #check: Timer;
+
+  constructor(network: Network, name: string, windows: Windows) {
+    const { node } = network;
+    this.#network = network;
+    this.#windows = windows;
+    // A message sums up many requests, so it belongs to the trace of none.
+    this.#channel = network.channel(name, MESSAGES, { route: 'watchers', traced: false });
+    this.sender = new Sender(node, this.#channel, windows);
+    this.#members = new Set(network.peers());
+    this.ready = this.#listen();
+    this.#check = this.#checkLater();
+    windows.onJump = (jump) => this.#jumped(jump);
+    this.#listeners = [
+      node.beforeLeave(() => {
+        this.#compareMembers();
+        this.sender.sendNow();
+      }),
+      node.onMessagesLost(({ from, to, reason }) => {
+        if (reason !== 'unread') this.#toAsk.add(from === node.name ? to : from);
+      }),
+    ];
+  }
+
+  get isOpen(): boolean {
+    return !this.#stop.signal.aborted;
+  }
+
+  /** Stops sending and receiving. */
+  end(): void {
+    for (const remove of this.#listeners) remove();
+    this.sender.end(this.#network.node.isOpen);
+    this.#stop.abort();
+    this.#check.cancel();
+  }
+
+  /** Starts a watch, and asks for what was counted before it. One that overflowed after a stall is replaced. */
+  #listen(): Promise<void> {
+    const topics = [this.#network.node.name];
+    const watch = this.#channel.watch({ topics, signal: this.#stop.signal });
+    const read = async (): Promise<void> => {
+      try {
+        for await (const message of watch) this.#hear(message);
+      } catch {
+        if (this.isOpen) return this.#listen();
+      }
+      this.end();
+    };
+    read().catch(() => this.end());
+    return watch.ready.then(
+      () => this.sender.send('all', 'ask'),
+      () => undefined,
+    );
+  }
+
+  /** What was sent and received on the earlier time may have been dropped, so all of it is exchanged again. */
+  #jumped(jump: Jump): void {
+    // The others keep a date for each process, and give a process back only the shares of others.
+    if (jump === 'own') this.sender.restart();
+    this.sender.skip();
+    void this.sender.send('all', 'ask');
+  }
+
+  #hear({ from, message }: ChannelMessage<Message>): void {
+    const { kind, process, seq } = message;
+    const now = this.#network.node.clock.now();
+    const peer = this.#peerOf(from, message);
+    const hasGap = seq > peer.seq + (kind === 'news' ? 1 : 0);
+    const isAnswer = kind === 'part' || kind === 'last';
+    [peer.seq, peer.heardAt] = [seq, now];
+    const isMerged = this.#merge(message);
+    if (message.isClosed === true) return this.#forget(from);
+    if (kind === 'ask') {
+      this.#compareMembers();
+      peer.askedUsAt = now;
+      void this.#answer(from);
+    }
+    if (this.#peers.get(from)?.process === process && (!isMerged || (hasGap && !isAnswer)))
+      this.#ask(from);
+  }
+
+  /** Notes a member's process and its date. */
+  #peerOf(member: string, message: Message): Peer {
+    const { process } = message;
+    const { date, isBinding } = opinionOf(message);
+    let peer = this.#peers.get(member);
+    if (peer?.process !== process) {
+      this.#forget(member);
+      peer = { process, seq: 0, askedUsAt: -Infinity, heardAt: -Infinity };
+      this.#peers.set(member, peer);
+    }
+    this.#windows.hear(process, date, isBinding);
+    return peer;
+  }
+
+  /** @returns false if rows were dropped because the sender has another date */
+  #merge({ time, rows }: Message): boolean {
+    const window = this.#windows.at(time);
+    if (typeof window === 'string') return window === 'ended' || rows.length === 0;
+    if (rows.filter((row) => !window.counts.merge(row)).length > 0) {
+      const text = `rate limit: over ${MAX_SHARES} processes have counted one key in this window, and further ones are ignored`;
+      this.#network.node.warnOfLimit(text, { limit: MAX_SHARES, channel: this.#channel.name });
+    }
+    return true;
+  }
+
+  /** Asks a member for everything: now, or at the next check if it has just been asked. */
+  #ask(member: string): void {
+    if (this.#asked.has(member)) return void this.#toAsk.add(member);
+    this.#asked.add(member);
+    void this.sender.send(this.#peers.has(member) ? { member } : { topic: member }, 'ask');
+  }
+
+  /** Sends our shares, and those of processes that cannot answer for themselves. */
+  async #answer(member: string): Promise<void> {
+    const isRunning = this.#answering.has(member);
+    this.#answering.set(member, true);
+    if (isRunning) return;
+    while (this.#answering.get(member) === true && this.isOpen) {
+      this.#answering.set(member, false);
+      const living = new Set([...this.#peers.values()].map(({ process }) => process));
+      await this.sender.answer(member, (process) => !living.has(process));
+    }
+    this.#answering.delete(member);
+  }
+
+  #checkLater(): Timer {
+    return this.#network.node.clock.schedule(CHECK_MS, () => {
+      this.#check = this.#checkLater();
+      // Even an idle limiter must tell the others when its date jumps.
+      this.#windows.current();
+      this.#compareMembers();
+      const due = [...this.#toAsk].filter((member) => this.#members.has(member));
+      this.#toAsk.clear();
+      this.#asked.clear();
+      for (const member of due) this.#ask(member);
+    });
+  }
+
+  #compareMembers(): void {
+    const { node } = this.#network;
+    const members = new Set(node.isOpen ? this.#network.peers() : []);
+    for (const name of members) {
+      if (!this.#members.has(name) && name !== node.name) this.#toAsk.add(name);
+    }
+    this.#members = members;
+    for (const name of this.#peers.keys()) if (!members.has(name)) this.#forget(name);
+  }
+
+  /** Forgets a member's process, and passes its shares to those that may have asked it in vain. */
+  #forget(member: string): void {
+    const gone = this.#peers.get(member);
+    if (gone === undefined) return;
+    this.#peers.delete(member);
+    this.#windows.forget(gone.process);
+    for (const [name, { askedUsAt }] of this.#peers) {
+      if (askedUsAt >= gone.heardAt - ANSWER_MS) void this.#answer(name);
+    }
+  }
+}

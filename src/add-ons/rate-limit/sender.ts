@@ -1,0 +1,173 @@
+import type { Channel, LocalNode } from '../../networkdb/index.ts';
+import type { Timer } from '../../runtime/index.ts';
+import { GossipError } from '../../runtime/index.ts';
+import type { Row } from './counts.ts';
+import type { Message } from './message.ts';
+import { MAX_ROWS } from './message.ts';
+import type { Window, Windows } from './windows.ts';
+
+/** Changes wait this long for others to share their message, unless they are the first in a while. */
+const BATCH_MS = 10;
+/** A slow member may hold up the news to the others for this long. */
+const WAIT = { timeoutMs: 100 };
+/** What follows from each limit on messages. */
+const LIMITS: Readonly<Record<string, string>> = {
+  ERR_CHANNEL_LIMIT: 'each member counts only its own hits',
+  ERR_MESSAGE_TOO_LARGE: 'other members miss hits',
+};
+
+/** All limiters, one that is known to watch, or one that may not: that one gets the message under its topic. */
+export type Audience = 'all' | { readonly member: string } | { readonly topic: string };
+
+/** Sends this process's messages: its changed shares in numbered batches, and answers. */
+export class Sender {
+  /** This process's name in shares. A restarted member gets a new one, so its earlier hits stay. */
+  process: string;
+  readonly #node: LocalNode;
+  readonly #channel: Channel<Message>;
+  readonly #windows: Windows;
+  /** The news that is being sent. */
+  #underWay: (readonly [Window, ReadonlySet<string>])[] = [];
+  #seq = 0;
+  #sentAt = -Infinity;
+  #batch: Timer | null = null;
+  #isSending = false;
+  #isOpen = true;
+
+  constructor(node: LocalNode, channel: Channel<Message>, windows: Windows) {
+    this.#node = node;
+    this.#channel = channel;
+    this.#windows = windows;
+    this.process = this.#newName();
+  }
+
+  /** Goes on as a new process. The others then treat the earlier one as gone. */
+  restart(): void {
+    this.process = this.#newName();
+    this.#seq = 0;
+  }
+
+  /** Skips a number, which makes the others ask for everything. */
+  skip(): void {
+    this.#seq += 1;
+  }
+
+  /** Sends the changed shares with the next batch. */
+  sendSoon(): void {
+    if (!this.#isOpen || this.#batch !== null || this.#isSending) return;
+    const { clock } = this.#node;
+    const waitMs = this.#sentAt + BATCH_MS - clock.now();
+    const send = (): void => void this.#sendNews();
+    this.#batch = waitMs > 0 ? clock.schedule(waitMs, send) : clock.afterPendingInput(send);
+  }
+
+  /** Publishes every change that has not left yet, in one step, because there may be no later one. */
+  sendNow(): void {
+    for (const [window, counters] of [...this.#underWay, ...this.#takeChanges()]) {
+      const rows = [...counters].flatMap((counter) => window.counts.rowsOf(counter, this.#isOurs));
+      for (let at = 0; at < rows.length; at += MAX_ROWS)
+        void this.send('all', 'news', rows.slice(at, at + MAX_ROWS), window);
+    }
+  }
+
+  /** Sends all shares of some processes to a member. */
+  async answer(member: string, isWanted: (process: string) => boolean): Promise<void> {
+    for (const window of this.#kept())
+      await this.#sendRows({ member }, window, window.counts.counters(), isWanted);
+    await this.send({ member }, 'last');
+  }
+
+  /** Never rejects. A loss is repaired when the node reports it. */
+  async send(
+    to: Audience,
+    kind: Message['kind'],
+    rows: readonly Row[] = [],
+    window: Window = this.#windows.current(),
+  ): Promise<void> {
+    // After its last message, another one would make the others count this process as running again. They would then
+    // follow its date, and would not pass its hits on to new limiters.
+    if (!this.#isOpen) return;
+    if (kind === 'news') this.#seq += 1;
+    const [time, date] = [this.#windows.timeIn(window), this.#windows.date];
+    await this.#post(to, { kind, process: this.process, seq: this.#seq, time, date, rows });
+  }
+
+  /** @param saysSo - whether to tell the others, so that they stop counting this process's date */
+  end(saysSo: boolean): void {
+    if (saysSo && this.#isOpen) {
+      const [time, date] = [this.#windows.timeIn(this.#windows.current()), this.#windows.date];
+      const head = { kind: 'part', process: this.process, seq: this.#seq, time, date } as const;
+      void this.#post('all', { ...head, rows: [], isClosed: true });
+    }
+    this.#isOpen = false;
+    this.#batch?.cancel();
+  }
+
+  readonly #isOurs = (process: string): boolean => process === this.process;
+
+  async #post(to: Audience, message: Message): Promise<void> {
+    const channel = this.#channel;
+    try {
+      if (to === 'all') await channel.publish(message, WAIT);
+      else if ('member' in to) await channel.send(to.member, message, WAIT);
+      else await channel.publish(message, { ...WAIT, topics: [to.topic] });
+    } catch (error) {
+      if (!(error instanceof GossipError)) return;
+      const effect = LIMITS[error.code];
+      if (effect === undefined) return;
+      const text = `rate limit: ${effect}: ${error.message}`;
+      this.#node.warnOfLimit(text, { ...error.fields, channel: channel.name });
+    }
+  }
+
+  /** The previous window first, if it is kept. */
+  #kept(): Window[] {
+    const [current, previous] = [this.#windows.current(), this.#windows.previous];
+    return previous === null ? [current] : [previous, current];
+  }
+
+  #takeChanges(): (readonly [Window, ReadonlySet<string>])[] {
+    return this.#kept().map((window) => {
+      const { changed } = window.counts;
+      window.counts.changed = new Set();
+      return [window, changed];
+    });
+  }
+
+  async #sendNews(): Promise<void> {
+    [this.#batch, this.#isSending] = [null, true];
+    this.#sentAt = this.#node.clock.now();
+    this.#underWay = this.#takeChanges();
+    for (const [window, counters] of this.#underWay)
+      await this.#sendRows('all', window, counters, this.#isOurs);
+    [this.#underWay, this.#isSending] = [[], false];
+    if (this.#kept().some(({ counts }) => counts.changed.size > 0)) this.sendSoon();
+  }
+
+  /** Sends shares in pieces, with a turn of the event loop between them, for as long as their window is kept. */
+  async #sendRows(
+    to: Audience,
+    window: Window,
+    counters: Iterable<string>,
+    isWanted: (process: string) => boolean,
+  ): Promise<void> {
+    const kind = to === 'all' ? 'news' : 'part';
+    const rows: Row[] = [];
+    let scanned = 0;
+    for (const counter of counters) {
+      rows.push(...window.counts.rowsOf(counter, isWanted));
+      scanned += 1;
+      if (rows.length < MAX_ROWS && scanned % (16 * MAX_ROWS) !== 0) continue;
+      while (rows.length >= MAX_ROWS) await this.send(to, kind, rows.splice(0, MAX_ROWS), window);
+      if (!this.#isOpen || !this.#node.isOpen) return;
+      await new Promise<void>((resolve) => this.#node.clock.afterPendingInput(resolve));
+      if (!this.#kept().includes(window)) return;
+    }
+    if (rows.length > 0) await this.send(to, kind, rows, window);
+  }
+
+  #newName(): string {
+    const { random } = this.#node;
+    return random.uint32().toString(36) + random.uint32().toString(36);
+  }
+}

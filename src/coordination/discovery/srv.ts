@@ -1,0 +1,50 @@
+import type { Seeds } from '../../memberlist/index.ts';
+import { parseJoinTarget, withOrigin } from '../../memberlist/index.ts';
+import { canonicalHost, checkFields, formatAddress, StateError } from '../../runtime/index.ts';
+import { nodeServices } from '../../runtime/node/index.ts';
+import { checkInterval, every } from './every.ts';
+
+/** Options of {@link srv}. */
+export interface SrvOptions {
+  /**
+   * Milliseconds between DNS queries.
+   *
+   * @defaultValue 30000
+   */
+  readonly everyMs?: number;
+  /**
+   * IP addresses of name servers, with an optional `:port`. Consul listens on `127.0.0.1:8600`.
+   *
+   * @defaultValue the system's name servers
+   */
+  readonly servers?: readonly string[];
+}
+
+/**
+ * Host names and ports from the SRV records of a name, such as `_gossip._tcp.api.internal`.
+ *
+ * @throws ConfigError with `ERR_CONFIG_INVALID`; StateError with `ERR_ARGUMENT_INVALID`
+ */
+export function srv(name: string, options: SrvOptions = {}): Seeds {
+  checkFields('srv', options, ['everyMs', 'servers']);
+  const { everyMs = 30_000, servers } = options;
+  checkInterval('everyMs', everyMs);
+  if (typeof (name as unknown) !== 'string' || !/^[^\s/:]+$/.test(name)) {
+    const text = `srv needs the name of a service, not ${JSON.stringify(name)}`;
+    throw new StateError('ERR_ARGUMENT_INVALID', text, { name });
+  }
+  const asked = servers?.map(serverAddress);
+  return every(everyMs, async (signal) => {
+    const targets = await nodeServices(name, asked, signal);
+    return withOrigin(targets, { services: [{ name, targets }] });
+  });
+}
+
+function serverAddress(server: string): string {
+  const address = parseJoinTarget(server, DNS_PORT);
+  if (canonicalHost(address.host) !== null) return formatAddress(address);
+  const text = `a name server must be an IP address, not ${JSON.stringify(server)}`;
+  throw new StateError('ERR_ARGUMENT_INVALID', text, { server });
+}
+
+const DNS_PORT = 53;

@@ -1,0 +1,56 @@
+import { addAbortListener, removeAbortListener } from '../../runtime/index.ts';
+import type { LockWait } from './lock-wait.ts';
+import type { Tasks } from './tasks.ts';
+
+/**
+ * Lines up a store's calls for each lock, so that only the first one campaigns. Otherwise every release would make all
+ * of them try, and n calls would cost n² requests.
+ */
+export class LockLines {
+  readonly #tasks: Tasks;
+  /** For each name, what lets each call go on, and its wait, in the order of the calls. The first one campaigns. */
+  readonly #lines = new Map<string, Map<() => void, LockWait | undefined>>();
+
+  constructor(tasks: Tasks) {
+    this.#tasks = tasks;
+  }
+
+  /**
+   * Starts a campaign once the earlier calls for its name have won or given up. It yields nothing if the signal aborts
+   * or the store closes before that.
+   */
+  async *inTurn<T>(
+    name: string,
+    outer: AbortSignal,
+    terms: AsyncIterable<T>,
+    wait?: LockWait,
+  ): AsyncGenerator<T, void, undefined> {
+    const { signal, end } = this.#tasks.begin(outer);
+    const line = this.#lines.get(name) ?? new Map<() => void, LockWait | undefined>();
+    let goOn = (): void => undefined;
+    const turn = new Promise<void>((resolve) => (goOn = () => resolve()));
+    const leave = (): void => {
+      if (!line.delete(goOn)) return;
+      const [next] = line.keys();
+      if (next === undefined) this.#lines.delete(name);
+      else next();
+    };
+    this.#lines.set(name, line.set(goOn, wait));
+    addAbortListener(signal, goOn);
+    try {
+      if (line.size > 1 && !signal.aborted) {
+        wait?.standBehind(() => line.values().next().value);
+        await turn;
+      }
+      if (signal.aborted) return;
+      for await (const term of terms) {
+        leave();
+        yield term;
+      }
+    } finally {
+      removeAbortListener(signal, goOn);
+      leave();
+      end();
+    }
+  }
+}

@@ -1,0 +1,98 @@
+import type { LocalNode, Network } from '../../networkdb/index.ts';
+import type { Timer } from '../../runtime/index.ts';
+
+/*
+ * Writers go on without a member that does not answer. That is safe because the member then distrusts its own sessions,
+ * and asks others (`lookups.ts`). This file has both sides of that rule:
+ *
+ *   a writer skips a member                 the member knows from
+ *   after `waitMs`, or a missed probe       its own stall, or the news that it was suspected or counted as failed
+ *   at once, if its port is closed          that news, or its own end of the broken link
+ *
+ * A member that is cut off has none of these signs. So a missed probe counts only if the member's host answers.
+ */
+
+/** The process notes that it runs after each such share of the writers' patience. */
+const BEAT_SHARE = 0.25;
+/**
+ * A process that has not noted this for such a share of that patience may have been skipped. The gap includes up to one
+ * beat, so a stall of 0.9 always counts, and one below 0.65 never does.
+ */
+const STALL_SHARE = 0.9;
+/** Shorter stalls are everyday jitter. A member that is suspected for one is told so. */
+const MIN_PATIENCE_MS = 200;
+/** Time that repairs get after a stall, a suspicion or a return. */
+const CATCH_UP_MS = 10_000;
+
+/** Whether a save can do without these members, because each will ask a member that has it. */
+export function canSaveWithout(
+  { detector }: LocalNode,
+  members: readonly string[],
+  holders: readonly string[],
+): boolean {
+  const reasons = members.map((name) =>
+    detector?.runsOn(name) === true ? detector.reasonFor(name) : null,
+  );
+  if (reasons.includes(null) || reasons.includes('unreachable')) return false;
+  const [reason, second] = reasons.filter((each) => each !== 'silent');
+  // Two members whose links have just broken might ask only each other.
+  if (second !== undefined) return false;
+  // Behind a restarting sidecar, a member needs a third one to ask. A host that refuses has lost its process.
+  return reason !== 'closed' || holders.length > 0;
+}
+
+/** Notices that writers may have skipped this member. */
+export class Distrust {
+  readonly #network: Network;
+  readonly #patienceMs: number;
+  #timer: Timer | null = null;
+  #ranAt: number;
+  #ranOnDate: number;
+  #returnedAt = -Infinity;
+
+  constructor(network: Network, waitMs: number) {
+    const { clock, detector } = network.node;
+    const suspectAfterMs = Math.max(MIN_PATIENCE_MS, detector?.suspectAfterMs ?? Infinity);
+    this.#network = network;
+    this.#patienceMs = Math.min(waitMs, suspectAfterMs);
+    this.#ranAt = clock.now();
+    this.#ranOnDate = clock.wallTime?.() ?? 0;
+    this.#beat();
+    network.node.onRejoin(() => (this.#returnedAt = clock.now()));
+  }
+
+  /** Whether this member has lately been stalled, suspected or counted as failed, or lacks the tables. */
+  get wasAway(): boolean {
+    // After a freeze, a request can come before the timer.
+    this.#noteRunning();
+    const suspectedAt = this.#network.node.detector?.suspectedAt ?? -Infinity;
+    const sinceMs = this.#ranAt - Math.max(this.#returnedAt, suspectedAt);
+    return sinceMs < CATCH_UP_MS || !this.#network.isSynced;
+  }
+
+  /** Whether this member may have missed a change. After a broken link, it does not know yet which end is sick. */
+  get mayLag(): boolean {
+    return this.wasAway || this.#network.node.detector?.hasBrokenLink() === true;
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+  }
+
+  #beat(): void {
+    this.#noteRunning();
+    const beatMs = BEAT_SHARE * this.#patienceMs;
+    this.#timer = this.#network.node.clock.schedule(beatMs, () => this.#beat());
+  }
+
+  /** The monotonic clock stands still while a machine is suspended. Only the date shows that. */
+  #noteRunning(): void {
+    const { clock } = this.#network.node;
+    const now = clock.now();
+    const date = clock.wallTime?.() ?? 0;
+    const awayMs = Math.max(now - this.#ranAt, date - this.#ranOnDate);
+    if (awayMs > STALL_SHARE * this.#patienceMs) this.#returnedAt = now;
+    this.#ranAt = now;
+    this.#ranOnDate = date;
+  }
+}

@@ -1,0 +1,77 @@
+import type { LocalNode, Table } from '../../networkdb/index.ts';
+import type { CookieSettings } from './cookies.ts';
+import { cookieOf, haveSameLife, settingsOf } from './cookies.ts';
+import { parseSession } from './format.ts';
+
+/*
+ * Extends sessions. An extension is a touch, which counts here at once and reaches the other members a moment later,
+ * together with others.
+ *
+ * A member that saves the session in that moment does not know the new deadline, and a save beats a touch. So this
+ * member remembers its latest extensions, and repeats one that such a save has undone.
+ */
+
+/** A session with less time left could end on another member before a collected touch arrives, so it goes at once. */
+const NEAR_END_MS = 60_000;
+
+/** The time for which a touch is collected, and as long again for its way and that of a save that crosses it. */
+const REMEMBERED_MS = 500;
+
+interface Extension {
+  readonly madeAt: number;
+  readonly expiresAt: number;
+  /** The session as it was extended. */
+  readonly text: string;
+}
+
+/** The extensions that one member makes. */
+export class Extensions {
+  readonly #node: LocalNode;
+  readonly #live: Table<string>;
+  /** By the key of their session. The oldest come first. */
+  readonly #latest = new Map<string, Extension>();
+
+  constructor(node: LocalNode, live: Table<string>) {
+    this.#node = node;
+    this.#live = live;
+  }
+
+  /** Extends a session to `ttlMs` after `date`, if this member holds it. */
+  extend(key: string, ttlMs: number, date: number): void {
+    const touch = (): void => void this.#live.touch(key, { ttlMs });
+    const held = this.#live.get(key, { detail: true });
+    const mayWait = held !== undefined && (held.expiresAt ?? 0) - date >= NEAR_END_MS;
+    if (!mayWait || this.#node.collectTouches === undefined) return touch();
+    this.#node.collectTouches(touch);
+    const madeAt = this.#node.clock.now();
+    this.#forgetOld(madeAt);
+    this.#latest.delete(key);
+    this.#latest.set(key, { madeAt, expiresAt: date + ttlMs, text: held.value });
+  }
+
+  /** Call this when this member saves a session. That save knows of the extension, so its deadline holds. */
+  savedHere(key: string): void {
+    this.#latest.delete(key);
+  }
+
+  /** Call this when a session has changed. A save that gives its cookie another life keeps its own deadline. */
+  changed(key: string, deadline: number): void {
+    const extension = this.#latest.get(key);
+    if (extension === undefined || deadline >= extension.expiresAt) return;
+    this.#forgetOld(this.#node.clock.now());
+    const text = this.#latest.has(key) ? this.#live.get(key) : undefined;
+    if (text !== undefined && haveSameLife(settingsIn(text), settingsIn(extension.text)))
+      this.#live.touch(key, { expiresAt: extension.expiresAt });
+  }
+
+  #forgetOld(now: number): void {
+    for (const [key, { madeAt }] of this.#latest) {
+      if (now - madeAt < REMEMBERED_MS) return;
+      this.#latest.delete(key);
+    }
+  }
+}
+
+function settingsIn(text: string): CookieSettings {
+  return settingsOf(cookieOf(parseSession(text)));
+}

@@ -1,0 +1,164 @@
+import type { Network, Service } from '../../networkdb/index.ts';
+import { json } from '../../networkdb/index.ts';
+import { sample } from '../../runtime/index.ts';
+import { Distrust } from './distrust.ts';
+
+/*
+ * Asks other members for a session. Writers wait for every member, so the local copy is normally the newest. But
+ * they give up on a member that is frozen or cut off, and that member then gets requests before it has caught up.
+ */
+
+/** What a member holds of a session. */
+export interface Copy {
+  readonly text?: string;
+  /** The entry's Lamport time. */
+  readonly time?: number;
+  /** The entry's deadline. Members of release 0.4 do not send it. */
+  readonly expiresAt?: number | undefined;
+  readonly isEnded?: boolean;
+}
+
+interface Answer extends Copy {
+  readonly mayLag: boolean;
+}
+
+/** How many others a member asks for a session. */
+export const MEMBERS_ASKED = 2;
+const RETRY_MS = 50;
+/** How often a lookup checks whether the missing answers are still worth its wait. */
+const REVIEW_MS = 30;
+
+/** Both sides of the questions about one store's sessions. */
+export class Lookups {
+  readonly #network: Network;
+  readonly #service: Service<string, Answer>;
+  readonly #waitMs: number;
+  readonly #distrust: Distrust;
+
+  constructor(network: Network, name: string, waitMs: number, copyOf: (key: string) => Copy) {
+    this.#network = network;
+    this.#waitMs = waitMs;
+    this.#service = network.service(name, { request: json<string>(), reply: json<Answer>() });
+    this.#service.serve((key) => ({ ...copyOf(key), mayLag: this.mayLag }));
+    this.#distrust = new Distrust(network, waitMs);
+  }
+
+  /** Whether this member may have missed a change. */
+  get mayLag(): boolean {
+    return this.#distrust.mayLag;
+  }
+
+  /**
+   * Collects copies until an up-to-date member has one, no further answer is worth the wait, or time is up. Never rejects.
+   *
+   * @param hasOwn - whether this member has a copy that it distrusts
+   */
+  async ask(key: string, hasOwn: boolean): Promise<Copy[]> {
+    const { node } = this.#network;
+    const likely = this.likelyMembers();
+    const sound = likely.filter(
+      (name) => !node.isSuspect(name) && node.detector?.hasBrokenLink(name) !== true,
+    );
+    const open = new Set(sample(node.random, sound.length > 0 ? sound : likely, MEMBERS_ASKED));
+    const endsAt = node.clock.now() + this.#waitMs;
+    const copies: Copy[] = [];
+    if (open.size === 0) return copies;
+    const isWorthWaiting = (): boolean => {
+      // If the only other member is silent after a broken link, it has probably crashed.
+      const lags = likely.length > 1 ? this.mayLag : this.#distrust.wasAway;
+      if (hasOwn && !lags) return false;
+      // This member may be the one that is cut off, so it needs one answer, even a suspect's.
+      return copies.length === 0 || [...open].some((name) => !node.isSuspect(name));
+    };
+    return new Promise((resolve) => {
+      const end = (): void => {
+        timer.cancel();
+        open.clear();
+        resolve(copies);
+      };
+      const review = (): void => {
+        if (node.isOpen && isWorthWaiting()) timer = node.clock.schedule(REVIEW_MS, review);
+        else end();
+      };
+      let timer = node.clock.schedule(REVIEW_MS, review);
+      for (const member of open) {
+        void this.#askOne(member, key, endsAt, () => open.has(member)).then((answer) => {
+          open.delete(member);
+          if (answer !== null) copies.push(answer);
+          const isCurrent = answer?.text !== undefined && !answer.mayLag;
+          if (isCurrent || answer?.isEnded === true || open.size === 0) end();
+        });
+      }
+    });
+  }
+
+  /** Asks all of some members. Never rejects. @returns those that would serve the session, and those that know nothing of it */
+  async askEach(
+    members: readonly string[],
+    key: string,
+    timeoutMs: number,
+  ): Promise<Record<'holding' | 'lacking', string[]>> {
+    const endsAt = this.#network.node.clock.now() + timeoutMs;
+    const answers = await Promise.all(members.map((member) => this.#askOne(member, key, endsAt)));
+    const holding = members.filter((_, at) => answers[at]?.text !== undefined);
+    const lacking = members.filter(
+      (name, at) => answers[at]?.isEnded === false && !holding.includes(name),
+    );
+    return { holding, lacking };
+  }
+
+  /**
+   * The other members that are worth asking: not accused ones, unless all are, and not joiners, which answer only once they
+   * have fetched the tables. A member that may lag asks joiners too if there is nobody else, because they may have
+   * become ready while it was away.
+   */
+  likelyMembers(): string[] {
+    const network = this.#network;
+    const others = network.peers().filter((name) => name !== network.node.name);
+    const ready = others.filter((name) => !network.isJoining(name));
+    const asked = ready.length === 0 && this.#distrust.wasAway ? others : ready;
+    const healthy = asked.filter(
+      (name) => !Number.isFinite(network.node.detector?.accusedSince(name)),
+    );
+    return healthy.length > 0 ? healthy : asked;
+  }
+
+  stop(): void {
+    this.#distrust.stop();
+  }
+
+  /** A member that has counted this one as failed refuses it for a moment, so a lagging member tries again. */
+  async #askOne(
+    member: string,
+    key: string,
+    endsAt: number,
+    isWanted = (): boolean => true,
+  ): Promise<Answer | null> {
+    const { node } = this.#network;
+    while (isWanted()) {
+      try {
+        const timeoutMs = Math.max(1, Math.ceil(endsAt - node.clock.now()));
+        return readAnswer(await this.#service.call(member, key, { timeoutMs }));
+      } catch (error) {
+        const { code, fields } = error as { code?: string; fields?: { reason?: unknown } };
+        const mayPass = code === 'ERR_CALL_LOST' || fields?.reason === 'unreachable';
+        if (!mayPass || !node.isOpen || node.clock.now() + RETRY_MS >= endsAt) return null;
+      }
+      await new Promise<void>((resolve) => node.clock.schedule(RETRY_MS, resolve));
+    }
+    return null;
+  }
+}
+
+/** @throws TypeError if a member's answer is no object */
+function readAnswer({
+  text,
+  time,
+  expiresAt,
+  isEnded,
+  mayLag,
+}: Record<keyof Answer, unknown> | Answer): Answer {
+  const session = typeof text === 'string' && typeof time === 'number' ? { text, time } : {};
+  const deadline = typeof expiresAt === 'number' ? { expiresAt } : {};
+  return { ...session, ...deadline, isEnded: isEnded === true, mayLag: mayLag !== false };
+}

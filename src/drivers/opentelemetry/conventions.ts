@@ -1,0 +1,122 @@
+import type { Attributes, Span } from '@opentelemetry/api';
+import { SpanKind, SpanStatusCode } from '@opentelemetry/api';
+
+import type { FlushResult, TraceEvents } from '../../networkdb/index.ts';
+import { GossipError, readThrown, stackText, withoutValues } from '../../runtime/index.ts';
+
+/* The names, kinds and attributes of spans, by OpenTelemetry's semantic conventions for RPC and messaging. */
+
+interface SpanStart {
+  readonly name: string;
+  readonly kind: SpanKind;
+  readonly attributes: Attributes;
+}
+
+/** How one kind of event becomes a span. */
+export interface Convention<Event> {
+  start(event: Event): SpanStart;
+  /** The attributes that are known only at the end. */
+  end?(event: Event): Attributes;
+}
+
+export const CONVENTIONS: { readonly [Name in keyof TraceEvents]: Convention<TraceEvents[Name]> } =
+  {
+    call: {
+      start: (event) => {
+        const start = rpc(SpanKind.CLIENT, event, event.member);
+        if (event.member !== null) start.attributes['server.address'] = event.member;
+        return start;
+      },
+      end: (event) => ({
+        'rpc.status_code': 'error' in event ? errorType(event.error) : 'OK',
+        'networkdb.peer': event.member ?? (fieldsOf(event.error)['member'] as string | undefined),
+      }),
+    },
+    handle: { start: (event) => rpc(SpanKind.SERVER, event, event.from) },
+    publish: {
+      start: (event) => messaging(event.member === null ? 'publish' : 'send', event, event.member),
+    },
+    deliver: {
+      start: (event) =>
+        messaging(event.reader === 'watch' ? 'receive' : 'process', event, event.from),
+    },
+    flush: {
+      start: (event) => ({
+        name: `flush ${event.network}`,
+        kind: SpanKind.CLIENT,
+        attributes: common(event, null),
+      }),
+      end: ({ result, error }) => {
+        const { holders, missing } = (result ?? fieldsOf(error)) as Partial<FlushResult>;
+        return {
+          'networkdb.flush.holder_count': holders?.length,
+          'networkdb.flush.missing': missing?.slice(0, MAX_LISTED),
+        };
+      },
+    },
+  };
+
+/**
+ * Marks a span as failed. Like a log line, it gets no value that a codec has quoted.
+ *
+ * @param isOrigin - whether the application's code has thrown the error. Only then is its stack recorded
+ */
+export function recordFailure(span: Span, error: unknown, isOrigin: boolean): void {
+  const thrown = readThrown(withoutValues(error));
+  const { name, message } = thrown;
+  span.setAttribute('error.type', errorType(error));
+  span.setStatus({ code: SpanStatusCode.ERROR, message });
+  if (isOrigin) span.recordException({ name, message, stack: stackText(thrown) });
+}
+
+function common({ node, network }: TraceEvents['flush'], peer: string | null): Attributes {
+  const attributes: Attributes = { 'networkdb.network': network, 'networkdb.node': node.name };
+  if (peer !== null) attributes['networkdb.peer'] = peer;
+  return attributes;
+}
+
+function rpc(
+  kind: SpanKind,
+  event: TraceEvents['call' | 'handle'],
+  peer: string | null,
+): SpanStart {
+  const name = `${event.network}/${event.service}`;
+  const attributes = common(event, peer);
+  attributes['rpc.system.name'] = SYSTEM;
+  attributes['rpc.method'] = name;
+  return { name, kind, attributes };
+}
+
+function messaging(
+  operation: keyof typeof OPERATIONS,
+  event: TraceEvents['publish' | 'deliver'],
+  peer: string | null,
+): SpanStart {
+  const { channel, topics } = event;
+  const { type, kind } = OPERATIONS[operation];
+  const attributes = common(event, peer);
+  attributes['messaging.system'] = SYSTEM;
+  attributes['messaging.operation.name'] = operation;
+  attributes['messaging.operation.type'] = type;
+  attributes['messaging.destination.name'] = channel;
+  if (topics.length > 0) attributes['messaging.networkdb.topics'] = topics.slice(0, MAX_LISTED);
+  return { name: `${operation} ${channel}`, kind, attributes };
+}
+
+function errorType(error: unknown): string {
+  return error instanceof GossipError ? error.code : readThrown(error).name;
+}
+
+function fieldsOf(error: unknown): Readonly<Record<string, unknown>> {
+  return error instanceof GossipError ? error.fields : {};
+}
+
+const OPERATIONS = {
+  publish: { type: 'send', kind: SpanKind.PRODUCER },
+  send: { type: 'send', kind: SpanKind.PRODUCER },
+  process: { type: 'process', kind: SpanKind.CONSUMER },
+  receive: { type: 'receive', kind: SpanKind.CLIENT },
+};
+
+const SYSTEM = 'networkdb';
+const MAX_LISTED = 16;

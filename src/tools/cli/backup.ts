@@ -1,0 +1,79 @@
+import { decodePieces, linesOf } from '../../runtime/index.ts';
+import type { NumberedEntry } from './export-format.ts';
+import { ExportReader, MAX_LINE_LENGTH } from './export-format.ts';
+import { isJson } from './json-tables.ts';
+import type { Scratch } from './spool.ts';
+import { compareNames, Spool } from './spool.ts';
+
+/** What the members are asked about a table before its entries are compared. */
+export interface BackupTable {
+  /** Its first entry, without the value. */
+  readonly first: NumberedEntry;
+  /** Its first entry whose value is text but not JSON, likewise. */
+  notJson?: NumberedEntry;
+}
+
+/** A backup that was read to its end, and is well-formed. */
+export interface Backup {
+  /** By network, table and key. */
+  readonly entries: Spool<NumberedEntry>;
+  /** By network and name. */
+  readonly tables: ReadonlyMap<string, ReadonlyMap<string, BackupTable>>;
+}
+
+/** Reads a backup in UTF-8 or UTF-16, with any line endings. @throws SyntaxError that names a bad line */
+export async function readBackup(
+  chunks: AsyncIterable<Uint8Array>,
+  scratch: Scratch,
+): Promise<Backup> {
+  const entries = new Spool(scratch, byPlace);
+  const tables = new Map<string, Map<string, BackupTable>>();
+  const reader = new ExportReader();
+  let last: NumberedEntry | undefined;
+  let isAscending = true;
+  try {
+    for await (const lines of linesOf(decodePieces(chunks), MAX_LINE_LENGTH)) {
+      for (const line of lines) {
+        const entry = reader.read(line);
+        if (entry === null) continue;
+        noteTable(tables, entry);
+        entries.add(entry);
+        isAscending &&= last === undefined || byPlace(last, entry) < 0;
+        last = entry;
+      }
+    }
+    reader.end();
+    if (!isAscending) refuseRepeats(entries);
+  } catch (error) {
+    entries.close();
+    throw error;
+  }
+  return { entries, tables };
+}
+
+function noteTable(tables: Map<string, Map<string, BackupTable>>, entry: NumberedEntry): void {
+  const named = tables.get(entry.network) ?? new Map<string, BackupTable>();
+  const table = named.get(entry.table) ?? { first: { ...entry, value: '' } };
+  tables.set(entry.network, named.set(entry.table, table));
+  if ('expiresAt' in entry !== 'expiresAt' in table.first)
+    throw new SyntaxError(`line ${entry.line}: all entries of a table have "expiresAt", or none`);
+  if (table.notJson === undefined && typeof entry.value === 'string' && !isJson(entry.value))
+    table.notJson = { ...entry, value: '' };
+}
+
+function refuseRepeats(entries: Iterable<NumberedEntry>): void {
+  let last: NumberedEntry | undefined;
+  for (const entry of entries) {
+    if (last !== undefined && byPlace(last, entry) === 0)
+      throw new SyntaxError(`line ${entry.line}: line ${last.line} has the same key`);
+    last = entry;
+  }
+}
+
+function byPlace(a: NumberedEntry, b: NumberedEntry): number {
+  return (
+    compareNames(a.network, b.network) ||
+    compareNames(a.table, b.table) ||
+    compareNames(a.key, b.key)
+  );
+}

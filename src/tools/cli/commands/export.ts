@@ -1,0 +1,95 @@
+import { printable } from '../../../runtime/index.ts';
+import {
+  answeredOf,
+  counted,
+  countTables,
+  named,
+  queryNotes,
+  reportsInFull,
+} from '../../survey/index.ts';
+import { Actor, unansweredOf } from '../actors.ts';
+import type { Command } from '../command.ts';
+import { entryLine, FIRST_LINE, isRestorable, LAST_LINE } from '../export-format.ts';
+import { EXIT, Failure } from '../failure.ts';
+import { tellNotes, writeAll } from '../output.ts';
+
+/** `networkdb export`: prints a backup of the lasting tables. */
+export const exportTables: Command = {
+  summary: 'prints a backup of lasting tables, as JSON Lines',
+  words: '[NETWORK [TABLE]]',
+  wordCount: [0, 2],
+  details:
+    'It holds the newest version of each key that any member has. Progress goes to standard error.\nExample: networkdb export > backup.jsonl',
+  run: async ({ session, sight, options, terminal }) => {
+    const cluster = await session();
+    const survey = await sight.survey();
+    const [only, onlyTable] = options.words;
+    const answered = answeredOf(survey);
+    tellNotes(terminal, queryNotes(survey.members));
+    if (answered.length === 0) throw new Failure(EXIT.noAnswer, 'no member answers queries');
+    const all = answered.flatMap(({ status }) => status.networks.map(({ network }) => network));
+    const networks = only === undefined ? [...new Set(all)].sort() : [only];
+    sight.checkReady(survey, networks);
+    const actors = networks.map((network) => new Actor(cluster, survey, network));
+    const { rows, failures } = await countTables(cluster.client, answered.filter(reportsInFull));
+    const tables = actors.flatMap((actor) =>
+      rows.flatMap(({ network, table, isLasting }) => {
+        const isWanted = network === actor.network && (onlyTable ?? table) === table;
+        return isWanted && table !== null && isLasting === true ? [{ actor, table }] : [];
+      }),
+    );
+    if (tables.length === 0 && failures[0] !== undefined)
+      throw new Failure(EXIT.noAnswer, failures[0]);
+    const gaps = [...failures];
+    const unanswered = only === undefined ? unansweredOf(survey) : [];
+    if (unanswered.length > 0)
+      gaps.push(`${named(unanswered)} did not answer, and may be on other networks`);
+    // A member that has started alone has no tables, and its export must not pass for a backup.
+    if (tables.length === 0) {
+      const which = onlyTable === undefined ? '' : ` ${JSON.stringify(onlyTable)}`;
+      throw new Failure(EXIT.problem, `there is no lasting table${which} with entries`);
+    }
+    await terminal.write(FIRST_LINE);
+    for (const { actor, table } of tables) {
+      const { network } = actor;
+      const progress = (count: number, end: string): void =>
+        terminal.tell(
+          printable(`${network}/${table}: ${counted(count, 'entry', 'entries')}${end}`),
+        );
+      const { keys, sources, doubts } = await actor.merged(terminal, table);
+      if (sources.length === 0) throw new Failure(EXIT.noAnswer, doubts.join('\n'));
+      gaps.push(...doubts.map((doubt) => `${network}/${table}: ${doubt}`));
+      let [count, tooLarge] = [0, 0];
+      const lines = function* (): Generator<string, void> {
+        for (const { key, newest } of keys) {
+          const { value, expiresAt } = newest;
+          if (value === null) continue;
+          yield entryLine({
+            network,
+            table,
+            key,
+            value,
+            ...(expiresAt !== undefined && { expiresAt }),
+          });
+          count += 1;
+          if (!isRestorable(value)) tooLarge += 1;
+          if (count % PROGRESS_ENTRIES === 0) progress(count, ' so far');
+        }
+      };
+      await writeAll(terminal, lines());
+      if (tooLarge > 0) {
+        const values = counted(tooLarge, 'value is', 'values are');
+        gaps.push(`${network}/${table}: ${values} too large for import, which sends at most 7 MiB`);
+      }
+      progress(count, ` from ${named(sources)}`);
+    }
+    await terminal.write(LAST_LINE);
+    tellNotes(
+      terminal,
+      gaps.map((gap) => `the backup may be incomplete: ${gap}`),
+    );
+    return sight.exitCode(gaps.length === 0);
+  },
+};
+
+const PROGRESS_ENTRIES = 50_000;

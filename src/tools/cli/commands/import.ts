@@ -1,0 +1,227 @@
+import { printable, utf8Length } from '../../../runtime/index.ts';
+import { field } from '../../survey/index.ts';
+import type { Spread } from '../actors.ts';
+import type { Backup, BackupTable } from '../backup.ts';
+import { readBackup } from '../backup.ts';
+import type { Change } from '../change.ts';
+import { Actor, beating, spreadText, surveyToAct } from '../actors.ts';
+import type { Command, CommandContext } from '../command.ts';
+import type { NumberedEntry } from '../export-format.ts';
+import { EXIT, Failure } from '../failure.ts';
+import { contentOf, isJson, NOT_JSON } from '../json-tables.ts';
+import { printResult, tellNotes } from '../output.ts';
+import { compareNames, Cursor, paired, Spool } from '../spool.ts';
+
+/*
+ * An import has two passes. In the first, the members check every line and change nothing, so a bad line
+ * leaves the cluster as it was. The second writes what differs on any member, so it can be repeated if it breaks off.
+ */
+
+/** `networkdb import`: restores a backup into a running cluster. */
+export const importTables: Command = {
+  summary: 'restores lasting tables from a backup',
+  words: 'FILE',
+  wordCount: [1, 1],
+  details: 'A FILE of - is standard input. If any line is bad, nothing is imported.',
+  flags: {
+    'dry-run': 'check the file and count the changes, but make none',
+    prune: 'in the tables of the file, delete the keys that the file lacks',
+    text: 'accept values that are not JSON, in tables of JSON',
+  },
+  run: async (context) => {
+    const { entries, tables } = await readFile(context);
+    const plans: Plan[] = [];
+    try {
+      const cluster = await context.session();
+      const survey = await surveyToAct(context.sight, tables.keys());
+      const saved = new Cursor(entries);
+      for (const [network, named] of sortedByName(tables)) {
+        const actor = new Actor(cluster, survey, network);
+        const plan = { actor, steps: new Spool<Step>(context.terminal), isSure: true };
+        plans.push(plan);
+        await checkTables(context, actor, [...named.values()]);
+        for (const [table] of sortedByName(named)) {
+          const own = saved.takeWhile((one) => one.network === network && one.table === table);
+          await planTable(context, plan, table, own);
+        }
+      }
+      entries.close();
+      return await restore(context, plans);
+    } finally {
+      entries.close();
+      for (const { steps } of plans) steps.close();
+    }
+  },
+};
+
+type Step = Change & { readonly line?: number; readonly isDisputed?: boolean };
+
+/** What is to be done on one network. */
+interface Plan {
+  readonly actor: Actor;
+  readonly steps: Spool<Step>;
+  /** False if keys may be left that should be pruned. */
+  isSure: boolean;
+}
+
+/** The member has answered, but cannot make a change that passed the dry run. Its tables are full. */
+class Refusal extends Error {}
+
+type Counts = Record<'created' | 'updated' | 'deleted' | 'unchanged' | 'expired', number>;
+type Result = Readonly<Counts & { network: string } & Partial<Spread>>;
+
+async function readFile({ options, terminal }: CommandContext): Promise<Backup> {
+  const [path = '-'] = options.words;
+  if (path === '-' && options.keyFile === '-') {
+    throw new Failure(EXIT.usage, 'only the key or the backup can come from standard input');
+  }
+  try {
+    return await readBackup(terminal.streamInput(path === '-' ? undefined : path), terminal);
+  } catch (error) {
+    const source = path === '-' ? 'standard input' : path;
+    throw new Failure(EXIT.usage, `${source}: ${(error as Error).message}; nothing was imported`);
+  }
+}
+
+function sortedByName<T>(named: ReadonlyMap<string, T>): [string, T][] {
+  return [...named].sort(([a], [b]) => compareNames(a, b));
+}
+
+/** @throws Failure if a table is of another kind, or holds JSON and would get a value that is none */
+async function checkTables(
+  { options }: CommandContext,
+  actor: Actor,
+  tables: readonly BackupTable[],
+): Promise<void> {
+  const misfit = await actor.findMisfit(tables.map(({ first }) => first));
+  if (misfit !== null) throw badLine(misfit.change, misfit.problem);
+  for (const { notJson: odd } of options.flags.text === true ? [] : tables) {
+    if (odd === undefined || (await contentOf(actor, odd.table)) !== 'json') continue;
+    // The table may hold both, and the backup then has a value that is there already.
+    let isHeld = false;
+    for await (const { value } of actor.entries(odd.table, { key: odd.key }))
+      isHeld = !isJson(value);
+    if (!isHeld) throw badLine(odd, `${NOT_JSON}: correct it, or add --text`);
+  }
+}
+
+/**
+ * Adds the changes that give every member the file's entries. An entry is written although the acting member has it,
+ * unless all members are known to have the same.
+ */
+async function planTable(
+  { options, terminal }: CommandContext,
+  plan: Plan,
+  table: string,
+  saved: Iterable<NumberedEntry>,
+): Promise<void> {
+  const { actor, steps } = plan;
+  const prunes = options.flags.prune === true;
+  const { keys, doubts, isWhole } = await actor.merged(terminal, table);
+  if (prunes && !isWhole) {
+    plan.isSure = false;
+    tellNotes(
+      terminal,
+      doubts.map((doubt) => `${table} may keep keys that the file lacks: ${doubt}`),
+    );
+  }
+  for (const [entry, held] of paired(saved, keys)) {
+    const isPruned = prunes && held !== undefined && held.live !== null;
+    const step = entry ?? (isPruned ? { table, key: held.key, value: null } : undefined);
+    if (step === undefined) continue;
+    const isDisputed = held?.isDisputed === true && held.live !== null;
+    const isAgreed = actor.seesAll && isWhole && held?.isDisputed !== true;
+    steps.add(isAgreed ? step : { ...beating(step, held), isDisputed });
+  }
+}
+
+/** Makes both passes, and prints the result. @returns the exit code */
+async function restore(context: CommandContext, plans: readonly Plan[]): Promise<number> {
+  const isDryRun = context.options.flags['dry-run'] === true;
+  const results: Result[] = [];
+  for (const plan of plans) results.push(await carryOut(context, plan, true));
+  for (const [at, plan] of isDryRun ? [] : plans.entries()) {
+    try {
+      results[at] = { ...(await carryOut(context, plan, false)), ...(await plan.actor.flush()) };
+    } catch (error) {
+      const text = `${(error as Error).message}\nthe import broke off; ${error instanceof Refusal ? 'make room, and ' : ''}run it again to finish it`;
+      throw new Failure(error instanceof Refusal ? EXIT.problem : EXIT.noAnswer, text);
+    }
+  }
+  const last = isDryRun ? ['dry run: nothing was changed'] : [];
+  const lines = results.length === 0 ? ['the file holds no entries'] : results.map(resultText);
+  await printResult(context, { isDryRun, networks: results }, [...lines, ...last]);
+  const isHeld = results.every(({ holders = 0, members = 0 }) => holders >= members);
+  return context.sight.exitCode(isHeld && plans.every(({ isSure }) => isSure));
+}
+
+function* batchesOf(steps: Iterable<Step>): Generator<Step[], void> {
+  let [batch, bytes]: [Step[], number] = [[], 0];
+  for (const step of steps) {
+    const size = utf8Length(JSON.stringify(step));
+    if (batch.length > 0 && (bytes + size > BATCH_BYTES || batch.length === BATCH_STEPS)) {
+      yield batch;
+      [batch, bytes] = [[], 0];
+    }
+    batch.push(step);
+    bytes += size;
+  }
+  if (batch.length > 0) yield batch;
+}
+
+async function carryOut(
+  { options, terminal }: CommandContext,
+  { actor, steps }: Plan,
+  isDryRun: boolean,
+): Promise<Result> {
+  const counts: Counts = { created: 0, updated: 0, deleted: 0, unchanged: 0, expired: 0 };
+  let [done, batches] = [0, 0];
+  for (const batch of batchesOf(steps)) {
+    const lines = await actor.write(batch, { isDryRun, prunes: options.flags.prune === true });
+    for (const [index, line] of lines.entries()) {
+      if (line.bad !== undefined) {
+        const problem = field.text(line.problem);
+        throw isDryRun ? badLine(batch[field.number(line.bad)], problem) : new Refusal(problem);
+      }
+      counts[OUTCOMES.get(line.done) ?? outcomeElsewhere(batch[index])] += 1;
+    }
+    done += batch.length;
+    if ((batches += 1) % PROGRESS_BATCHES > 0) continue;
+    terminal.tell(
+      printable(`${actor.network}: ${isDryRun ? 'checked' : 'wrote'} ${done} of ${steps.length}`),
+    );
+  }
+  return { network: actor.network, ...counts };
+}
+
+/** The outcome of a step that changes nothing on the acting member. */
+function outcomeElsewhere(step: Step | undefined): keyof Counts {
+  if (step?.isDisputed !== true) return 'unchanged';
+  return step.value === null ? 'deleted' : 'updated';
+}
+
+function badLine(step: Step | undefined, problem: string): Failure {
+  const where = step?.line === undefined ? '--prune' : `line ${step.line}`;
+  return new Failure(EXIT.usage, `${where}: ${problem}; nothing was imported`);
+}
+
+function resultText({ network, holders, members, missing, tooOld, ...counts }: Result): string {
+  const parts = Object.entries(counts)
+    .filter(([outcome, count]) => outcome !== 'expired' || count > 0)
+    .map(([outcome, count]) => `${count} ${outcome}`);
+  const spread =
+    holders === undefined
+      ? ''
+      : `; ${spreadText({ holders, members: members ?? 0, missing: missing ?? [], ...(tooOld && { tooOld }) }, 'them')}`;
+  return `${network}: ${parts.join(', ')}${spread}`;
+}
+
+const OUTCOMES = new Map<unknown, keyof Counts>([
+  ['create', 'created'],
+  ['update', 'updated'],
+  ['delete', 'deleted'],
+  ['expired', 'expired'],
+]);
+const BATCH_BYTES = 512 * 1024;
+const BATCH_STEPS = 2_000;
+const PROGRESS_BATCHES = 10;

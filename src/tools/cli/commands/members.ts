@@ -1,0 +1,137 @@
+import { duration, formatAddress } from '../../../runtime/index.ts';
+import type { Survey, Surveyed } from '../../survey/index.ts';
+import { accusersOf, answeredOf, entriesOf, groupNumbers } from '../../survey/index.ts';
+import { isAiling, joiningOf, queryNotes } from '../../survey/index.ts';
+import type { Column } from '../columns.ts';
+import type { Command } from '../command.ts';
+import { EXIT } from '../failure.ts';
+import { printRows, tellNotes } from '../output.ts';
+
+/** `networkdb members`: lists the members and their health. */
+export const members: Command = {
+  summary: 'lists the members and their health',
+  details: 'A failed member is listed for a day, or until it returns or is forgotten.',
+  run: async (context) => {
+    const survey = await context.sight.survey();
+    const rows = describe(survey);
+    const isSplit = survey.groups.length > 1;
+    const extras = EXTRAS.filter(({ cell }) => rows.some((row) => cell(row) !== null));
+    const columns = [...COLUMNS.toSpliced(3, 0, ...(isSplit ? [GROUP] : [])), ...extras];
+    await printRows(context, { name: 'members', columns, ifNone: 'no members' }, rows);
+    const reasons = rows.flatMap(({ name, joiningReason }) =>
+      joiningReason === null ? [] : `${name} is joining, because ${joiningReason}`,
+    );
+    tellNotes(context.terminal, [...reasons, ...queryNotes(survey.members)]);
+    return isSplit || rows.some(isAiling) ? EXIT.problem : EXIT.fine;
+  },
+};
+
+/** One output row. Fields that only networkdb members report are null for other members. */
+interface Row extends Pick<
+  Surveyed,
+  'name' | 'state' | 'hostname' | 'tags' | 'isDraining' | 'failedAgoMs' | 'isReplaced'
+> {
+  readonly address: string;
+  /** `joining` if it is so on any network; null if it is not running. */
+  readonly standing: 'joining' | 'ready' | 'draining' | null;
+  readonly joiningReason: string | null;
+  /** The number of its group; null if it is not running. */
+  readonly group: number | null;
+  readonly suspectedBy: readonly string[] | null;
+  readonly roundTripMs: number | null;
+  readonly loopDelayMs: number | null;
+  /** Entries that it lacks compared with other members of its networks. */
+  readonly missingEntries: number | null;
+  readonly entries: number | null;
+  readonly version: string | null;
+  /** How long its process has been in the cluster. */
+  readonly upMs: number | null;
+}
+
+function describe(survey: Survey): readonly Row[] {
+  const answered = answeredOf(survey);
+  const accusers = accusersOf(survey);
+  const groups = groupNumbers(survey);
+  const most = new Map<string, number>();
+  for (const { network, entries } of answered.flatMap(({ status }) => status.networks)) {
+    most.set(network, Math.max(most.get(network) ?? 0, entries));
+  }
+  return survey.members.map((member) => {
+    const { name, address, state, roundTripMs, status } = member;
+    const { hostname, tags, isDraining, failedAgoMs, isReplaced } = member;
+    const lacks = status?.networks.map(
+      ({ network, entries }) => (most.get(network) ?? 0) - entries,
+    );
+    const joining = joiningOf(status);
+    const isMember = state === 'alive' || state === 'suspect';
+    const settled = isDraining ? 'draining' : 'ready';
+    return {
+      name,
+      address: formatAddress(address),
+      state,
+      standing: joining === null ? (isMember ? settled : null) : 'joining',
+      joiningReason: joining?.reason ?? null,
+      suspectedBy: answered.length > 0 ? (accusers.get(name) ?? []) : null,
+      roundTripMs: roundTripMs === null ? null : Math.round(roundTripMs * 10) / 10,
+      loopDelayMs: status?.loopDelayMs ?? null,
+      missingEntries: lacks?.reduce((sum, count) => sum + count, 0) ?? null,
+      entries: status && entriesOf(status),
+      version: status?.version ?? null,
+      upMs: status?.uptimeMs ?? null,
+      group: groups.get(name) ?? null,
+      hostname,
+      tags,
+      isDraining,
+      failedAgoMs,
+      isReplaced,
+    };
+  });
+}
+
+function remarkOf({
+  state,
+  failedAgoMs,
+  isReplaced,
+  isDraining,
+  joiningReason,
+}: Row): string | null {
+  if (joiningReason !== null) return 'joining';
+  if (state !== 'dead' || failedAgoMs === null) return isDraining ? 'draining' : null;
+  return `failed ${duration(failedAgoMs)} ago${isReplaced ? ', replaced' : ''}`;
+}
+
+const COLUMNS: readonly Column<Row>[] = [
+  { title: 'NAME', cell: ({ name }) => name },
+  { title: 'ADDRESS', cell: ({ address }) => address },
+  { title: 'STATE', cell: ({ state }) => state, isBad: isAiling },
+  {
+    title: 'SUSPECTED BY',
+    cell: ({ suspectedBy }) => (suspectedBy?.length ? suspectedBy.join(' ') : null),
+  },
+  { title: 'RTT MS', cell: ({ roundTripMs }) => roundTripMs, isNumber: true },
+  { title: 'LOOP MS', cell: ({ loopDelayMs }) => loopDelayMs, isNumber: true },
+  {
+    title: 'MISSING',
+    cell: ({ missingEntries }) => missingEntries,
+    isNumber: true,
+    isBad: ({ missingEntries }) => missingEntries !== null && missingEntries > 0,
+  },
+  { title: 'ENTRIES', cell: ({ entries }) => entries, isNumber: true },
+  { title: 'VERSION', cell: ({ version }) => version },
+  { title: 'UP', cell: ({ upMs }) => (upMs === null ? null : duration(upMs)) },
+];
+
+const GROUP: Column<Row> = { title: 'GROUP', cell: ({ group }) => group, isNumber: true };
+
+/** Shown if any member has them. */
+const EXTRAS: readonly Column<Row>[] = [
+  { title: 'NOTE', cell: remarkOf },
+  { title: 'HOST', cell: ({ hostname }) => hostname },
+  {
+    title: 'TAGS',
+    cell: ({ tags }) =>
+      Object.entries(tags)
+        .map((tag) => tag.join('='))
+        .join(',') || null,
+  },
+];

@@ -1,0 +1,191 @@
+import type { CopyLine, EntriesHead, SumLine } from '../../networkdb/index.ts';
+import type { Answered } from '../survey/index.ts';
+import { collect, field, groupBy, linesOf, mapSome, reportsInFull } from '../survey/index.ts';
+import type { Value } from './change.ts';
+import type { Cluster } from './connect.ts';
+import type { Scratch } from './spool.ts';
+import { byKey, paired, Spool } from './spool.ts';
+
+/*
+ * Any one member may be behind, so commands that back up or change a table merge the copies of all.
+ * Of members whose checksums are equal, only one is read.
+ */
+
+/** What the members hold of one key. */
+export interface Merged {
+  readonly key: string;
+  /** The newest version. Its value is null if it is a delete. */
+  readonly newest: Version;
+  /** The newest version that has a value. */
+  readonly live: Version | null;
+  /** Whether some member holds another version, or none. */
+  readonly isDisputed: boolean;
+}
+
+/** One write of a key. */
+export interface Version {
+  /** Lamport time; 0 from a member of 0.2, which does not tell it. */
+  readonly time: number;
+  readonly owner: string;
+  readonly value: Value | null;
+  readonly expiresAt?: number;
+}
+
+/** A table as all members together hold it. */
+export interface MergedTable {
+  /** In the order of `byKey`. Read them once, to the end, which frees their temporary files. */
+  readonly keys: Iterable<Merged>;
+  /** The members whose copies were read. */
+  readonly sources: readonly string[];
+  /** Why some member may hold something newer. */
+  readonly doubts: readonly string[];
+  /** Whether every copy was read to its end. */
+  readonly isWhole: boolean;
+}
+
+/** A lasting table, or one key of it. */
+export interface Place {
+  readonly network: string;
+  readonly table: string;
+  readonly key?: string;
+}
+
+type Client = Cluster['client'];
+
+/** A key while the copies are merged. */
+interface Merging {
+  readonly key: string;
+  readonly newest: Version;
+  /** The newest version with a value, if `newest` is a delete. */
+  readonly older: Version | null;
+  readonly isDisputed: boolean;
+  /** How many members that tell versions hold the key. */
+  readonly copies: number;
+}
+
+type KeyedVersion = Version & { readonly key: string };
+
+/** Merges the copies of a lasting table. @param members - those on the network, the preferred one first */
+export async function mergeCopies(
+  { client, scratch }: { readonly client: Client; readonly scratch: Scratch },
+  members: readonly Answered[],
+  place: Place,
+): Promise<MergedTable> {
+  const doubts: string[] = [];
+  const odd: string[] = [];
+  const sources: string[] = [];
+  const read = async (member: Answered, copy: Spool<KeyedVersion>): Promise<void> => {
+    const { name, via } = member;
+    let unread = 0;
+    const query = { ask: reportsInFull(member) ? 'copy' : 'entries', ...place };
+    for await (const line of linesOf<CopyLine | EntriesHead>(client.ask(via, query, LONGEST_MS))) {
+      if (typeof line.key === 'string') copy.add({ time: 0, ...line } as never);
+      else if (place.key === undefined) unread += field.number(line.entries);
+    }
+    if (unread > copy.length)
+      doubts.push(`${name} runs 0.2, which gives only a part of so large a table`);
+    if (reportsInFull(member)) sources.push(name);
+  };
+  const doubt = ({ name }: Answered, error: unknown): void =>
+    void doubts.push(`the copy of ${name} could not be read: ${(error as Error).message}`);
+  const able = members.filter(reportsInFull);
+  const old = members.filter((member) => !reportsInFull(member));
+  let merged: Iterable<Merging> = [];
+  for (const [at, member] of [...(await distinct(client, able, place, doubt)), ...old].entries()) {
+    const copy = new Spool<KeyedVersion>(scratch, byKey);
+    await read(member, copy).catch((error: unknown) => doubt(member, error));
+    const onOdd = (): number =>
+      odd.push(`${member.name} holds other values, and runs 0.2, which does not tell their age`);
+    merged = withCopy(merged, closing(copy), reportsInFull(member), onOdd);
+    // Merging at once keeps the temporary files at three copies, however many members differ.
+    if (at > 0 || !reportsInFull(member)) merged = spooled(merged, scratch);
+  }
+  const keys = finished(merged, sources.length);
+  return { keys, sources, doubts: [...doubts, ...odd], isWhole: doubts.length === 0 };
+}
+
+/** @param onOdd - called once if the copy has no versions, and differs */
+function* withCopy(
+  merged: Iterable<Merging>,
+  copy: Iterable<KeyedVersion>,
+  hasTimes: boolean,
+  onOdd: () => void,
+): Generator<Merging, void> {
+  let isOdd = false;
+  for (const [known, version] of paired(merged, copy)) {
+    if (version === undefined) {
+      yield known as Merging;
+      continue;
+    }
+    const isSame = known !== undefined && isEqual(known.newest, version, hasTimes);
+    isOdd ||= !hasTimes && !isSame;
+    const [newest, live] = [newerOf(known?.newest ?? null, version), known ? liveOf(known) : null];
+    yield {
+      key: version.key,
+      newest,
+      older: newest.value !== null ? null : version.value === null ? live : newerOf(live, version),
+      isDisputed: known === undefined ? !hasTimes : known.isDisputed || !isSame,
+      copies: (known?.copies ?? 0) + Number(hasTimes),
+    };
+  }
+  if (isOdd) onOdd();
+}
+
+function* finished(merged: Iterable<Merging>, allCopies: number): Generator<Merged, void> {
+  for (const one of merged) {
+    const { key, newest, isDisputed, copies } = one;
+    yield { key, newest, live: liveOf(one), isDisputed: isDisputed || copies < allCopies };
+  }
+}
+
+function liveOf({ newest, older }: Merging): Version | null {
+  return newest.value === null ? older : newest;
+}
+
+function spooled<Item>(items: Iterable<Item>, scratch: Scratch): Iterable<Item> {
+  const spool = new Spool<Item>(scratch);
+  for (const item of items) spool.add(item);
+  return closing(spool);
+}
+
+function* closing<Item>(spool: Spool<Item>): Generator<Item, void> {
+  yield* spool;
+  spool.close();
+}
+
+/** One member for each different copy. The survey's checksums are not used: they are as old as the survey. */
+async function distinct(
+  client: Client,
+  members: readonly Answered[],
+  place: Place,
+  doubt: (member: Answered, error: unknown) => void,
+): Promise<Answered[]> {
+  const sums = new Map<Answered, string>();
+  await mapSome(members, WIDTH, async (member) => {
+    try {
+      const [line] = await collect<SumLine>(
+        client.ask(member.via, { ask: 'copySum', ...place }, SUM_MS),
+      );
+      sums.set(member, field.text(line?.sum));
+    } catch (error) {
+      doubt(member, error);
+    }
+  });
+  const answered = members.filter((member) => sums.has(member));
+  return [...groupBy(answered, (member) => sums.get(member)).values()].map(([first]) => first);
+}
+
+function newerOf(known: Version | null, other: Version): Version {
+  if (known === null) return other;
+  const isNewer = other.time === known.time ? other.owner > known.owner : other.time > known.time;
+  return isNewer ? other : known;
+}
+
+function isEqual(one: Version, other: Version, hasTime: boolean): boolean {
+  if (hasTime && (one.time !== other.time || one.owner !== other.owner)) return false;
+  return JSON.stringify(one.value) === JSON.stringify(other.value);
+}
+
+const LONGEST_MS = 600_000;
+const SUM_MS = 20_000;
+const WIDTH = 64;

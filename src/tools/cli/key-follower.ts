@@ -1,0 +1,62 @@
+import { toHex, wireKeyLengths } from '../../codec/index.ts';
+import type { FileStore, Terminal } from '../../runtime/index.ts';
+import type { Cluster } from './connect.ts';
+import { EXIT, Failure } from './failure.ts';
+import { readSecrets } from './keys.ts';
+import type { Options } from './options.ts';
+
+/**
+ * Keeps a running command on the keys that its key file holds.
+ *
+ * @returns a promise that rejects with a Failure when the members refuse those keys. It never resolves.
+ */
+export function followKeys(
+  cluster: Cluster,
+  options: Options,
+  terminal: Terminal,
+  openFiles: () => FileStore,
+): Promise<never> {
+  const { client, secrets, surveyor } = cluster;
+  const { keyFile } = options;
+  const path = keyFile === '-' || secrets.keys.length === 0 ? null : keyFile;
+  // The file's faults were reported at the start, and it may be half written now.
+  const quiet: Terminal = { ...terminal, tell: () => undefined };
+  let inUse = secrets.keys.map((key) => toHex(key));
+  let files: FileStore | undefined;
+  const reread = async (): Promise<void> => {
+    if (path === null || !(await hasText((files ??= openFiles()), path))) return;
+    const found = await readSecrets(options, quiet, files).catch(() => []);
+    const ours = found.find(({ keys }) => keys.some((key) => inUse.includes(toHex(key))));
+    const keys = (ours ?? found[0])?.keys ?? [];
+    const now = keys.map((key) => toHex(key));
+    const fits = keys.every(({ length }) => wireKeyLengths(cluster.wire).includes(length));
+    if (now.length === 0 || now.join() === inUse.join() || !fits) return;
+    cluster.useKeys(keys);
+    inUse = now;
+    surveyor.keysChanged();
+  };
+  const poll = async (): Promise<never> => {
+    for (;;) {
+      await client.pause(POLL_MS);
+      await reread();
+    }
+  };
+  // It ends when the client closes.
+  if (path !== null) poll().catch(() => undefined);
+  return new Promise((_, reject) => {
+    surveyor.keySource = {
+      reread,
+      onRefused: ({ message }) => reject(new Failure(EXIT.noAnswer, message)),
+    };
+  });
+}
+
+/** A pipe has no size, and reading it again could block. */
+async function hasText(files: FileStore, path: string): Promise<boolean> {
+  return new Promise((resolve) => {
+    if (files.stat === undefined) resolve(true);
+    else files.stat(path, (found) => resolve(found !== null && found.bytes > 0));
+  });
+}
+
+const POLL_MS = 2_000;

@@ -1,0 +1,80 @@
+import type { JSX } from 'preact';
+import { render } from 'preact';
+import { useEffect, useState } from 'preact/hooks';
+
+import { duration } from '../../../runtime/text.ts';
+import type { ViewAnswer } from '../view.ts';
+import { Activity } from './activity.tsx';
+import { Charts } from './charts.tsx';
+import type { MemberChoice } from './members.tsx';
+import { Members } from './members.tsx';
+import { Badge } from './parts.tsx';
+import { usePolled } from './polling.tsx';
+import { Reach } from './reach.tsx';
+import { Tables } from './tables.tsx';
+import { TONES, Verdict } from './verdict.tsx';
+
+/*
+ * The page in the browser. Everything that members publish is rendered as text, never as markup.
+ */
+
+function App(): JSX.Element {
+  const [choice, choose] = useState<MemberChoice>({ filter: '', state: '', from: 0 });
+  const query = new URLSearchParams({ ...choice, from: String(choice.from) });
+  const polled = usePolled<ViewAnswer>(`view.json?${query.toString()}`, (data) =>
+    data?.view === null ? 300 : 1_000,
+  );
+  const view = polled.data?.view ?? null;
+  const error = polled.error ?? polled.data?.error ?? null;
+  const verdict = error === null ? view?.verdict : 'NO CONTACT';
+  useEffect(() => {
+    document.title = [verdict, view?.name ?? 'networkdb'].filter(Boolean).join(' · ');
+  }, [verdict, view?.name]);
+  return (
+    <>
+      <header>
+        <div>
+          <h1>{view?.name ?? 'networkdb'}</h1>
+          <span role="status">
+            {verdict && (
+              <Badge tone={verdict === 'NO CONTACT' ? 'bad' : TONES[verdict]}>{verdict}</Badge>
+            )}
+          </span>
+          <nav aria-label="Sections">
+            {SECTIONS.map((name) => (
+              <a href={`#${name.toLowerCase()}`}>{name}</a>
+            ))}
+          </nav>
+          {view !== null && error === null && (
+            <span class="dim age">
+              {view.ageMs < 5_000 ? 'live' : `${duration(view.ageMs)} old`}
+            </span>
+          )}
+        </div>
+      </header>
+      {error !== null && (
+        <p class="lost" role="alert">
+          No contact, so what follows may be out of date. {error}
+        </p>
+      )}
+      {view === null ? (
+        error === null && <p class="none">Asking the members…</p>
+      ) : (
+        <main class={error === null ? '' : 'stale'}>
+          <Verdict view={view} />
+          <Members members={view.members} states={view.states} choice={choice} choose={choose} />
+          <div class="pair">
+            <Reach reach={view.reach} />
+            <Charts history={view.history} />
+          </div>
+          <Tables tables={view.tables} showsValues={view.showsValues} />
+          <Activity view={view} />
+        </main>
+      )}
+    </>
+  );
+}
+
+const SECTIONS = ['Members', 'Traffic', 'Tables', 'Channels', 'Tasks', 'Timeline'];
+
+render(<App />, document.body);

@@ -1,0 +1,122 @@
+import type { ComponentChildren, JSX } from 'preact';
+
+import { duration } from '../../../runtime/text.ts';
+
+export type Tone = 'good' | 'warn' | 'bad' | 'plain';
+
+/** A titled card. Its title is the target of a link in the header. */
+export function Section(props: {
+  id: string;
+  title: string;
+  aside?: ComponentChildren;
+  children: ComponentChildren;
+}): JSX.Element {
+  return (
+    <section id={props.id} aria-labelledby={`${props.id}-title`}>
+      <div class="head">
+        <h2 id={`${props.id}-title`}>{props.title}</h2>
+        {props.aside}
+      </div>
+      {props.children}
+    </section>
+  );
+}
+
+export function Badge({
+  tone,
+  children,
+}: {
+  tone: Tone;
+  children: ComponentChildren;
+}): JSX.Element {
+  return <span class={`badge ${tone}`}>{children}</span>;
+}
+
+export interface Column<Row> {
+  readonly title: string;
+  /** Null if there is nothing to show. */
+  readonly cell: (row: Row) => ComponentChildren;
+  readonly kind?: 'number' | 'code' | 'wide';
+}
+
+/** A table whose rows become cards on a narrow screen. */
+export function Rows<Row>(props: {
+  columns: readonly Column<Row>[];
+  rows: readonly Row[];
+  ifNone: string;
+}): JSX.Element {
+  const { columns, rows } = props;
+  if (rows.length === 0) return <p class="none">{props.ifNone}</p>;
+  return (
+    <table>
+      <thead>
+        <tr>
+          {columns.map(({ title, kind }) => (
+            <th scope="col" class={kind}>
+              {title}
+            </th>
+          ))}
+        </tr>
+      </thead>
+      <tbody>
+        {rows.map((row) => (
+          <tr>
+            {columns.map(({ title, kind = '', cell }) => {
+              const content = cell(row) ?? null;
+              return (
+                <td class={content === null ? `${kind} empty` : kind} data-title={title}>
+                  {content ?? '–'}
+                </td>
+              );
+            })}
+          </tr>
+        ))}
+      </tbody>
+    </table>
+  );
+}
+
+export function Search(props: {
+  label: string;
+  value: string;
+  onChange: (value: string) => void;
+}): JSX.Element {
+  return (
+    <input
+      type="search"
+      aria-label={props.label}
+      placeholder={props.label}
+      value={props.value}
+      onInput={(event) => props.onChange(event.currentTarget.value)}
+    />
+  );
+}
+
+/** Buttons for the previous and the next page. They keep the focus when there is none. */
+export function Pager(props: {
+  text: string;
+  back: (() => void) | null;
+  next: (() => void) | null;
+}): JSX.Element | null {
+  const { back, next } = props;
+  if (back === null && next === null) return null;
+  return (
+    <div class="pager">
+      <span>{props.text}</span>
+      <button type="button" aria-disabled={back === null} onClick={() => back?.()}>
+        Previous
+      </button>
+      <button type="button" aria-disabled={next === null} onClick={() => next?.()}>
+        Next
+      </button>
+    </div>
+  );
+}
+
+export function time(ms: number | null): string | null {
+  return ms === null ? null : duration(ms);
+}
+
+export function count(value: number): string {
+  return Math.round(value).toLocaleString('en');
+}

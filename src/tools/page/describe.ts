@@ -1,0 +1,201 @@
+import { duration, formatAddress } from '../../runtime/index.ts';
+import type { Finding, Survey, Surveyed } from '../survey/index.ts';
+import { accusersOf, answeredOf, backlogsOf, chooseForPaths, diagnose } from '../survey/index.ts';
+import {
+  cutOffOf,
+  faultOf,
+  groupBy,
+  groupNumbers,
+  isStuck,
+  joiningOf,
+  named,
+  tasksOf,
+} from '../survey/index.ts';
+import type { Observation } from './monitor.ts';
+import { MAX_PROBED } from './monitor.ts';
+import type { View, ViewMember, ViewReach, ViewTable } from './view.ts';
+
+/** What a page may show. */
+export interface PageSettings {
+  readonly label: string;
+  /** Whether it shows the keys and values of entries. */
+  readonly showsValues: boolean;
+}
+
+/** The part of a view that is the same for all viewers, with all members in it. */
+export type Description = Omit<View, 'ageMs' | 'members'> & {
+  readonly members: readonly ViewMember[];
+};
+
+/** Turns an observation into what the page shows. */
+export function describe(
+  observation: Observation,
+  { label, showsValues }: PageSettings,
+): Description {
+  const { at, survey, tests } = observation;
+  const gateways = answeredOf(survey).flatMap(({ status }) => status.agents ?? []);
+  const diagnosis = diagnose(survey, tests, { label, showsKeys: showsValues });
+  const members = membersOf(survey, diagnosis.findings);
+  return {
+    ...diagnosis,
+    showsValues,
+    agents: gateways.length === 0 ? null : gateways.reduce((sum, count) => sum + count),
+    members,
+    states: [...groupBy(members, ({ state }) => state)].map(([state, { length }]) => ({
+      state,
+      count: length,
+    })),
+    reach: reachOf(observation),
+    history: observation.history.map(({ at: then, ...sample }) => ({
+      agoMs: Math.round(at - then),
+      ...sample,
+    })),
+    tables: tablesOf(observation),
+    backlogs: backlogsOf(survey)
+      .slice(0, MAX_ROWS)
+      .map((backlog) => ({ ...backlog, isStuck: isStuck(backlog) })),
+    tasks: tasksOf(survey).slice(0, MAX_ROWS),
+    events: observation.events
+      .slice(-MAX_ROWS)
+      .reverse()
+      .map(({ at: then, kind, text, by }) => {
+        const witness = by.length === 1 ? by.join() : `${by.length} members`;
+        return { agoMs: Math.round(at - then), kind, text, by: witness };
+      }),
+  };
+}
+
+/** Selects one page of the members whose row contains the filter. @param only - a state; empty for all */
+export function pageOfMembers(
+  members: readonly ViewMember[],
+  filter: string,
+  start: number,
+  only = '',
+): View['members'] {
+  const wanted = filter.trim().toLowerCase();
+  const found = members.filter(
+    ({ name, state, address, hostname, tags, version }) =>
+      (only === '' || only === state) &&
+      [name, state, address, hostname, ...tags, version].join('\n').toLowerCase().includes(wanted),
+  );
+  const from = start > 0 && start < found.length ? Math.floor(start) : 0;
+  return {
+    total: found.length,
+    from,
+    size: PAGE_MEMBERS,
+    rows: found.slice(from, from + PAGE_MEMBERS),
+  };
+}
+
+function membersOf(survey: Survey, findings: readonly Finding[]): readonly ViewMember[] {
+  const problems = groupBy(findings, ({ member }) => member);
+  const groups = groupNumbers(survey);
+  const far = new Set(cutOffOf(survey).members);
+  const accusers = accusersOf(survey);
+  const lags = new Map<string, number>();
+  for (const { name, behindMs } of answeredOf(survey).flatMap(({ status }) => status.lags)) {
+    lags.set(name, Math.max(lags.get(name) ?? 0, behindMs));
+  }
+  const rows = survey.members.map((member): ViewMember => {
+    const { name, failedAgoMs, isRunning, hearsay } = member;
+    const through = hearsay?.through ?? null;
+    const status = member.status ?? (through === null ? null : (hearsay?.status ?? null));
+    const group = survey.groups.length > 1 ? groups.get(name) : undefined;
+    const by = accusers.get(name);
+    const ills = [...new Set(problems.get(name)?.map(({ code }) => ILLS[code] ?? code))];
+    const state = far.has(member) ? 'unreachable' : stateOf(member, group);
+    const joining = joiningOf(status);
+    const remarks = [
+      group === undefined ? null : `group ${group}`,
+      failedAgoMs === null || isRunning ? null : `${duration(failedAgoMs)} ago`,
+      through === null ? null : `checked through ${through}`,
+      by === undefined ? null : `by ${named(by)}`,
+      joining && `${joining.network}, for ${duration(joining.forMs)}`,
+    ];
+    return {
+      name,
+      state: state === 'alive' && ills.length > 0 ? 'unwell' : state,
+      remark: [...ills, remarks.find((remark) => remark !== null) ?? []].flat().join(', '),
+      address: formatAddress(member.address),
+      hostname: member.hostname,
+      tags: Object.entries(member.tags).map((tag) => tag.join('=')),
+      lagMs: lags.get(name) ?? (status && 0),
+      loopMs: status?.loopDelayMs ?? null,
+      key: status?.keys.find(({ isPrimary }) => isPrimary)?.fingerprint ?? null,
+      version: status?.version ?? null,
+      upMs: status?.uptimeMs ?? null,
+    };
+  });
+  return rows.sort((a, b) => ORDER.indexOf(a.state) - ORDER.indexOf(b.state));
+}
+
+function stateOf(member: Surveyed, group: number | undefined): ViewMember['state'] {
+  const { state, isRunning, isReplaced, isDraining, status, queryError } = member;
+  if (state === 'left') return 'left';
+  if (group !== undefined) return group === 1 ? 'alive' : 'cut off';
+  if (state === 'dead') return isRunning ? 'cut off' : isReplaced ? 'replaced' : 'failed';
+  if (state === 'suspect') return 'suspect';
+  if (!isRunning && status === null && queryError?.startsWith('not asked') !== true)
+    return 'silent';
+  if (joiningOf(status) !== null) return 'joining';
+  return isDraining ? 'draining' : 'alive';
+}
+
+function reachOf({ survey, tests }: Observation): ViewReach {
+  const groups = groupNumbers(survey);
+  const far = new Set(cutOffOf(survey).members.map(({ name }) => name));
+  const failed = survey.members.filter(
+    (one) => one.state === 'dead' && !one.isRunning && !one.isReplaced,
+  );
+  const nodes = [...chooseForPaths(survey, MAX_PROBED), ...failed.slice(0, MAX_DRAWN_FAILED)]
+    .map(({ name }) => ({ name, group: groups.get(name) ?? 0 }))
+    .sort((a, b) => a.group - b.group);
+  const places = new Map(nodes.map(({ name }, at) => [name, at]));
+  const paths = tests.pairs.flatMap((pair) => {
+    const [a, b] = [places.get(pair.a), places.get(pair.b)];
+    return a === undefined || b === undefined ? [] : [{ a, b, fault: faultOf(pair) }];
+  });
+  // The members call those that they have lost again and again, and would list them if one call got through.
+  const lost = nodes.flatMap((near, a) =>
+    nodes.flatMap(({ name }, b) =>
+      near.group > 0 && far.has(name) ? { a, b, fault: 'no path' } : [],
+    ),
+  );
+  return { nodes, paths: [...paths, ...lost] };
+}
+
+function tablesOf({ tables, tests }: Observation): readonly ViewTable[] {
+  // Lasting tables hold the settings, which operators look for most.
+  const inOrder = tables.toSorted((a, b) => Number(b.isLasting) - Number(a.isLasting));
+  return inOrder.slice(0, MAX_TABLES).flatMap(({ network, table, entries, bytes, isLasting }) => {
+    if (table === null) return [];
+    const differs = tests.differences.some((one) => one.network === network && one.table === table);
+    const query = new URLSearchParams({ network, table }).toString();
+    return [{ network, table, entries, bytes, isLasting, differs, query }];
+  });
+}
+
+const ORDER: readonly ViewMember['state'][] = [
+  'failed',
+  'cut off',
+  'unreachable',
+  'suspect',
+  'silent',
+  'unwell',
+  'joining',
+  'draining',
+  'alive',
+  'replaced',
+  'left',
+];
+const ILLS: Readonly<Record<string, string>> = {
+  file: 'cannot write',
+  joining: 'stuck',
+  limit: 'near a limit',
+  reader: 'slow reader',
+  stall: 'stalls',
+};
+const PAGE_MEMBERS = 25;
+const MAX_DRAWN_FAILED = 4;
+const MAX_ROWS = 100;
+const MAX_TABLES = 1_000;

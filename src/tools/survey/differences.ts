@@ -1,0 +1,141 @@
+import type { MemberQueries } from '../../memberlist/index.ts';
+import type { DigestLine, VersionLine } from '../../networkdb/index.ts';
+import { collect, groupBy, mapSome } from './asking.ts';
+import { listOf, number, optional, shape, text } from './fields.ts';
+import type { Answered, Survey } from './surveyed.ts';
+import { answeredOf, groupNumbers } from './surveyed.ts';
+
+/*
+ * Finds the keys whose values differ between members. Only networks whose checksums differ are looked
+ * at, and only at one member for each of a few checksums.
+ *
+ * Checksums also differ while a write is on its way. So a key counts only if it differs at two looks,
+ * and a member that was behind at the first has not moved by the second.
+ */
+
+/** A table whose values differ between members. */
+export interface Difference {
+  readonly network: string;
+  readonly table: string;
+  /** The keys that differ, in order. */
+  readonly keys: readonly string[];
+  /** Whether more keys may differ than were looked at. */
+  readonly isPartial: boolean;
+  /** The members that were compared and found behind. */
+  readonly behind: readonly string[];
+}
+
+/** Compares the tables of all networks. Members of 0.2 report no checksums and are left out. */
+export async function findDifferences(
+  client: MemberQueries,
+  survey: Survey,
+): Promise<readonly Difference[]> {
+  const copies = answeredOf(survey).flatMap((member) =>
+    member.status.networks.flatMap(({ network, sum }) =>
+      sum === null || !member.isRunning ? [] : [{ member, network, sum }],
+    ),
+  );
+  const differing = [...groupBy(copies, ({ network }) => network)]
+    .map(([network, held]) => ({ network, kinds: [...groupBy(held, ({ sum }) => sum).values()] }))
+    .filter(({ kinds }) => kinds.length > 1)
+    .slice(0, MAX_NETWORKS);
+  // In a split, each side hides the entries that belong to the members of the other.
+  const onlyLasting = survey.groups.length > 1;
+  const found = await mapSome(differing, 4, async ({ network, kinds }) => {
+    const members = kinds.sort((a, b) => b.length - a.length).map(([{ member }]) => member);
+    // A member that stops answering is a finding of its own.
+    return compare(client, { network, onlyLasting }, choose(survey, members)).catch(() => []);
+  });
+  return found.flat();
+}
+
+/** Prefers one member of each group, then those that others have found behind. */
+function choose(survey: Survey, members: readonly Answered[]): readonly Answered[] {
+  const groups = groupNumbers(survey);
+  const lagging = new Set(
+    answeredOf(survey).flatMap(({ status }) => status.lags.map((lag) => lag.name)),
+  );
+  const firsts = [...groupBy(members, ({ name }) => groups.get(name)).values()].map(([one]) => one);
+  const behind = members.filter(({ name }) => lagging.has(name));
+  return [...new Set([...firsts, ...behind, ...members])].slice(0, MAX_COMPARED);
+}
+
+async function compare(
+  client: MemberQueries,
+  { network, onlyLasting }: { readonly network: string; readonly onlyLasting: boolean },
+  members: readonly Answered[],
+): Promise<Difference[]> {
+  const askAll = <Line extends DigestLine | VersionLine>(query: {
+    ask: string;
+    buckets?: readonly number[];
+  }) =>
+    Promise.all(
+      members.map(({ via }) =>
+        collect<Line>(client.ask(via, { ...query, network, onlyLasting }, ASK_MS)),
+      ),
+    );
+  const digests = (await askAll<DigestLine>({ ask: 'digest' })).map(([line]) =>
+    readBuckets(line?.buckets),
+  );
+  const unequal = (digests[0] ?? []).flatMap((sum, at) =>
+    digests.some((digest) => digest[at] !== sum) ? at : [],
+  );
+  if (unequal.length === 0) return [];
+  const buckets = unequal.slice(0, MAX_BUCKETS);
+  const look = async (): Promise<Map<string, VersionLine>[]> =>
+    (await askAll<VersionLine>({ ask: 'versions', buckets })).map(
+      (lines) => new Map(lines.map(readVersion).map((one) => [idOf(one), one])),
+    );
+  const first = await look();
+  await client.pause(SETTLE_MS);
+  const second = await look();
+  const candidates = new Map(first.flatMap((versions) => [...versions]));
+  const stuck = [...candidates].flatMap(([id, { table, key }]) => {
+    const looks = members.map(({ name }, at) => {
+      return { name, before: first[at]?.get(id) ?? ABSENT, after: second[at]?.get(id) ?? ABSENT };
+    });
+    const behind = looks.filter((one) => looks.some((other) => staysBehind(one, other)));
+    return behind.length === 0 ? [] : [{ table, key, behind: behind.map(({ name }) => name) }];
+  });
+  return [...groupBy(stuck, ({ table }) => table)]
+    .sort(([a], [b]) => (a < b ? -1 : 1))
+    .map(([table, keys]) => ({
+      network,
+      table,
+      keys: keys.map(({ key }) => key).sort(),
+      isPartial: unequal.length > buckets.length,
+      behind: [...new Set(keys.flatMap(({ behind }) => behind))].sort(),
+    }));
+}
+
+type Looks = Readonly<Record<'before' | 'after', Pick<VersionLine, 'time' | 'hash'>>>;
+
+function staysBehind(one: Looks, other: Looks): boolean {
+  const differs = one.before.hash !== other.before.hash && one.after.hash !== other.after.hash;
+  const hasMoved = one.before.time !== one.after.time || one.before.hash !== one.after.hash;
+  // At equal times, the entry is hidden at one of them because its owner has failed there.
+  const isOlder =
+    one.before.time === other.before.time
+      ? other.before.hash !== null
+      : one.before.time < other.before.time;
+  return differs && isOlder && !hasMoved;
+}
+
+function idOf({ table, key }: VersionLine): string {
+  return JSON.stringify([table, key]);
+}
+
+const readBuckets = listOf(number);
+const readVersion = shape<VersionLine>({
+  table: text,
+  key: text,
+  time: number,
+  hash: optional(number),
+});
+const ABSENT = { time: 0, hash: null };
+const MAX_NETWORKS = 16;
+const MAX_COMPARED = 4;
+const MAX_BUCKETS = 32;
+/** Time for a write to reach every member. */
+const SETTLE_MS = 1_500;
+const ASK_MS = 20_000;

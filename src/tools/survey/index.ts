@@ -1,0 +1,50 @@
+/*
+ * Asks a whole cluster how it is, and judges the answers. The command line and the page are built on it.
+ */
+
+export type { FoundLine } from '../../networkdb/index.ts';
+export { collect, counted, linesOf, groupBy, mapSome, named } from './asking.ts';
+export type { Diagnosis, Tests } from './verdict/diagnosis.ts';
+export { diagnose, queryNotes, runTests } from './verdict/diagnosis.ts';
+export type { Difference } from './differences.ts';
+export { findDifferences } from './differences.ts';
+export type { Received } from './fields.ts';
+export * as field from './fields.ts';
+export { throughSeed } from './forwarded.ts';
+export type { Finding } from './verdict/finding.ts';
+export { cutOffOf } from './verdict/reach.ts';
+export type { Traits } from './older/index.ts';
+export {
+  actsForOperators,
+  answersQueries,
+  knowsExpiry,
+  LEAST_TRAITS,
+  reportsInFull,
+  traitsOf,
+  versionNotes,
+} from './older/index.ts';
+export type { Pair } from './paths.ts';
+export { chooseForPaths, faultOf, testable, tryPaths } from './paths.ts';
+export { entriesOf, ratesOf } from './rates.ts';
+export { describeSize, tablesSizeOf } from './sizes.ts';
+export type { Status } from './status.ts';
+export { readReports, readStatus } from './status.ts';
+export { Surveyor } from './surveyor.ts';
+export type { Answered, Survey, Surveyed } from './surveyed.ts';
+export {
+  accusersOf,
+  answeredOf,
+  groupNumbers,
+  isAiling,
+  isOutOfReach,
+  isPresent,
+  pauseAfter,
+} from './surveyed.ts';
+export type { TableCount } from './table-counts.ts';
+export { countTables } from './table-counts.ts';
+export type { ClusterEvent } from './timeline.ts';
+export { Timeline } from './timeline.ts';
+export type { SenderBacklog, Task } from './work.ts';
+export { backlogsOf, isStuck, tasksOf } from './work.ts';
+export { comparedKeys, describeAdmitting, describeRemoved } from './verdict/keys.ts';
+export { joiningOf } from './verdict/joining.ts';

@@ -1,0 +1,212 @@
+import type {
+  AnswerLine,
+  LimitLine,
+  NoteLine,
+  StatusHead,
+  SuspectLine,
+  WarningLine,
+} from '../../memberlist/index.ts';
+import type {
+  AddOnReport,
+  FailedMember,
+  FileTrouble,
+  NetworkLine,
+  StatusRows,
+} from '../../networkdb/index.ts';
+import type { Field, Read } from './fields.ts';
+import { flag, listOf, number, optional, recordOf, shape, text } from './fields.ts';
+
+/** What a member says about itself in the first line of its status. Null marks what earlier releases do not report. */
+type Head = Read<
+  StatusHead,
+  | 'member'
+  | 'version'
+  | 'uptimeMs'
+  | 'loopDelayMs'
+  | 'stalls'
+  | 'members'
+  | 'hasLeft'
+  | 'refusedBy'
+  | 'traffic'
+  | 'timings'
+  | 'keys'
+  | 'added'
+  | 'returned'
+  | 'exposedTo'
+  | 'isRetiring',
+  'lastMinute' | 'lastLong' | 'membersChecksum' | 'admits' | 'given'
+>;
+
+/** A warning that a member remembers. */
+export type PastWarning = Read<WarningLine, 'warning' | 'message' | 'agoMs', 'host' | 'path'>;
+
+/** Messages of one channel that wait at their sender for one receiver. */
+export type Backlog = Omit<StatusRows['backlog'], 'kind'>;
+
+/** A member without a standing runs an earlier release, and counts as ready. */
+type OnNetwork = Read<
+  NetworkLine,
+  'network' | 'entries',
+  'sum' | 'isSynced' | 'standing' | 'joiningReason' | 'joiningMs'
+>;
+
+type Lag = Omit<StatusRows['lag'], 'checkedAgoMs'>;
+
+/** A task as one member that schedules it sees it. Dates are milliseconds since 1970. */
+export interface TaskReport {
+  readonly network: string;
+  readonly task: string;
+  readonly runner: string | null;
+  readonly lastRunAt: number | null;
+  /** When this member's own latest run was due. The outcome, duration and error are of that run. */
+  readonly ranAt: number | null;
+  readonly outcome: string | null;
+  readonly tookMs: number | null;
+  readonly error: string | null;
+  readonly runs: number;
+  readonly failures: number;
+  readonly missed: number;
+  readonly isMissing: boolean;
+}
+
+/** A member's answer to the query `status`. */
+export interface Status extends Head {
+  readonly limits: readonly LimitLine[];
+  readonly warnings: readonly PastWarning[];
+  readonly notes: readonly NoteLine[];
+  readonly suspects: readonly SuspectLine[];
+  readonly networks: readonly OnNetwork[];
+  /** Members that lack entries which this one has. */
+  readonly lags: readonly Lag[];
+  readonly failed: readonly FailedMember[];
+  readonly majorities: readonly StatusRows['majority'][];
+  readonly files: readonly FileTrouble[];
+  /** Null for a member before 0.5. */
+  readonly size: StatusRows['size'] | null;
+  readonly backlogs: readonly Backlog[];
+  readonly tasks: readonly TaskReport[];
+  /** Agents connected to its gateways; null if it has no gateway. */
+  readonly agents: number | null;
+}
+
+/** Reads the lines of a status. Never throws. */
+export function readStatus([head, ...lines]: readonly AnswerLine[]): Status {
+  const having = <T>(name: string, field: Field<T>): T[] =>
+    lines.filter((line) => line[name] !== undefined).map(field);
+  const under = <T>(name: keyof StatusRows, field: Field<T>): T[] =>
+    having(name, (line) => field((line as AnswerLine)[name]));
+  return {
+    ...readHead(head),
+    limits: having('limit', shape({ limit: text, used: number, allowed: number })),
+    warnings: having('warning', readWarning),
+    notes: having('note', shape({ note: text, message: text, agoMs: number })),
+    suspects: having('suspect', shape({ suspect: text, by: listOf(text) })),
+    networks: having(
+      'network',
+      shape({
+        network: text,
+        entries: number,
+        sum: optional(text),
+        isSynced: optional(flag),
+        standing: optional(text),
+        joiningReason: optional(text),
+        joiningMs: optional(number),
+      }),
+    ),
+    lags: under('lag', shape({ name: text, missingEntries: number, behindMs: number })),
+    failed: under('gone', readFailed),
+    majorities: under('majority', readMajority),
+    files: under('file', shape({ path: text, error: optional(text), sinceMs: number })),
+    size: under('size', readSize)[0] ?? null,
+    backlogs: under('backlog', readBacklog),
+    ...readReports(under('report', (report) => (report ?? {}) as AddOnReport)),
+  };
+}
+
+/** Reads the rows that cron and the gateway report. */
+export function readReports(reports: readonly AddOnReport[]): Pick<Status, 'tasks' | 'agents'> {
+  const gateways = reports.filter(({ kind }) => kind === 'gateway');
+  const agents = gateways.reduce((sum, report) => sum + number(report['agents']), 0);
+  return {
+    tasks: reports.filter(({ kind }) => kind === 'task').map(readTask),
+    agents: gateways.length === 0 ? null : agents,
+  };
+}
+
+const readSize = shape<StatusRows['size']>({
+  bytes: number,
+  largest: listOf(shape({ network: text, table: text, bytes: number })),
+});
+
+const readMajority = shape<StatusRows['majority']>({
+  network: text,
+  members: number,
+  size: number,
+  blockers: listOf(text),
+  isUsed: flag,
+});
+
+const readHead = shape<Head>({
+  member: text,
+  version: text,
+  uptimeMs: number,
+  loopDelayMs: number,
+  stalls: shape({ longestMs: number, agoMs: number }),
+  lastMinute: optional(shape({ share: number, longestMs: number })),
+  lastLong: optional(shape({ stallMs: number, agoMs: number })),
+  members: number,
+  membersChecksum: optional(number),
+  hasLeft: flag,
+  refusedBy: listOf(shape({ seed: text, message: text })),
+  traffic: shape({ packetsIn: number, packetsOut: number, bytesIn: number, bytesOut: number }),
+  timings: recordOf(number),
+  keys: listOf(shape({ fingerprint: text, isPrimary: flag })),
+  admits: optional(listOf(text)),
+  given: optional(listOf(text)),
+  added: listOf(text),
+  returned: listOf(text),
+  exposedTo: listOf(text),
+  isRetiring: flag,
+});
+
+const readFailed = shape<FailedMember>({
+  name: text,
+  address: text,
+  hostname: text,
+  tags: recordOf(text),
+  agoMs: number,
+  isReplaced: flag,
+});
+
+const readWarning = shape<PastWarning>({
+  warning: text,
+  message: text,
+  agoMs: number,
+  host: optional(text),
+  path: optional(text),
+});
+
+const readBacklog = shape<Backlog>({
+  to: text,
+  network: text,
+  channel: text,
+  queued: number,
+  queuedBytes: number,
+  waitedMs: number,
+  isHeld: flag,
+});
+
+const readTask = shape<TaskReport>({
+  network: text,
+  task: text,
+  runner: optional(text),
+  lastRunAt: optional(number),
+  ranAt: optional(number),
+  outcome: optional(text),
+  tookMs: optional(number),
+  error: optional(text),
+  runs: number,
+  failures: number,
+  missed: number,
+  isMissing: flag,
+});

@@ -1,0 +1,90 @@
+import type { MemberQueries } from '../../memberlist/index.ts';
+import type { TableLine } from '../../networkdb/index.ts';
+import { collect, mapSome } from './asking.ts';
+import type { Read } from './fields.ts';
+import { flag, number, optional, shape, text } from './fields.ts';
+import type { Surveyed } from './surveyed.ts';
+import { knowsExpiry } from './older/index.ts';
+
+/** A table and how complete its copies are. */
+export interface TableCount {
+  readonly network: string;
+  /** Null for a network without entries. */
+  readonly table: string | null;
+  readonly entries: number;
+  /** Its keys and values, in the largest copy; null if only members before 0.5 hold it. */
+  readonly bytes: number | null;
+  /** Members that are on the network and answered. */
+  readonly members: number;
+  /** How many entries the member furthest behind lacks, and its name. */
+  readonly missing: number;
+  readonly missingAt: string | null;
+  /** Whether its entries outlive their writers; null if only members of 0.2 hold it. */
+  readonly isLasting: boolean | null;
+}
+
+type Line = Read<TableLine, 'network' | 'entries' | 'expires', 'table' | 'bytes' | 'isLasting'>;
+
+/** Asks members for the sizes of their tables. The rows are in the order of networks and tables. */
+export async function countTables(
+  client: MemberQueries,
+  members: readonly Surveyed[],
+): Promise<{ readonly rows: readonly TableCount[]; readonly failures: readonly string[] }> {
+  const networks = new Map<
+    string,
+    { names: Set<string>; tables: Map<string, Map<string, Line>> }
+  >();
+  const failures: string[] = [];
+  await mapSome(members, WIDTH, async ({ name, via }) => {
+    try {
+      for (const line of (await collect(client.ask(via, { ask: 'tables' }))).map(readLine)) {
+        const { names, tables } = networks.get(line.network) ?? {
+          names: new Set<string>(),
+          tables: new Map<string, Map<string, Line>>(),
+        };
+        networks.set(line.network, { names: names.add(name), tables });
+        if (line.table === null) continue;
+        tables.set(line.table, (tables.get(line.table) ?? new Map<string, Line>()).set(name, line));
+      }
+    } catch (error) {
+      failures.push(`${name}: ${(error as Error).message}`);
+    }
+  });
+  const withoutExpiry = new Set(members.flatMap((one) => (knowsExpiry(one) ? [] : one.name)));
+  const rows = inOrder(networks).flatMap(([network, { names, tables }]): TableCount[] => {
+    const copies = tables.size === 0 ? [[null, new Map<string, Line>()] as const] : inOrder(tables);
+    return copies.map(([table, held]) => {
+      const lines = [...held.values()];
+      const entries = lines.reduce((most, line) => Math.max(most, line.entries), 0);
+      const expires = lines.some((line) => line.expires);
+      const due = [...names].filter(
+        (name) => !expires || !withoutExpiry.has(name) || held.has(name),
+      );
+      const worst = due
+        .sort()
+        .map((name) => ({ name, missing: entries - (held.get(name)?.entries ?? 0) }))
+        .reduce((a, b) => (b.missing > a.missing ? b : a));
+      const { missing } = worst;
+      const missingAt = missing === 0 ? null : worst.name;
+      const isLasting = lines.find((line) => line.isLasting !== null)?.isLasting ?? null;
+      const sizes = lines.flatMap((line) => line.bytes ?? []);
+      const bytes = sizes.length === 0 ? null : Math.max(...sizes);
+      return { network, table, entries, bytes, members: due.length, missing, missingAt, isLasting };
+    });
+  });
+  return { rows, failures };
+}
+
+function inOrder<T>(map: ReadonlyMap<string, T>): (readonly [string, T])[] {
+  return [...map].sort(([a], [b]) => (a < b ? -1 : 1));
+}
+
+const readLine = shape<Line>({
+  network: text,
+  table: optional(text),
+  entries: number,
+  bytes: optional(number),
+  isLasting: optional(flag),
+  expires: flag,
+});
+const WIDTH = 64;

@@ -1,0 +1,80 @@
+import { duration } from '../../../runtime/index.ts';
+import { counted, groupBy, named } from '../asking.ts';
+import type { Difference } from '../differences.ts';
+import type { Answered, Survey } from '../surveyed.ts';
+import { backlogsOf, isStuck, tasksOf } from '../work.ts';
+import type { Finding } from './finding.ts';
+
+/*
+ * Findings about tables, channels and tasks.
+ */
+
+/** Tables whose values differ. @param showsKeys - whether the reader may see the keys of entries */
+export function findDiffering(
+  { groups }: Survey,
+  differences: readonly Difference[],
+  showsKeys: boolean,
+): Finding[] {
+  const isSplit = groups.length > 1;
+  return differences.map(({ network, table, keys, isPartial, behind }) => {
+    const count = `${isPartial ? 'at least ' : ''}${counted(keys.length, 'key differs', 'keys differ')}`;
+    const which = showsKeys ? ` (${named(keys)})` : '';
+    const where = isSplit ? '' : `; behind: ${named(behind)}`;
+    return {
+      code: 'tables',
+      problem: `${network}/${table}: ${count}${which}${where}`,
+      fix: isSplit
+        ? 'end the split; the latest write of each key then wins'
+        : 'members repair this within a minute; if it stays, look at the limits and connections of those behind',
+    };
+  });
+}
+
+/**
+ * Networks on which failed members keep a flush from reaching a majority. One member may flush while another has seen
+ * the failures, because a flush also uses its holders' counts.
+ */
+export function findLostMajorities(members: readonly Answered[]): Finding[] {
+  const counts = members.flatMap(({ status }) => status.majorities);
+  return [...groupBy(counts, ({ network }) => network)].flatMap(([network, all]): Finding | [] => {
+    const lost = all.find(({ blockers }) => blockers.length > 0);
+    if (lost === undefined || !all.some(({ isUsed }) => isUsed)) return [];
+    return {
+      code: 'majority',
+      problem: `flush() finds no majority on ${network}: only ${lost.members} of ${lost.size} members are in reach, and failed ones still count (${named(lost.blockers)})`,
+      fix: 'bring them back, or use networkdb forget on those that are gone for good; never forget one that may still run behind a split',
+    };
+  });
+}
+
+/** Receivers that hold the senders of a channel back. */
+export function findSlowReaders(survey: Survey): Finding[] {
+  const stuck = backlogsOf(survey).filter(isStuck);
+  const readers = groupBy(stuck, ({ to, network, channel }) =>
+    JSON.stringify([to, network, channel]),
+  );
+  return [...readers.values()].map((backlogs) => {
+    const [{ to, network, channel, waitedMs }] = backlogs;
+    const kilobytes = Math.ceil(backlogs.reduce((sum, one) => sum + one.queuedBytes, 0) / 1024);
+    const senders = named(backlogs.map(({ from }) => from));
+    return {
+      code: 'reader',
+      member: to,
+      problem: `${to} reads the channel ${network}/${channel} too slowly: ${kilobytes} KB have waited up to ${duration(waitedMs)} at ${senders}`,
+      fix: 'make the loop that reads the channel faster, or hand its work to a queue; check the connection if the loop is idle',
+    };
+  });
+}
+
+/** Tasks whose latest run failed or did not take place. */
+export function findBadTasks(survey: Survey): Finding[] {
+  return tasksOf(survey).flatMap(({ network, task, runner, outcome, error }): Finding | [] => {
+    const subject = `the task ${network}/${task}`;
+    if (outcome === 'missed') {
+      const fix = 'bring back enough members for its majorityOf';
+      return { code: 'task', problem: `${subject} missed its latest run`, fix };
+    }
+    const problem = `${subject} failed on ${runner ?? 'its runner'}: ${error ?? 'no reason given'}`;
+    return outcome === 'failed' ? { code: 'task', problem, fix: 'see the log of that member' } : [];
+  });
+}

@@ -1,0 +1,202 @@
+import type { MemberQueries } from '../../../memberlist/index.ts';
+import { duration, formatAddress } from '../../../runtime/index.ts';
+import { counted, groupBy, named } from '../asking.ts';
+import type { Difference } from '../differences.ts';
+import { findDifferences } from '../differences.ts';
+import * as data from './data.ts';
+import type { Finding } from './finding.ts';
+import * as health from './health.ts';
+import { describeKeys } from './keys.ts';
+import { findStuckJoiners, joiningNotes, noNetworkNotes } from './joining.ts';
+import * as reach from './reach.ts';
+import { findReadyAlone, readyAloneNotes } from './ready-alone.ts';
+import type { Pair } from '../paths.ts';
+import { chooseForPaths, tryPaths } from '../paths.ts';
+import type { Survey, Surveyed } from '../surveyed.ts';
+import { answeredOf, isOutOfReach, isPresent } from '../surveyed.ts';
+import { versionNotes } from '../older/index.ts';
+
+/** The results of the tests that cost more than a survey. */
+export interface Tests {
+  readonly pairs: readonly Pair[];
+  readonly differences: readonly Difference[];
+}
+
+/** What is wrong with a cluster. */
+export interface Diagnosis {
+  /** The cluster's label, or else the names of its networks. */
+  readonly name: string;
+  /** `CUT OFF` is a split seen from one side, or machines that are down. `UNKNOWN` is no problem, but unchecked members. */
+  readonly verdict: 'OK' | 'UNKNOWN' | 'DEGRADED' | 'CUT OFF' | 'SPLIT';
+  /** The verdict, with its age and the size of the cluster. */
+  readonly summary: string;
+  /** Current problems, the gravest kinds first. */
+  readonly findings: readonly Finding[];
+  /** Problems that ended within the last ten minutes. */
+  readonly cured: readonly Finding[];
+  /** The problems that members had when they last answered, if they do not now. */
+  readonly lastKnown: readonly (Finding & { readonly ageMs: number })[];
+  /** Which keys admit members, unless that is only the key in use. It is no problem by itself. */
+  readonly keys: readonly string[];
+  /** What could not be checked, the members that are joining or became ready alone, and short stalls. */
+  readonly notes: readonly string[];
+}
+
+/** Has the members test their paths, and compares their tables. */
+export async function runTests(
+  client: MemberQueries,
+  survey: Survey,
+  mostProbed?: number,
+): Promise<Tests> {
+  const [pairs, differences] = await Promise.all([
+    tryPaths(
+      client,
+      chooseForPaths(survey, mostProbed).filter((one) => !reach.isMute(one)),
+    ),
+    findDifferences(client, survey),
+  ]);
+  return { pairs, differences };
+}
+
+/** Judges a cluster. It asks nobody. */
+export function diagnose(
+  survey: Survey,
+  { pairs, differences }: Tests,
+  { label, showsKeys }: { readonly label: string; readonly showsKeys: boolean },
+): Diagnosis {
+  const heard = survey.members.map((one) =>
+    typeof one.hearsay?.through === 'string' ? { ...one, status: one.hearsay.status } : one,
+  );
+  const known = { ...survey, members: heard };
+  const members = answeredOf(known);
+  const all = [
+    reach.findSplit(survey, pairs),
+    reach.findCutOff(survey),
+    data.findLostMajorities(members),
+    reach.findFailed(survey),
+    reach.findUnanswered(survey),
+    reach.findRefusals(survey),
+    reach.findBadPaths(survey, pairs),
+    findStuckJoiners(survey),
+    findReadyAlone(known),
+    data.findDiffering(survey, differences, showsKeys),
+    health.findUnwritable(members),
+    data.findSlowReaders(known),
+    data.findBadTasks(known),
+    health.findStalls(members),
+    health.findOddSettings(members),
+    health.findFullLimits(members),
+    health.findWarnings(members),
+  ];
+  const select = (wantsCured: boolean): Finding[] =>
+    all
+      .flatMap((kind) => shortened(kind.filter(({ isCured = false }) => isCured === wantsCured)))
+      .map(({ code, member, problem, fix }) => ({
+        code,
+        ...(member === undefined ? {} : { member }),
+        problem,
+        fix,
+      }));
+  const findings = select(false);
+  const networks = new Set(
+    members.flatMap(({ status }) => status.networks.map((on) => on.network)),
+  );
+  return {
+    name:
+      label ||
+      (networks.size > 0 && networks.size <= 3 ? [...networks].sort().join(', ') : 'cluster'),
+    ...verdictOf(survey, findings.length),
+    findings,
+    cured: select(true),
+    lastKnown: lastKnownOf(survey),
+    keys: describeKeys(members),
+    notes: [
+      ...sightNotes(survey),
+      ...queryNotes(survey.members.filter(reach.isUnasked)),
+      ...joiningNotes(survey),
+      ...noNetworkNotes(members),
+      ...readyAloneNotes(known),
+      ...health.stallNotes(members),
+      ...versionNotes(survey),
+      ...health.warningNotes(members),
+    ],
+  };
+}
+
+function lastKnownOf(survey: Survey): Diagnosis['lastKnown'] {
+  const found = survey.members.flatMap(({ hearsay, ...member }) => {
+    if (hearsay?.through !== null) return [];
+    const members = [{ ...member, hearsay, status: hearsay.status }];
+    return [
+      ...health.findUnwritable(members),
+      ...data.findSlowReaders({ ...survey, members }),
+      ...health.findStalls(members),
+      ...health.findFullLimits(members),
+    ]
+      .filter(({ isCured }) => isCured !== true)
+      .map(({ code, problem, fix }) => ({ code, problem, fix, ageMs: Math.round(hearsay.ageMs) }));
+  });
+  return found.slice(0, MAX_PER_KIND);
+}
+
+/** Names those that may be running where this machine cannot see them. */
+function sightNotes({ members, silentSeeds }: Survey): string[] {
+  const namesOf = (some: readonly Surveyed[]): string => named(some.map(({ name }) => name));
+  const far = namesOf(members.filter(isOutOfReach));
+  const replaced = namesOf(members.filter((one) => one.absence === 'silent' && one.isReplaced));
+  const known = new Set(members.map(({ address }) => formatAddress(address)));
+  const strangers = silentSeeds
+    .filter(({ isRefusal, isClosed }) => !isRefusal && !isClosed)
+    .map(({ address }) => formatAddress(address))
+    .filter((address) => !known.has(address));
+  return [
+    strangers.length === 0
+      ? ''
+      : `${named(strangers)}: no member knows this seed, and it does not answer, so it may be in another group`,
+    far && `${far}: out of reach, so the state of disks, event loops and tables there is unknown`,
+    replaced && `${replaced}: replaced by new members, but may still run behind a split`,
+  ].filter((note) => note !== '');
+}
+
+function shortened(findings: readonly Finding[]): readonly Finding[] {
+  const next = findings[MAX_PER_KIND];
+  if (next === undefined) return findings;
+  const problem = `${findings.length - MAX_PER_KIND} more like this: ${next.problem}`;
+  return [...findings.slice(0, MAX_PER_KIND), { ...next, problem }];
+}
+
+function verdictOf(survey: Survey, problems: number): Pick<Diagnosis, 'verdict' | 'summary'> {
+  const { groups, members } = survey;
+  const running = members.filter((one) => isPresent(one) || one.isRunning).length;
+  const size = counted(running, 'member');
+  if (groups.length > 1) {
+    const ageMs = reach.splitAgeMs(survey);
+    const age = ageMs === null ? '' : ` for ${duration(ageMs)}`;
+    return { verdict: 'SPLIT', summary: `SPLIT${age}, ${size} in ${groups.length} groups` };
+  }
+  const far = reach.cutOffOf(survey);
+  if (far.members.length > 0) {
+    const lost = `${far.members.length} of ${far.members.length + running} members`;
+    return { verdict: 'CUT OFF', summary: `CUT OFF from ${lost} for ${duration(far.agoMs)}` };
+  }
+  const unasked = members.filter(reach.isUnasked).length;
+  const doubt = unasked === 0 ? '' : `, ${unasked} not checked`;
+  if (problems > 0) {
+    const summary = `DEGRADED, ${size}, ${counted(problems, 'problem')}${doubt}`;
+    return { verdict: 'DEGRADED', summary };
+  }
+  const verdict = unasked === 0 ? 'OK' : 'UNKNOWN';
+  return { verdict, summary: `${verdict}, ${size}${doubt}` };
+}
+
+/** Says why members did not report their status, once per reason. */
+export function queryNotes(members: readonly Surveyed[]): string[] {
+  const reasonOf = ({ via, queryError }: Surveyed): string =>
+    (queryError ?? '').replace(formatAddress(via), '').trim();
+  const failed = members.filter(({ queryError }) => queryError !== null);
+  return [...groupBy(failed, reasonOf)].map(([reason, [first, ...others]]) => {
+    return `${first.name}${others.length === 0 ? '' : ` and ${others.length} more`}: ${reason}`;
+  });
+}
+
+const MAX_PER_KIND = 20;

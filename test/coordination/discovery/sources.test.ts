@@ -1,0 +1,84 @@
+import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+
+import { env, every, file } from '../../../src/coordination/discovery/index.ts';
+import { Asking } from '../../../testkit/peers/seeker.ts';
+
+const VARIABLE = 'NETWORKDB_TEST_SEEDS';
+
+function fromEnvironment(text: string): Asking {
+  process.env[VARIABLE] = text;
+  return new Asking(env(VARIABLE));
+}
+
+test('a failed poll warns and keeps the last list', async () => {
+  const answers = [['a'], new Error('away'), ['b']];
+  const asking = new Asking(
+    every(7_000, () => {
+      const answer = answers.shift() ?? [];
+      if (answer instanceof Error) throw answer;
+      return answer;
+    }),
+  );
+  assert.deepEqual(
+    [await asking.next(), await asking.next(), await asking.next()],
+    [['a'], ['a'], ['b']],
+  );
+  assert.deepEqual(asking.warnings, ['seed discovery failed: away']);
+  assert.deepEqual(asking.pauses, [7_000, 7_000]);
+  await asking.end();
+});
+
+test('a seed file may have any line endings, a BOM, whitespace, comments and extra commas', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'seeds-'));
+  const path = join(folder, 'peers.txt');
+  const asking = new Asking(file(path));
+  try {
+    assert.deepEqual(await asking.next(), []);
+    assert.match(asking.warnings[0] ?? '', /there is no file .*peers\.txt/);
+    writeFileSync(
+      path,
+      '\ufeff# ours\r\n10.0.0.5,\r\n\r\n  seed.internal:7946, [::1]:9,, # old\r\n',
+      { mode: 0o600 },
+    );
+    assert.deepEqual(await asking.next(), ['10.0.0.5', 'seed.internal:7946', '[::1]:9']);
+    writeFileSync(path, '10.0.0.5\n10.0.0.6:port\n\n10.0.0.7');
+    assert.deepEqual(await asking.next(), ['10.0.0.5', '10.0.0.7']);
+    const utf16 = Buffer.from('\ufeff10.0.0.8\r\n10.0.0.9\r\n', 'utf16le');
+    assert.equal(asking.warnings[1], `${path}, line 2: "10.0.0.6:port" is not an address`);
+    writeFileSync(path, utf16);
+    assert.deepEqual(await asking.next(), ['10.0.0.8', '10.0.0.9']);
+  } finally {
+    await asking.end();
+    rmSync(folder, { recursive: true });
+  }
+});
+
+test('a variable lists names and addresses, and an invalid entry is skipped', async () => {
+  const asking = fromEnvironment(' app, 10.0.0.5:7946 consul:x ,');
+  assert.deepEqual(await asking.next(), ['app', '10.0.0.5:7946']);
+  assert.equal(await asking.next(), null);
+  assert.deepEqual(asking.warnings, [`${VARIABLE}, line 1: "consul:x" is not an address`]);
+});
+
+test('a variable with no valid entry is rejected by name, and an unset one warns', async () => {
+  const wrong = fromEnvironment('consul:x');
+  await assert.rejects(wrong.next(), {
+    code: 'ERR_CONFIG_INVALID',
+    message: /NETWORKDB_TEST_SEEDS: .*"consul:x"/,
+  });
+  const missing = fromEnvironment(' ');
+  assert.deepEqual(await missing.next(), []);
+  assert.deepEqual(missing.warnings, [`the variable ${VARIABLE} is not set: there are no seeds`]);
+});
+
+test('seed sources reject invalid arguments immediately', () => {
+  assert.throws(() => every(0, () => []), { code: 'ERR_CONFIG_INVALID' });
+  assert.throws(() => every(1_000, ['a'] as never), { code: 'ERR_ARGUMENT_INVALID' });
+  assert.throws(() => file(''), { code: 'ERR_ARGUMENT_INVALID' });
+  assert.throws(() => file('a', { every: 5 } as never), { code: 'ERR_ARGUMENT_INVALID' });
+  assert.throws(() => env(''), { code: 'ERR_ARGUMENT_INVALID' });
+});

@@ -1,0 +1,80 @@
+import assert from 'node:assert/strict';
+import { createSocket } from 'node:dgram';
+import { once } from 'node:events';
+import type { TestContext } from 'node:test';
+import { test } from 'node:test';
+
+import type { Answer, Packet } from 'dns-packet';
+import { decode, encode } from 'dns-packet';
+
+import { env, srv } from '../../../src/coordination/discovery/index.ts';
+import { Asking } from '../../../testkit/peers/seeker.ts';
+
+/*
+ * Tests SRV discovery against a mock name server on loopback.
+ */
+
+const NAME = '_gossip._tcp.api.internal';
+const NO_SUCH_NAME = 3;
+const SERVER_FAILED = 2;
+
+/** Starts a name server that replies with the records or the error code that `records` returns. */
+async function nameServer(t: TestContext, records: () => Answer[] | number): Promise<string> {
+  const socket = createSocket('udp4');
+  socket.on('message', (bytes, from) => {
+    const { id, questions } = decode(bytes);
+    const found = records();
+    const answer: Packet = { type: 'response', id: id ?? 0, questions: questions ?? [] };
+    if (typeof found === 'number') answer.flags = found;
+    else answer.answers = found;
+    socket.send(encode(answer), from.port, from.address);
+  });
+  socket.bind(0, '127.0.0.1');
+  await once(socket, 'listening');
+  t.after(() => socket.close());
+  return `127.0.0.1:${socket.address().port}`;
+}
+
+function record(target: string, port: number): Answer {
+  return { type: 'SRV', name: NAME, data: { target, port } };
+}
+
+test('a service resolves to the hosts and ports of its SRV records', async (t) => {
+  const answers = [
+    NO_SUCH_NAME,
+    [record('a.internal', 7946), record('b.internal', 7000)],
+    SERVER_FAILED,
+  ];
+  const server = await nameServer(t, () => answers[0] as Answer[] | number);
+  const asking = new Asking(srv(NAME, { servers: [server], everyMs: 1_000 }));
+  assert.deepEqual(await asking.next(), [], 'a service with no records should give an empty list');
+  assert.deepEqual(asking.warnings, []);
+  answers.shift();
+  const found = [
+    { host: 'a.internal', port: 7946 },
+    { host: 'b.internal', port: 7000 },
+  ];
+  assert.deepEqual(await asking.next(), found);
+  answers.shift();
+  assert.deepEqual(await asking.next(), found, 'the previous list should be kept');
+  assert.match(asking.warnings.join(), /cannot look up the service "_gossip.*ESERVFAIL/);
+  await asking.end();
+});
+
+test('a variable with an empty srv: entry still yields its addresses', async (t) => {
+  process.env['NETWORKDB_TEST_SRV'] = 'srv:,10.0.0.5';
+  t.after(() => delete process.env['NETWORKDB_TEST_SRV']);
+  const asking = new Asking(env('NETWORKDB_TEST_SRV'));
+  assert.deepEqual(await asking.next(), ['10.0.0.5']);
+  assert.match(asking.warnings.join(), /line 1: "srv:" is not an address/);
+  await asking.end();
+});
+
+test('srv rejects invalid arguments immediately', () => {
+  const refused = { code: 'ERR_ARGUMENT_INVALID' };
+  assert.throws(() => srv(''), refused);
+  assert.throws(() => srv('http://x'), refused);
+  assert.throws(() => srv(NAME, { servers: ['dns.internal'] }), refused);
+  assert.throws(() => srv(NAME, { every: 1 } as never), refused);
+  assert.throws(() => srv(NAME, { everyMs: -1 }), { code: 'ERR_CONFIG_INVALID' });
+});

@@ -1,0 +1,153 @@
+// A replica that a writer has skipped serves no old session, and the healthy ones do not wait for a killed one.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { programOf } from '../../../sim/campaign/run/released.ts';
+import { Sidecar } from '../../../sim/clusters/sidecar.ts';
+import type { SessionStoreOptions } from '../../../src/drivers/express-session/index.ts';
+import { NetworkStore } from '../../../src/drivers/keyv/index.ts';
+import type { SimNode, World } from '../../../src/simulator/index.ts';
+import { simulate } from '../../../src/simulator/index.ts';
+import { needs } from '../../support/releases.ts';
+import { slow, slowAfterFirst } from '../../support/slow.ts';
+import type { Store } from './stores.ts';
+import { data, promised } from './stores.ts';
+
+/** The first node writes, and the last one falls sick. All have saved the session `s`. */
+async function shop(world: World, options?: SessionStoreOptions) {
+  const networks = await Promise.all(world.nodes.map(({ db }) => db.joinNetwork('web')));
+  const stores = networks.map((network) => promised(network, options));
+  await world.sleep(3_000);
+  for (const [at, store] of stores.entries()) await store.set('s', data(`old ${at}`));
+  return { writer: stores[0]!, reader: stores.at(-1)!, sick: world.nodes.at(-1)! };
+}
+
+async function msFor(world: World, work: Promise<unknown>): Promise<number> {
+  const beganAt = world.now;
+  await work;
+  return world.now - beganAt;
+}
+
+/** The users that a replica serves from now on, beginning in the turn in which it wakes. */
+async function served(world: World, node: SimNode, store: Store): Promise<unknown[]> {
+  const users = new Set<unknown>();
+  node.every(
+    20,
+    () =>
+      void store.user('s').then(
+        (user) => users.add(user),
+        () => undefined,
+      ),
+  );
+  await world.sleep(2_500);
+  return [...users];
+}
+
+for (const nodes of [2, 3]) {
+  test(`neither saves nor reads wait for a killed replica, of ${nodes}`, async () => {
+    await simulate({ nodes }, async (world) => {
+      const { writer, sick } = await shop(world);
+      sick.crash();
+      for (let step = 0; step < 20; step += 1) {
+        const request = Promise.all([writer.user('s'), writer.set('t', data(`${step}`))]);
+        assert.ok((await msFor(world, request)) < 40);
+        await world.sleep(40);
+      }
+    });
+  });
+}
+
+const variant = slowAfterFirst();
+for (const nodes of [3, 2, 5]) {
+  for (const fault of ['stalls', 'loses packets', 'stalls and loses packets']) {
+    variant(
+      `a replica that ${fault} while its sidecar restarts serves no old session, of ${nodes}`,
+      async () => {
+        await simulate({ nodes }, async (world) => {
+          const { writer, reader, sick } = await shop(world);
+          if (fault.includes('stalls')) sick.pause(150);
+          if (fault.includes('packets')) world.network.partition([[sick.host]], 'packets');
+          void new Sidecar(sick).restart(world.sleep(400).then(() => world.heal()));
+          const tookMs = await msFor(world, writer.set('s', data('new')));
+          assert.equal(tookMs < 40, nodes > 2);
+          assert.deepEqual(await served(world, sick, reader), ['new']);
+        });
+      },
+    );
+  }
+}
+
+test('a logout and a change of a cache wait for a replica that is only suspected early', async () => {
+  await simulate({ nodes: 3 }, async (world) => {
+    const { writer, sick } = await shop(world);
+    const cache = new NetworkStore(world.nodes[0]!.db.network('web')!);
+    sick.pause(300);
+    void new Sidecar(sick).restart(world.sleep(200));
+    await world.until(() => world.nodes[0]!.db.node.isSuspect(sick.name));
+    const calls = [writer.destroy('s'), cache.set('k', 'v')];
+    assert.ok((await msFor(world, Promise.race(calls))) > 150);
+    await Promise.all(calls);
+  });
+});
+
+slow('a save waits for a replica of 1.1 whose link has broken', needs('1.1'), async () => {
+  const { create } = await programOf('1.1');
+  await simulate({ nodes: 2 }, async (world) => {
+    const { writer } = await shop(world);
+    world.createDb = create;
+    const older = await world.spawn();
+    await older.db.joinNetwork('web');
+    await world.sleep(3_000);
+    await writer.set('s', data('linked'));
+    older.pause(300);
+    void new Sidecar(older).restart(world.sleep(200));
+    assert.ok((await msFor(world, writer.set('s', data('new')))) >= 300);
+  });
+});
+
+for (const [tuning, waitMs, intervalMs] of [
+  ['a long waitMs', 8_000, 1_000],
+  ['quick probes', 2_000, 250],
+] as const) {
+  test(`a stalled replica that a logout has skipped does not serve the session, with ${tuning}`, async () => {
+    await simulate({ nodes: 3, config: { probe: { intervalMs } } }, async (world) => {
+      const { writer, reader, sick } = await shop(world, { waitMs });
+      // It hears neither the logout nor its suspicion, so only its stall can tell it.
+      world.partition([[sick]]);
+      sick.pause(4 * intervalMs);
+      await world.sleep(3.8 * intervalMs);
+      assert.ok((await msFor(world, writer.destroy('s'))) < 10);
+      void world.sleep(0.4 * intervalMs).then(() => world.heal());
+      assert.deepEqual(await served(world, sick, reader), [undefined]);
+    });
+  });
+}
+
+for (const nodes of [2, 3]) {
+  test(`a save waits for a suspect that is cut off, because it cannot know, of ${nodes}`, async () => {
+    await simulate({ nodes }, async (world) => {
+      const { writer, reader, sick } = await shop(world, { waitMs: 5_000 });
+      world.partition([[sick]]);
+      const read = writer.set('s', data('new')).then(() => reader.user('s'));
+      await world.until(() => world.nodes[0]!.db.node.isSuspect(sick.name));
+      await world.sleep(300);
+      world.heal();
+      assert.equal(await read, 'new');
+    });
+  });
+
+  test(`a save skips a frozen suspect, but not when it is cut off later, of ${nodes}`, async () => {
+    await simulate({ nodes }, async (world) => {
+      const { writer, reader, sick } = await shop(world, { waitMs: 5_000 });
+      sick.pause(2_000);
+      assert.ok((await msFor(world, writer.set('s', data('new')))) < 1_300);
+      await sick.sleep(1);
+      assert.equal(await reader.user('s'), 'new');
+      await world.sleep(12_000);
+      world.partition([[sick]]);
+      void world.sleep(1_600).then(() => world.heal());
+      await writer.set('s', data('newer'));
+      assert.equal(await reader.user('s'), 'newer');
+    });
+  });
+}

@@ -1,0 +1,37 @@
+// The reads of one turn of the event loop, on Node.js and in the simulator.
+import assert from 'node:assert/strict';
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { test } from 'node:test';
+
+import { NetworkDB } from '../../../src/index.ts';
+import { sessionStore } from '../../../src/drivers/express-session/index.ts';
+import { simulate } from '../../../src/simulator/index.ts';
+import { data, withPromises } from './stores.ts';
+
+/** Three requests begin in one turn, and each appends its name to the session's user. */
+async function checkParallelRequests(db: NetworkDB): Promise<void> {
+  const store = sessionStore(await db.joinNetwork('web'));
+  const { set, user } = withPromises(store);
+  const context = new AsyncLocalStorage<string>();
+  const request = (): Promise<unknown> =>
+    new Promise((resolve) => {
+      store.get('s', (_, session) => {
+        const before = (session as unknown as { user: string }).user;
+        store.set('s', data(`${before}${context.getStore()}`), resolve);
+      });
+    });
+  await set('s', data(''));
+  await Promise.all(['a', 'b', 'c'].map((name) => context.run(name, request)));
+  context.disable();
+  assert.equal(await user('s'), 'abc');
+}
+
+test('each read of a turn follows the handler before it, in its own context, under fake timers', async (t) => {
+  t.mock.timers.enable({ apis: ['setTimeout', 'setImmediate'] });
+  await using db = await NetworkDB.create({ bindAddress: '127.0.0.1', bindPort: 0 });
+  await checkParallelRequests(db);
+});
+
+test('each read of a turn follows the handler before it, in its own context, in the simulator', async () => {
+  await simulate({ nodes: 1 }, (world) => checkParallelRequests(world.nodes[0]!.db));
+});

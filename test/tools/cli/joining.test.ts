@@ -1,0 +1,59 @@
+// A member that is still joining may lack any entry, so its tables must not pass for those of the cluster.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { KEY, Shop } from '../../support/shop.ts';
+
+/** Starts a member whose only seed is silent. It stays joining, and writes one entry. */
+async function shopWithJoiner(): Promise<Shop> {
+  const shop = new Shop();
+  const { db } = await shop.spawnDb({ encryption: { keys: [KEY] }, silentSeeds: 'wait' });
+  db.on('warning', () => undefined);
+  db.setBootstrap(['members.invalid']);
+  await shop.settle(db.joinNetwork('shop'));
+  shop.flags(1).set('own', 1);
+  assert.equal(db.network('shop')?.standing, 'joining');
+  return shop;
+}
+
+test('a backup, a change or a comparison is incomplete while no member is ready', async () => {
+  const shop = await shopWithJoiner();
+  for (const args of [
+    ['export'],
+    ['tables'],
+    ['set', 'shop', 'flags', 'other', '2'],
+    ['delete', 'shop', 'flags', 'other'],
+  ]) {
+    const { told, exitCode } = await shop.run(args);
+    assert.match(told.join('\n'), /no member that answers is ready on the network "shop"/, args[0]);
+    assert.equal(exitCode, 1, args[0]);
+  }
+  await shop.close();
+});
+
+test('get says that it reads from a joining member', async () => {
+  const shop = await shopWithJoiner();
+  const { told } = await shop.run(['get', 'shop', 'flags', 'checkout']);
+  assert.match(
+    told.join('\n'),
+    /d1 is still joining, so entries may be missing[^]*there is no key/,
+  );
+  await shop.close();
+});
+
+test('members that have joined no network are a note, and the verdict stays OK', async () => {
+  const shop = await Shop.of(2);
+  const notes = async (): Promise<string> => {
+    const { output, exitCode, told } = await shop.run(['status']);
+    assert.deepEqual([output, exitCode], ['shop: OK, 3 members\n', 0]);
+    return told.join();
+  };
+  const { db } = await shop.spawnDb({ encryption: { keys: [KEY] } });
+  await shop.settle(db.join([shop.node(1).host]));
+  await shop.sleep(2_000);
+  assert.match(await notes(), /^note: d3 has joined no network/);
+  await shop.settle(db.joinNetwork('shop'));
+  await shop.sleep(2_000);
+  assert.doesNotMatch(await notes(), /no network/);
+  await shop.close();
+});

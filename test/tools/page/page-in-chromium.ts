@@ -1,0 +1,172 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { test } from 'node:test';
+import { setTimeout as wait } from 'node:timers/promises';
+
+import { cronCoordinator } from '../../../src/add-ons/cron/index.ts';
+import { diagnostics } from '../../../src/tools/diagnostics/index.ts';
+import { json } from '../../../src/index.ts';
+import { QueryClient } from '../../../src/memberlist/index.ts';
+import { Page, send, targetOf } from '../../../src/tools/page/index.ts';
+import { createMemoryRuntime } from '../../../src/simulator/index.ts';
+import { Surveyor } from '../../../src/tools/survey/index.ts';
+import { openPage } from '../../support/chromium.ts';
+import { KEY, Shop } from '../../support/shop.ts';
+
+/*
+ * Drives the page of a simulated cluster in headless Chromium, and saves screenshots as
+ * .test-dist/page-*.png. It needs `chromium`, so .ci/run starts it, not `npm test`:
+ *
+ *   npm run compile && node .test-dist/test/tools/page/page-in-chromium.js
+ */
+
+const MARKUP = '<img src=x onerror="document.title=1">';
+
+void test('in Chromium, the page follows a cluster through a split and back', async (t) => {
+  const shop = new Shop();
+  for (let at = 1; at <= 7; at += 1) {
+    const tags = { zone: at <= 3 ? 'a' : 'b', role: 'api' };
+    await shop.add({ nodeName: `api-${at}`, hostname: `node-${at}.shop`, tags });
+  }
+  const network = shop.node(1).db.network('shop')!;
+  for (const [key, value] of Object.entries({
+    checkout: 'v1',
+    'dark-mode': true,
+    [MARKUP]: MARKUP,
+  })) {
+    shop.flags(1).set(key, value);
+  }
+  const sessions = network.table('sessions', json(), { lifetime: 'network' });
+  for (let at = 100; at < 220; at += 1) sessions.set(`user-${at}`, { cart: at % 7 });
+  void cronCoordinator(network).run('send-invoices', () => undefined);
+  await shop.sleep(200_000);
+
+  // As `networkdb ui` does, this page asks from a machine that the split does not affect.
+  const runtime = createMemoryRuntime({ network: shop.network, host: '10.9.9.9', seed: 9 });
+  const client = await shop.settle(QueryClient.open({ encryption: { keys: [KEY] }, runtime }));
+  const surveyor = new Surveyor(client, () => [{ host: '10.1.0.1', port: 7946 }]);
+  const outside = new Page(surveyor, { label: '', showsValues: true });
+  const inside = diagnostics(shop.node(1).db);
+  const server = createServer((request, response) => {
+    const { name, query } = targetOf(request.url!);
+    if (request.url!.startsWith('/inside/')) inside(request, response);
+    else send(response, outside.file(name, query));
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  t.after(() => server.close().closeAllConnections());
+  const origin = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const call = await openPage(t, `${origin}/outside/`);
+  const evaluate = async (expression: string): Promise<unknown> =>
+    (await call<{ result: { value?: unknown } }>('Runtime.evaluate', { expression })).result.value;
+  /** Lets the cluster's time pass until a part of the page has the text. */
+  const shows = async (selector: string, pattern: RegExp): Promise<void> => {
+    let text = '';
+    for (let tries = 0; tries < 400 && !pattern.test(text); tries += 1) {
+      await Promise.all([wait(100), shop.sleep(500)]);
+      text = String(await evaluate(`document.querySelector('${selector}')?.innerText`)).replace(
+        /\s+/g,
+        ' ',
+      );
+    }
+    assert.match(text, pattern);
+  };
+  const press = async (key: string, text = ''): Promise<void> => {
+    const event = { key, text, windowsVirtualKeyCode: key === 'Tab' ? 9 : 13 };
+    for (const type of ['keyDown', 'keyUp'])
+      await call('Input.dispatchKeyEvent', { type, ...event });
+  };
+  const photograph = async (name: string, width: number, scheme: string): Promise<void> => {
+    await call('Emulation.setEmulatedMedia', {
+      features: [{ name: 'prefers-color-scheme', value: scheme }],
+    });
+    await call('Emulation.setDeviceMetricsOverride', {
+      width,
+      height: 860,
+      deviceScaleFactor: 1,
+      mobile: false,
+    });
+    assert.ok(
+      await evaluate('scrollTo(0, 0), document.documentElement.scrollWidth <= innerWidth'),
+      name,
+    );
+    const { data } = await call<{ data: string }>('Page.captureScreenshot', {
+      captureBeyondViewport: true,
+    });
+    writeFileSync(`.test-dist/page-${name}.png`, data, 'base64');
+  };
+
+  await shows('#verdict', /OK, 7 members/);
+  await shows('#tasks', /shop\/send-invoices ok api-1/);
+  await shows('#tables', /<img src=x onerror=.* checkout "v1" api-1/);
+  assert.equal(await evaluate('document.images.length'), 0);
+  await evaluate('window.isSamePage = true');
+
+  await evaluate('document.querySelector("#tables input").focus()');
+  for (const key of ['Tab', 'Tab']) await press(key);
+  await press('Enter', '\r');
+  await shows('.entries', /user-100 .* user-149 \S+ api-1 Page 1/);
+  await evaluate('document.querySelector(".entries .pager button:last-child").click()');
+  await shows('.entries', /Written by user-150 .* Page 2/);
+  await evaluate('document.querySelector(".entries input").focus()');
+  await call('Input.insertText', { text: 'ER-217' });
+  await shows('.entries', /Written by user-217 \S+ api-1$/);
+
+  shop.split(3);
+  await shop.kill(7);
+  shop.flags(5).set('checkout', 'v2');
+  await shows(
+    '#verdict',
+    /SPLIT.* api-1 api-2 api-3 \| api-4 api-5 api-6: UDP and TCP are blocked.*\(checkout\)/,
+  );
+  await shows('#members', /Version api-7 failed .* api-4 cut off/);
+  await shows('#timeline', /fail api-7/);
+  await shows('#traffic', /last [3-9]\d s|min/);
+  assert.equal(await evaluate('document.activeElement.value'), 'ER-217');
+  assert.equal(await evaluate('document.querySelectorAll(".reach line.bad").length'), 9);
+  await evaluate(
+    'document.querySelector(".browser button").click(), document.activeElement.blur()',
+  );
+  await shows('.entries', /checkout/);
+  await photograph('phone', 390, 'light');
+  await photograph('dark', 1200, 'dark');
+  await photograph('light', 1200, 'light');
+  // The upper part is docs/page.png.
+  const height = await evaluate('document.querySelector("#tables").offsetTop - 2');
+  const { data } = await call<{ data: string }>('Page.captureScreenshot', {
+    captureBeyondViewport: true,
+    clip: { x: 0, y: 0, width: 1200, height, scale: 1 },
+  });
+  writeFileSync('.test-dist/page-manual.png', data, 'base64');
+
+  shop.split(3, 'mend');
+  await shop.add({ nodeName: 'api-8' });
+  await shows('#verdict', /OK, 7 members \d cured/);
+  await evaluate('document.querySelector(".states button:last-child").focus()');
+  await press('Enter', '\r');
+  await shows('#members tbody', /^api-7 replaced (?!.*api-)/);
+  await evaluate('document.querySelector("#members input").focus()');
+  await call('Input.insertText', { text: 'node-1' });
+  await shows('#members', /No member matches/);
+  await evaluate('document.querySelector(".states button").click()');
+  await shows('#members tbody', /^api-1 alive (?!.*api-)/);
+  assert.equal(await evaluate('window.isSamePage'), true);
+  const foreign =
+    'performance.getEntriesByType("resource").filter(({ name }) => !name.startsWith(location.href))';
+  assert.equal(await evaluate(`${foreign}.length`), 0);
+
+  await call('Page.navigate', { url: `${origin}/inside/` });
+  await shows('#tables', /Entries are hidden/);
+  shop.split(3);
+  await shows(
+    '#verdict',
+    /CUT OFF from 4 of 7 .* api-4 api-5 api-6 api-8: .* the cluster is split/,
+  );
+  await photograph('inside', 1200, 'light');
+  await shop.kill(1);
+  await shows('body', /NO CONTACT .* the node is closed/);
+  await shop.settle(client.close());
+  await shop.close();
+});

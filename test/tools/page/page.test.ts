@@ -1,0 +1,170 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import type { DiagnosticsHandler } from '../../../src/tools/diagnostics/index.ts';
+import { diagnostics } from '../../../src/tools/diagnostics/index.ts';
+import { json } from '../../../src/index.ts';
+import { pageOfMembers } from '../../../src/tools/page/describe.ts';
+import type { EntriesAnswer, View, ViewAnswer, ViewMember } from '../../../src/tools/page/view.ts';
+import { settleFully } from '../../support/command.ts';
+import { Shop } from '../../support/shop.ts';
+import { slow } from '../../support/slow.ts';
+
+/*
+ * Tests the data of the page. `page-in-chromium.ts` tests what a browser makes of it.
+ */
+
+function get(shop: Shop, handler: DiagnosticsHandler, url: string): Promise<string> {
+  const request = {
+    method: 'GET',
+    url,
+    headers: { host: 'localhost' },
+    socket: { remoteAddress: '::1' },
+  };
+  return settleFully(
+    shop,
+    new Promise((end) => handler(request, { writeHead: () => undefined, end })),
+  );
+}
+
+async function viewOf(shop: Shop, handler: DiagnosticsHandler): Promise<View> {
+  await get(shop, handler, '/view.json');
+  await shop.sleep(12_000);
+  return (JSON.parse(await get(shop, handler, '/view.json')) as ViewAnswer).view!;
+}
+
+slow('keys and values stay hidden unless asked for, also in findings', async () => {
+  const shop = await Shop.of(2);
+  await shop.add({ limits: { maxValueBytes: 5 } });
+  shop.flags(1).set('secret-key', 'secret-value');
+  await shop.sleep(2_000);
+  const closed = diagnostics(shop.node(1).db);
+  const view = await viewOf(shop, closed);
+  assert.equal(view.findings[0]?.problem, 'shop/flags: 1 key differs; behind: d3');
+  const entries = `/entries.json?${view.tables[0]!.query}`;
+  assert.doesNotMatch(JSON.stringify(view) + (await get(shop, closed, entries)), /secret/);
+  const open = diagnostics(shop.node(1).db, { showValues: true });
+  await viewOf(shop, open);
+  assert.match(await get(shop, open, entries), /secret-key.*secret-value/);
+  await shop.close();
+});
+
+slow(
+  'entries come in pages, from a member on their network, with invisible characters spelled out',
+  async () => {
+    const shop = await Shop.of(2);
+    const other = await shop.settle(shop.node(2).db.joinNetwork('other'));
+    const table = other.table('a&b\u202e', json());
+    for (let at = 1_000; at < 2_200; at += 1)
+      table.set(`\u202e${at}`, 'x'.repeat(at === 2_199 ? 5_000 : 1));
+    const handler = diagnostics(shop.node(1).db, { showValues: true });
+    const [listed] = (await viewOf(shop, handler)).tables;
+    assert.equal(listed?.table, 'a&b\\u{202e}');
+    const read = async (more: string) =>
+      JSON.parse(
+        await get(shop, handler, `/entries.json?${listed.query}&${more}`),
+      ) as EntriesAnswer;
+    const first = await read('');
+    assert.deepEqual([first.member, first.entries.length], ['d2', 50]);
+    assert.equal((await read(first.next!)).entries[0]?.key, '\\u{202e}1050');
+    const { entries, next } = await read('search=2199');
+    assert.deepEqual([entries.length, entries[0]?.isCut, next], [1, true, null]);
+    await shop.close();
+  },
+);
+
+test('viewers share one survey, and a page that nobody opens asks nothing', async () => {
+  const shop = await Shop.of(2);
+  const handler = diagnostics(shop.node(1).db);
+  const asked = (): number =>
+    shop.node(2).db.stats().membership.counters['questions.answered'] ?? 0;
+  await shop.sleep(10_000);
+  assert.equal(asked(), 0);
+  for (let viewer = 0; viewer < 20; viewer += 1) await get(shop, handler, '/view.json');
+  await shop.sleep(30_000);
+  // Status, paths and events.
+  assert.equal(asked(), 3);
+  await shop.close();
+});
+
+test('a long member list is filtered and cut into pages', () => {
+  const members = Array.from({ length: 2_000 }, (_, at) => {
+    return { name: `m${at}`, tags: [`zone=${at % 2 === 0 ? 'A' : 'B'}`] } as unknown as ViewMember;
+  });
+  const { total, from, rows } = pageOfMembers(members, ' zone=b', 975);
+  assert.deepEqual([total, from, rows.length, rows.at(-1)?.name], [1_000, 975, 25, 'm1999']);
+  for (const start of [-1, NaN, 5_000]) assert.equal(pageOfMembers(members, '', start).from, 0);
+});
+
+/** A cluster of four whose last member has just stalled, and the page of the first. */
+async function withStallingMember(): Promise<{ shop: Shop; handler: DiagnosticsHandler }> {
+  const shop = await Shop.of(4);
+  shop.node(4).runtime.pause(2_500);
+  await shop.sleep(4_000);
+  return { shop, handler: diagnostics(shop.node(1).db) };
+}
+
+slow(
+  'from one side of a split, the page names both sides and what it last knew of the other',
+  async () => {
+    const { shop, handler } = await withStallingMember();
+    const [first] = (await viewOf(shop, handler)).members.rows;
+    assert.deepEqual([first?.name, first?.state, first?.remark], ['d4', 'unwell', 'stalls']);
+    await shop.sleep(5_000);
+    shop.split(2);
+    await shop.sleep(300_000);
+    const { summary, findings, lastKnown, notes, states } = await viewOf(shop, handler);
+    assert.equal(summary, 'CUT OFF from 2 of 4 members for 4 min');
+    assert.match(
+      findings.map(({ problem }) => problem).join('\n'),
+      /^d1 d2 \| d3 d4 +the second group .* the cluster is split, unless.*$/,
+    );
+    assert.match(lastKnown[0]!.problem, /loop of d4 stalls/);
+    assert.ok(lastKnown[0]!.ageMs > 300_000);
+    assert.match(notes.join(), /d3, d4: out of reach/);
+    assert.deepEqual(states[0], { state: 'unreachable', count: 2 });
+    shop.split(2, 'mend');
+    await shop.sleep(100_000);
+    const cured = await viewOf(shop, handler);
+    assert.deepEqual([cured.verdict, cured.lastKnown, cured.notes], ['OK', [], []]);
+    await shop.close();
+  },
+);
+
+slow('a member that only others reach is checked through them', async () => {
+  const { shop, handler } = await withStallingMember();
+  shop.network.cut(shop.node(1).host, shop.node(4).host);
+  await viewOf(shop, handler);
+  const problems = (await viewOf(shop, handler)).findings.map(({ problem }) => problem).join('\n');
+  assert.match(problems, /d4 .* was checked through d[23][^]*loop of d4 stalls/);
+  await shop.close();
+});
+
+slow(
+  'members that crash together are no split, and members that are replaced in one are not forgotten',
+  async () => {
+    const shop = await Shop.of(5);
+    const handler = diagnostics(shop.node(1).db);
+    for (const number of [4, 5]) await shop.kill(number);
+    await shop.sleep(60_000);
+    assert.equal((await viewOf(shop, handler)).summary, 'DEGRADED, 3 members, 2 problems');
+    for (const name of ['d4', 'd5']) await shop.run(['forget', name]);
+    shop.node(3).runtime.pause(200_000);
+    await shop.sleep(70_000);
+    await shop.add();
+    await shop.sleep(70_000);
+    assert.match((await viewOf(shop, handler)).notes.join(), /d3: replaced .* may still run/);
+    await shop.sleep(100_000);
+    await shop.close();
+  },
+);
+
+slow('members that may not be asked make the verdict unknown', async () => {
+  const shop = new Shop();
+  await shop.spawnDb();
+  for (let at = 0; at < 2; at += 1) await shop.settle((await shop.spawnDb()).db.join(['10.1.0.1']));
+  await shop.sleep(600_000);
+  const { summary } = await viewOf(shop, diagnostics(shop.node(1).db));
+  assert.equal(summary, 'UNKNOWN, 3 members, 2 not checked');
+  await shop.close();
+});
