@@ -13,6 +13,7 @@ import {
   checkLeftovers,
   checkOlderDoors,
   checkSwitchedOff,
+  GROUPS,
 } from '../support/repo/tidy-rules.ts';
 
 /*
@@ -63,7 +64,10 @@ test('an import that breaks the layers or bypasses index.ts is found', () => {
     ['src/coordination/discovery/a.ts', "import { x } from '../../networkdb/index.ts';"],
     ['src/simulator/a.ts', "import { x } from '../runtime/node/index.ts';"],
     ['src/runtime/index.ts', "export * from './node/index.ts';"],
-    ['src/tools/diagnostics/a.ts', "import { x } from '../cli/index.ts';"],
+    ['src/tools/diagnostics/a.ts', "import { x } from '../cli/run.ts';"],
+    ['src/add-ons/cron/a.ts', "import { x } from '../../drivers/keyv/index.ts';"],
+    ['src/drivers/keyv/a.ts', "import { x } from '../../memberlist/index.ts';"],
+    ['src/index.ts', "export { x } from './add-ons/cron/index.ts';"],
     ['src/novel/a.ts', "import { x } from '../runtime/index.ts';"],
   ];
   for (const [path, line] of broken) {
@@ -87,7 +91,7 @@ test('the imports that the layers allow are not findings', () => {
   for (const [path, line] of fine) assert.deepEqual(checkDirections([sample(path, line)]), []);
 });
 
-for (const layer of ['src/memberlist', 'src/networkdb']) {
+for (const layer of ['memberlist', 'networkdb', ...GROUPS].map((name) => `src/${name}`)) {
   test(`the folders of ${layer} import each other in one direction`, () => {
     assert.deepEqual(checkFolderCycles(sources, layer), []);
   });

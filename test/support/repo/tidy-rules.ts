@@ -8,62 +8,40 @@ import { importsOf, parse, walkNodes } from './source-files.ts';
  * starts with the path.
  */
 
-/** Which folders of src/ each folder may import from; `root` is the facade, src/index.ts. */
-const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
-  runtime: [],
-  codec: [],
-  memberlist: ['runtime', 'codec'],
-  networkdb: ['runtime', 'codec', 'memberlist', 'discovery'],
-  cron: ['runtime', 'networkdb'],
-  'socket.io': ['runtime', 'networkdb'],
-  gateway: ['runtime', 'networkdb'],
-  'rate-limit': ['runtime', 'networkdb'],
-  'express-session': ['runtime', 'networkdb'],
-  keyv: ['runtime', 'networkdb'],
-  nestjs: ['runtime', 'networkdb'],
-  'nestjs-throttler': ['runtime', 'networkdb', 'rate-limit'],
-  'graphql-subscriptions': ['runtime', 'networkdb'],
-  opentelemetry: ['runtime', 'networkdb'],
-  agent: [],
-  leadership: ['runtime'],
-  etcd: ['runtime', 'memberlist', 'leadership'],
-  kubernetes: ['runtime', 'leadership'],
-  discovery: ['runtime', 'memberlist', 'etcd'],
-  root: ['runtime', 'codec', 'memberlist', 'networkdb', 'discovery'],
-  simulator: ['runtime', 'codec', 'memberlist', 'networkdb', 'discovery'],
-  survey: ['runtime', 'memberlist', 'networkdb'],
-  diagnostics: ['runtime', 'codec', 'memberlist', 'networkdb', 'discovery', 'survey', 'page'],
-  page: ['runtime', 'memberlist', 'survey'],
-  cli: [
-    'runtime',
-    'codec',
-    'memberlist',
-    'networkdb',
-    'discovery',
-    'simulator',
-    'survey',
-    'page',
-    'diagnostics',
-    'root',
-  ],
-};
-
-/** Folders whose public edge may fall back to the real clock, random generator and sockets. */
-const MAY_IMPORT_NODE_RUNTIME = [
-  ...['memberlist', 'networkdb', 'discovery', 'etcd', 'gateway', 'rate-limit', 'root', 'cli'],
-  'kubernetes',
+/** The folders of src/, highest first. Imports point down this list. `root` is the facade, src/index.ts. */
+const LAYERS = [
+  'tools',
+  'root',
+  'drivers',
+  'add-ons',
+  'simulator',
+  'networkdb',
+  'coordination',
+  'memberlist',
+  'codec',
+  'runtime',
 ];
 
-/**
- * Files that may too. The simulator needs the real event loop, a hash for its trace, and to print warnings. The session
- * store formats a cookie's date, and reads no clock there. The drivers hash names.
- */
-const NODE_RUNTIME_FILES = [
-  ...['simulate', 'trace', 'arguments'].map((name) => `src/simulator/${name}.ts`),
-  'src/drivers/express-session/cookies.ts',
-  'src/drivers/keyv/keys.ts',
-  'src/drivers/nestjs/protocol.ts',
-  'src/drivers/nestjs-throttler/storage.ts',
+/** These layers may use only some of those below them, so that each entry point loads only what it needs. */
+const MAY_ONLY_USE: Readonly<Record<string, readonly string[]>> = {
+  root: LAYERS.slice(LAYERS.indexOf('networkdb')),
+  drivers: ['add-ons', 'networkdb', 'runtime'],
+  'add-ons': ['networkdb', 'runtime'],
+  coordination: ['memberlist', 'runtime'],
+  codec: [],
+};
+
+/** The paths below src/ that may use the Node runtime. */
+const MAY_USE_NODE_RUNTIME = [
+  // Their public edge falls back to the real clock, random generator and sockets.
+  ...['index.ts', 'memberlist/', 'coordination/', 'networkdb/', 'add-ons/', 'tools/cli/'],
+  // The simulator needs the real event loop, a hash for its trace, and to print warnings.
+  ...['simulate', 'trace', 'arguments'].map((name) => `simulator/${name}.ts`),
+  // The session store formats a cookie's date, and reads no clock there. The other drivers hash names.
+  'drivers/express-session/cookies.ts',
+  'drivers/keyv/keys.ts',
+  'drivers/nestjs/protocol.ts',
+  'drivers/nestjs-throttler/storage.ts',
 ];
 
 const NODE_RUNTIME = 'src/runtime/node/';
@@ -92,29 +70,29 @@ function leavesSrc(edge: ImportEdge): string[] {
 }
 
 function directionProblem(edge: ImportEdge): string | null {
-  const from = folderOf(edge.from);
-  const to = folderOf(edge.to);
+  const from = layerOf(edge.from);
+  const to = layerOf(edge.to);
   const isToNode = edge.to.startsWith(NODE_RUNTIME);
   if (isToNode && !edge.from.startsWith(NODE_RUNTIME)) {
-    const isAllowed =
-      MAY_IMPORT_NODE_RUNTIME.includes(from) || NODE_RUNTIME_FILES.includes(edge.from);
+    const isAllowed = MAY_USE_NODE_RUNTIME.some((path) => edge.from.startsWith(`src/${path}`));
     if (!isAllowed) return `${from} may not use the Node runtime`;
     return NODE_DOORS.includes(edge.to) ? null : 'not through its index.ts';
   }
-  if (from === to) return null;
+  if (doorOf(edge.from) === doorOf(edge.to)) return null;
   if (from === 'codec' && edge.to === 'src/runtime/errors.ts') return null;
   if (from === 'codec' && edge.to === 'src/runtime/random.ts' && edge.isTypeOnly) return null;
-  const allowed = MAY_IMPORT[from];
-  if (allowed === undefined) return `the folder ${from} has no rule`;
-  if (!allowed.includes(to)) return `${from} may not use ${to}`;
+  if (!LAYERS.includes(from)) return `the folder ${from} has no rule`;
+  const below = MAY_ONLY_USE[from] ?? LAYERS.slice(LAYERS.indexOf(from));
+  if (from !== to && !below.includes(to)) return `${from} may not use ${to}`;
   return edge.to === doorOf(edge.to) ? null : 'not through its index.ts';
 }
 
 /** These folders of src/ only hold other folders. */
 export const GROUPS: readonly string[] = ['tools', 'drivers', 'add-ons', 'coordination'];
 
-function folderOf(path: string): string {
-  return doorOf(path) === 'src/index.ts' ? 'root' : (doorOf(path).split('/').at(-2) as string);
+function layerOf(path: string): string {
+  const parts = path.split('/');
+  return parts.length === 2 ? 'root' : (parts[1] as string);
 }
 
 /** Returns the index.ts through which other folders reach a file. */
