@@ -46,6 +46,12 @@ export function savePrograms(app: App): void {
   }
   writeFileSync(join(folder, 'src/app.module.ts'), APP_MODULE);
   cpSync(join(folder, 'src'), join(folder, 'commonjs'), { recursive: true });
+  // Many projects have this line already. Beside a second handler of SIGTERM, it made the stop wait for itself.
+  const main = join(folder, 'commonjs/main.ts');
+  writeFileSync(
+    main,
+    readFileSync(main, 'utf8').replace('await app.init()', 'app.enableShutdownHooks(); $&'),
+  );
   for (const base of [folder, join(app.folder, 'dist', FOLDER)]) {
     mkdirSync(join(base, 'commonjs'), { recursive: true });
     writeFileSync(join(base, 'commonjs/package.json'), '{ "type": "commonjs" }');

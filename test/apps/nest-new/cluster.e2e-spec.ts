@@ -12,6 +12,8 @@ it.each(['first', 'second'])(
     const module = await Test.createTestingModule({ imports: [AppModule] }).compile();
     const app = module.createNestApplication();
     const { db, network } = app.get<JoinedCluster>('CLUSTER');
+    const warnings: string[] = [];
+    db.on('warning', ({ code }) => warnings.push(code));
     try {
       app.connectMicroservice({ strategy: new NetworkServer(network) });
       await app.init();
@@ -30,6 +32,7 @@ it.each(['first', 'second'])(
       await app.close();
     }
     expect(db.node.isOpen).toBe(false);
+    expect(warnings).not.toContain('WARN_LASTING_LOST');
   },
   60_000,
 );
