@@ -70,7 +70,10 @@ export class ChannelTracer {
     };
   }
 
-  /** Traces the first listener of a message. Further ones only run in the context that the tracer has made for it. */
+  /**
+   * Traces the first listener of a message. Further ones run in the context that the tracer has made for it. If one of
+   * those fails, it gets an event of its own, because the first one's may be over, or never end.
+   */
   delivery<T>(
     item: Item<T>,
     headers: MessageHeaders | undefined,
@@ -78,6 +81,12 @@ export class ChannelTracer {
   ): TracedCall {
     let run: (() => unknown) | null = null;
     const event = this.#event('subscribe', item, headers, () => run?.());
+    const traceFailure = (error: unknown): unknown =>
+      trace(
+        this.#event('subscribe', item, headers, () => {
+          throw error;
+        }),
+      );
     return (listener) => {
       const isFirst = run === null;
       let fail = report;
@@ -87,7 +96,7 @@ export class ChannelTracer {
       };
       caught(
         () => (isFirst ? trace(event) : event.run()),
-        (error) => fail(error),
+        (error) => (isFirst ? fail(error) : caught(traceFailure, fail)(error)),
       )();
     };
   }
