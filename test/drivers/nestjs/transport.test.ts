@@ -8,6 +8,7 @@ import { bytes } from '../../../src/index.ts';
 import type { NetworkClient, NetworkServer } from '../../../src/drivers/nestjs/index.ts';
 import type { World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
+import { metrics } from '../../../src/tools/diagnostics/index.ts';
 import { loadRelease } from '../../../testkit/released.ts';
 import { needs } from '../../support/releases.ts';
 import { slow } from '../../support/slow.ts';
@@ -232,5 +233,40 @@ slow('a closing Nest server handles the events that its node already has', () =>
     );
     await server.close();
     assert.equal(runs, 3_000);
+  }),
+);
+
+slow('the errors of a request name its pattern, also if that has one server', () =>
+  play(2, async ({ world, client, serve }) => {
+    const { firstValueFrom, NEVER } = await import('rxjs');
+    const request = () => firstValueFrom(client.send('who', 1));
+    await serve(1, () => NEVER);
+    const lost = assert.rejects(request(), /lost contact with n2 during a call of nestjs:who$/);
+    await world.sleep(100);
+    world.node('n2').crash();
+    await world.sleep(5);
+    await Promise.all([lost, assert.rejects(request(), /cannot call nestjs:who on n2/)]);
+  }),
+);
+
+slow("Nest's error replies count as failed on both sides, with one server and with several", () =>
+  play(3, async ({ world, serve, ask }) => {
+    const { throwError } = await import('rxjs');
+    const count = (name: string, outcome: string): number =>
+      world.nodes
+        .flatMap(({ db }) => metrics(db).find((metric) => metric.name === name)!.samples)
+        .filter(({ labels }) => labels['outcome'] === outcome)
+        .reduce((sum, { value }) => sum + value, 0);
+    const answers: unknown[] = [];
+    for (const servers of [1, 2]) {
+      await serve(servers, () => answers.shift());
+      answers.push(
+        throwError(() => ({ code: 'sold out' })),
+        { err: 'only data' },
+      );
+      assert.deepEqual([await ask(), await ask()], ['sold out', { err: 'only data' }]);
+      for (const name of ['networkdb_calls_total', 'networkdb_handled_calls_total'])
+        assert.deepEqual([count(name, 'failed'), count(name, 'ok')], [servers, servers], name);
+    }
   }),
 );

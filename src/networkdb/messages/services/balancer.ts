@@ -58,7 +58,7 @@ export class Balancer {
       life.assertWritable();
       attachments.requireJoined(lanes.calls.network);
       const member = first ?? pool.next(asked) ?? skipped.shift();
-      if (member === undefined) throw refusal ?? noServerError(lanes.calls.name);
+      if (member === undefined) throw refusal ?? noServerError(lanes.calls.name, lanes.label);
       if (!attachments.isParticipant(lanes.calls.network, member)) continue;
       asked.add(member);
       const ended = pool.asked(member);

@@ -11,6 +11,8 @@ import { interruptionOf } from '../../replica/operations.ts';
 export interface CallTarget {
   readonly member: string;
   readonly service: string;
+  /** Names the service in an error's text. The fields keep its real name, on which programs match. */
+  readonly label: string;
 }
 
 const REFUSALS = {
@@ -28,7 +30,7 @@ export function refusedError(
   reason: keyof typeof REFUSALS,
   cause?: Error & { readonly field?: string },
 ): StateError {
-  const text = `cannot call ${to.service} on ${to.member}: ${REFUSALS[reason]}`;
+  const text = `cannot call ${to.label} on ${to.member}: ${REFUSALS[reason]}`;
   const details = { ...fieldsOf(to, false), reason, cause };
   const field = cause?.field;
   if (field === undefined) return new StateError('ERR_CALL_REFUSED', text, details);
@@ -39,18 +41,18 @@ export function refusedError(
 }
 
 /** Every member has said that it does not serve. */
-export function noServerError(service: string): StateError {
+export function noServerError(service: string, label: string): StateError {
   const fields = { service, mayHaveRun: false, reason: 'unserved' };
-  return new StateError('ERR_CALL_REFUSED', `cannot call ${service}: no member serves it`, fields);
+  return new StateError('ERR_CALL_REFUSED', `cannot call ${label}: no member serves it`, fields);
 }
 
 export function lostError(to: CallTarget): StateError {
-  const text = `lost contact with ${to.member} during a call of ${to.service}`;
+  const text = `lost contact with ${to.member} during a call of ${to.label}`;
   return new StateError('ERR_CALL_LOST', text, fieldsOf(to, true));
 }
 
 export function failedError(to: CallTarget, cause: Error): StateError {
-  const text = `${to.service} failed on ${to.member}: ${cause.message}`;
+  const text = `${to.label} failed on ${to.member}: ${cause.message}`;
   return new StateError('ERR_CALL_FAILED', text, { ...fieldsOf(to, true), cause });
 }
 

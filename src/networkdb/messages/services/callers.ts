@@ -21,6 +21,8 @@ type Context = Uses<'clock' | 'life' | 'random' | 'waiters'>;
 export interface ServiceLanes {
   readonly calls: LaneId;
   readonly replies: LaneId;
+  /** The option `reportAs`, or else the service's name. */
+  readonly label: string;
   /** Whether requests and the handler's answers follow this node's earlier writes. */
   readonly afterWrites: boolean;
 }
@@ -91,7 +93,7 @@ export class Callers {
     // A random start keeps a late answer to an earlier process of this name from matching a call.
     const id = (this.#lastId ?? randomBelow(random, 2 ** 24) * 2 ** 24) + 1;
     this.#lastId = id;
-    const service = lanes.calls.name;
+    const [service, label] = [lanes.calls.name, lanes.label];
     const request = { kind: 'request', id, timeoutMs: Math.ceil(leftMs), body } as const;
     const parcel = this.#port.post(member, lanes.calls, request, lanes.afterWrites, headers);
     this.#count(lanes.calls, member, 1);
@@ -101,7 +103,7 @@ export class Callers {
         if (!mayHaveRun(call) && attempt.skips()) waiter.reject(refusedError(call, 'unreachable'));
       });
     const timer = clock.schedule(leftMs, () => {
-      const text = `${member} did not answer a call of ${service} within ${timeoutMs} ms`;
+      const text = `${member} did not answer a call of ${label} within ${timeoutMs} ms`;
       const fields = { ...fieldsOf(call, mayHaveRun(call)), timeoutMs };
       waiter.reject(new TimeoutError('ERR_TIMEOUT', text, fields));
     });
@@ -118,7 +120,7 @@ export class Callers {
       const isUnfinished = parcel !== null && parcel.lane.unfinished === parcel;
       this.#port.post(member, isUnfinished ? lanes.calls : lanes.replies, callNotice('cancel', id));
     });
-    const call: Call = { member, service, lanes, waiter, parcel, isAnswered: false };
+    const call: Call = { member, service, label, lanes, waiter, parcel, isAnswered: false };
     this.#calls.set(id, call);
     return waiter.promise;
   }

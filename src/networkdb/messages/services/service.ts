@@ -107,7 +107,8 @@ export interface ServiceOptions {
    */
   readonly afterWrites?: boolean | undefined;
   /**
-   * What metrics, traces and the logs of failed handlers call the service. Set it if the name contains an ID.
+   * The service's name in metrics, traces, the texts of a call's errors and the logs of failed handlers. Set it if
+   * the real name contains an ID.
    *
    * @defaultValue the service's name
    */
@@ -173,7 +174,7 @@ export class Service<Request, Reply> {
       laneId(LANE.calls, network, name),
       laneId(LANE.replies, network, name),
     ];
-    this.#lanes = { calls, replies, afterWrites: afterWrites === true };
+    this.#lanes = { calls, replies, label: this.#place.name, afterWrites: afterWrites === true };
   }
 
   /**
@@ -329,7 +330,7 @@ export class Service<Request, Reply> {
 
   #assertCallable(member: string): void {
     const { attachments, localName } = this.#parts.state;
-    const target = { member, service: this.name };
+    const target = { member, service: this.name, label: this.#lanes.label };
     if (!attachments.isParticipant(this.#lanes.calls.network, member)) {
       throw refusedError(target, 'unknown');
     }
@@ -350,7 +351,7 @@ export class Service<Request, Reply> {
   }
 
   #read(member: string, body: Uint8Array | null): Result<Reply> {
-    const target = { member, service: this.name };
+    const target = { member, service: this.name, label: this.#lanes.label };
     try {
       const reply = body === null ? (undefined as Reply) : decodeMessage(this.#reply, body);
       const cause = this.#failureOf?.(reply);
