@@ -34,7 +34,7 @@ test('converge() waits for entries that expire, except where the date is past th
   });
 });
 
-for (const change of ['delete', 'touch', 'tie'] as const) {
+for (const change of ['delete', 'touch', 'tie', 'expired write', 'short-lived write'] as const) {
   test(`converge() waits for a flushed ${change} in a table that expires`, async () => {
     await simulate({ nodes: 2, checks: true }, async (world) => {
       const networks = await Promise.all(world.nodes.map(({ db }) => db.joinNetwork('n')));
@@ -47,11 +47,14 @@ for (const change of ['delete', 'touch', 'tie'] as const) {
       there.set('other', 'v');
       await flush();
       await world.converge();
+      await world.sleep(50);
       world.clog('n1', 'n2', 900);
       if (change === 'tie') {
         here.set('k', 'here');
         there.set('k', 'there');
-      } else here[change]('k');
+      } else if (change === 'expired write') here.set('k', 'new', { expiresAt: world.date - 1 });
+      else if (change === 'short-lived write') here.set('k', 'new', { ttlMs: 100 });
+      else here[change]('k');
       const flushed = flush();
       await world.converge();
       assert.deepEqual([...there.entries()], [...here.entries()]);

@@ -47,19 +47,22 @@ export class ExpiringChecker implements Checker {
 
   #outdated(networks: Networks, dateOf: DateOf): string[] {
     const held = [...networks].flatMap(([life, joined]) =>
-      [...(this.#stored.get(life) ?? [])].filter(
-        ([, fact]) => joined.includes(fact.network) && fact.isHeld(),
-      ),
+      [...(this.#stored.get(life) ?? [])].flatMap(([id, fact]): [string, ExpiringFact][] => {
+        const rest = joined.includes(fact.network) ? fact.held() : 'nothing';
+        if (rest === 'nothing') return [];
+        // A write that has expired still ends older ones, as a delete does.
+        const isExpired = rest === 'remnant' || fact.deadline <= dateOf(fact.life);
+        return [[id, isExpired ? { ...fact, isDeleted: true } : fact]];
+      }),
     );
     const newest = new Map<string, ExpiringFact>();
     for (const [id, fact] of held) {
-      const spreads = fact.deadline === 0 ? fact.isOwn : fact.deadline > dateOf(fact.life);
+      const spreads = fact.isOwn || !fact.isDeleted;
       if (spreads && compareVersions(fact, newest.get(id) ?? fact) >= 0) newest.set(id, fact);
     }
     return held.flatMap(([id, fact]) => {
       const winner = newest.get(id) ?? fact;
-      const isShown = !fact.isDeleted && fact.deadline > dateOf(fact.life);
-      if (!isShown || compareVersions(winner, fact) <= 0) return [];
+      if (fact.isDeleted || compareVersions(winner, fact) <= 0) return [];
       return [
         `${placeText(fact)}: ${fact.life} has it ${versionText(fact)}, but it is ${versionText(winner)}`,
       ];

@@ -97,8 +97,8 @@ export interface ExpiringFact extends At, Place, Version {
   readonly deadline: number;
   /** Whether it has the process's name as its owner. */
   readonly isOwn: boolean;
-  /** Whether the process still holds this version, and does not hide it. No fact reports the end of such an entry. */
-  readonly isHeld: () => boolean;
+  /** What the process still holds of this version, and does not hide. No fact reports the end of such an entry. */
+  readonly held: () => 'all' | 'remnant' | 'nothing';
 }
 
 /** A process showed, hid or dropped all of an owner's entries in a network. */

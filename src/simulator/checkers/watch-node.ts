@@ -67,9 +67,12 @@ export function watchNode(
       ...entryOf(entry),
       network: networkOf(entry.space),
       ...more,
-      isHeld: () =>
-        entry.group.state === 'present' &&
-        sums.store?.get(entry.space, entry.table, entry.key) === entry,
+      held: () => {
+        const stored = sums.store?.get(entry.space, entry.table, entry.key);
+        if (stored?.group.state !== 'present') return 'nothing';
+        // Any other replacement is reported as a newer fact.
+        return stored === entry ? 'all' : 'remnant';
+      },
     };
   };
   // The checkers' rules are those of entries that stay. Of expiring ones, only the spread, sums and sizes are checked.
