@@ -11,13 +11,15 @@ import type { Clock, Timer } from './clock.ts';
  * the clock is asked about the next.
  *
  * Sharing slows each reader, but not every source. A long turn is better than a loss, so the shared limit does not apply
- * in a turn that serves a reader who is far behind.
+ * in a turn that serves a reader who is far behind, or that may be the readers' last.
  */
 
 const ITEMS_PER_READER = 128;
 const ITEMS_PER_STEP = 1_024;
 /** Few, because the reader's own work on each item counts too. */
 const ITEMS_PER_SPARE_STEP = 16;
+/** The shared count of a turn without the shared limit. */
+const LIFTED = -Infinity;
 const RESOLVED = Promise.resolve();
 
 /** How many items were read in a turn. */
@@ -82,7 +84,7 @@ export class ReadBudget {
     this.#total.count += 1;
     this.#catchUp.noteBacklog(feed.bufferedCount);
     if (!feed.isFarBehind()) return;
-    this.lift();
+    this.#total.count = LIFTED;
     this.#awaitTurn();
   }
 
@@ -93,13 +95,15 @@ export class ReadBudget {
     this.#awaitTurn();
   }
 
-  /** Suspends the shared limit until the readers next yield. */
-  lift(): void {
-    this.#total.count = -Infinity;
+  /** Gives each reader a step of its own, in this turn of the event loop. */
+  hurry(): void {
+    this.#beginTurn(LIFTED);
+    if (this.#queue.length > 0) void RESOLVED.then(this.#serveQueue);
   }
 
-  /** Uses up a step, even if the clock has spare time. */
+  /** Uses up a shared step, even if the clock has spare time. */
   exhaust(): void {
+    if (this.#total.count === LIFTED) return;
     if (!this.#catchUp.takeStep()) this.#total.count = Infinity;
   }
 
@@ -121,11 +125,15 @@ export class ReadBudget {
     this.#nextTurn = this.#clock.afterPendingInput(() => {
       this.#nextTurn = null;
       this.#catchUp.resumed(yieldedAt);
-      this.#total.turn += 1;
-      this.#total.count = 0;
-      for (const retry of this.#resting.splice(0)) this.#queue.push(retry);
+      this.#beginTurn(0);
       if (this.#queue.length > 0) this.#serveQueue();
     });
+  }
+
+  #beginTurn(count: number): void {
+    this.#total.turn += 1;
+    this.#total.count = count;
+    for (const retry of this.#resting.splice(0)) this.#queue.push(retry);
   }
 
   readonly #serveQueue = (): void => {

@@ -39,3 +39,20 @@ slow('a busy server keeps up with steady broadcasts to many clients', () =>
     assert.equal(client!.got.length, 300);
   }),
 );
+
+slow("a burst that takes a slow server seconds has gone out before a stop's callback", () =>
+  withPair(async (a, b, world) => {
+    const [crowded, sender] = [a, b].map((each) => serverOf({ adapter: createAdapter(each) }));
+    const clients = await Promise.all(
+      upTo(128).map((at) => Client.connect(world, crowded!, `${at}`)),
+    );
+    const node = world.node('n1');
+    let sent = 0;
+    clients[0]!.socket.onAnyOutgoing(() => {
+      if ((sent += 1) % 8 === 0) node.pause(400);
+    });
+    for (const at of upTo(100)) sender!.emit('news', at);
+    await world.until(() => sent > 0);
+    await node.db.stop(() => assert.equal(sent, 100));
+  }),
+);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import type { Network } from '../../../src/index.ts';
-import { json } from '../../../src/index.ts';
+import { json, NetworkDB } from '../../../src/index.ts';
 import { countCalls, upTo, withPair } from '../../support/readers.ts';
 import { slow } from '../../support/slow.ts';
 
@@ -156,6 +156,23 @@ test('the last messages and unfinished batches have reached all readers when sto
     await world.node('n1').db.stop(() => Promise.all(upTo(20).map((at) => channel.publish(at))));
     assert.equal(calls.total, 600 * 21);
   }));
+
+test('readers that wait for each other have had their backlog when close() resolves', async () => {
+  await using db = await NetworkDB.create({ bindAddress: '127.0.0.1', bindPort: 0 });
+  const network = await db.joinNetwork('n');
+  const [channel, table] = [network.channel('c', json()), network.table('t', json())];
+  let count = 0;
+  const hear = (): number => (count += 1);
+  for (let left = 300; left > 0; left -= 1) {
+    channel.subscribe(hear, { local: true });
+    void loop(table.watch({ local: true }), hear);
+  }
+  for (const at of upTo(100)) table.set('key', at);
+  await Promise.all(upTo(100).map((at) => channel.publish(at)));
+  await new Promise<void>((go) => network.node.clock.afterPendingInput(go));
+  await db.close();
+  assert.equal(count, 60_000);
+});
 
 slow('stop() gives up on listeners that take too long, and warns', () =>
   withPair(async (a, _b, world) => {

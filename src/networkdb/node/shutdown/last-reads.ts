@@ -24,3 +24,15 @@ export function untilRead(
     return !watches.isDelivering;
   });
 }
+
+/** Like {@link untilRead}. When the time is up, each reader gets a last step of its own. */
+export async function finishReads(
+  state: Uses<'clock' | 'waiters' | 'watches'>,
+  wait: WaitOptions,
+): Promise<void> {
+  if (await untilRead(state, wait)) return;
+  state.watches.readers.hurry();
+  const turn = state.waiters.create<null>('the last step of listeners', wait);
+  const timer = state.clock.afterPendingInput(() => turn.resolve(null));
+  await turn.promise.catch(() => timer.cancel());
+}

@@ -6,7 +6,7 @@ import { isNameHeld } from '../../replica/peers/membership.ts';
 import type { TablesFile } from '../../tables/file/tables-file.ts';
 import type { TableEngine } from '../engine/engine.ts';
 import { takeLastItems } from './last-items.ts';
-import { untilRead } from './last-reads.ts';
+import { finishReads, untilRead } from './last-reads.ts';
 import { deliverBacklog, finishMessages, handOverLasting } from './leave-steps.ts';
 import { LeaveTime } from './leave-time.ts';
 import { Stop } from './stop.ts';
@@ -83,7 +83,7 @@ export class Shutdown {
       },
       finishReads: () =>
         this.#engine.node.isOpen && watches.readers.hasPostponed
-          ? untilRead(state, { timeoutMs: STOP_READS_MS })
+          ? finishReads(state, { timeoutMs: STOP_READS_MS })
           : null,
       warnLater: () => life.after(SLOW_STOP_MS, () => warn.stopHangs(SLOW_STOP_MS)),
       finishJobs: () => life.jobs.finish(STOP_JOBS_MS, () => warn.jobsHang(STOP_JOBS_MS)),

@@ -52,8 +52,8 @@ export class ReaderGroups {
     return group;
   }
 
-  /** The node closes, which releases unfinished batches. Readers that have kept up get them before the program exits. */
-  end(): void {
-    for (const { budget } of this.#bySource.values()) if (!budget.hasWaiting) budget.lift();
+  /** Lets no reader wait for the others in this turn, because they are about to be closed, or the program to exit. */
+  hurry(): void {
+    for (const { budget } of this.#bySource.values()) budget.hurry();
   }
 }

@@ -173,7 +173,7 @@ export class WatchHub {
 
   /** Delivers all pending changes, then ends every watch. */
   end(): void {
-    this.readers.end();
+    this.readers.hurry();
     this.#deliverAll();
     for (const feed of this.feeds.all()) feed.end();
   }
