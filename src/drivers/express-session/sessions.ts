@@ -74,6 +74,11 @@ export class Sessions {
     return Math.floor(clock.wallTime?.() ?? clock.now());
   }
 
+  /** Whether this member's copies may be stale, and it can still ask others. */
+  get shouldAsk(): boolean {
+    return this.#network.node.isOpen && this.#lookups.mayLag && this.#network.standing !== 'left';
+  }
+
   /** What this member holds. */
   copyOf(key: string): Copy {
     if (this.#isEnded(key)) return { isEnded: true };

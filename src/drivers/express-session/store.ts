@@ -2,7 +2,6 @@ import type { Session, SessionData } from 'express-session';
 
 import type { LocalNode, Network } from '../../networkdb/index.ts';
 import {
-  atEndOfTurn,
   caught,
   checkFields,
   checkNetwork,
@@ -25,6 +24,7 @@ import { generationKeyOf, generationOf, idOf, keyOf, parseSession, withoutId } f
 import { LoadedCookies } from './loaded.ts';
 import type { Copy } from './lookups.ts';
 import { Sessions } from './sessions.ts';
+import { TurnReads } from './turn-reads.ts';
 
 /** Options of {@link sessionStore}. */
 export interface SessionStoreOptions {
@@ -68,6 +68,7 @@ const MAX_TOUCH_STEP_MS = 60_000;
 export class SessionStore extends Store {
   readonly #network: Network;
   readonly #sessions: Sessions;
+  readonly #reads: TurnReads;
   readonly #ttlMs: number;
 
   /** Use {@link sessionStore}. */
@@ -80,6 +81,7 @@ export class SessionStore extends Store {
     checkMs('waitMs', waitMs, MIN_WAIT_MS, MAX_WAIT_MS);
     this.#network = network;
     this.#sessions = sessionsOf(network, name, waitMs);
+    this.#reads = readsOf(this.#sessions, network.node);
   }
 
   /**
@@ -88,22 +90,13 @@ export class SessionStore extends Store {
    */
   get(id: string, done: Done<SessionData | null>): void {
     this.#run(done, async () => {
-      const { node } = this.#network;
-      // Handling the requests of a turn back to back costs less than handling each between two reads of sockets. Each
-      // waits by itself, so that it reads what the handler before it has saved.
-      if (node.isOpen) await new Promise<void>((resolve) => atEndOfTurn(node.clock, resolve));
       const key = keyOf(id);
       const found = this.#sessions.read(key);
-      const copy = 'then' in found ? await found : found;
-      const data = this.#current(id, copy);
-      if (data !== null && endsWithBrowser(cookieOf(data))) {
-        try {
-          this.#extend(key, this.#ttlMs);
-        } catch {
-          // A node that is leaving can still read, but no longer write.
-        }
-      }
-      return data && noteLoaded(data, copy.expiresAt);
+      if ('then' in found) return this.#load(id, key, await found);
+      const data = this.#load(id, key, found);
+      // After a stall, the news that writers have skipped this member can arrive in the same turn as the request.
+      const isOutdated = (await this.#reads.wait(key)) || this.#sessions.shouldAsk;
+      return isOutdated ? this.#load(id, key, await this.#sessions.read(key)) : data;
     });
   }
 
@@ -158,7 +151,11 @@ export class SessionStore extends Store {
    * warning. It fails with `ERR_TIMEOUT` if a member that answers would go on serving the session.
    */
   destroy(id: string, done?: Done): void {
-    this.#run(done, () => this.#sessions.end(keyOf(id)));
+    this.#run(done, () => {
+      const key = keyOf(id);
+      this.#reads.noteChange(key);
+      return this.#sessions.end(key);
+    });
   }
 
   /** Lists this member's sessions, each with its `id`. Linear in their number. */
@@ -178,7 +175,20 @@ export class SessionStore extends Store {
 
   /** Destroys all sessions that this member holds. One that has not reached it yet, as in a partition, stays. */
   override clear(done?: Done): void {
+    this.#reads.noteChangeOfAll();
     this.#run(done, () => this.#sessions.endAll());
+  }
+
+  #load(id: string, key: string, copy: Copy): SessionData | null {
+    const data = this.#current(id, copy);
+    if (data !== null && endsWithBrowser(cookieOf(data))) {
+      try {
+        this.#extend(key, this.#ttlMs);
+      } catch {
+        // A node that is leaving can still read, but no longer write.
+      }
+    }
+    return data && noteLoaded(data, copy.expiresAt);
   }
 
   /** The session in a copy, unless its generation has been replaced. */
@@ -224,6 +234,7 @@ export class SessionStore extends Store {
 
   /** @returns `ended` if nothing was stored because the session had been logged out */
   async #save(key: string, data: SessionData): Promise<'written' | 'ended'> {
+    this.#reads.noteChange(key);
     const cookie = cookieOf(data);
     const [given, loaded] = [settingsOf(cookie), LoadedCookies.get(cookie)?.settings];
     let ttlMs = this.#ttlOf(cookie);
@@ -299,6 +310,14 @@ function sessionsOf(network: Network, name: string, waitMs: number): Sessions {
   const sessions = byName.get(id) ?? new Sessions(network, name, waitMs);
   open.set(network.node, byName.set(id, sessions));
   return sessions;
+}
+
+/** Kept apart from `Sessions`, which a loaded copy of an earlier release may have created. */
+function readsOf(sessions: Sessions, node: LocalNode): TurnReads {
+  const open = sharedState('session reads', () => new WeakMap<Sessions, TurnReads>());
+  const reads = open.get(sessions) ?? new TurnReads(node.clock);
+  open.set(sessions, reads);
+  return reads;
 }
 
 function sessionIn({ text, expiresAt }: Copy): SessionData | null {

@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { NetworkDB } from '../../../src/index.ts';
 import { sessionStore } from '../../../src/drivers/express-session/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
-import { data, withPromises } from './stores.ts';
+import { data, promised, withPromises } from './stores.ts';
 
 /** Three requests begin in one turn, and each appends its name to the session's user. */
 async function checkParallelRequests(db: NetworkDB): Promise<void> {
@@ -35,3 +35,41 @@ test('each read of a turn follows the handler before it, in its own context, und
 test('each read of a turn follows the handler before it, in its own context, in the simulator', async () => {
   await simulate({ nodes: 1 }, (world) => checkParallelRequests(world.nodes[0]!.db));
 });
+
+test('a read does not see the calls that its caller makes after it', async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const { set, user, destroy, clear } = promised(await world.node('n1').db.joinNetwork('web'));
+    await Promise.all([set('s', data('ann')), set('t', data('tom'))]);
+    const calls = [user('s'), set('s', data('bob')), user('s'), destroy('s'), user('s')];
+    const [first, , second, , third, other] = await Promise.all([...calls, user('t'), clear()]);
+    assert.deepEqual([first, second, third, other], ['ann', 'bob', undefined, 'tom']);
+  });
+});
+
+for (const logout of ['destroy', 'clear'] as const) {
+  test(`a read sees the ${logout}() of the handler before it, also through another store`, async () => {
+    await simulate({ nodes: 1 }, async (world) => {
+      const network = await world.node('n1').db.joinNetwork('web');
+      const [one, other] = [promised(network), promised(network)];
+      await one.set('s', data('ann'));
+      const ended = one.user('s').then(() => (logout === 'clear' ? one.clear() : one.destroy('s')));
+      assert.equal(await other.user('s'), undefined);
+      await ended;
+    });
+  });
+}
+
+for (const end of ['close', 'leave'] as const) {
+  test(`a read just before ${end}() gets its session`, async () => {
+    await simulate({ nodes: 1 }, async (world) => {
+      const { db } = world.node('n1');
+      const network = await db.joinNetwork('web');
+      const { set, user } = promised(network);
+      await set('s', data('ann'));
+      const name = user('s');
+      if (end === 'close') await db.close();
+      else network.leave();
+      assert.equal(await name, 'ann');
+    });
+  });
+}

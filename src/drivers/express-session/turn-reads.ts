@@ -1,0 +1,51 @@
+import type { Clock } from '../../runtime/index.ts';
+import { atEndOfTurn } from '../../runtime/index.ts';
+
+/*
+ * Handling the requests of a turn back to back costs less than handling each between two reads of sockets. So a read is
+ * answered at the end of the turn, with what it found when it was called.
+ *
+ * That also puts off the handlers of earlier reads, which would otherwise have run before that call. If one of them
+ * changes the session, the read is repeated, so that parallel requests keep each other's changes.
+ */
+
+interface Awaited {
+  readers: number;
+  /** How many reads had been answered when the session last changed. */
+  changedAfter: number;
+}
+
+/** The reads that wait for the end of the turn. */
+export class TurnReads {
+  readonly #clock: Clock;
+  readonly #byKey = new Map<string, Awaited>();
+  #answered = 0;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Resolves after the handlers of earlier reads have run. @returns whether the read must be repeated */
+  wait(key: string): Promise<boolean> {
+    const calledAfter = this.#answered;
+    const awaited = this.#byKey.get(key) ?? { readers: 0, changedAfter: 0 };
+    awaited.readers += 1;
+    this.#byKey.set(key, awaited);
+    return new Promise((resolve) =>
+      atEndOfTurn(this.#clock, () => {
+        this.#answered += 1;
+        if ((awaited.readers -= 1) === 0) this.#byKey.delete(key);
+        resolve(awaited.changedAfter > calledAfter);
+      }),
+    );
+  }
+
+  noteChange(key: string): void {
+    const awaited = this.#byKey.get(key);
+    if (awaited !== undefined) awaited.changedAfter = this.#answered;
+  }
+
+  noteChangeOfAll(): void {
+    for (const key of this.#byKey.keys()) this.noteChange(key);
+  }
+}
