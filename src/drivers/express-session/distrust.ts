@@ -9,7 +9,7 @@ import type { Timer } from '../../runtime/index.ts';
  *   after `waitMs`, or a missed probe       its own stall, or the news that it was suspected or counted as failed
  *   at once, if its port is closed          that news, or its own end of the broken link
  *
- * A member that is cut off has none of these signs. So a missed probe counts only if the member's host answers.
+ * A member that is cut off has none of these signs. So a missed probe counts only if the member looks frozen.
  */
 
 /** The process notes that it runs after each such share of the writers' patience. */
@@ -37,8 +37,8 @@ export function canSaveWithout(
   const [reason, second] = reasons.filter((each) => each !== 'silent');
   // Two members whose links have just broken might ask only each other.
   if (second !== undefined) return false;
-  // Behind a restarting sidecar, a member needs a third one to ask. A host that refuses has lost its process.
-  return reason !== 'closed' || holders.length > 0;
+  // A member may be running behind its closed port, and then needs a third one to ask.
+  return reason === undefined || holders.length > 0;
 }
 
 /** Notices that writers may have skipped this member. */

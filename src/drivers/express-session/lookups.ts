@@ -63,9 +63,11 @@ export class Lookups {
     const endsAt = node.clock.now() + this.#waitMs;
     const copies: Copy[] = [];
     if (open.size === 0) return copies;
+    let wasCutOff = false;
     const isWorthWaiting = (): boolean => {
-      // If the only other member is silent after a broken link, it has probably crashed.
-      const lags = likely.length > 1 ? this.mayLag : this.#distrust.wasAway;
+      wasCutOff ||= sound.length === 0 && likely.every((name) => node.isSuspect(name));
+      // A broken link lets a writer skip this member only if a third one has the change.
+      const lags = likely.length > 1 ? this.mayLag || wasCutOff : this.#distrust.wasAway;
       if (hasOwn && !lags) return false;
       // This member may be the one that is cut off, so it needs one answer, even a suspect's.
       return copies.length === 0 || [...open].some((name) => !node.isSuspect(name));
@@ -92,19 +94,19 @@ export class Lookups {
     });
   }
 
-  /** Asks all of some members. Never rejects. @returns those that would serve the session, and those that know nothing of it */
+  /** Asks all of some members. Never rejects. @returns those that would serve the session, know nothing of it, or do not answer */
   async askEach(
     members: readonly string[],
     key: string,
     timeoutMs: number,
-  ): Promise<Record<'holding' | 'lacking', string[]>> {
+  ): Promise<Record<'holding' | 'lacking' | 'silent', string[]>> {
     const endsAt = this.#network.node.clock.now() + timeoutMs;
     const answers = await Promise.all(members.map((member) => this.#askOne(member, key, endsAt)));
     const holding = members.filter((_, at) => answers[at]?.text !== undefined);
     const lacking = members.filter(
       (name, at) => answers[at]?.isEnded === false && !holding.includes(name),
     );
-    return { holding, lacking };
+    return { holding, lacking, silent: members.filter((_, at) => answers[at] === null) };
   }
 
   /**

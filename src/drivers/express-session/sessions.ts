@@ -144,8 +144,7 @@ export class Sessions {
       const [{ holding }] = await Promise.all([asked, this.#spread()]);
       if (holding.length === 0 && !ended.has(key)) return;
     }
-    this.#mark(key);
-    await this.#confirmLogout(key);
+    await this.#logOut([key]);
   }
 
   /**
@@ -164,14 +163,17 @@ export class Sessions {
 
   /** Logs out all sessions that this member holds. @throws as {@link Sessions.end} */
   async endAll(): Promise<void> {
-    const keys = this.keys();
+    await this.#logOut(this.keys());
+  }
+
+  /** @returns the members that were waited for in vain */
+  async #spreadMarkers(keys: readonly string[], timeoutMs: number): Promise<readonly string[]> {
     for (const [at, key] of keys.entries()) {
       this.#mark(key);
       if (at % ENDS_PER_TURN === ENDS_PER_TURN - 1)
         await new Promise<void>((resolve) => this.#network.node.clock.schedule(0, resolve));
     }
-    const last = keys.at(-1);
-    await (last === undefined ? this.#spread() : this.#confirmLogout(last));
+    return this.#spread(false, timeoutMs);
   }
 
   #isEnded(key: string): boolean {
@@ -262,18 +264,24 @@ export class Sessions {
   }
 
   /**
-   * A member that neither confirms nor answers is frozen or cut off, and asks others before it serves again. One that
-   * answers with the session has refused the marker, or is far behind, and would go on serving it.
+   * Marks sessions as ended, and checks the last one on the members that have not confirmed. A member that does not
+   * answer either is frozen or cut off, and asks others before it serves again.
+   *
+   * One that answers with the session gets the markers again: its link works now, but writes from an outage wait for a
+   * repair. If that does not help, it has refused them or is far behind, and would go on serving the session.
    */
-  async #confirmLogout(key: string): Promise<void> {
-    const missing = await this.#spread();
-    const { holding: members } = await this.#lookups.askEach(
-      missing,
-      key,
-      CHECK_SHARE * this.#waitMs,
-    );
+  async #logOut(keys: readonly string[]): Promise<void> {
+    const key = keys.at(-1);
+    const missing = await this.#spreadMarkers(keys, this.#waitMs);
+    if (key === undefined) return;
+    const checkMs = Math.ceil(CHECK_SHARE * this.#waitMs);
+    const { holding: late } = await this.#lookups.askEach(missing, key, checkMs);
+    if (late.length === 0) return;
+    await this.#spreadMarkers(keys, checkMs);
+    const { holding, silent } = await this.#lookups.askEach(late, key, checkMs);
+    const members = [...holding, ...silent];
     if (members.length === 0) return;
-    const text = `sessions: the logout has not reached ${members.join(', ')}, which still have the session; their tables may be full`;
+    const text = `sessions: the logout has not reached ${members.join(', ')}, which still have the session; they are catching up, or their tables are full`;
     throw new StateError('ERR_TIMEOUT', text, { missing: members });
   }
 
@@ -283,8 +291,7 @@ export class Sessions {
    * @param isSave - a save skips more suspects than a change that ends a session
    * @returns the members that were waited for in vain
    */
-  async #spread(isSave = false): Promise<readonly string[]> {
-    const timeoutMs = this.#waitMs;
+  async #spread(isSave = false, timeoutMs = this.#waitMs): Promise<readonly string[]> {
     const tables = Object.values(this.#tables).map(({ name }) => name);
     const { node } = this.#network;
     try {

@@ -28,7 +28,7 @@ export class EarlySuspicions {
   suspectedAt: number = -Infinity;
   readonly #context: Context;
   readonly #entries = new Map<MemberRecord, Entry>();
-  /** The members whose host has accepted or refused the dial of an unanswered probe, with their incarnation then. */
+  /** The members whose host has held the connection of an unanswered probe open, with their incarnation then. */
   readonly #reachedHosts = new WeakMap<MemberRecord, number>();
 
   constructor(context: Context) {
@@ -54,9 +54,12 @@ export class EarlySuspicions {
     return this.#reachedHosts.get(record) === record.incarnation ? 'silent' : 'unreachable';
   }
 
-  /** A probe's dial has shown whether the path to a member's host works. */
-  dialled(record: MemberRecord, hasReachedHost: boolean): void {
-    if (hasReachedHost) this.#reachedHosts.set(record, record.incarnation);
+  /**
+   * A probe's connection has ended. Only one that was held open without an answer shows a frozen process. A firewall or
+   * a sidecar also refuses or closes connections for a process that runs.
+   */
+  dialled(record: MemberRecord, wasHeld: boolean): void {
+    if (wasHeld) this.#reachedHosts.set(record, record.incarnation);
     else this.#reachedHosts.delete(record);
   }
 

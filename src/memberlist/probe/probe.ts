@@ -330,17 +330,16 @@ export class Prober {
     const isShort = intervalMs !== false && directMs > MAX_TIMEOUT_SHARE * intervalMs;
     probe.wasRefused = brokenLinks.wasRefused(probe.record);
     let isConnected = false;
-    const noteHost = (isReached: boolean): void => {
-      if (this.#running.has(probe)) early.dialled(probe.record, isReached);
-    };
     pinger.streamPing(
       probe.record,
       isShort ? Math.max(leftMs, directMs) : leftMs,
       (outcome, error) => {
         probe.stream = outcome;
-        if (!isConnected) noteHost(error !== null && isClosedPort(error));
+        const isClosed = error !== null && isClosedPort(error);
+        const wasHeld = isConnected && outcome === 'silent' && !isClosed;
+        if (this.#running.has(probe)) early.dialled(probe.record, wasHeld);
         if (outcome === 'refused') counters.add('probes.refused');
-        else if (error !== null && isClosedPort(error)) {
+        else if (isClosed) {
           probe.wasRefused = false;
           holders.declined(probe.record);
         }
@@ -350,7 +349,6 @@ export class Prober {
       () => {
         isConnected = true;
         probe.wasRefused = false;
-        noteHost(true);
       },
     );
     if (probe.wasRefused) this.#askHelpers(probe);

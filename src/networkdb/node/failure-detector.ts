@@ -13,8 +13,8 @@ export interface FailureDetector {
   /**
    * Why a member is a suspect, or null.
    *
-   * - `silent`: it has missed a probe although its host answers, as a frozen process does.
-   * - `unreachable`: it has missed a probe, and this node has no sign of its host. It may be running, and know nothing.
+   * - `silent`: it has missed a probe while its host held the connection open, as for a frozen process.
+   * - `unreachable`: it has missed a probe, without that sign. It may be running, and know nothing.
    * - `refused`: its link broke, and its host refuses connections.
    * - `closed`: its link broke, and connections are accepted and closed, as by a sidecar.
    */

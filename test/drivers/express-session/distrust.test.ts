@@ -44,13 +44,14 @@ async function served(world: World, node: SimNode, store: Store): Promise<unknow
 }
 
 for (const nodes of [2, 3]) {
-  test(`neither saves nor reads wait for a killed replica, of ${nodes}`, async () => {
+  test(`reads do not wait for a killed replica, and saves only if nobody else has them, of ${nodes}`, async () => {
     await simulate({ nodes }, async (world) => {
       const { writer, sick } = await shop(world);
       sick.crash();
       for (let step = 0; step < 20; step += 1) {
-        const request = Promise.all([writer.user('s'), writer.set('t', data(`${step}`))]);
-        assert.ok((await msFor(world, request)) < 40);
+        const save = msFor(world, writer.set('t', data(`${step}`)));
+        assert.ok((await msFor(world, writer.user('s'))) < 40);
+        assert.ok((await save) < (nodes === 2 && step === 0 ? 600 : 40));
         await world.sleep(40);
       }
     });
@@ -76,6 +77,63 @@ for (const nodes of [3, 2, 5]) {
     );
   }
 }
+
+/** Takes the connections and the packets from a running replica for a while. */
+function isolate(world: World, node: SimNode, ms: number): void {
+  world.network.partition([[node.host]], 'packets');
+  void new Sidecar(node).restart(world.sleep(ms).then(() => world.heal()));
+}
+
+for (const [nodes, afterMs] of [
+  [2, 1_300],
+  [3, 500],
+] as const) {
+  variant(
+    `a save ${afterMs} ms into an outage of sidecar and packets is read back, of ${nodes}`,
+    async () => {
+      await simulate({ nodes }, async (world) => {
+        const { writer, reader, sick } = await shop(world, { waitMs: 5_000 });
+        isolate(world, sick, 1_800);
+        await world.sleep(afterMs);
+        await writer.set('s', data('new'));
+        assert.equal(await reader.user('s'), 'new');
+      });
+    },
+  );
+}
+
+test('a save is read back although a firewall rejects one of two replicas for a moment', async () => {
+  await simulate({ nodes: 2 }, async (world) => {
+    const { writer, reader, sick } = await shop(world);
+    const endsAt = world.now + 100;
+    for (const { transport } of world.nodes.map(({ runtime }) => runtime)) {
+      const dial = transport.dial.bind(transport);
+      transport.dial = (to, handlers) =>
+        dial(world.now < endsAt ? { ...to, port: 1 } : to, handlers);
+    }
+    world.network.partition([[sick.host]], 'packets');
+    sick.runtime.transport.resetStreams();
+    void world.sleep(100).then(() => world.heal());
+    await writer.set('s', data('new'));
+    assert.equal(await reader.user('s'), 'new');
+  });
+});
+
+slow('a logout does not fail because its check overtakes it after an outage', async () => {
+  for (const seed of [3, 4]) {
+    await simulate({ nodes: 2, seed }, async (world) => {
+      const { writer, sick } = await shop(world);
+      const ids = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h'];
+      for (const id of ids) await writer.set(id, data('ada'));
+      isolate(world, sick, 700);
+      const request = async (id: string, at: number): Promise<void> => {
+        await world.sleep(60 * at);
+        await Promise.all([writer.set('s', data(id.repeat(5_000))), writer.destroy(id)]);
+      };
+      await Promise.all(ids.map(request));
+    });
+  }
+});
 
 test('a logout and a change of a cache wait for a replica that is only suspected early', async () => {
   await simulate({ nodes: 3 }, async (world) => {
