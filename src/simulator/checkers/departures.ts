@@ -105,7 +105,7 @@ export class Departures {
   }
 
   /** Whether a process is on a network, and has heard neither that an owner is there nor that it has left. */
-  isStranger({ life, network, owner }: EntryFact): boolean {
+  isStranger({ life, network, owner }: EntryFact | OwnerFact): boolean {
     const view = this.#views.get(life);
     if (view?.own.get(network) !== true || view.nodes.get(owner)?.state === 'left') return false;
     return !view.attachments.has(pairId(owner, network));

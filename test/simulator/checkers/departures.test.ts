@@ -52,6 +52,10 @@ test("a failed stranger's entry may only hide the older write of a third member"
   const ofStranger = [...start('c'), tellsOf('c', 'joined', 1), entry('c', 'c', { time: 2 })];
   const hidden = entry('a', 'c', { time: 2, isHidden: true });
   feed(make(), written, ofStranger, hidden);
+  // It is dropped when its owner appears, but not once the owner is known to be on the network.
+  const gone = ownerIs('a', 'c', 'gone');
+  feed(make(), written, ofStranger, hidden, gone);
+  assertRefused(make, expected, written, ofStranger, hidden, hasOn('a', 'c', 'joined', 1), gone);
   assertRefused(make, refused, written, ofStranger, entry('a', 'c', { time: 2 }));
   const elsewhere = { time: 3, key: 'other', isHidden: true };
   assertRefused(make, refused, written, ofStranger, entry('a', 'c', elsewhere));
