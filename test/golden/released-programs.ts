@@ -60,8 +60,10 @@ function compiles(release: Release): boolean {
   for (const { path } of readFiles([home], ['package.json'])) rmSync(path);
   for (const { path, text } of readFiles([home], ['.ts'])) {
     const dist = posix.relative(posix.dirname(path), 'dist');
-    // The type tests of 0.2 use one internal module, which has moved.
-    const moved = text.replace('/config/config.ts', '/config.ts');
+    // The type tests and an example of 0.2 import two modules by their place in src/, which has changed.
+    const moved = text
+      .replace('/config/config.ts', '/config.ts')
+      .replaceAll('/src/etcd/', '/src/coordination/etcd/');
     writeFileSync(path, moved.replace(/(?<=from ')[./]+\/src(\/.*)\.ts(?=')/g, `${dist}$1.js`));
   }
   mkdirSync(join(home, 'manual'));
