@@ -62,7 +62,8 @@ export function generationOf(id: string, data: SessionData): string {
 
 /** The key of the marker for a replaced generation. No session has such a key, because `keyOf` encodes colons. */
 export function generationKeyOf(id: string, generation: string): string {
-  return `${keyOf(id)}:${keyOf(generation)}`;
+  const key = keyOf(id);
+  return `${key}:${generation === id ? key : keyOf(generation)}`;
 }
 
 /** The key of the session that a marker of either kind belongs to. */

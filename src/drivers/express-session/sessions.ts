@@ -74,9 +74,9 @@ export class Sessions {
     return Math.floor(clock.wallTime?.() ?? clock.now());
   }
 
-  /** Whether this member's copies may be stale, and it can still ask others. */
-  get shouldAsk(): boolean {
-    return this.#network.node.isOpen && this.#lookups.mayLag && this.#network.standing !== 'left';
+  /** Whether this member trusts its copies, or can no longer ask others. */
+  get usesOwnCopies(): boolean {
+    return !this.#network.node.isOpen || !this.#lookups.mayLag || this.#network.standing === 'left';
   }
 
   /** What this member holds. */

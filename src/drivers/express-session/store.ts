@@ -91,12 +91,13 @@ export class SessionStore extends Store {
   get(id: string, done: Done<SessionData | null>): void {
     this.#run(done, async () => {
       const key = keyOf(id);
-      const found = this.#sessions.read(key);
-      if ('then' in found) return this.#load(id, key, await found);
-      const data = this.#load(id, key, found);
-      // After a stall, the news that writers have skipped this member can arrive in the same turn as the request.
-      const isOutdated = (await this.#reads.wait(key)) || this.#sessions.shouldAsk;
-      return isOutdated ? this.#load(id, key, await this.#sessions.read(key)) : data;
+      const own = this.#sessions.copyOf(key);
+      if (own.text !== undefined) {
+        const data = this.#load(id, key, own);
+        // After a stall, the news that writers have skipped this member can arrive in the same turn as the request.
+        if (!(await this.#reads.wait(key)) && this.#sessions.usesOwnCopies) return data;
+      }
+      return this.#load(id, key, await this.#sessions.read(key));
     });
   }
 
@@ -284,10 +285,12 @@ export class SessionStore extends Store {
     const call = caught(done ?? unheard, (error) =>
       node.warnOfUsage('a callback of the session store threw', { error }),
     );
-    new Promise<T>((resolve) => resolve(work())).then(
-      (result) => call(null, result),
-      (error: unknown) => call(withoutId(error)),
-    );
+    const fail = (error: unknown): void => call(withoutId(error));
+    try {
+      Promise.resolve(work()).then((result) => call(null, result), fail);
+    } catch (error) {
+      void Promise.resolve().then(() => fail(error));
+    }
   }
 }
 
