@@ -6,7 +6,12 @@ const FIGURES = 'docs/reference/performance.md';
 /** Makes a command read its arguments without measuring anything. */
 const DRY_RUN = { bench: '--list', sim: '--help' };
 /** In test/golden/, these are code and reports, which may change. The rest are samples of releases. */
-const NO_SAMPLES = [':!*.ts', ':!test/golden/api', ':!test/golden/public-names.json'];
+const NO_SAMPLES = [
+  ':!*.ts',
+  ':!test/golden/api',
+  ':!test/golden/public-names.json',
+  ':!test/golden/released-warnings.json',
+];
 
 /** The name of a release in the changelog and in testkit/released.ts: 0.4 for 0.4.0, and 0.4.1 for itself. */
 const nameOf = (version) => version.replace(/\.0$/, '');

@@ -65,11 +65,19 @@ function redirectEntryPoints(home: string, today: Manifest): void {
   }
 }
 
+/** The release's tests take still earlier releases from git, so its checkout is a repository that borrows our objects. */
+function shareHistory(home: string): void {
+  const objects = execFileSync('git', ['rev-parse', '--git-path', 'objects'], { encoding: 'utf8' });
+  execFileSync('git', ['init', '--quiet', home]);
+  writeFileSync(join(home, '.git/objects/info/alternates'), `${resolve(objects.trim())}\n`);
+}
+
 /** Makes a checkout of the release in which the library is today's. @returns its folder */
 function checkOut(release: Release): string {
   const home = resolve('.test-dist', `behaviour-${release}`);
   rmSync(home, { recursive: true, force: true });
   extractRelease(release, ['.'], home);
+  shareHistory(home);
   const compiler = join('node_modules', 'typescript-native', 'bin', 'tsc');
   execFileSync(process.execPath, [compiler, '-p', join(home, 'tsconfig.test.json'), '--noCheck']);
   execFileSync(process.execPath, ['scripts/copy-generated.js', '.test-dist/src'], { cwd: home });
