@@ -1,5 +1,6 @@
 import { suspicionMinMs } from '../../../src/memberlist/members/formulas.ts';
 import { resolveNetworkDBConfig } from '../../../src/networkdb/index.ts';
+import { SYNC_TIMEOUT_MS } from '../run/options.ts';
 import type { Settings } from '../run/settings.ts';
 import type { Liveness, Sickness } from './settings.ts';
 
@@ -38,6 +39,8 @@ export interface Bounds {
   readonly everybodyMs: number;
   /** What shards and tasks may take on top, because a member that gets no packets notices a failure only by itself. */
   readonly deafMs: number;
+  /** What a join may take on top. A sync's answer has a connection of its own, so only a timeout shows that it was reset. */
+  readonly lostSyncMs: number;
   /** For healing what the random faults have left: partitions, and members that are not ready. */
   readonly regroupMs: number;
 }
@@ -95,6 +98,7 @@ export function boundsOf({ profile, variant }: Settings, { busy, core, sick }: L
     suspectMs: isOneDead && sick.length === 1 ? factor * intervalMs : null,
     everybodyMs: killedMs + Math.max(...sick.map(delayOf)),
     deafMs: sick.length > 1 && sick.some(isDeaf) ? silentMs : 0,
+    lostSyncMs: sick.some(({ kind }) => kind === 'resetting proxy') ? SYNC_TIMEOUT_MS : 0,
     regroupMs: silentMs + 120 * intervalMs,
   };
 }

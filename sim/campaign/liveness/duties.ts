@@ -46,7 +46,8 @@ export class Duties {
       cluster.core.push(vessel);
       this.#employ(replica);
     };
-    this.#referee.time({ duty: 'admits', what: 'a join', needsEverybody: true }, join());
+    const extraMs = this.#referee.bounds.lostSyncMs;
+    this.#referee.time({ duty: 'admits', what: 'a join', needsEverybody: true, extraMs }, join());
   }
 
   /** Rotates the key. Every healthy member must then encrypt with another one. */

@@ -5,6 +5,8 @@ import { FEATURES, WOVEN_FEATURES } from '../service/caller.ts';
 import { KEY_FILE, TABLES_FILE } from './disk.ts';
 import type { Settings } from './settings.ts';
 
+export const SYNC_TIMEOUT_MS = 10_000;
+
 /* Turns the settings of a run into the options of its nodes and the workload of their services. */
 
 /** Some names are prefixes of others, on purpose. */
@@ -41,7 +43,7 @@ export function optionsOf(
     gossip: { retransmitMult },
     pushPull: { intervalMs: pushPullMs },
     tables: {
-      ...{ bulkSyncIntervalMs: bulkSyncMs, bulkSyncTimeoutMs: 10_000, reapEntryMs },
+      ...{ bulkSyncIntervalMs: bulkSyncMs, bulkSyncTimeoutMs: SYNC_TIMEOUT_MS, reapEntryMs },
       ...(release >= '0.4' ? { route: settings.route, batchMs: settings.batchMs } : {}),
       ...(hasFile ? { file: TABLES_FILE } : {}),
     },
