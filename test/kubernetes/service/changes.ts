@@ -76,6 +76,9 @@ export function changesOn(platform: Platform, { step, isShort }: Stage): Change 
  * for a minute, and longer if a stalled replica fell behind. The full run waits that out. The short one has no time to,
  * and accepts those findings alone.
  *
+ * When five pods start at once on such a machine, one may get a tenth of a core. Its first changes then wait for seconds
+ * behind the rewrite of its tables file. That warning is true too, and stays for ten minutes, so both runs accept it.
+ *
  * @param mayTakeTime - whether any finding is waited out
  * @returns a remark on stalls, or empty
  */
@@ -100,12 +103,12 @@ export async function assertOk(
     const isWhole = groups.flat().length === members;
     if (isWhole && verdict === 'OK') return remark;
     remark = findings.find(({ code }) => code === 'stall')?.problem ?? remark;
+    const rest = findings.filter(({ problem }) => !SAVED_LATE.test(problem));
+    if (isWhole && verdict === 'DEGRADED' && rest.length === 0)
+      return 'a tables file was saved late';
     const isFromStall = (code: string): boolean => ['stall', 'WARN_MEMBER_BEHIND'].includes(code);
     const onlyStalls =
-      isWhole &&
-      remark !== '' &&
-      findings.length > 0 &&
-      findings.every(({ code }) => isFromStall(code));
+      isWhole && remark !== '' && rest.length > 0 && rest.every(({ code }) => isFromStall(code));
     if (onlyStalls && isShort) return remark;
     assert.ok(
       (onlyStalls || mayTakeTime) && performance.now() < deadline,
@@ -114,6 +117,8 @@ export async function assertOk(
     await delay(3_000);
   }
 }
+
+const SAVED_LATE = /WARN_TABLES_FILE: changes wait for seconds/;
 
 interface Verdict {
   readonly verdict: string;
