@@ -119,6 +119,13 @@ export class Cluster {
     return node === this.core[0]?.node && this.plan.sick.some(isBroken);
   }
 
+  /** Whether a member gets neither connections nor packets of full size, so that no request for a repair fits. */
+  get hasUnrepairable(): boolean {
+    const lacksTcp = (it: Sickness): boolean =>
+      it.kind === 'cut one way' && it.mode === 'streams' && !it.isOnePath;
+    return this.fleet.settings.faults.includes('mtu') && this.plan.sick.some(lacksTcp);
+  }
+
   async #serve(vessel: Vessel): Promise<void> {
     const { fleet, plan } = this;
     const { node } = vessel;

@@ -135,8 +135,8 @@ export class Duties {
     const time = (duty: 'flushes' | 'calls', what: string, call: Promise<unknown>): void =>
       this.#referee.time({ duty, what: `${what} by ${node.name}`, needsEverybody: false }, call);
     table.set(key, key.padEnd(100));
-    // Each holder confirms directly, so a flush to all is documented to time out across a broken path.
-    if (!this.#cluster.hasBrokenPath(node)) {
+    // Each holder confirms directly and needs every write, so a flush to all is documented to time out otherwise.
+    if (!this.#cluster.hasBrokenPath(node) && !this.#cluster.hasUnrepairable) {
       this.#referee.time(
         { duty: 'flushes', what: `a flush to all by ${node.name}`, needsEverybody: true },
         this.#flushToAll(replica, others, key),

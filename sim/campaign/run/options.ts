@@ -5,9 +5,9 @@ import { FEATURES, WOVEN_FEATURES } from '../service/caller.ts';
 import { KEY_FILE, TABLES_FILE } from './disk.ts';
 import type { Settings } from './settings.ts';
 
-export const SYNC_TIMEOUT_MS = 10_000;
-
 /* Turns the settings of a run into the options of its nodes and the workload of their services. */
+
+export const SYNC_TIMEOUT_MS = 10_000;
 
 /** Some names are prefixes of others, on purpose. */
 const NETWORKS = ['prod', 'pro', 'prod2'];
