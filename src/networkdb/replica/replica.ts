@@ -7,6 +7,7 @@ import { tombstoneValue } from './tombstone-values.ts';
 import { Evictions } from './evictions.ts';
 import { Expiry, outlastsOf } from './expiry.ts';
 import type { NodeServices } from './node-services.ts';
+import type { Attachment } from './peers/attachments.ts';
 import { Attachments } from './peers/attachments.ts';
 import type { NodeRecord } from './peers/nodes.ts';
 import { NodeTable } from './peers/nodes.ts';
@@ -92,6 +93,8 @@ export class Replica {
   onParticipant: ((network: string, node: string) => void) | null = null;
   /** Set by the engine. Called when another participant has left a network, or the cluster. */
   onParticipantLeft: ((network: string, node: string) => void) | null = null;
+  /** Called when a peer's join replaces its earlier attachment. */
+  onRenewed: ((former: Attachment, attachment: Attachment) => void) | null = null;
   /** Called when a tombstone that has ended older writes is evicted to make room. */
   onEvicted: ((tombstone: StoredEntry) => void) | null = null;
   readonly #services: Services;
@@ -290,6 +293,8 @@ export class Replica {
   attach(node: string, network: string, time: number, standing: AttachmentStanding = {}): void {
     const { isJoining, readyMs } = standing;
     const attachment = { time, isLeaving: false, expiresAt: 0, isJoining, readyMs };
+    const former = this.attachments.peer(node, network);
+    if (former !== undefined) this.onRenewed?.(former, attachment);
     this.attachments.setPeer(node, network, attachment);
     if (this.nodes.isActive(node)) this.addParticipant(network, node);
   }

@@ -138,6 +138,7 @@ export class Confirmations {
       if (time > 0 && state.attachments.joined(network) !== undefined)
         this.#evicted.addDeparted(network, time);
     };
+    state.replica.onRenewed = (former, attachment) => this.#stays.renewed(former, attachment);
     state.replica.onEvicted = (tombstone) => {
       if (this.#ownWrites.includes(tombstone)) this.#evicted.add(tombstone);
     };

@@ -228,3 +228,18 @@ test('a member by whose date an entry has long expired does not hold up a flush'
     });
   }
 });
+
+test('a member that only repeats its attachment, as for each starting process, stays a holder', async () => {
+  await withMembers(3, async (world, [a, b, c]) => {
+    await world.sleep(10_000);
+    c.node.pause(400);
+    a.table.set('key', 'value');
+    const flushed = a.network.flush();
+    await world.sleep(50);
+    await b.node.db.join([a.node.host]);
+    b.node.pause(3_000);
+    const { holders, tookMs } = await flushed;
+    assert.equal(holders.length, 2);
+    assert.ok(tookMs < 1_000, `${tookMs}`);
+  });
+});
