@@ -18,6 +18,7 @@ export interface Recovery {
 
 const NO_DRAWS = { node: 0, other: 0, key: 0 };
 const POLL_MS = 250;
+const DUE_TASKS_MS = 5_000;
 /** Once the nodes agree, this is ample for grace periods, repeated writes, slow readers and reports of losses. */
 const SETTLE_MS = 120_000;
 
@@ -86,6 +87,16 @@ export async function encore(fleet: Fleet): Promise<void> {
   for (const network of networks) schedule(fleet, network);
   await world.sleep(1_000);
   await world.converge();
+}
+
+/** A member that waits for its seeds is not idle yet, because it runs the tasks that are due once it is ready. */
+export async function outwaitJoins({ networks, vessels, world }: Fleet): Promise<void> {
+  const isJoining = ({ service }: Vessel): boolean =>
+    networks.some((name) => service.site(name)?.network.standing === 'joining');
+  if (!vessels.some(isJoining)) return;
+  const endMs = world.now + SETTLE_MS;
+  while (vessels.some(isJoining) && world.now < endMs) await world.sleep(POLL_MS);
+  await world.sleep(DUE_TASKS_MS);
 }
 
 /**

@@ -8,7 +8,7 @@ import { SLOW_READ_MS } from '../service/messages.ts';
 import { runShop } from '../shop/run.ts';
 import { runTurnover } from '../turnover/run.ts';
 import type { Recovery } from './calm.ts';
-import { breachesIn, encore, recover, rest } from './calm.ts';
+import { breachesIn, encore, outwaitJoins, recover, rest } from './calm.ts';
 import { playFaults, simulationOf } from './faults.ts';
 import type { Vessel } from './fleet.ts';
 import { Fleet } from './fleet.ts';
@@ -82,6 +82,7 @@ export async function run(plan: Plan, o: RunOptions = {}): Promise<Outcome> {
 async function quiet(fleet: Fleet): Promise<void> {
   const { world, settings } = fleet;
   const forgets = settings.isForgetting && !fleet.has('idle');
+  await outwaitJoins(fleet);
   // The old peer may bring outdated news, such as the leave of an earlier process. That is a fault like any other.
   const isDisturbed = await introduceForger(fleet);
   await world.converge(isDisturbed ? {} : { withinMs: SPREAD_MS });
