@@ -18,7 +18,12 @@ export class Disk extends MemoryFiles {
     this.id = id;
   }
 
-  /** The changelog's step for going back to 0.2: only the `hex:` lines stay in a key file of today. */
+  /** Whether the tables file has version 2, which 0.2 refuses. */
+  get hasExpiringEntries(): boolean {
+    return /^networkdb-tables 2$/m.test(this.get(TABLES_FILE) ?? '');
+  }
+
+  /** The manual's step for going back to 0.2: only the `hex:` lines stay in a key file of today. */
   downgradeKeyFile(): void {
     const lines = this.get(KEY_FILE)?.split('\n') ?? [];
     if (!lines.includes('networkdb-keys 2')) return;

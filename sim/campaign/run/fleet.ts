@@ -148,7 +148,10 @@ export class Fleet {
     const life = name === `n${this.#started}` ? name : `${name}~${this.#started}`;
     const host = start.host ?? this.nextHost();
     const disk = start.disk ?? new Disk(life);
-    const program = nth(this.programs, (settings.seed >> 2) + this.#started) as Program;
+    const fitting = this.programs.filter(
+      (one) => one.release !== '0.2' || !disk.hasExpiringEntries,
+    );
+    const program = nth(fitting, (settings.seed >> 2) + this.#started) as Program;
     const { release, cronCoordinator, rateLimiter, sessionStore } = program;
     // In half of the runs with files, one process in three has none.
     const isSpared = settings.seed % 2 === 0 && this.#started % 3 === 0;
