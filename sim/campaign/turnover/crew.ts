@@ -22,6 +22,8 @@ export class Crew {
   readonly counts: Record<string, number> = {};
   /** How many replicas should run. */
   size: number;
+  /** When the last deploy ended. */
+  deployedAt = -Infinity;
   #started = 0;
 
   constructor(world: World, settings: Settings) {

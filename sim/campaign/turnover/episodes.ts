@@ -12,6 +12,9 @@ const GAPS_MS = [0, 0, 300, 1_000, 3_000, 10_000];
 /** For how long a replacement that starts first runs beside the old replica. */
 const OVERLAPS_MS = [0, 500, 2_000];
 
+/** For how long after a deploy the manual allows a loss to go unreported. */
+const SURGE_MS = 120_000;
+
 export const EPISODES: Readonly<Record<Episode, (crew: Crew, step: Step) => Promise<void>>> = {
   /** One replica is killed and replaced. */
   async crash(crew, step) {
@@ -24,17 +27,19 @@ export const EPISODES: Readonly<Record<Episode, (crew: Crew, step: Step) => Prom
       await replace(crew, old, step.node % 3 === 0 ? 'stop' : 'kill', step);
       await crew.world.sleep(step.ms % 6_000);
     }
+    crew.deployedAt = crew.world.now;
   },
 
   /**
    * A replica is lost. The restart of another must not hide that. The oldest stays, because a member that joined
-   * lately does not know whom the others have replaced.
+   * lately does not know whom the others have replaced. After a deploy no member knows, so the restart waits until it
+   * cannot be mistaken for the end of a deploy that starts new replicas first.
    */
   async vanish(crew, step) {
     crew.count('turnover: losses');
     await crew.end(pick(crew, step.node, 1), step.ms % 2 === 0 ? 'vanish' : 'kill');
     await crew.check();
-    await crew.world.sleep(20_000);
+    await crew.world.sleep(Math.max(20_000, crew.deployedAt + SURGE_MS - crew.world.now));
     await replace(crew, pick(crew, step.other, 1), 'stop', step);
     await crew.check();
     await crew.start();
