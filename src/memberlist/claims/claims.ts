@@ -241,6 +241,11 @@ export class ClaimHandler {
     return Math.min(expectedConfirmations(config.suspicion.mult, count), peers);
   }
 
+  /** Whether a member may be a process of a crash loop. */
+  isShortLived(record: MemberRecord): boolean {
+    return this.#crashLoops.isShortLived(record);
+  }
+
   /** Records that a member answered a direct or indirect probe. */
   answered(record: MemberRecord): void {
     this.#suspicions.get(record.name)?.answered();

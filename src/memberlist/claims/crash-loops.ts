@@ -42,12 +42,18 @@ export class CrashLoops {
     this.#arrivals.delete(record);
   }
 
+  /** Whether a member has probably died already, or soon will. */
+  isShortLived(record: MemberRecord): boolean {
+    const now = this.#context.ports.clock.now();
+    const arrivedAt = this.#arrivals.get(record) ?? -Infinity;
+    return now < this.#loopsUntil && now - arrivedAt < this.#ms(LOOP_INTERVALS);
+  }
+
   /** How many members no suspicion should wait for. */
   shortLivedCount(): number {
-    const now = this.#context.ports.clock.now();
-    if (now >= this.#loopsUntil) return 0;
-    for (const [record, arrivedAt] of this.#arrivals)
-      if (now - arrivedAt >= this.#ms(LOOP_INTERVALS)) this.#arrivals.delete(record);
+    if (this.#context.ports.clock.now() >= this.#loopsUntil) return 0;
+    for (const record of this.#arrivals.keys())
+      if (!this.isShortLived(record)) this.#arrivals.delete(record);
     return this.#arrivals.size;
   }
 

@@ -269,15 +269,13 @@ export class Prober {
   #askHelpers(probe: Probe): void {
     if (!this.#running.has(probe) || probe.isIndirect) return;
     probe.isIndirect = true;
-    const { config, counters, ownAddress, pinger, ports, rollCall, sender, table } = this.#context;
+    const { config, counters, ownAddress, pinger, ports, sender } = this.#context;
     const { record } = probe;
     counters.add('probes.indirect');
     if (probe.sentBytes > SAFE_PACKET_BYTES) sender.doubtfulPaths.add(record.address);
     ownAddress.review();
     ports.logger.debug({ node: record.name }, 'no direct answer to a probe');
-    const isHelper = (each: MemberRecord): boolean =>
-      isLivePeer(each) && each !== record && !rollCall.isUnreachable(each);
-    const helpers = table.pick(config.probe.indirectChecks, isHelper);
+    const helpers = this.#helpersFor(record);
     probe.helperCount = helpers.length;
     for (const helper of helpers) {
       const wantsNack = config.probe.nacks && sendsNacks(helper);
@@ -291,6 +289,18 @@ export class Prober {
       });
     }
     this.#tryStream(probe);
+  }
+
+  /** The processes of a crash loop come last, because most of them have died. */
+  #helpersFor(target: MemberRecord): MemberRecord[] {
+    const { claims, config, rollCall, table } = this.#context;
+    const { indirectChecks } = config.probe;
+    const canHelp = (each: MemberRecord): boolean =>
+      isLivePeer(each) && each !== target && !rollCall.isUnreachable(each);
+    const pick = (count: number, isShortLived: boolean): MemberRecord[] =>
+      table.pick(count, (each) => canHelp(each) && claims.isShortLived(each) === isShortLived);
+    const lasting = pick(indirectChecks, false);
+    return [...lasting, ...pick(indirectChecks - lasting.length, true)];
   }
 
   /** Without a helper that could bear witness, this node's word is enough. */
