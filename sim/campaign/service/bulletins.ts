@@ -13,6 +13,8 @@ interface Bulletin {
 
 const NAME = 'bulletins';
 const TOPICS = ['left', 'right'] as const;
+/** For up to this long, a member compares a returning owner's entries before it shows them. */
+const RETURN_MS = 1_000;
 
 /** Announces writes with `afterWrites`, in messages, requests and replies. Each topic has a listener of its own. */
 export class Bulletins {
@@ -22,6 +24,8 @@ export class Bulletins {
   readonly #channel: Channel<Bulletin>;
   readonly #service: Service<Bulletin, Bulletin>;
   readonly #key: string;
+  /** By member: until when its entries may be hidden, because it has failed. */
+  readonly #hiddenUntil = new Map<string, number>();
   #number = 0;
 
   constructor(caller: Caller, network: Network, signal: AbortSignal) {
@@ -43,6 +47,12 @@ export class Bulletins {
       return this.#write();
     };
     this.#service.serve(answer, { signal });
+    const joined = ({ name }: { readonly name: string }): void => {
+      if (this.#hiddenUntil.has(name))
+        this.#hiddenUntil.set(name, network.node.clock.now() + RETURN_MS);
+    };
+    caller.db.on('fail', ({ name }) => this.#hiddenUntil.set(name, Infinity), { signal });
+    caller.db.on('join', joined, { signal });
   }
 
   /** @param draw - its bits choose the topics */
@@ -62,7 +72,8 @@ export class Bulletins {
 
   #check(by: EventFields['announced']['by'], { from, key, number }: Bulletin): void {
     const read = this.#table.get(key) ?? 0;
-    const isListed = this.#network.peers().includes(from);
+    const isHidden = this.#network.node.clock.now() <= (this.#hiddenUntil.get(from) ?? -Infinity);
+    const isListed = this.#network.peers().includes(from) && !isHidden;
     this.#caller.record({
       kind: 'announced',
       network: this.#network.name,
