@@ -129,12 +129,13 @@ export interface EventFields {
   unsubscribed: { subscription: string };
   /** Names the key whose writes a member announces during this stay. */
   announcing: OnNetwork & { key: string };
-  /** A member was told that `key` is set to `number`. It then found `read` there, or 0, and the sender among its peers or not. */
+  /** A member was told that `key` is set to `number`. It then found `read` there, or 0. */
   announced: OnNetwork & {
     by: 'message' | 'request' | 'reply';
     key: string;
     number: number;
     read: number;
+    /** Whether the sender was among its peers, and had not just returned from a failure. */
     isListed: boolean;
   };
 
@@ -254,6 +255,8 @@ export const SLOWLY_WATCHED = 't0';
 
 /** The channel with `onSlow: 'drop'`. */
 export const TICKER = 'ticker';
+/** The size of each message with which a member overfills that channel. */
+export const SPILL_BYTES = 1_048_576;
 
 /** The `ttlMs` of every lock. Most pauses and partitions last longer. */
 export const LOCK_TTL_MS = 4_000;

@@ -1,5 +1,5 @@
 import type { Event } from '../history/events.ts';
-import { TICKER } from '../history/events.ts';
+import { SPILL_BYTES, TICKER } from '../history/events.ts';
 import type { History, Life, Stay } from '../history/history.ts';
 import { during, listAt, peersAt } from '../history/history.ts';
 import type { Rule } from './rule.ts';
@@ -9,6 +9,8 @@ import { keep, KNOWN_MS, wasPaused, when } from './rule.ts';
 
 /** On a healthy network a message arrives within this time, whatever other channels do. */
 const PROMPT_MS = 3_000;
+/** A sender of 0.2 needs two checks of 2.5 s to replace a connection that a partition has left dead. */
+const REDIAL_OF_0_2_MS = 5_000;
 /** A call that never waits for a receiver may still yield to the event loop. */
 const TURN_MS = 1;
 
@@ -99,7 +101,9 @@ export const MESSAGE_RULES: readonly Rule[] = [
         if (!history.hasLinksAt(message) || sender === undefined) continue;
         // This channel drops messages even for a healthy receiver, if its sender is fast enough.
         if (message.channel === TICKER) continue;
-        const untilMs = message.atMs + PROMPT_MS;
+        const mayRedial = sender.life.release === '0.2' && !history.conditions.isPrompt;
+        const boundMs = PROMPT_MS + (mayRedial ? REDIAL_OF_0_2_MS : 0);
+        const untilMs = message.atMs + boundMs;
         if ((sender.over?.atMs ?? Infinity) < untilMs || isRefused(history, message)) continue;
         for (const [stay, listening] of listenersOf(history, message, untilMs)) {
           const { life } = stay;
@@ -107,7 +111,7 @@ export const MESSAGE_RULES: readonly Rule[] = [
           if (!isKnown || listening.atMs > message.atMs - KNOWN_MS) continue;
           if (maySlowDown(history, message, keep('0.3', life, sender.life))) continue;
           if ((arrivals(message, life)?.atMs ?? Infinity) <= untilMs) continue;
-          yield `${life.id} did not get ${messageText(message)} within ${PROMPT_MS} ms`;
+          yield `${life.id} did not get ${messageText(message)} within ${boundMs} ms`;
         }
       }
     },
@@ -217,8 +221,14 @@ function hasMet(
   );
 }
 
-/** Whether a slow reader may delay a message: on its own channel, or on any if the two members have one lane. */
+/**
+ * Whether a message may have to wait for a slow reader of its channel. If the two members have one lane, it also waits
+ * for those of other channels, and behind the megabytes that its sender has spilled into the ticker.
+ */
 function maySlowDown(history: History, message: Event<'sending'>, hasLanes: boolean): boolean {
+  const isSpill = ({ channel, id, life, n }: Event<'sending'>): boolean =>
+    channel === TICKER && id.endsWith(`(${SPILL_BYTES})`) && life === message.life && n < message.n;
+  if (!hasLanes && history.of('sending').some(isSpill)) return true;
   return history
     .of('listening')
     .some(({ isSlow, channel }) => isSlow && (!hasLanes || channel === message.channel));

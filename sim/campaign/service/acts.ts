@@ -1,4 +1,4 @@
-import { CLIENTS, EXPIRING, LASTING, TICKER } from '../history/events.ts';
+import { CLIENTS, EXPIRING, LASTING, SPILL_BYTES, TICKER } from '../history/events.ts';
 import type { Caller, Feature } from './caller.ts';
 import { nth } from './caller.ts';
 import { padded } from './labels.ts';
@@ -223,7 +223,7 @@ function flood({ messages }: Site): void {
 
 /** More than a sender queues for one receiver, and then a message that must not wait for it. */
 function spill({ messages }: Site): void {
-  for (let i = 0; i < 36; i += 1) void messages?.send(TICKER, null, 1_048_576);
+  for (let i = 0; i < 36; i += 1) void messages?.send(TICKER, null, SPILL_BYTES);
   void messages?.send('news', null, 0);
 }
 
