@@ -59,7 +59,8 @@ class Member {
     // Heartbeats every second, so that a run of this program is short.
     const seeds = `etcd:${url}?discovery.heartbeat=1&discovery.ttl=3`;
     const script = fileURLToPath(import.meta.url).replace(/main(\.[jt]s)$/, 'member$1');
-    this.child = start(process.execPath, [script, name], seeds);
+    // Node's flags include the loader of tsx, if that runs this program.
+    this.child = start(process.execPath, [...process.execArgv, script, name], seeds);
     this.child.stdout?.setEncoding('utf8').on('data', (text: string) => {
       if (text.startsWith('joins')) this.joinsAt = performance.now();
       this.seen = Number(/members (\d+)\s*$/.exec(text)?.[1] ?? this.seen);

@@ -28,7 +28,9 @@ class Service {
   constructor(name: string, ...args: string[]) {
     const script = fileURLToPath(import.meta.url).replace(/main(\.[jt]s)$/, 'service$1');
     const stdio = ['ignore', 'pipe', 'inherit'] as const;
-    this.child = spawn(process.execPath, [script, '--name', name, ...args], { stdio: [...stdio] });
+    // Node's flags include the loader of tsx, if that runs this program.
+    const command = [...process.execArgv, script, '--name', name, ...args];
+    this.child = spawn(process.execPath, command, { stdio: [...stdio] });
     this.child.stdout?.setEncoding('utf8').on('data', (text: string) => (this.said += text));
     process.once('exit', () => this.child.kill('SIGKILL'));
   }
