@@ -263,7 +263,7 @@ function mergeOwned(parts: HandlerParts, write: Write, source: Source, network: 
   if (held !== undefined && order <= 0) {
     if (order === 0) acknowledge(parts, write, source);
     else if (!isDeleted) parts.notices.writeLost(owner, held);
-    if (source.path === 'repair') parts.comparison.standsAbove(held);
+    if (order < 0 && source.path === 'repair') parts.comparison.standsAbove(held);
     return refuse(state, 'stale');
   }
   if (held === undefined && state.expiry.isOver(space, write)) return refuse(state, 'stale');

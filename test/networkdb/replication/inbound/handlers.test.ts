@@ -305,6 +305,23 @@ test('events of a failed owner are stored hidden and appear when it returns', as
   self.kill();
 });
 
+test('a hidden entry answers a repair with an older write, but not one with its own copy', () => {
+  const { self } = bench();
+  joined(self, 'third', 3);
+  receive(self, tableEvent({ time: 10 }));
+  gone(self, 'peer');
+  const sentAfterRepair = (time: number): number => {
+    const payload = encodeCompoundMessage([tableEvent({ time })]);
+    const repair = { time: 30, isRequest: false, node: 'third', networks: [], payload };
+    receive(self, wrapGossip(GOSSIP_TYPE.bulkSync, encodeBulkSync(repair)));
+    return self.engine.stats().counters['tables.comparisons.sent'] ?? 0;
+  };
+  // The sender would answer an answer in the same way, without end.
+  assert.equal(sentAfterRepair(10), 0);
+  assert.equal(sentAfterRepair(9), 1);
+  self.kill();
+});
+
 test('a failed node that turns out to have left loses its entries without a second delete', () => {
   const { self } = bench();
   receive(self, tableEvent({ time: 10 }));
