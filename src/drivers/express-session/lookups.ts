@@ -34,6 +34,8 @@ export class Lookups {
   readonly #service: Service<string, Answer>;
   readonly #waitMs: number;
   readonly #distrust: Distrust;
+  /** Each function ends the pause of one lookup before its next try. */
+  readonly #pauses = new Set<() => void>();
 
   constructor(network: Network, name: string, waitMs: number, copyOf: (key: string) => Copy) {
     this.#network = network;
@@ -127,6 +129,19 @@ export class Lookups {
 
   stop(): void {
     this.#distrust.stop();
+    for (const end of this.#pauses) end();
+  }
+
+  #pause(): Promise<void> {
+    return new Promise((resolve) => {
+      const end = (): void => {
+        timer.cancel();
+        this.#pauses.delete(end);
+        resolve();
+      };
+      const timer = this.#network.node.clock.schedule(RETRY_MS, end);
+      this.#pauses.add(end);
+    });
   }
 
   /** A member that has counted this one as failed refuses it for a moment, so a lagging member tries again. */
@@ -146,7 +161,7 @@ export class Lookups {
         const mayPass = code === 'ERR_CALL_LOST' || fields?.reason === 'unreachable';
         if (!mayPass || !node.isOpen || node.clock.now() + RETRY_MS >= endsAt) return null;
       }
-      await new Promise<void>((resolve) => node.clock.schedule(RETRY_MS, resolve));
+      await this.#pause();
     }
     return null;
   }
