@@ -11,7 +11,9 @@ export async function meterTraffic(cluster: Cluster, referee: Referee): Promise<
   const { fleet, plan } = cluster;
   const members = plan.core + plan.sick.length + 1;
   // A joiner whose full copy is slow to begin also asks each member for that member's own entries.
-  const copies = plan.busy === null ? 1 : 2;
+  // Members send those unasked to one that restarts under its name, when they fetch its entries.
+  const keepsName = plan.sick.some((it) => it.kind === 'crash loop' && it.keeps.includes('name'));
+  const copies = plan.busy !== null || keepsName ? 2 : 1;
   // Writes are sent again in each pause of a stuttering member, and a long probe interval does not slow that down.
   const stutters = plan.sick.some(({ kind }) => kind === 'stuttering');
   const periods =
