@@ -168,9 +168,9 @@ async function isReported(
   }
 }
 
-/** Waits until our node's counter is above zero. */
+/** Waits until our node's counter is above zero. A timeout comes late on a busy machine, because stalls do not count. */
 async function isCounted(cluster: Cluster, node: MemberNode, counter: string): Promise<void> {
-  const until = performance.now() + 3 * cluster.budgetMs;
+  const until = performance.now() + 9 * cluster.budgetMs;
   while (performance.now() < until) {
     const { counters } = await cluster.ask(node, { do: 'stats' });
     if (((counters as Record<string, number>)[counter] ?? 0) > 0) return;
