@@ -5,6 +5,11 @@ import type { Referee } from './referee.ts';
 type Totals = Readonly<Record<keyof typeof TRAFFIC | 'starts', number>>;
 
 const WINDOW_INTERVALS = 10;
+/**
+ * The connections with which a member finds out that a process has ended: a dial after the link broke, a probe and its
+ * three helpers, the question of who has the address now, and a last ping.
+ */
+const CHECKS_OF_A_CRASH = 7;
 
 /** Holds all traffic on the network against its bounds, in one window after another, until the run ends. */
 export async function meterTraffic(cluster: Cluster, referee: Referee): Promise<never> {
@@ -24,11 +29,15 @@ export async function meterTraffic(cluster: Cluster, referee: Referee): Promise<
     const after = totalsOf(cluster);
     const starts = after.starts - before.starts;
     const tableBytes = Math.max(...cluster.core.map(({ node }) => node.db.stats().tables.bytes));
+    const extra = {
+      packets: 0,
+      connections: starts * (members - 1) * CHECKS_OF_A_CRASH,
+      bytes: (1 + starts) * copies * tableBytes,
+    };
     for (const unit of ['packets', 'connections', 'bytes'] as const) {
       // Each start adds a member for two intervals, which also fetches the tables.
       const pairs = (members - 1) * (members * periods + 4 * starts);
-      const bound =
-        pairs * TRAFFIC[unit] + (unit === 'bytes' ? (1 + starts) * copies * tableBytes : 0);
+      const bound = pairs * TRAFFIC[unit] + extra[unit];
       const what = `${unit} in ${WINDOW_INTERVALS} probe intervals`;
       referee.measure('traffic', what, after[unit] - before[unit], bound);
     }
