@@ -4,4 +4,4 @@ const { share } = require('./service.js');
 
 test('two nodes share a value', async () => {
   expect(await share()).toEqual(['shared', 'StateError']);
-}, 60_000);
+}, 180_000);

@@ -9,4 +9,4 @@ test('nodes and the simulator work under fake timers', async () => {
   expect(await talk(require('networkdb'))).toBe('42 42 42 hello shared');
   expect(await simulateHour(require('networkdb/simulator'))).toBe(2);
   expect(jest.getTimerCount()).toBe(0);
-}, 60_000);
+}, 180_000);

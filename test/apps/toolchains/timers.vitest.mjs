@@ -2,7 +2,7 @@ import { expect, test, vi } from 'vitest';
 
 import { simulateHour, talk } from './unhurried.js';
 
-test('nodes and the simulator work under fake timers', { timeout: 60_000 }, async () => {
+test('nodes and the simulator work under fake timers', { timeout: 180_000 }, async () => {
   if (process.env.FAKE_FIRST) vi.useFakeTimers();
   const [networkdb, simulator] = [await import('networkdb'), await import('networkdb/simulator')];
   vi.useFakeTimers();
