@@ -40,6 +40,15 @@ slow('a stuck test is named', async () => {
   assert.match((await outcomeOf(code, 4_000)).failures.join(), /stuck .* waits forever/);
 });
 
+slow('a long row of synchronous tests does not count as stuck', async () => {
+  const code = `
+    import '${new URL('setup.js', import.meta.url).href}';
+    const block = () => void Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100);
+    for (let i = 0; i < 120; i++) test(String(i), block);`;
+  const { passed, failures } = await outcomeOf(code, 10_000);
+  assert.deepEqual([passed, failures], [120, []]);
+});
+
 test('a file that cannot be loaded, or that ends its process, fails the run', async () => {
   assert.match((await outcomeOf(`throw new Error('at import');`)).failures.join(), /at import/);
   const exits = `test('exits', () => new Promise(() => setTimeout(process.exit, 200, 0)));`;

@@ -1,3 +1,5 @@
+import { beforeEach } from 'node:test';
+
 import fc from 'fast-check';
 
 /* Runs in every test process before its tests. */
@@ -11,3 +13,7 @@ fc.configureGlobal({ seed });
 
 // Processes and workers that a test starts must not inherit the runner's flags.
 process.execArgv = [];
+
+// The reporter writes only when the event loop turns. Without that, a long row of synchronous tests would look stuck.
+const realImmediate = setImmediate;
+beforeEach(async () => new Promise<void>((resolve) => realImmediate(resolve)));
