@@ -223,12 +223,13 @@ function hasMet(
 
 /**
  * Whether a message may have to wait for a slow reader of its channel. If the two members have one lane, it also waits
- * for those of other channels, and behind the megabytes that its sender has spilled into the ticker.
+ * for those of other channels, and behind the megabytes that its sender has just spilled into the ticker.
  */
 function maySlowDown(history: History, message: Event<'sending'>, hasLanes: boolean): boolean {
   const isSpill = ({ channel, id, life, n }: Event<'sending'>): boolean =>
     channel === TICKER && id.endsWith(`(${SPILL_BYTES})`) && life === message.life && n < message.n;
-  if (!hasLanes && history.of('sending').some(isSpill)) return true;
+  const spilledAt = history.of('sending').findLast(isSpill)?.atMs ?? -Infinity;
+  if (!hasLanes && message.atMs < spilledAt + PROMPT_MS) return true;
   return history
     .of('listening')
     .some(({ isSlow, channel }) => isSlow && (!hasLanes || channel === message.channel));

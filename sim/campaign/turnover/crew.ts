@@ -22,7 +22,7 @@ export class Crew {
   readonly counts: Record<string, number> = {};
   /** How many replicas should run. */
   size: number;
-  /** When the last deploy ended. */
+  /** When the last graceful deploy ended. */
   deployedAt = -Infinity;
   #started = 0;
 

@@ -23,17 +23,18 @@ export const EPISODES: Readonly<Record<Episode, (crew: Crew, step: Step) => Prom
 
   /** Every replica is replaced. */
   async deploy(crew, step) {
+    const how = step.node % 3 === 0 ? 'stop' : 'kill';
     for (const old of [...crew.replicas]) {
-      await replace(crew, old, step.node % 3 === 0 ? 'stop' : 'kill', step);
+      await replace(crew, old, how, step);
       await crew.world.sleep(step.ms % 6_000);
     }
-    crew.deployedAt = crew.world.now;
+    if (how === 'stop') crew.deployedAt = crew.world.now;
   },
 
   /**
    * A replica is lost. The restart of another must not hide that. The oldest stays, because a member that joined
-   * lately does not know whom the others have replaced. After a deploy no member knows, so the restart waits until it
-   * cannot be mistaken for the end of a deploy that starts new replicas first.
+   * lately does not know whom the others have replaced. After a graceful deploy no member knows, so the restart waits
+   * until it cannot be mistaken for the end of a deploy that starts new replicas first.
    */
   async vanish(crew, step) {
     crew.count('turnover: losses');
