@@ -32,6 +32,8 @@ export class Cluster {
   readonly dead = new Map<string, Dead>();
   /** The names of the sick members that answer every probe in time. */
   readonly answering = new Set<string>();
+  /** The members that stutter. */
+  readonly stuttering = new Map<SimNode, Stalls>();
   /** When a member that is not dead last ran the scheduled task. */
   taskRanAt = 0;
   /** How many processes it has started. */
@@ -119,11 +121,16 @@ export class Cluster {
     return node === this.core[0]?.node && this.plan.sick.some(isBroken);
   }
 
-  /** Whether a member gets neither connections nor packets of full size, so that no request for a repair fits. */
+  /**
+   * Whether a member without TCP may need more than fits a packet: the request for a repair on a narrow path, or a large
+   * value that was on its way when the member fell sick.
+   */
   get hasUnrepairable(): boolean {
     const lacksTcp = (it: Sickness): boolean =>
       it.kind === 'cut one way' && it.mode === 'streams' && !it.isOnePath;
-    return this.fleet.settings.faults.includes('mtu') && this.plan.sick.some(lacksTcp);
+    const { faults } = this.fleet.settings;
+    const needsTcp = faults.includes('mtu') || (faults.includes('large') && this.plan.isEarly);
+    return needsTcp && this.plan.sick.some(lacksTcp);
   }
 
   async #serve(vessel: Vessel): Promise<void> {
@@ -166,6 +173,7 @@ export class Cluster {
         return this.fleet.begin(this.#resetConnections(node, sickness));
       case 'stuttering':
         if (2 * sickness.forMs < this.#intervalMs) this.answering.add(node.name);
+        this.stuttering.set(node, sickness);
         return this.#stall(node, sickness);
       case 'crash loop':
         return this.fleet.begin(this.#crashLoop(vessel, sickness));

@@ -7,6 +7,9 @@ import type { Replica } from './replica.ts';
 /** The referee ends a wait, and not the call's own timeout. */
 const PATIENT = { timeoutMs: 3_600_000 } as const;
 
+/** A stall counts for a tenth of a probe interval at most, so this many make one. */
+const STALLS_PER_INTERVAL = 10;
+
 /** Gives the core its work, and has the referee time it. */
 export class Duties {
   readonly #cluster: Cluster;
@@ -17,6 +20,8 @@ export class Duties {
   /** The key of the latest write that all members have confirmed. */
   #flushed: string | undefined;
   #requests = 0;
+  /** When a stuttering member last listed a process that had ended during the random faults. */
+  #leftoverListedAt = 0;
 
   constructor(cluster: Cluster, referee: Referee) {
     this.#cluster = cluster;
@@ -74,6 +79,8 @@ export class Duties {
   inspect(): void {
     const { dead, fleet, healthy, replicas, taskRanAt } = this.#cluster;
     for (const replica of healthy) this.#inspectMembers(replica);
+    this.#inspectStutterers();
+    const agreedAt = Math.max(this.#beganAt, this.#leftoverListedAt);
     for (const { node, shards } of replicas.values()) {
       if (!node.isRunning || dead.has(node.name)) continue;
       for (const shard of shards) this.#ownedAt.set(shard, fleet.world.now);
@@ -82,12 +89,12 @@ export class Duties {
     for (const shard of SHARDS) {
       this.#referee.waited(
         { duty: 'shards', what: `${shard} to get an owner`, ...owned },
-        this.#ownedAt.get(shard) ?? this.#beganAt,
+        Math.max(this.#ownedAt.get(shard) ?? 0, agreedAt),
       );
     }
     this.#referee.waited(
       { duty: 'tasks', what: 'the next run of the task', ...owned },
-      Math.max(taskRanAt, this.#beganAt),
+      Math.max(taskRanAt, agreedAt),
     );
   }
 
@@ -104,6 +111,21 @@ export class Duties {
       const boundMs = dead.isSilent ? leniency * silentMs : killedMs;
       const ms = world.now - Math.max(dead.since, this.#beganAt);
       this.#referee.measure('drops', `ms for ${node.name} to drop ${name}`, ms, boundMs);
+    }
+  }
+
+  /** The random faults can keep a verdict from a member. If that member stutters, its own verdict comes late. */
+  #inspectStutterers(): void {
+    const { dead, fleet, stuttering } = this.#cluster;
+    const { intervalMs, silentMs } = this.#referee.bounds;
+    for (const [node, { everyMs }] of stuttering) {
+      for (const { name } of node.db.members()) {
+        if (dead.has(name) || this.#deathOf(name) === undefined) continue;
+        this.#leftoverListedAt = fleet.world.now;
+        const boundMs = silentMs * Math.max(1, (STALLS_PER_INTERVAL * everyMs) / intervalMs);
+        const ms = fleet.world.now - this.#beganAt;
+        this.#referee.measure('drops', `ms for ${node.name} to drop ${name}`, ms, boundMs);
+      }
     }
   }
 
