@@ -21,7 +21,7 @@ export class Duties {
   #flushed: string | undefined;
   #requests = 0;
   /** When a stuttering member last listed a process that had ended during the random faults. */
-  #leftoverListedAt = 0;
+  leftoverListedAt = 0;
 
   constructor(cluster: Cluster, referee: Referee) {
     this.#cluster = cluster;
@@ -80,7 +80,7 @@ export class Duties {
     const { dead, fleet, healthy, replicas, taskRanAt } = this.#cluster;
     for (const replica of healthy) this.#inspectMembers(replica);
     this.#inspectStutterers();
-    const agreedAt = Math.max(this.#beganAt, this.#leftoverListedAt);
+    const agreedAt = Math.max(this.#beganAt, this.leftoverListedAt);
     for (const { node, shards } of replicas.values()) {
       if (!node.isRunning || dead.has(node.name)) continue;
       for (const shard of shards) this.#ownedAt.set(shard, fleet.world.now);
@@ -121,7 +121,7 @@ export class Duties {
     for (const [node, { everyMs }] of stuttering) {
       for (const { name } of node.db.members()) {
         if (dead.has(name) || this.#deathOf(name) === undefined) continue;
-        this.#leftoverListedAt = fleet.world.now;
+        this.leftoverListedAt = fleet.world.now;
         const boundMs = silentMs * Math.max(1, (STALLS_PER_INTERVAL * everyMs) / intervalMs);
         const ms = fleet.world.now - this.#beganAt;
         this.#referee.measure('drops', `ms for ${node.name} to drop ${name}`, ms, boundMs);

@@ -107,7 +107,7 @@ async function work(cluster: Cluster, referee: Referee): Promise<void> {
   // A run outlasts every bound, or work that never ends would pass.
   const workMs = Math.max(WORK_INTERVALS * intervalMs, referee.bounds.everybodyMs + 5 * intervalMs);
   const isOver = (): boolean =>
-    world.now > Math.max(beganAt, referee.silentListedAt) + workMs &&
+    world.now > Math.max(beganAt, referee.silentListedAt, duties.leftoverListedAt) + workMs &&
     !referee.isRunning('admits') &&
     !referee.isRunning('rotates');
   while (!isOver()) {
