@@ -75,7 +75,7 @@ export class ServerPool {
       let load = this.#parts.callers.unanswered(this.lane, member);
       if (record !== undefined && record.failures > 0) {
         serverCount ??= members.filter((name) => this.#rank(name) <= RANK.suspect).length;
-        if (!record.deservesTrial(this.#callCount, serverCount)) load += record.failures;
+        if (!record.deservesTrial(serverCount)) load += record.failures;
       }
       if (rank < best.rank || (rank === best.rank && load < best.load)) best = { at, rank, load };
       if (rank === RANK.ready && load === 0) break;
@@ -94,9 +94,9 @@ export class ServerPool {
     const attachment = this.#state.attachments.peer(member, this.lane.network);
     if (attachment !== undefined && this.#silentSince(member) === Infinity)
       this.#askedAt.set(attachment, this.#state.clock.now());
-    const record = this.#records.get(member) ?? new TrackRecord();
+    const record = this.#records.get(member) ?? new TrackRecord(() => this.#callCount);
     if (this.#records.set(member, record).size > this.#members.length) this.#forgetDeparted();
-    return record.begin(this.#callCount);
+    return record.begin();
   }
 
   /** Notes what a member's answer has shown. */

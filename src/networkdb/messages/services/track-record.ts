@@ -6,37 +6,48 @@
  * throws on purpose does not drive them to a server that hangs.
  *
  * A server needs a call to succeed again, so its failures are overlooked for one call after a pause. Pauses are counted
- * in calls, so that a broken server costs the same small share at any rate.
+ * in calls, so that a broken server costs the same small share at any rate. A pause begins anew with each failure, or it
+ * would pass while a call hangs, and the repeat of that call would be the trial.
  */
 
 /** How the calls of one service to one server have ended. */
 export class TrackRecord {
+  readonly #callCount: () => number;
   #failedCount = 0;
   #forgivenCount = 0;
   /** In a round, each server gets one call. 0 after a success. */
   #pauseRounds = 0;
-  #latestCall = 0;
+  /** The count of calls when the server last got one, or failed one. */
+  #pausedAt = 0;
+
+  /** @param callCount - returns how many calls of the service have begun */
+  constructor(callCount: () => number) {
+    this.#callCount = callCount;
+  }
 
   /** The failures that still count. */
   get failures(): number {
     return this.#failedCount - this.#forgivenCount;
   }
 
-  /** Whether the server has paused for long enough. @param call - the number of a call among all of the service */
-  deservesTrial(call: number, serverCount: number): boolean {
-    return call - this.#latestCall >= Math.max(1, this.#pauseRounds) * serverCount;
+  /** Whether the server has paused for long enough. */
+  deservesTrial(serverCount: number): boolean {
+    return this.#callCount() - this.#pausedAt >= Math.max(1, this.#pauseRounds) * serverCount;
   }
 
   /** Notes that the server gets a call. @returns the function that notes how it has ended */
-  begin(call: number): (hasSucceeded: boolean) => void {
+  begin(): (hasSucceeded: boolean) => void {
     const failedBefore = this.#failedCount;
     // Fixed now, so that calls which fail together double the pause only once.
     const longerRounds = Math.min(Math.max(1, 2 * this.#pauseRounds), MAX_PAUSE_ROUNDS);
-    this.#latestCall = call;
+    this.#pausedAt = this.#callCount();
     return (hasSucceeded) => {
       this.#pauseRounds = hasSucceeded ? 0 : Math.max(this.#pauseRounds, longerRounds);
       if (hasSucceeded) this.#forgivenCount = Math.max(this.#forgivenCount, failedBefore);
-      else this.#failedCount += 1;
+      else {
+        this.#failedCount += 1;
+        this.#pausedAt = this.#callCount();
+      }
     };
   }
 }

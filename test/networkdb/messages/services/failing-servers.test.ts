@@ -37,6 +37,21 @@ for (const [fault, handler, abortMs] of [
   );
 }
 
+test('the repeat of a call that has timed out goes to another server', () =>
+  withServers(['n1', 'n2', 'n3'], async (world) => {
+    serviceOf(world, 'n4').serve(hang);
+    const call = (): Promise<string> => serviceOf(world, 'n1').callAny(0, { timeoutMs: 300 });
+    const repeats: Promise<string>[] = [];
+    const repeat = (): void => void repeats.push(call().catch(() => 'failed again'));
+    for (let at = 0; at < 200; at += 1) {
+      call().catch(repeat);
+      await world.sleep(20 + (at % 7));
+    }
+    await world.sleep(1_000);
+    const replies = await Promise.all(repeats);
+    assert.ok(replies.length >= 3 && !replies.includes('failed again'), replies.join());
+  }));
+
 slow('a server that fails most calls at once gets no more than its share', () =>
   withServers([], async (world) => {
     let count = 0;
