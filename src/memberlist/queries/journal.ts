@@ -22,6 +22,8 @@ export class Journal {
   #warnings: Entry[] = [];
   readonly #notes: Entry[] = [];
   #count = 0;
+  /** The count of entries when another member last joined. */
+  #metAt = 0;
 
   constructor({ events, ports }: Uses<'events' | 'ports'>) {
     const { listeners } = events;
@@ -29,6 +31,9 @@ export class Journal {
     for (const kind of ['join', 'suspect', 'fail', 'leave'] as const) {
       listeners.on(kind, ({ name }) => this.#keep(this.#events, MAX_EVENTS, { kind, text: name }));
     }
+    listeners.on('join', ({ isLocal }) => {
+      if (!isLocal) this.#metAt = this.#count;
+    });
     events.onWarning = ({ code, message, fields }, { isNote = false }) => {
       const { host, path } = { ...fields };
       this.#keep(isNote ? this.#notes : this.#warnings, MAX_WARNINGS, {
@@ -46,8 +51,9 @@ export class Journal {
   /** The warnings, oldest first, as lines of a status. */
   warnings(): WarningLine[] {
     const now = this.#clock.now();
-    return this.#warnings.map(({ at, kind, text, about }) => {
-      return { warning: kind, message: text, agoMs: Math.round(now - at), ...about };
+    return this.#warnings.map(({ number, at, kind, text, about }) => {
+      const line = { warning: kind, message: text, agoMs: Math.round(now - at), ...about };
+      return kind === 'WARN_ALONE' && number <= this.#metAt ? { ...line, isOver: true } : line;
     });
   }
 

@@ -51,6 +51,8 @@ export type WarningLine = Readonly<{
   agoMs: number;
   host?: string | undefined;
   path?: string | undefined;
+  /** Set if the member knows that the cause has ended. */
+  isOver?: boolean | undefined;
 }>;
 
 /** In `status`: a warning that leaves the verdict as it is. Commands before 1.1 skip the line. */

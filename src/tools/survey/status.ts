@@ -38,7 +38,11 @@ type Head = Read<
 >;
 
 /** A warning that a member remembers. */
-export type PastWarning = Read<WarningLine, 'warning' | 'message' | 'agoMs', 'host' | 'path'>;
+export type PastWarning = Read<
+  WarningLine,
+  'warning' | 'message' | 'agoMs',
+  'host' | 'path' | 'isOver'
+>;
 
 /** Messages of one channel that wait at their sender for one receiver. */
 export type Backlog = Omit<StatusRows['backlog'], 'kind'>;
@@ -184,6 +188,7 @@ const readWarning = shape<PastWarning>({
   agoMs: number,
   host: optional(text),
   path: optional(text),
+  isOver: optional(flag),
 });
 
 const readBacklog = shape<Backlog>({

@@ -176,6 +176,8 @@ function isExposure({ warning, message, host }: PastWarning): boolean {
 
 function isOver(past: PastWarning, { status }: Answered, members: readonly Answered[]): boolean {
   const { warning, agoMs, host } = past;
+  if (past.isOver === true) return true;
+  // Members before 1.2 do not say whether they have met others since.
   if (warning === 'WARN_ALONE') return status.members > 1;
   const isRestarted = (sender: Answered): boolean =>
     sender.address.host === host && sender.status.uptimeMs < agoMs;
