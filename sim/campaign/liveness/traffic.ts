@@ -2,7 +2,7 @@ import { TRAFFIC } from './bounds.ts';
 import type { Cluster } from './cluster.ts';
 import type { Referee } from './referee.ts';
 
-type Totals = Readonly<Record<keyof typeof TRAFFIC | 'starts', number>>;
+type Totals = Readonly<Record<keyof typeof TRAFFIC | 'starts' | 'tableBytes', number>>;
 
 const WINDOW_INTERVALS = 10;
 /**
@@ -15,10 +15,7 @@ const CHECKS_OF_A_CRASH = 7;
 export async function meterTraffic(cluster: Cluster, referee: Referee): Promise<never> {
   const { fleet, plan } = cluster;
   const members = plan.core + plan.sick.length + 1;
-  // A joiner whose full copy is slow to begin also asks each member for that member's own entries.
-  // Members send those unasked to one that restarts under its name, when they fetch its entries.
-  const keepsName = plan.sick.some((it) => it.kind === 'crash loop' && it.keeps.includes('name'));
-  const copies = plan.busy !== null || keepsName ? 2 : 1;
+  const copies = copiesPerStart(cluster, members);
   // Writes are sent again in each pause of a stuttering member, and a long probe interval does not slow that down.
   const stutters = plan.sick.some(({ kind }) => kind === 'stuttering');
   const periods =
@@ -28,7 +25,7 @@ export async function meterTraffic(cluster: Cluster, referee: Referee): Promise<
     await fleet.world.sleep(WINDOW_INTERVALS * referee.bounds.intervalMs);
     const after = totalsOf(cluster);
     const starts = after.starts - before.starts;
-    const tableBytes = Math.max(...cluster.core.map(({ node }) => node.db.stats().tables.bytes));
+    const tableBytes = Math.max(before.tableBytes, after.tableBytes);
     const extra = {
       packets: 0,
       connections: starts * (members - 1) * CHECKS_OF_A_CRASH,
@@ -44,11 +41,24 @@ export async function meterTraffic(cluster: Cluster, referee: Referee): Promise<
   }
 }
 
-function totalsOf({ fleet, starts }: Cluster): Totals {
+/**
+ * A start exchanges the tables with one member: it gets a copy, and sends what it has from its file.
+ *
+ * It also syncs with each member if that copy is slow to begin, or if they knew a process of its name. Those syncs
+ * carry the members' own entries, which add up to a copy, and each answer can hold all lasting entries.
+ */
+function copiesPerStart({ fleet, plan }: Cluster, members: number): number {
+  const keepsName = plan.sick.some((it) => it.kind === 'crash loop' && it.keeps.includes('name'));
+  const answers = members - 1;
+  return (fleet.settings.hasDisk ? 2 : 1) + (plan.busy !== null || keepsName ? 1 + answers : 0);
+}
+
+function totalsOf({ core, fleet, starts }: Cluster): Totals {
   const counters = fleet.world.network.counters();
   const count = (name: string): number => counters[name] ?? 0;
   return {
     starts,
+    tableBytes: Math.max(...core.map(({ node }) => node.db.stats().tables.bytes)),
     packets: count('packets.sent'),
     connections: count('streams.opened') / 2 + count('streams.refused'),
     bytes: count('packets.bytes') + count('streams.bytes'),
