@@ -49,6 +49,9 @@ export class Distrust {
   #ranAt: number;
   #ranOnDate: number;
   #returnedAt = -Infinity;
+  /** The network's members at the latest beat, and at the one before the latest stall. */
+  #peers: readonly string[] = [];
+  #peersBeforeStall: readonly string[] = [];
 
   constructor(network: Network, waitMs: number) {
     const { clock, detector } = network.node;
@@ -75,12 +78,20 @@ export class Distrust {
     return this.wasAway || this.#network.node.detector?.hasBrokenLink() === true;
   }
 
+  /** Whether this member has returned within `ms`, and members that it knew before its stall have gone. */
+  missesPeers(ms: number): boolean {
+    if (this.#network.node.clock.now() - this.#returnedAt >= ms) return false;
+    const peers = new Set(this.#network.peers());
+    return this.#peersBeforeStall.some((name) => !peers.has(name));
+  }
+
   stop(): void {
     this.#timer?.cancel();
   }
 
   #beat(): void {
     this.#noteRunning();
+    if (this.#network.node.isOpen) this.#peers = this.#network.peers();
     const beatMs = BEAT_SHARE * this.#patienceMs;
     this.#timer = this.#network.node.clock.schedule(beatMs, () => this.#beat());
   }
@@ -91,7 +102,10 @@ export class Distrust {
     const now = clock.now();
     const date = clock.wallTime?.() ?? 0;
     const awayMs = Math.max(now - this.#ranAt, date - this.#ranOnDate);
-    if (awayMs > STALL_SHARE * this.#patienceMs) this.#returnedAt = now;
+    if (awayMs > STALL_SHARE * this.#patienceMs) {
+      this.#returnedAt = now;
+      this.#peersBeforeStall = this.#peers;
+    }
     this.#ranAt = now;
     this.#ranOnDate = date;
   }

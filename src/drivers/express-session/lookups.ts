@@ -57,12 +57,27 @@ export class Lookups {
    */
   async ask(key: string, hasOwn: boolean): Promise<Copy[]> {
     const { node } = this.#network;
+    const endsAt = node.clock.now() + this.#waitMs;
+    // If members have gone during this one's stall, their successors have the changes, and may be about to meet it.
+    const expectsOthers = (): boolean =>
+      node.isOpen &&
+      node.clock.now() + RETRY_MS < endsAt &&
+      this.#distrust.missesPeers(this.#waitMs);
+    for (;;) {
+      const copies = await this.#askSome(key, hasOwn, endsAt);
+      if (copies.length > 0 || !hasOwn || !expectsOthers()) return copies;
+      await this.#pause();
+      if (!node.isOpen) return copies;
+    }
+  }
+
+  async #askSome(key: string, hasOwn: boolean, endsAt: number): Promise<Copy[]> {
+    const { node } = this.#network;
     const likely = this.likelyMembers();
     const sound = likely.filter(
       (name) => !node.isSuspect(name) && node.detector?.hasBrokenLink(name) !== true,
     );
     const open = new Set(sample(node.random, sound.length > 0 ? sound : likely, MEMBERS_ASKED));
-    const endsAt = node.clock.now() + this.#waitMs;
     const copies: Copy[] = [];
     if (open.size === 0) return copies;
     let wasCutOff = false;

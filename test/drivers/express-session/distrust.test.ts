@@ -209,3 +209,30 @@ for (const nodes of [2, 3]) {
     });
   });
 }
+
+for (const names of ['new', 'old']) {
+  slow(
+    `a replica that was frozen through a logout and a deploy asks the new replicas, under ${names} names`,
+    async () => {
+      await simulate({ nodes: 3 }, async (world) => {
+        const { writer, reader, sick } = await shop(world, { waitMs: 5_000 });
+        const endsAt = world.now + 90_000;
+        sick.pause(90_000);
+        await world.sleep(30_000);
+        await writer.destroy('s');
+        for (const old of world.nodes.slice(0, 2)) {
+          await old.db.stop();
+          await old.close();
+          const seeds = world.nodes.filter((node) => node !== sick).map(({ host }) => host);
+          const name = names === 'old' ? old.name : `new-${old.name}`;
+          const { db } = await world.spawn({ name, host: old.host, join: false });
+          await db.join(seeds);
+          promised(await db.joinNetwork('web'), { waitMs: 5_000 });
+        }
+        await world.sleep(endsAt - world.now);
+        const reads = Array.from({ length: 20 }, () => reader.user('s'));
+        assert.deepEqual(new Set(await Promise.all(reads)), new Set([undefined]));
+      });
+    },
+  );
+}
