@@ -22,6 +22,8 @@ export class Sharing {
   /** The latest holder that was a member of our networks. */
   #saver: string | null = null;
   #isOrphaned = false;
+  /** From then on this node writes nothing. Changes that still arrive are those of other members, which see to them. */
+  #isHandedOver = false;
 
   constructor(state: Context) {
     this.#state = state;
@@ -43,7 +45,7 @@ export class Sharing {
   }
 
   changed(network: string): void {
-    this.#unsaved.set(network, this.#state.clock.now());
+    if (!this.#isHandedOver) this.#unsaved.set(network, this.#state.clock.now());
   }
 
   /**
@@ -64,6 +66,7 @@ export class Sharing {
       this.#saver = holder;
     this.#isOrphaned = false;
     this.#unservedSince = null;
+    this.#isHandedOver ||= isHandedOver;
     for (const [network, changedAt] of this.#unsaved) {
       if (isHandedOver || now - changedAt >= SAVING_MS) this.#unsaved.delete(network);
     }

@@ -231,3 +231,17 @@ test("stop() after the holder's crash does not warn if another replica takes the
     });
   }
 });
+
+test('a replica that shares a file stops without a warning while the others keep writing', async () => {
+  await simulate({ nodes: 0 }, async (world) => {
+    const files = new MemoryFiles();
+    const holder = await start(world, files, 'prod');
+    const leaver = await start(world, files, 'prod');
+    await world.sleep(1_500);
+    world.network.setLink(holder.node.host, leaver.node.host, { latencyMs: 30 });
+    holder.node.every(10, () => holder.table.set('time', String(world.now)));
+    await world.sleep(100);
+    await leaver.node.db.stop();
+    assert.deepEqual(leaver.warnings, []);
+  });
+});
