@@ -1,8 +1,9 @@
+import type { Vessel } from '../run/fleet.ts';
 import { TRAFFIC } from './bounds.ts';
 import type { Cluster } from './cluster.ts';
 import type { Referee } from './referee.ts';
 
-type Totals = Readonly<Record<keyof typeof TRAFFIC | 'starts' | 'tableBytes', number>>;
+type Totals = Readonly<Record<keyof typeof TRAFFIC | 'starts', number>>;
 
 const WINDOW_INTERVALS = 10;
 /**
@@ -25,7 +26,7 @@ export async function meterTraffic(cluster: Cluster, referee: Referee): Promise<
     await fleet.world.sleep(WINDOW_INTERVALS * referee.bounds.intervalMs);
     const after = totalsOf(cluster);
     const starts = after.starts - before.starts;
-    const tableBytes = Math.max(before.tableBytes, after.tableBytes);
+    const tableBytes = Math.max(...cluster.core.map(tableBytesOf));
     const extra = {
       packets: 0,
       connections: starts * (members - 1) * CHECKS_OF_A_CRASH,
@@ -53,12 +54,16 @@ function copiesPerStart({ fleet, plan }: Cluster, members: number): number {
   return (fleet.settings.hasDisk ? 2 : 1) + (plan.busy !== null || keepsName ? 1 + answers : 0);
 }
 
-function totalsOf({ core, fleet, starts }: Cluster): Totals {
+/** A copy includes the tombstones, which can keep their values. Only the estimate of memory counts those. */
+function tableBytesOf({ node }: Vessel): number {
+  return node.db.stats().tables.limits.memoryBytes?.used ?? 0;
+}
+
+function totalsOf({ fleet, starts }: Cluster): Totals {
   const counters = fleet.world.network.counters();
   const count = (name: string): number => counters[name] ?? 0;
   return {
     starts,
-    tableBytes: Math.max(...core.map(({ node }) => node.db.stats().tables.bytes)),
     packets: count('packets.sent'),
     connections: count('streams.opened') / 2 + count('streams.refused'),
     bytes: count('packets.bytes') + count('streams.bytes'),
