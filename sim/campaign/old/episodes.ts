@@ -23,6 +23,9 @@ const HOUR_MS = 3_600_000;
 /** Long enough for an untouched session to expire and be freed. */
 const LONG_ABSENCE_MS = SESSION_MS + 3 * REAP_ENTRY_MS;
 
+/** The pause between a member's requests for its peers' memory of deletes. */
+const ASKING_MS = 30_000;
+
 export const EPISODES: Readonly<Record<Episode, (scene: Scene) => Promise<void>>> = {
   /** Everybody writes, while packets may be lost. */
   async setting(scene) {
@@ -171,6 +174,9 @@ export const EPISODES: Readonly<Record<Episode, (scene: Scene) => Promise<void>>
     await cluster.start({ seeds: [...cluster.replicas], files: cluster.newDisk(step.key) });
     await cluster.world.sleep(2 * REAP_ENTRY_MS);
     for (const key of keys) users.delete(settings, key);
+    // The new member could not hold all entries, so it got no memory of older deletes with them, and must still ask for it.
+    await agree(cluster);
+    await cluster.world.sleep(ASKING_MS);
     await retireOne(scene);
   },
 };
