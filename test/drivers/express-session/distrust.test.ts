@@ -236,3 +236,24 @@ for (const names of ['new', 'old']) {
     },
   );
 }
+
+for (const [nodes, mostMs, title] of [
+  [1, 0, 'a replica that runs alone waits for nobody after a stall'],
+  [2, 1_000, 'a replica whose only peer ended during its stall waits for a successor only once'],
+] as const) {
+  slow(title, async () => {
+    await simulate({ nodes }, async (world) => {
+      const { reader, sick } = await shop(world);
+      const woken = world.sleep(30_001);
+      sick.pause(30_000);
+      await world.sleep(20_000);
+      for (const other of world.nodes.filter((node) => node !== sick)) other.crash();
+      await woken;
+      const firstMs = await msFor(world, reader.user('s'));
+      assert.ok(firstMs <= mostMs, `${firstMs} ms`);
+      await world.sleep(mostMs);
+      assert.equal(await msFor(world, reader.user('s')), 0);
+      assert.equal(await reader.user('s'), `old ${nodes - 1}`);
+    });
+  });
+}
