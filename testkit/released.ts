@@ -18,6 +18,7 @@ export const RELEASE_COMMITS = {
   '0.5': '07b4ca3',
   '1.0': '418da2b',
   '1.1': '5c51527',
+  '1.2': '90f59df',
 } as const;
 
 export type Release = keyof typeof RELEASE_COMMITS;
