@@ -1,5 +1,5 @@
 import type { Clock } from '../../runtime/index.ts';
-import { atEndOfTurn } from '../../runtime/index.ts';
+import { atEndOfTurn, PendingMap } from '../../runtime/index.ts';
 
 /*
  * Handling the requests of a turn back to back costs less than handling each between two reads of sockets. So a read is
@@ -18,7 +18,7 @@ interface Awaited {
 /** The reads that wait for the end of the turn. */
 export class TurnReads {
   readonly #clock: Clock;
-  readonly #byKey = new Map<string, Awaited>();
+  readonly #byKey = new PendingMap<string, Awaited>();
   #answered = 0;
 
   constructor(clock: Clock) {

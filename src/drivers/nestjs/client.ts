@@ -2,7 +2,7 @@ import type { ReadPacket, WritePacket } from '@nestjs/microservices';
 import { ClientProxy } from '@nestjs/microservices';
 
 import type { Network } from '../../networkdb/index.ts';
-import { checkNetwork, SATISFIED, sleep, TimeoutError } from '../../runtime/index.ts';
+import { checkNetwork, PendingMap, SATISFIED, sleep, TimeoutError } from '../../runtime/index.ts';
 import { callListed, isCopiedServer } from './older/index.ts';
 import type { Answer, Event, Request } from './protocol.ts';
 import { CALL_MS, isListener, mainIdOf, Protocol, serverOf } from './protocol.ts';
@@ -15,7 +15,7 @@ const NOBODY = '(no server)';
 export class NetworkClient extends ClientProxy {
   readonly #protocol: Protocol;
   readonly #id: string;
-  readonly #waiting = new Map<number, (packet: WritePacket) => void>();
+  readonly #waiting = new PendingMap<number, (packet: WritePacket) => void>();
   #connection: AbortController | undefined;
   #hasEmitted = false;
   #lastId = 0;

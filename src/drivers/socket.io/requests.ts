@@ -1,7 +1,7 @@
 import { MessageType } from 'socket.io-adapter';
 
 import type { Clock } from '../../runtime/index.ts';
-import { StateError, TimeoutError } from '../../runtime/index.ts';
+import { PendingMap, StateError, TimeoutError } from '../../runtime/index.ts';
 import type { Failure, Frames, Message } from './message.ts';
 
 /*
@@ -57,7 +57,7 @@ export interface OpenRequest {
 export class Requests {
   readonly #node: NodeView;
   readonly #processId: string;
-  readonly #open = new Map<string, Request>();
+  readonly #open = new PendingMap<string, Request>();
   #count = 0;
 
   /** @param processId - prefixes request ids, since a restarted process can receive its predecessor's answers */

@@ -7,6 +7,7 @@ import {
   closedError,
   GossipError,
   inContext,
+  PendingSet,
   readThrown,
   StateError,
 } from '../../runtime/index.ts';
@@ -51,7 +52,7 @@ export class Servers {
   readonly #processId: string;
   readonly #requests: Requests;
   /** The requests that `close()` waits for. */
-  readonly #awaited = new Set<Promise<Answers>>();
+  readonly #awaited = new PendingSet<Promise<Answers>>();
   readonly #others = new Set<string>();
   readonly #namespaces = new Map<string, NamespaceListener>();
   /** The rooms here, if the route is `'watchers'`. */
