@@ -49,6 +49,9 @@ const nodeModules = {
   patterns: [{ regex: '^node:(?!events$|util$)', message: BY_PORT }],
 };
 
+// Brotli and CRC-32 are pure functions that Node computes natively.
+const nodeModulesOfZlib = { patterns: [{ regex: '^node:(?!zlib$)', message: BY_PORT }] };
+
 // AES-GCM, the cipher of the memberlist wire, is a pure function that Node computes natively.
 const nodeModulesOfCiphers = {
   paths: [
@@ -142,6 +145,10 @@ export default defineConfig(
   {
     files: ['src/codec/**/*cipher*.ts', 'src/codec/**/aes*.ts'],
     rules: { 'no-restricted-imports': ['error', nodeModulesOfCiphers] },
+  },
+  {
+    files: ['src/codec/protobuf-wire/brotli.ts', 'src/codec/bytes/crc32.ts'],
+    rules: { 'no-restricted-imports': ['error', nodeModulesOfZlib] },
   },
   {
     files: [

@@ -129,8 +129,12 @@ export interface AcceptedStream {
 
 /** Frames and seals streams. */
 export interface StreamEnvelope {
-  /** Starts the dialler's side of a stream. */
-  initiate(): InitiatedStream;
+  /**
+   * Starts the dialler's side of a stream.
+   *
+   * @param readsBrotli - whether the acceptor has said that it reads Brotli frames. The memberlist wire has none
+   */
+  initiate(readsBrotli?: boolean): InitiatedStream;
   /** Starts the acceptor's side of a stream. */
   accept(): AcceptedStream;
 }

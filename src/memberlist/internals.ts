@@ -102,16 +102,19 @@ export class MemberInternals {
   /**
    * `sendReliable` with a callback and to any endpoint, for layers that must not await.
    *
+   * @param readsBrotli - whether the recipient has said that it reads Brotli frames
    * @returns a function that cancels the send
    */
   sendStream(
     to: Address,
     message: Uint8Array,
     done: (error: GossipError | null) => void,
+    readsBrotli = false,
   ): () => void {
     this.#life.assertOpen();
     assertStreamSize(this.#parts, message);
-    const options = { wantsReply: false, timeoutMs: this.#parts.config.limits.streamTimeoutMs };
+    const timeoutMs = this.#parts.config.limits.streamTimeoutMs;
+    const options = { wantsReply: false, timeoutMs, readsBrotli };
     return this.#parts.client.exchange(to, { type: 'user', payload: message }, options, done);
   }
 

@@ -31,6 +31,7 @@ export async function runtimes(t: TestContext, tarball: string): Promise<void> {
     await t.test(`every entry point works on ${name}`, async () => {
       const command = commandOf(runtime);
       assert.match(await app.run([...command, 'smoke.mjs'], env), /every entry point works/);
+      assert.match(await app.run([...command, 'large-table.mjs']), /a large table works/);
       assert.match(await app.run([...command, CLI, '--version']), /^\d+\.\d+\.\d+/);
     });
   }

@@ -19,6 +19,7 @@ import { decompressLzw, decompressLzwInto } from '../lzw/decoder.ts';
 import { LzwEncoder } from '../lzw/encoder.ts';
 import type { StreamMessage } from '../messages.ts';
 import { MESSAGE_TYPE } from '../messages.ts';
+import { compressBrotli, decompressBrotli } from './brotli.ts';
 import { createStreamReader } from './messages.ts';
 
 /*
@@ -26,7 +27,7 @@ import { createStreamReader } from './messages.ts';
  *
  *   length (4 bytes, big-endian; the top bit marks the last frame) | box, or plaintext when not sealed
  *
- * The plaintext is a flag byte (0 raw, 1 LZW) and at most 64 KiB of data. The nonce is the stream's salt
+ * The plaintext is a flag byte (0 raw, 1 LZW, 2 Brotli) and at most 64 KiB of data. The nonce is the stream's salt
  * plus the frame number, whose top bit also marks the last frame. So frames cannot be reordered, and the
  * end marker cannot be altered.
  *
@@ -40,9 +41,13 @@ const LENGTH_BYTES = 4;
 const LAST_FRAME_BIT = 0x8000_0000;
 const FLAG_RAW = 0;
 const FLAG_LZW = 1;
+const FLAG_BROTLI = 2;
 const SMALL_FRAME_BYTES = 1_024;
 
 const packed = new ByteWriter(NO_BYTES);
+
+/** How a sealer compresses. Every release reads LZW. */
+export type FrameCompression = 'none' | 'lzw' | 'brotli';
 
 /** The derived key and the salt for one direction of a stream. */
 export interface FrameSecret {
@@ -57,7 +62,7 @@ export interface FrameSecret {
 export class FrameSealer implements StreamSealer {
   readonly #header: Uint8Array;
   readonly #begin: () => FrameSecret | null;
-  readonly #compression: boolean;
+  readonly #compression: FrameCompression;
   /** Reused for every frame. */
   readonly #gathered = new ByteWriter(NO_BYTES);
   #secret: FrameSecret | null = null;
@@ -65,7 +70,7 @@ export class FrameSealer implements StreamSealer {
   #isFinished = false;
 
   /** @param begin - called before the first frame; returns null if the frames are not sealed */
-  constructor(header: Uint8Array, begin: () => FrameSecret | null, compression: boolean) {
+  constructor(header: Uint8Array, begin: () => FrameSecret | null, compression: FrameCompression) {
     this.#header = header;
     this.#begin = begin;
     this.#compression = compression;
@@ -104,7 +109,10 @@ export class FrameSealer implements StreamSealer {
       ready.push(concatBytes([this.#header, new Uint8Array(marks), salt ?? NO_BYTES]));
     }
     const secret = this.#secret;
-    const body = pack(this.#gathered.bytes.subarray(0, this.#gathered.at), this.#compression);
+    // Most messages of one frame are small, and setting up Brotli would cost more than it saves.
+    const isOnly = isLast && this.#index === 0;
+    const compression = isOnly && this.#compression === 'brotli' ? 'lzw' : this.#compression;
+    const body = pack(this.#gathered.bytes.subarray(0, this.#gathered.at), compression);
     const length = body.length + (secret === null ? 0 : BOX_OVERHEAD_BYTES);
     const frame = new Uint8Array(LENGTH_BYTES + length);
     writeUint32(frame, 0, length + (isLast ? LAST_FRAME_BIT : 0));
@@ -169,7 +177,10 @@ export class FrameOpener extends BaseStreamOpener {
       let body = queue.take(length);
       if (salt !== null) body = this.#decrypt(body, salt, index, isLast);
       else if (index === 0) this.#role.opened?.(null);
-      const data = unpack(body, index > 0 && body.length > SMALL_FRAME_BYTES ? this.#lend() : null);
+      const data =
+        body[0] === FLAG_BROTLI
+          ? unpackBrotli(body, isLast)
+          : unpack(body, index > 0 && body.length > SMALL_FRAME_BYTES ? this.#lend() : null);
       callBytes += data.length;
       totalBytes += data.length;
       requireWithin('plaintext of a stream', totalBytes, MAX_STREAM_MESSAGE_BYTES);
@@ -261,14 +272,22 @@ function* readHint(queue: ByteQueue): Parser<StreamMessage | null> {
 }
 
 /** Returns the plaintext of a frame, as a view that is valid until the next call. */
-function pack(data: Uint8Array, compression: boolean): Uint8Array {
-  packed.begin().byte(FLAG_LZW);
-  if (compression) new LzwEncoder(packed).write(data, 1 + data.length).end();
-  if (!compression || packed.at > data.length) packed.begin().byte(FLAG_RAW).put(data);
+function pack(data: Uint8Array, compression: FrameCompression): Uint8Array {
+  if (compression === 'brotli') packed.begin().byte(FLAG_BROTLI).put(compressBrotli(data));
+  if (compression === 'lzw')
+    new LzwEncoder(packed.begin().byte(FLAG_LZW)).write(data, 1 + data.length).end();
+  if (compression === 'none' || packed.at > data.length) packed.begin().byte(FLAG_RAW).put(data);
   return packed.bytes.subarray(0, packed.at);
 }
 
-/** Copies the data of a frame's plaintext into `room`, which has 64 KiB, or else into a new array. */
+/** Each Brotli frame costs a decoder and 64 KiB, so a peer must not send thousands of tiny ones. */
+function unpackBrotli(plaintext: Uint8Array, isLast: boolean): Uint8Array {
+  const data = decompressBrotli(plaintext.subarray(1));
+  if (isLast || data.length === MAX_FRAME_BYTES) return data;
+  throw malformedError('only the last Brotli frame of a stream may hold less than 64 KiB');
+}
+
+/** Copies the data of a raw or LZW frame into `room`, which has 64 KiB, or else into a new array. */
 function unpack(plaintext: Uint8Array, room: Uint8Array | null): Uint8Array {
   const data = plaintext.subarray(1);
   if (plaintext[0] === FLAG_LZW) {

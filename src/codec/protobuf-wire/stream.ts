@@ -12,7 +12,7 @@ import { sealedError } from '../errors.ts';
 import type { RingKey } from '../keys/keyring.ts';
 import { MAX_REFUSAL_BYTES } from '../limits.ts';
 import type { ErrorMessage } from '../messages.ts';
-import type { FrameSecret } from './frames.ts';
+import type { FrameCompression, FrameSecret } from './frames.ts';
 import { FrameOpener, FrameSealer, SALT_BYTES } from './frames.ts';
 import { PROTOBUF_FORMAT } from './messages.ts';
 import { deriveKey, keyDeriver } from '../ciphers/secretbox.ts';
@@ -46,7 +46,7 @@ export class StreamCodec implements StreamEnvelope {
   }
 
   /** Both directions for the side that dials. The key is chosen now. */
-  initiate(): InitiatedStream {
+  initiate(readsBrotli = false): InitiatedStream {
     const header = labelHeader(this.#label);
     const ringKey = sealingKey(this.#options);
     const secret = ringKey && this.#newSecret(ringKey, this.#requestKeyOf(ringKey));
@@ -59,12 +59,15 @@ export class StreamCodec implements StreamEnvelope {
       },
       derive: (key) => deriveKey('stream reply', this.#label, key, secret?.salt),
     });
-    return { request: new FrameSealer(header, () => secret, this.#options.compression), reply };
+    return {
+      request: new FrameSealer(header, () => secret, this.#compression(readsBrotli)),
+      reply,
+    };
   }
 
   /** Both directions for the side that accepts. */
   accept(): AcceptedStream {
-    const { keyring, skipInboundLabelCheck, compression } = this.#options;
+    const { keyring, skipInboundLabelCheck } = this.#options;
     let isOpened = false;
     let ringKey: RingKey | null = null;
     const request = new FrameOpener({
@@ -91,11 +94,20 @@ export class StreamCodec implements StreamEnvelope {
       return replySecret();
     };
     const refuse = (error: ErrorMessage): Uint8Array[] => {
-      const sealer = new FrameSealer(NO_BYTES, replySecret, false);
+      const sealer = new FrameSealer(NO_BYTES, replySecret, 'none');
       const text = fitText(error.text, MAX_REFUSAL_BYTES - REFUSAL_HEADER_BYTES);
       return [...sealer.push(PROTOBUF_FORMAT.encodeHead({ ...error, text })), ...sealer.finish()];
     };
-    return { request, reply: new FrameSealer(NO_BYTES, beginReply, compression), refuse };
+    return {
+      request,
+      reply: new FrameSealer(NO_BYTES, beginReply, this.#compression(false)),
+      refuse,
+    };
+  }
+
+  #compression(readsBrotli: boolean): FrameCompression {
+    if (!this.#options.compression) return 'none';
+    return readsBrotli ? 'brotli' : 'lzw';
   }
 
   #plainRule(): 'refuse' | 'accept' {

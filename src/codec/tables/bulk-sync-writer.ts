@@ -10,7 +10,13 @@ import {
   writePartHeader,
 } from './envelope.ts';
 import type { BulkSync } from './messages.ts';
-import { encodeBulkSync, NUMBER_TAG, OWN_ONLY_TAG, PAYLOAD_TAG } from './messages.ts';
+import {
+  encodeBulkSync,
+  NUMBER_TAG,
+  OWN_ONLY_TAG,
+  PAYLOAD_TAG,
+  READS_BROTLI_TAG,
+} from './messages.ts';
 import type { KeptTableEvent } from './table-event.ts';
 import { writeTableEvent } from './table-event.ts';
 
@@ -81,7 +87,7 @@ export class BulkSyncWriter {
    *
    * @param time - set on the last chunk; 0 on earlier chunks
    */
-  finish(tail: Pick<BulkSync, 'time' | 'isRequest' | 'numbers'>): Uint8Array {
+  finish(tail: Pick<BulkSync, 'time' | 'isRequest' | 'numbers' | 'readsBrotli'>): Uint8Array {
     const { time, isRequest, numbers = [] } = tail;
     const out = this.#out;
     const fields = this.#fields(time, isRequest);
@@ -89,6 +95,7 @@ export class BulkSyncWriter {
     const payloadBytes = compoundMessageBytes(partsBytes);
     if (this.#head.ownOnly === true) this.#reserve(3).varint(OWN_ONLY_TAG).byte(1);
     for (const number of numbers) this.#reserve(7).varint(NUMBER_TAG).varint(number);
+    if (tail.readsBrotli === true) this.#reserve(3).varint(READS_BROTLI_TAG).byte(1);
     const tailBytes = out.at - this.#start - partsBytes;
     const bodyBytes = fields.length + fieldBytes(payloadBytes) + tailBytes;
     const end = out.at;

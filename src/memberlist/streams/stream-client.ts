@@ -36,6 +36,8 @@ export interface ExchangeOptions {
   readonly timeoutMs: number;
   /** Whether a push/pull lists our keys, so that a peer whose packets we could not read refuses it. */
   readonly listsKeys?: boolean;
+  /** Whether the peer has said that it reads Brotli frames. */
+  readonly readsBrotli?: boolean;
   /** Called when the peer refuses our key. The exchange goes on for some seconds, to ask the peer for a newer one. */
   readonly onOtherKey?: (error: GossipError) => void;
   /** Called when the peer's host has accepted the connection. */
@@ -50,7 +52,7 @@ export interface ExchangeOptions {
 
 /** The client side of streams: one request, at most one reply, then the stream ends. */
 export class StreamClient {
-  /** Set for a command, which owns up to the requests that were refused for their key. */
+  /** Set by the CLI, which tells members that the requests refused for their key were its own. */
   disclaimers: Disclaimers | null = null;
   readonly #context: Context;
   /** For each open stream, the function that abandons it. */
@@ -115,7 +117,7 @@ export class StreamClient {
   #attempt(
     to: Address,
     request: StreamMessage,
-    { keepOpen, onConnected, timeoutMs, wantsReply }: ExchangeOptions,
+    { keepOpen, onConnected, readsBrotli, timeoutMs, wantsReply }: ExchangeOptions,
     done: ExchangeCallback,
   ): () => void {
     const { counters, neighbours, ports, reachability, replays, warn, wire } = this.#context;
@@ -151,7 +153,7 @@ export class StreamClient {
     let connection: StreamConnection | null = null;
     let isConnected = false;
     let unwritable: GossipError | null = null;
-    const codec = wire.streams.initiate();
+    const codec = wire.streams.initiate(readsBrotli);
     const stream: MessageStream = new MessageStream(this.#context, codec.reply, timeoutMs, {
       onWhole: () => onReply(stream.reader.message),
       onCut: () => (wantsReply ? settle(closedEarly(stream, address)) : connection?.end()),

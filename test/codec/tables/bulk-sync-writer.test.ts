@@ -58,9 +58,10 @@ for (const { atMost, isLikely } of [
           assert.equal(writer.addTableEvent(event), encodeTableEventMessage(event).length);
         }
         const payload = encodeCompoundMessage([joined, ...chosen.map(encodeTableEventMessage)]);
-        const inner = encodeBulkSync({ ...head, time, isRequest, payload });
+        const tail = { time, isRequest, numbers: [7], readsBrotli: isRequest };
+        const inner = encodeBulkSync({ ...head, ...tail, payload });
         assert.deepEqual(
-          writer.finish({ time, isRequest }),
+          writer.finish(tail),
           new Uint8Array(wrapGossip(GOSSIP_TYPE.bulkSync, inner)),
         );
       }

@@ -7,7 +7,9 @@ import {
   MAX_FRAME_BYTES,
   MESSAGE_TYPE,
 } from '../../../src/codec/index.ts';
+import { compressBrotli, decompressBrotli } from '../../../src/codec/protobuf-wire/brotli.ts';
 import { CodecError } from '../../../src/runtime/index.ts';
+import { openAll } from '../../codec/support.ts';
 import { joined, STREAM_MESSAGES, utf8 } from '../samples.ts';
 import type { FuzzTarget, OutputBound } from '../target.ts';
 import { wireOf } from '../wires.ts';
@@ -17,12 +19,12 @@ import { wireOf } from '../wires.ts';
  * boundaries fall at many different positions.
  */
 
-const LZW_SEEDS: readonly Uint8Array[] = [
+const UNCOMPRESSED: readonly Uint8Array[] = [
   utf8('to be or not to be, that is the query; '.repeat(20)),
   new Uint8Array(3000),
   Uint8Array.from({ length: 600 }, (_, i) => (i * i * 31) >>> 3),
   new Uint8Array(0),
-].map((bytes) => compressLzw(bytes) ?? new Uint8Array(0));
+];
 
 /** Compressed input can expand greatly: a small frame may inflate to 64 KiB. */
 const FRAMES: OutputBound = { perByte: 3000, base: 4096 };
@@ -41,7 +43,7 @@ function inPieces(bytes: Uint8Array, take: (piece: Uint8Array) => void): void {
 function readStream(wire: Wire, opener: StreamOpener, bytes: Uint8Array): unknown {
   const reader = wire.createStreamReader();
   inPieces(bytes, (piece) => {
-    for (const plaintext of opener.push(piece)) reader.push(plaintext);
+    for (const plaintext of openAll(opener, piece)) reader.push(plaintext);
   });
   return requireWhole(opener.isComplete ? reader.message : null);
 }
@@ -72,6 +74,35 @@ function readerTargets(): FuzzTarget[] {
       },
     };
   });
+}
+
+/** Targets for Brotli, alone and in the frames of a message that needs more than one. */
+function brotliTargets(): FuzzTarget[] {
+  const wire = wireOf();
+  const streams = [5_000, 10_000].map((count) => {
+    const message = encodeStreamMessage({
+      type: 'user',
+      payload: utf8('one more row, '.repeat(count)),
+    });
+    return sealAll(wire.streams.initiate(true).request, joined(message));
+  });
+  return [
+    {
+      name: 'brotli',
+      seeds: [...UNCOMPRESSED, new Uint8Array(MAX_FRAME_BYTES)].map((bytes) =>
+        Uint8Array.from(compressBrotli(bytes)),
+      ),
+      bound: { perByte: 0, base: MAX_FRAME_BYTES + 1024 },
+      run: decompressBrotli,
+    },
+    {
+      name: 'stream of brotli frames',
+      seeds: streams,
+      // A full frame takes at least 12 bytes with its header.
+      bound: { perByte: MAX_FRAME_BYTES / 12, base: 4096 },
+      run: (bytes) => readStream(wire, wire.streams.accept().request, bytes),
+    },
+  ];
 }
 
 /** Targets for streams. */
@@ -117,9 +148,10 @@ export function streamTargets(): FuzzTarget[] {
       },
     },
     ...readerTargets(),
+    ...brotliTargets(),
     {
       name: 'lzw',
-      seeds: LZW_SEEDS,
+      seeds: UNCOMPRESSED.map((bytes) => compressLzw(bytes) ?? new Uint8Array(0)),
       bound: { perByte: 3000, base: 64 },
       run: (bytes) => decompressLzw(bytes, MAX_FRAME_BYTES),
     },

@@ -84,7 +84,13 @@ const compound = encodeCompoundMessage([...parts, new Uint8Array(0)]);
 const bulkSyncs = [
   encodeBulkSync({ time: 9, isRequest: true, node: 'n1', networks: ['prod'], payload: compound }),
   encodeBulkSync({
-    ...{ time: 2n ** 53n, isRequest: false, node: '', numbers: [1, 2 ** 32 - 1] },
+    ...{
+      time: 2n ** 53n,
+      isRequest: false,
+      node: '',
+      numbers: [1, 2 ** 32 - 1],
+      readsBrotli: true,
+    },
     ...{ networks: Array.from({ length: 40 }, (_, i) => `net-${i}`), payload: new Uint8Array(0) },
   }),
 ];

@@ -56,6 +56,7 @@ export class MembershipBridge {
     node: string | Address,
     message: Uint8Array,
     done: (error: Error | null) => void,
+    readsBrotli = false,
   ): void {
     const memberlist = this.#memberlist;
     const to = typeof node === 'string' ? this.#endpointOf(node) : node;
@@ -63,7 +64,7 @@ export class MembershipBridge {
       if (memberlist === null || to === null || isNameHeld(this)) {
         throw new StateError('ERR_MEMBER_UNKNOWN', 'the recipient is unknown', { node });
       }
-      memberlist.internals.sendStream(to, message, done);
+      memberlist.internals.sendStream(to, message, done, readsBrotli);
     } catch (error) {
       this.#clock.schedule(0, () => {
         done(error as Error);

@@ -1,0 +1,99 @@
+// Which syncs travel in Brotli frames.
+import assert from 'node:assert/strict';
+import { createHash } from 'node:crypto';
+import { test } from 'node:test';
+
+import { programOf } from '../../../../sim/campaign/run/released.ts';
+import { needs } from '../../../support/releases.ts';
+import type { SimNode, World } from '../../../../src/simulator/index.ts';
+import { simulate } from '../../../../src/simulator/index.ts';
+import { slow } from '../../../support/slow.ts';
+import type { Member } from '../outboxes/members.ts';
+import { fill, memberOf } from '../outboxes/members.ts';
+import { GO, nodeWith, only } from './scripted-node.ts';
+
+const ENTRIES = 400;
+/** Brotli finds whole repeats of this value, whereas LZW needs more than a third of their size. */
+const VALUE = createHash('shake256', { outputLength: 750 }).digest('base64');
+const TABLE_BYTES = ENTRIES * VALUE.length;
+
+async function holderIn(world: World): Promise<Member> {
+  const holder = await memberOf(await world.spawn());
+  fill(holder.lasting, ENTRIES, VALUE);
+  await world.sleep(10_000);
+  return holder;
+}
+
+/** Lets a node fetch the table. @returns the bytes that it has received, as a share of the table */
+async function copy(world: World, node: SimNode): Promise<number> {
+  const startedAt = world.now;
+  const { lasting, network, warnings } = await memberOf(node);
+  await network.ready();
+  assert.ok(world.now - startedAt < 5_000, `ready after ${world.now - startedAt} ms`);
+  assert.deepEqual([lasting.size, lasting.get('key-399'), warnings], [ENTRIES, VALUE, []]);
+  return Number(node.db.stats().membership.counters['streams.receivedBytes']) / TABLE_BYTES;
+}
+
+test('a joiner gets a large table in Brotli frames, unless the sender does not compress', async () => {
+  for (const compression of [true, false]) {
+    await simulate({ seed: 1, config: { compression } }, async (world) => {
+      await holderIn(world);
+      const share = await copy(world, await world.spawn());
+      assert.ok(compression ? share < 0.2 : share > 1, `${share}`);
+    });
+  }
+});
+
+test('a request says that its sender reads Brotli, except to Go', () => {
+  const node = nodeWith(['ours']);
+  node.add(['go'], GO);
+  for (const peer of ['ours', 'go']) node.bulkSync.request(peer, ['prod'], 'all');
+  assert.deepEqual(
+    node.syncs().map(({ readsBrotli }) => readsBrotli),
+    [true, undefined],
+  );
+});
+
+test('one answer to several requests uses Brotli only if each of them allows it', () => {
+  for (const said of [
+    [true, true],
+    [true, false],
+    [false, true],
+  ]) {
+    const node = nodeWith([]);
+    const sent: unknown[] = [];
+    node.state.membership.sendStream = (_to, _message, _done, readsBrotli) =>
+      sent.push(readsBrotli);
+    for (const [number, readsBrotli] of said.entries())
+      node.receiveSync('joiner', { isRequest: true, numbers: [number], readsBrotli });
+    node.add(['joiner']);
+    node.bulkSync.nodeJoined('joiner');
+    node.run(0);
+    assert.equal(only(sent), !said.includes(false));
+  }
+});
+
+slow(
+  'a process of 1.2 that takes over a name gets a large table at once',
+  needs('1.2'),
+  async () => {
+    const { create } = await programOf('1.2');
+    await simulate({ seed: 1 }, async (world) => {
+      await holderIn(world);
+      const current = await world.spawn();
+      await copy(world, current);
+      world.createDb = create;
+      assert.ok((await copy(world, await world.restart(current))) > 1 / 3);
+    });
+  },
+);
+
+slow('a joiner gets a large table from a member of 1.2', needs('1.2'), async () => {
+  const { create } = await programOf('1.2');
+  await simulate({ seed: 1 }, async (world) => {
+    world.createDb = create;
+    await holderIn(world);
+    world.createDb = undefined;
+    assert.ok((await copy(world, await world.spawn())) > 1 / 3);
+  });
+});
