@@ -66,13 +66,17 @@ export async function programOf(release: Release): Promise<Program> {
     return { release, create, cronCoordinator, rateLimiter, sessionStore };
   }
   const released = await loadRelease(release);
-  const cron = release === '0.1' ? null : await loadRelease<typeof Cron>(release, 'cron/index.js');
+  const [addOns, drivers] = release < '1.2' ? ['', ''] : ['add-ons/', 'drivers/'];
+  const cron =
+    release === '0.1' ? null : await loadRelease<typeof Cron>(release, `${addOns}cron/index.js`);
   const limits =
-    release < '0.3' ? null : await loadRelease<typeof RateLimit>(release, 'rate-limit/index.js');
+    release < '0.3'
+      ? null
+      : await loadRelease<typeof RateLimit>(release, `${addOns}rate-limit/index.js`);
   const sessions =
     release < '0.5'
       ? null
-      : await loadRelease<typeof Sessions>(release, 'express-session/index.js');
+      : await loadRelease<typeof Sessions>(release, `${drivers}express-session/index.js`);
   const inspect = await inspectOf(release);
   const create: CreateDb = async (options) => {
     const db = await released.NetworkDB.create(options);
