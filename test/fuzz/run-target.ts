@@ -88,7 +88,7 @@ export async function runTarget(target: FuzzTarget, options: RunOptions): Promis
   await target.prepare?.();
   const run = new Run(target, options);
   const before = await collected(collect);
-  run.all();
+  await run.all();
   const retainedBytes =
     collect === undefined ? 0 : Math.max(0, (await collected(collect)) - before);
   await target.finish?.();
@@ -117,14 +117,17 @@ class Run {
     this.#mutator = new Mutator({ name, seeds, seed: options.seed, maxInputBytes });
   }
 
-  all(): void {
+  async all(): Promise<void> {
     const { count, from = 0, collect, onProgress } = this.#options;
     for (let index = from; index < from + count; index += 1) {
       this.#one(index, this.#mutator.input(index));
       if ((index & 0xf) === 0) this.#target.rest?.();
       if ((index + 1) % INPUTS_PER_COLLECTION === 0) collect?.();
       if ((index & 0x3ff) === 0) onProgress?.(index - from);
+      // Node frees a zlib decoder that has failed only in the next tick.
+      if ((index & 0xff) === 0) await nextTurn();
     }
+    await nextTurn();
   }
 
   report(retainedBytes: number): FuzzReport {

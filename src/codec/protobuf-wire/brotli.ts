@@ -1,6 +1,6 @@
 import { brotliCompressSync, brotliDecompressSync, constants } from 'node:zlib';
 
-import { plainBytes } from '../bytes/bytes.ts';
+import { NO_BYTES, plainBytes } from '../bytes/bytes.ts';
 import { malformedError, requireWithin } from '../errors.ts';
 import { MAX_FRAME_BYTES } from '../limits.ts';
 
@@ -25,15 +25,22 @@ export function compressBrotli(data: Uint8Array): Uint8Array {
   return brotliCompressSync(data, { params, chunkSize: OUTPUT_BYTES });
 }
 
-/** @throws CodecError if the input is damaged, or holds more than 64 KiB */
+/** @throws CodecError if the input is damaged, or holds nothing or more than 64 KiB */
 export function decompressBrotli(compressed: Uint8Array): Uint8Array {
   // The decoder fills its whole window, of up to 16 MiB, before Node checks the size of the output.
   requireWithin('window bits of a Brotli frame', mostWindowBits(compressed), WINDOW_BITS);
+  const data = inflate(compressed);
+  if (data.length > 0) return data;
+  throw malformedError('a Brotli frame is damaged or empty, or holds more than 64 KiB');
+}
+
+/** Returns no bytes for damaged input. Deno does that by itself, whereas Node and Bun throw. */
+function inflate(compressed: Uint8Array): Uint8Array {
   try {
     const options = { chunkSize: OUTPUT_BYTES, maxOutputLength: MAX_FRAME_BYTES };
     return plainBytes(brotliDecompressSync(compressed, options));
   } catch {
-    throw malformedError('a Brotli frame is damaged, or holds more than 64 KiB');
+    return NO_BYTES;
   }
 }
 

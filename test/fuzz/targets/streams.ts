@@ -89,9 +89,10 @@ function brotliTargets(): FuzzTarget[] {
   return [
     {
       name: 'brotli',
-      seeds: [...UNCOMPRESSED, new Uint8Array(MAX_FRAME_BYTES)].map((bytes) =>
-        Uint8Array.from(compressBrotli(bytes)),
-      ),
+      seeds: [
+        ...UNCOMPRESSED.filter(({ length }) => length > 0),
+        new Uint8Array(MAX_FRAME_BYTES),
+      ].map((bytes) => Uint8Array.from(compressBrotli(bytes))),
       bound: { perByte: 0, base: MAX_FRAME_BYTES + 1024 },
       run: decompressBrotli,
     },
