@@ -4,6 +4,7 @@ import type { Command } from '../testkit/report/command.ts';
 import { InputError, readValues, UsageError } from '../testkit/report/command.ts';
 import { agents } from './commands/agents.ts';
 import { campaignCommand as campaign } from './commands/campaign.ts';
+import { costs } from './commands/costs.ts';
 import { invalidations } from './commands/invalidations.ts';
 import { keyOrders } from './commands/key-orders.ts';
 import { life } from './commands/life.ts';
@@ -17,6 +18,7 @@ const COMMANDS: readonly Command[] = [
   campaign,
   ...BOARDS.map(boardCommand),
   agents,
+  costs,
   invalidations,
   life,
   keyOrders,

@@ -228,7 +228,7 @@ export class MemoryNetwork {
    * - Packets: `sent`, `bytes`, `delivered`, `duplicated`.
    * - Delayed packets: `reordered` (including duplicates), `jittered`, `clogged`.
    * - Undelivered packets: `lost`, `cut`, `tooLarge`, `dropped`, `overflowed`, `unheard`.
-   * - Streams: `opened` (counts both ends), `refused`, `linksRefused`, `bytes`, `clogged` (delayed segments).
+   * - Streams: `opened` (counts both ends), `refused`, `linksRefused`, `bytes`, `segments` (one for each write), `clogged` (delayed segments).
    */
   counters(): Record<string, number> {
     return this.#fabric.counters.snapshot();

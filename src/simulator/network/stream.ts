@@ -296,6 +296,7 @@ export class MemoryStream implements StreamConnection {
       return;
     }
     this.#fabric.counters.add('streams.bytes', bytes.length);
+    this.#fabric.counters.add('streams.segments');
     const next = this.#peer === null ? undefined : this.#peer.#underWay[0];
     this.hasReadAll = next === undefined || next.arrivesAt > this.#fabric.clock.now();
     this.#handlers.onData(bytes);
