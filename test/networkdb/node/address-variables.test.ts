@@ -128,3 +128,13 @@ test('a start that fails on a path with quotes names them', async (t) => {
     assert.rejects(start(world), { code: 'ERR_FILE', message: /NETWORKDB_KEY_FILE has quotes/ }),
   );
 });
+
+test('the lookup of a name in NETWORKDB_ADVERTISE follows the dns options', async (t) => {
+  useEnvironment(t, { CLUSTER_KEYS, NETWORKDB_ADVERTISE: 'me.example' });
+  await simulate({ seed: 1 }, async (world) => {
+    world.names.set('me.example', [HOST]);
+    world.names.setDelay(15_000);
+    assert.equal(await advertisedBy(world, { dns: { timeoutMs: 20_000 } }), `${HOST} 7946`);
+    await assert.rejects(start(world, { dns: { timeoutMs: 10_000 } }), /no answer within 10000 ms/);
+  });
+});

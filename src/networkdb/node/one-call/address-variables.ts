@@ -4,6 +4,7 @@ import type { Address } from '../../../runtime/index.ts';
 import { canonicalHost, ConfigError, isReachableHost } from '../../../runtime/index.ts';
 import { bareVariable, nodeEnvironment } from '../../../runtime/node/index.ts';
 import type { NetworkDBOptions } from '../../config.ts';
+import { resolveNetworkDBConfig } from '../../config.ts';
 
 /*
  * `NETWORKDB_PORTS` and `NETWORKDB_ADVERTISE`: where a member listens, and where others dial it. A variable is read only
@@ -36,7 +37,7 @@ export function readPorts(): PortRange | null {
   if (from >= 1 && from <= to && to <= 65_535 && to - from < MAX_PORTS) return { from, to };
   throw refusal(
     PORTS_VARIABLE,
-    `a port from 1 to 65535, or a range of up to ${MAX_PORTS} ports such as 8000-8031`,
+    `a port from 1 to 65535, or a range of up to ${MAX_PORTS} ports such as 17946-17977`,
   );
 }
 
@@ -113,8 +114,9 @@ export async function withAdvertisedHost(
 }
 
 /** The addresses of a name that this machine has, or else all of them. */
-function addressesOfName(name: string, { runtime }: NetworkDBOptions): Promise<string[]> {
-  const { resolver, transport } = resolvePorts(runtime ?? {});
+function addressesOfName(name: string, { dns = {}, runtime }: NetworkDBOptions): Promise<string[]> {
+  const { memberlist } = resolveNetworkDBConfig({ dns });
+  const { resolver, transport } = resolvePorts(runtime ?? {}, memberlist.dns);
   return new Promise((resolve, reject) => {
     resolver.lookup(name, (error, hosts) => {
       const usable = hosts.filter(isReachableHost);

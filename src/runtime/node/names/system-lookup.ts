@@ -16,8 +16,10 @@ export type SystemLookup = (
   done: (cause: unknown, addresses: readonly string[]) => void,
 ) => void;
 
+type Answered = Parameters<SystemLookup>[2];
+
 /** The callers of each lookup that is still running. */
-const running = new Map<string, Parameters<SystemLookup>[2][]>();
+const running = new Map<string, Answered[]>();
 
 /**
  * Runs `getaddrinfo` in the thread pool. It cannot be cancelled, and takes many seconds while the name server is
@@ -44,40 +46,57 @@ export const systemLookup: SystemLookup = (host, family, done) => {
 };
 
 /**
- * Queries the system resolver with a timeout.
+ * One query of the system resolver. It goes on after a wait has timed out, so a later wait can still get its answer.
  *
  * It first asks for both families. On any failure except an unknown name, it retries each family
  * separately, because with musl a name server that fails on IPv6 queries hides the IPv4 addresses too.
- *
- * @param done - called once with the addresses or an error, which is a `TimeoutError` if no answer came
  */
-export function askSystem(
-  ask: SystemLookup,
-  host: string,
-  timeoutMs: number,
-  done: (cause: unknown, addresses: readonly string[]) => void,
-): void {
-  let isOver = false;
-  const finish = (cause: unknown, addresses: readonly string[]): void => {
-    if (isOver) return;
-    isOver = true;
-    timer.cancel();
-    done(cause, addresses);
-  };
-  const timer = realTimeout(timeoutMs, () => {
-    const text = `the system did not answer within ${timeoutMs} ms`;
-    finish(new TimeoutError('ERR_TIMEOUT', text, { timeoutMs }), []);
-  });
-  ask(host, 0, (cause, addresses) => {
-    if (isOver || addresses.length > 0 || isNoSuchName(cause)) return finish(cause, addresses);
-    let openCount = 2;
-    for (const family of [4, 6] as const) {
-      ask(host, family, (causeAlone, alone) => {
-        openCount -= 1;
-        if (alone.length > 0 || openCount === 0) finish(causeAlone, alone);
-      });
-    }
-  });
+export class SystemQuery {
+  #answer: Parameters<Answered> | null = null;
+  #waiting: Answered | null = null;
+  #waitedMs = 0;
+  #isOver = false;
+
+  constructor(ask: SystemLookup, host: string) {
+    ask(host, 0, (cause, addresses) => {
+      if (this.#isOver || addresses.length > 0 || isNoSuchName(cause))
+        return this.#finish(cause, addresses);
+      let openCount = 2;
+      for (const family of [4, 6] as const) {
+        ask(host, family, (causeAlone, alone) => {
+          openCount -= 1;
+          if (alone.length > 0 || openCount === 0) this.#finish(causeAlone, alone);
+        });
+      }
+    });
+  }
+
+  /** @param done - called once with the addresses or an error, which is a `TimeoutError` if no answer came */
+  wait(limitMs: number, done: Answered): void {
+    if (this.#answer !== null) return done(...this.#answer);
+    const timer = realTimeout(limitMs, () => {
+      this.#waiting = null;
+      this.#waitedMs += limitMs;
+      const text = `the system did not answer within ${this.#waitedMs} ms`;
+      done(new TimeoutError('ERR_TIMEOUT', text, { timeoutMs: this.#waitedMs }), []);
+    });
+    this.#waiting = (cause, addresses) => {
+      timer.cancel();
+      done(cause, addresses);
+    };
+  }
+
+  /** Says that nobody will wait again, so that a late failure starts no retries. */
+  abandon(): void {
+    this.#isOver = true;
+  }
+
+  #finish(cause: unknown, addresses: readonly string[]): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    this.#answer = [cause, addresses];
+    this.#waiting?.(cause, addresses);
+  }
 }
 
 function isNoSuchName(cause: unknown): boolean {

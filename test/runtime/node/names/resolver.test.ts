@@ -23,6 +23,7 @@ import {
   NameServer,
   typeOf,
 } from '../../../support/ports/name-server.ts';
+import { slow } from '../../../support/slow.ts';
 
 /*
  * The system resolver takes precedence, and a name server over TCP completes its answer. Both are
@@ -262,5 +263,41 @@ describe('the system resolver', () => {
     assert.match(error?.message ?? '', /the system did not answer within 20 ms/);
     const failing = answers({ 0: tryAgain(), 4: tryAgain(), 6: tryAgain() });
     assert.match((await find(HOST, { system: failing })).error?.message ?? '', /EAI_AGAIN/);
+  });
+});
+
+describe('a slow system resolver', () => {
+  /** Leaves the system 20 ms at first. The file names no server, so TCP finds nothing at once. */
+  const within = (t: TestContext, timeoutMs: number): NodeResolverOptions => {
+    return { dnsConfigPath: configFile(t, ''), timeoutMs, dnsTimeoutMs: timeoutMs - 20 };
+  };
+
+  it('is still heard after TCP has found nothing, also if it does not know the name', async (t) => {
+    const known = system({ [HOST]: ['10.0.0.1'], api: ['10.0.0.2'] });
+    const late: SystemLookup = (...question) => void setTimeout(known, 100, ...question);
+    const options = { ...within(t, 5_000), system: late };
+    assert.deepEqual((await find(HOST, options)).hosts, ['10.0.0.1']);
+    assert.deepEqual((await find('api', options)).hosts, ['10.0.0.2']);
+    assert.match(String((await find('a.b', options)).error), /ENOTFOUND/);
+  });
+
+  slow('gets 3 s more, unless the timeout has been lowered', async (t) => {
+    const errorWithin = async (timeoutMs: number): Promise<string> =>
+      String((await find(HOST, { ...within(t, timeoutMs), system: () => undefined })).error);
+    assert.match(await errorWithin(5_000), /within 3020 ms/);
+    assert.match(await errorWithin(4_000), /within 20 ms/);
+  });
+
+  it('is heard if it answers while TCP is asked in vain', async (t) => {
+    let answer = (): void => undefined;
+    const { dnsConfigPath } = await serverAt(t, (socket) => {
+      answer();
+      socket.end();
+    });
+    const late: SystemLookup = (_host, _family, done) => {
+      answer = () => done(null, ['10.0.0.1']);
+    };
+    const options = { dnsConfigPath, system: late, timeoutMs: 4_020, dnsTimeoutMs: 4_000 };
+    assert.deepEqual(await find(HOST, options), { error: null, hosts: ['10.0.0.1'] });
   });
 });
