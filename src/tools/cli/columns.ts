@@ -66,6 +66,17 @@ export function* tableLines<Row>(
   for (const row of rows) yield lineOf(cellsOf(row), row);
 }
 
+/** Whether the screen has room for every cell whole. */
+export function fitsScreen<Row>(
+  columns: readonly Column<Row>[],
+  rows: readonly Row[],
+  { columns: width }: Screen,
+): boolean {
+  if (width === null) return true;
+  const lines = tableLines(columns, rows, { columns: Infinity, hasColour: false });
+  return [...lines].every((line) => lengthOf(line.trimEnd()) <= width);
+}
+
 /** Fits the widths into a line: truncates long cells, drops the last columns, then truncates further. */
 function narrow(widths: number[], width: number): void {
   const excess = (): number =>

@@ -74,9 +74,12 @@ export function pageOfMembers(
 ): View['members'] {
   const wanted = filter.trim().toLowerCase();
   const found = members.filter(
-    ({ name, state, address, hostname, tags, version }) =>
+    ({ name, state, address, hostname, tags, version, networks }) =>
       (only === '' || only === state) &&
-      [name, state, address, hostname, ...tags, version].join('\n').toLowerCase().includes(wanted),
+      [name, state, address, hostname, ...tags, version, ...(networks ?? [])]
+        .join('\n')
+        .toLowerCase()
+        .includes(wanted),
   );
   const from = start > 0 && start < found.length ? Math.floor(start) : 0;
   return {
@@ -124,6 +127,7 @@ function membersOf(survey: Survey, findings: readonly Finding[]): readonly ViewM
       key: status?.keys.find(({ isPrimary }) => isPrimary)?.fingerprint ?? null,
       version: status?.version ?? null,
       upMs: status?.uptimeMs ?? null,
+      networks: status?.networks.map(({ network }) => network) ?? null,
     };
   });
   return rows.sort((a, b) => ORDER.indexOf(a.state) - ORDER.indexOf(b.state));

@@ -35,6 +35,8 @@ export interface ViewMember {
   readonly key: string | null;
   readonly version: string | null;
   readonly upMs: number | null;
+  /** The networks that it is on; null if it has not answered. */
+  readonly networks: readonly string[] | null;
 }
 
 /** Who reaches whom, among a few members of each group. */

@@ -336,3 +336,13 @@ test('a frozen seed that no member knows gets a note, and one where nobody liste
     ]);
   });
 });
+
+test('a different profile names only the options that differ', async () => {
+  const shop = await Shop.of(2);
+  await shop.add({ gossip: { intervalMs: 100 } });
+  await shop.add({ suspicion: { mult: 8 } });
+  const { output } = await shop.run(['status']);
+  assert.match(output, /on d3: gossip\.intervalMs 100; most members have gossip\.intervalMs 200$/m);
+  assert.match(output, /on d4: suspicion\.mult 8; most members have suspicion\.mult 4$/m);
+  await shop.close();
+});

@@ -31,6 +31,7 @@ void test('in Chromium, the page follows a cluster through a split and back', as
     const tags = { zone: at <= 3 ? 'a' : 'b', role: 'api' };
     await shop.add({ nodeName: `api-${at}`, hostname: `node-${at}.shop`, tags });
   }
+  for (const at of [2, 3]) await shop.settle(shop.node(at).db.joinNetwork('billing'));
   const network = shop.node(1).db.network('shop')!;
   for (const [key, value] of Object.entries({
     checkout: 'v1',
@@ -99,6 +100,7 @@ void test('in Chromium, the page follows a cluster through a split and back', as
   };
 
   await shows('#verdict', /OK, 7 members/);
+  await shows('#members', /\d shop api-2 .* billing ?shop api-3/);
   await shows('#tasks', /shop\/send-invoices ok api-1/);
   await shows('#tables', /<img src=x onerror=.* checkout "v1" api-1/);
   assert.equal(await evaluate('document.images.length'), 0);
@@ -121,7 +123,7 @@ void test('in Chromium, the page follows a cluster through a split and back', as
     '#verdict',
     /SPLIT.* api-1 api-2 api-3 \| api-4 api-5 api-6: UDP and TCP are blocked.*\(checkout\)/,
   );
-  await shows('#members', /Version api-7 failed .* api-4 cut off/);
+  await shows('#members', /Version Networks api-7 failed .* api-4 cut off/);
   await shows('#timeline', /fail api-7/);
   await shows('#traffic', /last [3-9]\d s|min/);
   assert.equal(await evaluate('document.activeElement.value'), 'ER-217');

@@ -1,15 +1,16 @@
-import { duration, formatAddress } from '../../../runtime/index.ts';
+import { duration, formatAddress, printable } from '../../../runtime/index.ts';
 import type { Survey, Surveyed } from '../../survey/index.ts';
 import { accusersOf, answeredOf, entriesOf, groupNumbers } from '../../survey/index.ts';
-import { isAiling, joiningOf, queryNotes } from '../../survey/index.ts';
+import { groupBy, isAiling, joiningOf, queryNotes } from '../../survey/index.ts';
 import type { Column } from '../columns.ts';
+import { fitsScreen } from '../columns.ts';
 import type { Command } from '../command.ts';
 import { EXIT } from '../failure.ts';
-import { printRows, tellNotes } from '../output.ts';
+import { printRows, tellNotes, writeAll } from '../output.ts';
 
-/** `networkdb members`: lists the members and their health. */
+/** `networkdb members`: lists the members, their health and their networks. */
 export const members: Command = {
-  summary: 'lists the members and their health',
+  summary: 'lists the members, their health and their networks',
   details: 'A failed member is listed for a day, or until it returns or is forgotten.',
   run: async (context) => {
     const survey = await context.sight.survey();
@@ -17,7 +18,11 @@ export const members: Command = {
     const isSplit = survey.groups.length > 1;
     const extras = EXTRAS.filter(({ cell }) => rows.some((row) => cell(row) !== null));
     const columns = [...COLUMNS.toSpliced(3, 0, ...(isSplit ? [GROUP] : [])), ...extras];
+    const hasNetworks = !context.options.isJson && rows.some((row) => NETWORKS.cell(row) !== null);
+    const hasRoom = hasNetworks && fitsScreen([...columns, NETWORKS], rows, context.terminal);
+    if (hasRoom) columns.push(NETWORKS);
     await printRows(context, { name: 'members', columns, ifNone: 'no members' }, rows);
+    if (hasNetworks && !hasRoom) await writeAll(context.terminal, ['\n', ...networkLines(rows)]);
     const reasons = rows.flatMap(({ name, joiningReason }) =>
       joiningReason === null ? [] : `${name} is joining, because ${joiningReason}`,
     );
@@ -46,6 +51,8 @@ interface Row extends Pick<
   readonly version: string | null;
   /** How long its process has been in the cluster. */
   readonly upMs: number | null;
+  /** The networks that it is on, in byte order. */
+  readonly networks: readonly string[] | null;
 }
 
 function describe(survey: Survey): readonly Row[] {
@@ -84,8 +91,20 @@ function describe(survey: Survey): readonly Row[] {
       isDraining,
       failedAgoMs,
       isReplaced,
+      networks: status?.networks.map(({ network }) => network) ?? null,
     };
   });
+}
+
+/** One line for each set of networks, with its members. A terminal wraps these lines, whereas a column would be cut off. */
+function networkLines(rows: readonly Row[]): string[] {
+  const known = rows.filter(({ networks }) => networks !== null);
+  return [...groupBy(known, ({ networks }) => networks?.join(', ') ?? '')].map(
+    ([networks, same]) => {
+      const place = networks === '' ? 'no network' : networks;
+      return `${printable(`on ${place}: ${same.map(({ name }) => name).join(' ')}`)}\n`;
+    },
+  );
 }
 
 function remarkOf({
@@ -122,6 +141,11 @@ const COLUMNS: readonly Column<Row>[] = [
 ];
 
 const GROUP: Column<Row> = { title: 'GROUP', cell: ({ group }) => group, isNumber: true };
+
+const NETWORKS: Column<Row> = {
+  title: 'NETWORKS',
+  cell: ({ networks }) => (networks?.length ? networks.join(',') : null),
+};
 
 /** Shown if any member has them. */
 const EXTRAS: readonly Column<Row>[] = [

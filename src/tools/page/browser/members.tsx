@@ -23,7 +23,7 @@ export function Members(props: {
   const goTo = (start: number) => (): void => props.choose({ ...choice, from: Math.max(0, start) });
   const search = (
     <Search
-      label="Filter by name, host, tag or state"
+      label="Filter by name, host, tag, network or state"
       value={choice.filter}
       onChange={(text) => props.choose({ ...choice, filter: text, from: 0 })}
     />
@@ -95,4 +95,21 @@ const COLUMNS: readonly Column<ViewMember>[] = [
   { title: 'Up', cell: ({ upMs }) => time(upMs), kind: 'number' },
   { title: 'Key', cell: ({ key }) => key, kind: 'code' },
   { title: 'Version', cell: ({ version }) => version },
+  { title: 'Networks', cell: ({ networks }) => networkList(networks ?? []) },
 ];
+
+/** A member can be on thousands of networks. The filter also finds those that are not shown. */
+function networkList(networks: readonly string[]): JSX.Element | null {
+  if (networks.length === 0) return null;
+  const more = networks.length - MAX_NETWORKS;
+  return (
+    <>
+      {networks.slice(0, MAX_NETWORKS).map((network) => (
+        <span class="tag">{network}</span>
+      ))}
+      {more > 0 && <span class="dim">and {count(more)} more</span>}
+    </>
+  );
+}
+
+const MAX_NETWORKS = 8;

@@ -58,8 +58,9 @@ function stallsOf({ loopDelayMs, stalls, lastMinute }: Status): {
 /** Keys and timings that differ between members. */
 export function findOddSettings(members: readonly Answered[]): Finding[] {
   const keysOf = (status: Status): string => comparedKeys(status, members).join(' ') || 'none';
-  const timingsOf = ({ timings }: Status): string =>
+  const timingsOf = ({ timings }: Status, other?: Status): string =>
     Object.entries(timings)
+      .filter(([name, value]) => value !== other?.timings[name])
       .map(([name, value]) => `${name} ${value}`)
       .join(', ');
   return [
@@ -76,12 +77,20 @@ export function findOddSettings(members: readonly Answered[]): Finding[] {
   ];
 }
 
-/** Describes the members whose value differs from the most common one. */
-function outliers(members: readonly Answered[], valueOf: (status: Status) => string): string[] {
-  const kinds = [...groupBy(members, ({ status }) => valueOf(status))];
-  const [most, ...others] = kinds.sort(([, a], [, b]) => b.length - a.length);
-  return others.slice(0, MAX_NAMED).map(([value, odd]) => {
-    return `${named(odd.map(({ name }) => name))}: ${value}; most members have ${most?.[0] ?? ''}`;
+/**
+ * Describes the members whose value differs from the most common one.
+ *
+ * @param valueOf - given a second status, it may leave out what the two have in common
+ */
+function outliers(
+  members: readonly Answered[],
+  valueOf: (status: Status, other?: Status) => string,
+): string[] {
+  const kinds = [...groupBy(members, ({ status }) => valueOf(status)).values()];
+  const [most = [], ...others] = kinds.sort((a, b) => b.length - a.length);
+  return others.slice(0, MAX_NAMED).map((odd) => {
+    const [theirs, usual] = [(odd[0] as Answered).status, (most[0] as Answered).status];
+    return `${named(odd.map(({ name }) => name))}: ${valueOf(theirs, usual)}; most members have ${valueOf(usual, theirs)}`;
   });
 }
 
