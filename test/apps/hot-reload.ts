@@ -32,7 +32,7 @@ interface Seen {
 
 /** A shell command as on a laptop: without a key, and so on loopback. It has the test's ports in place of the page's. */
 function onLaptop(command: string, ports: string): string[] {
-  const own = command.replace('8000-8031', ports);
+  const own = command.replace('17946-17977', ports);
   return ['sh', '-c', `exec env -u CLUSTER_KEYS NETWORKDB_PORTS=${ports} ${own}`];
 }
 

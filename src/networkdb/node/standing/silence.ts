@@ -94,4 +94,4 @@ const AFTER_SILENCE =
 
 /** What to do about a seed that refuses this member. */
 export const REFUSAL_CURE =
-  'if that is your cluster, give this member the same CLUSTER_KEYS and NETWORKDB_LABEL; if it belongs to another service, give yours its own ports: NETWORKDB_PORTS=8000-8031 for joinCluster(), or the option bindPorts: { from: 8000, to: 8031 }';
+  'if that is your cluster, give this member the same CLUSTER_KEYS and NETWORKDB_LABEL; if it belongs to another service, give yours its own ports: NETWORKDB_PORTS=17946-17977 for joinCluster(), or the option bindPorts: { from: 17946, to: 17977 }';

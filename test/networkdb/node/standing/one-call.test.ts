@@ -177,8 +177,11 @@ slow(
       const own = await optionsAt(world, 1);
       const options = { ...own, runtime: { ...own.runtime, logger }, timeoutMs: 15_000 };
       await assert.rejects(joinCluster('shop', options), { code: 'ERR_TIMEOUT' });
-      assert.match(warnings.join('\n'), /still joining shop.*bindPorts: { from: 8000, to: 8031 }/);
-      const bindPorts = { from: 8000, to: 8031 };
+      assert.match(
+        warnings.join('\n'),
+        /still joining shop.*bindPorts: { from: 17946, to: 17977 }/,
+      );
+      const bindPorts = { from: 17946, to: 17977 };
       await joinCluster('shop', { ...(await optionsAt(world, 1)), bindPorts, timeoutMs: 5_000 });
     });
   },
