@@ -87,6 +87,11 @@ export class MemberInternals {
     this.#parts.seeds.setOrigin(origin);
   }
 
+  /** Ends the retries of a failed join. */
+  endJoinRetry(): void {
+    this.#parts.rejoin.joinRetry.end();
+  }
+
   /** Stops waiting for a name that another process holds. */
   giveUpName(): void {
     this.#parts.namesake.stop();

@@ -2,6 +2,7 @@ import type { Address, WaitOptions, LooseOptions } from '../runtime/index.ts';
 import {
   checkWait,
   closedError,
+  constructorError,
   formatAddress,
   StateError,
   TimeoutError,
@@ -52,6 +53,7 @@ export class Memberlist implements AsyncDisposable {
   #leaving: Promise<void> | null = null;
 
   private constructor(parts: MemberComponents) {
+    if (!(parts instanceof MemberComponents)) throw constructorError('Memberlist');
     this.#parts = parts;
     this.#life = new LifeCycle(parts.ports.clock);
     this.keyring = new RingKeys(parts, () => this.#life.assertOpen());
@@ -165,7 +167,8 @@ export class Memberlist implements AsyncDisposable {
   }
 
   /**
-   * Joins a cluster by contacting the targets and merging their state.
+   * Joins a cluster by contacting the targets and merging their state. If the call fails or times out, the member
+   * tries the unreachable targets again after a second, and then with backoff.
    *
    * @param targets - `host`, `host:port`, `[v6]:port`; names are resolved to all their addresses
    * @returns number of addresses that answered, 1 or more unless the list was empty
@@ -456,7 +459,10 @@ export class Memberlist implements AsyncDisposable {
   /** @param begin - runs after all validation and before any target is contacted */
   #join(targets: readonly JoinTarget[], wait: WaitOptions, begin: () => void): Promise<number> {
     checkWait(wait);
+    const { joinRetry } = this.#parts.rejoin;
+    let hasSucceeded = false;
     const joiner = createJoin(this.#parts, targets, (error, contacted) => {
+      hasSucceeded = error === null;
       if (error === null && this.memberCount > 1) this.#parts.rejoin.endFirstSearch();
       if (error === null) waiter.resolve(contacted);
       else waiter.reject(error);
@@ -465,9 +471,11 @@ export class Memberlist implements AsyncDisposable {
     const waiter = this.#life.waiters.create<number>('the join to finish', wait, () => {
       this.#joins -= 1;
       joiner.abandon();
+      joinRetry.joinEnded(joiner, !hasSucceeded && wait.signal?.aborted !== true);
     });
     if (!waiter.isOpen) return waiter.promise;
     begin();
+    joinRetry.joinStarted(joiner);
     this.#parts.ownAddress.review();
     joiner.run();
     return waiter.promise;
@@ -476,6 +484,7 @@ export class Memberlist implements AsyncDisposable {
   async #leave(wait: WaitOptions): Promise<void> {
     const onEnd = this.#parts.gossip.hurry();
     this.#life.phase = 'left';
+    this.#parts.rejoin.joinRetry.end();
     const { claims, streamGossip } = this.#parts;
     const enqueue = (done: () => void): void => claims.leave(() => streamGossip.tellLeave(done));
     const what = 'the leave announcement to be gossiped';

@@ -10,6 +10,13 @@ type StateSize = { readonly way: string; readonly size: number; readonly limit: 
 
 /** The warnings of the membership. */
 export class Warnings extends Warner {
+  // Options
+
+  probeInSeconds(intervalMs: number): void {
+    const text = `probe.intervalMs is ${intervalMs} ms, so healthy members may be declared failed: if you meant seconds, set it to ${Math.round(1_000 * intervalMs)}`;
+    this.usage(text, { option: 'probe.intervalMs', intervalMs }, { isNote: true });
+  }
+
   // Addresses and paths
 
   loopback(host: string): void {

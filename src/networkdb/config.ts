@@ -353,14 +353,10 @@ export function resolveNetworkDBConfig(options: NetworkDBOptions): NetworkDBConf
   rule.requireGroup(options, validator);
   const { tables: timings, limits, hostname, tags, logging, silentSeeds, ...others } = options;
   const [tableLimits, memberLimits] = splitLimits(limits ?? {});
-  const memberlist = readMemberlistOptions({ ...others, limits: memberLimits }, validator);
+  const memberlist = readMemberlistOptions({ ...others, limits: memberLimits }, validator, {
+    hasTables: true,
+  });
   const { intervalMs, nodes, retransmitMult, maxBytesPerSecond } = memberlist.gossip;
-  validator.check(
-    intervalMs !== false,
-    'gossip.intervalMs',
-    intervalMs,
-    'enabled, because tables need gossip',
-  );
   const tables = Object.freeze({
     ...timingsRule(memberlist)(timings, 'tables', validator),
     gossipIntervalMs: intervalMs as number,

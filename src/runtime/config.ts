@@ -1,5 +1,6 @@
 import type { ConfigProblem } from './errors.ts';
 import { ConfigError, withheld } from './errors.ts';
+import { optionForGoName } from './go-options.ts';
 import { nearestName } from './spelling.ts';
 
 /**
@@ -21,6 +22,11 @@ export class Validator {
   check(holds: boolean, path: string, value: unknown, rule: string): boolean {
     if (!holds) this.#problems.push({ path, value, rule: withTextHint(rule, value) });
     return holds;
+  }
+
+  /** Records the problems of a nested configuration as they are, since their rules already have their hints. */
+  include(group: string, problems: readonly ConfigProblem[]): void {
+    for (const it of problems) this.#problems.push({ ...it, path: `${group}.${it.path}` });
   }
 
   /** Like `check`, for a value that may be a key. Reports only its type and length. */
@@ -94,6 +100,9 @@ export class Validator {
     const paths = this.#allPaths();
     if (paths.includes(prefix + key) && key.includes('.'))
       return `; write it as { ${key.replace('.', ': { ')}: … } }`;
+    const ours = prefix === '' ? optionForGoName(key) : null;
+    const isTaken = (name: string): boolean => ours?.split('.')[0] === name;
+    if (ours !== null && [...known, ...paths].some(isTaken)) return `; did you mean ${ours}?`;
     const ofGroup = paths
       .filter((it) => it.startsWith(prefix))
       .map((it) => it.slice(prefix.length));

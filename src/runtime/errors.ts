@@ -205,6 +205,12 @@ export function closedError(): StateError {
   return new StateError('ERR_CLOSED', 'this node is closed');
 }
 
+/** Creates the error for `new` on a class whose constructor is private, which JavaScript does not enforce. */
+export function constructorError(name: string): StateError {
+  const text = `new ${name}() cannot start a node: call await ${name}.create(options) instead`;
+  return new StateError('ERR_ARGUMENT_INVALID', text);
+}
+
 function show(value: unknown): string {
   if (value instanceof Withheld) return String(value);
   if (value instanceof Uint8Array) return `${value.length} bytes`;

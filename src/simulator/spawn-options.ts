@@ -87,9 +87,7 @@ export function readNodeConfig(validator: Validator, config: NetworkDBOptions): 
     resolveNetworkDBConfig(rest);
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
-    for (const { path, value, rule } of error.problems) {
-      validator.check(false, `config.${path}`, value, rule);
-    }
+    validator.include('config', error.problems);
   }
 }
 

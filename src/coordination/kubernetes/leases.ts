@@ -233,6 +233,27 @@ function isTooLarge(status: number, error: unknown): boolean {
   return status === 413 || /request is too large|message larger than max/.test(String(error));
 }
 
+/** The message of the `Status` in a response. The client gives the body as text or parsed. @returns null if it has none */
+function serverReason(error: unknown): string | null {
+  const { body } = error as Fields;
+  try {
+    const { message } = (typeof body === 'string' ? JSON.parse(body) : body) as Fields;
+    return typeof message === 'string' && message !== ''
+      ? message.slice(0, MAX_REASON_LENGTH)
+      : null;
+  } catch {
+    return null;
+  }
+}
+
+/** A quota, an admission policy and a namespace that is being deleted also cause a 403, and no Role cures those. */
+function adviceFor(status: number, error: unknown): string | undefined {
+  const advice = REFUSALS.get(status);
+  const reason = status === FORBIDDEN ? serverReason(error) : null;
+  if (reason === null) return advice;
+  return [reason, ...(/cannot \w+ resource/.test(reason) ? [advice] : [])].join('; ');
+}
+
 /** The client's own error text holds the whole response, so only the cause has it. */
 function failure(
   what: string,
@@ -255,7 +276,7 @@ function failure(
     // Earlier successes say nothing about a larger Lease.
     return new TransportError('ERR_STORE_REFUSED', text, { status, wasAccepted: false, cause });
   }
-  const advice = REFUSALS.get(status);
+  const advice = adviceFor(status, cause);
   const text = `cannot ${what}: status ${status}${advice === undefined ? '' : `; ${advice}`}`;
   const code = advice === undefined ? 'ERR_STORE_FAILED' : 'ERR_STORE_REFUSED';
   return new TransportError(code, text, { status, wasAccepted, cause });
@@ -265,12 +286,14 @@ function failure(
 const UNTRUSTED = /CERT|UNABLE_TO_VERIFY/;
 /** A wrong header from a proxy must not stop elections for hours. */
 const MAX_RETRY_AFTER_MS = 300_000;
+const MAX_REASON_LENGTH = 500;
+const FORBIDDEN = 403;
 const NOT_FOUND = 404;
 const CONFLICT = 409;
 const REFUSALS = new Map([
   [400, 'the API server does not accept the request'],
   [401, "check the service account's token"],
-  [403, 'the service account needs a Role with get, create and update on leases'],
+  [FORBIDDEN, 'the service account needs a Role with get, create and update on leases'],
   [NOT_FOUND, 'the namespace does not exist'],
   [422, 'the API server does not accept the Lease'],
 ]);

@@ -242,6 +242,7 @@ export function resolveMemberlistConfig(options: MemberlistOptions): MemberlistC
 export function readMemberlistOptions(
   options: MemberlistOptions,
   validator: Validator,
+  { hasTables }: { readonly hasTables: boolean } = { hasTables: false },
 ): MemberlistConfig {
   rule.requireGroup(options, validator);
   // Other defaults and checks depend on these. If one is invalid, its own rule reports that.
@@ -274,7 +275,7 @@ export function readMemberlistOptions(
     probe: tuning.probeRule(profile),
     suspicion: tuning.suspicionRule(profile),
     awareness: tuning.awarenessRule,
-    gossip: tuning.gossipRule(profile),
+    gossip: tuning.gossipRule(profile, hasTables),
     pushPull: tuning.pushPullRule(profile),
     rejoin: tuning.rejoinRule,
     dns: tuning.dnsRule,

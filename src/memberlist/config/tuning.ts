@@ -194,10 +194,15 @@ export interface GossipOptions {
   readonly userBroadcastShare: number;
 }
 
-export function gossipRule(profile: Profile): Rule<GossipOptions> {
+/** @param hasTables - whether the member carries tables, and so cannot turn the rounds off */
+export function gossipRule(profile: Profile, hasTables: boolean): Rule<GossipOptions> {
+  const intervalMs = { lan: 200, wan: 500, local: 100 }[profile];
+  const checkIsOn: Rule<boolean> = (given, path, validator) =>
+    validator.check(given !== false, path, given, 'enabled, because tables need gossip') &&
+    validator.duration(path, given);
   const isShare = (given: unknown) => typeof given === 'number' && given >= 0 && given <= 0.9;
   return rule.group({
-    intervalMs: rule.durationOrOff({ lan: 200, wan: 500, local: 100 }[profile]),
+    intervalMs: hasTables ? rule.checked(intervalMs, checkIsOn) : rule.durationOrOff(intervalMs),
     prompt: rule.boolean(true),
     nodes: rule.integer({ lan: 3, wan: 4, local: 3 }[profile], 1, 64),
     toTheDeadMs: rule.duration({ lan: 30_000, wan: 60_000, local: 15_000 }[profile]),

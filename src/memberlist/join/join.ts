@@ -42,6 +42,8 @@ interface JoinerHooks {
   readonly choose?: (endpoints: readonly Address[]) => readonly Address[];
   /** Asked just before each contact, which is skipped if this returns false. */
   readonly isWanted?: (to: Address) => boolean;
+  /** Whether the targets leave out some seeds, whose refusals must then stay on record. */
+  readonly isPartial?: boolean;
   /** Called once: how many answered, why the others did not, and the targets with an address that answered. */
   readonly done?: (
     contacted: number,
@@ -102,13 +104,14 @@ export class Joiner {
   #isStarting = false;
   #isOver = false;
   #listsUs = false;
-  /** Whether it has skipped an address because another round is contacting it. */
-  #isPartial = false;
+  /** Whether it leaves out a seed, or has skipped an address because another round is contacting it. */
+  #isPartial: boolean;
 
   /** @param targets - must already be validated */
   constructor(context: JoinContext, targets: readonly JoinTarget[], hooks: JoinerHooks) {
     this.#context = context;
     this.#hooks = hooks;
+    this.#isPartial = hooks.isPartial ?? false;
     this.#waiting = targets.map((target) => ({ target, to: null }));
   }
 

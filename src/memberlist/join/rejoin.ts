@@ -7,6 +7,7 @@ import { isMember } from '../members/member.ts';
 import type { OwnAddress } from '../own-address.ts';
 import type { PingContext } from '../packets/pinger.ts';
 import type { PushPull, PushPullCallback } from '../push-pull/push-pull.ts';
+import { JoinRetry } from './join-retry.ts';
 import type { JoinTarget } from './join-targets.ts';
 import { checkJoinTargets } from './join-targets.ts';
 import type { JoinContext } from './join.ts';
@@ -33,6 +34,7 @@ type Context = Uses<'delegates' | 'events' | 'warn'> &
  * - Failed members (`lost-members.ts`). Their addresses may have been reused, even by another cluster
  *   with the same key, so the name is verified before the exchange.
  * - The last `join`'s targets that are not members, so that partitions that each contain a seed merge.
+ *   If that `join` has failed, they are contacted more often at first (`join-retry.ts`).
  * - The peers file from the previous run, while the node is alone.
  *
  * One exchange heals a partition. Each side learns the other's live members and their incarnations,
@@ -43,6 +45,7 @@ type Context = Uses<'delegates' | 'events' | 'warn'> &
  */
 export class Rejoin {
   readonly lost: LostMembers;
+  readonly joinRetry: JoinRetry;
   readonly #context: Context;
   readonly #tickers: Ticker[] = [];
   #file: PeersFile | null = null;
@@ -60,6 +63,7 @@ export class Rejoin {
     this.#context = context;
     const { reconnectIntervalMs } = context.config.rejoin;
     this.lost = new LostMembers(context.ports.random, reconnectIntervalMs || 0);
+    this.joinRetry = new JoinRetry(context, (to, done) => this.#attempt(to, done));
   }
 
   /**
@@ -109,6 +113,7 @@ export class Rejoin {
 
   stop(): void {
     for (const ticker of this.#tickers) ticker.stop();
+    this.joinRetry.end();
     this.#first?.cancel();
     for (const search of [this.#search, ...this.#retries]) search?.abandon();
     this.#firstSearch?.timer.cancel();
@@ -161,6 +166,7 @@ export class Rejoin {
    */
   setTargets(targets: readonly JoinTarget[]): void {
     checkJoinTargets(targets, 'seeds must be an array');
+    this.joinRetry.end();
     this.#context.seeds.setTargets(targets);
     if (this.#context.config.rejoin.bootstrapIntervalMs !== false) this.#findMissingSoon();
   }
@@ -205,7 +211,7 @@ export class Rejoin {
     return [...savedPeers, ...this.#context.seeds.targets, ...localPorts];
   }
 
-  /** Contacts those of them that are not members. */
+  /** Contacts the targets of the search that are not members. */
   #findMissing(): void {
     const { table } = this.#context;
     const isAlone = this.#saved.length > 0 && table.memberCount() <= 1;

@@ -192,6 +192,16 @@ export class SeedSurvey {
     return !isOwnAddress(this.#context, address);
   }
 
+  /** Whether a process at one of a seed's addresses has refused the latest contact, or replied without a member list. */
+  hasTurnedUsAway(target: JoinTarget): boolean {
+    return this.#hostsOf(target).some((host) =>
+      this.#portsOf(target).some((port) => {
+        const outcome = this.#outcomes.get(formatAddress({ host, port }));
+        return typeof outcome === 'object' || outcome === 'unclear';
+      }),
+    );
+  }
+
   /** Why the seeds and the guesses may hide a cluster. */
   doubts({ savedPeers, localPorts }: Guesses): SeedDoubt[] {
     const isAlone = this.#context.table.memberCount() <= 1;
@@ -294,8 +304,8 @@ export class SeedSurvey {
     localPorts: readonly Address[],
   ): SeedDoubt | null {
     const { config, local } = this.#context;
-    const { host: written, port } = this.#endpointOf(target);
-    const ports = config.bindPorts === null || hasPort(target) ? [port] : portsOf(config.bindPorts);
+    const { host: written } = this.#endpointOf(target);
+    const ports = this.#portsOf(target);
     const isOwnRange = ports.length > 1 && [local.address.host, workersHost(config)].includes(host);
     const outcomes = ports.map((each) => this.#outcomeAt({ host, port: each }, isOwnRange));
     const hasAnswered = outcomes.includes('answered');
@@ -353,6 +363,13 @@ export class SeedSurvey {
     const { host } = this.#endpointOf(target);
     const literal = canonicalHost(host);
     return literal === null ? (this.#answers.get(host) ?? []) : [literal];
+  }
+
+  #portsOf(target: JoinTarget): readonly number[] {
+    const { bindPorts } = this.#context.config;
+    return bindPorts === null || hasPort(target)
+      ? [this.#endpointOf(target).port]
+      : portsOf(bindPorts);
   }
 
   #endpointOf(target: JoinTarget): Address {

@@ -41,6 +41,11 @@ export async function rotateKey(
   waiters: Waiters,
   options: RotateKeyOptions,
 ): Promise<KeyRotationResult> {
+  if (options instanceof Uint8Array || typeof (options as unknown) === 'string') {
+    const text =
+      'rotateKey takes options: call rotateKey({ key }), or rotateKey() for a random key';
+    throw new StateError('ERR_ARGUMENT_INVALID', text, { argument: 'options' });
+  }
   checkWait(options);
   checkFields('rotateKey', options, ['key', 'revoke', 'signal', 'timeoutMs']);
   const { signal, timeoutMs = DEFAULT_TIMEOUT_MS } = options;

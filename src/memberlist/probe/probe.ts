@@ -108,6 +108,7 @@ export class Prober {
   #hasMissedTick = false;
   #reaping: Timer | null = null;
   #isCheckingUdp = false;
+  #note: Timer | null = null;
 
   constructor(context: Context) {
     this.#context = context;
@@ -124,10 +125,16 @@ export class Prober {
 
   start(): void {
     this.#ticker.start();
+    const { config, ports, warn } = this.#context;
+    const { intervalMs } = config.probe;
+    // The note waits until the caller can attach a listener.
+    if (intervalMs !== false && intervalMs < MIN_LIKELY_INTERVAL_MS)
+      this.#note = ports.clock.afterPendingInput(() => warn.probeInSeconds(intervalMs));
   }
 
   stop(): void {
     this.#ticker.stop();
+    this.#note?.cancel();
     this.#reaping?.cancel();
     this.#running.clear();
     this.#current = null;
@@ -444,3 +451,6 @@ const MAX_QUIET = 16;
 const REFUSAL_SHARE = 0.75;
 /** Direct timeouts above this share of the interval leave a stream too little time, so it gets more. */
 const MAX_TIMEOUT_SHARE = 0.8;
+
+/** A shorter `probe.intervalMs` was probably meant in seconds. */
+const MIN_LIKELY_INTERVAL_MS = 10;

@@ -25,6 +25,7 @@ import type { WaitOptions, LooseOptions } from '../../runtime/index.ts';
 import {
   checkWait,
   closedError,
+  constructorError,
   StateError,
   tolerateFields,
   Waiters,
@@ -124,6 +125,7 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
     health: Health,
     profile: OwnProfile,
   ) {
+    if (!(memberlist instanceof Memberlist)) throw constructorError('NetworkDB');
     super(eventSource(engine));
     this.#profile = profile;
     this.#health = health;
@@ -142,7 +144,10 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
     this.#waiters = new Waiters(ports.clock);
     this.#shutdown = new Shutdown(memberlist, engine, file, this.#waiters, {
       drain: () => this.drain(),
-      endSeeds: () => this.#seeds?.end(true),
+      endSeeds: () => {
+        memberlist.internals.endJoinRetry();
+        return this.#seeds?.end(true);
+      },
       removeListeners: () => this.removeAllListeners(),
     });
     const inspector = inspectorOf(memberlist.internals, engine, this.#waiters);
@@ -292,8 +297,8 @@ export class NetworkDB extends NodeEmitter implements AsyncDisposable {
    * Joins a cluster by contacting some of its members. Use this to give a node its seeds, and to change them later.
    * A node from `joinCluster()` has already joined.
    *
-   * The targets are remembered, and contacted again if they later go missing. The next `join` or
-   * `setBootstrap` replaces them.
+   * The targets are remembered, and contacted again if they later go missing. If the call fails or times out, the node
+   * tries the unreachable ones again after a second, and then with backoff. The next `join` or `setBootstrap` replaces them.
    *
    * `targets` may be a function that yields lists for the node's lifetime: see {@link Seeds} and
    * `networkdb/discovery`. Finding no peers is then not an error: the node is the first, and keeps looking.

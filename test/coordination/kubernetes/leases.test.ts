@@ -108,3 +108,27 @@ test('a Lease that is too large is refused at once, and a shorter name then work
     assert.equal(await lock('a'), 'done');
   }
 });
+
+test("a 403 shows the server's reason, and advises a Role only if that may help", async () => {
+  const quota = 'leases "jobs" is forbidden: exceeded quota: objects';
+  const rbac = 'User "api" cannot get resource "leases"';
+  const role = 'the service account needs a Role with get, create and update on leases';
+  for (const [body, expected] of [
+    [JSON.stringify({ message: quota }), quota],
+    [{ message: rbac }, `${rbac}; ${role}`],
+    [{ message: 'x'.repeat(10_000) }, 'x'.repeat(500)],
+    ['<html>Forbidden</html>', role],
+    [undefined, role],
+  ] as const) {
+    const api = reading(() =>
+      Promise.reject(Object.assign(new Error('HTTP'), { code: 403, body })),
+    );
+    await assert.rejects(
+      new Leases(api, 'shop', new VirtualClock()).read('jobs', { timeoutMs: 1 }),
+      {
+        code: 'ERR_STORE_REFUSED',
+        message: `cannot get the Lease shop/jobs: status 403; ${expected}`,
+      },
+    );
+  }
+});

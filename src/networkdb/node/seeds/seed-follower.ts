@@ -68,6 +68,7 @@ export class SeedFollower {
    */
   start(seeds: Seeds, first: Waiter<number>, former?: Promise<void>): void {
     this.#first = first;
+    this.#memberlist.internals.endJoinRetry();
     this.#memberlist.internals.setSeedOrigin({ missing: 'its seed source has not answered' });
     const follow = async (): Promise<void> => {
       await former;
@@ -131,6 +132,8 @@ export class SeedFollower {
     } catch (error) {
       if (!(error instanceof GossipError) || error.code !== 'ERR_JOIN_FAILED') throw error;
       this.#failure = error;
+      // This class has its own backoff, which also asks the source for new seeds.
+      this.#memberlist.internals.endJoinRetry();
       return 0;
     } finally {
       this.#isContacting = false;
