@@ -153,22 +153,25 @@ export interface TableTimings {
    */
   readonly route?: TableRoute;
   /**
-   * Milliseconds between the repairs of tables that do not depend on probes. Members normally compare their tables on
-   * every probe. At this interval, a node also compares them with a peer whose UDP is blocked, and exchanges whole
-   * tables with a random peer that cannot compare, such as a Go member. `false` turns off only these repairs.
+   * Milliseconds between the repairs of tables that do not depend on probes. Healthy members compare their tables on
+   * every probe, so this changes nothing among them. At this interval, a node compares them with a peer if UDP is
+   * blocked or probes are off, and exchanges whole tables with a random peer that cannot compare, such as a Go member.
+   * `false` turns off only these repairs.
    *
-   * @defaultValue as `pushPull.intervalMs` of the profile
+   * @defaultValue the value of `pushPull.intervalMs`, even if that is `false`
    */
   readonly bulkSyncIntervalMs: number | false;
   /**
-   * Milliseconds to wait for a peer's half of a bulk sync before trying the next peer. Each further chunk
-   * (32 KiB to 4 MiB) restarts the timeout.
+   * Milliseconds to wait for a peer's half of a bulk sync before trying the next peer. The wait begins once the peer
+   * has taken the request, so a frozen peer costs `limits.streamTimeoutMs` instead. Each further chunk (32 KiB to 4
+   * MiB) restarts the timeout.
    *
    * @defaultValue 30000
    */
   readonly bulkSyncTimeoutMs: number;
   /**
-   * Milliseconds between two sweeps that free tombstones and failed members' entries after `reapEntryMs`.
+   * Milliseconds between two sweeps that free tombstones and failed members' entries. Their age is counted in sweeps,
+   * so they can be freed about one period before or after `reapEntryMs`.
    *
    * @defaultValue 5000
    */

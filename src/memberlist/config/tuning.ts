@@ -142,16 +142,18 @@ export const awarenessRule: Rule<AwarenessOptions> = rule.group({
 /** Gossip of membership changes. */
 export interface GossipOptions {
   /**
-   * Milliseconds between gossip rounds. New updates do not wait for a round. `false` turns rounds off, and
-   * each update is then sent only once.
+   * Milliseconds between gossip rounds. New updates and writes do not wait for a round, so this sets how soon a lost
+   * one is sent again. Tables need the rounds, so `NetworkDB` and `joinCluster()` refuse `false`. Only a `Memberlist`
+   * takes it, and then sends each update once.
    *
    * @defaultValue lan 200, wan 500, local 100
    */
   readonly intervalMs: number | false;
   /**
-   * Send new updates after a 2 ms batching delay. When this is off, all updates, including joins, wait for the
-   * next round, as in Go. Members then learn of a failure hundreds of milliseconds later, and a thousand nodes
-   * starting together need five times the gossip. Use the same setting on all members.
+   * Send news about members after a 2 ms batching delay. When this is off, joins, failures and changed tags wait for
+   * the next round, as in Go. Members then learn of a failure hundreds of milliseconds later, and a thousand nodes
+   * starting together need five times the gossip. Use the same setting on all members. It does not delay table writes;
+   * `tables.batchMs` does.
    *
    * @defaultValue true
    */
@@ -216,7 +218,8 @@ export function gossipRule(profile: Profile, hasTables: boolean): Rule<GossipOpt
 export interface PushPullOptions {
   /**
    * Milliseconds between exchanges with up to 32 members; the interval grows in larger clusters. `false` turns
-   * exchanges off, and lost gossip is then never repaired.
+   * exchanges off, and lost gossip about members is then never repaired. This value is also the default of
+   * `tables.bulkSyncIntervalMs`.
    *
    * @defaultValue lan 30000, wan 60000, local 15000
    */
@@ -232,15 +235,18 @@ export function pushPullRule(profile: Profile): Rule<PushPullOptions> {
 /** Reconnecting to lost members. */
 export interface RejoinOptions {
   /**
-   * Milliseconds between attempts to reconnect to failed members, backing off to 20 times this value.
-   * `false` turns reconnecting off, so the sides of a partition find each other again only through their seeds.
+   * Milliseconds between attempts to reconnect to failed members, backing off to 20 times this value. After an attempt
+   * that gets no answer, the next waits at least twice `probe.timeoutMs`. `false` turns reconnecting off, so the sides
+   * of a partition find each other again only through their seeds.
    *
    * @defaultValue 1000
    */
   readonly reconnectIntervalMs: number | false;
   /**
    * Milliseconds between checks of the seeds that the last `join` was given. Seeds that are not members are contacted
-   * again. `false` turns the checks off.
+   * again. Each check ends the one before it, so leave time for a lookup and a connection. A `join` that has failed is
+   * retried sooner: after a second, and then with backoff up to this interval. `false` turns off the checks and those
+   * retries.
    *
    * @defaultValue 60000
    */
@@ -269,7 +275,7 @@ export const rejoinRule: Rule<RejoinOptions> = rule.group({
  */
 export interface DnsOptions {
   /**
-   * If a lookup returns three or more addresses, also query the first name server in `configPath` over TCP.
+   * If a lookup times out or returns three or more addresses, also query the first name server in `configPath` over TCP.
    * A UDP response is limited to one packet, so it is incomplete for a name with hundreds of members.
    *
    * @defaultValue true
@@ -291,8 +297,9 @@ export interface DnsOptions {
    */
   readonly tcpTimeoutMs: number;
   /**
-   * Total milliseconds before a lookup fails with `ERR_NAME_LOOKUP`. The system's own timeout is
-   * often half a minute.
+   * Milliseconds for a lookup, of which the last `tcpTimeoutMs` are for TCP queries. If the system resolver is still
+   * silent and TCP finds nothing, the system gets 3 s more, because it may ask a second name server only after 5 s. The
+   * lookup then fails with `ERR_NAME_LOOKUP`. A value below the default gets no extra time.
    *
    * @defaultValue 5000
    */

@@ -116,7 +116,7 @@ export class MemoryResolver implements Resolver {
     this.#lookup(host, Infinity, done);
   }
 
-  /** Like the real resolver, fails a slower lookup with `ERR_NAME_LOOKUP` and ignores its late answer. */
+  /** Fails a slower lookup with `ERR_NAME_LOOKUP` and ignores its late answer. */
   within(timeoutMs: number): Resolver {
     return {
       lookup: (host, done) => {

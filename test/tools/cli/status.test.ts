@@ -126,7 +126,7 @@ slow(
       /^cured: failed and replaced by new members: d1$/m,
     );
     const listed = await shop.run(['members']);
-    assert.match(listed.output, /^d1 .* dead .* failed \d min ago, replaced +host$/m);
+    assert.match(listed.output, /^d1 .* dead .* failed \d min ago, replaced +host +-$/m);
     assert.equal(listed.exitCode, 0);
     const { output: events } = await shop.run(['events']);
     assert.match(events, /Z {2}fail +d1 {2}\(2 members\)\n.*Z {2}join +d4 /);
