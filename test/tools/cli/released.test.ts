@@ -43,7 +43,7 @@ for (const wire of ['protobuf', 'memberlist'] as const) {
       await runCommand(cluster, ['doctor', ...asked], { input: KEY }),
       await runCommand(cluster, ['tables', ...asked], { input: KEY }),
     ];
-    assert.match(members.output, /^n0 +10\.2\.0\.1:7946 +alive +- +[\d.]+( +-){5}$/m);
+    assert.match(members.output, /^n0 +10\.2\.0\.1:7946 +alive +- +[\d.]+( +-){6}$/m);
     assert.match(members.output, new RegExp(`^n2 .* ${VERSION} `, 'm'));
     assert.match(doctor.output, /^3 members, 1 of them answered queries: nothing is wrong$/m);
     assert.match(tables.output, /^shop +- +0 +1 +0 +-$/m);

@@ -101,6 +101,10 @@ void test('in Chromium, the page follows a cluster through a split and back', as
 
   await shows('#verdict', /OK, 7 members/);
   await shows('#members', /\d shop api-2 .* billing ?shop api-3/);
+  await evaluate('document.querySelector("#members input").focus()');
+  await call('Input.insertText', { text: 'billing' });
+  await shows('#members tbody', /^api-2 .* api-3 (?!.*api-)/);
+  await evaluate('document.activeElement.select(), document.execCommand("delete")');
   await shows('#tasks', /shop\/send-invoices ok api-1/);
   await shows('#tables', /<img src=x onerror=.* checkout "v1" api-1/);
   assert.equal(await evaluate('document.images.length'), 0);
