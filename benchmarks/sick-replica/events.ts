@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 
-import type { Conditions, Fleet, Replica } from './fleet.ts';
+import type { Conditions, Fleet, Replica } from '../service/fleet.ts';
 
 /** Something that happens to a service of three replicas. */
 export interface Event extends Conditions {
@@ -51,12 +51,12 @@ export const EVENTS: readonly Event[] = [
     afterMs: 15_000,
     blockMs: 250,
   },
-  { name: 'deploy', title: 'a rolling deploy', play: deploy, afterMs: 5_000 },
+  { name: 'deploy', title: 'a rolling deploy', play: (fleet) => fleet.deploy(), afterMs: 5_000 },
   { name: 'deploy-by-kill', title: 'a deploy that kills', play: deployByKill, afterMs: 25_000 },
   {
     name: 'deploy-then-hang',
     title: 'a deploy, then a freeze of 30 s',
-    play: (fleet) => deploy(fleet).then(() => freezes([30_000])(fleet)),
+    play: (fleet) => fleet.deploy().then(() => freezes([30_000])(fleet)),
     afterMs: 0,
   },
   { name: 'scale', title: 'scaling to 8, then to 2', play: scale, afterMs: 10_000 },
@@ -109,13 +109,6 @@ function freezes(lengthsMs: readonly number[], runMs = 0): Event['play'] {
   };
 }
 
-async function deploy(fleet: Fleet): Promise<void> {
-  for (const old of [...fleet.serving]) {
-    await fleet.add();
-    await fleet.remove(old);
-  }
-}
-
 /** As when SIGTERM does not reach the service. */
 async function deployByKill(fleet: Fleet): Promise<void> {
   for (const old of [...fleet.serving]) {
@@ -136,8 +129,9 @@ async function scale(fleet: Fleet): Promise<void> {
 /** A rotation begins 3 s after the last one has ended, until 20 s after the scaling. */
 async function scaleWithRotations(fleet: Fleet): Promise<void> {
   const { child } = fleet.serving[0]!;
-  child.onMessage(() => setTimeout(() => child.send('rotate'), 3_000).unref());
-  child.send('rotate');
+  const rotate = (): void => child.send({ kind: 'rotate' });
+  child.onMessage(({ kind }) => kind === 'done' && setTimeout(rotate, 3_000).unref());
+  rotate();
   await scale(fleet);
   await delay(20_000);
 }

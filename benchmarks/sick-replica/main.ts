@@ -1,19 +1,19 @@
 import { writeFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 
-import { releaseFolder, RELEASES } from '../../testkit/released.ts';
+import { RELEASES } from '../../testkit/released.ts';
 import type { Command, CommandValues } from '../../testkit/report/command.ts';
-import { numberOf, readValues, UsageError } from '../../testkit/report/command.ts';
+import { numberOf } from '../../testkit/report/command.ts';
 import type { Cell } from '../../testkit/report/report.ts';
 import { tableText } from '../../testkit/report/report.ts';
 import { quantile } from '../../testkit/report/statistics.ts';
-import { brokerVersion } from '../brokers/server.ts';
-import { installPackages } from '../framework/install.ts';
+import { chosen, main, prepare, shown } from '../service/command.ts';
+import { Fleet } from '../service/fleet.ts';
+import type { Side } from '../service/messages.ts';
+import { SLOW_MS } from '../service/request.ts';
+import { canThrottle } from '../service/throttle.ts';
 import type { Event } from './events.ts';
 import { EVENTS } from './events.ts';
-import { Fleet } from './fleet.ts';
-import type { Side } from './messages.ts';
-import { canThrottle } from './throttle.ts';
 import type { Outcome } from './visitors.ts';
 import { Visitors } from './visitors.ts';
 
@@ -22,7 +22,6 @@ const SIDES: readonly Side[] = ['skip', 'Redis', 'networkdb', LAST_RELEASE];
 const FLUSHES =
   "skip flushes settings with suspects: 'skip'; networkdb and a release use the default flush";
 const WARM_UP_MS = 3_000;
-const SLOW_MS = 500;
 /** An event that takes longer is cut short, as when overloaded replicas never let a new one in. */
 const LIMIT_MS = 120_000;
 
@@ -47,11 +46,8 @@ const COMMAND: Command = {
 async function run(values: CommandValues): Promise<number> {
   const events = chosen(values, 'rows', EVENTS, ({ name }) => name) ?? EVENTS;
   const sides = chosen(values, 'sides', SIDES, String) ?? SIDES.slice(0, 2);
-  if (process.platform !== 'linux' || process.getuid?.() !== 0)
-    throw new UsageError('each replica gets a network namespace, which needs Linux and root');
-  const notes = sides.includes('Redis') ? [FLUSHES, await brokerVersion('redis')] : [FLUSHES];
-  if (sides.includes(LAST_RELEASE)) releaseFolder(LAST_RELEASE);
-  const packages = await installPackages('express', 'benchmarks/sick-replica/package');
+  const packages = await prepare(sides);
+  const notes = [FLUSHES];
   const rows: Cell[][] = [];
   const requests: Record<string, Outcome[]> = {};
   for (const event of events) {
@@ -76,15 +72,13 @@ async function run(values: CommandValues): Promise<number> {
   return 0;
 }
 
-async function play(
+function play(
   fleet: Fleet,
   event: Event,
   rate: number,
 ): Promise<{ outcomes: Outcome[]; hasEnded: boolean }> {
-  const interrupt = (): void => void fleet.close().finally(() => process.exit(1));
-  process.once('SIGINT', interrupt).once('SIGTERM', interrupt);
-  try {
-    await fleet.open();
+  return fleet.run(async () => {
+    await fleet.complete();
     const visitors = new Visitors(fleet, rate);
     await visitors.logIn();
     await visitors.until(delay(WARM_UP_MS));
@@ -93,14 +87,10 @@ async function play(
       delay(LIMIT_MS, false, { ref: false }),
     ]);
     return { outcomes: await visitors.until(ended), hasEnded: await ended };
-  } finally {
-    await fleet.close();
-    process.off('SIGINT', interrupt).off('SIGTERM', interrupt);
-  }
+  });
 }
 
 function figuresOf(outcomes: readonly Outcome[]): string[] {
-  const shown = (value: number): string => Math.round(value).toLocaleString('en');
   const failed = outcomes.filter(({ failure }) => failure !== null);
   const times = outcomes.map(({ tookMs }) => tookMs);
   return [
@@ -110,27 +100,4 @@ function figuresOf(outcomes: readonly Outcome[]): string[] {
   ];
 }
 
-/** The items that an option names, or undefined if it was not given. @throws UsageError */
-function chosen<T>(
-  values: CommandValues,
-  option: string,
-  all: readonly T[],
-  nameOf: (item: T) => string,
-): T[] | undefined {
-  return (values[option] as string | undefined)?.split(',').map((name) => {
-    const item = all.find((each) => nameOf(each) === name);
-    if (item !== undefined) return item;
-    throw new UsageError(`--${option} takes ${all.map(nameOf).join(', ')}, not ${name}`);
-  });
-}
-
-try {
-  const values = readValues(COMMAND, process.argv.slice(2));
-  if (values['help'] === true)
-    console.log(`${COMMAND.name}\n\n${COMMAND.summary}\n\n${COMMAND.help}`);
-  else process.exitCode = await COMMAND.run(values);
-} catch (error) {
-  if (!(error instanceof UsageError)) throw error;
-  console.error(error.message);
-  process.exitCode = 2;
-}
+await main(COMMAND);

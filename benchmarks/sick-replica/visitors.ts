@@ -1,9 +1,7 @@
 import { randomInt } from 'node:crypto';
-import type { IncomingMessage } from 'node:http';
-import { Agent, get } from 'node:http';
-import { text } from 'node:stream/consumers';
 
-import type { Fleet, Replica } from './fleet.ts';
+import type { Fleet, Replica } from '../service/fleet.ts';
+import { bodyOf, cookieOf, request } from '../service/request.ts';
 
 /** Requests take these kinds in turn. `expired` brings the cookie of a session that has ended. */
 const KINDS = [
@@ -20,7 +18,6 @@ const KINDS = [
 ] as const;
 /** A prime, so that each session meets every kind. */
 const SESSIONS = 101;
-const LIMIT_MS = 40_000;
 
 /** What became of a request to a healthy replica. */
 export interface Outcome {
@@ -36,7 +33,6 @@ export interface Outcome {
 export class Visitors {
   readonly #fleet: Fleet;
   readonly #perSecond: number;
-  readonly #agent = new Agent({ keepAlive: true });
   readonly #cookies: string[] = [];
   #expiredCookie = '';
   #count = 0;
@@ -90,17 +86,11 @@ export class Visitors {
   }
 
   async #get(
-    { socketPath }: Replica,
+    replica: Replica,
     path: string,
     cookie: string,
   ): Promise<{ body: string; cookie: string }> {
-    const signal = AbortSignal.timeout(LIMIT_MS);
-    const response = await new Promise<IncomingMessage>((resolve, reject) => {
-      const options = { socketPath, path, headers: { cookie }, agent: this.#agent, signal };
-      get(options, resolve).on('error', reject);
-    });
-    const body = await text(response);
-    if (response.statusCode !== 200) throw new Error(body);
-    return { body, cookie: response.headers['set-cookie']?.[0]?.split(';')[0] ?? '' };
+    const response = await request(replica, path, { cookie });
+    return { body: await bodyOf(response), cookie: cookieOf(response) ?? '' };
   }
 }

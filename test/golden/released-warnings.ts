@@ -14,7 +14,7 @@ interface Raised {
 }
 
 /** The tests kill and replace replicas on a busy machine, so these come and go from run to run. */
-const DEPEND_ON_TIMING = [
+export const DEPEND_ON_TIMING = [
   'WARN_JOINING',
   'WARN_JOIN_PARTIAL',
   'WARN_LASTING_LOST',

@@ -1,26 +1,34 @@
 import { EventEmitter, once } from 'node:events';
+import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { join } from 'node:path';
+import { join, relative } from 'node:path';
 
 import type { Store } from 'express-session';
 
 import type * as Sessions from '../../src/drivers/express-session/index.ts';
 import type * as Library from '../../src/index.ts';
 import type * as RateLimit from '../../src/add-ons/rate-limit/index.ts';
-import type { Release } from '../../testkit/released.ts';
-import { loadRelease } from '../../testkit/released.ts';
-import type { Setup } from './messages.ts';
+import { loadRelease, releaseFolder } from '../../testkit/released.ts';
+import type { KeyStep, Setup, Side } from './messages.ts';
+import { isRelease } from './messages.ts';
 
-/** What the service shares among its replicas. */
-export interface Backend {
+/** What the web replicas share. */
+export interface WebBackend {
   readonly sessions: Store;
   readonly hits: object;
   readSetting(key: string): Promise<string | null | undefined>;
   /** Resolves when every healthy replica would read the value. */
   writeSetting(key: string, value: string): Promise<unknown>;
   publish(text: string): Promise<unknown>;
+  subscribe(listener: (text: string) => void): Promise<unknown>;
   /** Has any replica do a job. */
   call(job: string): Promise<unknown>;
+}
+
+/** A process's connection to the others. */
+export interface Backend {
+  openWeb(): WebBackend;
+  changeKey(step: KeyStep, key: string): void;
   rotateKey(): Promise<unknown>;
   stop(endRequests: () => Promise<unknown>): Promise<unknown>;
 }
@@ -37,30 +45,31 @@ const CALL_MS = 2_000;
 
 /** Loads a side's modules. @returns the function that connects */
 export async function loadBackend(setup: Setup): Promise<Connect> {
-  return setup.side === 'Redis' ? onRedis(setup) : onNetworkDB(setup.side, setup.nodeName);
+  return setup.side === 'Redis' ? onRedis(setup) : onNetworkDB(setup);
 }
 
-async function onNetworkDB(
-  side: 'networkdb' | 'skip' | Release,
-  nodeName?: string,
-): Promise<Connect> {
-  // Up to 1.1, the folders had no groups.
-  const load = <Module>(path: string, group = ''): Promise<Module> =>
-    side === 'networkdb' || side === 'skip'
-      ? import(`../../src/${group}${path}`)
-      : loadRelease(side, path);
-  const { joinCluster, utf8 } = await load<typeof Library>('index.js');
-  const { sessionStore } = await load<typeof Sessions>('express-session/index.js', 'drivers/');
-  const { expressStore } = await load<typeof RateLimit>('rate-limit/index.js', 'add-ons/');
+/** Imports an entry point, such as `./rate-limit`. Its folder differs between the releases. */
+function load<Module>(side: Side, entry: string): Promise<Module> {
+  const manifest = join(isRelease(side) ? releaseFolder(side) : '.', 'package.json');
+  const { exports } = JSON.parse(readFileSync(manifest, 'utf8')) as {
+    exports: Record<string, { default: string }>;
+  };
+  const path = relative('dist', exports[entry]!.default);
+  return isRelease(side) ? loadRelease(side, path) : import(`../../src/${path}`);
+}
+
+async function onNetworkDB({ side, nodeName, doesJobs }: Setup): Promise<Connect> {
+  const { joinCluster, utf8 } = await load<typeof Library>(side, '.');
+  const { sessionStore } = await load<typeof Sessions>(side, './express-session');
+  const { expressStore } = await load<typeof RateLimit>(side, './rate-limit');
   return async () => {
     const { db, network } = await joinCluster('site', nodeName === undefined ? {} : { nodeName });
     const settings = network.table('settings', utf8(), { lifetime: 'network' });
     const news = network.channel('news', utf8());
     const jobs = network.service('jobs', utf8());
-    news.subscribe(() => undefined);
-    jobs.serve((job) => job);
+    if (doesJobs) jobs.serve((job) => job);
     const wait = { timeoutMs: CALL_MS };
-    return {
+    const openWeb = (): WebBackend => ({
       sessions: sessionStore(network),
       hits: expressStore(network, { name: 'hits' }),
       readSetting: (key) => Promise.resolve(settings.get(key)),
@@ -69,14 +78,19 @@ async function onNetworkDB(
         return network.flush(side === 'skip' ? { suspects: 'skip' } : {});
       },
       publish: (text) => news.publish(text),
+      subscribe: (listener) => news.subscribe(({ message }) => listener(message)).ready,
       call: (job) => jobs.callAny(job, wait),
+    });
+    return {
+      openWeb,
+      changeKey: (step, key) => db.keyring[step](key),
       rotateKey: () => db.rotateKey(),
       stop: (endRequests) => db.stop(endRequests),
     };
   };
 }
 
-function onRedis({ packages, redisHost }: Setup): Connect {
+function onRedis({ packages, redisHost, doesJobs }: Setup): Connect {
   const require = createRequire(join(packages, 'index.js'));
   const { createClient } = require('redis') as { createClient: (options: object) => RedisClient };
   const storeOf = (name: string) =>
@@ -88,7 +102,6 @@ function onRedis({ packages, redisHost }: Setup): Connect {
     const send = <Reply>(...words: string[]): Promise<Reply> => client.sendCommand(words);
     const inbox = `replies:${process.pid}`;
     const replies = new EventEmitter().setMaxListeners(0);
-    await subscriber.subscribe('news', () => undefined);
     await subscriber.subscribe(inbox, (job) => replies.emit(job));
     const stopping = new AbortController();
     const takeJobs = async (): Promise<void> => {
@@ -97,18 +110,23 @@ function onRedis({ packages, redisHost }: Setup): Connect {
         if (taken !== null) await send('PUBLISH', ...taken[1].split(' '));
       }
     };
-    const taking = takeJobs();
-    return {
+    const taking = doesJobs ? takeJobs() : null;
+    const openWeb = (): WebBackend => ({
       sessions: new SessionStore({ client }),
       hits: new HitStore({ sendCommand: send }),
       readSetting: (key) => send('GET', `setting:${key}`),
       writeSetting: (key, value) => send('SET', `setting:${key}`, value),
       publish: (text) => send('PUBLISH', 'news', text),
+      subscribe: (listener) => subscriber.subscribe('news', listener),
       call: (job) =>
         Promise.all([
           once(replies, job, { signal: AbortSignal.timeout(CALL_MS) }),
           send('LPUSH', 'jobs', `${inbox} ${job}`),
         ]),
+    });
+    return {
+      openWeb,
+      changeKey: () => undefined,
       rotateKey: () => Promise.resolve(),
       stop: (endRequests) => {
         stopping.abort();

@@ -1,0 +1,76 @@
+import { writeFileSync } from 'node:fs';
+
+import { RELEASES } from '../../testkit/released.ts';
+import type { CommandValues } from '../../testkit/report/command.ts';
+import { numberOf } from '../../testkit/report/command.ts';
+import { mustBeWritable } from '../../testkit/report/files.ts';
+import { tableText } from '../../testkit/report/report.ts';
+import { chosen, main, prepare } from '../service/command.ts';
+import type { Side } from '../service/messages.ts';
+import { isRelease } from '../service/messages.ts';
+import { EVENTS } from './events.ts';
+import { rehearse } from './rehearse.ts';
+import { breakdown, overview } from './tables.ts';
+import type { Result } from './tally.ts';
+import { regressions } from './verdict.ts';
+
+const LAST_RELEASE = RELEASES.at(-1)!;
+const SIDES: readonly Side[] = ['networkdb', ...RELEASES.slice(-2), 'Redis'];
+const DEFAULT_SIDES: readonly Side[] = ['networkdb', LAST_RELEASE, 'Redis'];
+const SESSIONS = 100_000;
+const WORKERS = 3;
+const RATE = 3;
+
+async function run(values: CommandValues): Promise<number> {
+  const sides = chosen(values, 'sides', SIDES, String) ?? DEFAULT_SIDES;
+  const named = chosen(values, 'events', EVENTS, ({ name }) => name) ?? EVENTS;
+  const baseline = sides.slice(1).find(isRelease);
+  const previous = baseline ?? LAST_RELEASE;
+  const out = values['out'] as string | undefined;
+  if (out !== undefined) mustBeWritable('out', out);
+  const plan = {
+    events: EVENTS.filter((event) => named.includes(event)),
+    sessions: numberOf(values, 'sessions', SESSIONS, { min: 1, max: 900_000 }),
+    workers: numberOf(values, 'workers', WORKERS, { min: 0, max: 20 }),
+    rate: numberOf(values, 'rate', RATE, { min: 0.5, max: 20, isWhole: false }),
+    packages: await prepare([...sides, previous]),
+  };
+  const results: Result[] = [];
+  for (const current of sides)
+    results.push(
+      await rehearse({ current, previous: current === 'Redis' ? current : previous }, plan),
+    );
+  if (out !== undefined) writeFileSync(out, JSON.stringify(results));
+  console.log([overview(results), breakdown(results)].map(tableText).join('\n'));
+  if (baseline === undefined) {
+    console.log('There is no verdict, because no release follows the first side.');
+    return 0;
+  }
+  const lines = regressions(results[0]!, results[sides.indexOf(baseline, 1)]!);
+  const hasPassed = lines.length === 0;
+  console.log(
+    [`${sides[0]} ${hasPassed ? 'passes' : 'FAILS'} beside ${baseline}.`, ...lines].join('\n'),
+  );
+  return hasPassed ? 0 : 1;
+}
+
+await main({
+  name: 'npm run bench:rehearsal',
+  summary: `Takes a web service through deploys and faults on each side, in about ten minutes. Exits with 1 if the first side has
+clearly more wrong pages, failures or warnings than the release after it. Needs Linux, root, ip and redis-server.`,
+  help: `  --sides A,B    of ${SIDES.join(', ')}, where networkdb is this checkout (default: ${DEFAULT_SIDES.join()})
+  --events A,B   of ${EVENTS.map(({ name }) => name).join(', ')}, always in this order (default: all)
+  --sessions N   stored sessions (default: ${SESSIONS})
+  --workers N    workers beside the three web replicas (default: ${WORKERS})
+  --rate N       new visitors a second, of whom each makes about 40 requests (default: ${RATE})
+  --out FILE     writes each event's faults, warnings and times as JSON`,
+  options: {
+    sides: { type: 'string' },
+    events: { type: 'string' },
+    sessions: { type: 'string' },
+    workers: { type: 'string' },
+    rate: { type: 'string' },
+    out: { type: 'string' },
+  },
+  run,
+});

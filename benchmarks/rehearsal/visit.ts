@@ -1,0 +1,109 @@
+import { randomInt } from 'node:crypto';
+import { setTimeout as delay } from 'node:timers/promises';
+
+import { storedCookie, storedUser } from '../service/stored-sessions.ts';
+import type { Site } from './browser.ts';
+import { Browser, RequestFailed } from './browser.ts';
+import type { Fault } from './tally.ts';
+
+const FORMS = 6;
+/** One visitor in this many also changes a setting. */
+const ADMIN_EVERY = 5;
+
+export interface Habits {
+  /** The number of stored sessions. */
+  readonly sessions: number;
+  /** The longest pause between two clicks. */
+  readonly thinkMs: number;
+}
+
+/** One visitor's way from the login to the logout. It checks each answer, and notes wrong ones in the site's tally. */
+export class Visit {
+  readonly #site: Site;
+  readonly #number: number;
+  readonly #habits: Habits;
+  readonly #user: string;
+  readonly #browser: Browser;
+
+  constructor(site: Site, number: number, habits: Habits) {
+    this.#site = site;
+    this.#number = number;
+    this.#habits = habits;
+    this.#user = `visitor-${number}`;
+    this.#browser = new Browser(site, this.#user, number);
+  }
+
+  async play(): Promise<void> {
+    try {
+      await this.#useStoredSession();
+      const { user } = await this.#browser.submit(`/login/${this.#user}`);
+      this.#expect(user === this.#user, 'missed login');
+      for (let count = 1; count <= FORMS; count += 1) {
+        await this.#browser.listen();
+        await delay(Math.random() * this.#habits.thinkMs);
+        await this.#sendForm(`${count}`);
+        if (count % 3 === 0) await this.#sendMessage(`${this.#user}:${count}`);
+      }
+      if (this.#number % ADMIN_EVERY === 0) await this.#toggleSetting();
+      await this.#logOut();
+      this.#site.tally.visits += 1;
+    } catch (error) {
+      if (!(error instanceof RequestFailed)) throw error;
+    } finally {
+      this.#browser.close();
+    }
+  }
+
+  async #useStoredSession(): Promise<void> {
+    const number = randomInt(this.#habits.sessions);
+    this.#browser.cookie = storedCookie(number);
+    this.#expect((await this.#browser.page()).user === storedUser(number), 'lost session');
+    // A login with this cookie would end the stored session.
+    this.#browser.cookie = '';
+  }
+
+  async #sendForm(value: string): Promise<void> {
+    const browser = this.#browser;
+    const [, page] = await Promise.all([
+      browser.get('/slow-read/0'),
+      browser.submit(`/form/${value}`),
+    ]);
+    this.#expect(page.saved === value, 'overtaken save');
+    this.#expect((await browser.page()).saved === value, 'undone change');
+  }
+
+  async #sendMessage(text: string): Promise<void> {
+    const browser = this.#browser;
+    const [misses] = await Promise.all([
+      browser.misses(text),
+      browser.get(`/publish/${text}`),
+      browser.get(`/call/${text}`),
+    ]);
+    this.#expect(!misses, 'lost message');
+  }
+
+  /** The third value repeats the first, as real settings do. */
+  async #toggleSetting(): Promise<void> {
+    for (const value of ['on', 'off', 'on']) {
+      await this.#browser.get(`/flush/${this.#user}=${value}`);
+      this.#expect((await this.#browser.get(`/setting/${this.#user}`)) === value, 'old setting');
+    }
+  }
+
+  /** Tries the cookie on every replica afterwards. A frozen one answers as soon as it runs again, before it has caught up. */
+  async #logOut(): Promise<void> {
+    const browser = this.#browser;
+    const beside = this.#number % 2 === 0 ? 'read' : 'save';
+    const [, first] = await Promise.all([
+      browser.get(`/slow-${beside}/0`),
+      browser.submit('/logout/0'),
+    ]);
+    const later = await Promise.all(this.#site.replicas.map((replica) => browser.page(replica)));
+    const isOut = [first, ...later].every(({ user }) => user === undefined);
+    this.#expect(isOut, `undone logout, beside a ${beside}`);
+  }
+
+  #expect(isRight: boolean, fault: Fault): void {
+    if (!isRight) this.#site.tally.note(fault);
+  }
+}
