@@ -75,8 +75,7 @@ export class Visit {
   async #sendMessage(text: string): Promise<void> {
     const browser = this.#browser;
     const [misses] = await Promise.all([
-      browser.misses(text),
-      browser.get(`/publish/${text}`),
+      browser.get(`/publish/${text}`).then(() => browser.misses(text)),
       browser.get(`/call/${text}`),
     ]);
     this.#expect(!misses, 'lost message');

@@ -32,9 +32,11 @@ async function obey(order: Order): Promise<unknown> {
       return process.exit();
     case 'rotate':
       // A rotation fails if a member does not answer. The next one tries again.
-      return void (await Promise.allSettled([backend.rotateKey()]));
+      await Promise.allSettled([backend.rotateKey()]);
+      return null;
     case 'key':
-      return backend.changeKey(order.step, order.key);
+      backend.changeKey(order.step, order.key);
+      return null;
     case 'fill':
       return fill(web!.sessions, order.sessions);
     case 'count-lost':

@@ -10,7 +10,9 @@ type Counts = Partial<Record<Fault | `WARN_${string}`, number>>;
 function result(calm: Counts = {}, deploy: Counts = {}): Result {
   const tallies = Object.entries({ calm, deploy }).map(([event, counts]) => {
     const tally = Object.assign(new Tally(event), { visits: 50 });
-    for (const name of Object.entries(counts).flatMap(([key, count = 0]) => Array<string>(count).fill(key))) {
+    for (const name of Object.entries(counts).flatMap(([key, count = 0]) =>
+      Array<string>(count).fill(key),
+    )) {
       if (name.startsWith('WARN_')) tally.warnings.push({ code: name, message: '' });
       else tally.note(name as Fault);
     }
@@ -47,7 +49,8 @@ test("a count passes up to twice the release's plus its allowance, and fails bey
   };
   for (const [name, allowance = 0] of Object.entries(allowances)) {
     for (const before of [0, 7]) {
-      const passes = (count: number): boolean => regressions(result({ [name]: count }), result({ [name]: before })).length === 0;
+      const passes = (count: number): boolean =>
+        regressions(result({ [name]: count }), result({ [name]: before })).length === 0;
       const limit = 2 * before + allowance;
       assert.deepEqual([0, limit, limit + 1].map(passes), [true, true, false], name);
     }
@@ -56,12 +59,10 @@ test("a count passes up to twice the release's plus its allowance, and fails bey
 
 test('fewer faults of one kind, or in one event, do not excuse more elsewhere', () => {
   const release = result({ 'overtaken save': 100, WARN_JOINING: 20 });
-  assert.deepEqual(subjects(result({ 'missed login': 3, WARN_LIMIT: 1 }, { 'overtaken save': 11 }), release), [
-    'missed login (calm)',
-    'missed login (all events)',
-    'overtaken save (deploy)',
-    'WARN_LIMIT',
-  ]);
+  assert.deepEqual(
+    subjects(result({ 'missed login': 3, WARN_LIMIT: 1 }, { 'overtaken save': 11 }), release),
+    ['missed login (calm)', 'missed login (all events)', 'overtaken save (deploy)', 'WARN_LIMIT'],
+  );
 });
 
 test('a few more faults in every event add up to a failure', () => {
@@ -75,7 +76,12 @@ test('a warning may come in another event than on the release', () => {
 
 test('times, processor time and memory fail no run', () => {
   const ours = result();
-  Object.assign(ours.tallies[1]!, { requestsMs: Array<number>(100).fill(9_000), stopsMs: [20_000], cpuMs: 1e6, peakBytes: 1e10 });
+  Object.assign(ours.tallies[1]!, {
+    requestsMs: Array<number>(100).fill(9_000),
+    stopsMs: [20_000],
+    cpuMs: 1e6,
+    peakBytes: 1e10,
+  });
   assert.deepEqual(regressions(ours, result()), []);
 });
 

@@ -23,7 +23,9 @@ function siteWith(defect: Fault | null): RequestListener {
   const routes: Record<string, (value: string, response: ServerResponse) => unknown> = {
     page: (_, response) => {
       const stored = defect === 'lost session' ? {} : { user: storedUser(0) };
-      response.end(JSON.stringify(response.req.headers.cookie === storedCookie(0) ? stored : session));
+      response.end(
+        JSON.stringify(response.req.headers.cookie === storedCookie(0) ? stored : session),
+      );
       afterPage?.();
       afterPage = null;
     },
@@ -73,7 +75,11 @@ function redirect(response: ServerResponse): ServerResponse {
 const FOLDER = temporaryFolder('networkdb-visit-');
 let siteCount = 0;
 
-async function visit(listener: RequestListener, number = 0, health = { isSick: false }): Promise<Tally> {
+async function visit(
+  listener: RequestListener,
+  number = 0,
+  health = { isSick: false },
+): Promise<Tally> {
   const socketPath = join(FOLDER, `${(siteCount += 1)}`);
   const server = createServer({ keepAliveTimeout: 0 }, listener).listen(socketPath);
   await once(server, 'listening');
@@ -98,14 +104,18 @@ for (const defect of [...WRONG, 'failed request'] as const) {
   });
 }
 
-test('a broken connection counts, unless the rehearsal has killed the replica', NEEDS_UNIX, async () => {
-  for (const isKilled of [false, true]) {
-    const health = { isSick: false };
-    const breakOff: RequestListener = ({ socket }) => {
-      health.isSick = isKilled;
-      socket.destroy();
-    };
-    const { visits, faults } = await visit(breakOff, 0, health);
-    assert.deepEqual([visits, faults.length], [0, isKilled ? 0 : 1]);
-  }
-});
+test(
+  'a broken connection counts, unless the rehearsal has killed the replica',
+  NEEDS_UNIX,
+  async () => {
+    for (const isKilled of [false, true]) {
+      const health = { isSick: false };
+      const breakOff: RequestListener = ({ socket }) => {
+        health.isSick = isKilled;
+        socket.destroy();
+      };
+      const { visits, faults } = await visit(breakOff, 0, health);
+      assert.deepEqual([visits, faults.length], [0, isKilled ? 0 : 1]);
+    }
+  },
+);
