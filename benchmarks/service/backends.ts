@@ -78,7 +78,8 @@ async function onNetworkDB({ side, nodeName, doesJobs }: Setup): Promise<Connect
         return network.flush(side === 'skip' ? { suspects: 'skip' } : {});
       },
       publish: (text) => news.publish(text),
-      subscribe: (listener) => news.subscribe(({ message }) => listener(message)).ready,
+      subscribe: (listener) =>
+        news.subscribe(({ message }) => listener(message), { local: true }).ready,
       call: (job) => jobs.callAny(job, wait),
     });
     return {
