@@ -175,6 +175,9 @@ export function handleNetworkEvent(
   else state.replica.detach(node, network, time);
   hear(isNew);
   if (path === 'gossip' || path === 'stream') clusterGossip.relayNetworkEvent(network, node, inner);
+  // A member without UDP cannot gossip that it has become ready. Its keys have two owners until all members know.
+  else if (hasBecomeReady && kind === 'join')
+    clusterGossip.relayNetworkEvent(network, node, encodeNetworkEvent(event));
   if (kind === 'join') replay(parts, node, network);
 }
 

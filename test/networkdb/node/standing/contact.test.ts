@@ -160,6 +160,7 @@ for (const [nodes, blocked] of [
         await step();
         await world.sleep(5_000);
         assert.deepEqual(owned.flatMap(({ keys }) => [...keys]).sort(), SHARDS.toSorted());
+        assert.equal(new Set(networks.map((it) => it.membersFor('key').join())).size, 1);
       }
       for (const { db } of others) assert.equal(db.member('n1')?.state, 'left');
     });
