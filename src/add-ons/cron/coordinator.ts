@@ -186,7 +186,8 @@ export class CronCoordinator {
       const state = this.#tasks.called(asked);
       if (this.#network.standing === 'joining' && !(await this.#untilReady(task))) return null;
       const call = await this.#untilDue(asked);
-      const turn = call === null ? 'taken' : await this.#untilTurn(call);
+      let turn = call === null ? 'taken' : await this.#untilTurn(call);
+      if (turn === 'ours' && !(await this.#untilCaughtUp(asked))) turn = 'barred';
       if (call !== null && turn === 'barred') void this.#observe(call, state);
       else state.isMissing = false;
       if (call === null || turn !== 'ours') return null;
@@ -257,6 +258,12 @@ export class CronCoordinator {
       );
       if (isTurnOf(localName, halves, all, listed)) return 'ours';
     }
+  }
+
+  /** Waits for what other members' runs wrote while this one was away. @returns whether it still has its majority */
+  async #untilCaughtUp(call: Call): Promise<boolean> {
+    await this.#network.node.caughtUp?.(this.#network.name, this.#majorityOf);
+    return this.#members(call).length > 0;
   }
 
   /** The half step at which this draining member takes a run: when all working members have had their turns. */

@@ -64,13 +64,16 @@ export class Absences {
   }
 
   /** Returns the step that reads a peer's record of this node. Take it before a merge, and call it after. */
-  beforeMerge(): (record: PushPullNode) => void {
+  beforeMerge(nodes: readonly PushPullNode[]): (record: PushPullNode) => void {
     const isFirstContact = !this.#hasMetMember;
     return ({ incarnation, startId, state }) => {
       const { local } = this.#context;
       const isPrevious = isFirstContact || !equalBytes(startId, local.startId);
       if (isPrevious) this.#knownBelow = local.incarnation;
-      else if (state === 'dead') this.#declaredDead(incarnation);
+      else if (state === 'dead') {
+        const alive = nodes.filter((node) => node.state === 'alive').map(({ name }) => name);
+        this.#declaredDead(incarnation, alive);
+      }
     };
   }
 
@@ -80,9 +83,9 @@ export class Absences {
     if (delegates.bearings === undefined || from === local.name) return;
     const accuser = table.get(from);
     const isBelieved = !this.#hasMetMember || accuser?.state === 'alive';
-    if (isBelieved) this.#declaredDead(incarnation);
+    if (isBelieved) this.#declaredDead(incarnation, [from]);
     else if (incarnation >= this.#knownBelow)
-      this.#ifHears(sender, () => this.#declaredDead(incarnation));
+      this.#ifHears(sender, () => this.#declaredDead(incarnation, [from]));
   }
 
   /** Calls back unless an address is silent. A dial from before a path healed may hang, so a new one replaces it. */
@@ -105,10 +108,10 @@ export class Absences {
     this.#doubted.set(key, { since, cancel });
   }
 
-  #declaredDead(incarnation: number): void {
+  #declaredDead(incarnation: number, witnesses: readonly string[]): void {
     const { delegates, local } = this.#context;
     if (incarnation < this.#knownBelow) return;
     this.#knownBelow = local.incarnation;
-    if (this.#hasMetMember) delegates.bearings?.onRejoin();
+    if (this.#hasMetMember) delegates.bearings?.onRejoin(witnesses);
   }
 }

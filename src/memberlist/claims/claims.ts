@@ -330,7 +330,7 @@ export class ClaimHandler {
    */
   merge(nodes: readonly PushPullNode[], pathOf: PathOf = asExchange): void {
     const from = this.#context.local.name;
-    const readOwn = this.#absences.beforeMerge();
+    const readOwn = this.#absences.beforeMerge(nodes);
     for (const node of nodes) {
       const { incarnation, name, state } = node;
       if (state === 'alive') this.alive(aliveClaim(node), pathOf(name));

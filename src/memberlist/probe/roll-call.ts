@@ -149,7 +149,7 @@ export class RollCall {
     for (const record of call.unanswered) {
       const answered = (): void => {
         call.unanswered.delete(record);
-        if (this.#endSilence(record.name)) this.#context.delegates.bearings?.onSilence();
+        if (this.#endSilence(record.name)) this.#context.delegates.bearings?.onSilence(record.name);
       };
       call.cancels.push(...this.#ping(record, triesLeft * stepMs, triesLeft === TRIES, answered));
     }
@@ -200,7 +200,7 @@ export class RollCall {
       this.#silent.add(name);
       this.#ping(record, intervalMs, true, () => {
         if (!this.#endSilence(name)) return;
-        delegates.bearings?.onSilence();
+        delegates.bearings?.onSilence(name);
         if (this.#silent.size > 0 && this.#call === null) this.#begin();
       });
     }

@@ -78,8 +78,8 @@ export function isDraining(context: Uses<'nodes'>, node: string): boolean {
   return profile(context, node).isDraining;
 }
 
-/** How many members of a network have not missed a roll call, this one included. */
-function inContact({ attachments, membership }: Context, network: string): number {
+/** How many members of a network are in contact: this one, and those that answered when it last pinged them all. */
+export function inContact({ attachments, membership }: Context, network: string): number {
   let count = attachments.participantCount(network);
   for (const name of membership.bearings?.silentMembers() ?? []) {
     if (attachments.isParticipant(network, name)) count -= 1;

@@ -6,7 +6,8 @@ import type { OutgrownMajorities } from '../replica/outgrown-majorities.ts';
 import { copyTags, TAGS } from '../tags.ts';
 import { Watch } from '../replica/watch/watch.ts';
 import type { Candidates, OwnerOptions } from './candidates.ts';
-import { candidates, isDraining } from './candidates.ts';
+import { candidates, inContact, isDraining } from './candidates.ts';
+import type { CatchUps } from './catch-ups.ts';
 import { membersFor } from './members-for.ts';
 import type { Claim, OwnedChange } from './owned-feed.ts';
 import { NO_CLAIM, OwnedFeed } from './owned-feed.ts';
@@ -54,14 +55,22 @@ export class Ownership {
   readonly #feeds = new Map<string, Set<OwnedFeed>>();
   readonly #majorities = new WeakMap<OwnedFeed, number>();
   readonly #changed = new Set<string>();
-  /** The latest one of each network. */
-  readonly #suspensions = new Map<string, object>();
+  readonly #catchUps: CatchUps;
   #report: Timer | null = null;
   /** Whether the others have been told that this node is gone. */
   #isReleased = false;
   #countsMajority = false;
 
-  constructor(context: Context, outgrown: OutgrownMajorities, audience: PeersAudience) {
+  constructor(
+    context: Context,
+    outgrown: OutgrownMajorities,
+    catchUps: CatchUps,
+    audience: PeersAudience,
+  ) {
+    this.#catchUps = catchUps;
+    catchUps.onEnd = (network) => {
+      for (const feed of this.#feeds.get(network) ?? []) feed.review();
+    };
     this.#context = context;
     this.#outgrown = outgrown;
     this.#audience = audience;
@@ -72,13 +81,23 @@ export class Ownership {
     if (node === this.#context.localName || this.#isOn(network)) this.#note(network);
   }
 
-  /** Call when the members in contact have changed. */
-  reviewAll(): void {
-    if (this.#countsMajority) this.#noteAll();
+  /** Call when the members in contact have changed. @param heard - a member that was silent, and answers again */
+  reviewAll(heard?: string): void {
+    if (!this.#countsMajority) return;
+    if (heard !== undefined)
+      for (const network of this.#context.attachments.networksOf(heard)) this.met(network, heard);
+    this.#noteAll();
   }
 
-  isWatched(network: string): boolean {
-    return this.#feeds.has(network);
+  /** Call when a member has come into contact. If both were ready before, each has worked without the other. */
+  met(network: string, member: string): void {
+    const { attachments } = this.#context;
+    const isReady = (attachments.joined(network)?.readyAt ?? null) !== null;
+    if (!isReady || !attachments.isReady(network, member)) return;
+    this.#catchUps.met(
+      network,
+      this.#countsMajority ? inContact(this.#context, network) - 1 : null,
+    );
   }
 
   /** The least `majorityOf` of a network's watches, or Infinity. */
@@ -95,16 +114,12 @@ export class Ownership {
     await new Promise<void>((resolve) => this.#context.clock.schedule(0, resolve));
   }
 
-  /** Lets a network's watches lose all their keys. @returns the function that lets them gain keys again; it may be called twice */
-  suspend(network: string): () => void {
-    const suspension = {};
-    this.#suspensions.set(network, suspension);
-    for (const feed of this.#feeds.get(network) ?? []) feed.loseAll();
-    return () => {
-      if (this.#suspensions.get(network) !== suspension) return;
-      this.#suspensions.delete(network);
-      for (const feed of this.#feeds.get(network) ?? []) feed.review();
-    };
+  /** Others had counted this node as failed, so its watches lose all their keys until it has caught up. */
+  countedAsFailed(witnesses: readonly string[]): void {
+    for (const network of this.#context.attachments.joinedNetworks()) {
+      this.#catchUps.countedAsFailed(network, witnesses);
+      for (const feed of this.#feeds.get(network) ?? []) feed.loseAll();
+    }
   }
 
   /** See `Network.membersFor`. */
@@ -137,6 +152,7 @@ export class Ownership {
   /** Gives up every key, once this node has left or stopped. A stop ends the watches too. */
   release(): void {
     this.#isReleased = true;
+    this.#catchUps.endAll();
     this.#noteAll();
     for (const feed of [...this.#feeds.values()].flatMap((feeds) => [...feeds])) {
       feed.review();
@@ -152,14 +168,15 @@ export class Ownership {
     return candidates(this.#context, network, options);
   }
 
-  /** A joining member owns nothing, and a draining one gains nothing unless all drain. */
+  /** A joining member owns nothing. One that is catching up gains nothing, nor does a draining one unless all drain. */
   #claim(network: string, options: OwnerOptions): Claim {
     const { attachments, life, localName } = this.#context;
     const isJoining = (attachments.joined(network)?.readyAt ?? null) === null;
-    if (life.hasLeft || life.isClosed || isJoining || this.#suspensions.has(network))
-      return NO_CLAIM;
+    if (life.hasLeft || life.isClosed || isJoining) return NO_CLAIM;
     const { allDrain, members } = this.#candidates(network, options);
-    const mayGain = allDrain === 'share' || !isDraining(this.#context, localName);
+    const isWilling = allDrain === 'share' || !isDraining(this.#context, localName);
+    const mayGain =
+      isWilling && members.length > 0 && !this.#catchUps.holdsBack(network, options.majorityOf);
     return { members, mayGain, keepsAll: allDrain === 'keep' && members.includes(localName) };
   }
 

@@ -47,7 +47,7 @@ export interface EngineParts extends HandlerParts {
   readonly standings: Standings;
   /** The living members for which `maxNodes` has left no room, oldest first. The membership layer bounds them. */
   readonly refused: Map<string, ClusterNode>;
-  rejoined(): void;
+  rejoined(witnesses: readonly string[]): void;
 }
 
 /** A cluster node as the membership reports it. */
@@ -117,9 +117,9 @@ export function delegatesOf(
     bearings: {
       onSeeds: () => standings.reviewSoon(),
       onNameHolder: () => standings.nameHolderChanged(),
-      onSilence: () => ownership.reviewAll(),
+      onSilence: (heard) => ownership.reviewAll(heard),
       onSuspect: () => reconsiderFlushes(parts),
-      onRejoin: () => parts.rejoined(),
+      onRejoin: (witnesses) => parts.rejoined(witnesses),
       hearsOfFailure,
     },
     user: { ...events, localMetadata },

@@ -23,8 +23,6 @@ const MAX_ROUND_TRIPS = 8;
  * tells the members anyway.
  */
 const ROUND_TRIP_MS = 100;
-/** The longest that `whenCaughtUp` waits, so that a peer that hangs cannot leave this node's keys unowned for long. */
-const CATCH_UP_MS = 2_000;
 
 /** This node's standings, one for each network that it is on, and what they share. */
 export class Standings {
@@ -138,17 +136,6 @@ export class Standings {
         if (open.delete(member) && open.size === 0) heard.resolve(null);
       });
     }
-  }
-
-  /** Calls back when this node, which counted as failed, has what the members of a network wrote meanwhile. */
-  whenCaughtUp(network: string, done: () => void): void {
-    const { rounds, state } = this.#parts;
-    const timer = state.life.after(CATCH_UP_MS, done);
-    const end = (): void => {
-      timer.cancel();
-      done();
-    };
-    rounds.joinSync(network, end, 'return');
   }
 
   #announce(own: OwnAttachment): void {

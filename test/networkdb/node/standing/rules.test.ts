@@ -168,16 +168,6 @@ test('leaving a network ends its wait at once, and leaves nothing of it behind',
   await assert.rejects(ready, { code: 'ERR_NETWORK_NOT_JOINED' });
 });
 
-test('a node that returns resumes as soon as it has caught up, and only once', () => {
-  const { clock, did, standings } = scene();
-  let calls = 0;
-  standings.whenCaughtUp('n', () => (calls += 1));
-  for (const done of did.syncs) done();
-  assert.equal(calls, 1);
-  clock.runFor(10_000);
-  assert.equal(calls, 1);
-});
-
 test('a node that became ready between two retries still retries when it has to join again', () => {
   const { clock, cluster, standing, sync } = scene();
   standing.review();

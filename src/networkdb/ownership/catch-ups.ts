@@ -1,0 +1,146 @@
+import type { Timer } from '../../runtime/index.ts';
+import type { Uses } from '../replica/context.ts';
+
+/*
+ * While this node was away, other members may have worked on its keys and tasks. So it takes no new work until it has
+ * fetched what they wrote. Either of two events shows that it was away, and they come in any order:
+ *
+ *   others say that they had counted it as failed    holds all work back
+ *   ready members give it a majority that it lacked  holds back the work that needs this majority
+ *
+ * The fetch begins only when somebody asks for work, so a node without watches or tasks sends nothing.
+ */
+
+type Context = Uses<'attachments' | 'clock' | 'life' | 'nodes'>;
+
+/** What catching up needs from the other parts. */
+export interface CatchUpPorts {
+  /** Fetches from a network's members what this node lacks. */
+  fetch(network: string, done: () => void): void;
+  /** Whether entries from a member have arrived since a time of the clock. */
+  hasProgressed(member: string, since: number): boolean;
+  /** Whether a member is back, but its networks are still unknown or its entries hidden. */
+  hasReturning(network: string): boolean;
+}
+
+interface Absence {
+  /** The fewest members that were in contact. 0 if this node counted as failed. */
+  contactCount: number;
+  /** The members that know what this node has missed, but are not listed here yet. One of them must be. */
+  witnesses: readonly string[];
+  notedAt: number;
+  /** Whether anything has happened since the latest fetch began. */
+  needsFetch: boolean;
+  /** Set once somebody waits. */
+  deadline?: Timer;
+  recheck?: Timer;
+  readonly waiting: (() => void)[];
+}
+
+/** The wait ends after this long without progress, so that a member that hangs cannot leave keys unowned for long. */
+const STALL_MS = 2_000;
+
+/** It ends after this long in any case. An absence for which nobody has waited by then is left to the comparisons. */
+const LONGEST_MS = 10_000;
+
+const RECHECK_MS = 10;
+
+/** The networks on which this node has yet to catch up. */
+export class CatchUps {
+  /** Called when a wait has ended. */
+  onEnd: (network: string) => void = () => undefined;
+  readonly #state: Context;
+  readonly #ports: CatchUpPorts;
+  readonly #absences = new Map<string, Absence>();
+
+  constructor(state: Context, ports: CatchUpPorts) {
+    this.#state = state;
+    this.#ports = ports;
+  }
+
+  /** Others had counted this node as failed. @param witnesses - those that say so, and the members that they list */
+  countedAsFailed(network: string, witnesses: readonly string[]): void {
+    const absence = this.#note(network, 0);
+    absence.witnesses = witnesses.filter((name) => !this.#state.nodes.isActive(name));
+    if (absence.deadline !== undefined) this.#limit(network, absence, LONGEST_MS);
+  }
+
+  /** A ready member has come into contact. @param contactCount - how many were in contact before, if that is tracked */
+  met(network: string, contactCount: number | null): void {
+    if (contactCount !== null || this.#current(network)?.deadline !== undefined)
+      this.#note(network, contactCount ?? Infinity);
+  }
+
+  /**
+   * Whether work that needs a majority, or none, must wait. If so, the node begins to catch up.
+   *
+   * @param done - then called when the wait has ended
+   */
+  holdsBack(network: string, majorityOf = 0, done?: () => void): boolean {
+    const absence = this.#current(network);
+    if (absence === undefined || 2 * absence.contactCount > majorityOf) return false;
+    if (done !== undefined) absence.waiting.push(done);
+    if (absence.deadline === undefined) {
+      this.#limit(network, absence, LONGEST_MS);
+      absence.recheck = this.#state.life.after(0, () => this.#proceed(network, absence));
+    }
+    return true;
+  }
+
+  /** Ends the wait on a network, also when this node leaves it. */
+  end(network: string): void {
+    const absence = this.#absences.get(network);
+    this.#absences.delete(network);
+    if (absence?.deadline === undefined) return;
+    absence.deadline.cancel();
+    absence.recheck?.cancel();
+    this.onEnd(network);
+    for (const done of absence.waiting) done();
+  }
+
+  /** Ends all waits, because this node has left or stopped. */
+  endAll(): void {
+    for (const network of [...this.#absences.keys()]) this.end(network);
+  }
+
+  #current(network: string): Absence | undefined {
+    const absence = this.#absences.get(network);
+    if (absence === undefined || absence.deadline !== undefined) return absence;
+    return this.#state.clock.now() - absence.notedAt < LONGEST_MS ? absence : undefined;
+  }
+
+  #note(network: string, contactCount: number): Absence {
+    const fresh = { contactCount, witnesses: [], waiting: [] };
+    const news = { notedAt: this.#state.clock.now(), needsFetch: true };
+    const absence: Absence = Object.assign(this.#current(network) ?? fresh, news);
+    absence.contactCount = Math.min(absence.contactCount, contactCount);
+    this.#absences.set(network, absence);
+    return absence;
+  }
+
+  #limit(network: string, absence: Absence, leftMs: number): void {
+    const { attachments, clock, life } = this.#state;
+    const since = clock.now();
+    const isSending = (member: string): boolean => this.#ports.hasProgressed(member, since);
+    absence.deadline?.cancel();
+    absence.deadline = life.after(STALL_MS, () => {
+      if (leftMs > STALL_MS && attachments.participants(network).some(isSending))
+        this.#limit(network, absence, leftMs - STALL_MS);
+      else this.end(network);
+    });
+  }
+
+  #proceed(network: string, absence: Absence): void {
+    const { life, nodes } = this.#state;
+    if (this.#absences.get(network) !== absence || life.isClosed) return;
+    const again = (): void => this.#proceed(network, absence);
+    const { witnesses } = absence;
+    const lacksWitness = witnesses.length > 0 && !witnesses.some((name) => nodes.isActive(name));
+    if (absence.needsFetch) {
+      absence.needsFetch = false;
+      this.#ports.fetch(network, again);
+    } else if (lacksWitness || this.#ports.hasReturning(network))
+      absence.recheck = life.after(RECHECK_MS, again);
+    else this.end(network);
+  }
+}
