@@ -102,7 +102,7 @@ export const BREAKAGES: readonly Breakage[] = [
   },
   {
     name: 'bulk syncs are not answered',
-    file: 'networkdb/replication/repair/bulk-sync.js',
+    file: 'networkdb/replication/repair/answer-queue.js',
     find: '#pumpAnswers() {',
     replace: '#pumpAnswers() { return;',
     noticedBy: 191,

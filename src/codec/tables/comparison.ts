@@ -68,15 +68,34 @@ export interface Comparison {
   readonly wantsMemory?: boolean;
   /** In the reply to that, and at the end of a bulk sync. Absent for none. */
   readonly memories?: readonly SpaceMemory[];
+  /** In a request: the ranges describe entries that a bulk sync is about to send. Absent for false. */
+  readonly isOffer?: boolean;
+  /**
+   * In the reply to that, a uint32 for each range that is not skipped: an {@link OFFERED_SUM}, or a bit for each listed
+   * entry that the receiver lacks. Absent for none.
+   */
+  readonly lacks?: readonly number[];
+  /** uint32. In the same reply: changes when the receiver restarts or drops a network's entries. Absent for 0. */
+  readonly storeId?: number;
+  /** In a bulk sync request: a large answer should be offered first. Absent for false. */
+  readonly wantsOffer?: boolean;
+  /** In a request for a member's own entries: which lasting entries the answer covers. Absent for the default. */
+  readonly lasting?: 'none' | 'all' | undefined;
 }
 
+/** What the receiver of an offer says of a range's sum. */
+export const OFFERED_SUM = { same: 0, differs: 1, empty: 2 } as const;
+
 const KINDS = ['same', 'sum', 'ids', 'differs'] as const;
+const LASTING = [undefined, 'none', 'all'] as const;
 
 /** Encodes the body of a comparison. */
 export function encodeComparison({ settled, spaces, ...message }: Comparison): Uint8Array {
   return encodeBody(schema.Comparison, {
     ...message,
     memories: (message.memories ?? []).map(memoryFields),
+    lacks: (message.lacks ?? []) as number[],
+    lasting: LASTING.indexOf(message.lasting),
     settled: toWireTime(settled),
     spaces: spaces.map(({ ranges, arriving = [], ...space }) => ({
       ...space,
@@ -109,12 +128,20 @@ export function decodeComparison(data: Uint8Array): Comparison {
   });
   const [node, settled] = [requireName(m.node), fromWireTime(m.settled)];
   const { isAnswer, number, hasEntries, hasWithheld, wantsMemory } = m;
+  const { isOffer, lacks, storeId, wantsOffer } = m;
+  const lasting = LASTING[m.lasting];
+  requireWithin('ranges of a comparison', lacks.length, MAX_COMPARED_RANGES);
   return {
     ...{ node, isAnswer, number, settled, spaces },
     ...(hasEntries && { hasEntries }),
     ...(hasWithheld && { hasWithheld }),
     ...(wantsMemory && { wantsMemory }),
     ...(m.memories.length > 0 && { memories: memoriesOf(m.memories) }),
+    ...(isOffer && { isOffer }),
+    ...(lacks.length > 0 && { lacks }),
+    ...(storeId > 0 && { storeId }),
+    ...(wantsOffer && { wantsOffer }),
+    ...(lasting !== undefined && { lasting }),
   };
 }
 

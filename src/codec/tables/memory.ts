@@ -25,8 +25,11 @@ export interface TableMemory {
 /** What a member remembers of the tables of one space. */
 export interface SpaceMemory {
   readonly space: Space;
-  /** uint32. In a bulk sync, how many entries of the space the sync has carried. Otherwise 0. */
+  /** uint32. In a bulk sync, how many entries of the space the sync covers. Otherwise 0. */
   readonly entries: number;
+  /** uint32. How many of them were not sent, because the receiver with `storeId` held them. Both are absent for none. */
+  readonly omitted?: number;
+  readonly storeId?: number;
   readonly tables: readonly TableMemory[];
 }
 
@@ -42,18 +45,19 @@ export function serialRangesOf(ends: readonly unknown[]): SerialRange[] | null {
 }
 
 /** Converts a memory for the generated encoder. */
-export function memoryFields({ space, entries, tables }: SpaceMemory): object {
+export function memoryFields({ space, tables, ...counts }: SpaceMemory): object {
   const fields = tables.map(({ table, cutoff, seen, date }) => {
     return { table, cutoff, seen: seen.flat(), date };
   });
-  return { name: space, entries, tables: fields };
+  return { ...counts, name: space, tables: fields };
 }
 
 /** Converts decoded memories. @throws CodecError for invalid input, `ERR_CODEC_LIMIT` for too many ranges */
 export function memoriesOf(decoded: readonly unknown[]): SpaceMemory[] {
   let count = 0;
   requireWithin('spaces of a memory', decoded.length, MAX_SERIAL_RANGES);
-  return (decoded as readonly schema.SpaceMemory[]).map(({ name, entries, tables }) => {
+  return (decoded as readonly schema.SpaceMemory[]).map((memory) => {
+    const { name, entries, tables, omitted, storeId } = memory;
     const space = asSpace(requireName(name));
     const decodedTables: readonly unknown[] = tables;
     const read = (decodedTables as readonly schema.TableMemory[]).map(
@@ -66,7 +70,7 @@ export function memoriesOf(decoded: readonly unknown[]): SpaceMemory[] {
         return { space, table, cutoff, seen, date };
       },
     );
-    return { space, entries, tables: read };
+    return { space, entries, tables: read, ...(omitted > 0 && { omitted, storeId }) };
   });
 }
 

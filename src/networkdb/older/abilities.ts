@@ -66,6 +66,11 @@ export function numbersAnswers(state: Context, peer: string): boolean {
   return has(state, peer, FEATURE.numberedSync);
 }
 
+/** Whether it answers the offer of a bulk sync, and honours a request's choice of lasting entries. Since 1.3. */
+export function takesOffers(state: Context, peer: string): boolean {
+  return has(state, peer, FEATURE.offers);
+}
+
 /** Whether it leaves draining members out of `membersFor`. Since 0.3. */
 export function knowsDraining(state: Context, peer: string): boolean {
   return has(state, peer, FEATURE.draining);

@@ -1,5 +1,6 @@
 import type { Space, TableMemory } from '../../codec/index.ts';
 import { MAX_SERIAL_RANGES } from '../../codec/index.ts';
+import type { Random } from '../../runtime/index.ts';
 import { deadlineOf } from './deadlines.ts';
 import type { EntryPlace, EntryVersion } from './entry.ts';
 import type { TablePlace } from './map-keys.ts';
@@ -54,6 +55,7 @@ export class ForgottenDeletes {
   /** The number of ranges. A table without any counts as one. */
   #size = 0;
   #latestDate = 0;
+  #firstStoreId: number | null = null;
   /** A copy of what was added since `takeNews`. Null without a tables file. */
   #news: ForgottenDeletes | null = null;
   #onAdopted: (() => void) | null = null;
@@ -61,6 +63,12 @@ export class ForgottenDeletes {
   /** Whether `takeNews` would return anything. */
   get hasNews(): boolean {
     return this.#news !== null && this.#news.#size > 0;
+  }
+
+  /** A uint32 that changes when this node restarts or drops a space. Until then it keeps what it has told a peer that it holds. */
+  storeId(random: Random): number {
+    this.#firstStoreId ??= random.uint32();
+    return (this.#firstStoreId + this.dropCount) >>> 0;
   }
 
   /** Notes a date by which entries are ended. If it turns out to be wrong, their absence proves no delete. */

@@ -98,7 +98,8 @@ const bulkSyncs = [
 const end = { owner: '', time: Number.MAX_SAFE_INTEGER, hash: 0xffff_ffff };
 const comparisons = [
   encodeComparison({
-    ...{ node: 'n1', isAnswer: false, number: 3, settled: 7 },
+    ...{ node: 'n1', isAnswer: false, number: 3, settled: 7, isOffer: true, wantsOffer: true },
+    lasting: 'all',
     spaces: [
       { name: asSpace('prod'), ranges: [{ ...end, kind: 'sum', hashes: [1, -1], late: [] }] },
       {
@@ -112,6 +113,7 @@ const comparisons = [
   }),
   encodeComparison({
     ...{ node: 'ñ'.repeat(100), isAnswer: true, number: 2 ** 32 - 1, settled: 0 },
+    ...{ lacks: [0, 2, 2 ** 32 - 1], storeId: 9 },
     spaces: [{ name: asSpace('x'), ranges: [{ ...end, kind: 'differs', hashes: [], late: [] }] }],
   }),
   encodeComparison({
@@ -119,7 +121,7 @@ const comparisons = [
     memories: [
       {
         space: asSpace('prod\0'),
-        entries: 2,
+        ...{ entries: 2, omitted: 1, storeId: 9 },
         tables: [
           { space: asSpace('prod\0'), table: 't', cutoff: 7, seen: [[1, 2 ** 52]], date: 0 },
         ],

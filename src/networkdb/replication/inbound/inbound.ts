@@ -1,4 +1,4 @@
-import type { ComparedSpace, GossipMessage } from '../../../codec/index.ts';
+import type { GossipMessage } from '../../../codec/index.ts';
 import {
   CompoundReader,
   decodeBulkSync,
@@ -17,6 +17,7 @@ import type { Address } from '../../../runtime/index.ts';
 import { CodecError, SLICE_BYTES } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { SyncedChunk } from '../repair/memory-exchange.ts';
+import type { SyncWishes } from '../repair/sync-content.ts';
 import type { Joiners } from '../flush/joiners.ts';
 import { mergePushPull } from './attachment-exchange.ts';
 import type { HandlerParts, Source } from './handlers.ts';
@@ -39,8 +40,8 @@ const PART_BYTES = 32;
 const MAX_SUMMARY_BYTES = 8_192;
 
 interface MessageSource extends Source {
-  /** Set while a bulk sync is read: the sums of what its sender already holds. */
-  summary?: readonly ComparedSpace[];
+  /** Set while a bulk sync is read: what its sender holds, and wants in the answer. */
+  wishes?: SyncWishes;
 }
 
 const STREAM: Source = { path: 'stream' };
@@ -233,9 +234,10 @@ export class Inbound {
         return parts.joiners.packetArrived(decodeJoinNote(data));
       case GOSSIP_TYPE.comparison:
         if (source.chunk !== undefined) {
-          const { spaces, memories } = decodeComparison(data);
+          const { spaces, memories, lasting, wantsOffer = false } = decodeComparison(data);
+          const summary = data.length <= MAX_SUMMARY_BYTES ? spaces : [];
           if (memories !== undefined) source.chunk.memories = memories;
-          else if (data.length <= MAX_SUMMARY_BYTES) source.summary = spaces;
+          else source.wishes = { summary, lasting, wantsOffer };
           return;
         }
         return parts.comparison.message(data, from === undefined ? 'stream' : 'packets');
@@ -259,7 +261,7 @@ export class Inbound {
       end(() => {
         if (isRepair) comparison.applied(node, time > 0);
         else memoryExchange.synced(node, chunk, time > 0);
-        if (isHandled) bulkSync.applied(message, time, source.summary);
+        if (isHandled) bulkSync.applied(message, time, source.wishes);
         else bulkSync.dropped(node);
       });
     });

@@ -18,7 +18,7 @@ import { othersOn } from './peers.ts';
  * So we may adopt a peer's memory only once we hold all of its entries. Otherwise we would take an
  * entry that we have not received yet for a deleted one. There are two ways to know that we do:
  *
- *   a bulk sync carries a whole space   its last chunk has the memory, and the number of entries that were sent
+ *   a bulk sync covers a whole space    its last chunk has the memory, and the number of entries
  *   our sum of a space equals a peer's  we ask with the sum, and the peer answers with the memory if it matches
  *
  * We ask only after we may have missed a write, so a cluster in which every write arrives sends nothing.
@@ -81,7 +81,7 @@ export class MemoryExchange {
 
   /** Handles a message of a bulk sync, once it and the earlier ones are applied. */
   synced(peer: string, { counts, memories }: SyncedChunk, isLast: boolean): void {
-    const { clock, forgotten, nodes } = this.#state;
+    const { clock, forgotten, nodes, random } = this.#state;
     const { dropCount } = forgotten;
     const progress = this.#syncs.get(peer) ?? {
       counts: new Map<Space, number>(),
@@ -96,7 +96,10 @@ export class MemoryExchange {
     }
     this.#syncs.delete(peer);
     for (const memory of memories.filter(({ space }) => this.#isJoined(space))) {
-      const count = progress.counts.get(memory.space) ?? 0;
+      // Entries that we held at the sync's offer count too, unless our former process answered it or we dropped them.
+      const { omitted = 0, storeId } = memory;
+      const held = omitted > 0 && storeId === forgotten.storeId(random) ? omitted : 0;
+      const count = (progress.counts.get(memory.space) ?? 0) + held;
       if (count !== memory.entries || progress.dropCount !== dropCount) this.want(memory.space);
       else {
         this.#adopt(memory);

@@ -1,4 +1,5 @@
 import type { Space } from '../../../codec/index.ts';
+import type { Address } from '../../../runtime/index.ts';
 import { compares, knowsSpace, spacesWith } from '../../older/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import { spacesOf } from '../../store/spaces.ts';
@@ -11,6 +12,18 @@ type Context = Uses<'attachments' | 'localName' | 'nodes'>;
 export function othersOn({ attachments, localName }: Context, network: string): string[] {
   // V8 filters a frozen array several times slower than a copy of it.
   return [...attachments.participants(network)].filter((name) => name !== localName);
+}
+
+/** A peer's address, unless it is unknown or has left. A message under such a name is from a process that is new to us. */
+export function addressOf({ nodes }: Uses<'nodes'>, peer: string): Address | undefined {
+  const record = nodes.get(peer);
+  return record?.state === 'left' ? undefined : record?.address;
+}
+
+/** How to address a peer. The membership layer no longer knows the name of a failed one, which may still be running. */
+export function recipientOf({ nodes }: Uses<'nodes'>, peer: string): string | Address {
+  const record = nodes.get(peer);
+  return record?.state === 'failed' ? record.address : peer;
 }
 
 /** The other members of some networks that support comparisons. */

@@ -212,7 +212,7 @@ test('a join that is closed before it has begun asks nobody', () => {
   assert.deepEqual(node.syncs(), []);
 });
 
-test('a join does not wait for the copy of a member that has left the network, and leaves no timer', () => {
+test('a join asks another member if the sender of the copy leaves the network, and leaves no timer', () => {
   const node = nodeWith(['a', 'b'], OLD);
   const { ends, own } = join(node);
   own.readyAt = 0;
@@ -220,6 +220,9 @@ test('a join does not wait for the copy of a member that has left the network, a
   assert.ok(copy && other);
   node.state.replica.detach(copy.to, 'prod', 2);
   node.answerSync(other);
+  const second = only(node.syncs());
+  assert.deepEqual([second.to, second.ownOnly === true], [other.to, false]);
+  node.answerSync(second);
   assert.deepEqual([ends, node.clock.pendingCount], [['ok'], 0]);
 });
 

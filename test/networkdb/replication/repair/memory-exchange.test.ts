@@ -55,6 +55,18 @@ test('the memory of a sync that lacks a chunk is not adopted, and the node asks 
   assert.deepEqual([seen(), only(tick()).wantsMemory], [[], true]);
 });
 
+test('entries that an offer has left out count only for the process that held them, and still does', () => {
+  const { node, chunk, seen } = scene();
+  const { forgotten, random } = node.state;
+  const storeId = forgotten.storeId(random);
+  chunk(1, { ...memoryOf(10, 3), omitted: 2, storeId: storeId - 7 });
+  chunk(1, { ...memoryOf(20, 3), omitted: 2, storeId });
+  assert.deepEqual(seen(), [20]);
+  forgotten.drop(LASTING);
+  chunk(1, { ...memoryOf(30, 3), omitted: 2, storeId });
+  assert.deepEqual(seen(), []);
+});
+
 test('the chunks of a sync that broke off do not count for the next one', () => {
   const { chunk, tick, seen } = scene();
   chunk(2);

@@ -95,6 +95,7 @@ test('a large request ends with the first chunk that cannot be written', () => {
   const node = nodeWith(['a']);
   node.fill(3, { value: 'x'.repeat(300_000) });
   const outcomes = request(node, 'a');
+  node.answerComparison(only(node.comparisons()), { lacks: [0b111] });
   only(node.syncs()).end(UNREACHABLE);
   assert.deepEqual([outcomes, node.syncs()], [['ERR_DIAL_FAILED'], []]);
 });

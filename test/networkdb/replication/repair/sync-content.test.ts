@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { decodeComparison, GOSSIP_TYPE } from '../../../../src/codec/index.ts';
-import { summaryFor } from '../../../../src/networkdb/replication/repair/sync-content.ts';
+import { summaryFor } from '../../../../src/networkdb/replication/repair/sync-selection.ts';
 import type { SyncContent } from '../../../../src/networkdb/replication/repair/sync-content.ts';
 import type { ScriptedNode, SentSync } from './scripted-node.ts';
 import { contentOf, GO, LASTING, nodeWith, only, OWNED, partsOf } from './scripted-node.ts';
@@ -23,7 +23,7 @@ function chunks(node: ScriptedNode): SentSync[] {
 /** The answer to a request of the member `a` for this node's own entries. */
 function ownAnswer(node: ScriptedNode, summary: SyncContent['summary'] = []): SentSync {
   const request = { node: 'a', networks: ['prod'], isRequest: true, ownOnly: true, time: 1 };
-  node.bulkSync.applied({ ...request, payload: new Uint8Array(0) }, 1, summary);
+  node.bulkSync.applied({ ...request, payload: new Uint8Array(0) }, 1, { summary });
   return only(chunks(node));
 }
 
@@ -60,12 +60,13 @@ test('a push for some owners has only their entries, and only its first chunk na
 });
 
 test('the entries of a member that leaves during a sync are left out of its later chunks', () => {
-  const node = nodeWith(['a', 'b']);
+  const node = nodeWith(['a', 'z']);
   node.put('large', { value: LARGE });
-  node.put('of b', { owner: 'b' });
+  node.put('of z', { owner: 'z' });
   node.bulkSync.request('a', ['prod'], 'all');
+  node.answerComparison(only(node.comparisons()), { lacks: [0b11] });
   const first = only(node.syncs());
-  node.state.replica.detach('b', 'prod', 2);
+  node.state.replica.detach('z', 'prod', 2);
   first.end(null);
   assert.deepEqual(chunks(node).map(contentOf), [['@self']]);
 });

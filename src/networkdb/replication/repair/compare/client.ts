@@ -6,6 +6,7 @@ import {
   totalBytes,
   wrapGossip,
 } from '../../../../codec/index.ts';
+import type { Address } from '../../../../runtime/index.ts';
 import type { Uses } from '../../../replica/context.ts';
 
 type Context = Uses<'counters' | 'localName' | 'membership'>;
@@ -40,7 +41,7 @@ export function comparisonBytes(state: Context, fields: Partial<Comparison>): Ui
 interface Load {
   readonly events: readonly Uint8Array[];
   /** Called when the message has been sent, or has failed. */
-  readonly done: () => void;
+  readonly done: (error: Error | null, route: Route) => void;
 }
 
 const NO_LOAD: Load = { events: [], done: () => undefined };
@@ -51,7 +52,7 @@ const BUSY_BYTES = 65_536;
 /** Sends a comparison message, by stream if it exceeds a packet. @returns whether it went by packet */
 export function sendComparison(
   state: Context,
-  peer: string,
+  peer: string | Address,
   route: Route,
   fields: Partial<Comparison>,
   { events, done }: Load = NO_LOAD,
@@ -60,11 +61,12 @@ export function sendComparison(
   const own = comparisonBytes(state, fields);
   const bytes = events.length === 0 ? own : encodeCompoundMessage([...events, own]);
   counters.add('tables.comparisons.bytes', bytes.length);
-  const isPacket = route === 'packets' && bytes.length <= membership.sender.packetRoomBytes;
+  const fitsPacket = bytes.length <= membership.sender.packetRoomBytes;
+  const isPacket = route === 'packets' && fitsPacket && typeof peer === 'string';
   if (isPacket) {
     membership.sender.sendToMembers([peer], bytes);
-    done();
-  } else membership.sendStream(peer, bytes, done);
+    done(null, 'packets');
+  } else membership.sendStream(peer, bytes, (error) => done(error, 'stream'));
   return isPacket;
 }
 

@@ -97,6 +97,7 @@ export class TableComparison {
   readonly client: ComparisonClient;
   readonly server: ComparisonServer;
   readonly #state: Context;
+  readonly #bulkSync: BulkSync;
   readonly #arrivals: Arrivals;
   /**
    * Sends the touches that this node has collected. A touch has the time of an old write, so a repair would take it for
@@ -137,6 +138,7 @@ export class TableComparison {
   ) {
     this.#sendTouches = sendTouches;
     this.#state = state;
+    this.#bulkSync = bulkSync;
     this.#arrivals = arrivals;
     this.client = new ComparisonClient(state);
     this.server = new ComparisonServer(state, bulkSync, links);
@@ -238,6 +240,8 @@ export class TableComparison {
     if (new Set(spaces.map(({ name }) => name)).size < spaces.length) {
       throw new CodecError('ERR_CODEC_MALFORMED', 'a comparison names a key space twice');
     }
+    if (message.isOffer === true) return this.#bulkSync.offered(message, route);
+    if (isAnswer && this.#bulkSync.offers.answered(message)) return;
     if (!this.#state.nodes.isActive(node) || !compares(this.#state, node)) return;
     this.#sendTouches();
     this.#sampleClock();

@@ -13,10 +13,11 @@ import {
   rangeTo,
   WHOLE_SPACE,
 } from '../../../../../src/networkdb/replication/repair/compare/ranges.ts';
+import { SyncWalk } from '../../../../../src/networkdb/replication/repair/sync-content.ts';
 import {
-  SyncWalk,
+  select,
   summaryFor,
-} from '../../../../../src/networkdb/replication/repair/sync-content.ts';
+} from '../../../../../src/networkdb/replication/repair/sync-selection.ts';
 import type { FakeClusterOptions, FakeNode } from '../../../../../testkit/peers/fake-membership.ts';
 import { encode, FakeCluster, view } from '../../../../../testkit/peers/fake-membership.ts';
 import { slow } from '../../../../support/slow.ts';
@@ -179,17 +180,14 @@ test('a joiner notices a stalled copy although other entries keep arriving', () 
   assert.equal(Object.values(view(late)).filter((value) => value === 'old').length, 2);
 });
 
-test('an answer reads differing entries as it goes, and includes a key that is overwritten meanwhile', () => {
+test('an answer with the differing ranges still includes a key that is overwritten meanwhile', () => {
   const { cluster, nodes } = scene(2);
   const [a, b] = nodes;
   for (let i = 0; i < 1_000; i += 1) store(i === 0 ? [a, b] : [a], `k${i}`);
   const summary = summaryFor(b.engine.state, a.localName, 'prod');
-  const walk = new SyncWalk(a.engine.state, {
-    peer: b.localName,
-    networks: ['prod'],
-    scope: 'own',
-    summary,
-  });
+  const content = { peer: b.localName, networks: ['prod'], scope: 'own', summary } as const;
+  const before = view(a);
+  const walk = new SyncWalk(a.engine.state, content, select(a.engine.state, content).lists);
   const chunk = new BulkSyncWriter(
     { node: a.localName, networks: ['prod'] },
     { atMost: 1e6, isLikely: false },
@@ -200,7 +198,7 @@ test('an answer reads differing entries as it goes, and includes a key that is o
   Array.from(steps);
   b.engine.inbound.message(chunk.finish({ time: 1, isRequest: false }));
   cluster.clock.runFor(1);
-  assert.deepEqual(view(b), view(a));
+  assert.deepEqual(view(b), before);
 });
 
 test('repairs go on after an answer with an impossible settled time', () => {

@@ -1,0 +1,143 @@
+import type { Address, Timer } from '../../../runtime/index.ts';
+import { sameAddress } from '../../../runtime/index.ts';
+import { absentNetworks } from '../../older/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import type { ChunkPace } from './chunk-pace.ts';
+import { addressOf } from './peers.ts';
+import type { SyncContent, SyncWishes } from './sync-content.ts';
+
+/*
+ * Decides when requests for a bulk sync are answered: a few at once, and one at a time for each peer.
+ *
+ * A request often arrives before the gossip that announces its sender. We then know no process of that name, or only
+ * the former one. A lost answer would make the sender wait for its timeout. So an answer waits until the name has an
+ * address, and is repeated at the announcement if it has failed or went to another address.
+ */
+
+type Context = Uses<
+  'attachments' | 'clock' | 'counters' | 'life' | 'limits' | 'localName' | 'nodes' | 'options'
+>;
+
+/** How long an answer is kept for the announcement of its receiver. */
+const ANNOUNCEMENT_MS = 5_000;
+
+/** A queued answer keeps the numbers of this many requests, the latest. A joiner sends one per network. */
+const MAX_NUMBERS = 4_096;
+
+/** An answer that has not started yet. `expiry` runs while its receiver has no address. */
+type Queued = SyncContent & { expiry?: Timer };
+
+interface Started {
+  readonly answer: SyncContent;
+  readonly address: Address;
+  readonly at: number;
+  hasFailed: boolean;
+}
+
+type SendAnswer = (answer: SyncContent, done: (isSent: boolean) => void) => void;
+
+/** The answers that this node owes. */
+export class AnswerQueue {
+  /** The peers that are being answered. */
+  readonly running: Set<string> = new Set();
+  readonly #state: Context;
+  readonly #pace: ChunkPace;
+  readonly #send: SendAnswer;
+  readonly #queued = new Map<string, Queued>();
+  /** The latest answer to each peer, oldest first. */
+  readonly #recent = new Map<string, Started>();
+
+  constructor(state: Context, pace: ChunkPace, send: SendAnswer) {
+    this.#state = state;
+    this.#pace = pace;
+    this.#send = send;
+  }
+
+  get waitingCount(): number {
+    return this.#queued.size;
+  }
+
+  /** Merges a peer's requests, since one answer can end them all. Only the last summary is current. */
+  add(request: SyncContent): void {
+    const { peer, networks, scope, summary = [], numbers = [], absent = [] } = request;
+    const { attachments, counters, limits, options } = this.#state;
+    const queued = this.#queued.get(peer);
+    if (queued === undefined && this.#queued.size >= options.limits.maxWaitingAnswers) {
+      counters.add('tables.sync.unanswered');
+      return limits.reached('maxWaitingAnswers', { node: peer });
+    }
+    queued?.expiry?.cancel();
+    const joined = networks.filter((name) => attachments.joined(name) !== undefined);
+    this.#queued.set(peer, {
+      peer,
+      networks: [...new Set([...(queued?.networks ?? []), ...joined])],
+      numbers: [...new Set([...(queued?.numbers ?? []), ...numbers])].slice(-MAX_NUMBERS),
+      readsBrotli: request.readsBrotli === true && queued?.readsBrotli !== false,
+      absent: absentNetworks(this.#state, [...(queued?.absent ?? []), ...absent]),
+      scope: queued?.scope === 'all' ? 'all' : scope,
+      lasting: wider((queued ?? request).lasting, request.lasting),
+      wantsOffer: request.wantsOffer === true || queued?.wantsOffer === true,
+      summary,
+    });
+    this.#pumpAnswers();
+  }
+
+  /** Call when gossip has announced a node. */
+  nodeJoined(node: string): void {
+    const queued = this.#queued.get(node);
+    if (queued?.expiry !== undefined) return this.add(queued);
+    const [recent, address] = [this.#recent.get(node), addressOf(this.#state, node)];
+    if (recent === undefined || this.#state.clock.now() - recent.at >= ANNOUNCEMENT_MS) return;
+    if (address === undefined || (sameAddress(recent.address, address) && !recent.hasFailed))
+      return;
+    this.running.delete(node);
+    // The summary may describe an earlier process.
+    this.add({ ...recent.answer, summary: [] });
+  }
+
+  stop(): void {
+    this.#queued.clear();
+    this.#recent.clear();
+  }
+
+  #pumpAnswers(): void {
+    const { counters, life } = this.#state;
+    for (const [peer, answer] of this.#queued) {
+      if (this.running.size >= this.#pace.answersAtOnce) return;
+      if (this.running.has(peer) || answer.expiry !== undefined) continue;
+      const address = addressOf(this.#state, peer);
+      if (address !== undefined) this.#start(answer, address);
+      else {
+        answer.expiry = life.after(ANNOUNCEMENT_MS, () => {
+          this.#queued.delete(peer);
+          counters.add('tables.sync.unanswered');
+        });
+      }
+    }
+  }
+
+  #start(answer: SyncContent, address: Address): void {
+    const { clock, options } = this.#state;
+    const { peer } = answer;
+    const started = { answer, address, at: clock.now(), hasFailed: false };
+    this.#queued.delete(peer);
+    this.#recent.delete(peer);
+    for (const [name, { at }] of this.#recent) {
+      const hasRoom = this.#recent.size < options.limits.maxWaitingAnswers;
+      if (started.at - at < ANNOUNCEMENT_MS && hasRoom) break;
+      this.#recent.delete(name);
+    }
+    this.#recent.set(peer, started);
+    this.running.add(peer);
+    this.#send(answer, (isSent) => {
+      started.hasFailed = !isSent;
+      this.running.delete(peer);
+      this.#pumpAnswers();
+    });
+  }
+}
+
+/** The choice of lasting entries that satisfies two requests. */
+function wider(one: SyncWishes['lasting'], other: SyncWishes['lasting']): SyncWishes['lasting'] {
+  return one === 'none' || other === 'all' ? other : one;
+}

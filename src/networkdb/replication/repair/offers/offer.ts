@@ -1,0 +1,203 @@
+import type { ComparedRange, ComparedSpace, Space } from '../../../../codec/index.ts';
+import { MAX_COMPARED_IDS, OFFERED_SUM } from '../../../../codec/index.ts';
+import { LAST_PLACE } from '../../../store/entry-pages.ts';
+import type { StoredEntry } from '../../../store/entry.ts';
+import { addSum, noSum } from '../../../store/sums.ts';
+import type { SpacePlace } from '../compare/ranges.ts';
+import { compareSpacePlaces, PARTS, RANGE_BYTES, rangeTo } from '../compare/ranges.ts';
+import type { Selection } from '../sync-selection.ts';
+
+/*
+ * Before a bulk sync sends many entries, it offers them, and then sends only those that the receiver lacks:
+ *
+ *   sender                                          receiver
+ *   sums of sixteen ranges of its snapshot  ---->
+ *                                           <----   for each: the same sum, another sum, or no entries
+ *   sums of parts of those that differ      ---->
+ *                                           <----   and so on
+ *   the hashes in each short range          ---->
+ *                                           <----   which of them it lacks
+ *
+ * Invariant: an entry leaves the snapshot only if the receiver has said that it holds it. So the sync has the same
+ * effect as without the offer, whatever either side writes meanwhile. Comparing two live tables, as a repair does, cannot
+ * promise that: an overwrite moves its key into a range that may already have matched.
+ */
+
+/** A sync up to this size is sent as it is, because the round trips would cost more than they save. */
+const MIN_OFFER_BYTES = 16_384;
+
+/** About what an entry takes in a sync, besides its key and its value. */
+const ENTRY_OVERHEAD_BYTES = 40;
+
+/** A differing range up to this size is listed. Its hashes take no more room than the sums of sixteen parts. */
+const MAX_LISTED = 3 * MAX_COMPARED_IDS;
+
+/** Keeps a message below about 150 KB. */
+const MAX_RANGES_AT_ONCE = 512;
+
+/** Entries that one step of a slice visits. */
+const STEP_ENTRIES = 256;
+
+/** The offered entries of one space, in the order of ranges. */
+interface Offered {
+  readonly space: Space;
+  readonly entries: StoredEntry[];
+  /** 1 for each entry that the receiver holds. */
+  readonly held: Uint8Array;
+}
+
+/** The entries from `start` up to, but not including, `end`. */
+interface Piece {
+  readonly of: Offered;
+  readonly start: number;
+  readonly end: number;
+  readonly kind: 'sum' | 'ids';
+}
+
+/** Whether a sync is large enough for an offer. */
+export function isWorthOffering({ lists }: Selection): boolean {
+  let bytes = 0;
+  for (const list of lists) {
+    for (const { key, valueBytes } of list) {
+      bytes += ENTRY_OVERHEAD_BYTES + key.length + valueBytes;
+      if (bytes > MIN_OFFER_BYTES) return true;
+    }
+  }
+  return false;
+}
+
+/** Narrows down which entries of one sync its receiver lacks. The generators yield their cost for a slice. */
+export class Offer {
+  readonly #memories: Selection['memories'];
+  readonly #spaces: Offered[] = [];
+  /** The pieces that the receiver has not judged yet, in order. A message describes the first ones. */
+  #open: Piece[] = [];
+
+  constructor({ lists, memories }: Selection) {
+    this.#memories = memories;
+    const bySpace = new Map<Space, (readonly StoredEntry[])[]>();
+    for (const list of lists.filter(({ length }) => length > 0)) {
+      const { space } = entryAt(list, 0);
+      if (!bySpace.has(space)) bySpace.set(space, []);
+      bySpace.get(space)?.push(list);
+    }
+    for (const [space, parts] of bySpace) {
+      parts.sort((a, b) => compareSpacePlaces(entryAt(a, 0), entryAt(b, 0)));
+      const entries = joined(parts);
+      const of = { space, entries, held: new Uint8Array(entries.length) };
+      this.#spaces.push(of);
+      this.#open.push(...divide({ of, start: 0, end: entries.length, kind: 'sum' }));
+    }
+  }
+
+  /** How many ranges the next message describes. 0 once all are judged. */
+  get askedCount(): number {
+    return Math.min(this.#open.length, MAX_RANGES_AT_ONCE);
+  }
+
+  /** Writes the next message into `spaces`. */
+  *describe(spaces: ComparedSpace[]): Generator<number, void> {
+    let ranges: ComparedRange[] = [];
+    let previous: Piece | undefined;
+    for (const piece of this.#open.slice(0, this.askedCount)) {
+      const { of, start, end, kind } = piece;
+      if (previous?.of !== of) spaces.push({ name: of.space, ranges: (ranges = []) });
+      if (previous?.of !== of || previous.end < start)
+        ranges.push(rangeTo(placeBefore(entryAt(of.entries, start)), 'same'));
+      const hashes = kind === 'sum' ? yield* sumOf(piece) : hashesOf(piece);
+      ranges.push({ ...rangeTo(entryAt(of.entries, end - 1), kind), hashes });
+      previous = piece;
+      yield RANGE_BYTES / PARTS;
+    }
+  }
+
+  /** Takes the receiver's answer to the latest message: a number for each described range. */
+  judge(lacks: readonly number[]): void {
+    const narrower = this.#open.splice(0, this.askedCount).flatMap((piece, index) => {
+      const { of, start, end, kind } = piece;
+      const answer = lacks[index];
+      if (answer === undefined) return [];
+      if (kind === 'ids')
+        for (let at = start; at < end; at += 1) of.held[at] = ~(answer >>> (at - start)) & 1;
+      else if (answer === OFFERED_SUM.same) of.held.fill(1, start, end);
+      else if (answer === OFFERED_SUM.differs) return divide(piece);
+      return [];
+    });
+    this.#open = narrower.concat(this.#open);
+  }
+
+  /**
+   * Returns what is left to send.
+   *
+   * @param storeId - the receiver's, from its answers
+   */
+  *rest(storeId: number): Generator<number, Selection> {
+    const lists: StoredEntry[][] = [];
+    const omitted = new Map<Space, number>();
+    for (const { space, entries, held } of this.#spaces) {
+      const list: StoredEntry[] = [];
+      for (let at = 0; at < entries.length; at += 1) {
+        const entry = entryAt(entries, at);
+        // Sums exclude the oldest tombstones, so a match does not show that the receiver has those.
+        if (held[at] === 0 || (!entry.isCounted && entry.isDeleted)) list.push(entry);
+        if (at % STEP_ENTRIES === 0) yield RANGE_BYTES;
+      }
+      lists.push(list);
+      omitted.set(space, entries.length - list.length);
+    }
+    const memories = this.#memories.map((memory) => {
+      return { ...memory, omitted: omitted.get(memory.space) ?? 0, storeId };
+    });
+    return { lists, memories };
+  }
+}
+
+/** Divides a piece into lists if it is short, and otherwise into parts with a sum each. */
+function divide({ of, start, end }: Piece): Piece[] {
+  const kind = end - start <= MAX_LISTED ? 'ids' : 'sum';
+  const size = Math.max(MAX_COMPARED_IDS, Math.ceil((end - start) / PARTS));
+  const isTied = (at: number): boolean =>
+    compareSpacePlaces(entryAt(of.entries, at - 1), entryAt(of.entries, at)) === 0;
+  const pieces: Piece[] = [];
+  for (let from = start; from < end;) {
+    let to = Math.min(from + size, end);
+    // No range can end between two entries with one time and hash. Such a piece is not offered, and so is sent.
+    while (to < end && isTied(to)) to += 1;
+    if (to - from <= size) pieces.push({ of, start: from, end: to, kind });
+    from = to;
+  }
+  return pieces;
+}
+
+function* sumOf({ of, start, end }: Piece): Generator<number, number[]> {
+  const sum = noSum();
+  for (let at = start; at < end; at += 1) {
+    const entry = entryAt(of.entries, at);
+    if (entry.isCounted) addSum(sum, entry);
+    if (at % STEP_ENTRIES === 0) yield RANGE_BYTES;
+  }
+  return [sum.hashA, sum.hashB];
+}
+
+function hashesOf({ of, start, end }: Piece): number[] {
+  const hashes: number[] = [];
+  for (const { hashA, hashB } of of.entries.slice(start, end)) hashes.push(hashA, hashB);
+  return hashes;
+}
+
+/** The last place that sorts before an entry. */
+function placeBefore({ owner, time, hash }: SpacePlace): SpacePlace {
+  if (hash > 0 || time === 0) return { owner, time, hash: Math.max(0, hash - 1) };
+  return { owner, time: time - 1, hash: LAST_PLACE.hash };
+}
+
+/** `flat()` would block the event loop many times longer, and one `concat()` could exceed the limit on arguments. */
+function joined(lists: readonly (readonly StoredEntry[])[]): StoredEntry[] {
+  let all: StoredEntry[] = [];
+  for (let at = 0; at < lists.length; at += 8_192) all = all.concat(...lists.slice(at, at + 8_192));
+  return all;
+}
+
+function entryAt(entries: readonly StoredEntry[], at: number): StoredEntry {
+  return entries[at] as StoredEntry;
+}

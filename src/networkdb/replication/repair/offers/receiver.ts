@@ -1,0 +1,77 @@
+import type { ComparedRange, Comparison, Space } from '../../../../codec/index.ts';
+import { OFFERED_SUM } from '../../../../codec/index.ts';
+import type { Uses } from '../../../replica/context.ts';
+import type { Route } from '../compare/client.ts';
+import { sendComparison } from '../compare/client.ts';
+import type { Range } from '../compare/ranges.ts';
+import { boundsOf, entriesIn, hasSum, measure, RANGE_BYTES } from '../compare/ranges.ts';
+import { recipientOf } from '../peers.ts';
+
+type Context = Uses<
+  'counters' | 'forgotten' | 'localName' | 'membership' | 'nodes' | 'random' | 'slices' | 'store'
+>;
+
+/** Offers that are examined at once. The senders of further ones repeat them. */
+const MAX_RUNNING = 32;
+
+/** Entries that one step of a slice visits. */
+const STEP_ENTRIES = 64;
+
+/** Answers offers (`offer.ts`): says which of the described entries this node lacks. */
+export class OfferReceiver {
+  readonly #state: Context;
+  /** The offers that are being examined, by number and sender. Their repeats are ignored. */
+  readonly #running = new Set<string>();
+
+  constructor(state: Context) {
+    this.#state = state;
+  }
+
+  answer({ node, number, spaces }: Comparison, route: Route): void {
+    const state = this.#state;
+    const id = `${number} ${node}`;
+    if (this.#running.has(id)) return;
+    if (this.#running.size >= MAX_RUNNING) return state.counters.add('tables.comparisons.refused');
+    this.#running.add(id);
+    const storeId = state.forgotten.storeId(state.random);
+    const lacks: number[] = [];
+    state.slices.start(this.#examine(spaces, lacks), () => {
+      this.#running.delete(id);
+      const answer = { isAnswer: true, number, lacks, storeId };
+      sendComparison(state, recipientOf(state, node), route, answer);
+    });
+  }
+
+  *#examine(spaces: Comparison['spaces'], lacks: number[]): Generator<number, void> {
+    for (const { name, ranges } of spaces) {
+      for (const { range, within } of boundsOf(ranges)) {
+        if (range.kind === 'same') continue;
+        // A range of one owner includes its hidden entries, because a returning owner offers those.
+        const { owner } = within.upTo;
+        const where = within.after.owner === owner ? { ...within, onlyOwner: owner } : within;
+        if (range.kind === 'ids') lacks.push(yield* this.#lackedBits(name, range, where));
+        else lacks.push(this.#judgeSum(name, range, where));
+        yield RANGE_BYTES;
+      }
+    }
+  }
+
+  #judgeSum(space: Space, range: ComparedRange, where: Range): number {
+    const { size, sum } = measure(this.#state.store, space, where);
+    if (size === 0) return OFFERED_SUM.empty;
+    return hasSum(range, sum) ? OFFERED_SUM.same : OFFERED_SUM.differs;
+  }
+
+  /** Returns a uint32 with a bit for each listed entry that this node lacks, the lowest for the first. */
+  *#lackedBits(space: Space, { hashes }: ComparedRange, where: Range): Generator<number, number> {
+    let bits = 2 ** (hashes.length / 2) - 1;
+    let visited = 0;
+    for (const { hashA, hashB } of entriesIn(this.#state.store, space, where)) {
+      const at = hashes.indexOf(hashA);
+      if (at % 2 === 0 && hashes[at + 1] === hashB) bits &= ~(1 << (at / 2));
+      visited += 1;
+      if (visited % STEP_ENTRIES === 0) yield RANGE_BYTES;
+    }
+    return bits >>> 0;
+  }
+}

@@ -1,0 +1,130 @@
+import type { ComparedSpace, Comparison } from '../../../../codec/index.ts';
+import type { Timer } from '../../../../runtime/index.ts';
+import { TimeoutError } from '../../../../runtime/index.ts';
+import type { Uses } from '../../../replica/context.ts';
+import type { Route } from '../compare/client.ts';
+import { sendComparison } from '../compare/client.ts';
+import { recipientOf } from '../peers.ts';
+import type { Selection } from '../sync-selection.ts';
+import { Offer } from './offer.ts';
+
+/*
+ * Carries the messages of offers (`offer.ts`). One goes in a packet if it fits. Without an answer it is repeated by
+ * stream, because packets may be blocked, or the receiver may not list this node yet. An offer fails for the same
+ * reasons as a chunk of its sync: a stream cannot be written, or the receiver is silent for `bulkSyncTimeoutMs`.
+ */
+
+type Context = Uses<
+  'counters' | 'life' | 'localName' | 'membership' | 'nodes' | 'options' | 'random' | 'slices'
+>;
+
+/** The wait for an answer doubles from the first value to the second. Two round trips are added to it. */
+const MIN_REPEAT_MS = 50;
+const MAX_REPEAT_MS = 1_600;
+
+/** Receives the entries that are left to send, or why the sync cannot go on. */
+type Done = (result: Selection | Error) => void;
+
+interface Running {
+  readonly peer: string;
+  readonly offer: Offer;
+  readonly done: Done;
+  route: Route;
+  /** The number of the message that awaits its answer, or null while the next one is prepared. */
+  number: number | null;
+  /** From the receiver's first answer. */
+  storeId?: number;
+  timer?: Timer;
+}
+
+/** This node's running offers. */
+export class OfferSender {
+  readonly #state: Context;
+  readonly #running = new Set<Running>();
+
+  constructor(state: Context) {
+    this.#state = state;
+  }
+
+  /** Finds out which of the selected entries a peer lacks. @param done - called once, and never synchronously */
+  begin(peer: string, selection: Selection, done: Done): void {
+    const run: Running = {
+      peer,
+      offer: new Offer(selection),
+      done,
+      route: 'packets',
+      number: null,
+    };
+    this.#running.add(run);
+    this.#proceed(run);
+  }
+
+  /** Handles the answer to a comparison message. @returns whether it belongs to an offer */
+  answered({ node, number, lacks = [], storeId }: Comparison): boolean {
+    const run = [...this.#running].find((it) => it.peer === node && it.number === number);
+    if (run === undefined) return false;
+    run.timer?.cancel();
+    run.number = null;
+    // After a rollback, an earlier release may answer. It judges no range, so all entries are sent.
+    run.storeId ??= storeId ?? 0;
+    run.offer.judge(lacks);
+    this.#proceed(run);
+    return true;
+  }
+
+  /** Fails the offers to one peer, or to all. */
+  fail(error: Error, peer?: string): void {
+    for (const run of [...this.#running])
+      if (run.peer === (peer ?? run.peer)) this.#end(run, error);
+  }
+
+  #proceed(run: Running): void {
+    const { random, slices } = this.#state;
+    if (run.offer.askedCount === 0) return slices.run(this.#finish(run));
+    const spaces: ComparedSpace[] = [];
+    slices.start(run.offer.describe(spaces), () => {
+      if (!this.#running.has(run)) return;
+      // The number is random, so that neither another comparison nor our former process has it.
+      run.number = random.uint32();
+      this.#send(run, { isOffer: true, number: run.number, spaces }, 0);
+    });
+  }
+
+  *#finish(run: Running): Generator<number, void> {
+    this.#end(run, yield* run.offer.rest(run.storeId ?? 0));
+  }
+
+  /** @param waitedMs - the waits so far. A sum, so that time in which this process was frozen does not count */
+  #send(run: Running, message: Partial<Comparison>, waitedMs: number): void {
+    const { life, membership, options } = this.#state;
+    const { peer } = run;
+    const timeoutMs = options.bulkSyncTimeoutMs;
+    if (waitedMs >= timeoutMs) {
+      const text = `${peer} did not answer a bulk sync`;
+      return this.#end(run, new TimeoutError('ERR_TIMEOUT', text, { peer, timeoutMs }));
+    }
+    const done = (error: Error | null, route: Route): void => {
+      if (run.number !== message.number) return;
+      if (error !== null) return this.#end(run, error);
+      // A stream to a receiver that has answered before is hardly ever lost.
+      const isSure = route === 'stream' && run.storeId !== undefined;
+      const backoffMs = isSure ? MAX_REPEAT_MS : Math.min(MIN_REPEAT_MS + waitedMs, MAX_REPEAT_MS);
+      const waitMs = backoffMs + 2 * membership.roundTripMs;
+      run.timer = life.after(waitMs, () => {
+        run.route = 'stream';
+        this.#send(run, message, waitedMs + waitMs);
+      });
+    };
+    sendComparison(this.#state, recipientOf(this.#state, peer), run.route, message, {
+      events: [],
+      done,
+    });
+  }
+
+  #end(run: Running, result: Selection | Error): void {
+    if (!this.#running.delete(run)) return;
+    run.timer?.cancel();
+    run.number = null;
+    run.done(result);
+  }
+}

@@ -1,0 +1,109 @@
+import type { ComparedSpace, Space, SpaceMemory } from '../../../codec/index.ts';
+import { remembersSerials, spacesWith } from '../../older/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import type { Place } from '../../store/entry-pages.ts';
+import { comparePlaces, countLeading } from '../../store/entry-pages.ts';
+import type { StoredEntry } from '../../store/entry.ts';
+import { isLasting } from '../../store/spaces.ts';
+import {
+  boundsOf,
+  hasSum,
+  measure,
+  rangeOfOwner,
+  rangeTo,
+  split,
+  summarizeSpace,
+} from './compare/ranges.ts';
+import type { SyncContent } from './sync-content.ts';
+
+/*
+ * Chooses the entries that a bulk sync covers: all of its networks or only this node's, including tombstones and
+ * hidden entries. The choice is a snapshot. An offer (`offers/offer.ts`) then removes those that the receiver holds.
+ *
+ * The writer of a network-owned entry (`spaces.ts`) may be gone, so "only this node's" does not suffice for a joiner.
+ * Its request says whether the answer covers all of them or none. By default an answer covers all if they are few, and
+ * otherwise this node's. A sync that leaves the receiver with a whole lasting space ends with our memory of its deletes.
+ *
+ * A request for a member's own entries may carry a summary: the sums of what the requester already holds.
+ * The answer leaves out the ranges with equal sums, which often saves the offer's round trips.
+ */
+
+type Context = Uses<'forgotten' | 'localName' | 'nodes' | 'store'>;
+
+/** By default, an answer covers the network-owned entries of all writers up to this count. */
+const MAX_LASTING_IN_EVERY_ANSWER = 1_024;
+
+/** A snapshot of what a sync covers. Entries are immutable, so a copy of a list is a snapshot. */
+export interface Selection {
+  /**
+   * Each list has entries of one owner in one space, by time. That is the order of the receiver's index, so it only
+   * appends. The `entries` of a {@link SyncContent} stay as they are given.
+   */
+  readonly lists: readonly (readonly StoredEntry[])[];
+  /** What we remember of the deletes in each lasting space that the receiver will hold whole (`memory-exchange.ts`). */
+  readonly memories: readonly SpaceMemory[];
+}
+
+/** Summarizes what we hold of the entries that a peer would send for the scope `own`. */
+export function summaryFor(state: Context, peer: string, network: string): ComparedSpace[] {
+  const { store } = state;
+  return spacesWith(state, peer, network).flatMap((name) => {
+    if (isLasting(name)) return store.sizeOf([name]) > 0 ? [summarizeSpace(store, name)] : [];
+    if (store.findGroup(name, peer) === undefined) return [];
+    const range = rangeOfOwner(peer);
+    return [{ name, ranges: [rangeTo(range.after, 'same'), ...split(store, name, range)] }];
+  });
+}
+
+/** Takes the snapshot for a sync. */
+export function select(state: Context, content: SyncContent): Selection {
+  const { forgotten, localName, store } = state;
+  const { peer, networks, scope, owners, entries, summary = [] } = content;
+  const ofOwner = (space: Space, owner: string) =>
+    store.findGroup(space, owner)?.entries.toArray() ?? [];
+  const ofAll = (space: Space) => store.groupsOf(space).map(({ entries }) => entries.toArray());
+  const sumsOf = (space: Space) => summary.find(({ name }) => name === space);
+  const memories: SpaceMemory[] = [];
+  if (entries !== undefined) return { lists: [entries], memories };
+  const spaces = networks.flatMap((network) => spacesWith(state, peer, network));
+  const [owned, lasting] = [spaces.filter((space) => !isLasting(space)), spaces.filter(isLasting)];
+  if (owners !== undefined)
+    return { lists: owned.flatMap((space) => owners.map((it) => ofOwner(space, it))), memories };
+  const ownedLists = owned.flatMap((space) => {
+    if (scope === 'all') return ofAll(space);
+    const [own, sums] = [ofOwner(space, localName), sumsOf(space)];
+    return sums === undefined ? [own] : differingRanges(state, own, sums);
+  });
+  const writers = lastingWriters(content, store.sizeOf(lasting));
+  const lastingLists = (writers === 'none' ? [] : lasting).flatMap((space) => {
+    const theirs = sumsOf(space)?.ranges[0];
+    const isEqual = theirs !== undefined && hasSum(theirs, store.sumOf(space));
+    if (!isEqual && writers === 'own') return [ofOwner(space, localName)];
+    const tables = remembersSerials(state, peer) ? forgotten.list(space) : [];
+    if (tables.length > 0)
+      memories.push({ space, entries: isEqual ? 0 : store.sizeOf([space]), tables });
+    return isEqual ? [] : ofAll(space);
+  });
+  return { lists: [...ownedLists, ...lastingLists], memories };
+}
+
+/** Whose network-owned entries a sync covers. @param count - how many this node holds */
+function lastingWriters(content: SyncContent, count: number): 'all' | 'own' | 'none' {
+  const { isRequest = false, lasting, scope } = content;
+  if (scope === 'all') return 'all';
+  if (isRequest) return lasting === 'none' ? 'none' : 'own';
+  return lasting ?? (count <= MAX_LASTING_IN_EVERY_ANSWER ? 'all' : 'own');
+}
+
+/** The parts of our own entries for which a peer has another sum. */
+function differingRanges(
+  { localName, store }: Context,
+  own: readonly StoredEntry[],
+  { name, ranges }: ComparedSpace,
+): StoredEntry[][] {
+  const countUpTo = (end: Place): number => countLeading(own, (it) => comparePlaces(it, end) <= 0);
+  return [...boundsOf(ranges)]
+    .filter(({ within }) => within.after.owner === localName && within.upTo.owner === localName)
+    .filter(({ range, within }) => !hasSum(range, measure(store, name, within).sum))
+    .map(({ within }) => own.slice(countUpTo(within.after), countUpTo(within.upTo)));
+}
