@@ -19,6 +19,7 @@ export type * from './delegates/bearings.ts';
 export { hasPort, parseJoinTarget, resolveJoinTarget } from './join/join-targets.ts';
 export type { MemberSender } from './packets/packet-sender.ts';
 export { parseKeyFile } from './keys/key-file-text.ts';
+export { hidingKeyPaths, shownKeyPath } from './keys/key-path.ts';
 export { pushPullScaleMs } from './members/formulas.ts';
 export type { MemberRecord } from './members/member.ts';
 export type { RecordWatcher } from './members/member-table.ts';

@@ -1,4 +1,4 @@
-import type { Wire } from '../codec/index.ts';
+import type { EntropySource, Wire } from '../codec/index.ts';
 import { createWire, Keyring, NO_BYTES, wireKeyLengths } from '../codec/index.ts';
 import { Counters, quietLogger, StateError, WarningThrottle } from '../runtime/index.ts';
 import { AllowedNetworks } from './config/allowed-networks.ts';
@@ -52,6 +52,8 @@ export class MemberContext {
   readonly reachability: Reachability;
   /** Rejects replayed messages. */
   readonly replays: ReplayGuard;
+  /** Makes nonces that carry the cluster's time, so that a receiver can reject old messages. */
+  readonly datedNonces: EntropySource;
   readonly refusals: Refusals = new Refusals();
   readonly warn: Warnings;
   /** Rate-limits warnings. */
@@ -98,11 +100,12 @@ export class MemberContext {
     this.keyring = new Keyring(keys, wireKeyLengths(config.wire), onSealed);
     const time = new ClusterTime(clock, (from, aheadMs) => this.warn.clockBehind(from, aheadMs));
     this.replays = new ReplayGuard(clock, time);
+    this.datedNonces = time.dated(ports.entropy);
     this.wire = createWire(config.wire, {
       keyring: this.keyring,
       label: config.label,
       skipInboundLabelCheck: config.skipInboundLabelCheck,
-      entropy: time.dated(ports.entropy),
+      entropy: this.datedNonces,
       verifyIncoming: config.encryption.verifyIncoming,
       verifyOutgoing: config.encryption.verifyOutgoing,
       compression: config.compression,

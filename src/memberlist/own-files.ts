@@ -17,11 +17,12 @@ export function checkVolume(
   { delegates, ports, warn }: Uses<'delegates' | 'ports' | 'warn'>,
   kind: 'key' | 'peers',
   path: string,
+  shownPath: string = path,
 ): void {
   if (delegates.isVolumeTrusted === true) return;
   ports.files[FILE_STREAMS]?.volume?.exposure(path).then(
     (exposure) => {
-      if (exposure !== null) warn.volumeExposes(kind, path, exposure);
+      if (exposure !== null) warn.volumeExposes(kind, shownPath, exposure);
     },
     // The file has been removed since. The next write or read reports a lasting fault.
     () => undefined,

@@ -243,6 +243,23 @@ export class Warnings extends Warner {
     this.raise('WARN_KEY_ROTATION', text, { fingerprint });
   }
 
+  /** The text names no peer, so that `doctor` shows one finding however many refuse. */
+  keyLackingThere(address: Address, fingerprint: string): void {
+    const text =
+      `this member encrypts with key ${fingerprint}, which other members lack, so its traffic is refused there: ` +
+      'add that key on all your members (keyring.add), or put the previous key first again on this one (keyring.use)';
+    const fields = { code: 'ERR_KEY_MISMATCH', ...address, fingerprint };
+    this.throttled('WARN_FOREIGN_TRAFFIC', text, fields, 'lacking there');
+  }
+
+  keyLackingHere({ name, address }: Peer, fingerprint: string): void {
+    const text =
+      `${name} encrypts with key ${fingerprint}, which this member lacks, so its traffic is refused here: ` +
+      `if that is your new key, add it on all members (keyring.add); or else put a key that all have first on ${name} (keyring.use)`;
+    const fields = { code: 'ERR_KEY_MISMATCH', ...address, fingerprint };
+    this.throttled('WARN_FOREIGN_TRAFFIC', text, fields, 'lacking here');
+  }
+
   rotationFailed({ message, fields }: GossipError): void {
     this.throttled('WARN_KEY_ROTATION', message, { ...fields });
   }

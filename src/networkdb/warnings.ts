@@ -18,8 +18,8 @@ export class TableWarnings extends Warner {
   /** These warnings are worth a few at once. Each has a budget of its own, so that neither hides the other. */
   readonly #featureLimits: TokenBucket;
   readonly #hostileTimes: TokenBucket;
-  /** The tables that were opened with `logKeys: false`, as `network/table`. */
-  readonly #secretTables = new Set<string>();
+  /** The tables that were opened with `logKeys: false`, by network. */
+  readonly #secretTables = new Map<string, Set<string>>();
 
   constructor(clock: Clock, raise: Raise) {
     super(clock, raise);
@@ -194,11 +194,20 @@ export class TableWarnings extends Warner {
 
   /** Leaves a table's keys out of all later warnings. */
   hideKeysOf(network: string, table: string): void {
-    this.#secretTables.add(`${network}/${table}`);
+    this.#secretTables.set(
+      network,
+      (this.#secretTables.get(network) ?? new Set<string>()).add(table),
+    );
   }
 
   hidesKeysOf(network: string, table: string): boolean {
-    return this.#secretTables.has(`${network}/${table}`);
+    return this.#secretTables.get(network)?.has(table) === true;
+  }
+
+  /** The tables of a network whose keys are hidden, or null if there are more than `most`. */
+  secretTablesOf(network: string, most: number): string[] | null {
+    const tables = this.#secretTables.get(network) ?? new Set<string>();
+    return tables.size > most ? null : [...tables];
   }
 
   hostileTime(fields: LogFields): void {

@@ -40,7 +40,12 @@ export class NetworkStore extends EventEmitter {
     super();
     checkNetwork('NetworkStore', network);
     this.#network = network;
-    this.#table = network.table(name, utf8(), { lifetime: 'network', ttlMs: Infinity });
+    // Cache keys often hold tokens or addresses of users.
+    this.#table = network.table(name, utf8(), {
+      lifetime: 'network',
+      ttlMs: Infinity,
+      logKeys: false,
+    });
   }
 
   /** Keyv 5 reads this when it takes a store, and Keyv 6 does not. That tells `deleteMany()` which result to give. */

@@ -44,6 +44,7 @@ type Channel = 'packets' | 'streams';
 export class Reachability {
   readonly #context: Context;
   readonly #creditMs: Record<Channel, number> = { packets: 0, streams: 0 };
+  readonly #undecryptableAt = new WeakMap<MemberRecord, number>();
   #answeredAt: number | null = null;
 
   constructor(context: Context) {
@@ -69,6 +70,17 @@ export class Reachability {
   /** Records unsolicited traffic from a peer. */
   reached(way: Channel): void {
     this.#creditMs[way] = 0;
+  }
+
+  /** Records a member's packet under a key that we lack. That explains the silence, so the network is not blamed. */
+  undecryptable(member: MemberRecord): void {
+    this.#undecryptableAt.set(member, this.#context.ports.clock.now());
+    for (const way of CHANNELS) this.reached(way);
+  }
+
+  /** Whether such a packet has come from a member since this clock time. */
+  wasUndecryptable(member: MemberRecord, since: number): boolean {
+    return (this.#undecryptableAt.get(member) ?? -Infinity) >= since;
   }
 }
 

@@ -175,3 +175,8 @@ function follows(later: readonly string[], earlier: readonly string[]): boolean 
 function compareText(a: string, b: string): number {
   return a === b ? 0 : a > b ? 1 : -1;
 }
+
+/** Whether a message answers a request for the current key, and not a step of a rotation. */
+export function answersRequest({ kind, token }: KeyMessage): boolean {
+  return kind === 'answer' && token >= FIRST_REQUEST_TOKEN;
+}

@@ -4,7 +4,9 @@ import type { Uses } from '../member-context.ts';
 import type { KeyRequests } from './key-requests.ts';
 import type { SharedKeys } from './shared-keys.ts';
 
-export type ForeignTrafficContext = Uses<'config' | 'endpoints' | 'ports' | 'table' | 'warn'> & {
+export type ForeignTrafficContext = Uses<
+  'config' | 'endpoints' | 'ports' | 'reachability' | 'table' | 'warn'
+> & {
   readonly journal: { excuse(host: string): void };
   readonly seeds: { readonly hasAny: boolean };
 };
@@ -45,13 +47,15 @@ export class ForeignTraffic {
   }
 
   refused(what: 'packets' | 'streams', from: Address, refusal: Refusal): void {
-    const { config, endpoints, ports, seeds, table } = this.#context;
+    const { config, endpoints, ports, reachability, seeds, table } = this.#context;
     const warn = (): void => {
       if (this.#context.warn.foreignTraffic(what, from, refusal)) return;
       ports.logger.warn({ what, code: refusal.code, ...from }, 'invalid traffic was refused');
     };
     if (refusal.code !== 'ERR_KEY_MISMATCH') return warn();
-    const isMember = endpoints.find(from) !== undefined;
+    const member = endpoints.find(from);
+    const isMember = member !== undefined;
+    if (isMember) reachability.undecryptable(member);
     const hasRotated = this.#shared.keys.state.rotation > 0;
     const isNew = !hasRotated && table.memberCount() <= 1;
     const isLooking = isNew && (seeds.hasAny || config.bindPorts !== null);

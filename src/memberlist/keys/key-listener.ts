@@ -1,6 +1,6 @@
 import type { Address } from '../../runtime/index.ts';
 import type { KeyMessage } from '../key-state/key-state.ts';
-import { FIRST_REQUEST_TOKEN } from '../key-state/key-state.ts';
+import { answersRequest } from '../key-state/key-state.ts';
 import { sendsOnlyRotatedKeys } from '../older/index.ts';
 import type { Envelope, KeyPost } from './key-post.ts';
 import type { KeyRenewal } from './key-renewal.ts';
@@ -25,12 +25,12 @@ export function hearKeyMessage(
   envelope: Envelope,
   from: Address,
 ): void {
-  const { kind, token } = message;
+  const { token } = message;
   const seal = envelope.key;
-  const isForRequest = kind === 'answer' && token >= FIRST_REQUEST_TOKEN;
+  const isForRequest = answersRequest(message);
   if (isForRequest) {
     retirement.heard(message, seal);
-    if (!requests.answered(token, envelope.version)) return;
+    if (!requests.answered(message, envelope)) return;
   }
   const heard = { message, seal, hasOnlyRotatedKeys: sendsOnlyRotatedKeys(message) };
   const reaction = shared.apply({ type: isForRequest ? 'answer' : 'message', ...heard });

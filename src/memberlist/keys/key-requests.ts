@@ -2,7 +2,8 @@ import type { RingKey } from '../../codec/index.ts';
 import type { Address, Entropy, Timer } from '../../runtime/index.ts';
 import { sameAddress } from '../../runtime/index.ts';
 import type { Uses } from '../member-context.ts';
-import type { KeyPost } from './key-post.ts';
+import type { Envelope, KeyPost } from './key-post.ts';
+import type { KeyMessage } from '../key-state/key-state.ts';
 import { FIRST_REQUEST_TOKEN } from '../key-state/key-state.ts';
 import { requestSeals } from '../key-state/outgoing.ts';
 import { asksKeysByStream } from '../older/index.ts';
@@ -10,12 +11,20 @@ import type { SharedKeys } from './shared-keys.ts';
 
 type Context = Uses<'config' | 'counters' | 'ports' | 'table'>;
 
-interface KeyRequest {
+/** What a request has found out about a peer. */
+export interface AskedPeer {
   readonly to: Address;
+  /** The peer's latest answer; null if there was none. */
+  answer: KeyMessage | null;
+  /** Fingerprints of the keys under which it has answered. */
+  readonly answeredUnder: Set<string>;
+}
+
+interface KeyRequest extends AskedPeer {
   readonly waiting: ((isShared: boolean) => void)[];
   /** Whether we are joining the peer, as a seed. */
   isJoin: boolean;
-  /** Whether the peer has answered in today's format. */
+  /** Whether the peer has answered in version 2. */
   isCurrent: boolean;
   timer?: Timer;
   /** For each stream that carries the request, the function that ends it. */
@@ -32,14 +41,22 @@ export class KeyRequests {
   readonly #context: Context;
   readonly #shared: SharedKeys;
   readonly #post: KeyPost;
+  readonly #onFailed: (peer: AskedPeer) => void;
   /** By token. */
   readonly #open = new Map<number, KeyRequest>();
   #streamAttempts: readonly number[];
 
-  constructor(context: Context, shared: SharedKeys, post: KeyPost) {
+  /** @param onFailed - called when a request runs out of time */
+  constructor(
+    context: Context,
+    shared: SharedKeys,
+    post: KeyPost,
+    onFailed: (peer: AskedPeer) => void,
+  ) {
     this.#context = context;
     this.#shared = shared;
     this.#post = post;
+    this.#onFailed = onFailed;
     this.#streamAttempts = asksKeysByStream(context.config) ? MEMBER_STREAM_ATTEMPTS : [];
   }
 
@@ -54,7 +71,16 @@ export class KeyRequests {
       open.waiting.push(...waiting);
       open.isJoin ||= isJoin;
     } else if (this.#open.size >= MAX_OPEN || this.#candidates(isJoin).length === 0) done?.(false);
-    else this.#begin({ to, waiting, isJoin, isCurrent: false, streams: [] });
+    else
+      this.#begin({
+        to,
+        waiting,
+        isJoin,
+        isCurrent: false,
+        streams: [],
+        answer: null,
+        answeredUnder: new Set(),
+      });
   }
 
   /** Makes requests try a stream sooner, for a command, which often runs behind a port forward. */
@@ -63,10 +89,13 @@ export class KeyRequests {
   }
 
   /** Notes an answer. @returns whether it belongs to a request that is open */
-  answered(token: number, version: number): boolean {
-    const request = this.#open.get(token);
-    if (request !== undefined && version > 1) request.isCurrent = true;
-    return request !== undefined;
+  answered(answer: KeyMessage, { key, version }: Envelope): boolean {
+    const request = this.#open.get(answer.token);
+    if (request === undefined) return false;
+    request.isCurrent ||= version > 1;
+    request.answer = answer;
+    request.answeredUnder.add(key.fingerprint);
+    return true;
   }
 
   /** Completes the request with this token. */
@@ -88,7 +117,10 @@ export class KeyRequests {
     this.#open.set(token, request);
     this.#context.counters.add('keys.asked');
     const send = (attempts: number): void => {
-      if (attempts === MAX_ATTEMPTS) return this.end(token, false);
+      if (attempts === MAX_ATTEMPTS) {
+        this.#onFailed(request);
+        return this.end(token, false);
+      }
       for (const key of this.#candidates(request.isJoin)) {
         this.#post.send(request.to, { key, version: 2 }, 'ask', token);
         if (this.#streamAttempts.includes(attempts))

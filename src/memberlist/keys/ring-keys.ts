@@ -61,7 +61,8 @@ export class RingKeys {
   }
 
   /**
-   * Encrypts with this key, starting with the next packet. Until the other keys are removed or a member
+   * Encrypts with this key, starting with the next packet. Add it on every member first, or this one is cut off.
+   * Until the other keys are removed or a member
    * that has this key rotates, nothing that they encrypt can change this member's keys, and `rotateEveryMs` waits.
    *
    * @throws CryptoError with `ERR_KEY_UNKNOWN` when it was not added

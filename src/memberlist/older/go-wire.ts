@@ -44,6 +44,11 @@ export function listsKeys(config: Config): boolean {
   return !isGoWire(config);
 }
 
+/** Whether members agree on a time, by which they can tell a message's age. Packets on the memberlist wire carry none. */
+export function sharesTime(config: Config): boolean {
+  return !isGoWire(config);
+}
+
 /** Whether a stranger may be asked for its key over a stream. A Go node would log that stream as unencrypted. */
 export function asksKeysByStream(config: Config): boolean {
   return !isGoWire(config);

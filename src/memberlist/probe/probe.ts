@@ -28,6 +28,7 @@ type Context = Uses<
   | 'listening'
   | 'local'
   | 'ports'
+  | 'reachability'
   | 'table'
   | 'throttle'
   | 'warn'

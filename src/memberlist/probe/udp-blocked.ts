@@ -10,15 +10,18 @@ import type { PingContext } from '../packets/pinger.ts';
  * pings, each with four times the usual timeout. If all fail and a final stream ping succeeds, UDP is blocked.
  */
 export function checkUdpBlocked(
-  context: Uses<'config' | 'local' | 'warn'> & PingContext,
+  context: Uses<'config' | 'local' | 'ports' | 'reachability' | 'warn'> & PingContext,
   peer: MemberRecord,
   done: () => void,
 ): void {
-  const { config, local, pinger, warn } = context;
+  const { config, local, pinger, ports, reachability, warn } = context;
+  const begunAt = ports.clock.now();
   const timeoutMs = TIMEOUT_MULTIPLIER * config.probe.timeoutMs;
   const times = { timeoutMs: PINGS * timeoutMs, tries: PINGS, retryMs: timeoutMs };
   pinger.check(peer, times, (hasAnswered) => {
     if (hasAnswered || !isMember(peer)) return done();
+    // Its answers do arrive, under a key that we lack.
+    if (reachability.wasUndecryptable(peer, begunAt)) return done();
     pinger.streamPing(peer, timeoutMs, (outcome) => {
       done();
       if (outcome === 'answered') warn.udpBlocked(peer, local.address);

@@ -75,8 +75,9 @@ export interface TableOptions {
    */
   readonly cache?: boolean | undefined;
   /**
-   * Whether this node's warnings and error messages may name the table's keys. Turn it off if the keys are secrets, such
-   * as session ids. That then holds for all handles of the table. An error still has its key in `fields`.
+   * Whether this node's warnings and error messages, and the findings of `networkdb status`, may name the table's keys.
+   * Turn it off if the keys are secrets, such as session ids.
+   * That then holds for all handles of the table. An error still has its key in `fields`.
    *
    * @defaultValue true
    */

@@ -45,7 +45,7 @@ export function readKeyChange(
   const keys = [...new Set(lists.flat())].sort();
   const readings = newKeysAmong(keys, members, named).map((newKey) => ({
     newKey,
-    steps: new Map(members.map(({ name, status }) => [name, stepOf(status.given, newKey)])),
+    steps: new Map(members.map(({ name, status }) => [name, stepOf(status, newKey)])),
   }));
   const isHalfDone = keys.length > 1 && new Set(lists.map((list) => list.join())).size > 1;
   const progress = { isHalfDone, isRetirementDue: isRetirementDue(members) };
@@ -96,10 +96,16 @@ function newKeysAmong(
   return added.length === 1 ? added : keys;
 }
 
-function stepOf(given: readonly string[] | null, newKey: string): number | null {
+function stepOf(status: Answered['status'], newKey: string): number | null {
+  const { given } = status;
   if (given === null) return null;
-  if (given[0] === newKey) return given.length === 1 ? 3 : 2;
+  if (given[0] === newKey) return given.length === 1 && !isStep3Due(status) ? 3 : 2;
   return given.includes(newKey) ? 1 : 0;
+}
+
+/** Step 2 in a key file revokes the old key, but a member cannot take that key out of a read-only file. */
+function isStep3Due({ revokedInFile, validInFile }: Answered['status']): boolean {
+  return revokedInFile.length > 0 && validInFile.length > 0;
 }
 
 function adviceFor(
@@ -149,6 +155,11 @@ function adviceAfterChange(
   members: readonly Answered[],
   unknown: readonly string[],
 ): string | null {
+  const due = members.filter(({ status }) => isStep3Due(status));
+  if (due.length > 0) {
+    const keys = [...new Set(due.flatMap(({ status }) => status.revokedInFile))].sort();
+    return `take step 3, remove ${listed(keys)}, in the key file of ${listed(due.map(({ name }) => name))}`;
+  }
   if (unknown.length > 0)
     return `check the keys of ${listed(unknown)}, which did not report them, or run networkdb forget for a member that is gone or shut out`;
   if (isRetirementDue(members))
@@ -156,6 +167,11 @@ function adviceAfterChange(
   // The key that was fetched came from `rotateKey()` and is the only way in, so the members cannot give it up.
   if (describeRemoved(members).length > 0)
     return 'if the removed key has leaked, change the key in the three steps of docs/run/keys.md';
+  const outdated = members.flatMap(({ name, status }) =>
+    status.revokedInFile.length > 0 ? name : [],
+  );
+  if (outdated.length > 0)
+    return `replace the revoked key with the new one in the key file of ${listed(outdated)}`;
   return null;
 }
 

@@ -4,7 +4,7 @@ import { readKey, splitKeys } from '../../codec/index.ts';
 import type { FileStore, Terminal } from '../../runtime/index.ts';
 import { fileText, printable } from '../../runtime/index.ts';
 import { nodeEnvironment } from '../../runtime/node/index.ts';
-import { parseKeyFile } from '../../memberlist/index.ts';
+import { hidingKeyPaths, parseKeyFile, shownKeyPath } from '../../memberlist/index.ts';
 import { KEY_VARIABLES, keyConflict, literalValueWarnings } from '../../networkdb/index.ts';
 import { EXIT, Failure } from './failure.ts';
 import type { Options } from './options.ts';
@@ -33,7 +33,7 @@ export async function readSecrets(
   // The variable may be meant for another cluster, so a cluster without a key is tried too.
   if (keyFile === null)
     return [...keysInEnvironment(terminal), []].map((keys) => ({ keys, label: label ?? '' }));
-  const source = keyFile === '-' ? 'standard input' : keyFile;
+  const source = keyFile === '-' ? 'standard input' : shownKeyPath(keyFile);
   try {
     const text =
       keyFile === '-' ? fileText(await terminal.readInput()) : await read(keyFile, terminal, files);
@@ -57,10 +57,11 @@ export async function readSecrets(
 
 async function read(path: string, terminal: Terminal, files: FileStore): Promise<string> {
   return new Promise((resolve, reject) => {
-    files.read(path, (error, text, doubt) => {
+    hidingKeyPaths(files).read(path, (error, text, doubt) => {
       if (doubt !== undefined) terminal.tell(`warning: ${doubt}`);
       if (error !== null) reject(new Failure(EXIT.usage, error.message));
-      else if (text === null) reject(new Failure(EXIT.usage, `there is no file ${path}`));
+      else if (text === null)
+        reject(new Failure(EXIT.usage, `there is no file ${shownKeyPath(path)}`));
       else resolve(text);
     });
   });

@@ -7,7 +7,7 @@ export { collect, counted, linesOf, groupBy, mapSome, named } from './asking.ts'
 export type { Diagnosis, Tests } from './verdict/diagnosis.ts';
 export { diagnose, queryNotes, runTests } from './verdict/diagnosis.ts';
 export type { Difference } from './differences.ts';
-export { findDifferences } from './differences.ts';
+export { findDifferences, mayNameKeys } from './differences.ts';
 export type { Received } from './fields.ts';
 export * as field from './fields.ts';
 export { throughSeed } from './forwarded.ts';
@@ -46,5 +46,10 @@ export type { ClusterEvent } from './timeline.ts';
 export { Timeline } from './timeline.ts';
 export type { SenderBacklog, Task } from './work.ts';
 export { backlogsOf, isStuck, tasksOf } from './work.ts';
-export { comparedKeys, describeAdmitting, describeRemoved } from './verdict/keys.ts';
+export {
+  comparedKeys,
+  describeAdmitting,
+  describeRemoved,
+  describeRevokedInFiles,
+} from './verdict/keys.ts';
 export { joiningOf } from './verdict/joining.ts';

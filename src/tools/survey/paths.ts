@@ -12,10 +12,13 @@ export interface Pair {
   readonly b: string;
   readonly fromA: Trial | null;
   readonly fromB: Trial | null;
+  /** Whether one of them encrypts with an operator's key that the other lacks. */
+  readonly lacksKey?: boolean;
 }
 
 /** A fault on the path between two members. */
-export type PairFault = 'no path' | 'UDP blocked' | 'TCP blocked' | 'TCP one way' | 'small packets';
+export type PairFault =
+  'key missing' | 'no path' | 'UDP blocked' | 'TCP blocked' | 'TCP one way' | 'small packets';
 
 /**
  * Asks members to probe each other, a few members at a time.
@@ -46,13 +49,23 @@ export async function tryPaths(
     }
     found.set(name, trials);
   });
-  return names.flatMap((a, at) =>
-    names.slice(at + 1).flatMap((b) => {
+  return surveyed.flatMap(({ name: a, status: ofA }, at) =>
+    surveyed.slice(at + 1).flatMap(({ name: b, status: ofB }) => {
+      const lacksKey = lacksKeyOf(ofA, ofB) || lacksKeyOf(ofB, ofA);
       const fromA = found.get(a)?.get(b) ?? null;
       const fromB = found.get(b)?.get(a) ?? null;
-      return fromA === null && fromB === null ? [] : [{ a, b, fromA, fromB }];
+      return fromA === null && fromB === null ? [] : [{ a, b, fromA, fromB, lacksKey }];
     }),
   );
+}
+
+/** A rotated key does not count: a member fetches it as soon as the network allows. */
+function lacksKeyOf(sender: Surveyed['status'], receiver: Surveyed['status']): boolean {
+  const key = sender?.keys.find(({ isPrimary }) => isPrimary)?.fingerprint;
+  if (key === undefined || receiver === null || sender?.given?.includes(key) !== true) return false;
+  const held = [...receiver.keys.map(({ fingerprint }) => fingerprint), ...(receiver.admits ?? [])];
+  // While encryption is being turned on, members with a key still send plain packets to those without.
+  return held.length > 0 && !held.includes(key);
 }
 
 /** The members whose paths can be tested. */
@@ -77,10 +90,11 @@ export function chooseForPaths(survey: Survey, most: number = MAX_MEMBERS): read
 }
 
 /** Returns the fault between two members, or null if the path is healthy. */
-export function faultOf({ fromA, fromB }: Pair): PairFault | null {
+export function faultOf({ fromA, fromB, lacksKey }: Pair): PairFault | null {
   const trials = [fromA, fromB].filter((trial) => trial !== null);
   const hasUdp = trials.some(({ udpMs }) => udpMs !== null);
   const ways = trials.filter(({ hasTcp }) => hasTcp).length;
+  if (!hasUdp && lacksKey === true) return 'key missing';
   if (!hasUdp && ways === 0) return 'no path';
   if (!hasUdp) return 'UDP blocked';
   if (ways === 0) return 'TCP blocked';

@@ -33,7 +33,9 @@ type Head = Read<
   | 'added'
   | 'returned'
   | 'exposedTo'
-  | 'isRetiring',
+  | 'isRetiring'
+  | 'revokedInFile'
+  | 'validInFile',
   'lastMinute' | 'lastLong' | 'membersChecksum' | 'admits' | 'given'
 >;
 
@@ -51,7 +53,7 @@ export type Backlog = Omit<StatusRows['backlog'], 'kind'>;
 type OnNetwork = Read<
   NetworkLine,
   'network' | 'entries',
-  'sum' | 'isSynced' | 'standing' | 'joiningReason' | 'joiningMs'
+  'sum' | 'isSynced' | 'standing' | 'joiningReason' | 'joiningMs' | 'secretTables'
 >;
 
 type Lag = Omit<StatusRows['lag'], 'checkedAgoMs'>;
@@ -115,6 +117,7 @@ export function readStatus([head, ...lines]: readonly AnswerLine[]): Status {
         standing: optional(text),
         joiningReason: optional(text),
         joiningMs: optional(number),
+        secretTables: optional(listOf(text)),
       }),
     ),
     lags: under('lag', shape({ name: text, missingEntries: number, behindMs: number })),
@@ -171,6 +174,8 @@ const readHead = shape<Head>({
   returned: listOf(text),
   exposedTo: listOf(text),
   isRetiring: flag,
+  revokedInFile: listOf(text),
+  validInFile: listOf(text),
 });
 
 const readFailed = shape<FailedMember>({

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
+import { inspect } from 'node:util';
 
 import { Keyv } from 'keyv';
 
@@ -144,5 +145,16 @@ test('the kept sample of the Keyv store of 1.0 opens whole', async () => {
     const listed: string[] = [];
     for await (const [key] of new NetworkStore(network).iterator()) listed.push(key);
     assert.deepEqual(listed, ['/a b?c=ü#d', 'cut \ufffd', 'price']);
+  });
+});
+
+test('the error of a refused write does not quote its key', async () => {
+  await simulate({ nodes: 1, config: { limits: { maxValueBytes: 100 } } }, async (world) => {
+    const store = new NetworkStore(await world.node('n1').db.joinNetwork('n'));
+    for (const value of ['x'.repeat(200), 42])
+      await assert.rejects(
+        store.set('SECRET', value),
+        (error) => !inspect(error).includes('SECRET'),
+      );
   });
 });

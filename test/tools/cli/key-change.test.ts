@@ -3,6 +3,7 @@ import { test } from 'node:test';
 
 import { FIRST_LINE, LAST_LINE } from '../../../src/tools/cli/export-format.ts';
 import { keyFingerprint } from '../../../src/codec/index.ts';
+import { GossipError } from '../../../src/runtime/index.ts';
 import { createMemoryRuntime, MemoryFiles } from '../../../src/simulator/index.ts';
 import { runCommand, settleFully, startCommand } from '../../support/command.ts';
 import { KEY, Shop } from '../../support/shop.ts';
@@ -106,6 +107,66 @@ test('keys exits with 1 and names a seed that refuses its key', async () => {
   const { exitCode, output } = await shop.run(['keys', '--seed', `${shop.node(1).host},${host}`]);
   assert.ok(output.includes(`next: check the keys of ${host}`), output);
   assert.equal(exitCode, 1);
+});
+
+/** Starts a cluster of one member, whose key file is read-only. */
+async function withReadOnlyFile() {
+  const [shop, files, host] = [new Shop(), new MemoryFiles(), '10.0.7.7'];
+  files.set('/keys', KEY);
+  const runtime = createMemoryRuntime({ network: shop.network, host, seed: 9, files });
+  runtime.files.write = (_path, _text, done) => done(new GossipError('ERR_FILE', 'EROFS', {}));
+  const { db } = await shop.add({ bindAddress: host, runtime, encryption: { keyFile: '/keys' } });
+  const edit = async (...keys: string[]): Promise<void> => {
+    files.set('/keys', keys.join());
+    await shop.sleep(5_000);
+  };
+  const run = (...args: string[]) =>
+    runCommand(shop, [...args, '--seed', host, '--key-file', '-'], { piped: NEW });
+  return { db, edit, run };
+}
+
+test('keys asks for step 3 while a read-only file lists the revoked key', async () => {
+  const { edit, run } = await withReadOnlyFile();
+  const advice = `next: take step 3, remove ${OLD_NAME}, in the key file of d1\n`;
+  await edit(KEY, NEW);
+  // The second list is an outdated text that returns, and which the member refuses.
+  for (const list of [
+    [NEW, KEY],
+    [KEY, NEW],
+  ]) {
+    await edit(...list);
+    const named = await run('keys', '--new', NEW_NAME);
+    assert.match(named.output, /^d1 .* 2$/m);
+    for (const { exitCode, output } of [named, await run('keys')])
+      assert.ok(exitCode === 0 && output.endsWith(advice), output);
+    assert.match((await run('status')).output, /file of d1 still lists the revoked key/);
+    await edit(NEW);
+    assert.match(
+      (await run('keys', '--new', NEW_NAME)).output,
+      / 3\n.*\nnext: nothing, .* is done/,
+    );
+  }
+});
+
+test('keys does not call a change done while a file has only the revoked key', async () => {
+  const { db, run } = await withReadOnlyFile();
+  db.keyring.replaceKeys([NEW], NEW);
+  const { output } = await run('keys', '--new', NEW_NAME);
+  assert.match(output, /^next: replace the revoked key with the new one in the key file of d1/m);
+});
+
+test('keys lists the configured keys that still decrypt after a rotation', async () => {
+  for (const [keys, decrypting] of [
+    [[KEY], '-'],
+    [[KEY, NEW], [OLD_NAME, NEW_NAME].sort().join(' ')],
+  ] as const) {
+    const shop = await Shop.of(1, { encryption: { keys } });
+    const { fingerprint } = await shop.settle(shop.node(1).db.rotateKey());
+    assert.match(
+      (await shop.run(['keys'])).output,
+      new RegExp(`^d1 +${fingerprint} +${decrypting}`, 'm'),
+    );
+  }
 });
 
 test('rotate-key refuses while step 2 in a key file waits for a member', async () => {

@@ -346,3 +346,28 @@ test('a different profile names only the options that differ', async () => {
   assert.match(output, /on d4: suspicion\.mult 8; most members have suspicion\.mult 4$/m);
   await shop.close();
 });
+
+test('findings name no key of a table that any member has opened with logKeys: false', async () => {
+  const shop = await Shop.of(2);
+  await shop.add({ limits: { maxValueBytes: 10 } });
+  // The command compares d1 with d3, and neither has opened the table.
+  const network = shop.node(2).db.network('shop')!;
+  network
+    .table('tokens', json(), { lifetime: 'network', logKeys: false })
+    .set('SECRET', 'x'.repeat(100));
+  shop.flags(2).set('plain', 'x'.repeat(100));
+  await shop.sleep(5_000);
+  for (const args of [['status'], ['doctor', '--json'], ['tables']]) {
+    const { output } = await shop.run(args);
+    assert.match(output, /plain[^]*tokens.*(1 key differs|1 hidden)/);
+    assert.doesNotMatch(output, /SECRET/);
+  }
+  assert.match((await shop.run(['tables', '--json'])).output, /"SECRET"/);
+  for (let at = 0; at < 100; at += 1) network.table(`more-${at}`, json(), { logKeys: false });
+  assert.doesNotMatch(
+    (await shop.run(['status'])).output,
+    /SECRET|plain/,
+    'too many tables to list',
+  );
+  await shop.close();
+});

@@ -78,7 +78,18 @@ function* statusLines(engine: TableEngine, node: Node): Generator<TableStatusLin
     const isSynced = engine.state.attachments.joined(network)?.isSynced;
     const { standing, joiningReason, joiningMs } = tables.networks[network] ?? {};
     const members = engine.peers(network).length;
-    yield { network, members, entries, sum, isSynced, standing, joiningReason, joiningMs };
+    const secretTables = engine.state.warn.secretTablesOf(network, MAX_SECRET_TABLES);
+    yield {
+      network,
+      members,
+      entries,
+      sum,
+      isSynced,
+      standing,
+      joiningReason,
+      joiningMs,
+      secretTables,
+    };
     const { size, blockers, isUsed } = engine.vacancies.count(network);
     if (isUsed || blockers.length > 0)
       yield { majority: { network, members, size, blockers: blockers.slice(0, MAX_ROWS), isUsed } };
@@ -214,3 +225,5 @@ const SHOWN_LENGTH = 2_000;
 const MAX_LARGEST = 5;
 const MAX_ROWS = 100;
 const MAX_REPORTS = 1_000;
+/** Beyond this many on one network, tools hide the keys of all its tables. */
+const MAX_SECRET_TABLES = 64;

@@ -19,7 +19,7 @@ export const exportTables: Command = {
   words: '[NETWORK [TABLE]]',
   wordCount: [0, 2],
   details:
-    'It holds the newest version of each key that any member has. Progress goes to standard error.\nExample: networkdb export > backup.jsonl',
+    'It holds the newest version of each key that any member has. Progress goes to standard error.\nExample: (umask 077 && networkdb export > backup.jsonl)',
   run: async ({ session, sight, options, terminal }) => {
     const cluster = await session();
     const survey = await sight.survey();

@@ -5,6 +5,7 @@ import {
   comparedKeys,
   describeAdmitting,
   describeRemoved,
+  describeRevokedInFiles,
   isAiling,
   queryNotes,
 } from '../../survey/index.ts';
@@ -36,7 +37,11 @@ export const keys: Command = {
         EXIT.noAnswer,
         'no member reports its keys: only members that run networkdb can',
       );
-    const notes = [describeAdmitting(members), ...describeRemoved(members)];
+    const notes = [
+      describeAdmitting(members),
+      ...describeRemoved(members),
+      ...describeRevokedInFiles(members),
+    ];
     if (options.isJson) await printJson(context, { members: rows, notes, next });
     else {
       const below = [...notes, ...next].map((note) => `${printable(note)}\n`).join('');
@@ -104,13 +109,14 @@ function describe(
   { name, status: { admits, exposedTo, given, keys: held } }: Answered,
   readings: readonly Reading[],
 ): Row {
+  const encrypts = held.find(({ isPrimary }) => isPrimary)?.fingerprint ?? null;
+  // While a member has several keys from its operator, all decrypt, even if a rotation has taken them out of the keyring.
+  const configured = given !== null && given.length > 1 ? given : [];
+  const decrypting = new Set([...held.map(({ fingerprint }) => fingerprint), ...configured]);
   return {
     name,
-    encrypts: held.find(({ isPrimary }) => isPrimary)?.fingerprint ?? null,
-    decrypts: held
-      .filter(({ isPrimary }) => !isPrimary)
-      .map(({ fingerprint }) => fingerprint)
-      .sort(),
+    encrypts,
+    decrypts: [...decrypting].filter((key) => key !== encrypts).sort(),
     admits,
     exposedTo,
     given,

@@ -1,5 +1,11 @@
-import type { TableCount } from '../../survey/index.ts';
-import { answeredOf, countTables, findDifferences, named } from '../../survey/index.ts';
+import type { Survey, TableCount } from '../../survey/index.ts';
+import {
+  answeredOf,
+  countTables,
+  findDifferences,
+  mayNameKeys,
+  named,
+} from '../../survey/index.ts';
 import { queryNotes, versionNotes } from '../../survey/index.ts';
 import type { Column } from '../columns.ts';
 import type { Command } from '../command.ts';
@@ -27,7 +33,7 @@ export const tables: Command = {
     const failures = [...queryNotes(survey.members), ...counts.failures.slice(0, 1)];
     const isUnanswered = rows.length === 0 && failures.length > 0;
     const differs = rows.some(({ differingKeys }) => differingKeys.length > 0);
-    const columns = differs ? [...COLUMNS, DIFFERING] : COLUMNS;
+    const columns = differs ? [...COLUMNS, differingColumn(survey)] : COLUMNS;
     if (!isUnanswered || context.options.isJson) {
       await printRows(
         context,
@@ -63,8 +69,15 @@ const COLUMNS: readonly Column<Row>[] = [
   { title: 'AT', cell: ({ missingAt }) => missingAt },
 ];
 
-const DIFFERING: Column<Row> = {
-  title: 'KEYS THAT DIFFER',
-  cell: ({ differingKeys }) => named(differingKeys, ' ') || null,
-  isBad: ({ differingKeys }) => differingKeys.length > 0,
-};
+function differingColumn(survey: Survey): Column<Row> {
+  return {
+    title: 'KEYS THAT DIFFER',
+    cell: ({ network, table, differingKeys: keys }) => {
+      if (table === null || keys.length === 0) return null;
+      return mayNameKeys(survey, { network, table })
+        ? named(keys, ' ')
+        : `(${keys.length} hidden, see --json)`;
+    },
+    isBad: ({ differingKeys }) => differingKeys.length > 0,
+  };
+}

@@ -79,7 +79,7 @@ export function diagnose(
     reach.findBadPaths(survey, pairs),
     findStuckJoiners(survey),
     findReadyAlone(known),
-    data.findDiffering(survey, differences, showsKeys),
+    data.findDiffering(known, differences, showsKeys),
     health.findUnwritable(members),
     data.findSlowReaders(known),
     data.findBadTasks(known),

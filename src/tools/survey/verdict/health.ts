@@ -198,7 +198,7 @@ function isOver(past: PastWarning, { status }: Answered, members: readonly Answe
 const FIXES = new Map([
   ['NAME_CONFLICT', 'give each process a unique nodeName, and restart the newer one'],
   ['WARN_ALONE', 'if other members run, correct the seeds of this one, or repair its way to them'],
-  ['WARN_FOREIGN_TRAFFIC', 'apply the advice in the message to the sender'],
+  ['WARN_FOREIGN_TRAFFIC', 'apply the advice in the message to the sender of the refused traffic'],
 ]);
 /**
  * The path probes cover the first three. An unreachable seed is not a cluster fault. `joining.ts` and `ready-alone.ts`

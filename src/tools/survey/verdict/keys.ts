@@ -6,7 +6,11 @@ export function describeKeys(members: readonly Answered[]): string[] {
   const isPlain = admittingOf(members).every((key) =>
     members.every(({ status }) => status.keys[0]?.fingerprint === key),
   );
-  return [...(isPlain ? [] : [describeAdmitting(members)]), ...describeRemoved(members)];
+  return [
+    ...(isPlain ? [] : [describeAdmitting(members)]),
+    ...describeRemoved(members),
+    ...describeRevokedInFiles(members),
+  ];
 }
 
 /** Says with which keys a process can join now, and which others the members accept. */
@@ -43,6 +47,16 @@ export function describeRemoved(members: readonly Answered[]): string[] {
   const removed = [...exposedTo].filter((key) => !admitting.includes(key)).sort();
   if (removed.length === 0) return [];
   return [`${named(removed)} no longer admits, but could have fetched a key that is still valid`];
+}
+
+/** Names the revoked keys that key files still list, if there are any. */
+export function describeRevokedInFiles(members: readonly Answered[]): string[] {
+  const late = members.filter(({ status }) => status.revokedInFile.length > 0);
+  if (late.length === 0) return [];
+  const keys = [...new Set(late.flatMap(({ status }) => status.revokedInFile))].sort();
+  return [
+    `the key file of ${named(late.map(({ name }) => name))} still lists the revoked key ${named(keys)}, which admits again if all members restart`,
+  ];
 }
 
 /**

@@ -238,6 +238,10 @@ const ABSENCES = {
 const TOGETHER_MS = 60_000;
 
 const PATH_FAULTS: Readonly<Record<PairFault, Omit<Finding, 'code'>>> = {
+  'key missing': {
+    problem: 'a key that only one side has stops the traffic',
+    fix: 'add the new key on all your members (keyring.add), or put a key that all have first again (keyring.use); networkdb keys shows who lacks which',
+  },
   'no path': {
     problem: 'UDP and TCP are blocked',
     fix: 'allow inbound UDP and TCP on the port of each member, and check the addresses that they advertise',

@@ -1,0 +1,56 @@
+import { splitKeys } from '../../codec/index.ts';
+import type { FileStore } from '../../runtime/index.ts';
+import { TransportError } from '../../runtime/index.ts';
+import type { GossipError } from '../../runtime/index.ts';
+
+/*
+ * People give the key itself where the path of a key file belongs, and then paste the error into a ticket. A real path
+ * can look like base64 too, so such a path is still used, and only kept out of messages.
+ */
+
+/** The path of a key file as messages may show it. */
+export function shownKeyPath(path: string): string {
+  const words = splitKeys(path).flatMap((word) => word.split(/[:;]|=(?=[^=:;])/));
+  return words.some(looksLikeKey) ? HIDDEN : path;
+}
+
+/** Wraps a file store, so that its errors and warnings show no path that looks like a key. */
+export function hidingKeyPaths(files: FileStore): Pick<FileStore, 'read' | 'write'> {
+  return {
+    read: (path, done, how) =>
+      files.read(
+        path,
+        (error, text, doubt) =>
+          done(
+            error && hide(error, 'read', path),
+            text,
+            doubt?.split(path).join(shownKeyPath(path)),
+          ),
+        how,
+      ),
+    write: (path, text, done) =>
+      files.write(path, text, (error) => done(error && hide(error, 'write', path))),
+  };
+}
+
+function hide(error: GossipError, verb: 'read' | 'write', path: string): GossipError {
+  if (shownKeyPath(path) === path) return error;
+  // The system quotes paths of its own, such as the folder, which is the key up to its last slash.
+  const reason = error.message
+    .replace(`cannot ${verb} ${path}: `, '')
+    .replaceAll(path, HIDDEN)
+    .replace(/(, \w+)? '.*/s, '');
+  return new TransportError('ERR_FILE', `cannot ${verb} ${HIDDEN}: ${reason}`, { path: HIDDEN });
+}
+
+function looksLikeKey(word: string): boolean {
+  if (/^([\da-f]{32,}|[\w+/-]{22,}={1,2})$/i.test(word)) return true;
+  if (!/^[\w+/-]+$/.test(word) || !UNPADDED_LENGTHS.includes(word.length)) return false;
+  // Two in five characters of random base64 are capitals. An absolute path may have a few, as in /Users/Ann.
+  const capitals = word.replace(/[^A-Z]/g, '').length;
+  return capitals > (word.startsWith('/') ? word.length / 5 : 0);
+}
+
+const HIDDEN = '(hidden, because it looks like a key and not like a path)';
+/** Base64 characters in keys of 16, 24 and 32 bytes. */
+const UNPADDED_LENGTHS = [22, 32, 43];
