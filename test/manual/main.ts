@@ -75,7 +75,11 @@ async function runSnippets(
       ? ''
       : "const { db, network } = await joinCluster('shop');\nconsole.log('joined');";
     const imports = "import { joinCluster, json } from 'networkdb';";
-    return [`snippet-${at}.mjs`, [imports, start, code, 'process.exit();'].join('\n')];
+    const keys = `const oldKey = process.env.CLUSTER_KEYS, newKey = '${'08'.repeat(32)}';`;
+    const body = code.includes('keyring')
+      ? `${keys}\nfor (const step of [1, 2, 3]) {\n${code}}`
+      : code;
+    return [`snippet-${at}.mjs`, [imports, start, body, 'process.exit();'].join('\n')];
   });
   reader.save(project, Object.fromEntries(programs), language);
   for (const [name, code] of programs) {

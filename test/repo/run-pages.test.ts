@@ -17,7 +17,7 @@ import { Page } from '../manual/page.ts';
 import { slow } from '../support/slow.ts';
 import { NEEDS_UNIX } from '../support/systems.ts';
 
-/* Runs the commands and programs of the pages on key files, backups and workers, against real members on loopback. */
+/* Runs the commands and programs of the pages on keys, key files, backups and workers, against real members on loopback. */
 
 const CLI = fileURLToPath(new URL('../../src/tools/cli/networkdb.js', import.meta.url));
 const LIBRARY = new URL('../../src/index.js', import.meta.url).href;
@@ -61,6 +61,78 @@ class Terminal {
   }
 }
 
+slow(
+  'both rotations of the page on keys shut the old key out of running processes',
+  NEEDS_UNIX,
+  async (t) => {
+    const [page, terminal] = [new Page('docs/run/keys.md'), new Terminal()];
+    await terminal.run(page.next('sh'));
+    const [makeKey, takeStep] = [page.next('sh'), page.next('ts')];
+    const check = /npx .*/.exec(page.next('console'))?.[0] ?? '';
+    const [tryOldKey, oneCall] = [page.next('sh'), page.next('ts')];
+    assert.deepEqual(page.unread, []);
+    assert.ok(new Page('README.md').text.includes(takeStep));
+
+    writeFileSync(
+      join(terminal.folder, 'member.mjs'),
+      `import { joinCluster, utf8 } from ${JSON.stringify(LIBRARY)};
+    const port = process.argv[2];
+    const { db, network } = await joinCluster('shop', { bindAddress: '127.0.0.1', bindPort: Number(port) });
+    const table = network.table('steps', utf8());
+    db.on('warning', ({ code }) => console.log(code));
+    process.on('message', async ({ step, oldKey, newKey }) => {
+      ${takeStep}
+      if (step === 'one call') { ${oneCall} }
+      table.set(port + step, 'taken');
+      await network.flush({ timeoutMs: ${LIMIT_MS} });
+      process.send([...table.keys()].length);
+    });
+    console.log('ready');`,
+    );
+    const members: Child<object, number>[] = [];
+    while (members.length < 3) {
+      const port = await freePort();
+      const start = `. ./variables && exec '${process.execPath}' member.mjs ${port}`;
+      const member = new Child<object, number>(['sh', '-c', start], {
+        cwd: terminal.folder,
+        messages: 'ipc',
+      });
+      t.after(() => member.stop('SIGKILL'));
+      await member.prints(/^ready$/m, LIMIT_MS);
+      if (members.push(member) === 1) await terminal.run(`NETWORKDB_SEEDS=127.0.0.1:${port}`);
+    }
+    let writes = 0;
+    const order = async (some: typeof members, step: number | string): Promise<void> => {
+      const [oldKey, newKey] = (await terminal.run('echo "$OLD"; echo "$NEW"')).split('\n');
+      for (const member of some)
+        assert.equal(
+          await member.ask({ step, oldKey, newKey }, undefined, LIMIT_MS),
+          (writes += 1),
+        );
+    };
+
+    await terminal.run(makeKey);
+    for (const [step, keys, advice] of [
+      [1, '$OLD,$NEW', /^next: take step 2/m],
+      [2, '$NEW,$OLD', /^next: take step 3/m],
+      [3, '$NEW', /^next: nothing, the change to \w+ is done/m],
+    ] as const) {
+      await order(members, step);
+      await terminal.until(`${page.quotes(`CLUSTER_KEYS=${keys}`)}\n${check}`, advice);
+    }
+    await assert.rejects(terminal.run(tryOldKey), { code: 3 });
+    for (const { output } of members) assert.doesNotMatch(output, /WARN_FOREIGN_TRAFFIC/);
+
+    await terminal.run(makeKey);
+    await order(members.slice(0, 1), 'one call');
+    await assert.rejects(terminal.run(tryOldKey), { code: 3 });
+    await terminal.until(
+      'CLUSTER_KEYS=$NEW npx networkdb status || true',
+      /^shop: (OK|DEGRADED), 3 members/,
+    );
+  },
+);
+
 slow('the commands of the page on key files shut the old key out', NEEDS_UNIX, async (t) => {
   const [page, terminal] = [new Page('docs/run/key-file.md'), new Terminal()];
   await terminal.run(page.next('sh'));
@@ -93,8 +165,11 @@ slow('the commands of the page on backups save and restore a table', NEEDS_UNIX,
   await terminal.run(backUp);
   assert.equal(saved('backup.jsonl'), 'the last good one', 'an empty export replaces no backup');
   flags.set('theme', 'dark');
-  await terminal.run(backUp);
-  await terminal.run(page.next('sh'));
+  await terminal.run(`umask 022\nchmod 644 backup.tmp\n${backUp}`);
+  await terminal.run(`umask 022\n${page.next('sh')}`);
+  await terminal.run(`umask 022\n${new Page('docs/run/upgrading.md').next('sh')}`);
+  for (const name of ['backup.jsonl', 'flags.jsonl', 'before-upgrade.jsonl'])
+    assert.equal(statSync(join(terminal.folder, name)).mode & 0o777, 0o600, name);
   assert.match(saved('flags.jsonl'), /"key":"theme","value":"dark"/);
 
   flags.set('theme', 'light');
