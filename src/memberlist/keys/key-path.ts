@@ -46,7 +46,7 @@ function hide(error: GossipError, verb: 'read' | 'write', path: string): GossipE
 function looksLikeKey(word: string): boolean {
   if (/^([\da-f]{32,}|[\w+/-]{22,}={1,2})$/i.test(word)) return true;
   if (!/^[\w+/-]+$/.test(word) || !UNPADDED_LENGTHS.includes(word.length)) return false;
-  // Two in five characters of random base64 are capitals. An absolute path may have a few, as in /Users/Ann.
+  // Two in five characters of random base64 are capitals. An absolute path may have a few, as in /opt/MyShop.
   const capitals = word.replace(/[^A-Z]/g, '').length;
   return capitals > (word.startsWith('/') ? word.length / 5 : 0);
 }

@@ -35,8 +35,8 @@ test('ordinary paths are shown, even if they are valid base64', () => {
   for (const path of [
     '.env',
     '/run/secrets/shop-keys',
-    '/Users/Ann/shop/secret',
-    'C:\\keys\\shop.txt',
+    '/opt/MyShop/app/secret',
+    'keys\\shop.txt',
     `/var/${KEY}/keys`,
   ])
     assert.equal(shownKeyPath(path), path);
