@@ -118,7 +118,8 @@ async function withReadOnlyFile() {
   const { db } = await shop.add({ bindAddress: host, runtime, encryption: { keyFile: '/keys' } });
   const edit = async (...keys: string[]): Promise<void> => {
     files.set('/keys', keys.join());
-    await shop.sleep(5_000);
+    // The member reads the file within 2 s, and drives a rotation at most 6 s later.
+    await shop.sleep(10_000);
   };
   const run = (...args: string[]) =>
     runCommand(shop, [...args, '--seed', host, '--key-file', '-'], { piped: NEW });
