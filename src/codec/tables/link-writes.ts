@@ -28,6 +28,8 @@ export const WRITES_KIND = {
   sumOfLasting: 5,
   /** Like `direct`, but the receiver also sends the events to the item's recipients. */
   forwarded: 6,
+  /** A comparison with the sums of ranges. Each sum counts as one event, held if the sums match. */
+  ranges: 7,
 } as const;
 
 /** One of {@link WRITES_KIND}. */
@@ -92,7 +94,7 @@ export function encodeWritesItem({
 export function decodeWritesItem(item: Uint8Array): WritesItem {
   if (item.length < HEADER_BYTES) throw truncatedError('an item of writes');
   const kind = item[0] as WritesKind;
-  if (kind < WRITES_KIND.direct || kind > WRITES_KIND.forwarded) {
+  if (kind < WRITES_KIND.direct || kind > WRITES_KIND.ranges) {
     throw malformedError(`an item of writes has the unknown kind ${kind}`);
   }
   if (kind === WRITES_KIND.forwarded) return decodeForwarded(item);

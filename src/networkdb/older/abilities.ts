@@ -136,6 +136,11 @@ export function hearsOfSuspicion(state: Context, peer: string): boolean {
   return has(state, peer, FEATURE.suspicions);
 }
 
+/** Whether it checks the sums of an audit's ranges. Since 1.3. */
+export function checksRanges(state: Context, peer: string): boolean {
+  return has(state, peer, FEATURE.auditRanges);
+}
+
 /** Whether it reads the headers of a link's items. Since 1.1. */
 export function readsHeaders(state: Context, peer: string): boolean {
   return has(state, peer, FEATURE.headers);

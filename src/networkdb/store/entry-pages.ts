@@ -50,9 +50,20 @@ const PAGE_ENTRIES = 128;
 
 /** Consecutive entries, at least one. */
 export interface Page<T> {
-  readonly entries: T[];
+  entries: T[];
   /** Sum of the counted entries. */
   readonly sum: Sum;
+  /** Sum of the others, or null if there never were any. */
+  uncounted: Sum | null;
+  /** Set while snapshots may share `entries`, which must then be copied before a change. */
+  frozen: FrozenPage<T> | null;
+}
+
+/** A page as it was when a snapshot was taken. */
+export interface FrozenPage<T> {
+  readonly entries: readonly T[];
+  /** Sum of all entries, counted or not. */
+  readonly sum: Readonly<Sum>;
 }
 
 /** A sorted list of entries with different keys, and fast sums over its ranges. */
@@ -76,13 +87,14 @@ export class EntryPages<T extends Paged> implements Iterable<T> {
       // Most owners have one page, and `push` would reserve room for 16 more.
       if (last === undefined) this.#pages = [page];
       else if (page !== last) this.#pages.push(page);
-      page.entries.push(entry);
+      writableEntries(page).push(entry);
       entry.page = page;
       return this.#count(entry, 1);
     }
-    const { at, index, entries } = this.#seek((other) => precedes(other, entry));
-    entries.splice(index, 0, entry);
+    const { at, index } = this.#seek((other) => precedes(other, entry));
     entry.page = this.#pages[at] as Page<T>;
+    const entries = writableEntries(entry.page);
+    entries.splice(index, 0, entry);
     this.#count(entry, 1);
     if (entries.length > 2 * PAGE_ENTRIES) this.#repack(at, 1);
   }
@@ -91,7 +103,7 @@ export class EntryPages<T extends Paged> implements Iterable<T> {
   delete(entry: T): boolean {
     const { page } = entry;
     if (page === null) return false;
-    const { entries } = page;
+    const entries = writableEntries(page);
     entries.splice(entries.indexOf(entry), 1);
     this.#size -= 1;
     this.#count(entry, -1);
@@ -107,6 +119,7 @@ export class EntryPages<T extends Paged> implements Iterable<T> {
     if (entry.leaveSums === undefined) return;
     this.#count(entry, -1);
     entry.leaveSums();
+    this.#count(entry, 1);
   }
 
   /** Returns the number of entries in a span, and the sum of the counted ones. */
@@ -118,6 +131,18 @@ export class EntryPages<T extends Paged> implements Iterable<T> {
       size += page.entries.length;
     }
     return { size, sum };
+  }
+
+  /** Returns the sum of all entries in a span, counted or not. */
+  fullSum(span: Span): Sum {
+    return fullSumOf(this.#pagesOf(span));
+  }
+
+  /** Returns the pages as they are now. It copies no entries: a page does that before its next change. */
+  snapshot(): FrozenPage<T>[] {
+    return this.#pages.map(
+      (page) => (page.frozen ??= { entries: page.entries, sum: fullSumOf([page]) }),
+    );
   }
 
   /** Splits a span into ordered pieces, each with at most `most` entries or a single position. */
@@ -190,7 +215,8 @@ export class EntryPages<T extends Paged> implements Iterable<T> {
   }
 
   #count(entry: T, sign: 1 | -1): void {
-    if (entry.page === null || !entry.isCounted) return;
+    if (entry.page === null) return;
+    if (!entry.isCounted) return addSum((entry.page.uncounted ??= noSum()), entry, sign);
     addSum(entry.page.sum, entry, sign);
     addSum(this.sum, entry, sign);
     this.timeTotal = (this.timeTotal + sign * (entry.time | 0)) | 0;
@@ -210,9 +236,27 @@ export class EntryPages<T extends Paged> implements Iterable<T> {
 }
 
 function pageOf<T extends Paged>(entries: T[]): Page<T> {
-  const sum = noSum();
-  for (const entry of entries) if (entry.isCounted) addSum(sum, entry);
-  return { entries, sum };
+  const page: Page<T> = { entries, sum: noSum(), uncounted: null, frozen: null };
+  for (const entry of entries)
+    addSum(entry.isCounted ? page.sum : (page.uncounted ??= noSum()), entry);
+  return page;
+}
+
+function writableEntries<T>(page: Page<T>): T[] {
+  if (page.frozen !== null) {
+    page.entries = page.entries.slice();
+    page.frozen = null;
+  }
+  return page.entries;
+}
+
+function fullSumOf<T>(pages: readonly Page<T>[]): Sum {
+  const total = noSum();
+  for (const { sum, uncounted } of pages) {
+    addSum(total, sum);
+    if (uncounted !== null) addSum(total, uncounted);
+  }
+  return total;
 }
 
 function lastOf<T>({ entries }: Page<T>): T {

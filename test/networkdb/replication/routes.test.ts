@@ -194,13 +194,13 @@ test('a flush sends gossiped writes over the links, and through a third member w
   assert.deepEqual(node.waysOf('k'), ['link a', 'link a for b..b']);
 });
 
-test('in a large network a write goes to one member of each other group, and is kept for a flush if it is small', () => {
+test('in a large network a write goes to one member of each other group, and a later flush sends it again if it is small', () => {
   const node = inGroups();
   node.set('small');
   assert.deepEqual(node.waysOf('small'), ['link a', 'link x11 for ..', 'link y11 for ..']);
   node.set('large', LARGE);
   assert.deepEqual(
-    node.router.beforeFlush('prod', []).map(({ key }) => key),
+    node.router.beforeFlush('prod', ['x11', 'y11']).map(({ key }) => key),
     ['small'],
   );
 });

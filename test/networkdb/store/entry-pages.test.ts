@@ -75,6 +75,37 @@ test('pages track added and deleted entries and the checksum of every range', ()
   }
 });
 
+test('a snapshot keeps its entries and sums, which include uncounted tombstones, while the pages change', () => {
+  const random = new SeededRandom(4);
+  const pages = new EntryPages<StoredEntry>();
+  const sumOf = (entries: readonly StoredEntry[]): unknown => {
+    const sum = noSum();
+    for (const entry of entries) addSum(sum, entry);
+    return sum;
+  };
+  for (let round = 0; round < 20; round += 1) {
+    const [snapshot, before] = [pages.snapshot(), pages.toArray()];
+    for (let step = 100 * round; step < 100 * (round + 1); step += 1) {
+      pages.add(
+        entryAt(step % 4 === 1 ? randomBelow(random, step) : step, `${step}`, step % 3 === 0),
+      );
+      const entry = pages.toArray()[randomBelow(random, pages.size)] as StoredEntry;
+      if (step % 2 === 0) pages.uncount(entry);
+      else pages.delete(entry);
+    }
+    assert.deepEqual(
+      snapshot.flatMap(({ entries }) => entries.map(({ key }) => key)),
+      before.map(({ key }) => key),
+    );
+    for (const { entries, sum } of snapshot) assert.deepEqual(sum, sumOf(entries));
+    const all = pages.toArray();
+    assert.deepEqual(
+      pages.fullSum({ after: all[9] as Place, upTo: LAST_PLACE }),
+      sumOf(all.slice(10)),
+    );
+  }
+});
+
 test('page iteration visits every remaining entry once despite concurrent deletes and adds', () => {
   const pages = new EntryPages<StoredEntry>();
   const entries = Array.from({ length: 2_000 }, (_, at) => entryAt(at, `${at}`));

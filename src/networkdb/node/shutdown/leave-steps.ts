@@ -32,10 +32,15 @@ const carriesMessages: LaneFilter = ({ id }) =>
 const carriesLastWords: LaneFilter = ({ id, unfinished }) =>
   id.kind === LANE.notices || (id.kind === LANE.channel && unfinished === null);
 
+/** Until the leave is announced, the flushes of other members wait for this node's receipts. */
+function orReceipts(isPreferred: LaneFilter): LaneFilter {
+  return (lane) => lane.id.kind === LANE.confirmations || isPreferred(lane);
+}
+
 /** Starts a hand-over on each network that has lasting entries. */
 export function handOverLasting(parts: Parts, time: LeaveTime): Promise<void>[] {
   const { links, state } = parts;
-  links.prefer(carriesWrites);
+  links.prefer(orReceipts(carriesWrites));
   const usualMs = time.within(HAND_OVER_SHARE).timeoutMs;
   const endsAt = Math.max(state.clock.now() + usualMs, time.sendingEndsAt(HAND_OVER_SHARE));
   return lastingNetworks(state).map((network) => {
@@ -54,7 +59,7 @@ export function handOverLasting(parts: Parts, time: LeaveTime): Promise<void>[] 
 export function deliverBacklog(parts: Parts, time: LeaveTime): Promise<void> | null {
   const { channels, gates, links } = parts;
   channels.senders.closeAll();
-  links.prefer(carriesMessages);
+  links.prefer(orReceipts(carriesMessages));
   if (links.backlogBytes <= SMALL_BACKLOG_BYTES && !gates.isWaiting) return null;
   const limit = { usualMs: BACKLOG_MS, endsAt: time.sendingEndsAt(BACKLOG_SHARE) };
   return untilAcknowledged(parts, carriesMessages, time, limit);

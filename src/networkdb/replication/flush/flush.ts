@@ -71,7 +71,7 @@ export interface FlushOptions extends WaitOptions {
 
 /** The result of `Network.flush`. */
 export interface FlushResult {
-  /** Names of the other members that have all the writes. */
+  /** Names of the other members that have all the writes, except those that are leaving. */
   readonly holders: readonly string[];
   /** Members that lack some writes, have not answered yet, are still joining, or run a version that cannot hold or confirm them. */
   readonly missing: readonly string[];
@@ -125,9 +125,11 @@ export async function flush(
   const expiring = expiringSpaces(state, network, options.tables);
 
   const hasConfirmed = (name: string): boolean => confirmation.verdicts.get(name) === 'holds';
+  // A leaver serves reads to its end, so it needs the writes. It will not keep them, so it is no holder.
+  const isServedLeaver = (name: string): boolean => confirmation.verdicts.get(name) === 'leaving';
   const canDoWithout = (name: string): boolean => members === 'all' && joiners.spare(network, name);
   const result = (): FlushResult => {
-    const others = othersOn(state, network);
+    const others = othersOn(state, network).filter((name) => !isServedLeaver(name));
     // A member of 0.2 confirms only the spaces that it knows, so it can have confirmed and still be missing.
     const hasAll = (name: string): boolean =>
       hasConfirmed(name) && expiring.every((space) => knowsSpace(state, name, space));
@@ -138,9 +140,9 @@ export async function flush(
   const isEstimated = members === 'majority' && majorityOf === undefined;
   if (isEstimated) vacancies.noteUse(network);
   if (majorityOf !== undefined) outgrown.noteCall(network, majorityOf);
-  // This also counts the members that are listed, but have not yet said whether they are on the network.
+  // This also counts leavers, and the members that are listed, but have not yet said whether they are on the network.
   const listedSize = ({ holders, missing }: FlushResult): number =>
-    1 + holders.length + missing.length;
+    1 + holders.length + missing.length + othersOn(state, network).filter(isServedLeaver).length;
   const fullSize = (now: FlushResult): number =>
     majorityOf ??
     Math.max(listedSize(now), vacancies.fullSize(network), confirmation.reportedSize());
@@ -164,6 +166,9 @@ export async function flush(
     const awaited = members === 'all' ? missing.filter(isAwaited) : missing;
     const reasons = awaited.length === 0 ? [] : [`no confirmation from ${listed(awaited)}`];
     if (members === 'all') return reasons.join();
+    const leavers = othersOn(state, network).filter(isServedLeaver);
+    if (leavers.length > 0)
+      reasons.push(`members that are leaving do not count (${listed(leavers)})`);
     if (members !== 'majority')
       return [`${holders.length} of ${members} other members have them`, ...reasons].join('; ');
     const size = fullSize(now);
@@ -179,6 +184,7 @@ export async function flush(
     scope: { tables: options.tables?.slice() },
     members: () => othersOn(state, network),
     canDoWithout,
+    checksLeavers: true,
     onProgress: () => {
       const now = result();
       if (isEnough(now)) waiter.resolve(now);

@@ -30,6 +30,11 @@ export class OwnWrites {
     );
   }
 
+  /** Whether a group may hold such an entry. */
+  mayInclude(group: OwnerGroup): boolean {
+    return group.owner === this.#state.localName || this.#groups.has(group);
+  }
+
   /** Must be called whenever an entry takes the place of another. A touch does that too. */
   replaced(former: StoredEntry, entry: StoredEntry): void {
     if (entry.owner === this.#state.localName) return;

@@ -1,14 +1,17 @@
+import { ForwardedWrites } from './forwarded-writes.ts';
 import { MAX_KEPT_WRITES } from './write-numbers.ts';
 
 /*
  * What this node can show about the local writes that one member holds. Each local write has a number
- * (`write-numbers.ts`), and only two things count as evidence:
+ * (`write-numbers.ts`), and only three things count as evidence:
  *
  *   - An audit (`audit.ts`) covers all writes up to the number that was the latest when it began.
  *   - A write that was queued on the member's own link is covered once the member answers a mark behind it, or
  *     behind a later write to its key.
+ *   - A large write that went through a forwarder is covered once the member confirms its key and version
+ *     (`forwarded-writes.ts`).
  *
- * A member holds the writes up to a number if an audit covers the older ones, and its link took all the others.
+ * A member holds the writes up to a number if an audit covers the older ones, and the other two rules all the rest.
  * A write that went any other way leaves a hole in the numbers, and a hole leads to an audit. So new ways to send a
  * write need not know about flushes: they can make one slower, but not wrong.
  */
@@ -42,10 +45,11 @@ export class Evidence {
   readonly audits: Map<string, AuditRecord> = new Map();
   /** Up to this write number, the router fills the holes before it forgets their keys. `afterWrites` asks for that. */
   keptCompleteUpTo = 0;
-  /** The numbers of the writes that were queued on the link, in rising order. */
+  readonly forwarded: ForwardedWrites = new ForwardedWrites();
+  /** The numbers of the writes that were queued on the link or added to `forwarded`, in rising order. */
   readonly #runs: Run[] = [];
 
-  /** Records that the write with this number is queued on the member's link. */
+  /** Records that the write with this number is queued on the member's link, or listed in `forwarded`. */
   queued(number: number): void {
     const runs = this.#runs;
     let at = runs.length;

@@ -23,7 +23,9 @@ import { tupleKey } from '../../store/map-keys.ts';
 import { isExpiring, isLasting, networkOf, NEVER } from '../../store/spaces.ts';
 import { compareText } from '../../store/text-order.ts';
 import type { Arrivals } from './arrivals.ts';
-import { digestOf, sumFor } from './audit.ts';
+import { checkRanges } from './audit-ranges.ts';
+import { sumFor } from './audit.ts';
+import { digestOf } from './offers.ts';
 import type { Outboxes } from './outboxes.ts';
 
 /*
@@ -120,7 +122,9 @@ export class WriteReceiver {
   }
 
   /** Whether an item can be applied at once. If so, it is charged to this turn. */
-  #fitsInTurn({ body }: WritesItem): boolean {
+  #fitsInTurn({ kind, body }: WritesItem): boolean {
+    // A few bytes can ask for the sum of a whole table.
+    if (kind === WRITES_KIND.ranges) return false;
     // One event cannot be sliced, however large it is. Its bytes cost far less than as many in small events.
     const isOneEvent = body[1] === GOSSIP_TYPE.tableEvent;
     const cost = isOneEvent
@@ -160,7 +164,8 @@ export class WriteReceiver {
     try {
       if (kind === WRITES_KIND.sumOfAll || kind === WRITES_KIND.sumOfLasting) {
         if (!equalBytes(body, sumFor(state, network, kind))) lacking.push(0);
-      } else if (body.length > 0) {
+      } else if (kind === WRITES_KIND.ranges) yield* checkRanges(state, body, lacking);
+      else if (body.length > 0) {
         const { type, data } = decodeGossip(body);
         if (type === GOSSIP_TYPE.compound) {
           for (const part = new CompoundReader(data); part.next(); position += 1) {

@@ -6,13 +6,15 @@ import { networkOf } from '../../store/spaces.ts';
  * Numbers the local writes of each network: 1, 2, 3 and so on. The numbers never leave this node. A flush uses them to
  * tell which writes a member's link has carried (`evidence.ts`).
  *
- * The keys of the latest small writes that did not go over every link are kept. A flush sends those writes again over
- * the links, which is much cheaper than an audit.
+ * The keys of the latest writes that did not go over every link are kept. A flush confirms just those writes over the
+ * links, which is cheaper than an audit.
  */
 
 /** The key of a write that a flush can send again. */
 export interface KeptWrite extends EntryPlace {
   readonly number: number;
+  /** Set if forwarders were to pass it on. It is `large` if it exceeds a packet. */
+  readonly forwarded?: 'small' | 'large' | undefined;
 }
 
 /** At most this many writes are kept per network. Beyond that, a flush audits the members. */
@@ -33,15 +35,20 @@ export class WriteNumbers {
   }
 
   /**
-   * Keeps a small write for the next flush. A repeat has no number, so sending it once more would prove nothing.
+   * Keeps a write for the next flush. A repeat has no number, so sending it once more would prove nothing.
    *
    * @returns the writes that are forgotten, if there is no room for this one
    */
-  keep({ space, table, key, number }: Write): readonly KeptWrite[] | null {
+  keep(
+    { space, table, key, number }: Write,
+    forwarded?: KeptWrite['forwarded'],
+  ): readonly KeptWrite[] | null {
     if (number === undefined) return null;
     const { kept } = this.#of(networkOf(space));
     // One write that is not kept forces an audit, which then covers the older ones too.
-    return kept.push({ space, table, key, number }) > MAX_KEPT_WRITES ? kept.splice(0) : null;
+    return kept.push({ space, table, key, number, forwarded }) > MAX_KEPT_WRITES
+      ? kept.splice(0)
+      : null;
   }
 
   kept(network: string): readonly KeptWrite[] {

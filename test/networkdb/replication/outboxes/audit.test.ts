@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { WRITES_KIND } from '../../../../src/codec/index.ts';
+import { FEATURE, LOCAL_FEATURES } from '../../../../src/networkdb/older/capabilities.ts';
 import type { Audited } from '../../../../src/networkdb/replication/outboxes/audit.ts';
 import { Audit } from '../../../../src/networkdb/replication/outboxes/audit.ts';
 import { spaceOf } from '../../../../src/networkdb/store/spaces.ts';
@@ -30,11 +31,13 @@ const lacksAll = ({ kind, writes }: Carried) =>
     ? {}
     : { lacking: kind === WRITES_KIND.offer ? [...writes.keys()] : [0] };
 
-/** Audits `a`. @returns a list that gets the verdict */
-function audit(node: BareOutboxes, audited: Partial<Audited> = {}): string[] {
+/** Audits a member. @returns a list that gets the verdict */
+function audit(node: BareOutboxes, audited: Partial<Audited> = {}, member = 'a'): string[] {
   const verdicts: string[] = [];
-  const all = { isLastingOnly: false, includes: () => true };
-  new Audit(node.state, node.outbox, { ...all, ...audited }, (verdict) => verdicts.push(verdict));
+  const all = { isHandOver: false, includes: () => true };
+  new Audit(node.state, node.outboxes.of('prod', member), { ...all, ...audited }, (verdict) =>
+    verdicts.push(verdict),
+  );
   return verdicts;
 }
 
@@ -76,16 +79,16 @@ test('a member that lacks none of the offered entries is sent nothing', () => {
   assert.deepEqual([verdicts, node.links.carried.length], [['holds'], 2]);
 });
 
-test('a member that refuses an entry, is leaving or loses its link is no holder', () => {
+test('a member that refuses an entry, is leaving or loses its link takes no hand-over', () => {
   for (const [receipt, verdict] of [
     [{ lacking: [0] }, 'unknown'],
     [{ isLeaving: true }, 'leaving'],
     [null, 'unknown'],
   ] as const) {
     const node = new BareOutboxes();
-    store(node, 'k');
+    store(node, 'k', { space: spaceOf('prod', 'network') });
     node.links.receiptFor = (item) => (item.kind === WRITES_KIND.direct ? receipt : lacksAll(item));
-    const verdicts = audit(node);
+    const verdicts = audit(node, { isHandOver: true });
     node.run(100);
     if (receipt === null) node.outboxes.linkFailed('a');
     assert.deepEqual(verdicts, [verdict]);
@@ -107,20 +110,22 @@ test('an audit of the lasting entries neither sums nor offers the owned ones', (
   const node = new BareOutboxes();
   node.links.receiptFor = lacksAll;
   store(node, 'lasting', { space: spaceOf('prod', 'network') });
-  audit(node, { isLastingOnly: true });
+  audit(node, { isHandOver: true });
   store(node, 'owned');
-  audit(node, { isLastingOnly: true });
+  audit(node, { isHandOver: true });
   node.run(100);
   const [before, after] = node.links.carried;
   assert.deepEqual(before?.body, after?.body);
   assert.deepEqual(itemsOf(node, WRITES_KIND.offer), [['lasting@1'], ['lasting@1']]);
 });
 
-test('an audit passes over many entries that it does not cover in few slices, but not in one', () => {
+test('an audit of a member of 1.2 sends no ranges, and passes over many entries in few slices, but not at once', () => {
   const node = new BareOutboxes();
+  node.add(['old'], { features: LOCAL_FEATURES & ~FEATURE.auditRanges });
   for (let at = 0; at < 5_000; at += 1) store(node, `${at}`);
   node.links.receiptFor = lacksAll;
-  const verdicts = audit(node, { includes: () => false });
+  const verdicts = audit(node, { includes: () => false }, 'old');
   node.run(100);
+  assert.deepEqual(itemsOf(node, WRITES_KIND.ranges), []);
   assert.deepEqual([verdicts, node.state.slices.counts().slices], [['holds'], 1]);
 });

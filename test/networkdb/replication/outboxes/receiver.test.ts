@@ -18,7 +18,8 @@ import {
 import type { TablesOptions } from '../../../../src/networkdb/index.ts';
 import { DEFAULT_TABLES_OPTIONS } from '../../../../src/networkdb/index.ts';
 import { messageOf } from '../../../../src/networkdb/replica/write.ts';
-import { digestOf, sumFor } from '../../../../src/networkdb/replication/outboxes/audit.ts';
+import { sumFor } from '../../../../src/networkdb/replication/outboxes/audit.ts';
+import { digestOf } from '../../../../src/networkdb/replication/outboxes/offers.ts';
 import { WriteReceiver } from '../../../../src/networkdb/replication/outboxes/receiver.ts';
 import { withDeadline } from '../../../../src/networkdb/store/deadlines.ts';
 import type { StoredEntry } from '../../../../src/networkdb/store/entry.ts';

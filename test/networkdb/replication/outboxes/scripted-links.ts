@@ -13,6 +13,8 @@ import { hasLinks } from '../../../../src/networkdb/older/index.ts';
 import type { TableContext } from '../../../../src/networkdb/replica/context.ts';
 import { writesIn } from '../gossip/bare-road.ts';
 
+const SUM_KINDS: number[] = [WRITES_KIND.sumOfAll, WRITES_KIND.sumOfLasting, WRITES_KIND.ranges];
+
 /** An item of writes that a link has taken. */
 export interface Carried extends WritesItem {
   readonly to: string;
@@ -120,7 +122,7 @@ export class ScriptedLinks {
     const bytes = Buffer.concat(parts);
     if (lane.kind === LANE.confirmations) return void this.receipts.push(decodeReceipt(bytes));
     const item = decodeWritesItem(bytes);
-    const isSum = item.kind === WRITES_KIND.sumOfAll || item.kind === WRITES_KIND.sumOfLasting;
+    const isSum = SUM_KINDS.includes(item.kind);
     const writes = isSum || item.body.length === 0 ? [] : writesIn({ message: item.body });
     const carried = { ...item, to, at: clock.now(), lane, writes };
     this.carried.push(carried);

@@ -1,0 +1,139 @@
+import type { ComparedRange, Space } from '../../../codec/index.ts';
+import { decodeComparison, encodeComparison } from '../../../codec/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import type { FrozenPage, Place } from '../../store/entry-pages.ts';
+import type { OwnerGroup, StoredEntry } from '../../store/entry.ts';
+import { networkOf } from '../../store/spaces.ts';
+import type { Sum } from '../../store/sums.ts';
+import { addSum, noSum } from '../../store/sums.ts';
+import { boundsOf, hasSum, rangeTo } from '../repair/compare/ranges.ts';
+
+/*
+ * Narrows an audit down to the entries that a member may lack. A range is a run of one owner's entries in the order of
+ * their times. If the member has the same sum for a range, it holds all those entries. A range that differs is split,
+ * until it is small enough to list. The store keeps a sum for each page, so only the pages that differ are read.
+ *
+ * Two things differ from the periodic comparison (`repair/compare/`), because here a match is a proof:
+ *
+ *   - The ranges come from a snapshot. In the store, an overwrite could move a key out of a range that is still to be
+ *     checked, and into one that has passed.
+ *   - The sums include hidden entries, and tombstones that are about to expire. A member that lacks such a tombstone may
+ *     still serve the deleted entry, which lies in another range.
+ */
+
+/** Consecutive entries of one owner, at least one. */
+export interface AuditRange {
+  readonly group: OwnerGroup;
+  /** The range begins after this position, and ends with its last entry. */
+  readonly after: Place;
+  readonly pages: readonly FrozenPage<StoredEntry>[];
+}
+
+/** A range of several pages is split into at most this many. */
+const PARTS = 32;
+
+/** A page is split into ranges of this many entries, which are listed if they differ. */
+const LISTED_ENTRIES = 8;
+
+/** Slice budget charged for reading the entries of a page. */
+const PAGE_BYTES = 512;
+
+/** Sorts before every write, and can be encoded. */
+const START: Place = { time: 0, hash: 0 };
+
+/** Takes a snapshot of an owner's entries, and returns the first ranges to ask about. */
+export function rangesOf(group: OwnerGroup): AuditRange[] {
+  return split({ group, after: START, pages: group.entries.snapshot() });
+}
+
+/**
+ * Sorts ranges that differ into smaller ranges to ask about, and entries to list.
+ *
+ * @param includes - whether the audit covers an entry
+ */
+export function* narrow(
+  differing: readonly AuditRange[],
+  includes: (entry: StoredEntry) => boolean,
+  into: { readonly ranges: AuditRange[]; readonly entries: StoredEntry[] },
+): Generator<number, void> {
+  for (const range of differing) {
+    const [page] = range.pages;
+    if (page === undefined || range.pages.length > 1) into.ranges.push(...split(range));
+    else {
+      const covered = page.entries.filter(includes);
+      if (covered.length <= LISTED_ENTRIES) into.entries.push(...covered);
+      else into.ranges.push(...split({ ...range, pages: smallPagesOf(page) }));
+    }
+    yield PAGE_BYTES;
+  }
+}
+
+/** Encodes ranges as a comparison. Each becomes a sum, after a skipped range unless it follows the previous one. */
+export function encodeRanges(node: string, asked: readonly AuditRange[]): Uint8Array {
+  const spaces: { name: Space; ranges: ComparedRange[] }[] = [];
+  let ranges: ComparedRange[] = [];
+  let end: Place | null = null;
+  for (const { group, after, pages } of asked) {
+    const { space, owner } = group;
+    if (spaces.at(-1)?.name !== space) spaces.push({ name: space, ranges: (ranges = []) });
+    if (after !== end) ranges.push(rangeTo({ owner, time: after.time, hash: after.hash }, 'same'));
+    const { hashA, hashB } = totalOf(pages.map(({ sum }) => sum));
+    ranges.push({ ...rangeTo(lastOf(pages), 'sum'), hashes: [hashA, hashB] });
+    end = lastOf(pages);
+  }
+  return encodeComparison({ node, isAnswer: false, number: 0, settled: 0, spaces });
+}
+
+/**
+ * Checks the ranges that a member has sent.
+ *
+ * @param differing - gets the positions of the sums that are not ours
+ * @throws CodecError if the body is malformed
+ */
+export function* checkRanges(
+  { attachments, store }: Uses<'attachments' | 'store'>,
+  body: Uint8Array,
+  differing: number[],
+): Generator<number, void> {
+  let position = 0;
+  for (const { name, ranges } of decodeComparison(body).spaces) {
+    for (const { range, within } of boundsOf(ranges)) {
+      if (range.kind !== 'sum') continue;
+      const group = attachments.joined(networkOf(name)) && store.findGroup(name, range.owner);
+      if (group === undefined || !hasSum(range, group.entries.fullSum(within)))
+        differing.push(position);
+      position += 1;
+      yield PAGE_BYTES;
+    }
+  }
+}
+
+function split({ group, after, pages }: AuditRange): AuditRange[] {
+  return chunksOf(pages, Math.ceil(pages.length / PARTS)).map((part, at, parts) => {
+    const previous = parts[at - 1];
+    return { group, after: previous === undefined ? after : lastOf(previous), pages: part };
+  });
+}
+
+function smallPagesOf(page: FrozenPage<StoredEntry>): FrozenPage<StoredEntry>[] {
+  return chunksOf(page.entries, LISTED_ENTRIES).map((entries) => ({
+    entries,
+    sum: totalOf(entries),
+  }));
+}
+
+function chunksOf<T>(items: readonly T[], size: number): T[][] {
+  const chunks: T[][] = [];
+  for (let at = 0; at < items.length; at += size) chunks.push(items.slice(at, at + size));
+  return chunks;
+}
+
+function totalOf(sums: readonly Readonly<Sum>[]): Sum {
+  const total = noSum();
+  for (const sum of sums) addSum(total, sum);
+  return total;
+}
+
+function lastOf(pages: AuditRange['pages']): StoredEntry {
+  return pages.at(-1)?.entries.at(-1) as StoredEntry;
+}

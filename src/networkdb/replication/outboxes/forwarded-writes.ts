@@ -1,0 +1,67 @@
+import type { EntryPlace } from '../../store/entry.ts';
+import { MAX_KEPT_WRITES } from './write-numbers.ts';
+
+/*
+ * In a large network, a write reaches most members through a forwarder (`groups.ts`). A flush must still hear from each
+ * member that the write has arrived, and a second copy of a large one would be wasteful. So the flush offers it by key and
+ * version (`offers.ts`). This list has the writes for which one member has not confirmed such an offer yet.
+ */
+
+type OnAnswer = (isHeld: boolean) => void;
+
+/** The writes to one table that are offered together. */
+interface Batch {
+  readonly table: string;
+  readonly places: EntryPlace[];
+  /** The flushes that wait for the answer. Empty while no offer is under way. */
+  readonly waiting: OnAnswer[];
+}
+
+/** The large writes that a forwarder should have brought to one member. */
+export class ForwardedWrites {
+  #batches: Batch[] = [];
+  #size = 0;
+
+  /** @returns false if the list is full */
+  add(place: EntryPlace): boolean {
+    if (this.#size === MAX_KEPT_WRITES) return false;
+    this.#size += 1;
+    const { table } = place;
+    const open = this.#batches.find((batch) => batch.table === table && batch.waiting.length === 0);
+    if (open === undefined) this.#batches.push({ table, places: [place], waiting: [] });
+    else open.places.push(place);
+    return true;
+  }
+
+  /**
+   * Finds out whether the member holds the listed writes. Calls that overlap share their offers.
+   *
+   * @param tables - undefined for all
+   */
+  confirm(
+    tables: readonly string[] | undefined,
+    offer: (table: string, places: readonly EntryPlace[], done: OnAnswer) => void,
+    done: OnAnswer,
+  ): void {
+    const due = this.#batches.filter(({ table }) => tables?.includes(table) ?? true);
+    if (due.length === 0) return done(true);
+    let [left, areHeld] = [due.length, true];
+    const collect: OnAnswer = (isHeld) => {
+      areHeld &&= isHeld;
+      left -= 1;
+      if (left === 0) done(areHeld);
+    };
+    for (const batch of due) {
+      if (batch.waiting.push(collect) === 1)
+        offer(batch.table, batch.places, (isHeld) => this.#answered(batch, isHeld));
+    }
+  }
+
+  #answered(batch: Batch, isHeld: boolean): void {
+    if (isHeld) {
+      this.#batches = this.#batches.filter((other) => other !== batch);
+      this.#size -= batch.places.length;
+    }
+    for (const done of batch.waiting.splice(0)) done(isHeld);
+  }
+}

@@ -1,0 +1,119 @@
+import type { Receipt, WritesKind } from '../../../codec/index.ts';
+import { encodeTableEventMessage, MAX_ITEM_EVENTS, WRITES_KIND } from '../../../codec/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import type { StoreContext, Write } from '../../replica/write.ts';
+import { currentWrite, eventOf, messageOf } from '../../replica/write.ts';
+import type { StoredEntry } from '../../store/entry.ts';
+import type { Verdict } from './evidence.ts';
+import type { Outbox } from './outbox.ts';
+import { countSent } from './table-lane.ts';
+
+/*
+ * An offer lists the keys and versions of some entries, without their values. The member names those for which it has
+ * neither that write nor a later one. This node then sends these, and the member confirms them.
+ */
+
+/** The shared state that offers use. */
+export type OfferContext = StoreContext & Uses<'clock' | 'counters' | 'life' | 'pacer' | 'slices'>;
+
+interface Terms {
+  /** Offers about different tables do not wait for each other. Undefined for all tables. */
+  readonly table: string | undefined;
+  /** Which of the given entries to offer. */
+  readonly includes: (entry: StoredEntry) => boolean;
+  /** Whether to give up once the member says that it is leaving. */
+  readonly skipsLeaver: boolean;
+  /** Called in place of a step's `next`. */
+  readonly onFailed: (verdict: Exclude<Verdict, 'holds'>) => void;
+}
+
+interface Offer {
+  readonly entry: StoredEntry;
+  readonly message: Uint8Array;
+}
+
+const BATCH_BYTES = 262_144;
+
+/** Slice budget charged per entry that is offered. */
+const OFFER_BYTES = 128;
+
+/** Looking at this many entries costs as much as one offer. */
+const LOOKED_AT_ONCE = 32;
+
+/** Stands for an entry's value in an offer. */
+export function digestOf({ hashA }: StoredEntry): Uint8Array {
+  return Uint8Array.of(hashA >>> 24, hashA >>> 16, hashA >>> 8, hashA);
+}
+
+/** A series of offers and other questions to one member, over its link. */
+export class Offers {
+  readonly #state: OfferContext;
+  readonly #outbox: Outbox;
+  readonly #terms: Terms;
+
+  constructor(state: OfferContext, outbox: Outbox, terms: Terms) {
+    this.#state = state;
+    this.#outbox = outbox;
+    this.#terms = terms;
+  }
+
+  /** Offers entries, a batch at a time. @param next - called once the member holds them all */
+  offer(rest: Iterator<StoredEntry, void>, next: () => void): void {
+    const offers: Offer[] = [];
+    this.#state.slices.start(this.#collect(rest, offers), () => {
+      if (offers.length === 0) return next();
+      this.ask(WRITES_KIND.offer, messageOf(offers), ({ lacking }) => {
+        const entries = lacking.flatMap((position) => offers[position]?.entry ?? []);
+        this.#send(entries, () => this.offer(rest, next));
+      });
+    });
+  }
+
+  /** Sends one item, and waits for its receipt. */
+  ask(kind: WritesKind, body: Uint8Array, next: (receipt: Receipt) => void): void {
+    const { table = '', skipsLeaver, onFailed } = this.#terms;
+    this.#outbox.ask(table, kind, body, (receipt) => {
+      if (receipt === null) onFailed('unknown');
+      else if (receipt.isLeaving && skipsLeaver) onFailed('leaving');
+      else next(receipt);
+    });
+  }
+
+  *#collect(rest: Iterator<StoredEntry, void>, offers: Offer[]): Generator<number, void> {
+    let [bytes, looked] = [0, 0];
+    while (bytes < BATCH_BYTES && offers.length < MAX_ITEM_EVENTS) {
+      const { done, value: entry } = rest.next();
+      if (done === true) return;
+      looked += 1;
+      if (entry.group.state !== 'gone' && this.#terms.includes(entry)) {
+        const event = { ...eventOf(this.#state, entry), value: digestOf(entry) };
+        const message = encodeTableEventMessage(event);
+        offers.push({ entry, message });
+        bytes += message.length;
+      } else if (looked % LOOKED_AT_ONCE !== 0) continue;
+      yield OFFER_BYTES;
+    }
+  }
+
+  /** Sends the current versions of some entries, a batch at a time. */
+  #send(entries: StoredEntry[], next: () => void): void {
+    const state = this.#state;
+    if (entries.length === 0) return next();
+    if (state.options.pacesLinks && !state.pacer.hasCredit()) {
+      state.life.after(state.pacer.msUntilCredit(), () => this.#send(entries, next));
+      return;
+    }
+    const writes: Write[] = [];
+    for (let bytes = 0; bytes < BATCH_BYTES && entries.length > 0;) {
+      const write = currentWrite(state, entries.pop() as StoredEntry, state.clock.now());
+      bytes += write?.message.length ?? 0;
+      if (write !== null) writes.push(write);
+    }
+    const body = messageOf(writes);
+    countSent(state, writes.length, body.length);
+    this.ask(WRITES_KIND.direct, body, ({ lacking }) => {
+      if (lacking.length === 0) this.#send(entries, next);
+      else this.#terms.onFailed('unknown');
+    });
+  }
+}
