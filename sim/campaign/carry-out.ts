@@ -1,6 +1,6 @@
 import { Progress } from '../../testkit/report/progress.ts';
 import { campaign } from './campaign.ts';
-import { ENOUGH_RUNS, idleOf } from './exercised.ts';
+import { idleOf } from './exercised.ts';
 import type { History } from './history/history.ts';
 import type { Orders, Part } from './orders.ts';
 import { partOfPlan } from './orders.ts';
@@ -44,13 +44,7 @@ async function whole(orders: Orders): Promise<number> {
   });
   progress.clear();
   const elapsedMs = performance.now() - startedAt;
-  const isOrdinary =
-    variant.releases === 'today' &&
-    variant.isAllOld !== true &&
-    variant.isAllShops !== true &&
-    variant.isLiveness !== true;
-  const isEnough = broken === null && isOrdinary && findings.runs >= ENOUGH_RUNS;
-  const idle = isEnough ? idleOf(findings.counts, findings.runs) : [];
+  const idle = orders.needsCoverage ? idleOf(findings.counts, findings.runs) : [];
   const hasFailed = findings.failures.length > 0;
   const isGood = broken === null ? !hasFailed && idle.length === 0 : hasFailed;
   if (isJson) {

@@ -1,9 +1,9 @@
 /*
  * Minimum coverage counts, so that a campaign cannot pass by doing nothing. Each is at most a sixth of what a campaign
- * usually reaches, to avoid false alarms.
+ * usually reaches. New seeds can still miss a rare event by chance, so only `--coverage` checks them, with fixed seeds.
  */
 
-/** Coverage is checked in campaigns of at least this many runs. */
+/** A release checks the coverage of so many seeds. */
 export const ENOUGH_RUNS = 300;
 
 /** Minimum counts per {@link ENOUGH_RUNS} runs. Values below 1 affect only larger campaigns. */
@@ -57,6 +57,12 @@ const LEAST: Readonly<Record<string, number>> = {
   'shop: confirmed repeats': 30,
   'shop: confirmed deletes': 50,
   'shop: stalls that missed a logout': 6,
+  'large: deploy': 3,
+  'large: bounce': 3,
+  'large: crash': 3,
+  'large: split': 3,
+  'large: pause': 3,
+  'large: flushes': 100,
   'keys added': 8,
   'keys used': 3,
   'keys removed': 1,

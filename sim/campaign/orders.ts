@@ -2,6 +2,7 @@ import type { CommandValues } from '../../testkit/report/command.ts';
 import { numberOf, UsageError } from '../../testkit/report/command.ts';
 import type { Breakage } from './break-hooks.ts';
 import { BREAKAGES } from './breakages.ts';
+import { LARGE_PROMISES } from './large/cluster.ts';
 import { DUTIES } from './liveness/bounds.ts';
 import { RULES } from './promises/index.ts';
 import type { Fault, Plan, Variant } from './run/settings.ts';
@@ -27,6 +28,8 @@ export interface Orders {
   /** The rule to disable, or null for none. */
   readonly broken: string | null;
   readonly variant: Variant;
+  /** Whether the campaign fails if an event came up too rarely. */
+  readonly needsCoverage: boolean;
   /** Whether to print all that happened in a single seed. */
   readonly showsHistory: boolean;
   readonly isJson: boolean;
@@ -55,6 +58,7 @@ export function ordersOf(values: CommandValues): Orders {
     part,
     broken,
     variant,
+    needsCoverage: needsCoverage(values),
     showsHistory: values['history'] === true,
     isJson: values['json'] === true,
   };
@@ -69,6 +73,15 @@ export function partOfPlan(seed: number, { nodes, keep, off }: Part, variant = P
   });
 }
 
+/** The minimum counts are those of whole, ordinary seeds. */
+function needsCoverage(values: CommandValues): boolean {
+  if (values['coverage'] !== true) return false;
+  const allowed = ['coverage', 'seed', 'seeds', 'jobs', 'failures', 'no-shrink', 'json'];
+  const other = Object.keys(values).find((name) => !allowed.includes(name));
+  if (other !== undefined) throw new UsageError(`--coverage cannot be combined with --${other}`);
+  return true;
+}
+
 function partOf(values: CommandValues, seed: number, variant: Variant): Part | null {
   const given = ['nodes', 'keep', 'off', 'history'].find((option) => values[option] !== undefined);
   if (given === undefined) return null;
@@ -77,30 +90,32 @@ function partOf(values: CommandValues, seed: number, variant: Variant): Part | n
   }
   const { nodes } = values;
   return {
-    nodes: nodes === undefined ? null : numberOf(values, 'nodes', 2, { min: 2, max: 50 }),
+    nodes: nodes === undefined ? null : numberOf(values, 'nodes', 2, { min: 2, max: 150 }),
     keep: keepOf(values['keep'], seed, variant),
     off: faultsOf(values['off']),
   };
 }
 
-function variantOf({ liveness, mixed, old, release, shop, skip }: CommandValues): Variant {
+function variantOf({ large, liveness, mixed, old, release, shop, skip }: CommandValues): Variant {
   const oldest = old === true ? '0.4' : liveness === true ? '1.0' : '0.2';
-  const only = release === '1.1' || shop === true ? '1.1' : oldest;
+  const only =
+    release === '1.1' || release === '1.2' ? release : (shop ?? large) === true ? '1.2' : oldest;
   if (release !== undefined && (release !== only || mixed === true)) {
     throw new UsageError(
-      '--release accepts 0.2, or 0.4 with --old, or 1.0 with --liveness, or 1.1 in each mode, and cannot be combined with --mixed',
+      '--release accepts 0.2, or 0.4 with --old, or 1.0 with --liveness, or 1.1 and 1.2 in each mode, and cannot be combined with --mixed',
     );
   }
-  const [mode, other] = Object.entries({ liveness, old, shop, mixed }).flatMap(([name, isOn]) =>
-    isOn === true ? name : [],
+  const [mode, other] = Object.entries({ large, liveness, old, shop, mixed }).flatMap(
+    ([name, isOn]) => (isOn === true ? name : []),
   );
-  if (other !== undefined && !(mode === 'liveness' && other === 'mixed'))
+  if (other !== undefined && !((large ?? liveness) === true && other === 'mixed'))
     throw new UsageError(`--${mode} cannot be combined with --${other}`);
   const releases = release === undefined ? (mixed === true ? 'mixed' : 'today') : only;
   const variant = {
     releases,
     ...(old === true && { isAllOld: true }),
     ...(shop === true && { isAllShops: true }),
+    ...(large === true && { isAllLarge: true }),
     ...(liveness === true && { isLiveness: true }),
   } as const;
   if (typeof skip !== 'string') return { ...variant, skip: [] };
@@ -110,7 +125,7 @@ function variantOf({ liveness, mixed, old, release, shop, skip }: CommandValues)
       ? ['known']
       : liveness === true
         ? DUTIES
-        : [...RULES.map(({ name }) => name), ...SHOP_PROMISES];
+        : [...new Set([...RULES.map(({ name }) => name), ...SHOP_PROMISES, ...LARGE_PROMISES])];
   const unknown = names.find((name) => !known.includes(name));
   if (unknown === undefined) return { ...variant, skip: names };
   throw new UsageError(`--skip accepts ${known.join(', ')}, not '${unknown}'`);

@@ -13,12 +13,14 @@ import { UsageError } from '../../testkit/report/command.ts';
 const HELP = `  --seeds N       seeds to run (default 300)
   --seed S        first seed (default 1); a seed always gives the same run
   --jobs N        worker processes, at most one per seed (default 1)
-  --mixed         run some processes on earlier releases (with --liveness: the last one), built from the git history
+  --mixed         run some processes on earlier releases (with --liveness or --large: the last one), built from the git history
   --old           make every seed an old cluster, and not one in 30
   --liveness      keep some members sick for good; the others must do their work within bounds
   --shop          make every seed a tuned service with sessions, and with flags whose values repeat
-  --release R     run all processes on 1.1 or 0.2 (with --old: 0.4, with --liveness: 1.0), and hold them to today's promises
+  --large         make every seed a busy service with many members, many entries or large values, and not one in 15
+  --release R     run all processes on 1.2, 1.1 or 0.2 (with --old: 0.4, with --liveness: 1.0), and hold them to today's promises
   --skip LIST     do not check these promises: later,reported
+  --coverage      also fail if an event came up too rarely; for seeds 1 to 300, because others can miss one by chance
   --history       run one seed, and print all that happened and that callers were told
   --failures N    stop after N failures (default 3, or 1 with --break)
   --no-shrink     report a failure without shrinking it to a smaller case
@@ -43,8 +45,10 @@ export const campaignCommand: Command = {
     old: { type: 'boolean' },
     liveness: { type: 'boolean' },
     shop: { type: 'boolean' },
+    large: { type: 'boolean' },
     release: { type: 'string' },
     skip: { type: 'string' },
+    coverage: { type: 'boolean' },
     history: { type: 'boolean' },
     failures: { type: 'string' },
     'no-shrink': { type: 'boolean' },

@@ -59,7 +59,7 @@ const PAUSES = 6;
 /** For how many dials that time out, where a member stays alive but no connection reaches it. */
 const DIALS = 2;
 
-export function boundsOf({ profile, variant }: Settings, { busy, core, sick }: Liveness): Bounds {
+export function boundsOf({ profile }: Settings, { busy, core, sick }: Liveness): Bounds {
   const { awareness, limits, probe, suspicion } = resolveNetworkDBConfig({ profile }).memberlist;
   const intervalMs = probe.intervalMs as number;
   const factor = busy === null ? 1 : BUSY_FACTOR;
@@ -67,9 +67,9 @@ export function boundsOf({ profile, variant }: Settings, { busy, core, sick }: L
   // Processes at ever new addresses use up the probes, so the first suspicion of another member may come late.
   const lasting = sick.filter((it) => it.kind !== 'crash loop' || it.keeps === 'nothing');
   const isOneDead = lasting.length === 1 && lasting.every(({ kind }) => DEAD.includes(kind));
-  // Sick members may confirm no suspicion, which then lasts for Lifeguard's longest timeout. Since 1.2, nobody waits for a
+  // Sick members may confirm no suspicion, which then lasts for Lifeguard's longest timeout. Nobody waits for a
   // crash loop to confirm, but the loop may take as long as the shortest timeout to show.
-  const isConfirmed = isOneDead && core > 1 && variant.releases !== 'mixed';
+  const isConfirmed = isOneDead && core > 1;
   const timeouts = isConfirmed ? 2 : suspicion.maxTimeoutMult;
   const suspicionMs = timeouts * suspicionMinMs({ mult: suspicion.mult, ...size });
   // A lone survivor cannot tell that it is not the one who is cut off. Its probes are stretched, and it has no witness.

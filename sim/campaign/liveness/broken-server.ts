@@ -15,13 +15,12 @@ const LONGEST_PAUSE_ROUNDS = 16;
 /** Breaks a server, mends it, and has the referee count its calls. */
 export async function avoidBrokenServer(cluster: Cluster, referee: Referee): Promise<void> {
   const { fleet, healthy, plan } = cluster;
-  const { seed, variant } = fleet.settings;
+  const { seed } = fleet.settings;
   const { intervalMs, promptMs } = referee.bounds;
   const [caller, broken] = healthy;
   if (caller === undefined || broken === undefined) return;
   const service = caller.network.service('fragile', utf8());
-  // Only today's callers give this promise. A run on one earlier release shows that it does not.
-  if (!('callAny' in service) || variant.releases === 'mixed') return;
+  if (!('callAny' in service)) return;
   let fault: 'throws' | 'hangs' | null = seed % 2 === 0 ? 'throws' : 'hangs';
   let reached = 0;
   fleet.count(`liveness: a server that ${fault}`);

@@ -32,7 +32,7 @@ export function withLiveness(settings: Settings, below: Below): Settings {
   const liveness: Liveness = {
     core: nodes - sick,
     busy: below(2) === 0 ? oneOf(BUSY, below) : null,
-    sick: Array.from({ length: sick }, () => sicknessOf(settings, below)),
+    sick: Array.from({ length: sick }, () => sicknessOf(below)),
     isEarly: below(3) === 0,
     joinsAfter: below(20),
     rotatesAfter: below(20),
@@ -47,7 +47,7 @@ export function shortened({ settings, steps }: Plan): Plan {
   return { settings, steps: first.map((step, id) => ({ ...step, id })) };
 }
 
-function sicknessOf({ variant }: Settings, below: Below): Sickness {
+function sicknessOf(below: Below): Sickness {
   const kind = oneOf(
     ['frozen', 'vanished', 'stuttering', 'crash loop', 'cut one way', 'killed', 'resetting proxy'],
     below,
@@ -59,8 +59,7 @@ function sicknessOf({ variant }: Settings, below: Below): Sickness {
     case 'killed':
       return { kind, addressGoesAfterMs: oneOf([0, 20, 200], below) };
     case 'resetting proxy': {
-      // Members of 1.1 declare a member with longer turns failed after one reset.
-      const turnMs = oneOf(variant.releases === 'mixed' ? [0, 80] : [0, 80, 350], below);
+      const turnMs = oneOf([0, 80, 350], below);
       return { kind, downMs: oneOf([10, 300, 1_500], below), turnMs };
     }
     case 'stuttering': {

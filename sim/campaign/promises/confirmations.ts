@@ -14,8 +14,6 @@ import { entryIn, holds, versionOf, versionText } from './versions.ts';
  * after a flush or a leave has resolved, so these reads show who held what.
  */
 
-/** `joinNetwork()` waits for this many lasting entries. */
-const JOIN_WAITS_FOR = 1_024;
 const UNSAVED_WARNING = 'WARN_LASTING_LOST';
 
 export const CONFIRMATION_RULES: readonly Rule[] = [
@@ -28,12 +26,9 @@ export const CONFIRMATION_RULES: readonly Rule[] = [
         if (read.why !== 'entered' || stay === undefined || !history.isCalmAt(stay.entering))
           continue;
         const sinceMs = stay.entering.atMs - KNOWN_MS;
-        const isSmall = lastingKeys(history, read) <= JOIN_WAITS_FOR;
         for (const other of history.staysDuring(read.network, stay.entering.n, read.n)) {
           if (other.entering.atMs > sinceMs || !knew(history, stay, other, sinceMs)) continue;
-          const wanted = writesOf(other, stay.entering.n).filter(
-            ({ table, isDeleted }) => !isDeleted && (table !== LASTING || isSmall),
-          );
+          const wanted = writesOf(other, stay.entering.n).filter(({ isDeleted }) => !isDeleted);
           yield* lacks(history, read, wanted, `${other.life.id} had written`);
         }
       }
@@ -213,14 +208,6 @@ function knew(history: History, stay: Stay, other: Stay, sinceMs: number): boole
   const isMember = ({ life }: Stay): boolean =>
     history.of('member').some((event) => event.life === life.id && event.atMs <= sinceMs);
   return stay.life !== other.life && isMember(stay) && isMember(other);
-}
-
-/** At least how many keys of a network's lasting table were written before a read. */
-function lastingKeys(history: History, { network, n }: Event<'read'>): number {
-  const writes = history
-    .of('wrote')
-    .filter((write) => write.network === network && write.table === LASTING && write.n < n);
-  return new Set(writes.map(({ key }) => key)).size;
 }
 
 /** Whether a stay's name has written entries that members of 0.2 cannot hold. They outlast a restart. */

@@ -165,8 +165,7 @@ export class Fleet {
     world.createDb = program.create;
     const date = dateOffsetMs === 0 ? {} : { dateOffsetMs };
     const node = await world.spawn({ name, host, join: false, config, files: disk, ...date });
-    const isAllLatest = settings.variant.releases === '1.1';
-    const promised = settings.variant.releases === '0.2' || isAllLatest ? TODAY : release;
+    const promised = ['0.2', '1.1', '1.2'].includes(settings.variant.releases) ? TODAY : release;
     this.#record(life, { kind: 'start', name, release: promised, disk: hasFile ? disk.id : null });
     if (hasZone) this.#record(life, { kind: 'tagged', tag: zone });
     const service = new Service({

@@ -1,6 +1,7 @@
 import type { TableRoute } from '../../../src/networkdb/index.ts';
 import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
 import { hostPlanOf } from '../host/plan.ts';
+import { isLargeSeed, largePlanOf } from '../large/plan.ts';
 import { NOT_IN_LIVENESS, shortened, withLiveness } from '../liveness/plan.ts';
 import { oldPlanOf } from '../old/plan.ts';
 import { featureOf, isAct } from '../service/acts.ts';
@@ -82,7 +83,7 @@ const PROMPT_SIZES: typeof SIZES = [
   [100, 8, 16],
 ];
 
-/** One seed in so many has 20 to 64 nodes, which is enough for the circle and for groups. It costs as much as dozens. */
+/** One seed in so many has 20 to 64 nodes, which is enough for relayed gossip and for forwarders. It is slow. */
 const CROWD_EVERY = 150;
 
 /** What such a run goes without, because its cost grows with the square of the nodes or with idle time. */
@@ -124,14 +125,16 @@ export function planOf(seed: number, variant: Variant = PLAIN): Plan {
     return shortened(reduced(ordinaryPlanOf(sickened, below), { off: NOT_IN_LIVENESS }));
   }
   if (variant.isAllShops === true) return shopPlanOf(settings, below, faultOf);
+  if (variant.isAllLarge === true) return largePlanOf(settings, below, faultOf);
   const isOld = variant.releases === 'today' && seed % OLD_EVERY === FIRST_OLD_SEED;
   if (isOld || variant.isAllOld === true) return oldPlanOf(settings, below, faultOf);
   if (variant.releases === 'today' && seed % HOST_EVERY === FIRST_HOST_SEED)
     return hostPlanOf(settings, below, faultOf);
   if (variant.releases === 'today' && seed % TURNOVER_EVERY === FIRST_TURNOVER_SEED)
     return turnoverPlanOf(settings, below, faultOf);
-  if (['today', '1.1'].includes(variant.releases) && seed % SHOP_EVERY === FIRST_SHOP_SEED)
+  if (['today', '1.1', '1.2'].includes(variant.releases) && seed % SHOP_EVERY === FIRST_SHOP_SEED)
     return shopPlanOf(settings, below, faultOf);
+  if (variant.releases !== '0.2' && isLargeSeed(seed)) return largePlanOf(settings, below, faultOf);
   return ordinaryPlanOf(settings, below);
 }
 
@@ -228,7 +231,8 @@ function settingsOf(seed: number, below: Below): Omit<Settings, 'variant'> {
     duplicateRate: has('duplicates') ? (1 + below(20)) / 100 : 0,
     reorderRate: has('reorder') ? (1 + below(30)) / 100 : 0,
     jitterMs: has('jitter') ? 1 + below(80) : 0,
-    latencyMs: [1, 1, 1, 5, 25][below(5)] as number,
+    // Below a millisecond, a whole exchange can overtake a message that waits for a timer.
+    latencyMs: [0.25, 1, 1, 5, 25][below(5)] as number,
     mtu: has('mtu') ? 500 + below(800) : NO_MTU,
     pushPullMs: isFast || isPrompt ? 3_000 + below(5_000) : 15_000,
     bulkSyncMs: isPrompt ? MINUTES_10 : isFast ? 3_000 + below(5_000) : 15_000,

@@ -33,11 +33,12 @@ type ReleasedHooks = Omit<Inspector, 'isOpen' | 'watchState'> & {
 };
 
 const LATEST = RELEASES.slice(-1);
+const WITH_LATEST: readonly Release[] = [...LATEST, TODAY];
 const OLDER_PAIRS = RELEASES.slice(0, -1).map((release): Release[] => [release, TODAY]);
 
 /** Today's code beside each release, and beside all at once. A seed picks by position, so keep the order. */
 const MIXES: readonly (readonly Release[])[] = [
-  [...LATEST, TODAY],
+  WITH_LATEST,
   ...OLDER_PAIRS.slice(0, 3),
   ['0.1', TODAY, ...RELEASES.slice(1)],
   ...OLDER_PAIRS.slice(3),
@@ -46,17 +47,22 @@ const MIXES: readonly (readonly Release[])[] = [
 
 /** Every release that some run of a campaign uses. */
 export function releasesOf({ isLiveness, releases }: Settings['variant']): readonly Release[] {
-  // Releases before 1.1 promise no liveness.
-  if (releases === 'mixed')
-    return isLiveness === true ? [...LATEST, TODAY] : [...new Set(MIXES.flat())];
+  // The bounds of a liveness run hold only since 1.2.
+  if (releases === 'mixed') return isLiveness === true ? WITH_LATEST : [...new Set(MIXES.flat())];
   return [releases === 'today' ? TODAY : releases];
 }
 
 /** The programs that the processes of a run take in turn. @throws Error if the git history lacks a release */
-export async function programsOf({ seed, variant }: Settings): Promise<readonly Program[]> {
-  const mix = MIXES[seed % MIXES.length] ?? [];
+export async function programsOf({ large, seed, variant }: Settings): Promise<readonly Program[]> {
   const isDrawn = variant.releases === 'mixed' && variant.isLiveness !== true;
+  const mix = large === undefined ? mixOf(seed) : WITH_LATEST;
   return Promise.all((isDrawn ? mix : releasesOf(variant)).map(programOf));
+}
+
+/** Each round through the mixes begins one further on. Other settings follow the seed too, and each mix must meet them all. */
+function mixOf(seed: number): readonly Release[] {
+  const round = Math.trunc((seed - 1) / MIXES.length);
+  return MIXES[(seed + round) % MIXES.length] ?? [];
 }
 
 /** Loads a release, and builds it if needed. */

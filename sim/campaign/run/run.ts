@@ -1,6 +1,7 @@
 import { CheckError, simulate } from '../../../src/simulator/index.ts';
 import type { World } from '../../../src/simulator/index.ts';
 import { runSharedHost } from '../host/run.ts';
+import { runLarge } from '../large/run.ts';
 import { runLiveness } from '../liveness/run.ts';
 import { runOld } from '../old/run.ts';
 import { BreachError } from '../promises/index.ts';
@@ -35,6 +36,8 @@ export async function run(plan: Plan, o: RunOptions = {}): Promise<Outcome> {
   if (settings.isSharedHost) return runSharedHost(plan, o);
   if (settings.isTurnover === true) return runTurnover(plan, o);
   if (settings.shop !== undefined) return runShop(plan, o);
+  if (settings.large !== undefined)
+    return runLarge(plan, { ...settings.large, members: settings.nodes }, o);
   if (settings.liveness !== undefined) return runLiveness(plan, settings.liveness, o);
   const programs = await programsOf(settings);
   const state: { fleet: Fleet | null } & Recovery = { fleet: null, calmMs: 0, calmShare: 0 };

@@ -1,5 +1,6 @@
 import type { Profile, WireName } from '../../../src/memberlist/index.ts';
 import type { NetworkDBOptions, TableRoute } from '../../../src/networkdb/index.ts';
+import type { Size } from '../large/thresholds.ts';
 import type { Liveness } from '../liveness/settings.ts';
 import { FEATURES, WOVEN_FEATURES } from '../service/caller.ts';
 import type { Step } from './script.ts';
@@ -50,11 +51,13 @@ export type Fault = (typeof FAULTS)[number];
 /** What the command line adds to a seed. */
 export interface Variant {
   /** Whose code runs: today's, also that of earlier releases, or only that of one, held to today's promises. */
-  readonly releases: 'today' | 'mixed' | '0.2' | '0.4' | '1.0' | '1.1';
+  readonly releases: 'today' | 'mixed' | '0.2' | '0.4' | '1.0' | '1.1' | '1.2';
   /** Whether every seed is an old cluster. */
   readonly isAllOld?: boolean;
   /** Whether every seed is a shop. */
   readonly isAllShops?: boolean;
+  /** Whether every seed is a large run. */
+  readonly isAllLarge?: boolean;
   /** Whether every seed is a liveness run. */
   readonly isLiveness?: boolean;
   /** Names of promises that are not checked. */
@@ -76,6 +79,8 @@ export interface Settings {
   readonly isTurnover?: true;
   /** How the nodes and session stores are tuned, if the run is a shop (`shop/plan.ts`). It uses few of the other settings. */
   readonly shop?: { readonly options: NetworkDBOptions; readonly waitMs: number };
+  /** The size of the table, if this is a large run (`large/plan.ts`). It uses few of the other settings. */
+  readonly large?: Omit<Size, 'members'>;
   /** Who stays sick after the steps, if this is a liveness run (`liveness/plan.ts`). */
   readonly liveness?: Liveness;
   readonly faults: readonly Fault[];

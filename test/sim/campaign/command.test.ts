@@ -32,6 +32,7 @@ test('conflicting or invalid campaign options are rejected', () => {
   refused({ release: '0.1' }, /--release accepts 0.2/);
   refused({ release: '0.4' }, /or 0.4 with --old/);
   refused({ old: true, mixed: true }, /--old cannot be combined with --mixed/);
+  refused({ coverage: true, mixed: true }, /--coverage cannot be combined with --mixed/);
   refused({ break: '' }, /see --list/);
   refused({ break: 'gravity' }, /no rule matches 'gravity'; see --list/);
   refused(
@@ -45,6 +46,7 @@ test('--break matches a rule by unique substring and combines with other options
   assert.deepEqual(ordersOf(values), {
     ...{ seed: 2, seeds: 1, jobs: 4, maxFailures: 1, shrinkRuns: 200, isJson: true },
     variant: PLAIN,
+    needsCoverage: false,
     showsHistory: false,
     part: { nodes: null, keep: [1, 2, 3], off: [] },
     broken: 'suspects are never declared dead',
@@ -89,6 +91,13 @@ slow('the command replays part of a seed as text or JSON, and rejects unknown va
     JSON.parse(rules.out),
     BREAKAGES.map(({ name }) => name),
   );
+});
+
+slow('a campaign fails for a missed event only with --coverage', async () => {
+  const oneSeed = ['campaign', '--seed', '14', '--seeds', '1'];
+  const [plain, covered] = await Promise.all([sim(...oneSeed), sim(...oneSeed, '--coverage')]);
+  assert.deepEqual([plain.code, covered.code], [0, 1]);
+  assert.match(covered.out, /1 run, 0 failed[^]*not exercised enough: packets lost: 0 times/);
 });
 
 slow('a campaign with a broken rule prints a command that reproduces the failure', async () => {
