@@ -113,7 +113,8 @@ async function start(
   return { port, certificate, cpuMicros: () => cpuMicrosOf(child.pid), stop: () => child.kill() };
 }
 
-async function makeCertificate(key: string, cert: string): Promise<void> {
+/** Writes a key and a self-signed certificate for loopback. */
+export async function makeCertificate(key: string, cert: string): Promise<void> {
   const args = [
     ...['req', '-x509', '-nodes', '-newkey', 'rsa:2048', '-keyout', key, '-out', cert],
     ...['-subj', '/CN=localhost', '-addext', `subjectAltName=IP:${HOST},DNS:localhost`],
@@ -140,7 +141,7 @@ async function cpuMicrosOf(pid: number): Promise<number> {
   return nanos / 1_000;
 }
 
-async function freePort(): Promise<number> {
+export async function freePort(): Promise<number> {
   const server = createServer().listen(0, HOST);
   await once(server, 'listening');
   const { port } = server.address() as AddressInfo;

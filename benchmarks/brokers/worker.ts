@@ -6,6 +6,8 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { Store } from 'express-session';
 import type { Server } from 'socket.io';
 
+import type { SessionLoad } from '../sizing/requests.ts';
+import { useSessions } from '../sizing/requests.ts';
 import type { Client, Online, Payload, Place, Routing } from './clients/client.ts';
 import { HOST } from './clients/client.ts';
 import type { Load } from './pacing.ts';
@@ -146,6 +148,12 @@ const COMMANDS = {
   async ageSessions(ages: readonly SessionAge[]): Promise<void> {
     await (await import('./shop.ts')).ageSessions(store, ages);
   },
+
+  async openSessions(): Promise<void> {
+    store = await offered(client.sessionStore?.(true));
+  },
+  useSessions: (kind: 'save' | 'read', load: SessionLoad): Promise<void> =>
+    useSessions(store, kind, load),
 
   /** Starts a socket.io server with one client, which is in one room. */
   async startChat(routing: Routing, room: string): Promise<void> {
