@@ -1,7 +1,7 @@
+export { crc32 } from './bytes/crc32.ts';
 export {
   addChecksum,
   CHECKSUM_HEADER_BYTES,
-  crc32,
   labelHeader,
   removeChecksum,
   requireLabel,

@@ -73,6 +73,11 @@ export function startsAt(bytes: Uint8Array, at: number, part: Uint8Array): boole
   return true;
 }
 
+/** The UTF-8 size of a text, counted natively. For a short name, `utf8Length` is faster. */
+export function textBytes(text: string): number {
+  return Buffer.byteLength(text);
+}
+
 /** Lower-case hexadecimal text of the bytes. */
 export function toHex(bytes: Uint8Array): string {
   return byteText.hexSlice.call(bytes);

@@ -7,6 +7,7 @@ import {
   readUint32,
   writeUint32,
 } from '../bytes/bytes.ts';
+import { crc32 } from '../bytes/crc32.ts';
 import type { EnvelopeOptions, OpenedPacket, ReadPacket } from '../envelope.ts';
 import { accepted, Refusal, refuseMalformed, refuseTruncated, requireWithin } from '../errors.ts';
 import type { RingKey } from '../keys/keyring.ts';
@@ -141,22 +142,6 @@ function otherLabel(received: Uint8Array, expected: Uint8Array): Refusal {
 
 /** Bytes that the checksum adds to a message. */
 export const CHECKSUM_HEADER_BYTES = 5;
-
-/** For CRC-32 as in IEEE 802.3. The oldest supported Node version lacks `zlib.crc32`. */
-const TABLE: Uint32Array = new Uint32Array(256).map((_, byte) => {
-  let value = byte;
-  for (let bit = 0; bit < 8; bit += 1) value = value & 1 ? (value >>> 1) ^ 0xedb88320 : value >>> 1;
-  return value;
-});
-
-/** CRC-32 of `bytes`, 0 to 2^32 - 1. */
-export function crc32(bytes: Uint8Array): number {
-  let crc = 0xffffffff;
-  for (let i = 0; i < bytes.length; i += 1) {
-    crc = (crc >>> 8) ^ (TABLE[(crc ^ (bytes[i] as number)) & 0xff] as number);
-  }
-  return (crc ^ 0xffffffff) >>> 0;
-}
 
 /** Prefixes a message with its checksum. */
 export function addChecksum(message: Uint8Array): Uint8Array {

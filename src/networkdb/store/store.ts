@@ -57,8 +57,8 @@ export interface StoreWatcher {
   stored(entry: StoredEntry, isNew: boolean, occupied: number): void;
   /** An entry was removed from the store. */
   removed?(entry: StoredEntry): void;
-  /** The store no longer holds this entry's value: it was replaced, deleted or removed, or has expired. */
-  freed?(entry: StoredEntry): void;
+  /** An entry or tombstone enters the store, or leaves it because it was replaced or removed, or has expired. */
+  counted?(entry: StoredEntry, change: 1 | -1): void;
   /** A group became hidden, present or gone. */
   groupChanged?(group: OwnerGroup): void;
 }
@@ -344,7 +344,7 @@ export class EntryStore {
   #count(entry: StoredEntry, change: 1 | -1): void {
     const { group, table } = entry;
     this.bytes.count(entry, change);
-    if (change < 0 && entry.isLive) for (const watcher of this.watchers) watcher.freed?.(entry);
+    for (const watcher of this.watchers) watcher.counted?.(entry, change);
     if (entry instanceof Tombstone) {
       if (change > 0) this.tombstones.add(entry);
       else this.tombstones.delete(entry);

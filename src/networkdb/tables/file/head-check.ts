@@ -2,6 +2,8 @@ import { logHead } from './tables-file-text.ts';
 
 /** Holds back the start of a tables file until it is more than a header. Part of a header would look like another cluster's. */
 export class HeadCheck {
+  /** Whether the file is more than a header, and begins exactly as this release writes it. */
+  isRegular = false;
   readonly #heads: readonly string[];
   /** The text so far, with plain line feeds. Null once it is more than a header. */
   #start: string | null = '';
@@ -23,7 +25,9 @@ export class HeadCheck {
       else {
         held += piece;
         this.#start = this.#startOfHead(held);
-        if (this.#start === null) yield held;
+        if (this.#start !== null) continue;
+        this.isRegular = this.#heads.some((head) => held.startsWith(head));
+        yield held;
       }
     }
   }

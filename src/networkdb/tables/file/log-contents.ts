@@ -1,4 +1,5 @@
 import type { TableMemory } from '../../../codec/index.ts';
+import { textBytes } from '../../../codec/index.ts';
 import { linesOf, SliceScheduler, TransportError } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import { startOfClocks } from '../../store/clocks.ts';
@@ -6,9 +7,12 @@ import type { StoredEntry } from '../../store/entry.ts';
 import type { Backlog } from './backlog.ts';
 import type { Change } from './changes.ts';
 import { Changes } from './changes.ts';
+import type { FileCondition } from './compaction.ts';
 import { HeadCheck } from './head-check.ts';
 import { LineSorter } from './line-sorter.ts';
 import type { LogFile } from './log-file.ts';
+import type { NeededSize } from './needed-size.ts';
+import { LINE_BYTES } from './needed-size.ts';
 import type { Span } from './shrink.ts';
 import { shrink, spansOf } from './shrink.ts';
 import { logHead, LogReader, LogWriter } from './tables-file-text.ts';
@@ -35,6 +39,7 @@ export class LogContents {
   readonly #file: LogFile;
   readonly #label: string;
   readonly #backlog: Backlog;
+  readonly #needed: NeededSize;
   /** Not the node's own queue, because the last write comes after the tables have stopped. */
   readonly #slices: SliceScheduler;
   /** Tombstones that the file goes without, for lack of room. */
@@ -44,7 +49,8 @@ export class LogContents {
   /** Whether the file may end in a line that was cut short. */
   #mayBeCut = false;
 
-  constructor(state: Context, file: LogFile, label: string, backlog: Backlog) {
+  constructor(state: Context, file: LogFile, label: string, backlog: Backlog, needed: NeededSize) {
+    this.#needed = needed;
     this.#state = state;
     this.#backlog = backlog;
     this.#file = file;
@@ -70,17 +76,17 @@ export class LogContents {
   /**
    * Merges the file into the store.
    *
-   * @returns its damage, if it has any
    * @throws GossipError with `ERR_FILE`
    */
-  async read(): Promise<Damage | null> {
+  async read(): Promise<FileCondition & { readonly damage: Damage | null }> {
     const { clock, expiry, forgotten, options } = this.#state;
     const [reader, head] = [new LogReader(this.#label), new HeadCheck(this.#label)];
+    const total = { weight: 0 };
     this.#hasHead = false;
     try {
       for await (const lines of linesOf(head.pass(this.#file.read()), MAX_LINE_LENGTH)) {
         this.#hasHead ||= lines.some((line) => line !== '');
-        await this.#inSlices(this.#restore(reader, lines));
+        await this.#inSlices(this.#restore(reader, lines, total));
       }
       forgotten.noteDate(expiry.now());
       const memory = reader.memory(startOfClocks(clock) - options.reapEntryMs);
@@ -92,10 +98,12 @@ export class LogContents {
       throw new TransportError('ERR_FILE', `the tables file ${path}: ${error.message}`, { path });
     }
     this.#mayBeCut = reader.isCutShort;
-    if (reader.isZeros) return 'zeros';
-    if (reader.damaged.length > 0) return reader.damaged;
-    if (head.isCut) return 'cut head';
-    return reader.isCutShort || reader.endsInCutComment ? 'cut line' : null;
+    const damage = damageOf(reader, head);
+    return {
+      damage,
+      isRegular: damage === null && head.isRegular && reader.cutoffs.size === 0,
+      hasOutdatedLines: total.weight !== this.#needed.weight,
+    };
   }
 
   /** Appends the changes noted so far, then the memory that covers them. Later changes wait for the next call. */
@@ -243,7 +251,7 @@ export class LogContents {
     const all = changes[Symbol.iterator]();
     for (let isLast = false; !isLast;) {
       const piece: Piece = { writer: new LogWriter(), changes: [], isLast };
-      await this.#inSlices(fill(piece, all));
+      await this.#inSlices(fill(piece, all, this.#needed));
       ({ isLast } = piece);
       yield piece;
     }
@@ -289,10 +297,17 @@ export class LogContents {
     }
   }
 
-  *#restore(reader: LogReader, lines: readonly string[]): Generator<number, void> {
+  *#restore(
+    reader: LogReader,
+    lines: readonly string[],
+    total: { weight: number },
+  ): Generator<number, void> {
     for (const line of lines) {
       const saved = reader.read(line);
-      if (saved !== null) this.#state.replica.restore(saved);
+      if (saved !== null) {
+        this.#state.replica.restore(saved);
+        total.weight += this.#needed.read(saved, textBytes(line) + 1);
+      }
       yield line.length;
     }
   }
@@ -312,13 +327,20 @@ export class LogContents {
   }
 }
 
+function damageOf(reader: LogReader, head: HeadCheck): Damage | null {
+  if (reader.isZeros) return 'zeros';
+  if (reader.damaged.length > 0) return reader.damaged;
+  if (head.isCut) return 'cut head';
+  return reader.isCutShort || reader.endsInCutComment ? 'cut line' : null;
+}
+
 interface Piece {
   readonly writer: LogWriter;
   readonly changes: Change[];
   isLast: boolean;
 }
 
-function* fill(piece: Piece, all: Iterator<Change>): Generator<number, void> {
+function* fill(piece: Piece, all: Iterator<Change>, needed: NeededSize): Generator<number, void> {
   while (piece.writer.bytes < PIECE_BYTES) {
     const next = all.next();
     if (next.done === true) {
@@ -326,7 +348,9 @@ function* fill(piece: Piece, all: Iterator<Change>): Generator<number, void> {
       return;
     }
     piece.changes.push(next.value);
-    yield piece.writer.addEntry(next.value.entry);
+    const bytes = piece.writer.addEntry(next.value.entry);
+    needed.wrote(next.value.entry, bytes);
+    yield bytes;
   }
 }
 
@@ -358,7 +382,5 @@ function* followed(
 
 /** Approximate size of one write. Each append waits for the disk, so smaller ones would be slow. */
 const PIECE_BYTES = 1_048_576;
-/** About what a line takes besides its key and value. */
-const LINE_BYTES = 80;
 /** Half of the longest string. No value makes such a line, so it counts as damaged. */
 const MAX_LINE_LENGTH = 2 ** 28;

@@ -1,3 +1,4 @@
+import { textBytes } from '../../../codec/index.ts';
 import type {
   EditedFile,
   Exposure,
@@ -6,7 +7,7 @@ import type {
   FileStore,
   FileStreams,
 } from '../../../runtime/index.ts';
-import { FILE_STREAMS, utf8Length } from '../../../runtime/index.ts';
+import { FILE_STREAMS } from '../../../runtime/index.ts';
 import { FileFullError, MAX_WHOLE_BYTES, settled, wholeTexts } from './whole-texts.ts';
 
 /** A file of text that one process at a time appends to and replaces. It knows nothing of tables. */
@@ -23,7 +24,7 @@ export class LogFile {
   readonly #files: FileStore;
   readonly #streams: FileStreams;
   readonly #lock: FileLock | undefined;
-  /** How our last write left the file. Null before the first, and after one that failed. */
+  /** The file as we last read or wrote it. Null without the lock, and after a write that failed. */
   #left: FileState | null = null;
   #mayBeExposed: boolean;
 
@@ -73,19 +74,23 @@ export class LogFile {
   /** The text in pieces. A missing file has none. */
   async *read(): AsyncGenerator<string, void> {
     const size = { bytes: 0 };
-    yield* measured(this.#streams.read(this.path, this.#mayBeExposed), size);
-    this.bytes = size.bytes;
+    const found = await this.#stat();
+    const pieces = this.#streams.read(this.path, this.#mayBeExposed);
+    yield* found === null ? measured(pieces, size) : pieces;
+    this.bytes = (found ?? size).bytes;
+    this.#left = this.bytes > 0 ? found : null;
   }
 
   async append(text: string): Promise<void> {
-    const [before, bytes] = [this.#left, utf8Length(text)];
+    const [before, bytes] = [this.#left, textBytes(text)];
     if (this.bytes + bytes > this.maxBytes) throw new FileFullError(this.path);
     this.#left = null;
     const { volume } = this.#streams;
     if (this.#mayBeExposed && volume !== undefined) await volume.appendExposed(this.path, text);
     else await settled((done) => this.#files.append(this.path, text, done));
     this.bytes += bytes;
-    if (text !== '') await this.#noteState(before === null ? undefined : before.bytes + bytes);
+    if (text === '') this.#left = before;
+    else await this.#noteState(before === null ? undefined : before.bytes + bytes);
   }
 
   /** Puts a new file in place once it is complete. If `pieces` throws, the old one stays. */
@@ -105,6 +110,11 @@ export class LogFile {
     return (await this.#streams.volume?.remove(path)) ?? false;
   }
 
+  /** Removes the new file that a crash during a rewrite has left. */
+  async removeUnfinished(): Promise<void> {
+    await this.removeCopy(`${this.path}.new`);
+  }
+
   /** Changes the file in place, if the store can. */
   async edit(work: (file: EditedFile) => Promise<void>): Promise<void> {
     const { volume } = this.#streams;
@@ -122,6 +132,7 @@ export class LogFile {
     for (let tries = 0; tries < MAX_READS; tries += 1) {
       const before = await this.#stat();
       await read();
+      this.#left = null;
       const after = await this.#stat();
       if (before === null || after === null) return;
       if (after.changedAt === before.changedAt || after.bytes > before.bytes) return;
@@ -163,7 +174,7 @@ async function* measured(
   size: { bytes: number },
 ): AsyncGenerator<string, void> {
   for await (const piece of pieces) {
-    size.bytes += utf8Length(piece);
+    size.bytes += textBytes(piece);
     yield piece;
   }
 }

@@ -1,8 +1,18 @@
 import type { Space, TableMemory } from '../../../codec/index.ts';
-import { crc32, keepBytes, NO_BYTES, serialRangesOf, toHex } from '../../../codec/index.ts';
-import { isWellFormed, utf8, utf8Length } from '../../../runtime/index.ts';
+import {
+  arrayOf,
+  crc32,
+  fromDigits,
+  keepBytes,
+  NO_BYTES,
+  serialRangesOf,
+  textBytes,
+  toHex,
+  writeUint32,
+} from '../../../codec/index.ts';
+import { isWellFormed, utf8 } from '../../../runtime/index.ts';
 import { MAX_ACCEPTED_TIME } from '../../store/clocks.ts';
-import { deadlineOf, MAX_DEADLINE, payloadOf, withDeadline } from '../../store/deadlines.ts';
+import { deadlineOf, keptPayloadOf, MAX_DEADLINE, withDeadline } from '../../store/deadlines.ts';
 import type { EntryPlace, EntryVersion, SavedEntry } from '../../store/entry.ts';
 import { ALL_TABLES, ForgottenDeletes } from '../../store/forgotten-deletes.ts';
 import { isValidName } from '../../store/names.ts';
@@ -55,7 +65,7 @@ export function logHead(label: string, version: number = 1): string {
 /** Formats an entry, without a newline. */
 export function entryLine(entry: EntryPlace & EntryVersion): string {
   const { space, table, key, owner, time, isDeleted } = entry;
-  const shown = isDeleted ? null : valueText(payloadOf(entry));
+  const shown = isDeleted ? null : valueText(arrayOf(keptPayloadOf(entry)));
   return lineOf([networkOf(space), table, key, shown, owner, time, ...lastItemsOf(entry)]);
 }
 
@@ -120,7 +130,7 @@ export class LogWriter {
 
   #add(space: Space, line: string): number {
     if (isExpiring(space)) this.#version = 2;
-    const bytes = utf8Length(line) + 1;
+    const bytes = textBytes(line) + 1;
     this.#lines.push(`${line}\n`);
     this.bytes += bytes;
     return bytes;
@@ -180,7 +190,7 @@ export class LogReader {
     if (line.startsWith(CUTOFF_MARK)) this.#readCutoff(line.slice(CUTOFF_MARK.length));
     if (line.startsWith(SEEN_MARK)) this.#readMemory(line.slice(SEEN_MARK.length));
     if (line.startsWith('#')) return null;
-    const [, word = '', rest = ''] = /^(\S+) (.*)$/s.exec(line) ?? [];
+    const [word, rest] = splitWord(line);
     if (word === VERSION_WORD) {
       this.#hasVersion = true;
       if (rest === '1' || rest === '2') return null;
@@ -285,13 +295,19 @@ export function roleOf(written: string): LineRole {
   const mark = line.startsWith(CUTOFF_MARK) ? CUTOFF_MARK : '';
   if (mark === '' && (line.startsWith('#') || line.startsWith(`${LABEL_WORD} `)))
     return { kind: 'head' };
-  const [, checksum, text = ''] = /^(\S+) (.*)$/s.exec(line.slice(mark.length)) ?? [];
+  const [checksum, text] = splitWord(line.slice(mark.length));
   if (checksumOf(text) !== checksum) return { kind: 'unreadable' };
   const list = parseList(text);
   const entry = mark === '' ? parseEntry(list) : null;
   if (entry !== null) return { kind: 'entry', entry };
   // The length tells the lists of a network's two lasting spaces apart.
   return { kind: 'note', subject: JSON.stringify([mark, list[0], list.length]) };
+}
+
+/** Splits a line at its first space. Both parts are empty if it has none. */
+function splitWord(line: string): readonly [word: string, rest: string] {
+  const at = line.indexOf(' ');
+  return at < 0 ? ['', ''] : [line.slice(0, at), line.slice(at + 1)];
 }
 
 /** The mark may itself have been cut short. */
@@ -301,7 +317,7 @@ function isCutMark(line: string): boolean {
 
 /** The list that follows a checksum. Empty if that is wrong. */
 function checkedList(line: string): readonly unknown[] {
-  const [, checksum, text = ''] = /^(\S+) (.*)$/s.exec(line) ?? [];
+  const [checksum, text] = splitWord(line);
   return checksumOf(text) === checksum ? parseList(text) : [];
 }
 
@@ -355,20 +371,22 @@ export function valueText(bytes: Uint8Array): string | { readonly hex: string } 
   }
 }
 
+/** The result is valid until the next checksum or value. */
 function readValue(shown: unknown): Uint8Array | null {
-  if (typeof shown === 'string') return utf8(shown);
+  if (typeof shown === 'string') return encoded(shown);
   const { hex } = (shown ?? {}) as { hex?: unknown };
-  if (typeof hex !== 'string' || !/^(?:[0-9a-f]{2})*$/.test(hex)) return null;
-  const bytes = new Uint8Array(hex.length / 2);
-  for (let i = 0; i < bytes.length; i += 1)
-    bytes[i] = Number.parseInt(hex.slice(2 * i, 2 * i + 2), 16);
-  return bytes;
+  return typeof hex === 'string' ? fromDigits(hex, 'hex') : null;
+}
+
+/** Encodes a text. The result is valid until the next call. */
+function encoded(text: string): Uint8Array {
+  const fits = 3 * text.length <= scratch.length;
+  return fits ? scratch.subarray(0, encoder.encodeInto(text, scratch).written) : utf8(text);
 }
 
 function checksumOf(text: string): string {
-  const fits = 3 * text.length <= scratch.length;
-  const bytes = fits ? scratch.subarray(0, encoder.encodeInto(text, scratch).written) : utf8(text);
-  return crc32(bytes).toString(16).padStart(8, '0');
+  writeUint32(checksumBytes, 0, crc32(encoded(text)));
+  return toHex(checksumBytes);
 }
 
 const VERSION_WORD = 'networkdb-tables';
@@ -380,4 +398,5 @@ const MAX_DAMAGED = 16;
 const encoder = new TextEncoder();
 /** Saves an allocation for each line. */
 const scratch = new Uint8Array(8_192);
+const checksumBytes = new Uint8Array(4);
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });

@@ -6,6 +6,7 @@ import type { StoredEntry } from '../../store/entry.ts';
 import { isLasting, networkOf } from '../../store/spaces.ts';
 import type { TableWarnings } from '../../warnings.ts';
 import { Backlog } from './backlog.ts';
+import { Compaction } from './compaction.ts';
 import { DamagedCopy } from './damage.ts';
 import type { Pace } from './log-contents.ts';
 import { LogContents } from './log-contents.ts';
@@ -16,10 +17,10 @@ import { VolumeTrial } from './volume.ts';
 import { FileFullError } from './whole-texts.ts';
 
 /*
- * Persists network-owned entries in case all members stop. Changes are appended within a second. After
- * startup, and when half of the file is dead, a new file is written and replaces the old one once complete.
- * A power cut therefore loses only the latest changes, and startup undoes manual changes to the file's
- * encoding or permissions.
+ * Persists network-owned entries in case all members stop. Changes are appended within a second. When half
+ * of the file is outdated (`compaction.ts`), a new file is written and replaces the old one once complete.
+ * A power cut therefore loses only the latest changes. A start also rewrites a file that is damaged, or whose
+ * encoding or permissions were changed.
  *
  * The newest tombstones are saved too, so files of different ages can return in any order. Each key's
  * newest write or delete wins, and no file can revive an entry that another has deleted. The serial numbers
@@ -61,6 +62,7 @@ export class TablesFile {
   readonly #state: Context;
   readonly #file: LogFile;
   readonly #contents: LogContents;
+  readonly #compaction: Compaction;
   readonly #backlog: Backlog;
   readonly #sharing: Sharing;
   /** Warnings that wait for the end of a pass. During `open`, nobody listens yet. */
@@ -68,10 +70,6 @@ export class TablesFile {
   readonly #damage: DamagedCopy;
   readonly #room: Room;
   readonly #trial: VolumeTrial;
-  /** Negative until this process has written the whole file. */
-  #compactAbove = -1;
-  /** The size of the values that were replaced, deleted or have expired since the last rewrite began. */
-  #deadBytes = 0;
   /** Whether the file may hold writes of another process that we lack. */
   #isUnread = true;
   /** Whether the file lacks more than the noted changes, so that an append will not do. */
@@ -93,11 +91,13 @@ export class TablesFile {
     this.#backlog = new Backlog(state.clock, () => {
       if (this.#phase === 'running' && this.#obstacle === null) state.warn.tablesFileBehind(path);
     });
+    this.#compaction = new Compaction(this.#file);
     this.#contents = new LogContents(
       state,
       this.#file,
       new TextDecoder().decode(label),
       this.#backlog,
+      this.#compaction.needed,
     );
     this.#sharing = new Sharing(state);
     const report = (warning: (warn: TableWarnings) => void): void =>
@@ -120,13 +120,17 @@ export class TablesFile {
    * @throws GossipError with `ERR_FILE`
    */
   async open(): Promise<void> {
+    const { watchers } = this.#state.store;
+    // The entries that are read count for the file's size, but are no changes to save.
+    watchers.push({
+      stored: () => undefined,
+      counted: (entry, change) => this.#count(entry, change),
+    });
     const isOurs = await this.#acquire();
     await (isOurs ? this.#read() : this.#file.undisturbed(() => this.#read()));
     this.#isUnread = !isOurs;
-    this.#state.store.watchers.push({
-      stored: (entry) => this.#note(entry),
-      freed: (entry) => this.#noteDead(entry),
-    });
+    watchers.push({ stored: (entry) => this.#note(entry) });
+    if (isOurs) await this.#file.removeUnfinished();
     this.#state.forgotten.collectNews(() => this.#saveAfter(DELAY_MS));
     // Twice, because it takes a second refusal to blame the volume.
     const probe = (): Promise<void> => this.#file.append('');
@@ -184,11 +188,6 @@ export class TablesFile {
     return this.#isIncomplete || this.#contents.changeCount > 0;
   }
 
-  get #isCompactionDue(): boolean {
-    const { bytes } = this.#file;
-    return bytes > this.#compactAbove || 2 * this.#deadBytes > bytes + SPARE_BYTES;
-  }
-
   /** A pass after which the process may end. Never rejects. */
   async #saveOrWarn(): Promise<void> {
     if (await this.#file.wasReplaced()) this.#isIncomplete = true;
@@ -199,7 +198,7 @@ export class TablesFile {
     this.#state.warn.tablesFileUnsaved(this.#file.path, reasonOf(obstacle));
   }
 
-  /** A pass that outwaits the lock of a holder that has gone, since nobody may be left to save after this node. */
+  /** A pass that waits for a dead process's lock to expire, because nobody may be left to save after this node. */
   async #saveAsHeir(): Promise<Obstacle | null> {
     const { clock } = this.#state;
     for (;;) {
@@ -233,11 +232,12 @@ export class TablesFile {
     this.#saveAfter(DELAY_MS);
   }
 
-  #noteDead({ space, valueBytes }: StoredEntry): void {
-    if (!isLasting(space)) return;
-    this.#deadBytes += valueBytes;
+  #count(entry: StoredEntry, change: 1 | -1): void {
+    if (!isLasting(entry.space)) return;
+    this.#compaction.count(entry, change);
+    if (change > 0 || !entry.isLive) return;
     this.#room.mayHaveSpareLines();
-    if (this.#isCompactionDue) this.#saveAfter(DELAY_MS);
+    if (this.#compaction.isDue) this.#saveAfter(DELAY_MS);
   }
 
   #saveAfter(delayMs: number): void {
@@ -262,7 +262,7 @@ export class TablesFile {
     this.onOutcome?.(this.#file.path, isFailing ? reasonOf(obstacle) : null);
     if (obstacle === null) {
       const { hasNews } = this.#state.forgotten;
-      if (this.#hasUnsaved || hasNews || this.#isCompactionDue) this.#saveAfter(DELAY_MS);
+      if (this.#hasUnsaved || hasNews || this.#compaction.isDue) this.#saveAfter(DELAY_MS);
     } else if (obstacle === 'locked') {
       this.#saveAfter(LOCKED_MS);
     } else {
@@ -295,7 +295,7 @@ export class TablesFile {
       await this.#room.makeFor(async () => {
         if (this.#isIncomplete) return this.#complete();
         const hasAppended = await this.#appendOrRewrite(() => this.#contents.append());
-        if (hasAppended && this.#isCompactionDue) await this.#compact();
+        if (hasAppended && this.#compaction.isDue) await this.#compact();
       });
       return null;
     } catch (error) {
@@ -311,11 +311,12 @@ export class TablesFile {
   }
 
   async #read(): Promise<void> {
-    this.#damage.found = await this.#contents.read();
-    if (this.#damage.found === 'zeros') this.#isIncomplete = true;
+    const { damage, ...condition } = await this.#contents.read();
+    this.#damage.found = damage;
+    if (damage === 'zeros') this.#isIncomplete = true;
     this.#room.mayHaveSpareLines();
     this.#isUnread = false;
-    this.#compactAbove = -1;
+    this.#compaction.fileRead(condition);
   }
 
   /** A rewrite needs the folder and an append needs the file, so one may work where the other fails. @returns whether it appended */
@@ -367,27 +368,22 @@ export class TablesFile {
       if (isOutOfSpace(error)) await this.#room.shrink(isWanted);
       if (this.#file.bytes >= bytes)
         this.#reports.push((warn) => warn.tablesFileNotCompacted(path, error as Error));
-      this.#postponeCompaction();
+      this.#compaction.rewriteEnded(false);
     });
   }
 
   async #rewrite(pace: Pace | null = null): Promise<void> {
     const wasIncomplete = this.#isIncomplete;
-    this.#deadBytes = 0;
+    this.#compaction.rewriteBegan();
     await this.#damage.setAside();
     this.#isIncomplete = false;
     try {
-      if (await this.#contents.rewrite(pace, () => this.#confirmLock())) this.#postponeCompaction();
+      if (await this.#contents.rewrite(pace, () => this.#confirmLock()))
+        this.#compaction.rewriteEnded(true);
     } catch (error) {
       this.#isIncomplete ||= wasIncomplete;
       throw error;
     }
-  }
-
-  /** Until the file has doubled, or has used half of the room that is left. */
-  #postponeCompaction(): void {
-    const { bytes, maxBytes } = this.#file;
-    this.#compactAbove = Math.min(2 * bytes + SPARE_BYTES, (bytes + maxBytes) / 2);
   }
 }
 
@@ -403,5 +399,3 @@ const RETRY_MS = 5_000;
 const FULL_MS = 60_000;
 /** A little longer than the lock of a dead process lasts. */
 const ORPHANED_MS = 11_000;
-/** The file may exceed twice the size of its entries by this much. */
-const SPARE_BYTES = 65_536;

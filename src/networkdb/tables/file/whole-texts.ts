@@ -1,5 +1,6 @@
+import { textBytes } from '../../../codec/index.ts';
 import type { FileStore, FileStreams } from '../../../runtime/index.ts';
-import { TransportError, utf8Length } from '../../../runtime/index.ts';
+import { TransportError } from '../../../runtime/index.ts';
 
 /*
  * The file system reads and replaces a file piece by piece. A store from the user or the simulator takes a file as
@@ -30,7 +31,7 @@ export function wholeTexts(files: FileStore): FileStreams {
     async replace(path, pieces) {
       let [text, bytes] = ['', 0];
       for await (const piece of pieces) {
-        bytes += utf8Length(piece);
+        bytes += textBytes(piece);
         if (bytes > MAX_WHOLE_BYTES) throw new FileFullError(path);
         text += piece;
       }

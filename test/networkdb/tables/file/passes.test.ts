@@ -100,7 +100,7 @@ test('a full file from which nothing can go is not read again at every retry', a
 });
 
 test('a compaction that fails is not repeated at once, and appending goes on without further headers', async () => {
-  for (const text of ['', `${logHead('')}# a comment\n`]) {
+  for (const text of ['', logHead('') + entryOf('a', 'old') + entryOf('a', 'new', 2)]) {
     const disk = Object.assign(new Disk(), { canReplace: false });
     disk.set(PATH, text);
     await withNode(async ({ save }) => {
@@ -113,14 +113,13 @@ test('a compaction that fails is not repeated at once, and appending goes on wit
 
 test('a large value that is replaced causes one compaction, and one of an owned table none', async () => {
   await withNode(async ({ world, disk, network, save }) => {
-    const [before, large] = [disk.replacements, 'x'.repeat(50_000)];
+    const [before, large] = [disk.replacements, 'x'.repeat(100_000)];
     const owned = network.table('owned', utf8());
     for (const value of [large, large, 'small']) owned.set('k', value);
     await save('k');
     assert.equal(disk.replacements, before);
     assert.equal(disk.get(PATH)?.match(/^networkdb-tables/gm)?.length, 1);
-    const lasting = network.table('t', utf8(), { lifetime: 'network' });
-    for (const value of [large, large]) lasting.set('k', value);
+    await save('k', large);
     await save('k');
     await world.sleep(3_000);
     assert.equal(disk.replacements, before + 1);
@@ -171,10 +170,16 @@ test('tombstones stay in a full file if giving them up would not make enough roo
   });
 });
 
+/** A disk whose file is due for a compaction that takes more than one write. */
+function outdatedDisk(): Disk {
+  return diskWith(
+    entryOf('large', 'x'.repeat(1_200_000)) + entryOf('large', 'x'.repeat(1_100_000), 2),
+  );
+}
+
 for (const event of ['leaves', 'loses its lock'] as const) {
   test(`a node that ${event} during a long compaction gives it up, and writes nothing more`, async () => {
-    const disk = new Disk();
-    disk.set(PATH, logHead('') + entryOf('large', 'x'.repeat(1_100_000)));
+    const disk = outdatedDisk();
     let resume = (): void => undefined;
     disk.onReplace = () => new Promise<void>((resolve) => (resume = resolve));
     await withNode(async ({ world, db, table, warnings }) => {
@@ -194,7 +199,7 @@ for (const event of ['leaves', 'loses its lock'] as const) {
 }
 
 slow('a node that stays open after leave() finishes the compaction that it gave up', async () => {
-  const disk = diskWith(entryOf('large', 'x'.repeat(1_100_000)));
+  const disk = outdatedDisk();
   let resume = (): void => undefined;
   disk.onReplace = () => new Promise<void>((resolve) => (resume = resolve));
   await withNode(async ({ world, db, table }) => {

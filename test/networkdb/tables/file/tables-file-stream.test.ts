@@ -56,7 +56,10 @@ async function start(world: World, files: MemoryFiles) {
 async function startCompacting(world: World, files: SlowDisk) {
   const started = await start(world, files);
   await world.sleep(3_000);
-  for (let at = 0; at < 10; at += 1) started.table.set(`large-${at}`, LARGE);
+  for (const value of [LARGE + 'x'.repeat(20_000), LARGE]) {
+    await world.sleep(1_000);
+    for (let at = 0; at < 10; at += 1) started.table.set(`large-${at}`, value);
+  }
   await world.until(() => files.isReplacing);
   return started;
 }

@@ -1,0 +1,25 @@
+import zlib from 'node:zlib';
+
+/* CRC-32 as in IEEE 802.3. */
+
+/** Node 21, 22.0 and 22.1 lack this function, so a named import would fail there. */
+const native = zlib.crc32 as typeof zlib.crc32 | undefined;
+
+/** Up to this length, a loop is faster than the call into Node. */
+const MAX_LOOP_BYTES = 64;
+
+const TABLE: Uint32Array = new Uint32Array(256).map((_, byte) => {
+  let value = byte;
+  for (let bit = 0; bit < 8; bit += 1) value = value & 1 ? (value >>> 1) ^ 0xedb88320 : value >>> 1;
+  return value;
+});
+
+/** CRC-32 of `bytes`, 0 to 2^32 - 1. */
+export function crc32(bytes: Uint8Array): number {
+  if (bytes.length > MAX_LOOP_BYTES && native !== undefined) return native(bytes);
+  let crc = 0xffffffff;
+  for (let i = 0; i < bytes.length; i += 1) {
+    crc = (crc >>> 8) ^ (TABLE[(crc ^ (bytes[i] as number)) & 0xff] as number);
+  }
+  return (crc ^ 0xffffffff) >>> 0;
+}

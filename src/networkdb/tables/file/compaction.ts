@@ -1,0 +1,68 @@
+import type { StoredEntry } from '../../store/entry.ts';
+import type { LogFile } from './log-file.ts';
+import { NeededSize } from './needed-size.ts';
+
+/*
+ * The tables file is compacted when it has twice the size that its entries need, or when reading it has shown a reason.
+ *
+ * The needed size is an estimate, and a compaction can fail. Neither may lead to one rewrite after another. So the next
+ * attempt also waits until the file has doubled, or until half of it has become outdated since the last one.
+ */
+
+/** The file may exceed twice the size of its entries by this much. */
+const SPARE_BYTES = 65_536;
+/** A smaller file may take years to double, and is cheap to rewrite. So a start removes its deleted values. */
+const SMALL_BYTES = 1_048_576;
+
+/** What reading a file has shown. */
+export interface FileCondition {
+  /** Whether it is whole, and has the header, line endings and kinds of lines that this release writes. */
+  readonly isRegular: boolean;
+  /** Whether it holds values that were replaced or deleted, or have expired. */
+  readonly hasOutdatedLines: boolean;
+}
+
+/** Decides when the tables file is compacted. */
+export class Compaction {
+  readonly needed: NeededSize = new NeededSize();
+  readonly #file: LogFile;
+  #isRequested = false;
+  #retriesAbove = -1;
+  /** The size of the values that were replaced, deleted or have expired since the last rewrite began. */
+  #outdatedBytes = 0;
+
+  constructor(file: LogFile) {
+    this.#file = file;
+  }
+
+  get isDue(): boolean {
+    const { bytes } = this.#file;
+    const mayTry = bytes > this.#retriesAbove || 2 * this.#outdatedBytes > bytes + SPARE_BYTES;
+    return mayTry && (this.#isRequested || bytes > this.#doubled(this.needed.bytes));
+  }
+
+  /** Counts a lasting entry that enters or leaves the store. */
+  count(entry: StoredEntry, change: 1 | -1): void {
+    this.needed.count(entry, change);
+    if (change < 0 && entry.isLive) this.#outdatedBytes += entry.valueBytes;
+  }
+
+  fileRead({ hasOutdatedLines, isRegular }: FileCondition): void {
+    this.#isRequested = !isRegular || (hasOutdatedLines && this.#file.bytes < SMALL_BYTES);
+    this.#retriesAbove = -1;
+  }
+
+  rewriteBegan(): void {
+    this.#outdatedBytes = 0;
+  }
+
+  rewriteEnded(isDone: boolean): void {
+    if (isDone) this.#isRequested = false;
+    this.#retriesAbove = this.#doubled(this.#file.bytes);
+  }
+
+  /** In a store with a size limit, the result leaves half of the remaining room. */
+  #doubled(bytes: number): number {
+    return Math.min(2 * bytes + SPARE_BYTES, (bytes + this.#file.maxBytes) / 2);
+  }
+}

@@ -1,0 +1,72 @@
+import type { SavedEntry, StoredEntry } from '../../store/entry.ts';
+import type { TablePlace } from '../../store/map-keys.ts';
+import { TableMap } from '../../store/map-keys.ts';
+
+/*
+ * Estimates how large a new tables file would be, without formatting the entries. An entry's weight is the size of
+ * its key and value, plus a constant. Its line can be far longer, because binary values take two digits per byte and
+ * JSON escapes characters. So each table's weight is scaled by what its lines have really taken.
+ */
+
+/** About what a line takes besides its key and value. */
+export const LINE_BYTES = 80;
+
+interface Tally {
+  /** The weight of the entries in the store. */
+  held: number;
+  /** The weight and the size of the lines that were read or written. */
+  lineWeight: number;
+  lineBytes: number;
+}
+
+/** The size that the store's lasting entries and tombstones need in the file. */
+export class NeededSize {
+  bytes = 0;
+  /** The total weight of those entries. */
+  weight = 0;
+  readonly #values = new TableMap<Tally>();
+  readonly #deletes = new TableMap<Tally>();
+
+  /** Counts an entry that enters or leaves the store. */
+  count(entry: StoredEntry, change: 1 | -1): void {
+    const tables = entry.isDeleted ? this.#deletes : this.#values;
+    let tally = tables.get(entry);
+    if (tally === undefined) tables.set(entry, (tally = { held: 0, lineWeight: 1, lineBytes: 1 }));
+    const weight = change * weightOf(entry);
+    this.weight += weight;
+    this.bytes -= bytesOf(tally);
+    tally.held += weight;
+    this.bytes += bytesOf(tally);
+    if (tally.held === 0) tables.delete(entry);
+  }
+
+  /** Learns from a line that was written. */
+  wrote(entry: StoredEntry, lineBytes: number): void {
+    this.#learn(entry, entry.isDeleted, weightOf(entry), lineBytes);
+  }
+
+  /** Learns from a line that was merged into the store. @returns its weight */
+  read({ address, version }: SavedEntry, lineBytes: number): number {
+    const weight = LINE_BYTES + address.key.length + version.value.length;
+    this.#learn(address, version.isDeleted, weight, lineBytes);
+    return weight;
+  }
+
+  #learn(place: TablePlace, isDeleted: boolean, weight: number, lineBytes: number): void {
+    const tally = (isDeleted ? this.#deletes : this.#values).get(place);
+    if (tally === undefined) return;
+    this.bytes -= bytesOf(tally);
+    tally.lineWeight += weight;
+    tally.lineBytes += lineBytes;
+    this.bytes += bytesOf(tally);
+  }
+}
+
+/** A tombstone may keep its last value in memory, but not in the file. */
+function weightOf({ isDeleted, key, valueBytes }: StoredEntry): number {
+  return LINE_BYTES + key.length + (isDeleted ? 0 : valueBytes);
+}
+
+function bytesOf({ held, lineBytes, lineWeight }: Tally): number {
+  return Math.round(held * (lineBytes / lineWeight));
+}
