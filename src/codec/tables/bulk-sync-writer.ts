@@ -51,18 +51,21 @@ export class BulkSyncWriter {
 
   /**
    * @param contentBytes - estimated content size; allocated up front if `isLikely` is true
+   * @param sent - a writer whose message is no longer needed. Reusing its buffer spares the sender full garbage collections
    * @throws as `encodeBulkSync`
    */
   constructor(
     head: BulkSyncHead,
     contentBytes: { readonly atMost: number; readonly isLikely: boolean },
+    sent?: BulkSyncWriter,
   ) {
     const { atMost, isLikely } = contentBytes;
     this.#head = head;
     this.#start = this.#fields(Number.MAX_SAFE_INTEGER, true).length + HEADERS_BYTES;
     this.#maxBytes = this.#start + Math.ceil(atMost * (1 + HEADERS_SHARE)) + FIRST_BYTES;
     const firstBytes = isLikely ? this.#maxBytes : this.#start + FIRST_BYTES;
-    this.#out = new ByteWriter(new Uint8Array(firstBytes));
+    const used = sent === undefined ? NO_BYTES : sent.#out.bytes;
+    this.#out = new ByteWriter(used.length >= firstBytes ? used : new Uint8Array(firstBytes));
     this.#out.at = this.#start;
   }
 

@@ -69,6 +69,24 @@ for (const { atMost, isLikely } of [
   });
 }
 
+test('a chunk takes the buffer of a sent one, and shows none of its bytes', () => {
+  const [room, tail] = [
+    { atMost: 100_000, isLikely: true },
+    { time: 0, isRequest: false },
+  ];
+  const write = (writer: BulkSyncWriter): Uint8Array => {
+    for (const event of events) writer.addTableEvent(event);
+    return writer.finish(tail);
+  };
+  const sent = new BulkSyncWriter(head, room);
+  const message = write(sent);
+  const expected = message.slice();
+  new Uint8Array(message.buffer).fill(0xff);
+  const next = write(new BulkSyncWriter(head, room, sent));
+  assert.ok(next.buffer === message.buffer);
+  assert.deepEqual(next, expected);
+});
+
 test('an empty bulk sync equals one built from parts', () => {
   const writer = new BulkSyncWriter({ node: '', networks: [] }, { atMost: 0, isLikely: false });
   const payload = encodeCompoundMessage([]);

@@ -1,4 +1,4 @@
-import type { Space, TableMemory } from '../../../codec/index.ts';
+import type { KeptBytes, Space, TableMemory } from '../../../codec/index.ts';
 import {
   arrayOf,
   crc32,
@@ -65,7 +65,7 @@ export function logHead(label: string, version: number = 1): string {
 /** Formats an entry, without a newline. */
 export function entryLine(entry: EntryPlace & EntryVersion): string {
   const { space, table, key, owner, time, isDeleted } = entry;
-  const shown = isDeleted ? null : valueText(arrayOf(keptPayloadOf(entry)));
+  const shown = isDeleted ? null : keptValueText(keptPayloadOf(entry));
   return lineOf([networkOf(space), table, key, shown, owner, time, ...lastItemsOf(entry)]);
 }
 
@@ -369,6 +369,12 @@ export function valueText(bytes: Uint8Array): string | { readonly hex: string } 
   } catch {
     return { hex: toHex(bytes) };
   }
+}
+
+/** A short value is stored as one character per byte. If those are ASCII, it is its own text. */
+function keptValueText(value: KeptBytes): ReturnType<typeof valueText> {
+  const isAscii = typeof value === 'string' && !/[\x80-\xff]/.test(value);
+  return isAscii ? value : valueText(arrayOf(value));
 }
 
 /** The result is valid until the next checksum or value. */

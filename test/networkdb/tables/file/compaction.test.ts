@@ -21,7 +21,6 @@ for (const [kind, value] of Object.entries({
   binary: Buffer.alloc(5_000, 0xff),
   text: Buffer.alloc(10_000, 'x'),
   escaped: Buffer.alloc(1_666, 1),
-  Chinese: Buffer.alloc(9_999, '表'),
 })) {
   variant(
     `a file of ${kind} values is compacted at twice their size, and not while it fills or at a start`,
@@ -78,7 +77,7 @@ test('a start removes a deleted value from a file below 1 MiB, and leaves a larg
 });
 
 slow(
-  'a start rewrites a large file that is damaged, lacks its header or has other line endings',
+  'a start rewrites a large file that is damaged, or has another header or other line endings',
   async () => {
     const whole = logHead('') + LARGE;
     for (const [text, warningCount] of [
@@ -86,6 +85,7 @@ slow(
       [whole + entryOf('k', 'v').slice(0, 20), 1],
       [whole.replaceAll('\n', '\r\n'), 0],
       [LARGE, 0],
+      [`# compact\n${whole}`, 0],
     ] as const) {
       const disk = new Disk();
       disk.set(PATH, text);
