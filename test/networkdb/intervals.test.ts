@@ -94,7 +94,7 @@ test('a tombstone is freed within a reap period of tables.reapEntryMs', async ()
         own.delete('key');
         return timeUntil(
           world,
-          () => world.node('n1').db.stats().tables.limits['maxTombstones']?.used === 0,
+          () => world.node('n1').db.stats().tables.limits.maxTombstones.used === 0,
         );
       },
     );

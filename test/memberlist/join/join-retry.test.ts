@@ -44,8 +44,9 @@ const FAILURES: Record<string, Scene> = {
 for (const [cause, scene] of Object.entries(FAILURES)) {
   test(`after ${cause}, a node soon meets its seed and shares its entries`, () =>
     play(async (db, world) => {
-      await scene(db, world);
+      // The network comes first, because a member that is not ready yet asks its seeds anyway.
       (await db.joinNetwork('shop')).table('t', json()).set('key', 1);
+      await scene(db, world);
       await world.sleep(2_600);
       world.names.set('seed.test', [SEED]);
       const seed = await world.spawn({ join: false, host: SEED });

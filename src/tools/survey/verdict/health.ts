@@ -89,7 +89,7 @@ function outliers(
   const kinds = [...groupBy(members, ({ status }) => valueOf(status)).values()];
   const [most = [], ...others] = kinds.sort((a, b) => b.length - a.length);
   return others.slice(0, MAX_NAMED).map((odd) => {
-    const [theirs, usual] = [(odd[0] as Answered).status, (most[0] as Answered).status];
+    const [theirs, usual] = [odd[0].status, (most[0] as Answered).status];
     return `${named(odd.map(({ name }) => name))}: ${valueOf(theirs, usual)}; most members have ${valueOf(usual, theirs)}`;
   });
 }
