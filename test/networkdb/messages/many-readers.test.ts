@@ -222,3 +222,24 @@ test('a table subscription that ends early is ready', () =>
     await Promise.all([closed.ready, aborted.ready, overflowed.ready]);
     assert.equal(calls.total, 1);
   }));
+
+for (const pauseMs of [0, 5]) {
+  test(`the budget starts over in each turn, so listeners that close a turn later miss nothing, with pauses of ${pauseMs} ms`, async () => {
+    await using db = await NetworkDB.create({ bindAddress: '127.0.0.1', bindPort: 0 });
+    const channel = (await db.joinNetwork('n')).channel('c', json());
+    const sizes = [100, 1_000, 600, 600];
+    const heard = sizes.map(() => 0);
+    const rooms = sizes.map((size, room) =>
+      upTo(size).map(() =>
+        channel.subscribe(() => (heard[room]! += 1), { topics: [`${room}`], local: true }),
+      ),
+    );
+    for (const [room, listeners] of rooms.entries()) {
+      if (pauseMs > 0) await new Promise((resolve) => setTimeout(resolve, pauseMs));
+      await channel.publish('last', { topics: [`${room}`] });
+      await new Promise((resolve) => setImmediate(resolve));
+      for (const listener of listeners) listener.close();
+    }
+    assert.deepEqual(heard, sizes);
+  });
+}

@@ -50,6 +50,8 @@ export class Dispatcher {
     if (this.#lastQueued !== null && isBefore(subscriber, this.#lastQueued))
       this.#heap.add(subscriber);
     else this.#queue.push((this.#lastQueued = subscriber));
+    // Now, so that the budget starts over before a `setImmediate` that the publisher calls next.
+    this.#budget.useTurn();
     void RESOLVED.then(this.#deliverFirst);
   }
 
