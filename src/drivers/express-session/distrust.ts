@@ -24,12 +24,16 @@ const MIN_PATIENCE_MS = 200;
 /** Time that repairs get after a stall, a suspicion or a return. */
 const CATCH_UP_MS = 10_000;
 
-/** Whether a save can do without these members, because each will ask a member that has it. */
+/**
+ * Whether a save can do without these members, because each will ask a member that has it.
+ *
+ * @param hasThird - finds out whether a member that has confirmed the save also answers questions
+ */
 export function canSaveWithout(
   { detector }: LocalNode,
   members: readonly string[],
-  holders: readonly string[],
-): boolean {
+  hasThird: () => Promise<boolean>,
+): boolean | Promise<boolean> {
   const reasons = members.map((name) =>
     detector?.runsOn(name) === true ? detector.reasonFor(name) : null,
   );
@@ -38,7 +42,7 @@ export function canSaveWithout(
   // Two members whose links have just broken might ask only each other.
   if (second !== undefined) return false;
   // A member may be running behind its closed port, and then needs a third one to ask.
-  return reason === undefined || holders.length > 0;
+  return reason === undefined || hasThird();
 }
 
 /** Notices that writers may have skipped this member. */
