@@ -66,6 +66,11 @@ export class GatewayDirectory {
     this.setWeight(this.#weight);
   }
 
+  /** Whether a member is listed as a gateway. Other programs can join the gateways' network too. */
+  has(member: string): boolean {
+    return this.#gateways.has(member);
+  }
+
   /** Whether another gateway takes agents. */
   get hasOthers(): boolean {
     for (const { key, value } of this.#gateways.entries({ limit: MAX_GATEWAYS })) {

@@ -224,7 +224,11 @@ export class Gateway<State = unknown, Request = unknown> implements AsyncDisposa
     void this.#supervise(this.#directory.follow(signal, () => this.#pushGatewayList()));
     void this.#supervise(this.#watchDuplicates(presence, signal));
     const { store } = options;
-    if (store) new Recorder({ store, network, agents: this.agents, graceMs }, signal);
+    if (store)
+      new Recorder(
+        { store, network, agents: this.agents, gateways: this.#directory, graceMs },
+        signal,
+      );
   }
 
   /** Accepts a new connection. @internal */
@@ -344,11 +348,15 @@ export class Gateway<State = unknown, Request = unknown> implements AsyncDisposa
     const call = { kind: 'remove', id } as const;
     // The list of agents lags behind an agent that moves, so every gateway is told.
     const others = this.#network.peers().filter((name) => name !== this.#network.node.name);
+    const listed = new Set(others.filter((name) => this.#directory.has(name)));
     const wasHere = this.#remove(id);
     const results = await Promise.all(
       others.map((name) => this.#relay.call(name, call, REMOVE_MS)),
     );
-    const missing = others.filter((_, at) => typeof results[at] === 'string');
+    // A member that refuses has no agents, unless it is a gateway that is stopping.
+    const missing = others.filter((name, at) =>
+      results[at] === 'unserved' ? listed.has(name) : typeof results[at] === 'string',
+    );
     if (missing.length > 0) {
       const text = `the agent may still be connected to ${missing.join(', ')}, which did not confirm`;
       throw new TimeoutError('ERR_TIMEOUT', text, { missing });

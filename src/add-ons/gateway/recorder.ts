@@ -51,6 +51,8 @@ export interface RecorderParts {
     get(id: string): AgentInfo | undefined;
     watch(options: { readonly signal: AbortSignal }): AsyncIterable<AgentInfo>;
   };
+  /** The members of the network that are gateways. */
+  readonly gateways: { has(member: string): boolean };
   /** Time after which an agent that is recorded as up, but has not reconnected, is marked down. */
   readonly graceMs: number;
 }
@@ -164,10 +166,13 @@ export class Recorder {
   }
 
   #isResponsible(id: string, status: 'up' | 'down', gateway: string): boolean {
-    const { network } = this.#parts;
+    const { network, gateways } = this.#parts;
     if (gateway === network.node.name) return true;
     const isGone = status === 'down' && !network.peers().includes(gateway);
-    return isGone && network.membersFor(id, { count: 1 })[0] === network.node.name;
+    if (!isGone) return false;
+    // No gateway is ranked if all of them drain beside another program. Each then writes the record.
+    const first = network.membersFor(id).find((name) => gateways.has(name));
+    return first === undefined || first === network.node.name;
   }
 
   #add(recording: AgentRecording): void {

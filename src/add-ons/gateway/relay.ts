@@ -11,8 +11,8 @@ export interface RelayCall {
   readonly body?: unknown;
 }
 
-/** How a call ended. After `lost` it may have run; after `notRun` it did not. */
-export type RelayResult = { readonly text: string } | 'lost' | 'notRun';
+/** How a call ended. After `lost` it may have run; after `notRun` it did not. `unserved` comes from a member that is no gateway, or is stopping. */
+export type RelayResult = { readonly text: string } | 'lost' | 'notRun' | 'unserved';
 
 /** Sends calls to other gateways, and answers theirs. */
 export class Relay {
@@ -40,6 +40,7 @@ export class Relay {
       return { text: await this.#service.call(member, call, { timeoutMs }) };
     } catch (error) {
       const { reason, mayHaveRun } = error instanceof GossipError ? error.fields : NO_FIELDS;
+      if (reason === 'unserved') return reason;
       if (reason !== 'unsupported' || call.kind !== 'ask')
         return mayHaveRun === false ? 'notRun' : 'lost';
       const text = await this.#older.ask(member, call, timeoutMs);

@@ -138,7 +138,7 @@ export class RequestRouter {
   async #run(leader: string, { id, body }: AgentRequest): Promise<Answer> {
     if (leader === this.#parts.network.node.name) return this.#handle(id, body);
     const result = await this.#parts.relay.call(leader, { kind: 'ask', id, body }, TIMEOUT_MS);
-    if (result === 'notRun') return NOT_RUN;
+    if (result === 'notRun' || result === 'unserved') return NOT_RUN;
     return result === 'lost' ? LOST : result.text;
   }
 

@@ -111,8 +111,11 @@ export class NetworkClient extends ClientProxy {
         .requestsTo(mainIdOf(first), request.pattern)
         .call(first.member, request, wait);
     if (listings.some(isCopiedServer)) return callListed(protocol, listings, request, wait);
-    if (isListener(first)) return protocol.listenersOf(request.pattern).callAny(request, wait);
-    return protocol.requestsOf(request.pattern).callAny(request, wait);
+    const service = isListener(first)
+      ? protocol.listenersOf(request.pattern)
+      : protocol.requestsOf(request.pattern);
+    // Otherwise a frozen member of another program could get the request, which could then go to no server.
+    return service.preferring(listings.map(({ member }) => member)).callAny(request, wait);
   }
 
   /** The node refuses a call of an unknown member at once, and records that in its metrics and traces. */

@@ -11,16 +11,20 @@ import type { Network } from './network.ts';
 export async function flushForReaders(
   network: Network,
   { tables, timeoutMs }: { readonly tables: readonly string[]; readonly timeoutMs: number },
-  canSpare?: (suspects: readonly string[], holders: readonly string[]) => boolean,
+  canSpare?: (
+    suspects: readonly string[],
+    holders: readonly string[],
+  ) => boolean | Promise<boolean>,
 ): Promise<void> {
   const { node } = network;
   const startedAt = node.clock.now();
-  const { holders, missing, tookMs } = await network.flush({ tables, timeoutMs, suspects: 'skip' });
+  const { holders, missing } = await network.flush({ tables, timeoutMs, suspects: 'skip' });
   const isNeeded = (name: string): boolean => {
     if (!node.isSuspect(name)) return !network.isJoining(name);
     return holders.length === 0 || (node.detector?.accusedSince(name) ?? Infinity) > startedAt;
   };
   const needed = missing.filter(isNeeded);
-  if (needed.length === 0 || canSpare?.(needed, holders) === true) return;
+  if (needed.length === 0 || (await canSpare?.(needed, holders)) === true) return;
+  const tookMs = node.clock.now() - startedAt;
   await network.flush({ tables, timeoutMs: Math.max(1, Math.round(timeoutMs - tookMs)) });
 }

@@ -260,3 +260,12 @@ test('views that would overwrite each other at the agent warn', async () => {
     assert.match(warnings.join(), /^WARN_USAGE .*orders overlap/);
   });
 });
+
+test('disconnect needs no confirmation from a member that is no gateway', async () => {
+  await simulate({ nodes: 2 }, async (world) => {
+    await world.node('n2').db.joinNetwork('networkdb.agents');
+    const { gateway, enter } = await gatewayOf(world);
+    await enter('ann');
+    assert.equal(await gateway.disconnect('ann'), true);
+  });
+});

@@ -102,7 +102,7 @@ slow('the backlog of a store outage is capped, and stale records are corrected l
     const get = (id: string): AgentInfo | undefined => (id === 'new' ? info(id, 'up') : undefined);
     const network = await world.node('n1').db.joinNetwork('prod');
     new Recorder(
-      { store, network, agents: { get, watch }, graceMs: 1_000 },
+      { store, network, agents: { get, watch }, gateways: new Set(['n1']), graceMs: 1_000 },
       new AbortController().signal,
     );
     await world.sleep(30_000);
@@ -168,3 +168,31 @@ test('a store that has lost its data, or went back to older data, is put right',
     assert.deepEqual([ann, bob, cy?.status], [...before, 'down']);
   });
 });
+
+slow(
+  "a lost gateway's agents are recorded as down, although a member of the network is no gateway",
+  async () => {
+    await simulate({ nodes: 3 }, async (world) => {
+      const stored = new Map<string, string>();
+      const store: AgentStore = {
+        recordAgents: async (batch) => batch.forEach(({ id, status }) => stored.set(id, status)),
+        nodes: async () => [],
+      };
+      const fleet = new SimFleet(world);
+      for (const node of world.nodes.slice(0, 2)) await fleet.serve(node, { store });
+      await world.node('n3').db.joinNetwork('networkdb.agents');
+      const lost = fleet.gateways[0]!;
+      const agents = Array.from({ length: 12 }, (_, at) =>
+        fleet.connect(`a${at}`, { gateways: [lost.url] }),
+      );
+      await world.sleep(3_000);
+      fleet.sockets.kill(lost);
+      for (const agent of agents) agent.close();
+      await world.sleep(40_000);
+      assert.deepEqual(
+        [...stored.values()],
+        agents.map(() => 'down'),
+      );
+    });
+  },
+);

@@ -270,3 +270,14 @@ slow("Nest's error replies count as failed on both sides, with one server and wi
     }
   }),
 );
+
+slow('a frozen member of another program gets none of the first requests of a Nest client', () =>
+  play(4, async (scene) => {
+    await Promise.all([scene.listen(1, 'b'), scene.listen(2, 'c')]);
+    // A flush opens the client's link to each member.
+    scene.networks[0]!.table('t').set('k', new Uint8Array(1));
+    await scene.networks[0]!.flush();
+    scene.world.node('n4').pause(60_000);
+    assert.deepEqual(await load(scene), { b: 100, c: 100 });
+  }),
+);

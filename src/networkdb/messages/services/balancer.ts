@@ -35,12 +35,14 @@ export class Balancer {
 
   /**
    * @param request - must not change until the call has ended
+   * @param listed - the members that the caller expects to serve, if it knows
    * @param read - decodes a reply, and says whether it reports a failure
    */
   async call<Result extends { readonly failure: Error | undefined }>(
     lanes: ServiceLanes,
     request: EncodedRequest,
     { signal, timeoutMs = DEFAULT_TIMEOUT_MS }: WaitOptions,
+    listed: ReadonlySet<string> | undefined,
     read: (member: string, reply: Uint8Array | null) => Result,
   ): Promise<Result> {
     const { attachments, clock, life, membership } = this.#state;
@@ -57,7 +59,7 @@ export class Balancer {
       assertOpenFor(lanes.calls.name, this.#state);
       life.assertWritable();
       attachments.requireJoined(lanes.calls.network);
-      const member = first ?? pool.next(asked) ?? skipped.shift();
+      const member = first ?? pool.next(asked, listed) ?? skipped.shift();
       if (member === undefined) throw refusal ?? noServerError(lanes.calls.name, lanes.label);
       if (!attachments.isParticipant(lanes.calls.network, member)) continue;
       asked.add(member);

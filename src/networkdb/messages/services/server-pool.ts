@@ -62,19 +62,25 @@ export class ServerPool {
     return this.#state.attachments.participants(this.lane.network);
   }
 
-  /** Chooses among the members that a call has not asked yet: by rank, then by unanswered and failed calls, then in turn. */
-  next(asked: ReadonlySet<string>): string | undefined {
+  /**
+   * Chooses among the members that a call has not asked yet: by rank, then by unanswered and failed calls, then in turn.
+   *
+   * @param listed - if given, all other members come last
+   */
+  next(asked: ReadonlySet<string>, listed?: ReadonlySet<string>): string | undefined {
     const members = this.#members;
+    const rankOf = (name: string): number =>
+      Math.max(this.#rank(name), listed?.has(name) === false ? RANK.unlikely : RANK.ready);
     let best = { at: -1, rank: Infinity, load: 0 };
     let serverCount: number | undefined;
     for (let step = 0; step < members.length; step += 1) {
       const at = (this.#turn + step) % members.length;
       const member = members[at] as string;
       if (asked.has(member)) continue;
-      const [rank, record] = [this.#rank(member), this.#records.get(member)];
+      const [rank, record] = [rankOf(member), this.#records.get(member)];
       let load = this.#parts.callers.unanswered(this.lane, member);
       if (record !== undefined && record.failures > 0) {
-        serverCount ??= members.filter((name) => this.#rank(name) <= RANK.suspect).length;
+        serverCount ??= members.filter((name) => rankOf(name) <= RANK.suspect).length;
         if (!record.deservesTrial(serverCount)) load += record.failures;
       }
       if (rank < best.rank || (rank === best.rank && load < best.load)) best = { at, rank, load };

@@ -146,6 +146,7 @@ export class Service<Request, Reply> {
   readonly #request: TableCodec<Request>;
   readonly #reply: TableCodec<Reply>;
   readonly #failureOf: ServiceOptions['failureOf'];
+  #listed: ReadonlySet<string> | undefined;
 
   /** @throws StateError `ERR_NAME_INVALID`, `ERR_ARGUMENT_INVALID` */
   constructor(
@@ -268,6 +269,16 @@ export class Service<Request, Reply> {
       : this.#call(ANY_MEMBER, request, wait, null);
   }
 
+  /**
+   * For a driver that keeps a list of its servers: `callAny()` of this handle then asks all other members last.
+   *
+   * @internal
+   */
+  preferring(members: readonly string[]): this {
+    this.#listed = new Set(members);
+    return this;
+  }
+
   #answerTraced(
     answer: Answer,
     request: unknown,
@@ -309,10 +320,16 @@ export class Service<Request, Reply> {
       if (to === ANY_MEMBER) {
         // Copied, because the caller may reuse its buffer before the next member is asked.
         const copy = { body: new Uint8Array(body), headers };
-        result = await services.balancer.call(this.#lanes, copy, wait, (member, reply) => {
-          if (event !== null) event.member = member;
-          return this.#read(member, reply);
-        });
+        result = await services.balancer.call(
+          this.#lanes,
+          copy,
+          wait,
+          this.#listed,
+          (member, reply) => {
+            if (event !== null) event.member = member;
+            return this.#read(member, reply);
+          },
+        );
       } else {
         this.#assertCallable(to);
         const reply = await services.callers.call(to, this.#lanes, { body, headers }, wait);
