@@ -15,6 +15,7 @@ import { hotReload } from './hot-reload.ts';
 import { nestNew } from './nest-new.ts';
 import { nestjs } from './nestjs.ts';
 import { nextjs } from './nextjs.ts';
+import { openid } from './openid.ts';
 import { pm2 } from './pm2.ts';
 import { pubsub } from './pubsub.ts';
 import { runtimes } from './runtimes.ts';
@@ -45,6 +46,7 @@ const APPS = {
   fastify,
   pubsub,
   'express-slow-down': expressSlowDown,
+  openid,
 };
 /** An application waits for about half of its time. More than this would starve the replicas on two cores. */
 const AT_ONCE = 3;
