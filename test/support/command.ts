@@ -90,7 +90,8 @@ export function startCommand(
     const runtime = createMemoryRuntime({
       network: cluster.network,
       host,
-      seed: visits,
+      // Far from the seeds of members, or the command would repeat their nonces.
+      seed: 1_000_000 + visits,
       ...(options.files && { files: options.files }),
     });
     runtime.setDateOffset(options.aheadMs ?? 0);
