@@ -45,8 +45,8 @@ export interface Bounds {
   readonly regroupMs: number;
 }
 
-/** What the cluster may send in one probe interval, for each pair of members. */
-export const TRAFFIC = { packets: 20, connections: 2, bytes: 8_000 } as const;
+/** What a member may send to each other one in ten seconds, on average. */
+export const TRAFFIC = { packets: 200, connections: 20, bytes: 80_000 } as const;
 
 const DEAD: readonly Sickness['kind'][] = ['frozen', 'vanished', 'killed'];
 
