@@ -53,18 +53,24 @@ export class Browser {
   }
 
   /** Sends a form, and follows its redirect as soon as it has the headers. Resolves when both answers have ended. */
-  async submit(path: string): Promise<Page> {
+  async submit(path: string, replica: Target = this.#next()): Promise<Page> {
     let follow: (location: string) => void;
     const page = new Promise<string>((resolve) => (follow = resolve))
       .then((location) => delay(ROUND_TRIP_MS, location))
       .then((location) => this.page(this.#next(), location));
-    const form = this.#send(this.#next(), path, async (response) => {
+    const form = this.#send(replica, path, async (response) => {
       const { location } = response.headers;
       if (location !== undefined) follow(location);
       await bodyOf(response);
       if (location === undefined) throw new Error('no redirect');
     });
     return (await Promise.all([page, form]))[0];
+  }
+
+  /** Like {@link submit}, while a second tab loads a page from the same replica. Rendering that page can hold up the form's save. */
+  async submitBesidePage(path: string): Promise<Page> {
+    const replica = this.#next();
+    return (await Promise.all([this.submit(path, replica), this.page(replica, '/page?tab=2')]))[0];
   }
 
   /** Opens the event stream, unless it is open. */

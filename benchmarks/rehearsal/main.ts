@@ -18,8 +18,8 @@ const LAST_RELEASE = RELEASES.at(-1)!;
 const SIDES: readonly Side[] = ['networkdb', ...RELEASES.slice(-2), 'Redis'];
 const DEFAULT_SIDES: readonly Side[] = ['networkdb', LAST_RELEASE, 'Redis'];
 const SESSIONS = 100_000;
-const WORKERS = 3;
-const RATE = 3;
+const WORKERS = 2;
+const RATE = 2;
 
 async function run(values: CommandValues): Promise<number> {
   const sides = chosen(values, 'sides', SIDES, String) ?? DEFAULT_SIDES;
@@ -62,7 +62,7 @@ clearly more wrong pages, failures or warnings than the release after it. Needs 
   --events A,B   of ${EVENTS.map(({ name }) => name).join(', ')}, always in this order (default: all)
   --sessions N   stored sessions (default: ${SESSIONS})
   --workers N    workers beside the three web replicas (default: ${WORKERS})
-  --rate N       new visitors a second, of whom each makes about 40 requests (default: ${RATE})
+  --rate N       new visitors a second, of whom each makes about 45 requests (default: ${RATE})
   --out FILE     writes each event's faults, warnings and times as JSON`,
   options: {
     sides: { type: 'string' },

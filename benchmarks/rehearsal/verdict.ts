@@ -29,7 +29,7 @@ const ALLOWANCE: Readonly<Record<Fault, number>> = {
   crash: 0,
 };
 
-/** One slow member can make each of the five others warn. */
+/** One slow moment can make each of the five members warn. */
 const TIMING_WARNINGS = 5;
 
 /** @returns a line for each way in which `ours` is worse than `release`; none if it passes */

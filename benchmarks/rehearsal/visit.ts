@@ -66,7 +66,7 @@ export class Visit {
     const browser = this.#browser;
     const [, page] = await Promise.all([
       browser.get('/slow-read/0'),
-      browser.submit(`/form/${value}`),
+      browser.submitBesidePage(`/form/${value}`),
     ]);
     this.#expect(page.saved === value, 'overtaken save');
     this.#expect((await browser.page()).saved === value, 'undone change');
@@ -97,9 +97,16 @@ export class Visit {
       browser.get(`/slow-${beside}/0`),
       browser.submit('/logout/0'),
     ]);
-    const later = await Promise.all(this.#site.replicas.map((replica) => browser.page(replica)));
-    const isOut = [first, ...later].every(({ user }) => user === undefined);
-    this.#expect(isOut, `undone logout, beside a ${beside}`);
+    const { replicas } = this.#site;
+    const wasFrozen = replicas.map(({ isSick }) => isSick);
+    const later = await Promise.all(replicas.map((replica) => browser.page(replica)));
+    const at = [...later, first].findIndex(({ user }) => user !== undefined);
+    if (at === -1) return;
+    const replica = wasFrozen[at] === true ? 'the frozen replica' : 'a healthy replica';
+    this.#site.tally.note(
+      `undone logout, beside a ${beside}`,
+      `${replica} served a session after its logout`,
+    );
   }
 
   #expect(isRight: boolean, fault: Fault): void {

@@ -37,7 +37,7 @@ type Serve = (backend: WebBackend) => Promise<() => Promise<unknown>>;
 const RENDER_MS = 10;
 /** A slow request takes this long, so that it ends after a form that was sent with it. */
 const SLOW_MS = 30;
-/** Requests a minute. A visit makes fewer than half as many, so a refusal means that hits were counted twice. */
+/** Requests a minute. A visit makes about half as many, so a refusal means that the limiter has miscounted. */
 const VISITOR_LIMIT = 100;
 const NEVER_WOKEN = new Int32Array(new SharedArrayBuffer(4));
 

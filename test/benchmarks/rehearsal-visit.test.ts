@@ -64,7 +64,7 @@ function siteWith(defect: Fault | null): RequestListener {
   return ({ url = '' }, response) => {
     const [, name = '', value = ''] = url.split('/');
     if (name in routes) routes[name]!(value, response);
-    else response.end();
+    else response.end('{}');
   };
 }
 
