@@ -56,6 +56,8 @@ const RESTART_MS = 300;
 /** Kubernetes kills a pod this long after SIGTERM. */
 const GRACE_MS = 30_000;
 const START_MS = 180_000;
+const KEY_MEMBER_MS = 200;
+/** Lets what was encrypted before a step arrive before the next, as an operator's pace would. */
 const KEY_STEP_MS = 2_000;
 
 /** Gives a replica an order, and waits for its result. */
@@ -150,11 +152,11 @@ export class Fleet extends EventEmitter<FleetEvents> {
   /** Takes all members through the three steps to a new key. Replicas that start later have only that key. */
   async changeKey(): Promise<void> {
     const take = async (step: KeyStep, key: string): Promise<void> => {
-      const all = [...this.serving, ...this.workers];
-      for (const replica of all) {
+      for (const replica of [...this.serving, ...this.workers]) {
         await order(replica, { kind: 'key', step, key });
-        await delay(KEY_STEP_MS / all.length);
+        await delay(KEY_MEMBER_MS);
       }
+      await delay(KEY_STEP_MS);
     };
     const old = this.#key;
     this.#key = newKey();
