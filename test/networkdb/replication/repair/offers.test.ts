@@ -98,6 +98,14 @@ test('an unanswered offer is repeated by stream, and times out like a chunk', ()
   assert.ok(streams < 30);
 });
 
+test('after a late answer by packet, an offer goes on in packets and waits longer', () => {
+  const { node } = waitingOffer();
+  const [first, repeat] = node.comparisons(200);
+  assert.ok(first && repeat?.route === 'stream');
+  node.answerComparison(first, { lacks: [1], storeId: 1 });
+  assert.equal(only(node.comparisons(200)).route, 'packets');
+});
+
 test('an offer ends with its peer, or with this node, and leaves no timer', () => {
   const [gone, closed] = [waitingOffer(), waitingOffer()];
   gone.node.remove('a');

@@ -241,7 +241,7 @@ export class TableComparison {
       throw new CodecError('ERR_CODEC_MALFORMED', 'a comparison names a key space twice');
     }
     if (message.isOffer === true) return this.#bulkSync.offered(message, route);
-    if (isAnswer && this.#bulkSync.offers.answered(message)) return;
+    if (isAnswer && this.#bulkSync.offers.answered(message, route)) return;
     if (!this.#state.nodes.isActive(node) || !compares(this.#state, node)) return;
     this.#sendTouches();
     this.#sampleClock();

@@ -15,7 +15,15 @@ import { Offer } from './offer.ts';
  */
 
 type Context = Uses<
-  'counters' | 'life' | 'localName' | 'membership' | 'nodes' | 'options' | 'random' | 'slices'
+  | 'clock'
+  | 'counters'
+  | 'life'
+  | 'localName'
+  | 'membership'
+  | 'nodes'
+  | 'options'
+  | 'random'
+  | 'slices'
 >;
 
 /** The wait for an answer doubles from the first value to the second. Two round trips are added to it. */
@@ -30,6 +38,8 @@ interface Running {
   readonly offer: Offer;
   readonly done: Done;
   route: Route;
+  roundTripMs: number;
+  askedAt: number;
   /** The number of the message that awaits its answer, or null while the next one is prepared. */
   number: number | null;
   /** From the receiver's first answer. */
@@ -53,6 +63,8 @@ export class OfferSender {
       offer: new Offer(selection),
       done,
       route: 'packets',
+      roundTripMs: this.#state.membership.roundTripMs,
+      askedAt: 0,
       number: null,
     };
     this.#running.add(run);
@@ -60,11 +72,16 @@ export class OfferSender {
   }
 
   /** Handles the answer to a comparison message. @returns whether it belongs to an offer */
-  answered({ node, number, lacks = [], storeId }: Comparison): boolean {
+  answered({ node, number, lacks = [], storeId }: Comparison, route: Route): boolean {
     const run = [...this.#running].find((it) => it.peer === node && it.number === number);
     if (run === undefined) return false;
     run.timer?.cancel();
     run.number = null;
+    if (route === 'packets') {
+      // Packets do get through, so a repeat only came too early. A node that has just started knows no round trip yet.
+      run.route = route;
+      run.roundTripMs = Math.min(this.#state.clock.now() - run.askedAt, MAX_REPEAT_MS);
+    }
     // After a rollback, an earlier release may answer. It judges no range, so all entries are sent.
     run.storeId ??= storeId ?? 0;
     run.offer.judge(lacks);
@@ -79,13 +96,14 @@ export class OfferSender {
   }
 
   #proceed(run: Running): void {
-    const { random, slices } = this.#state;
+    const { clock, random, slices } = this.#state;
     if (run.offer.askedCount === 0) return slices.run(this.#finish(run));
     const spaces: ComparedSpace[] = [];
     slices.start(run.offer.describe(spaces), () => {
       if (!this.#running.has(run)) return;
       // The number is random, so that neither another comparison nor our former process has it.
       run.number = random.uint32();
+      run.askedAt = clock.now();
       this.#send(run, { isOffer: true, number: run.number, spaces }, 0);
     });
   }
@@ -96,7 +114,7 @@ export class OfferSender {
 
   /** @param waitedMs - the waits so far. A sum, so that time in which this process was frozen does not count */
   #send(run: Running, message: Partial<Comparison>, waitedMs: number): void {
-    const { life, membership, options } = this.#state;
+    const { life, options } = this.#state;
     const { peer } = run;
     const timeoutMs = options.bulkSyncTimeoutMs;
     if (waitedMs >= timeoutMs) {
@@ -109,7 +127,7 @@ export class OfferSender {
       // A stream to a receiver that has answered before is hardly ever lost.
       const isSure = route === 'stream' && run.storeId !== undefined;
       const backoffMs = isSure ? MAX_REPEAT_MS : Math.min(MIN_REPEAT_MS + waitedMs, MAX_REPEAT_MS);
-      const waitMs = backoffMs + 2 * membership.roundTripMs;
+      const waitMs = backoffMs + 2 * run.roundTripMs;
       run.timer = life.after(waitMs, () => {
         run.route = 'stream';
         this.#send(run, message, waitedMs + waitMs);
