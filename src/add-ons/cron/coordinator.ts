@@ -76,6 +76,8 @@ export class CronCoordinator {
   readonly #waits = new Map<string, AbortController>();
   /** The latest run of each task that node-cron has begun here and not completed. */
   readonly #scheduled = new Map<string, { readonly key: string; readonly end: () => void }>();
+  /** The calls whose runs this member has taken. */
+  readonly #taken = new WeakSet<Call>();
   readonly #stepMs: number;
   readonly #majorityOf: number | undefined;
 
@@ -183,11 +185,15 @@ export class CronCoordinator {
     }
     let end: (() => void) | undefined;
     try {
+      const previous = this.#tasks.latestCall(task);
       const state = this.#tasks.called(asked);
       if (this.#network.standing === 'joining' && !(await this.#untilReady(task))) return null;
       const call = await this.#untilDue(asked);
       let turn = call === null ? 'taken' : await this.#untilTurn(call);
-      if (turn === 'ours' && !(await this.#untilCaughtUp(asked))) turn = 'barred';
+      // A member that has missed no run has nothing to catch up with, and a wait would make another one take over.
+      const tookPrevious = previous !== undefined && this.#taken.has(previous);
+      if (call !== null && turn === 'ours' && (!tookPrevious || this.#isLate(call)))
+        turn = await this.#untilCaughtUp(call, asked);
       if (call !== null && turn === 'barred') void this.#observe(call, state);
       else state.isMissing = false;
       if (call === null || turn !== 'ours') return null;
@@ -197,6 +203,7 @@ export class CronCoordinator {
         end();
         return null;
       }
+      this.#taken.add(asked);
       const fresh = { ranAt: call.dueAt, outcome: null, tookMs: null, error: null };
       return { state: Object.assign(state, fresh, { runs: state.runs + 1 }), end };
     } catch (error) {
@@ -241,8 +248,8 @@ export class CronCoordinator {
   async #untilTurn(call: Call): Promise<'ours' | 'taken' | 'barred'> {
     const { name: localName } = this.#network.node;
     const holder = this.#latest(call)?.member;
-    const isLate = !call.isPunctual && this.#now() - call.plannedAt > this.#stepMs / 2;
-    if (holder === localName && !isLate && this.#members(call).includes(localName)) return 'ours';
+    if (holder === localName && !this.#isLate(call) && this.#members(call).includes(localName))
+      return 'ours';
     // Recompute ranks each time, because membership changes. A member that missed its turn gets another.
     for (let halves = 0; ; halves += 1) {
       if (await this.#isTaken(call, halves === 0 ? this.#stepMs : this.#stepMs / 2)) return 'taken';
@@ -260,10 +267,14 @@ export class CronCoordinator {
     }
   }
 
-  /** Waits for what other members' runs wrote while this one was away. @returns whether it still has its majority */
-  async #untilCaughtUp(call: Call): Promise<boolean> {
-    await this.#network.node.caughtUp?.(this.#network.name, this.#majorityOf);
-    return this.#members(call).length > 0;
+  /**
+   * Waits for what other members' runs wrote while this one was away, and then for its turn again. A later call of the
+   * task takes this one's place, so that runs do not pile up.
+   */
+  async #untilCaughtUp(call: Call, asked: Call): Promise<'ours' | 'taken' | 'barred'> {
+    const { name, node } = this.#network;
+    if ((await node.caughtUp?.(name, this.#majorityOf)) !== true) return 'ours';
+    return this.#tasks.latestCall(call.task) === asked ? this.#untilTurn(call) : 'taken';
   }
 
   /** The half step at which this draining member takes a run: when all working members have had their turns. */
@@ -309,6 +320,10 @@ export class CronCoordinator {
       this.#clock.afterPendingInput(resolve);
     });
     return this.#claims.isTaken(call);
+  }
+
+  #isLate(call: Call): boolean {
+    return !call.isPunctual && this.#now() - call.plannedAt > this.#stepMs / 2;
   }
 
   #latest({ task, dueAt }: Call): Run | undefined {

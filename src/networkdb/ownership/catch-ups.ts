@@ -15,8 +15,12 @@ type Context = Uses<'attachments' | 'clock' | 'life' | 'nodes'>;
 
 /** What catching up needs from the other parts. */
 export interface CatchUpPorts {
-  /** Fetches from a network's members what this node lacks. */
-  fetch(network: string, done: () => void): void;
+  /**
+   * Fetches from a network's members what this node lacks, also from those that return meanwhile.
+   *
+   * @param sources - the members that have run without this node
+   */
+  fetch(network: string, sources: readonly string[], done: () => void): void;
   /** Whether entries from a member have arrived since a time of the clock. */
   hasProgressed(member: string, since: number): boolean;
   /** Whether a member is back, but its networks are still unknown or its entries hidden. */
@@ -28,8 +32,10 @@ interface Absence {
   contactCount: number;
   /** The members that know what this node has missed, but are not listed here yet. One of them must be. */
   witnesses: readonly string[];
+  /** The witnesses, or the member that was met last. */
+  sources: readonly string[];
   notedAt: number;
-  /** Whether anything has happened since the latest fetch began. */
+  /** Whether anything has happened since the latest fetch ended. */
   needsFetch: boolean;
   /** Set once somebody waits. */
   deadline?: Timer;
@@ -60,15 +66,15 @@ export class CatchUps {
 
   /** Others had counted this node as failed. @param witnesses - those that say so, and the members that they list */
   countedAsFailed(network: string, witnesses: readonly string[]): void {
-    const absence = this.#note(network, 0);
+    const absence = this.#note(network, 0, witnesses);
     absence.witnesses = witnesses.filter((name) => !this.#state.nodes.isActive(name));
     if (absence.deadline !== undefined) this.#limit(network, absence, LONGEST_MS);
   }
 
   /** A ready member has come into contact. @param contactCount - how many were in contact before, if that is tracked */
-  met(network: string, contactCount: number | null): void {
+  met(network: string, member: string, contactCount: number | null): void {
     if (contactCount !== null || this.#current(network)?.deadline !== undefined)
-      this.#note(network, contactCount ?? Infinity);
+      this.#note(network, contactCount ?? Infinity, [member]);
   }
 
   /**
@@ -109,9 +115,9 @@ export class CatchUps {
     return this.#state.clock.now() - absence.notedAt < LONGEST_MS ? absence : undefined;
   }
 
-  #note(network: string, contactCount: number): Absence {
+  #note(network: string, contactCount: number, sources: readonly string[]): Absence {
     const fresh = { contactCount, witnesses: [], waiting: [] };
-    const news = { notedAt: this.#state.clock.now(), needsFetch: true };
+    const news = { sources, notedAt: this.#state.clock.now(), needsFetch: true };
     const absence: Absence = Object.assign(this.#current(network) ?? fresh, news);
     absence.contactCount = Math.min(absence.contactCount, contactCount);
     this.#absences.set(network, absence);
@@ -136,9 +142,11 @@ export class CatchUps {
     const again = (): void => this.#proceed(network, absence);
     const { witnesses } = absence;
     const lacksWitness = witnesses.length > 0 && !witnesses.some((name) => nodes.isActive(name));
-    if (absence.needsFetch) {
-      absence.needsFetch = false;
-      this.#ports.fetch(network, again);
+    if (absence.needsFetch && !lacksWitness) {
+      this.#ports.fetch(network, absence.sources, () => {
+        absence.needsFetch = false;
+        again();
+      });
     } else if (lacksWitness || this.#ports.hasReturning(network))
       absence.recheck = life.after(RECHECK_MS, again);
     else this.end(network);

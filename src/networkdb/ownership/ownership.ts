@@ -96,6 +96,7 @@ export class Ownership {
     if (!isReady || !attachments.isReady(network, member)) return;
     this.#catchUps.met(
       network,
+      member,
       this.#countsMajority ? inContact(this.#context, network) - 1 : null,
     );
   }

@@ -85,7 +85,7 @@ function scene(isProgressing = false) {
   node.add(['a']);
   const fetches: (() => void)[] = [];
   const catchUps = new CatchUps(node.state, {
-    fetch: (_network, done) => fetches.push(done),
+    fetch: (_network, _sources, done) => fetches.push(done),
     hasProgressed: () => isProgressing,
     hasReturning: () => false,
   });
@@ -107,7 +107,7 @@ test('a node that returns resumes as soon as it has caught up, and only once', (
 test('the wait ends after 2 s without progress, and after 10 s in any case', () => {
   for (const isProgressing of [false, true]) {
     const { node, catchUps, ends } = scene(isProgressing);
-    catchUps.met('prod', 1);
+    catchUps.met('prod', 'a', 1);
     assert.ok(catchUps.holdsBack('prod', 3));
     node.run(20_000);
     assert.deepEqual(ends, [isProgressing ? 10_000 : 2_000]);
@@ -116,13 +116,13 @@ test('the wait ends after 2 s without progress, and after 10 s in any case', () 
 
 test('the side that kept its majority neither waits nor fetches', () => {
   const { node, catchUps, fetches } = scene();
-  catchUps.met('prod', 2);
+  catchUps.met('prod', 'a', 2);
   assert.deepEqual([catchUps.holdsBack('prod', 3), catchUps.holdsBack('prod')], [false, false]);
   node.run(1_000);
   assert.deepEqual(fetches, []);
 });
 
-test('a node waits until it lists a member that counted it as failed, and fetches again', () => {
+test('a node waits until it lists a member that counted it as failed, and then fetches', () => {
   const { node, catchUps, fetches, ends } = scene();
   catchUps.countedAsFailed('prod', ['b']);
   catchUps.holdsBack('prod');
@@ -130,8 +130,23 @@ test('a node waits until it lists a member that counted it as failed, and fetche
   fetches.pop()?.();
   node.run(100);
   node.add(['b']);
-  catchUps.met('prod', null);
+  catchUps.met('prod', 'b', null);
   node.run(100);
   fetches.pop()?.();
   assert.deepEqual(ends, [200]);
+});
+
+test('while a member catches up, its running task goes on, and another keeps only its latest run', async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const { node, network } = await memberOf(world.node('n1'));
+    const cron = cronCoordinator(network, { stepMs: 100 });
+    const runs = { running: 0, other: 0 };
+    node.every(1_000, () => cron.run('running', () => (runs.running += 1)));
+    await world.sleep(3_200);
+    const [endsAt, wait] = [world.now + 3_300, world.sleep(3_300)];
+    network.node.caughtUp = async () => world.now < endsAt && wait.then(() => true);
+    node.every(1_000, () => cron.run('other', () => (runs.other += 1)));
+    await world.sleep(3_600);
+    assert.deepEqual(runs, { running: 6, other: 1 });
+  });
 });

@@ -24,10 +24,10 @@ function sync(sender: ScriptedNode, receiver: ScriptedNode, between?: () => void
   return contentOf(only(sender.syncs())).filter((key) => !key.startsWith('@'));
 }
 
-function waitingOffer(): { node: ScriptedNode; ends: (string | undefined)[] } {
+function waitingOffer(value = 'x'): { node: ScriptedNode; ends: (string | undefined)[] } {
   const node = nodeWith(['a']);
   const ends: (string | undefined)[] = [];
-  node.fill(500);
+  node.fill(500, { value });
   node.bulkSync.request('a', ['prod'], 'all', (error) => ends.push(error?.code));
   return { node, ends };
 }
@@ -99,11 +99,18 @@ test('an unanswered offer is repeated by stream, and times out like a chunk', ()
 });
 
 test('after a late answer by packet, an offer goes on in packets and waits longer', () => {
-  const { node } = waitingOffer();
+  const { node } = waitingOffer('x'.repeat(4_000));
   const [first, repeat] = node.comparisons(200);
   assert.ok(first && repeat?.route === 'stream');
   node.answerComparison(first, { lacks: [1], storeId: 1 });
   assert.equal(only(node.comparisons(200)).route, 'packets');
+});
+
+test('on a distant path, a small range that differs is sent without a further question', () => {
+  const { node } = waitingOffer();
+  const lacks = [1, ...new Array<number>(15).fill(0)];
+  node.answerComparison(only(node.comparisons(40)), { lacks, storeId: 1 });
+  assert.deepEqual([node.comparisons(), contentOf(only(node.syncs())).length], [[], 33]);
 });
 
 test('an offer ends with its peer, or with this node, and leaves no timer', () => {

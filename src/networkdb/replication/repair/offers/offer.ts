@@ -26,6 +26,11 @@ import type { Selection } from '../sync-selection.ts';
 /** A sync up to this size is sent as it is, because the round trips would cost more than they save. */
 const MIN_OFFER_BYTES = 16_384;
 
+/** Entries that a path of 4 Mbit/s carries within a round trip are sent, instead of asking about them. */
+const BYTES_PER_MS = 500;
+/** A longer round trip shows a congested path rather than a distant one. */
+const MAX_ROUND_TRIP_MS = 200;
+
 /** About what an entry takes in a sync, besides its key and its value. */
 const ENTRY_OVERHEAD_BYTES = 40;
 
@@ -55,15 +60,9 @@ interface Piece {
 }
 
 /** Whether a sync is large enough for an offer. */
-export function isWorthOffering({ lists }: Selection): boolean {
-  let bytes = 0;
-  for (const list of lists) {
-    for (const { key, valueBytes } of list) {
-      bytes += ENTRY_OVERHEAD_BYTES + key.length + valueBytes;
-      if (bytes > MIN_OFFER_BYTES) return true;
-    }
-  }
-  return false;
+export function isWorthOffering({ lists }: Selection, roundTripMs: number): boolean {
+  const pieces = lists.map((entries) => ({ of: { entries }, start: 0, end: entries.length }));
+  return exceeds(pieces, MIN_OFFER_BYTES + bytesPerRoundTrip(roundTripMs));
 }
 
 /** Narrows down which entries of one sync its receiver lacks. The generators yield their cost for a slice. */
@@ -112,7 +111,7 @@ export class Offer {
   }
 
   /** Takes the receiver's answer to the latest message: a number for each described range. */
-  judge(lacks: readonly number[]): void {
+  judge(lacks: readonly number[], roundTripMs: number): void {
     const narrower = this.#open.splice(0, this.askedCount).flatMap((piece, index) => {
       const { of, start, end, kind } = piece;
       const answer = lacks[index];
@@ -124,6 +123,7 @@ export class Offer {
       return [];
     });
     this.#open = narrower.concat(this.#open);
+    if (!exceeds(this.#open, bytesPerRoundTrip(roundTripMs))) this.#open = [];
   }
 
   /**
@@ -150,6 +150,25 @@ export class Offer {
     });
     return { lists, memories };
   }
+}
+
+function bytesPerRoundTrip(roundTripMs: number): number {
+  return BYTES_PER_MS * Math.min(roundTripMs, MAX_ROUND_TRIP_MS);
+}
+
+function exceeds(
+  pieces: readonly { of: { entries: readonly StoredEntry[] }; start: number; end: number }[],
+  limitBytes: number,
+): boolean {
+  let bytes = 0;
+  for (const { of, start, end } of pieces) {
+    for (let at = start; at < end; at += 1) {
+      const { key, valueBytes } = entryAt(of.entries, at);
+      bytes += ENTRY_OVERHEAD_BYTES + key.length + valueBytes;
+      if (bytes > limitBytes) return true;
+    }
+  }
+  return false;
 }
 
 /** Divides a piece into lists if it is short, and otherwise into parts with a sum each. */

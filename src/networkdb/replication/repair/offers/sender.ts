@@ -84,7 +84,7 @@ export class OfferSender {
     }
     // After a rollback, an earlier release may answer. It judges no range, so all entries are sent.
     run.storeId ??= storeId ?? 0;
-    run.offer.judge(lacks);
+    run.offer.judge(lacks, run.roundTripMs);
     this.#proceed(run);
     return true;
   }
