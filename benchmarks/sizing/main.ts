@@ -38,7 +38,7 @@ const COMMAND: Command = {
   --sides A,B     of ${SIDES.join(', ')} (default: the first two, which saves always has)
   --entries A,B   sessions in the table of a start (default: 100000)
   --bytes N       size of a session (default: 1000)
-  --replicas A,B  for saves (default: 3,5,10,20,30)
+  --replicas A,B  for saves (default: 3,10,30)
   --runs N        each figure is the median of so many runs (default: 3)`,
   options: {
     rows: { type: 'string' },
@@ -56,7 +56,7 @@ async function run(values: CommandValues): Promise<number> {
   const sides = namesOf(values, 'sides', SIDES) ?? SIDES.slice(0, 2);
   const counts = numbersOf(values, 'entries', [100_000], { min: 0, max: 1_000_000 });
   const bytes = numberOf(values, 'bytes', 1_000, { min: 50, max: 100_000 });
-  const replicas = numbersOf(values, 'replicas', [3, 5, 10, 20, 30], { min: 2, max: 100 });
+  const replicas = numbersOf(values, 'replicas', [3, 10, 30], { min: 2, max: 100 });
   const runs = numberOf(values, 'runs', 3, { min: 1, max: 100 });
   if (process.platform !== 'linux') throw new UsageError('this benchmark needs Linux');
   const needsRedis = sides.includes('Redis') || rows.includes('saves');
@@ -111,6 +111,9 @@ function namesOf<Name extends string>(
     throw new UsageError(`--${option} takes ${all.join(', ')}, not ${unknown}`);
   return given && all.filter((name) => given.includes(name));
 }
+
+// An exit also ends the child processes, and removes their folders.
+for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1));
 
 try {
   const values = readValues(COMMAND, process.argv.slice(2));

@@ -2,15 +2,15 @@ import { promisify } from 'node:util';
 
 import type { SessionData, Store } from 'express-session';
 
-import type { Load } from '../brokers/pacing.ts';
-import { repeat } from '../brokers/pacing.ts';
 import { check } from '../framework/bench.ts';
 import { SESSION_LIFE_MS, sessionOf } from './sessions.ts';
 
 /* The calls that express-session makes on its store, without HTTP. They run in `brokers/worker.ts`. */
 
 /** Some sessions with consecutive numbers. */
-export interface SessionLoad extends Load {
+export interface SessionLoad {
+ readonly count: number;
+ readonly bytes: number;
   readonly first: number;
 }
 
@@ -33,7 +33,5 @@ export async function useSessions(
     if (kind === 'save') await set(id, session);
     else await new Promise<void>((resolve) => store.touch?.(id, session, resolve));
   };
-  const requests: Promise<void>[] = [];
-  await repeat(load, (at) => (requests[at] = request(load.first + at)));
-  await Promise.all(requests);
+  for (let at = 0; at < load.count; at += 1) await request(load.first + at);
 }
