@@ -39,6 +39,7 @@ const COMMAND: Command = {
   --entries A,B   sessions in the table of a start (default: 100000)
   --bytes N       size of a session (default: 1000)
   --replicas A,B  for saves (default: 3,10,30)
+  --saves N       saves in a run, after twice as many to warm up (default: 1500)
   --runs N        each figure is the median of so many runs (default: 3)`,
   options: {
     rows: { type: 'string' },
@@ -46,6 +47,7 @@ const COMMAND: Command = {
     entries: { type: 'string' },
     bytes: { type: 'string' },
     replicas: { type: 'string' },
+    saves: { type: 'string' },
     runs: { type: 'string' },
   },
   run,
@@ -57,6 +59,7 @@ async function run(values: CommandValues): Promise<number> {
   const counts = numbersOf(values, 'entries', [100_000], { min: 0, max: 1_000_000 });
   const bytes = numberOf(values, 'bytes', 1_000, { min: 50, max: 100_000 });
   const replicas = numbersOf(values, 'replicas', [3, 10, 30], { min: 2, max: 100 });
+  const saves = numberOf(values, 'saves', 1_500, { min: 1, max: 100_000 });
   const runs = numberOf(values, 'runs', 3, { min: 1, max: 100 });
   if (process.platform !== 'linux') throw new UsageError('this benchmark needs Linux');
   const needsRedis = sides.includes('Redis') || rows.includes('saves');
@@ -82,7 +85,7 @@ async function run(values: CommandValues): Promise<number> {
     for (const holder of holders) await holder.stop();
   }
   if (rows.includes('saves'))
-    console.log(`\n${tableText(await replicasTable(replicas, { bytes, runs, packages }))}`);
+    console.log(`\n${tableText(await replicasTable(replicas, { bytes, saves, runs, packages }))}`);
   return 0;
 }
 

@@ -7,14 +7,22 @@ import { Processes } from '../brokers/processes.ts';
  * one before it. So no saves share a message, and 30 replicas do not overload a small machine.
  */
 
-const SAVES = 240;
 const WARM_UP_PASSES = 2;
+
+interface Settings {
+  readonly bytes: number;
+  /** Requests in one pass. */
+  readonly saves: number;
+  readonly runs: number;
+  readonly packages: string;
+}
 
 /** Measures our session store and connect-redis, in turns. */
 export async function replicasTable(
   sizes: readonly number[],
-  { bytes, runs, packages }: { bytes: number; runs: number; packages: string },
+  settings: Settings,
 ): Promise<ReportTable> {
+  const { packages, runs } = settings;
   const rows: number[][] = [];
   for (const size of sizes) {
     console.error(`measuring ${size} replicas`);
@@ -26,11 +34,11 @@ export async function replicasTable(
     }));
     await Processes.useAll(setups, async (sides) => {
       const costs = sides.map(() => ({ save: [] as number[], read: [] as number[] }));
-      await Promise.all(sides.map((side) => warmUp(side, bytes)));
+      await Promise.all(sides.map((side) => warmUp(side, settings)));
       for (let run = WARM_UP_PASSES; run < WARM_UP_PASSES + runs; run += 1) {
         for (const [at, side] of sides.entries()) {
           for (const kind of ['save', 'read'] as const)
-            costs[at]![kind].push(await pass(side, kind, run, bytes));
+            costs[at]![kind].push(await pass(side, kind, run, settings));
         }
       }
       const [saves, reads] = [
@@ -47,10 +55,10 @@ export async function replicasTable(
   };
 }
 
-async function warmUp(side: Processes, bytes: number): Promise<void> {
+async function warmUp(side: Processes, settings: Settings): Promise<void> {
   await Promise.all(side.workers.map((worker) => worker.call('openSessions')));
-  for (let run = 0; run < WARM_UP_PASSES; run += 1) await pass(side, 'save', run, bytes);
-  await pass(side, 'read', 0, bytes);
+  for (let run = 0; run < WARM_UP_PASSES; run += 1) await pass(side, 'save', run, settings);
+  await pass(side, 'read', 0, settings);
 }
 
 /** Each replica reads what the next one has saved. @returns milliseconds of processor time for each request */
@@ -58,10 +66,10 @@ async function pass(
   side: Processes,
   kind: 'save' | 'read',
   run: number,
-  bytes: number,
+  { bytes, saves }: Settings,
 ): Promise<number> {
   const size = side.workers.length;
-  const count = Math.ceil(SAVES / size);
+  const count = Math.ceil(saves / size);
   const micros = await side.cpuMicrosOf(async () => {
     for (const [at, worker] of side.workers.entries()) {
       const first = run * 1e6 + count * (kind === 'save' ? at : (at + 1) % size);
