@@ -227,9 +227,13 @@ export function checkAmbient(files: readonly SourceFile[]): string[] {
     });
 }
 
+/** Brotli and CRC-32 are pure functions that Node computes natively. */
+const ZLIB_FILES = ['src/codec/protobuf-wire/brotli.ts', 'src/codec/bytes/crc32.ts'];
+
 function isAllowedModule(path: string, specifier: string): boolean {
   if (PURE_NODE_MODULES.has(specifier)) return true;
   if (specifier === 'node:buffer') return BUFFER_FILES.includes(path);
+  if (specifier === 'node:zlib') return ZLIB_FILES.includes(path);
   return (
     specifier === 'node:crypto' && /^src\/codec\/(.*\/)?(aes|[^/]*cipher)[^/]*\.ts$/.test(path)
   );
