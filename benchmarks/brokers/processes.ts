@@ -85,9 +85,10 @@ export class Processes {
         index: 0,
         port: server?.port ?? 0,
       });
-      const ports = await Promise.all(
-        others.map((w, at) => w.call('open', system, { ...place, index: at + 1, port })),
-      );
+      const ports: number[] = [];
+      // One at a time, because dozens of starting processes would starve their seed.
+      for (const [at, worker] of others.entries())
+        ports.push(await worker.call('open', system, { ...place, index: at + 1, port }));
       await Promise.all(processes.workers.map((worker) => worker.call('ready', [port, ...ports])));
       return await use(processes);
     } finally {

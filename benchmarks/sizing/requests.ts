@@ -9,8 +9,8 @@ import { SESSION_LIFE_MS, sessionOf } from './sessions.ts';
 
 /** Some sessions with consecutive numbers. */
 export interface SessionLoad {
- readonly count: number;
- readonly bytes: number;
+  readonly count: number;
+  readonly bytes: number;
   readonly first: number;
 }
 
@@ -29,7 +29,7 @@ export async function useSessions(
     const session = {
       ...data,
       cookie: { originalMaxAge: SESSION_LIFE_MS, expires },
-    } as SessionData;
+    } as unknown as SessionData;
     if (kind === 'save') await set(id, session);
     else await new Promise<void>((resolve) => store.touch?.(id, session, resolve));
   };
