@@ -11,7 +11,7 @@ import type { Uses } from '../replica/context.ts';
  * The fetch begins only when somebody asks for work, so a node without watches or tasks sends nothing.
  */
 
-type Context = Uses<'attachments' | 'clock' | 'life' | 'nodes'>;
+type Context = Uses<'attachments' | 'clock' | 'life' | 'logger' | 'nodes'>;
 
 /** What catching up needs from the other parts. */
 export interface CatchUpPorts {
@@ -48,6 +48,9 @@ const STALL_MS = 2_000;
 
 /** It ends after this long in any case. An absence for which nobody has waited by then is left to the comparisons. */
 const LONGEST_MS = 10_000;
+
+/** The wait is counted in steps, so that time in which this process was frozen does not use it up. */
+const STEP_MS = 200;
 
 const RECHECK_MS = 10;
 
@@ -124,15 +127,21 @@ export class CatchUps {
     return absence;
   }
 
-  #limit(network: string, absence: Absence, leftMs: number): void {
-    const { attachments, clock, life } = this.#state;
+  #limit(network: string, absence: Absence, leftMs: number, stalledMs = 0): void {
+    const { attachments, clock, life, logger } = this.#state;
+    if (leftMs <= 0 || stalledMs >= STALL_MS) {
+      logger.warn(
+        { network },
+        'tables: taking work again, although not all members have sent their writes',
+      );
+      return this.end(network);
+    }
     const since = clock.now();
     const isSending = (member: string): boolean => this.#ports.hasProgressed(member, since);
     absence.deadline?.cancel();
-    absence.deadline = life.after(STALL_MS, () => {
-      if (leftMs > STALL_MS && attachments.participants(network).some(isSending))
-        this.#limit(network, absence, leftMs - STALL_MS);
-      else this.end(network);
+    absence.deadline = life.after(STEP_MS, () => {
+      const isStalled = !attachments.participants(network).some(isSending);
+      this.#limit(network, absence, leftMs - STEP_MS, isStalled ? stalledMs + STEP_MS : 0);
     });
   }
 

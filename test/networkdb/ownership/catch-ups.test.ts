@@ -15,7 +15,7 @@ const SHARDS = Array.from({ length: 24 }, (_, at) => `shard-${at}`);
 
 /** Cuts a worker off while another member moves a cursor. @returns the cursors that its work began with after its return */
 async function cursorsAfterReturn(
-  { seed = 1, latencyMs = 1, isWriterReplaced = false },
+  { seed = 1, latencyMs = 1, isWriterReplaced = false, stallMs = 0 },
   work: (worker: Member, begin: () => void, world: World) => unknown,
 ): Promise<unknown[]> {
   const cursors = new Set<unknown>();
@@ -36,6 +36,11 @@ async function cursorsAfterReturn(
     }
     await world.sleep(3_000);
     cursors.clear();
+    if (stallMs > 0)
+      worker.node.db.once(
+        'rejoin',
+        () => void world.sleep(1).then(() => worker.node.pause(stallMs)),
+      );
     world.heal();
     await world.sleep(12_000);
   });
@@ -63,6 +68,13 @@ for (const isWriterReplaced of [false, true]) {
     );
   }
 }
+
+slow('a worker that stalls while it catches up still waits for the latest cursor', async () => {
+  const cursors = await cursorsAfterReturn({ stallMs: 2_500 }, async ({ network }, begin) => {
+    for await (const { gained } of network.watchOwned(SHARDS)) if (gained.length > 0) begin();
+  });
+  assert.deepEqual(cursors, ['new']);
+});
 
 slow('after a partition, a task with majorityOf runs with the latest cursor', async () => {
   for (const seed of seedsUpTo(2)) {

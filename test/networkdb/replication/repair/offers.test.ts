@@ -113,6 +113,15 @@ test('on a distant path, a small range that differs is sent without a further qu
   assert.deepEqual([node.comparisons(), contentOf(only(node.syncs())).length], [[], 33]);
 });
 
+test('an offer that overtakes the news of its sender is answered at that news', () => {
+  const receiver = nodeWith([]);
+  receiver.receiveComparison('a', { ...only(waitingOffer().node.comparisons()), node: 'a' });
+  assert.deepEqual(receiver.comparisons(), []);
+  receiver.add(['a']);
+  receiver.bulkSync.nodeJoined('a');
+  assert.equal(only(receiver.comparisons()).lacks?.length, 16);
+});
+
 test('an offer ends with its peer, or with this node, and leaves no timer', () => {
   const [gone, closed] = [waitingOffer(), waitingOffer()];
   gone.node.remove('a');

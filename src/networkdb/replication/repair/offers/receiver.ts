@@ -5,7 +5,7 @@ import type { Route } from '../compare/client.ts';
 import { sendComparison } from '../compare/client.ts';
 import type { Range } from '../compare/ranges.ts';
 import { boundsOf, entriesIn, hasSum, measure, RANGE_BYTES } from '../compare/ranges.ts';
-import { recipientOf } from '../peers.ts';
+import { addressOf, recipientOf } from '../peers.ts';
 
 type Context = Uses<
   'counters' | 'forgotten' | 'localName' | 'membership' | 'nodes' | 'random' | 'slices' | 'store'
@@ -22,13 +22,24 @@ export class OfferReceiver {
   readonly #state: Context;
   /** The offers that are being examined, by number and sender. Their repeats are ignored. */
   readonly #running = new Set<string>();
+  /** The latest offer that came before the news of its sender. A restarted member need not wait to repeat it. */
+  #early: Comparison | null = null;
 
   constructor(state: Context) {
     this.#state = state;
   }
 
-  answer({ node, number, spaces }: Comparison, route: Route): void {
+  nodeJoined(node: string): void {
+    const early = this.#early;
+    if (early?.node !== node) return;
+    this.#early = null;
+    this.answer(early, 'packets');
+  }
+
+  answer(offer: Comparison, route: Route): void {
     const state = this.#state;
+    const { node, number, spaces } = offer;
+    if (addressOf(state, node) === undefined) return void (this.#early = offer);
     const id = `${number} ${node}`;
     if (this.#running.has(id)) return;
     if (this.#running.size >= MAX_RUNNING) return state.counters.add('tables.comparisons.refused');
