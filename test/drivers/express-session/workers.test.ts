@@ -109,3 +109,44 @@ slow('most unknown cookies do not wait for a frozen worker', async () => {
     assert.ok((await Promise.all(reads)).filter((ms) => ms > 200).length < 30);
   });
 });
+
+test('a lone replica saves at once after the kill of a worker that it has never asked', async () => {
+  await simulate({ nodes: 4 }, async (world) => {
+    const [store] = await shop(world, 1);
+    world.node('n4').crash();
+    await world.sleep(40);
+    assert.ok((await msFor(world, store.set('s', data('new')))) < 40);
+  });
+});
+
+test('a lone replica that has stalled does not wait for a suspect that it has never asked', async () => {
+  await simulate({ nodes: 5 }, async (world) => {
+    const [store] = await shop(world, 1);
+    world.node('n1').pause(1_500);
+    await world.sleep(1_501);
+    world.node('n5').pause(9_000);
+    await store.set('s', data('new'));
+    await world.until(() => world.node('n1').db.network('web')!.node.isSuspect('n5'));
+    assert.ok((await msFor(world, served(store))) < 20);
+  });
+});
+
+test('three replicas that know each other ask no frozen worker', async () => {
+  await simulate({ nodes: 5 }, async (world) => {
+    const [store] = await shop(world, 3);
+    world.node('n5').pause(900);
+    assert.ok((await msFor(world, served(store, 'unknown'))) < 40);
+  });
+});
+
+test('replicas that missed a logout together ask on until they find the one that has it', async () => {
+  await simulate({ nodes: 8 }, async (world) => {
+    const [writer, reader] = await shop(world, 4);
+    const woken = world.sleep(20_000);
+    for (const node of world.nodes.slice(1, 4)) node.pause(20_000);
+    await world.sleep(16_000);
+    await writer.destroy('s');
+    await woken;
+    assert.deepEqual(await served(reader), [undefined]);
+  });
+});
