@@ -20,6 +20,8 @@ export class TableWarnings extends Warner {
   readonly #hostileTimes: TokenBucket;
   /** The tables that were opened with `logKeys: false`, by network. */
   readonly #secretTables = new Map<string, Set<string>>();
+  /** Some of the tables that were opened without it. Tools hide the keys of a table that no member lists here. */
+  readonly #plainTables = new Map<string, Set<string>>();
 
   constructor(clock: Clock, raise: Raise) {
     super(clock, raise);
@@ -210,6 +212,19 @@ export class TableWarnings extends Warner {
     return tables.size > most ? null : [...tables];
   }
 
+  /** Records that the program has opened a table without asking to hide its keys. */
+  allowKeysOf(network: string, table: string): void {
+    const tables = this.#plainTables.get(network) ?? new Set<string>();
+    if (tables.size < MAX_PLAIN_TABLES) this.#plainTables.set(network, tables.add(table));
+    if (this.#plainTables.size <= MAX_PLAIN_NETWORKS) return;
+    const [oldest = ''] = this.#plainTables.keys();
+    this.#plainTables.delete(oldest);
+  }
+
+  plainTablesOf(network: string): string[] {
+    return [...(this.#plainTables.get(network) ?? [])];
+  }
+
   hostileTime(fields: LogFields): void {
     const text =
       "tables: an event was refused because its Lamport time is far ahead of the cluster's; it may be forged";
@@ -389,3 +404,6 @@ const AT_TABLE_LIMIT = {
   maxWaitingBytes: 'large messages are dropped, and a later bulk sync brings their content',
   maxWaitingAnswers: 'some members get no answer to a bulk sync, and ask others',
 };
+
+const MAX_PLAIN_TABLES = 64;
+const MAX_PLAIN_NETWORKS = 1_024;

@@ -1,6 +1,6 @@
 import type { ConfigProblem } from './errors.ts';
 import { ConfigError, withheld } from './errors.ts';
-import { optionForGoName } from './go-options.ts';
+import { adviceForGoName, optionForGoName } from './go-options.ts';
 import { nearestName } from './spelling.ts';
 
 /**
@@ -100,6 +100,9 @@ export class Validator {
     const paths = this.#allPaths();
     if (paths.includes(prefix + key) && key.includes('.'))
       return `; write it as { ${key.replace('.', ': { ')}: … } }`;
+    const isForNode = prefix === '' && [...known, ...paths].includes('probe');
+    const advice = isForNode ? adviceForGoName(key) : null;
+    if (advice !== null) return `; ${advice}`;
     const ours = prefix === '' ? optionForGoName(key) : null;
     const isTaken = (name: string): boolean => ours?.split('.')[0] === name;
     if (ours !== null && [...known, ...paths].some(isTaken)) return `; did you mean ${ours}?`;

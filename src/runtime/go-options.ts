@@ -7,6 +7,17 @@ export function optionForGoName(name: string): string | null {
   return Object.entries(OPTIONS).find(([go]) => go.toLowerCase() === wanted)?.[1] ?? null;
 }
 
+/** Returns advice for a field of Go's that cannot just be renamed, or null for any other name. */
+export function adviceForGoName(name: string): string | null {
+  return ADVICE.get(name.toLowerCase()) ?? null;
+}
+
+const ADVICE: ReadonlyMap<string, string> = new Map([
+  ['disabletcppings', 'to turn TCP pings off, set probe.streamFallback to false'],
+  ['disabletcppingsfornode', 'use probe.streamFallback, which has the opposite meaning'],
+  ['events', 'to hear of members, add listeners with on()'],
+]);
+
 /** Leaves out the names that differ from ours only in their case, such as `BindPort`. */
 const OPTIONS: Readonly<Record<string, string>> = {
   // Docker's NetworkDB
@@ -34,8 +45,6 @@ const OPTIONS: Readonly<Record<string, string>> = {
   PushPullInterval: 'pushPull.intervalMs',
   ProbeInterval: 'probe.intervalMs',
   ProbeTimeout: 'probe.timeoutMs',
-  DisableTcpPings: 'probe.streamFallback',
-  DisableTcpPingsForNode: 'probe.streamFallback',
   AwarenessMaxMultiplier: 'awareness.maxMult',
   GossipInterval: 'gossip.intervalMs',
   GossipNodes: 'gossip.nodes',

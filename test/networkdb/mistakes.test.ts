@@ -30,6 +30,19 @@ test("Go's names of options point to ours, in every call that has the option", a
   await assert.rejects(Memberlist.create(ofTables), /must be a known option \(got/);
 });
 
+test("Go's options that cannot just be renamed get advice", async () => {
+  for (const [name, advice] of Object.entries({
+    DisableTcpPings: /set probe\.streamFallback to false/,
+    DisableTcpPingsForNode: /opposite meaning/,
+    Events: /add listeners with on\(\)/,
+  })) {
+    const options = { [name]: true };
+    await assert.rejects(NetworkDB.create(options), advice);
+    await assert.rejects(Memberlist.create(options), advice);
+    await assert.rejects(joinCluster('shop', options), advice);
+  }
+});
+
 test('new on a class with a private constructor names create()', () => {
   for (const [name, Class] of Object.entries({ NetworkDB, Memberlist })) {
     const expected = { code: 'ERR_ARGUMENT_INVALID', message: new RegExp(`await ${name}.create`) };

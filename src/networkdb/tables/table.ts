@@ -192,6 +192,7 @@ export class Table<T> {
     this.#ttlMs = ttlMs;
     this.#isCached = cache;
     if (options.logKeys === false) parts.state.warn.hideKeysOf(network, name);
+    else parts.state.warn.allowKeysOf(network, name);
     this.#writers = writers;
     this.#onUnreadable = onUnreadable;
     const { failures } = parts.state;

@@ -1,6 +1,13 @@
 import { duration, formatAddress } from '../../runtime/index.ts';
 import type { Finding, Survey, Surveyed } from '../survey/index.ts';
-import { accusersOf, answeredOf, backlogsOf, chooseForPaths, diagnose } from '../survey/index.ts';
+import {
+  accusersOf,
+  answeredOf,
+  describeRevokedInFiles,
+  backlogsOf,
+  chooseForPaths,
+  diagnose,
+} from '../survey/index.ts';
 import {
   cutOffOf,
   faultOf,
@@ -38,6 +45,7 @@ export function describe(
   const members = membersOf(survey, diagnosis.findings);
   return {
     ...diagnosis,
+    notes: [...describeRevokedInFiles(answeredOf(survey)), ...diagnosis.notes],
     showsValues,
     agents: gateways.length === 0 ? null : gateways.reduce((sum, count) => sum + count),
     members,

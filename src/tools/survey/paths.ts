@@ -1,7 +1,7 @@
 import type { MemberQueries, PathLine } from '../../memberlist/index.ts';
 import { linesOf, mapSome } from './asking.ts';
 import type { Survey, Surveyed } from './surveyed.ts';
-import { groupNumbers, isPresent } from './surveyed.ts';
+import { groupNumbers, hasOtherKey, isPresent } from './surveyed.ts';
 
 /** The result of one member probing another. */
 type Trial = Omit<PathLine, 'to' | 'tcp'> & { readonly hasTcp: boolean };
@@ -12,7 +12,7 @@ export interface Pair {
   readonly b: string;
   readonly fromA: Trial | null;
   readonly fromB: Trial | null;
-  /** Whether one of them encrypts with an operator's key that the other lacks. */
+  /** Whether one of them encrypts with an operator's key that the other lacks, or only one could decrypt our query. */
   readonly lacksKey?: boolean;
 }
 
@@ -49,9 +49,11 @@ export async function tryPaths(
     }
     found.set(name, trials);
   });
+  const foreign = new Set(surveyed.filter(hasOtherKey).map(({ name }) => name));
   return surveyed.flatMap(({ name: a, status: ofA }, at) =>
     surveyed.slice(at + 1).flatMap(({ name: b, status: ofB }) => {
-      const lacksKey = lacksKeyOf(ofA, ofB) || lacksKeyOf(ofB, ofA);
+      const lacksKey =
+        lacksKeyOf(ofA, ofB) || lacksKeyOf(ofB, ofA) || foreign.has(a) !== foreign.has(b);
       const fromA = found.get(a)?.get(b) ?? null;
       const fromB = found.get(b)?.get(a) ?? null;
       return fromA === null && fromB === null ? [] : [{ a, b, fromA, fromB, lacksKey }];

@@ -52,7 +52,7 @@ export type Backlog = Omit<StatusRows['backlog'], 'kind'>;
 /** A member without a standing runs an earlier release, and counts as ready. */
 type OnNetwork = Read<
   NetworkLine,
-  'network' | 'entries',
+  'network' | 'entries' | 'plainTables',
   'sum' | 'isSynced' | 'standing' | 'joiningReason' | 'joiningMs' | 'secretTables'
 >;
 
@@ -77,6 +77,8 @@ export interface TaskReport {
 
 /** A member's answer to the query `status`. */
 export interface Status extends Head {
+  /** False for a member before 1.3, which does not tell what its key file lists. */
+  readonly reportsKeyFile: boolean;
   readonly limits: readonly LimitLine[];
   readonly warnings: readonly PastWarning[];
   readonly notes: readonly NoteLine[];
@@ -103,6 +105,7 @@ export function readStatus([head, ...lines]: readonly AnswerLine[]): Status {
     having(name, (line) => field((line as AnswerLine)[name]));
   return {
     ...readHead(head),
+    reportsKeyFile: head?.['revokedInFile'] !== undefined,
     limits: having('limit', shape({ limit: text, used: number, allowed: number })),
     warnings: having('warning', readWarning),
     notes: having('note', shape({ note: text, message: text, agoMs: number })),
@@ -118,6 +121,7 @@ export function readStatus([head, ...lines]: readonly AnswerLine[]): Status {
         joiningReason: optional(text),
         joiningMs: optional(number),
         secretTables: optional(listOf(text)),
+        plainTables: listOf(text),
       }),
     ),
     lags: under('lag', shape({ name: text, missingEntries: number, behindMs: number })),

@@ -83,6 +83,14 @@ export function isOutOfReach({ absence, isReplaced }: Surveyed): boolean {
   return absence === 'silent' && !isReplaced;
 }
 
+/** Whether a member could not decrypt the query, although the member that listed it could. */
+export function hasOtherKey({ queryError }: Surveyed): boolean {
+  return queryError?.includes('shares no key') === true;
+}
+
+/** The command may have been given that key too, but it goes on with the keys of the members that answer. */
+export const OTHER_KEY = 'uses another key than the members that answered';
+
 /** The number of each running member's group, from 1. */
 export function groupNumbers({ groups }: Pick<Survey, 'groups'>): ReadonlyMap<string, number> {
   return new Map(groups.flatMap((names, at) => names.map((name) => [name, at + 1] as const)));

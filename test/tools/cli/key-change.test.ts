@@ -141,6 +141,10 @@ test('keys asks for step 3 while a read-only file lists the revoked key', async 
     for (const { exitCode, output } of [named, await run('keys')])
       assert.ok(exitCode === 0 && output.endsWith(advice), output);
     assert.match((await run('status')).output, /file of d1 still lists the revoked key/);
+    for (const { exitCode, output } of [await run('doctor'), await run('doctor', '--json')]) {
+      assert.match(output, /file of d1 still lists the revoked key/);
+      if (list[0] === NEW) assert.equal(exitCode, 0, output);
+    }
     await edit(NEW);
     assert.match(
       (await run('keys', '--new', NEW_NAME)).output,
@@ -457,4 +461,18 @@ test('keys --new advises no step for a mistyped fingerprint, and never repeats a
   const { exitCode, output, told } = await shop.run(['keys', '--new', NEW]);
   assert.equal(exitCode, 2);
   assert.ok(!(output + told.join()).includes(NEW));
+});
+
+test('doctor blames the key when one member has taken all three steps alone', async () => {
+  const shop = await Shop.of(3);
+  const { keyring } = shop.node(2).db;
+  keyring.add(NEW);
+  keyring.use(NEW);
+  keyring.remove(KEY);
+  await shop.sleep(20_000);
+  const args = ['doctor', '--seed', shop.dbs.map(({ host }) => host).join(), '--key-file', '-'];
+  const { output } = await runCommand(shop, args, { piped: `${KEY},${NEW}` });
+  assert.match(output, /uses another key than.*\n.*ahead in a change of key/);
+  assert.doesNotMatch(output, /are blocked|key of this command/);
+  await shop.close();
 });

@@ -203,7 +203,10 @@ test("each member's networks come last, or below the table if the terminal is to
   );
   for (const screen of [{}, { columns: 160 }]) {
     const { output } = await shop.run(['members'], screen);
-    assert.match(output, /HOST +NETWORKS\nd1 .* shop\nd2 .* billing,shop\nd3 .* shop\nd4 .* -\n$/);
+    assert.match(
+      output,
+      /HOST +NETWORKS\nd1 .* shop\nd2 .* billing,shop\nd3 .* shop\nd4 .* \(none\)\n$/,
+    );
   }
   const { output } = await shop.run(['members'], { columns: 80 });
   assert.match(output, /\n\non shop: d1 d3\non billing, shop: d2\non no network: d4\n$/);

@@ -147,3 +147,18 @@ slow("the command line of 0.2 works with today's members", needs('0.2'), async (
   }
   await shop.close();
 });
+
+slow('keys says that members of 1.2 cannot report their key files', needs('1.2'), async () => {
+  const released = await loadRelease('1.2');
+  const shop = await Shop.of(1);
+  const host = '10.2.0.1';
+  const runtime = createMemoryRuntime({ network: shop.network, host, seed: 9 });
+  const options = { nodeName: 'old', bindAddress: host, encryption: { keys: [KEY] }, runtime };
+  const db = await shop.settle(released.NetworkDB.create(options));
+  shop.dbs.push({ db, runtime, host });
+  await shop.settle(db.join([shop.node(1).host]));
+  const { exitCode, told } = await shop.run(['keys']);
+  assert.match(told.join(), /1\.2 or earlier \(old\) cannot report their key files/);
+  assert.equal(exitCode, 0);
+  await shop.close();
+});

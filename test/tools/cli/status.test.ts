@@ -371,3 +371,24 @@ test('findings name no key of a table that any member has opened with logKeys: f
   );
   await shop.close();
 });
+
+test('findings name no key of a table that no answering member has opened', async () => {
+  const shop = await Shop.of(2);
+  await shop.add({ limits: { maxValueBytes: 10 } });
+  const network = shop.node(2).db.network('shop')!;
+  network
+    .table('tokens', json(), { lifetime: 'network', logKeys: false })
+    .set('SECRET', 'x'.repeat(100));
+  await shop.sleep(5_000);
+  await shop.kill(2);
+  await shop.sleep(30_000);
+  // A member that acts for an operator learns nothing about the table.
+  await shop.run(['set', 'shop', 'tokens', 'other', '1']);
+  await shop.run(['get', 'shop', 'tokens', 'other']);
+  for (const command of ['status', 'doctor', 'tables']) {
+    const { output } = await shop.run([command]);
+    assert.match(output, /tokens.*(1 key differs|1 hidden)/);
+    assert.doesNotMatch(output, /SECRET/);
+  }
+  await shop.close();
+});

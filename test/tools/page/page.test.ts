@@ -4,10 +4,12 @@ import { test } from 'node:test';
 import type { DiagnosticsHandler } from '../../../src/tools/diagnostics/index.ts';
 import { diagnostics } from '../../../src/tools/diagnostics/index.ts';
 import { json } from '../../../src/index.ts';
+import { GossipError } from '../../../src/runtime/index.ts';
+import { createMemoryRuntime, MemoryFiles } from '../../../src/simulator/index.ts';
 import { pageOfMembers } from '../../../src/tools/page/describe.ts';
 import type { EntriesAnswer, View, ViewAnswer, ViewMember } from '../../../src/tools/page/view.ts';
 import { settleFully } from '../../support/command.ts';
-import { Shop } from '../../support/shop.ts';
+import { KEY, Shop } from '../../support/shop.ts';
 import { slow } from '../../support/slow.ts';
 
 /*
@@ -167,4 +169,15 @@ slow('members that may not be asked make the verdict unknown', async () => {
   const { summary } = await viewOf(shop, diagnostics(shop.node(1).db));
   assert.equal(summary, 'UNKNOWN, 3 members, 2 not checked');
   await shop.close();
+});
+
+test('the page names a revoked key that a read-only file still lists', async () => {
+  const [shop, files, host, next] = [new Shop(), new MemoryFiles(), '10.0.7.7', '08'.repeat(32)];
+  files.set('/keys', KEY);
+  const runtime = createMemoryRuntime({ network: shop.network, host, seed: 9, files });
+  runtime.files.write = (_path, _text, done) => done(new GossipError('ERR_FILE', 'EROFS', {}));
+  const { db } = await shop.add({ bindAddress: host, runtime, encryption: { keyFile: '/keys' } });
+  db.keyring.replaceKeys([next], next);
+  const { notes } = await viewOf(shop, diagnostics(db));
+  assert.match(notes.join(), /file of d1 still lists the revoked key/);
 });

@@ -89,6 +89,7 @@ function* statusLines(engine: TableEngine, node: Node): Generator<TableStatusLin
       joiningReason,
       joiningMs,
       secretTables,
+      plainTables: engine.state.warn.plainTablesOf(network),
     };
     const { size, blockers, isUsed } = engine.vacancies.count(network);
     if (isUsed || blockers.length > 0)

@@ -1,4 +1,4 @@
-import { answeredOf } from '../../survey/index.ts';
+import { answeredOf, describeRevokedInFiles } from '../../survey/index.ts';
 import type { Command } from '../command.ts';
 import { examine } from '../examine.ts';
 import { EXIT } from '../failure.ts';
@@ -13,11 +13,17 @@ export const doctor: Command = {
     const members = survey.members.filter(
       ({ state, status }) => state !== 'left' || status !== null,
     );
+    // This is normal between two steps of a change of key, so it does not count as a finding.
+    const revoked = describeRevokedInFiles(answeredOf(survey));
     const last = findings.length === 0 ? 'nothing is wrong' : `${findings.length} found`;
-    await printResult(context, { findings, cured, notes }, [
+    await printResult(context, { findings, cured, notes: [...notes, ...revoked] }, [
       ...findings.flatMap(({ code, problem, fix }) => [
         `- ${code === 'split' ? 'the cluster is split: ' : ''}${problem}`,
         `  fix: ${fix}`,
+      ]),
+      ...revoked.flatMap((line) => [
+        `keys: ${line}`,
+        '  fix: finish the change of key; networkdb keys names the next step',
       ]),
       ...cured.map(({ problem }) => `cured: ${problem}`),
       `${members.length} members, ${answeredOf(survey).length} of them answered queries: ${last}`,

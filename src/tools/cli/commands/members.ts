@@ -18,7 +18,8 @@ export const members: Command = {
     const isSplit = survey.groups.length > 1;
     const extras = EXTRAS.filter(({ cell }) => rows.some((row) => cell(row) !== null));
     const columns = [...COLUMNS.toSpliced(3, 0, ...(isSplit ? [GROUP] : [])), ...extras];
-    const hasNetworks = !context.options.isJson && rows.some((row) => NETWORKS.cell(row) !== null);
+    const hasNetworks =
+      !context.options.isJson && rows.some((row) => (row.networks ?? []).length > 0);
     const hasRoom = hasNetworks && fitsScreen([...columns, NETWORKS], rows, context.terminal);
     if (hasRoom) columns.push(NETWORKS);
     await printRows(context, { name: 'members', columns, ifNone: 'no members' }, rows);
@@ -144,7 +145,7 @@ const GROUP: Column<Row> = { title: 'GROUP', cell: ({ group }) => group, isNumbe
 
 const NETWORKS: Column<Row> = {
   title: 'NETWORKS',
-  cell: ({ networks }) => (networks?.length ? networks.join(',') : null),
+  cell: ({ networks }) => (networks === null ? null : networks.join(',') || '(none)'),
 };
 
 /** Shown if any member has them. */

@@ -66,3 +66,14 @@ export function versionNotes(survey: {
     `members of 0.2 (${named(older.map(({ name }) => name))}) do not report table checksums, backlogs, outcomes of tasks, events other than warnings, or members that failed more than 30 s ago`,
   ];
 }
+
+/** Names the members with a key that cannot tell what their key file lists. */
+export function keyFileNotes(
+  members: readonly { readonly name: string; readonly status: Status }[],
+): string[] {
+  const older = members.filter(({ status }) => status.keys.length > 0 && !status.reportsKeyFile);
+  if (older.length === 0) return [];
+  return [
+    `members of 1.2 or earlier (${named(older.map(({ name }) => name))}) cannot report their key files: if they have one, check that it lists no revoked key`,
+  ];
+}

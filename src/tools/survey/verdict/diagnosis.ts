@@ -13,7 +13,7 @@ import { findReadyAlone, readyAloneNotes } from './ready-alone.ts';
 import type { Pair } from '../paths.ts';
 import { chooseForPaths, tryPaths } from '../paths.ts';
 import type { Survey, Surveyed } from '../surveyed.ts';
-import { answeredOf, isOutOfReach, isPresent } from '../surveyed.ts';
+import { answeredOf, hasOtherKey, isOutOfReach, isPresent, OTHER_KEY } from '../surveyed.ts';
 import { versionNotes } from '../older/index.ts';
 
 /** The results of the tests that cost more than a survey. */
@@ -191,8 +191,10 @@ function verdictOf(survey: Survey, problems: number): Pick<Diagnosis, 'verdict' 
 
 /** Says why members did not report their status, once per reason. */
 export function queryNotes(members: readonly Surveyed[]): string[] {
-  const reasonOf = ({ via, queryError }: Surveyed): string =>
-    (queryError ?? '').replace(formatAddress(via), '').trim();
+  const reasonOf = (member: Surveyed): string =>
+    hasOtherKey(member)
+      ? OTHER_KEY
+      : (member.queryError ?? '').replace(formatAddress(member.via), '').trim();
   const failed = members.filter(({ queryError }) => queryError !== null);
   return [...groupBy(failed, reasonOf)].map(([reason, [first, ...others]]) => {
     return `${first.name}${others.length === 0 ? '' : ` and ${others.length} more`}: ${reason}`;

@@ -3,7 +3,15 @@ import { counted, groupBy, MAX_NAMED, named } from '../asking.ts';
 import type { Pair, PairFault } from '../paths.ts';
 import { faultOf } from '../paths.ts';
 import type { Survey, Surveyed } from '../surveyed.ts';
-import { answeredOf, groupNumbers, isOutOfReach, isPresent, NOT_ASKED } from '../surveyed.ts';
+import {
+  answeredOf,
+  groupNumbers,
+  hasOtherKey,
+  isOutOfReach,
+  isPresent,
+  NOT_ASKED,
+  OTHER_KEY,
+} from '../surveyed.ts';
 import type { Finding } from './finding.ts';
 import { RECENT_MS } from './finding.ts';
 import { answersQueries } from '../older/index.ts';
@@ -110,7 +118,7 @@ function describeFailed(member: Surveyed): Finding {
     return {
       code: 'failed',
       problem: `${placeOf(member)} answers this machine, but the other members consider it dead`,
-      fix: 'open that port for UDP and TCP from the other members; after a partition they reconnect within a minute',
+      fix: 'open that port for UDP and TCP from the other members, and check that they have its key; after a partition they reconnect within a minute',
     };
   }
   const since = failedAgoMs === null ? '' : ` for ${duration(failedAgoMs)}`;
@@ -137,8 +145,11 @@ export function findUnanswered({ members }: Survey): Finding[] {
       );
     }
     if (queryError === null) return [];
-    if (queryError.includes('shares no key'))
-      return found('refuses the key of this command', NOT_ADMITTED);
+    if (hasOtherKey(member))
+      return found(
+        OTHER_KEY,
+        `${NOT_ADMITTED}; but first check whether the others are ahead in a change of key`,
+      );
     const through = member.hearsay?.through ?? null;
     if (through !== null) {
       return found(
@@ -192,7 +203,13 @@ export function findRefusals(survey: Survey): Finding[] {
 /** Path faults within a group. A member that has the same fault with all its peers is reported once. */
 export function findBadPaths(survey: Survey, pairs: readonly Pair[]): Finding[] {
   const groups = groupNumbers(survey);
-  const within = pairs.filter(({ a, b }) => !isAcross(groups, a, b));
+  // A member with another key has a finding of its own, which explains its paths.
+  const foreign = new Set(
+    survey.members.filter((one) => isPresent(one) && hasOtherKey(one)).map(({ name }) => name),
+  );
+  const within = pairs.filter(
+    ({ a, b }) => !isAcross(groups, a, b) && !foreign.has(a) && !foreign.has(b),
+  );
   const countsOf = (some: readonly Pair[]) =>
     groupBy(
       some.flatMap(({ a, b }) => [a, b]),
