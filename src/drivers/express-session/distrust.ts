@@ -32,7 +32,7 @@ const CATCH_UP_MS = 10_000;
 export function canSaveWithout(
   { detector }: LocalNode,
   members: readonly string[],
-  hasThird: () => boolean | Promise<boolean>,
+  hasThird: () => Promise<boolean>,
 ): boolean | Promise<boolean> {
   const reasons = members.map((name) =>
     detector?.runsOn(name) === true ? detector.reasonFor(name) : null,

@@ -110,12 +110,15 @@ slow('most unknown cookies do not wait for a frozen worker', async () => {
   });
 });
 
-test('a lone replica saves at once after the kill of a worker that it has never asked', async () => {
-  await simulate({ nodes: 4 }, async (world) => {
-    const [store] = await shop(world, 1);
-    world.node('n4').crash();
-    await world.sleep(40);
-    assert.ok((await msFor(world, store.set('s', data('new')))) < 40);
+test('a save does not take a replica that has only read for a worker', async () => {
+  await simulate({ nodes: 5 }, async (world) => {
+    const [writer] = await shop(world, 1);
+    const sick = world.node('n2');
+    const reader = promised(sick.db.network('web')!);
+    world.network.partition([[sick.host]], 'packets');
+    void new Sidecar(sick).restart(world.sleep(400).then(() => world.heal()));
+    await writer.set('s', data('new'));
+    assert.deepEqual(await served(reader), ['new']);
   });
 });
 
