@@ -54,6 +54,9 @@ export const REAL_CALLS: Record<string, () => Promise<unknown>> = {
     await network.ready();
     await db.stop(() => undefined);
   },
+  'LocalNode.caughtUp': alone(async ({ name, node }) => {
+    assert.equal(await node.caughtUp?.(name), false);
+  }),
   'Kubernetes.close': () => kubernetes(NO_API, { namespace: 'default' }).close(),
   'Kubernetes.[Symbol.asyncDispose]': () =>
     kubernetes(NO_API, { namespace: 'default' })[Symbol.asyncDispose](),

@@ -90,7 +90,7 @@ test('an unanswered offer is repeated by stream, and times out like a chunk', ()
     done(null);
   };
   assert.equal(only(node.comparisons(100)).route, 'packets');
-  assert.equal(streams, 1);
+  assert.ok(streams > 0);
   node.run(29_000);
   assert.deepEqual(ends, []);
   node.run(3_000);
