@@ -75,7 +75,7 @@ async function runSnippets(
       ? ''
       : "const { db, network } = await joinCluster('shop');\nconsole.log('joined');";
     const imports = "import { joinCluster, json } from 'networkdb';";
-    const keys = `const oldKey = process.env.CLUSTER_KEYS, newKey = '${'08'.repeat(32)}';`;
+    const keys = `const oldKey = String(process.env.CLUSTER_KEYS), newKey = '${'08'.repeat(32)}';`;
     const body = code.includes('keyring')
       ? `${keys}\nfor (const step of [1, 2, 3]) {\n${code}}`
       : code;

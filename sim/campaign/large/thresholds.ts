@@ -24,7 +24,12 @@ export const THRESHOLDS: readonly Threshold[] = [
   ['peers', 128, 'MAX_NOTIFIED', 'some members hear of a join only by gossip'],
   ['peers', 128, 'MAX_PROMISES', 'a flush has to ask a joiner whether it is ready'],
   ['entries', 64, 'FEW_ENTRIES', 'an audit compares ranges before it lists entries'],
-  ['entries', 1_024, 'MAX_LASTING_IN_EVERY_ANSWER', 'some syncs carry only the writes of their sender'],
+  [
+    'entries',
+    1_024,
+    'MAX_LASTING_IN_EVERY_ANSWER',
+    'some syncs carry only the writes of their sender',
+  ],
   ['entries', 4_096, 'MAX_UNSHARDED', 'the hash index is sharded'],
   ['valueBytes', 2_048, 'MAX_INLINE_BYTES', 'a write fits no packet, and is decoded in slices'],
   ['valueBytes', 32_768, 'PIECE_BYTES', 'a link sends a write in pieces'],

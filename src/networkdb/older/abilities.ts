@@ -68,7 +68,7 @@ export function numbersAnswers(state: Context, peer: string): boolean {
 
 /** Whether it answers the offer of a bulk sync, and honours a request's choice of lasting entries. Since 1.3. */
 export function takesOffers(state: Context, peer: string): boolean {
-  return has(state, peer, FEATURE.offers);
+  return compares(state, peer) && has(state, peer, FEATURE.offers);
 }
 
 /** Whether it leaves draining members out of `membersFor`. Since 0.3. */
