@@ -28,7 +28,9 @@ const WRONG: readonly unknown[] = [
 function assertHidden(error: unknown): void {
   assert.ok(error instanceof GossipError, inspect(error));
   const limits = { depth: 9, maxArrayLength: null, maxStringLength: null };
-  const shown = `${error.message}\n${inspect(error, limits)}\n${JSON.stringify(error)}`;
+  // A line number in the stack may equal a byte of the key.
+  const inspected = inspect(error, limits).replaceAll(/^ +at .*:\d+:\d+/gm, '');
+  const shown = `${error.message}\n${inspected}\n${JSON.stringify(error)}`;
   for (const part of [...TEXTS.map((text) => text.slice(0, 8)), '6b 33 79', '107']) {
     assert.ok(!shown.includes(part), shown);
   }
