@@ -38,14 +38,14 @@ export class MemberContext {
   readonly endpoints: EndpointIndex;
   /** Membership claims queued for gossip. */
   readonly queue: BroadcastQueue;
-  /** Newcomer announcements queued to go around the circle. */
+  /** Announcements of new members, queued to be passed around the ring of members (the circle). */
   readonly newcomers: JoinAnnouncements;
   /** User broadcasts queued for gossip. */
   readonly userQueue: BroadcastQueue;
   readonly awareness: Awareness;
   /** Tracks time lost to event loop stalls. */
   readonly loopHealth: LoopHealth;
-  /** The clock for waits that end by blaming a peer. */
+  /** A clock that leaves out this node's own stalls, for timeouts that would otherwise blame a peer for them. */
   readonly listening: ListeningClock;
   readonly events: MemberEvents;
   /** Whether others reach this node at its advertised address. */

@@ -13,7 +13,7 @@ import { copyTags, TAGS } from './tags.ts';
 /** How to handle an event too large for a packet. */
 export type OversizePolicy = 'reliable' | 'bulk-only' | 'reject';
 
-/** Which road the writes take that fit in a packet. */
+/** How the writes that fit in a packet are sent. */
 export type TableRoute = 'auto' | 'gossip' | 'links';
 
 /** Caps on everything that a peer can grow. At a cap, new items are rejected and counted. */
@@ -416,7 +416,7 @@ export const NODE_RETENTION_MS = 86_400_000;
 /** Longest tombstone retention that a peer can request, in milliseconds. */
 export const MAX_RESIDUAL_MS = 86_400_000;
 
-/** How long a left attachment is remembered: longer than any entry it could let back in. */
+/** How long a node's leave of a network is remembered: longer than its entries, which could otherwise return. */
 export function attachmentRetentionMs(options: TablesOptions): number {
   return options.reapEntryMs + 5 * options.reapPeriodMs;
 }

@@ -15,7 +15,7 @@ export const HOT_RELOAD_CURE =
 
 /** The warnings of the table layer. */
 export class TableWarnings extends Warner {
-  /** These warnings are worth a few at once. Each has a budget of its own, so that neither hides the other. */
+  /** Rate limits that allow a short burst of warnings. Each kind has its own, so that neither suppresses the other. */
   readonly #featureLimits: TokenBucket;
   readonly #hostileTimes: TokenBucket;
   /** The tables that were opened with `logKeys: false`, by network. */

@@ -62,7 +62,7 @@ export interface CronRunOptions {
 /** A run that this member has claimed. */
 interface Turn {
   readonly state: Task;
-  /** Lets a stop of the node go on. */
+  /** Reports that the run has ended, so that `db.stop()` no longer waits for it. */
   readonly end: () => void;
 }
 
@@ -89,7 +89,7 @@ export class CronCoordinator {
     this.#stepMs = stepMs;
     this.#majorityOf = majorityOf;
     this.#tasks = new Tasks(network);
-    // From the first question on, the node keeps track of its majority.
+    // The node tracks its majority only after the first such call, so make that call now.
     if (majorityOf !== undefined) network.membersFor('', { majorityOf });
     network.node.report(() =>
       Array.from(this.#tasks.rows(), (row) => {
@@ -197,7 +197,7 @@ export class CronCoordinator {
       if (call !== null && turn === 'barred') void this.#observe(call, state);
       else state.isMissing = false;
       if (call === null || turn !== 'ours') return null;
-      // Nobody else takes a claimed run, so a stop waits from the claim on.
+      // No other member takes a claimed run, so `db.stop()` must wait for the run from the moment of the claim.
       end = this.#network.node.beginJob();
       if (!(await this.#claim(call))) {
         end();
@@ -239,7 +239,7 @@ export class CronCoordinator {
     const { member } = latest;
     const isOthers = member !== this.#network.node.name && this.#members(call).includes(member);
     if (call.isPunctual && !isOthers) return call;
-    // A program may await a single call while it starts.
+    // Do not delay a first call for long, because the program may be awaiting it during startup.
     if (!call.isPeriodic && waitMs > MAX_FIRST_WAIT_MS) return isOthers ? null : call;
     return (await this.#isTaken(call, waitMs)) ? null : movedTo(call, nextAt);
   }

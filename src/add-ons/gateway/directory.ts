@@ -44,7 +44,8 @@ export class GatewayDirectory {
   setHeartbeat(ms: number): void {
     const isRepeat = this.#settings.get(RATE) === ms;
     this.#settings.set(RATE, ms);
-    // Only a flush lets a repeated value beat another gateway's earlier call. It spreads even if nobody confirms it.
+    // A write of an unchanged value overrides another gateway's earlier write only if it is flushed. The write spreads
+    // even if the flush fails.
     if (isRepeat) this.#network.flush({ tables: [this.#settings.name] }).catch(() => undefined);
     this.#agreedMs = ms;
   }

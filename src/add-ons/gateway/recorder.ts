@@ -69,7 +69,7 @@ export class Recorder {
   readonly #presumedDown = new Map<string, string>();
   /** Gateways that this one has marked as lost, and until when. */
   readonly #lost = new Map<string, number>();
-  /** Marks are written in order. */
+  /** Chains the calls of `recordLostGateway`, so that the store gets them in order. */
   #marking = Promise.resolve();
   #isWriting = false;
   #hasOverflowed = false;
@@ -141,7 +141,7 @@ export class Recorder {
     for (const [each, until] of this.#lost) if (until <= clock.now()) this.#lost.delete(each);
     const isChange = status === (this.#lost.has(gateway) ? 'up' : 'unknown');
     if (!isChange || gateway === name) return;
-    // Every gateway marks, because the one that `membersFor` picks may be lost too.
+    // Every gateway records the loss, because the one that `membersFor` picks may be lost too.
     const forMs = status === 'unknown' ? graceMs + MARK_MARGIN_MS : 0;
     if (forMs > 0) this.#lost.set(gateway, clock.now() + forMs);
     else this.#lost.delete(gateway);
@@ -170,7 +170,8 @@ export class Recorder {
     if (gateway === network.node.name) return true;
     const isGone = status === 'down' && !network.peers().includes(gateway);
     if (!isGone) return false;
-    // No gateway is ranked if all of them drain beside another program. Each then writes the record.
+    // `membersFor` lists no gateway if all gateways drain and another kind of member does not. Every gateway then
+    // writes the record.
     const first = network.membersFor(id).find((name) => gateways.has(name));
     return first === undefined || first === network.node.name;
   }

@@ -19,7 +19,7 @@ export class Relay {
   readonly #service: Service<RelayCall, string>;
   readonly #older: OlderRelay;
 
-  /** @param signal - ends the serving, and the calls to gateways of 0.2 */
+  /** @param signal - when it aborts, the relay stops answering, and ends its calls to gateways of release 0.2 */
   constructor(
     network: Network,
     serve: (call: RelayCall) => Promise<string> | string,

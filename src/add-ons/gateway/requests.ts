@@ -160,7 +160,7 @@ export class RequestRouter {
   async #handle(id: string, body: unknown): Promise<Answer> {
     try {
       const result = this.#parts.handle(id, body);
-      // At once if possible, because the next request may change the same object.
+      // Serialize a synchronous result at once, because the next request may change the same object.
       const answer = JSON.stringify({ body: (isThenable(result) ? await result : result) ?? null });
       if (answer === '{}') throw new TypeError('the answer cannot be serialized as JSON');
       if (utf8Length(answer) > MAX_ANSWER_BYTES) throw new RangeError('the answer exceeds 256 KiB');

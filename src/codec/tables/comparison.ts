@@ -10,7 +10,7 @@ import { networkdb as schema } from '../generated/networkdb.js';
 import type { SpaceMemory } from './memory.ts';
 import { memoriesOf, memoryFields } from './memory.ts';
 
-/** Owners that a comparison names as arriving in one space. */
+/** The most owners that a request may list in `arriving` for one space. */
 export const MAX_ARRIVING = 64;
 
 /*
@@ -64,7 +64,7 @@ export interface Comparison {
   readonly hasEntries?: boolean;
   /** In a reply: missing entries were left out, because the request named them as arriving. Absent for false. */
   readonly hasWithheld?: boolean;
-  /** In a request: asks for the memory of each space whose sum matches. Absent for false. */
+  /** In a request: asks for the {@link SpaceMemory} of each space whose checksum matches. Absent for false. */
   readonly wantsMemory?: boolean;
   /** In the reply to that, and at the end of a bulk sync. Absent for none. */
   readonly memories?: readonly SpaceMemory[];

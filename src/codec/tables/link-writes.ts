@@ -18,7 +18,7 @@ import { asCodecError, malformedError, truncatedError } from '../errors.ts';
 export const WRITES_KIND = {
   /** A table event, a compound of them, or nothing. The sender serves all members itself. */
   direct: 1,
-  /** The same, but the receiver relays those that are new to it along the circle. */
+  /** The same, but the receiver relays the events that are new to it to its neighbours in the ring of members. */
   relayed: 2,
   /** Table events whose values are replaced by 4 bytes of the entry's hash. Nothing is applied. */
   offer: 3,

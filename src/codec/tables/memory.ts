@@ -18,7 +18,7 @@ export interface TableMemory {
   readonly cutoff: number;
   /** The writes and touches that the member has seen. */
   readonly seen: readonly SerialRange[];
-  /** The latest date by which entries of an expiring table were ended, right or wrong. Otherwise 0. */
+  /** The latest date that was used to expire the table's entries, even if the clock was wrong. 0 without expiry. */
   readonly date: number;
 }
 

@@ -67,7 +67,7 @@ export class Leases {
   readonly #api: LeaseApi;
   readonly #namespace: string;
   readonly #clock: Clock;
-  /** Any request may start a campaign or a poll, and the client must not see its context. */
+  /** Keeps the async context of whichever application request started an election or a poll away from the client. */
   readonly #call = inContext(cancellable);
   /** The kinds of request that the API server has accepted before. */
   readonly #accepted = new Set<string>();
@@ -166,7 +166,7 @@ export class Leases {
 interface Request {
   readonly verb: 'get' | 'create' | 'update';
   readonly name: string;
-  /** The HTTP statuses that are an answer and no failure. */
+  /** The HTTP statuses for which the request returns null instead of throwing. */
   readonly nullOn: readonly number[];
   readonly call: Call;
 }

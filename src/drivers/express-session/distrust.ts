@@ -12,11 +12,11 @@ import type { Timer } from '../../runtime/index.ts';
  * A member that is cut off has none of these signs. So a missed probe counts only if the member looks frozen.
  */
 
-/** The process notes that it runs after each such share of the writers' patience. */
+/** The interval of the heartbeat timer that detects stalls, as a fraction of the time that writers wait for a member. */
 const BEAT_SHARE = 0.25;
 /**
- * A process that has not noted this for such a share of that patience may have been skipped. The gap includes up to one
- * beat, so a stall of 0.9 always counts, and one below 0.65 never does.
+ * If two heartbeats are this fraction of the writers' wait apart, a writer may have skipped this member. The gap
+ * includes up to one heartbeat interval, so a stall of 0.9 always counts, and one below 0.65 never does.
  */
 const STALL_SHARE = 0.9;
 /** Shorter stalls are everyday jitter. A member that is suspected for one is told so. */
@@ -53,7 +53,7 @@ export class Distrust {
   #ranAt: number;
   #ranOnDate: number;
   #returnedAt = -Infinity;
-  /** The network's members at the latest beat, and at the one before the latest stall. */
+  /** The network's members at the latest heartbeat, and at the last one before the latest stall. */
   #peers: readonly string[] = [];
   #peersBeforeStall: readonly string[] = [];
 
@@ -77,7 +77,7 @@ export class Distrust {
     return sinceMs < CATCH_UP_MS || !this.#network.isSynced;
   }
 
-  /** Whether this member may have missed a change. After a broken link, it does not know yet which end is sick. */
+  /** Whether this member may have missed a change. A broken link counts, because the fault may be at this end. */
   get mayLag(): boolean {
     return this.wasAway || this.#network.node.detector?.hasBrokenLink() === true;
   }

@@ -2,8 +2,8 @@ import type { Clock } from '../../runtime/index.ts';
 import { atEndOfTurn, PendingMap } from '../../runtime/index.ts';
 
 /*
- * Handling the requests of a turn back to back costs less than handling each between two reads of sockets. So a read is
- * answered at the end of the turn, with what it found when it was called.
+ * Handling the requests of one event loop turn back to back costs less than handling each between two socket reads. So
+ * a session read is answered at the end of the turn, with what it found when it was called.
  *
  * That also puts off the handlers of earlier reads, which would otherwise have run before that call. If one of them
  * changes the session, the read is repeated, so that parallel requests keep each other's changes.

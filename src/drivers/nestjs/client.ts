@@ -28,7 +28,7 @@ export class NetworkClient extends ClientProxy {
     this.#id = this.#protocol.newId();
   }
 
-  /** Begins to take the answers of streams. Nest calls it before each request and event. */
+  /** Starts listening for streamed responses. Nest calls it before each request and event. */
   connect(): Promise<void> {
     if (this.#connection === undefined) {
       this.#connection = new AbortController();
@@ -86,7 +86,8 @@ export class NetworkClient extends ClientProxy {
     });
     this.#ask(request, cancelled.signal).then(end, (err: unknown) => end({ err }));
     return (): void => {
-      // To leave a stream after some values is no failure. To give up before the first, as `timeout()` does, is one.
+      // Unsubscribing after some values counts as success. Before the first value, as with `timeout()`, it counts as
+      // failure.
       if (this.#waiting.delete(request.id)) cancelled.abort(hasValue ? SATISFIED : undefined);
     };
   }
@@ -114,7 +115,8 @@ export class NetworkClient extends ClientProxy {
     const service = isListener(first)
       ? protocol.listenersOf(request.pattern)
       : protocol.requestsOf(request.pattern);
-    // Otherwise a frozen member of another program could get the request, which could then go to no server.
+    // Prefer members that list a handler. A frozen member without one could not refuse the request, which would be
+    // lost.
     return service.preferring(listings.map(({ member }) => member)).callAny(request, wait);
   }
 

@@ -7,11 +7,12 @@ import type { MemberRecord } from '../members/member.ts';
 import type { PingContext } from '../packets/pinger.ts';
 
 /*
- * Lets a member know that it counted as failed. The gossip of its death cannot reach it while it is cut off, so each
- * member that sees it return repeats the verdict to it alone. A verdict names an incarnation, and the member has a
- * higher one once it has heard it, so it reports one absence once.
+ * Lets a member know that it counted as failed. The claim that it is dead (the verdict) cannot reach it while it is cut
+ * off, so each member that sees it return sends it that claim directly. The member then raises its incarnation above
+ * the claim's, so it reports each absence only once.
  *
- * A member that hears nothing declares everybody dead. Its verdicts count once it hears again, and repeats them.
+ * A member that receives nothing declares all others dead. So its verdicts count only if it repeats them once it can
+ * receive again.
  */
 
 type Context = Uses<'config' | 'delegates' | 'local' | 'ports' | 'table'> & PingContext;

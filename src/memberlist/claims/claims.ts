@@ -115,7 +115,7 @@ export class ClaimHandler {
     else if (hasChanged) events.updated(local);
   }
 
-  /** Announces the local node as a new process. Members ignore a start that another one has replaced. */
+  /** Announces the local node with a new start id, because members ignore an id that another process has replaced. */
   announceNewStart(): void {
     const { local, ports } = this.#context;
     const startId = new Uint8Array(local.startId.length);
@@ -236,7 +236,7 @@ export class ClaimHandler {
   #possibleConfirmations(): number {
     const { config, rollCall, table } = this.#context;
     const count = table.memberCount() - this.#crashLoops.shortLivedCount();
-    // Members that are only missing never leave the verdict to this node alone.
+    // Expect one confirmation even if all peers are silent, because this node may be the one that is cut off.
     const peers = Math.max(1, count - 1 - rollCall.missing.size);
     return Math.min(expectedConfirmations(config.suspicion.mult, count), peers);
   }

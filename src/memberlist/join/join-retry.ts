@@ -14,15 +14,15 @@ type Exchange = (to: Address, done: PushPullCallback) => () => void;
 /**
  * Contacts the unreachable seeds again after a `join` has failed, because they are often just starting.
  *
- * The first retry comes after a second, and each pause is half as long again as the one before. The retries end when a seed
- * answers, or when the pause reaches `rejoin.bootstrapIntervalMs`, so that the periodic check of the seeds is as quick.
+ * The first retry comes after a second, and each pause is 1.5 times the one before. The retries end when a seed
+ * answers, or when the pause reaches `rejoin.bootstrapIntervalMs`, where the periodic check of the seeds takes over.
  *
  * Another `join` of the same seeds continues the backoff. So a program's own loop of joins does not multiply the retries.
  */
 export class JoinRetry {
   readonly #context: JoinContext;
   readonly #exchange: Exchange;
-  /** They overlap, so that a silent seed does not delay the retries of the others. */
+  /** The running retries. They may overlap, so that a silent seed does not delay the retries of the others. */
   readonly #rounds = new Set<Joiner>();
   /** The only join whose failure starts retries. */
   #latest: Joiner | null = null;

@@ -75,7 +75,7 @@ interface Search {
   isFound: boolean;
   /** Whether another member has answered. It knows the workers of its host, so the remaining ports are skipped. */
   hasPeer: boolean;
-  /** The most telling error: any other says more than an empty port. */
+  /** The error to report. Any other error is preferred to that of a closed port. */
   error: GossipError | null;
 }
 
@@ -268,7 +268,7 @@ export function createJoin(
     done: (contacted, failures, reached) => {
       if (contacted === 0) return done(failures.length === 0 ? null : joinError(failures), 0);
       context.pushPull.followUp();
-      // A name or a list for all replicas also has those that are still starting.
+      // Seeds that list all replicas include those that are still starting, so do not warn of their closed ports.
       const isStarting = ({ error, target }: JoinFailure): boolean =>
         (joiner.listsUs || reached.has(target)) && isClosedPort(error);
       const attempts = failures.filter((it) => !it.isOurs && !isStarting(it)).map(asAttempt);

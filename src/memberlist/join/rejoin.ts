@@ -49,11 +49,11 @@ export class Rejoin {
   readonly #context: Context;
   readonly #tickers: Ticker[] = [];
   #file: PeersFile | null = null;
-  /** Until the saved peers have been tried once: the limit for that, and who waits for it. */
+  /** The timeout and the waiting callbacks of the first attempt to reach the saved peers. Null afterwards. */
   #firstSearch: { readonly timer: Timer; readonly waiting: (() => void)[] } | null = null;
   #saved: readonly Address[] = [];
   #search: Joiner | null = null;
-  /** They overlap, because a silent address takes longer than the pause between them. */
+  /** The running rounds of `askAgain()`. They overlap, because a silent address outlasts the pause between two. */
   readonly #retries = new Set<Joiner>();
   /** The pending ping to a lost member. */
   #ping: { readonly startedAt: number; readonly cancel: () => void } | null = null;
@@ -243,7 +243,7 @@ export class Rejoin {
 /** Saved peers that neither answer nor refuse hold up the first sync of a network for this long. */
 const FIRST_SEARCH_MS = 3_000;
 
-/** More than a dial timeout of retries, at one a second. */
+/** At one retry a second, this is enough for the oldest dial to time out before the limit is reached. */
 const MAX_RETRIES_AT_ONCE = 32;
 
 /** Maximum members to contact when rejoining. One answer is enough. */

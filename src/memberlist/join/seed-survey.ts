@@ -19,10 +19,11 @@ import { hasPort, parseJoinTarget } from './join-targets.ts';
 import type { ListOrigin } from './seed-source.ts';
 
 /*
- * What the seeds have shown so far, and whether that is enough to say that no cluster hides behind them.
+ * Records how the seeds have responded, and decides whether this node may conclude that no cluster exists yet.
  *
- * An address is current, so it is enough to have tried it. A DNS answer may come from a cache. It is current once
- * it lists this node, because it is then newer than the node, and every host in it must have replied in some way.
+ * A seed that is an IP address cannot be out of date, so it is enough to have tried it. A DNS answer may come from a
+ * cache. It is current once it lists this node, because it is then newer than the node. Every host in it must also have
+ * replied in some way.
  */
 
 type Context = Uses<'config' | 'delegates' | 'local' | 'ports' | 'table' | 'warn'> & {
@@ -174,7 +175,7 @@ export class SeedSurvey {
       warn.sharedAddress(address, local.address);
   }
 
-  /** A contact has met a refusal, and goes on. That counts at once, because an answer from elsewhere may cut the contact short. */
+  /** Records a refusal before its contact ends, because another seed's answer may cancel the contact. */
   refusing(address: Address, error: GossipError): void {
     if (this.isContacting(address)) this.#record(address, error);
   }
@@ -202,7 +203,7 @@ export class SeedSurvey {
     );
   }
 
-  /** Why the seeds and the guesses may hide a cluster. */
+  /** The reasons why a cluster may still exist at the seeds or at the guessed addresses. */
   doubts({ savedPeers, localPorts }: Guesses): SeedDoubt[] {
     const isAlone = this.#context.table.memberCount() <= 1;
     const refusals = [...savedPeers, ...localPorts].flatMap((address) => {

@@ -1,8 +1,9 @@
 import type { RingKey } from '../../codec/index.ts';
 
 /*
- * What members tell each other about their keys. A rotation goes through these steps, which are neither the
- * operator's numbered steps nor roles. At the step `added`, for example, a random key has the role absent.
+ * What members tell each other about their keys. `key-table.ts` defines the roles of keys, and terms such as "admit"
+ * and "sendable". A rotation goes through the steps below, which are neither the operator's numbered steps nor roles.
+ * At the step `added`, for example, a random key has the role absent.
  *
  *   added     the new key decrypts; the old key still encrypts
  *   stopped   aborted before the new key was used (final)

@@ -83,7 +83,7 @@ export class KeyRequests {
       });
   }
 
-  /** Makes requests try a stream sooner, for a command, which often runs behind a port forward. */
+  /** Makes requests try TCP sooner. The CLI needs that, because it often runs behind a port forward without UDP. */
   useStreamsEarly(): void {
     this.#streamAttempts = COMMAND_STREAM_ATTEMPTS;
   }
@@ -157,6 +157,6 @@ const MAX_OPEN = 64;
 const MAX_ATTEMPTS = 8;
 /** The attempts that also use a stream. One would do, but the peer may be between two keys at that moment. */
 const COMMAND_STREAM_ATTEMPTS = [1, 4];
-/** A member repeats its whole request later. It waits longer, because a peer before 0.4 warns of such a stream. */
+/** Members use one stream, because they repeat the request later. It comes late, because peers before 0.4 warn of it. */
 const MEMBER_STREAM_ATTEMPTS = [4];
 const RETRY_MS = 200;

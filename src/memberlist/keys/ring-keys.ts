@@ -119,7 +119,7 @@ export class RingKeys {
     const { bytes } = readKey(given, wireKeyLengths(config.wire));
     const key = bytes === null ? null : ringKeyOf(bytes);
     const copy = this.#copy();
-    // A key that admits can be used and removed, even if a rotation has taken it out of the keyring.
+    // A key with which processes can join can be used and removed, even if a rotation has taken it out of the keyring.
     if (key !== null && includesKey(admittingKeys(clusterKeys.shared.keys), key))
       copy.add(key.bytes);
     copy[type](given);

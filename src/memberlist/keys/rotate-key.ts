@@ -74,7 +74,7 @@ export async function rotateKey(
   return waiter.promise;
 }
 
-/** Rejects if the key file cannot take a random key, which would then be the only one that admits and be stored nowhere. */
+/** Rejects if the key file is not writable. Processes could then join only with a random key that is stored nowhere. */
 async function requireWritableKeyFile(
   { clusterKeys }: KeysContext,
   waiters: Waiters,

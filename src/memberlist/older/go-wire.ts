@@ -34,7 +34,7 @@ export function meansCommonPort(config: MemberlistConfig, port: number): boolean
   return isGoWire(config) && (config.protocolVersion <= 1 || port === 0);
 }
 
-/** Whether members pass a newcomer's announcement around the circle. Go nodes only gossip at random. */
+/** Whether members pass a newcomer's announcement around the ring of members. Go nodes only gossip at random. */
 export function knowsCircle(config: Config): boolean {
   return !isGoWire(config);
 }
@@ -80,7 +80,7 @@ export function sizeForGo(
   return { size, limit: GO_STATE_BYTES };
 }
 
-/** What to call for each sealed message. Null unless the wire's cipher wears its keys out. */
+/** The callback for each encrypted message. Null unless the wire's cipher limits how often a key may be used. */
 export function keyWearWatcher(
   config: Config,
   ...parts: Parameters<typeof watchKeyWear>

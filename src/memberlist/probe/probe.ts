@@ -54,7 +54,7 @@ interface Probe {
   readonly facts: MemberFacts;
   readonly seq: number;
   readonly startedAt: number;
-  /** The latest end, in listening time. */
+  /** The deadline, on the clock that leaves out this node's stalls (`ListeningClock`). */
   readonly endsAt: number;
   /** The change to the health score on success. */
   successDelta: number;
@@ -66,7 +66,7 @@ interface Probe {
   sentBytes: number;
   hasExpired: boolean;
   isIndirect: boolean;
-  /** Whether the target's silence only makes it an early suspect, and nothing counts towards this node's health. */
+  /** If set, a silent target is suspected only locally (an early suspect), and this node's health score is unchanged. */
   readonly isQuiet: boolean;
   /** Whether the host refused a dial when the link broke, and has accepted none since. */
   wasRefused: boolean;
@@ -104,7 +104,7 @@ export class Prober {
   readonly #ticker: Ticker;
   readonly #missingNacks: MissingNacks;
   readonly #running = new Set<Probe>();
-  /** The running probe that was in turn. Only its failure counts against this node's health. */
+  /** The running periodic probe. Only its failure counts against this node's health. */
   #current: Probe | null = null;
   #hasMissedTick = false;
   #reaping: Timer | null = null;
@@ -128,7 +128,7 @@ export class Prober {
     this.#ticker.start();
     const { config, ports, warn } = this.#context;
     const { intervalMs } = config.probe;
-    // The note waits until the caller can attach a listener.
+    // Delay the warning until the caller has had time to attach a listener.
     if (intervalMs !== false && intervalMs < MIN_LIKELY_INTERVAL_MS)
       this.#note = ports.clock.afterPendingInput(() => warn.probeInSeconds(intervalMs));
   }
@@ -299,7 +299,7 @@ export class Prober {
     this.#tryStream(probe);
   }
 
-  /** The processes of a crash loop come last, because most of them have died. */
+  /** Chooses the members for an indirect probe. Those in a crash loop come last, because they have probably died. */
   #helpersFor(target: MemberRecord): MemberRecord[] {
     const { claims, config, rollCall, table } = this.#context;
     const { indirectChecks } = config.probe;
@@ -311,7 +311,7 @@ export class Prober {
     return [...lasting, ...pick(indirectChecks - lasting.length, true)];
   }
 
-  /** Without a helper that could bear witness, this node's word is enough. */
+  /** The target has refused a connection. Asks helpers to confirm that, or accuses it at once if there are none. */
   #refused(probe: Probe): void {
     this.#askHelpers(probe);
     if (this.#running.has(probe) && probe.helperCount === 0) this.#accuse(probe);
@@ -417,7 +417,10 @@ export class Prober {
     this.#end(probe);
   }
 
-  /** Nobody else may suspect the member, so this node probes it until it answers or is accused. */
+  /**
+   * Suspects a member without gossiping that. Other members may not notice its silence, so this node keeps probing it
+   * until it answers or is accused.
+   */
   #suspectEarly(probe: Probe): void {
     const { incarnation, record } = probe;
     if (!isMember(record) || record.incarnation !== incarnation) return;

@@ -25,7 +25,7 @@ type Context = Uses<'config' | 'counters' | 'delegates' | 'listening' | 'ports' 
     readonly prober: { excuseHelpers(): void; probeNow(name: string): boolean };
   };
 
-/** At 10 % packet loss, one member in 20,000 misses them all. */
+/** Pings per member in one roll call. At 10 % packet loss, one member in 20,000 misses them all. */
 const TRIES = 6;
 const TRIES_PER_INTERVAL = 4;
 /** Silent members that are pinged again in each probe interval, in turn. */
@@ -81,7 +81,7 @@ export class RollCall {
     const isWanted = this.#isAskedFor || table.memberCount() <= MAX_MEMBERS_UNASKED;
     if (delegates.bearings === undefined || !isWanted) return;
     if (isMember(record) && !this.#silent.has(record.name)) return this.#doubt(record);
-    // The probe shows nothing new, and may last for seconds. Another member is asked in its place.
+    // The target is already known to be silent, and its probe may last for seconds. Ping another member meanwhile.
     const [other] = table.pick(1, (each) => isLivePeer(each) && !this.#silent.has(each.name));
     if (other === undefined) return;
     pinger.check(other, { timeoutMs: config.probe.timeoutMs }, (hasAnswered) => {
@@ -188,7 +188,7 @@ export class RollCall {
     claims.reviewSuspicions();
   }
 
-  /** One answer may mean that a partition has healed, so all are called again. */
+  /** Pings a few silent members again. An answer may mean that a partition has healed, so it starts a new roll call. */
   #recheck(): void {
     const { config, delegates, ports, table } = this.#context;
     if (this.#silent.size === 0) return;

@@ -39,7 +39,7 @@ export type StatusHead = Readonly<{
   exposedTo: readonly string[];
   /** Whether the member is about to give up its rotated keys, because a removed key could have fetched them. */
   isRetiring: boolean;
-  /** The revoked keys that the member's key file still lists. They admit again once all members have restarted. */
+  /** The revoked keys that the member's key file still lists. They work again once all members have restarted. */
   revokedInFile: readonly string[];
   /** The other keys in that file. */
   validInFile: readonly string[];

@@ -174,7 +174,8 @@ export class StreamClient {
         else if (!wantsReply) dialled.end();
       });
     };
-    // Only once the connection is open do the badges of a port belong to the process that gets the request.
+    // Identify a process on this host (`join/neighbours.ts`) only once the connection is open. Until then, another
+    // process could take over its port.
     const isNeighbour = neighbours.isNeighbour(to);
     const onOpen = (): void => {
       isConnected = true;

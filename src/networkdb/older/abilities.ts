@@ -76,12 +76,12 @@ export function knowsDraining(state: Context, peer: string): boolean {
   return has(state, peer, FEATURE.draining);
 }
 
-/** Whether it says when it is still joining, and then fetches a flusher's writes itself. Since 0.4. */
+/** Whether it says when it is still joining, and itself fetches the writes of flushes that skip it. Since 0.4. */
 export function tellsOfJoining(state: Context, peer: string): boolean {
   return has(state, peer, FEATURE.touches);
 }
 
-/** Whether it keeps the remnants of expired entries, and lets others touch the entries that it owns. Since 0.4. */
+/** Whether it keeps the deadline and hash of expired entries, and lets others touch its own entries. Since 0.4. */
 export function knowsTouches(state: Context, peer: string): boolean {
   return has(state, peer, FEATURE.touches);
 }
@@ -136,7 +136,7 @@ export function hearsOfSuspicion(state: Context, peer: string): boolean {
   return has(state, peer, FEATURE.suspicions);
 }
 
-/** Whether it checks the sums of an audit's ranges. Since 1.3. */
+/** Whether it compares checksums of ranges for a flush or a stop (`audit-ranges.ts`). Since 1.3. */
 export function checksRanges(state: Context, peer: string): boolean {
   return has(state, peer, FEATURE.auditRanges);
 }

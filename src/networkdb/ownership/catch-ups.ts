@@ -35,7 +35,7 @@ interface Absence {
   /** The witnesses, or the member that was met last. */
   sources: readonly string[];
   notedAt: number;
-  /** Whether anything has happened since the latest fetch ended. */
+  /** Whether a new sign of absence has been noted since the latest fetch ended. */
   needsFetch: boolean;
   /** Set once somebody waits. */
   deadline?: Timer;
@@ -46,7 +46,7 @@ interface Absence {
 /** The wait ends after this long without progress, so that a member that hangs cannot leave keys unowned for long. */
 const STALL_MS = 2_000;
 
-/** It ends after this long in any case. An absence for which nobody has waited by then is left to the comparisons. */
+/** The longest wait. If no work is requested within this time of an absence, the periodic repair catches up instead. */
 const LONGEST_MS = 10_000;
 
 /** The wait is counted in steps, so that time in which this process was frozen does not use it up. */
@@ -81,7 +81,7 @@ export class CatchUps {
   }
 
   /**
-   * Whether work that needs a majority, or none, must wait. If so, the node begins to catch up.
+   * Whether work with this `majorityOf` (0 for none) must wait. If so, the node begins to catch up.
    *
    * @param done - then called when the wait has ended
    */

@@ -38,7 +38,7 @@ export interface PeersChanged {
   readonly peers: readonly string[];
 }
 
-/** Those who hear of changed peers. */
+/** The listeners for {@link PeersChanged}. */
 export interface PeersAudience {
   isListening(): boolean;
   emit(event: PeersChanged): void;

@@ -19,8 +19,8 @@ import { hashOf } from './sums.ts';
  *
  *   Invariant: if a number is remembered, we hold that version, or it was replaced, was deleted or has expired.
  *
- * An offered entry that we have seen and no longer hold was therefore deleted. (Or a wrong date has ended it, so
- * we also remember the latest date that we or our peers have gone by.)
+ * An offered entry that we have seen and no longer hold was therefore deleted. (Or a wrong clock has expired it, so we
+ * also remember the latest date that we or our peers have used for expiry.)
  * A peer's numbers keep the invariant only once we hold all of its entries (`repair/memory-exchange.ts`).
  * Forgetting a number is always safe: it can only make us keep an entry.
  */
@@ -65,13 +65,16 @@ export class ForgottenDeletes {
     return this.#news !== null && this.#news.#size > 0;
   }
 
-  /** A uint32 that changes when this node restarts or drops a space. Until then it keeps what it has told a peer that it holds. */
+  /**
+   * A uint32 that changes when this node restarts or drops a space. While it is unchanged, this node's answers to
+   * offers remain valid.
+   */
   storeId(random: Random): number {
     this.#firstStoreId ??= random.uint32();
     return (this.#firstStoreId + this.dropCount) >>> 0;
   }
 
-  /** Notes a date by which entries are ended. If it turns out to be wrong, their absence proves no delete. */
+  /** Records a date that was used to expire entries. If the clock was wrong, their absence does not prove a delete. */
   noteDate(date: number): void {
     this.#latestDate = Math.max(this.#latestDate, date);
   }
@@ -87,7 +90,8 @@ export class ForgottenDeletes {
     const { time, owner, value, serial = 0 } = version;
     if (time > this.cutoffOf(place)) return 'new';
     if (isExpiring(space) && deadlineOf(value) <= this.#latestDate) return 'doubtful';
-    // An earlier release vouched for having had every entry up to its cutoff. It did not account for touches.
+    // A file of 0.4 or before states that its writer had seen every entry up to this cutoff. That does not cover
+    // touches.
     if (serial === 0 && !isExpiring(space) && time <= this.#sharedCutoff(space)) return 'deleted';
     const number =
       serial || serialOfHash(hashOf({ space, table, key, owner, time, isDeleted: false }, value));
@@ -168,7 +172,7 @@ export class ForgottenDeletes {
     return news;
   }
 
-  /** Takes back news that the file turns out to lack. */
+  /** Puts back a result of `takeNews` that was not saved, so that the next call returns it again. */
   returnNews(news: readonly TableMemory[]): void {
     this.#news?.adopt(news);
   }

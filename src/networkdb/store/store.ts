@@ -185,7 +185,7 @@ export class EntryStore {
     return this.#insert(newEntry(group, address, version, expiresAt));
   }
 
-  /** Like `put`, for a write whose deadline has passed, or for its remnant. @param now - the date */
+  /** Like `put`, for an expired write, of which only the deadline and hash are kept. @param now - the date */
   putLapsed(
     group: OwnerGroup,
     address: TableKey,

@@ -79,7 +79,7 @@ export function isWaitingForKey(members: readonly Answered[]): boolean {
   );
 }
 
-/** The advice for an operator who may believe that the keys which admit are out of use. */
+/** Advice for an operator who may not know that a process can still join with a key from before a rotation. */
 export const AFTER_A_LEAK =
   'if a key that admits has leaked, change it in the three steps of docs/run/keys.md';
 

@@ -167,7 +167,8 @@ function reachOf({ survey, tests }: Observation): ViewReach {
     const [a, b] = [places.get(pair.a), places.get(pair.b)];
     return a === undefined || b === undefined ? [] : [{ a, b, fault: faultOf(pair) }];
   });
-  // The members call those that they have lost again and again, and would list them if one call got through.
+  // Show these paths as broken: members keep redialling those that they have lost, and would list them if a dial
+  // worked.
   const lost = nodes.flatMap((near, a) =>
     nodes.flatMap(({ name }, b) =>
       near.group > 0 && far.has(name) ? { a, b, fault: 'no path' } : [],

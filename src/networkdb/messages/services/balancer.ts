@@ -51,7 +51,8 @@ export class Balancer {
     const [asked, skipped] = [new Set<string>(), [] as string[]];
     let refusal: StateError | undefined;
     let first = pool.takeRecheck();
-    // A frozen member that probably does not serve must not get a request, which could then go to no other.
+    // This member has refused before, so ping it first. If it is frozen, a request to it could not be retried
+    // elsewhere.
     if (first !== undefined && !(await this.#answersPing(first, timeoutMs / 4, signal)))
       first = undefined;
     for (; ; first = undefined) {

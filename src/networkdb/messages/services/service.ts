@@ -218,8 +218,9 @@ export class Service<Request, Reply> {
     addAbortListener(options.signal, stop);
   }
 
-  // A fake's parameters get the union of all overloads. So none may have a type parameter, which would leave them untyped,
-  // or an optional request. The rest parameters let a fake take three arguments, and a wrapper spread them.
+  // The parameters of a user's mock of `call` get the union of all overloads. So no overload may have an optional
+  // request, or a type parameter, which would leave them untyped. The rest parameters let a mock take three arguments,
+  // and a wrapper spread them.
   /**
    * Calls the handler of a member, which may be this node. The first five errors below have `fields.mayHaveRun`:
    * if it is false, a retry cannot run the request twice.

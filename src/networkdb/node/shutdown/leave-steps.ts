@@ -28,7 +28,7 @@ const SMALL_BACKLOG_BYTES = 32_768;
 const carriesWrites: LaneFilter = ({ id }) => id.kind === LANE.writes;
 const carriesMessages: LaneFilter = ({ id }) =>
   id.kind === LANE.channel || id.kind === LANE.replies;
-/** A lane with a half-sent message has been reported as lost, so its notice stands in for it. */
+/** Skips a lane with a half-sent message. That lane has been reported as lost, so only the notice of the loss matters. */
 const carriesLastWords: LaneFilter = ({ id, unfinished }) =>
   id.kind === LANE.notices || (id.kind === LANE.channel && unfinished === null);
 
@@ -37,7 +37,7 @@ function orReceipts(isPreferred: LaneFilter): LaneFilter {
   return (lane) => lane.id.kind === LANE.confirmations || isPreferred(lane);
 }
 
-/** Starts a hand-over on each network that has lasting entries. */
+/** On each network with lasting entries, starts to wait until a member that stays holds them all (a hand-over). */
 export function handOverLasting(parts: Parts, time: LeaveTime): Promise<void>[] {
   const { links, state } = parts;
   links.prefer(orReceipts(carriesWrites));

@@ -24,7 +24,7 @@ const MAX_ROUND_TRIPS = 8;
  */
 const ROUND_TRIP_MS = 100;
 
-/** This node's standings, one for each network that it is on, and what they share. */
+/** Tracks this node's standing (whether it is joining or ready) on each network that it is on. */
 export class Standings {
   readonly #parts: Parts;
   readonly #shared: StandingParts;
@@ -50,7 +50,7 @@ export class Standings {
     };
   }
 
-  /** Whether any network waits for evidence. */
+  /** Whether this node is still joining any network. */
   get isAnyJoining(): boolean {
     return [...this.#byNetwork.values()].some(({ value }) => value === 'joining');
   }
@@ -88,7 +88,7 @@ export class Standings {
     for (const standing of this.#byNetwork.values()) standing.review();
   }
 
-  /** Call when the seeds have shown something. */
+  /** Call when a lookup or a contact of a seed has a new result. */
   reviewSoon(): void {
     for (const standing of this.#byNetwork.values()) standing.reviewSoon();
   }

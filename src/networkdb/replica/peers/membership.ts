@@ -22,7 +22,7 @@ export class MembershipBridge {
   readonly localName: string;
   /** The memberlist's own packet sender. */
   sender: MemberSender = { packetRoomBytes: 0, sendToMembers: () => undefined };
-  /** The evidence of this node's place in the cluster. Without it, nothing is in doubt. */
+  /** What the membership layer knows of seeds, name conflicts and silent members. Unset until `attach`. */
   bearings?: Bearings;
   readonly #clock: Clock;
   #memberlist: Memberlist | null = null;
@@ -130,7 +130,7 @@ export function isNameHeld({ bearings }: Pick<Membership, 'bearings'>): boolean 
   return (bearings?.nameHolder() ?? null) !== null;
 }
 
-/** Whether a member is gossiped as suspect, or this node suspects it early. Writes still take every route to the latter. */
+/** Whether this node suspects a member, even without having gossiped that. Routing heeds only gossiped suspicions. */
 export function isSuspectedHere(membership: Membership, member: string): boolean {
   const reason = membership.bearings?.suspicionOf(member);
   return reason === undefined ? membership.isSuspect(member) : reason !== null;

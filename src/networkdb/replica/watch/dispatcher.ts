@@ -50,7 +50,7 @@ export class Dispatcher {
     if (this.#lastQueued !== null && isBefore(subscriber, this.#lastQueued))
       this.#heap.add(subscriber);
     else this.#queue.push((this.#lastQueued = subscriber));
-    // Now, so that the budget starts over before a `setImmediate` that the publisher calls next.
+    // Schedule the budget's reset now, so that it runs before any `setImmediate` that the publisher calls next.
     this.#budget.useTurn();
     void RESOLVED.then(this.#deliverFirst);
   }

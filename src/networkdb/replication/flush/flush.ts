@@ -125,7 +125,8 @@ export async function flush(
   const expiring = expiringSpaces(state, network, options.tables);
 
   const hasConfirmed = (name: string): boolean => confirmation.verdicts.get(name) === 'holds';
-  // A leaver serves reads to its end, so it needs the writes. It will not keep them, so it is no holder.
+  // A leaving member serves reads until it closes, so it needs the writes. It will not keep them, so it is not listed
+  // in `holders`.
   const isServedLeaver = (name: string): boolean => confirmation.verdicts.get(name) === 'leaving';
   const canDoWithout = (name: string): boolean => members === 'all' && joiners.spare(network, name);
   const result = (): FlushResult => {

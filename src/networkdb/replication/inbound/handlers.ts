@@ -148,7 +148,7 @@ export function handleNetworkEvent(
   };
   if (known !== undefined && known.time >= time) {
     if (known.time > time || known.isLeaving) return state.drop('stale');
-    // The copy that we hold may have come through a member that drops the standing.
+    // Our copy of this event may have come through an older member, which strips whether the node is joining or ready.
     if (isJoining) state.attachments.markJoining(node, network);
     else if (known.isJoining !== true) hear(false);
     return state.drop('stale');

@@ -111,7 +111,8 @@ export class Inbound {
       gossip.incomingStreams -= 1;
       gossip.sendSoon();
     };
-    // A sync lists each owner's entries by time, so the store only appends them, unless its chunks take turns.
+    // Apply a sender's chunks one after another. They list each owner's entries by time, so the store then only
+    // appends.
     const series = source.path === 'bulk-sync' ? source.sender : undefined;
     this.#run(bytes, this.#read(bytes, source), end, series);
   }

@@ -43,7 +43,7 @@ const MAX_RUNS = MAX_KEPT_WRITES + 1;
 export class Evidence {
   /** The latest audit of each table. The empty name stands for all tables. */
   readonly audits: Map<string, AuditRecord> = new Map();
-  /** Up to this write number, the router fills the holes before it forgets their keys. `afterWrites` asks for that. */
+  /** Up to this number, writes that bypassed this link are resent while their keys are still known. For `afterWrites`. */
   keptCompleteUpTo = 0;
   readonly forwarded: ForwardedWrites = new ForwardedWrites();
   /** The numbers of the writes that were queued on the link or added to `forwarded`, in rising order. */
@@ -65,12 +65,12 @@ export class Evidence {
     if (runs.length > MAX_RUNS) runs.shift();
   }
 
-  /** Whether a write was neither queued on the link, nor made before the latest audit of all tables. */
+  /** Whether a write was neither passed to `queued`, nor made before the latest audit of all tables. */
   isHole(number: number): boolean {
     return number > (this.audits.get('')?.upTo ?? 0) && this.lastHole(number) === number;
   }
 
-  /** Returns the highest number up to `upTo` whose write was not queued on the link, or 0 if all were. */
+  /** Returns the highest number up to `upTo` that was not passed to `queued`, or 0 if all were. */
   lastHole(upTo: number): number {
     const run = this.#runs.findLast(({ first }) => first <= upTo);
     return run === undefined || run.last < upTo ? upTo : run.first - 1;

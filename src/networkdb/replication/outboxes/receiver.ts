@@ -123,7 +123,7 @@ export class WriteReceiver {
 
   /** Whether an item can be applied at once. If so, it is charged to this turn. */
   #fitsInTurn({ kind, body }: WritesItem): boolean {
-    // A few bytes can ask for the sum of a whole table.
+    // Always check ranges in slices, because a small item can ask for the checksum of a whole table.
     if (kind === WRITES_KIND.ranges) return false;
     // One event cannot be sliced, however large it is. Its bytes cost far less than as many in small events.
     const isOneEvent = body[1] === GOSSIP_TYPE.tableEvent;

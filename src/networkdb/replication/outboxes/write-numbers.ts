@@ -35,7 +35,7 @@ export class WriteNumbers {
   }
 
   /**
-   * Keeps a write for the next flush. A repeat has no number, so sending it once more would prove nothing.
+   * Keeps a write for the next flush. A write without a number is not kept, because resending it would confirm nothing.
    *
    * @returns the writes that are forgotten, if there is no room for this one
    */

@@ -96,7 +96,8 @@ export class MemoryExchange {
     }
     this.#syncs.delete(peer);
     for (const memory of memories.filter(({ space }) => this.#isJoined(space))) {
-      // Entries that we held at the sync's offer count too, unless our former process answered it or we dropped them.
+      // Also count the entries that the sender left out because we held them, unless we have since restarted or dropped
+      // them.
       const { omitted = 0, storeId } = memory;
       const held = omitted > 0 && storeId === forgotten.storeId(random) ? omitted : 0;
       const count = (progress.counts.get(memory.space) ?? 0) + held;

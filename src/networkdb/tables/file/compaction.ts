@@ -3,7 +3,8 @@ import type { LogFile } from './log-file.ts';
 import { NeededSize } from './needed-size.ts';
 
 /*
- * The tables file is compacted when it has twice the size that its entries need, or when reading it has shown a reason.
+ * The tables file is compacted when it has twice the size that its entries need. It is also compacted after a read, if
+ * it is damaged or in another format, or if it is small and holds outdated values.
  *
  * The needed size is an estimate, and a compaction can fail. Neither may lead to one rewrite after another. So the next
  * attempt also waits until the file has doubled, or until half of it has become outdated since the last one.
@@ -61,7 +62,7 @@ export class Compaction {
     this.#retriesAbove = this.#doubled(this.#file.bytes);
   }
 
-  /** In a store with a size limit, the result leaves half of the remaining room. */
+  /** Twice a size, plus the spare bytes. If the file has a size limit, the result is at most halfway to that limit. */
   #doubled(bytes: number): number {
     return Math.min(2 * bytes + SPARE_BYTES, (bytes + this.#file.maxBytes) / 2);
   }

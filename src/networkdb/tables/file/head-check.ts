@@ -1,6 +1,9 @@
 import { logHead } from './tables-file-text.ts';
 
-/** Holds back the start of a tables file until it is more than a header. Part of a header would look like another cluster's. */
+/**
+ * Buffers the start of a tables file until it exceeds the header, because a truncated header looks like another
+ * cluster's.
+ */
 export class HeadCheck {
   /** Whether the file is more than a header, and begins exactly as this release writes it. */
   isRegular = false;

@@ -106,7 +106,7 @@ export class LogContents {
     };
   }
 
-  /** Appends the changes noted so far, then the memory that covers them. Later changes wait for the next call. */
+  /** Appends the changes noted so far, then their serial numbers (`#seen` lines). Later changes wait for the next call. */
   async append(): Promise<void> {
     const { forgotten } = this.#state;
     const news = forgotten.takeNews();
@@ -128,7 +128,8 @@ export class LogContents {
   async rewrite(pace: Pace | null, confirm: () => Promise<void>): Promise<boolean> {
     const covered = this.#changed;
     if (pace === null) this.#changed = new Changes();
-    // Taken with the entries: a later memory would also cover entries that this file lacks.
+    // Copy the seen serial numbers together with the entries. A later copy would cover entries that this file lacks,
+    // and a restart would take those for deleted.
     const { forgotten, store } = this.#state;
     const [news, memory, entries] = [
       forgotten.takeNews(),
@@ -186,17 +187,17 @@ export class LogContents {
           if (entry !== undefined) this.note(entry);
         }
         if (findsMissing && !result.isShrunk) await this.#inSlices(this.#noteMissing(sorter));
-        // The next append sums up the lines of the memory, which all go.
+        // Shrinking removes all `#seen` lines, so the next append must write all serial numbers again.
         this.#state.forgotten.returnNews(this.#state.forgotten.list());
         await shrink(file, sorting, confirm);
-        // No line is left that these would have to end.
+        // The omitted tombstones need no append, because the file no longer has the values that they delete.
         await this.#inSlices(this.#settleGivenUp());
         result.isShrunk = true;
       });
       const { smaller } = sorter;
       if (smaller.length === 0 || smaller.length >= left) return result.isShrunk;
       left = smaller.length;
-      // Each line that fits frees a longer one in the next round.
+      // Append the changes that are shorter than the lines they replace. The next round can then remove those lines.
       await confirm();
       await this.#appendChanges(followed(smaller, []), []).catch(() => null);
     }

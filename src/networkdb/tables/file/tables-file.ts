@@ -132,7 +132,8 @@ export class TablesFile {
     watchers.push({ stored: (entry) => this.#note(entry) });
     if (isOurs) await this.#file.removeUnfinished();
     this.#state.forgotten.collectNews(() => this.#saveAfter(DELAY_MS));
-    // Twice, because it takes a second refusal to blame the volume.
+    // Try twice: a refused append first leads to a rewrite, and only a second refusal shows that the volume is the
+    // cause.
     const probe = (): Promise<void> => this.#file.append('');
     if (isOurs && !(await this.#room.makeFor(() => this.#appendOrRewrite(probe))))
       await this.#appendOrRewrite(probe);

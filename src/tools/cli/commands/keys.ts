@@ -18,7 +18,7 @@ import { printJson, tellNotes } from '../output.ts';
 import type { Column } from '../columns.ts';
 import { tableText } from '../columns.ts';
 
-/** `networkdb keys`: which keys each member has, which keys admit, and how far a change of key has come. */
+/** `networkdb keys`: which keys each member has, with which a process can join, and how far a change of key has come. */
 export const keys: Command = {
   summary: 'lists the key fingerprints of each member',
   details:

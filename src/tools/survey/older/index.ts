@@ -29,7 +29,7 @@ export function answersQueries({ canAnswer }: Traits): boolean {
   return canAnswer;
 }
 
-/** Whether it does things for an operator: writes, forgets members, asks other members, takes a disclaimer. */
+/** Whether it acts for the CLI: writes, forgets members, asks others, and accepts that refused requests were the CLI's. */
 export function actsForOperators({ canAct }: Traits): boolean {
   return canAct;
 }

@@ -26,7 +26,10 @@ export interface Tests {
 export interface Diagnosis {
   /** The cluster's label, or else the names of its networks. */
   readonly name: string;
-  /** `CUT OFF` is a split seen from one side, or machines that are down. `UNKNOWN` is no problem, but unchecked members. */
+  /**
+   * `CUT OFF`: a partition seen from one side, or machines that are down. `UNKNOWN`: no problem was found, but some
+   * members could not be checked.
+   */
   readonly verdict: 'OK' | 'UNKNOWN' | 'DEGRADED' | 'CUT OFF' | 'SPLIT';
   /** The verdict, with its age and the size of the cluster. */
   readonly summary: string;

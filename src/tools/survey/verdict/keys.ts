@@ -1,7 +1,7 @@
 import { named } from '../asking.ts';
 import type { Answered } from '../surveyed.ts';
 
-/** The notes on keys in a verdict. There are none if the key in use is the only one that admits. */
+/** The notes on keys in a verdict. There are none if a process can join only with the key in use. */
 export function describeKeys(members: readonly Answered[]): string[] {
   const isPlain = admittingOf(members).every((key) =>
     members.every(({ status }) => status.keys[0]?.fingerprint === key),
@@ -40,7 +40,7 @@ function isEnoughToJoin(key: string, { given, keys }: Answered['status']): boole
   return primary === undefined || primary === key || given?.includes(primary) !== true;
 }
 
-/** Names the removed keys that are not worthless yet, if there are any. */
+/** Names the removed keys that could have fetched a key which the members still have. */
 export function describeRemoved(members: readonly Answered[]): string[] {
   const admitting = admittingOf(members);
   const exposedTo = new Set(members.flatMap(({ status }) => status.exposedTo));

@@ -72,7 +72,7 @@ export function sendComparison(
 
 /** Sends comparison requests and matches the answers to them. */
 export class ComparisonClient {
-  /** `stream` while acks bring no sums. */
+  /** `stream` while no probe acks with checksums arrive, because packets may then be blocked. */
   route: Route = 'packets';
   readonly #state: Context;
   /** By request number. */

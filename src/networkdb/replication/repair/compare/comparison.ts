@@ -61,7 +61,7 @@ type Context = Uses<
 /** Delay before rechecking a mismatched sum. Most in-flight writes arrive by then. */
 const RECHECK_MS = 500;
 
-/** Members return in crowds. We collect them for this long and pick a few at random, to spread the load. */
+/** Many members often return at once. We collect them for this long and pick a few at random, to spread the load. */
 const GATHER_MS = 20;
 const MAX_URGENT = 3;
 

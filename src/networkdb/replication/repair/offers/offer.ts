@@ -26,7 +26,10 @@ import type { Selection } from '../sync-selection.ts';
 /** A sync up to this size is sent as it is, because the round trips would cost more than they save. */
 const MIN_OFFER_BYTES = 16_384;
 
-/** Entries that a path of 4 Mbit/s carries within a round trip are sent, instead of asking about them. */
+/**
+ * An assumed bandwidth of 4 Mbit/s. If sending the entries takes less than a round trip at that rate, they are not
+ * offered.
+ */
 const BYTES_PER_MS = 500;
 /** A longer round trip shows a congested path rather than a distant one. */
 const MAX_ROUND_TRIP_MS = 200;

@@ -22,7 +22,7 @@ export class OfferReceiver {
   readonly #state: Context;
   /** The offers that are being examined, by number and sender. Their repeats are ignored. */
   readonly #running = new Set<string>();
-  /** The latest offer that came before the news of its sender. A restarted member need not wait to repeat it. */
+  /** The latest offer from a sender that we do not know yet. It is answered as soon as gossip announces that sender. */
   #early: Comparison | null = null;
 
   constructor(state: Context) {

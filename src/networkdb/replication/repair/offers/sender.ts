@@ -78,7 +78,8 @@ export class OfferSender {
     run.timer?.cancel();
     run.number = null;
     if (route === 'packets') {
-      // Packets do get through, so a repeat only came too early. A node that has just started knows no round trip yet.
+      // Packets get through, so return to them even if a repeat has used a stream. Also measure the round trip, because
+      // a node that has just started has no estimate from probes.
       run.route = route;
       run.roundTripMs = Math.min(this.#state.clock.now() - run.askedAt, MAX_REPEAT_MS);
     }
