@@ -3,14 +3,15 @@ import { register } from 'node:module';
 import type { Breakage } from './break-hooks.ts';
 
 /*
- * Rules of the tables, the membership and the add-ons, each taken out by a change of the compiled source as it is loaded. The
- * campaign must notice them, or it proves little when it is silent; where hardly any run does, another test must. A change that does not find its text
- * any more throws, so that the list follows the sources.
+ * Mutation tests. Each entry disables one rule of the tables, the membership or an add-on, by patching the compiled
+ * source as it is loaded. The campaign must then fail, or its passing would prove little. If hardly any run fails,
+ * another test must. A patch whose text is no longer found throws, so that this list stays up to date.
  *
- * Not listed, since other tests hold it: refutation, whose loss only a whole bound of waiting shows
- * (test/memberlist/claims/claims.test.ts); that an alive claim needs a higher incarnation, which two places hold; the
- * tombstones that a leaver keeps for itself, and attachments ahead of the entries of a bulk sync, whose lack other
- * rules mend (test/networkdb/).
+ * These rules are left to other tests:
+ * - Refutation. Its absence shows only after the longest allowed wait (test/memberlist/claims/claims.test.ts).
+ * - An alive claim needs a higher incarnation. Two places enforce that.
+ * - A leaving node keeps its tombstones, and a bulk sync sends attachments before entries. Other rules compensate if
+ *   these are missing (test/networkdb/).
  */
 
 /** What the campaign must notice. */

@@ -172,7 +172,7 @@ async function saveBesideStop(cluster: Cluster): Promise<Cost> {
   return cost;
 }
 
-/** The time ends when most replicas know. When gossip reaches the last one is too much a matter of chance. */
+/** Measures until most replicas know of the failure. The time until the last one knows varies too much. */
 async function kill(cluster: Cluster): Promise<Cost> {
   const { replicas, world } = cluster;
   const informed = (): number =>

@@ -35,7 +35,7 @@ const SYNC_TIMEOUT_MS = 30_000;
 /** Enough to redial failed members, and to compare tables with them. */
 const AGREEMENT_MS = 300_000;
 const GOSSIP_MS = 2_000;
-/** So many writes follow each other within the latency, so that checksums differ. Later ones are rare, to save time. */
+/** The first writes are one latency apart, so that checksums differ. After this many they slow down, to save time. */
 const RAPID_WRITES = 30;
 const RARE_EVERY_MS = 500;
 
@@ -153,7 +153,7 @@ export class Cluster {
   /** Waits until the replicas agree, and compares what they hold with what was confirmed. */
   async check(): Promise<void> {
     await Promise.all(this.#flushes.splice(0));
-    // Each look for agreement reads every table, so let the gossip end first.
+    // Each check for convergence reads every table, so let the gossip end first.
     await this.world.sleep(GOSSIP_MS);
     await this.world.converge({ withinMs: AGREEMENT_MS });
     this.#ledger.confirm(this.#handedOver.splice(0));

@@ -58,7 +58,7 @@ export function largePlanOf(
   const steps = Array.from({ length: episodes }, (_, id): Step => {
     if (unplayed.length === 0) unplayed.push(...EPISODES);
     const [kind] = unplayed.splice(below(unplayed.length), 1) as [Episode];
-    // Faults last 0.3 to 19 s, so that only some end in a verdict of failure.
+    // Faults last 0.3 to 19 s, so that only some get a member declared dead.
     const ms = Math.round(300 * 2 ** (below(61) / 10));
     return { id, kind, node: below(members), other: below(60), key: 0, ms };
   });

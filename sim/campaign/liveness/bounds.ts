@@ -4,7 +4,10 @@ import { SYNC_TIMEOUT_MS } from '../run/options.ts';
 import type { Settings } from '../run/settings.ts';
 import type { Liveness, Sickness } from './settings.ts';
 
-/* The duties of a healthy core, and their bounds. docs/reference/guarantees.md states the same bounds for users. */
+/*
+ * What the healthy members (the core) must still do while others are faulty (sick), and within what time.
+ * docs/reference/guarantees.md states the same bounds for users.
+ */
 
 export const DUTIES = [
   'regroups',
@@ -72,7 +75,7 @@ export function boundsOf({ profile }: Settings, { busy, core, sick }: Liveness):
   const isConfirmed = isOneDead && core > 1;
   const timeouts = isConfirmed ? 2 : suspicion.maxTimeoutMult;
   const suspicionMs = timeouts * suspicionMinMs({ mult: suspicion.mult, ...size });
-  // A lone survivor cannot tell that it is not the one who is cut off. Its probes are stretched, and it has no witness.
+  // A lone survivor cannot tell whether it is the one that is cut off. Its probes slow down, and nobody confirms them.
   const isLone = core === 1 && sick.length > 1;
   const probesMs = (6 + (isLone ? awareness.maxMult * sick.length : 0)) * intervalMs;
   const silentMs = factor * (probesMs + suspicionMs);

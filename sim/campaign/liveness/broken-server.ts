@@ -8,7 +8,10 @@ import type { Referee } from './referee.ts';
  */
 
 const CALLS = 48;
-/** The pauses of 1, 2, 4, 8 and 16 rounds leave it no more than these, even if a round has only two calls. */
+/**
+ * The most calls that may reach the broken server. `callAny()` skips it for 1, 2, 4, 8 and 16 rounds, so this holds
+ * even if a round has only two calls.
+ */
 const MOST_FAILURES = 5;
 const LONGEST_PAUSE_ROUNDS = 16;
 

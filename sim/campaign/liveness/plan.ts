@@ -5,7 +5,7 @@ import type { Liveness, Sickness, Stalls } from './settings.ts';
 
 /* The plan of a liveness run: the first steps of an ordinary plan, and who stays sick after them. */
 
-/** What a liveness run goes without: tiny limits, which void the bounds, lasting traffic of its own, and long waits. */
+/** Left out of liveness runs: tiny limits, which void the bounds, features that send all the time, and long waits. */
 export const NOT_IN_LIVENESS: readonly Fault[] = [
   'tight',
   'forge',
@@ -41,7 +41,7 @@ export function withLiveness(settings: Settings, below: Below): Settings {
   return { ...settings, nodes, profile, isEncrypted: true, liveness };
 }
 
-/** Keeps the first steps of a plan that need no calm. */
+/** Keeps the first steps of a plan, without those of `CALM_KINDS`, which need a cluster without faults. */
 export function shortened({ settings, steps }: Plan): Plan {
   const first = steps.filter(({ kind }) => !CALM_KINDS.includes(kind)).slice(0, MAX_STEPS);
   return { settings, steps: first.map((step, id) => ({ ...step, id })) };

@@ -26,7 +26,7 @@ export async function meterTraffic(cluster: Cluster, referee: Referee): Promise<
   }
 }
 
-/** A copy includes the tombstones, which can keep their values. Only the estimate of memory counts those. */
+/** The size of one copy of the tables. Only the memory estimate counts tombstones, which can keep their values. */
 function tableBytesOf({ node }: Vessel): number {
   return node.db.stats().tables.limits.memoryBytes?.used ?? 0;
 }

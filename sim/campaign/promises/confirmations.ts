@@ -11,7 +11,8 @@ import { entryIn, holds, versionOf, versionText } from './versions.ts';
 
 /*
  * Promises of the calls that wait: `joinNetwork()`, `flush()` and `leave()`. A runner has every member read right
- * after a flush or a leave has resolved, so these reads show who held what.
+ * after a flush or a leave has resolved, so these reads show who held what. A stay is one process's time on one
+ * network.
  */
 
 const UNSAVED_WARNING = 'WARN_LASTING_LOST';

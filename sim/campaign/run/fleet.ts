@@ -156,7 +156,8 @@ export class Fleet {
     // In half of the runs with files, one process in three has none.
     const isSpared = settings.seed % 2 === 0 && this.#started % 3 === 0;
     const hasFile = this.has('file') && release !== '0.1' && !isSpared;
-    // A large network in zones has groups from 34 members on, and its own order of the circle.
+    // Give some large runs zones, which change the forwarding groups (from 34 members on) and the order of the gossip
+    // ring.
     const hasZone = settings.nodes >= 20 && settings.seed % 4 === 1 && release >= '0.3';
     const zone = `z${this.#started % 3}`;
     const tags = hasZone ? { tags: { zone } } : {};
@@ -318,7 +319,7 @@ export class Fleet {
 
   #record(life: string, told: Told): void {
     this.history.add({ ...told, life, atMs: this.world.now });
-    // Who holds what, at the moment when the caller is told?
+    // Record what each member holds at the moment when a flush or a leave resolves.
     if ((told.kind === 'flushed' || told.kind === 'left') && told.error === null) this.read();
   }
 

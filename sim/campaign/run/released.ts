@@ -59,7 +59,10 @@ export async function programsOf({ large, seed, variant }: Settings): Promise<re
   return Promise.all((isDrawn ? mix : releasesOf(variant)).map(programOf));
 }
 
-/** Each round through the mixes begins one further on. Other settings follow the seed too, and each mix must meet them all. */
+/**
+ * Picks a seed's mix of releases. Other settings also cycle with the seed, so each pass through the list is shifted by
+ * one. Every mix then meets every setting.
+ */
 function mixOf(seed: number): readonly Release[] {
   const round = Math.trunc((seed - 1) / MIXES.length);
   return MIXES[(seed + round) % MIXES.length] ?? [];

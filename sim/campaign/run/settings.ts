@@ -52,9 +52,9 @@ export type Fault = (typeof FAULTS)[number];
 export interface Variant {
   /** Whose code runs: today's, also that of earlier releases, or only that of one, held to today's promises. */
   readonly releases: 'today' | 'mixed' | '0.2' | '0.4' | '1.0' | '1.1' | '1.2';
-  /** Whether every seed is an old cluster. */
+  /** Whether every seed simulates a long-running cluster (`old/plan.ts`). */
   readonly isAllOld?: boolean;
-  /** Whether every seed is a shop. */
+  /** Whether every seed simulates a service with flags and sessions (`shop/plan.ts`). */
   readonly isAllShops?: boolean;
   /** Whether every seed is a large run. */
   readonly isAllLarge?: boolean;
