@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 
 const OUTPUT_BYTES_MAX = 64 * 1024 * 1024;
+const temporaryFolders: string[] = [];
 
 /**
  * Runs a program to completion.
@@ -29,8 +30,11 @@ export async function outputOf(
 /** Makes a temporary folder that is removed when this process exits. @returns its path */
 export function temporaryFolder(prefix: string): string {
   const folder = mkdtempSync(join(tmpdir(), prefix));
-  process.once('exit', () => {
-    rmSync(folder, { recursive: true, force: true });
-  });
+  if (temporaryFolders.length === 0) process.once('exit', removeTemporaryFolders);
+  temporaryFolders.push(folder);
   return folder;
+}
+
+function removeTemporaryFolders(): void {
+  for (const folder of temporaryFolders) rmSync(folder, { recursive: true, force: true });
 }

@@ -11,6 +11,8 @@ export type Target = Pick<Replica, 'socketPath' | 'isSick'>;
 export interface Site {
   /** The web replicas, including one that is frozen. */
   readonly replicas: readonly Target[];
+  /** False while all workers are stopped. Visitors then start no jobs. */
+  readonly takesJobs: () => boolean;
   /** The tally of the running event. */
   readonly tally: Tally;
 }

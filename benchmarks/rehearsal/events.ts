@@ -26,6 +26,7 @@ export const EVENTS: readonly Event[] = [
   { name: 'upgrade', play: (fleet, { current }) => fleet.deploy(current) },
   { name: 'calm', play: () => delay(CALM_MS) },
   { name: 'deploy', play: (fleet) => fleet.deploy() },
+  { name: 'scale', play: scale },
   { name: 'kill', play: kill },
   { name: 'freeze', play: freeze },
   { name: 'key', play: changeKey },
@@ -35,6 +36,15 @@ export const EVENTS: readonly Event[] = [
 /** An upper bound: each event replaces a replica at most once, and all are started once before. */
 export function machinesFor(events: readonly Event[], replicas: number): number {
   return (events.length + 1) * replicas;
+}
+
+/**
+ * Stops all workers and then a web replica, and starts them again. That replica must hand its tables over to a member
+ * that is writing. In a deploy it can choose a worker, whose tables usually equal its own.
+ */
+async function scale(fleet: Fleet): Promise<void> {
+  for (const replica of [...fleet.workers, fleet.serving[0]!]) await fleet.remove(replica);
+  await fleet.complete();
 }
 
 /** Kills a web replica in the middle of its requests, and replaces it. */

@@ -4,6 +4,7 @@ import { Fleet, order, WEB_REPLICAS } from '../service/fleet.ts';
 import type { Event, Versions } from './events.ts';
 import { machinesFor } from './events.ts';
 import { Meter } from './meter.ts';
+import { returnOnce } from './returning.ts';
 import type { Result } from './tally.ts';
 import { Tally } from './tally.ts';
 import { Visit } from './visit.ts';
@@ -19,6 +20,8 @@ export interface Plan {
   readonly packages: string;
 }
 
+/** Earlier visitors who return, for each new one. */
+const RETURNING = 15;
 const THINK_MS = 1_000;
 const WARM_UP_MS = 4_000;
 /** Lets the requests that an event has delayed end before the next begins. */
@@ -31,7 +34,8 @@ export async function rehearse(versions: Versions, plan: Plan): Promise<Result> 
   const first = events[0]?.name === 'upgrade' ? versions.previous : versions.current;
   const machines = machinesFor(events, WEB_REPLICAS + workers);
   const fleet = new Fleet(first, plan.packages, { workers, machines });
-  const site = { replicas: fleet.serving, tally: new Tally('start') };
+  const takesJobs = (): boolean => workers === 0 || fleet.workers.length > 0;
+  const site = { replicas: fleet.serving, takesJobs, tally: new Tally('start') };
   const tallies = [site.tally];
   const meter = new Meter();
   fleet
@@ -54,10 +58,14 @@ export async function rehearse(versions: Versions, plan: Plan): Promise<Result> 
     await order(await fleet.add(), { kind: 'fill', sessions });
     await fleet.complete();
     const visits: Promise<void>[] = [];
-    const arrive = (): number =>
-      visits.push(new Visit(site, visits.length, { sessions, thinkMs: THINK_MS }).play());
-    await repeatDuring(playEvents(), 1_000 / plan.rate, arrive);
-    await Promise.all(visits);
+    const returns: Promise<void>[] = [];
+    const arrive = (): void => {
+      if (returns.length % RETURNING === 0)
+        visits.push(new Visit(site, visits.length, THINK_MS).play());
+      returns.push(returnOnce(site, returns.length, sessions));
+    };
+    await repeatDuring(playEvents(), 1_000 / plan.rate / RETURNING, arrive);
+    await Promise.all([...visits, ...returns]);
   };
   await fleet.run(async () => {
     await repeatDuring(serve(), SAMPLE_MS, () => meter.sample(site.tally));

@@ -17,7 +17,11 @@ const FIGURES: Readonly<Record<string, Figure>> = {
   warnings: (all) => all.flatMap(({ warnings }) => warnings).length,
   'p99, ms': (all) => quantile(timesOf(all), 0.99),
   'start, ms': (all) => median(all.flatMap(({ startsMs }) => startsMs)),
-  'stop, ms': (all) => median(all.flatMap(({ stopsMs }) => stopsMs)),
+  'stop, ms': (all) =>
+    quantile(
+      all.flatMap(({ stopsMs }) => stopsMs),
+      1,
+    ),
   'CPU, s': (all) => all.reduce((sum, { cpuMs }) => sum + cpuMs, 0) / 1_000,
   'peak, MB': (all) => Math.max(...all.map(({ peakBytes }) => peakBytes)) / 1e6,
 };
@@ -40,7 +44,7 @@ export function overview(results: readonly Result[]): ReportTable {
     columns: ['event', 'side', ...Object.keys(FIGURES)],
     rows: [...events, ...rowsOf('all', () => true)],
     notes: [
-      `A slow request takes over ${SLOW_MS} ms. Starts and stops are medians. CPU and peak memory count all processes, with Redis.`,
+      `A slow request takes over ${SLOW_MS} ms. The start is the median, and the stop is the longest. CPU and peak memory count all processes, with Redis.`,
     ],
   };
 }

@@ -1,7 +1,5 @@
-import { randomInt } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 
-import { storedCookie, storedUser } from '../service/stored-sessions.ts';
 import type { Site } from './browser.ts';
 import { Browser, RequestFailed } from './browser.ts';
 import type { Fault } from './tally.ts';
@@ -10,37 +8,30 @@ const FORMS = 6;
 /** One visitor in this many also changes a setting. */
 const ADMIN_EVERY = 5;
 
-export interface Habits {
-  /** The number of stored sessions. */
-  readonly sessions: number;
-  /** The longest pause between two clicks. */
-  readonly thinkMs: number;
-}
-
 /** One visitor's way from the login to the logout. It checks each answer, and notes wrong ones in the site's tally. */
 export class Visit {
   readonly #site: Site;
   readonly #number: number;
-  readonly #habits: Habits;
+  readonly #thinkMs: number;
   readonly #user: string;
   readonly #browser: Browser;
 
-  constructor(site: Site, number: number, habits: Habits) {
+  /** @param thinkMs - the longest pause between two clicks */
+  constructor(site: Site, number: number, thinkMs: number) {
     this.#site = site;
     this.#number = number;
-    this.#habits = habits;
+    this.#thinkMs = thinkMs;
     this.#user = `visitor-${number}`;
     this.#browser = new Browser(site, this.#user, number);
   }
 
   async play(): Promise<void> {
     try {
-      await this.#useStoredSession();
       const { user } = await this.#browser.submit(`/login/${this.#user}`);
       this.#expect(user === this.#user, 'missed login');
       for (let count = 1; count <= FORMS; count += 1) {
         await this.#browser.listen();
-        await delay(Math.random() * this.#habits.thinkMs);
+        await delay(Math.random() * this.#thinkMs);
         await this.#sendForm(`${count}`);
         if (count % 3 === 0) await this.#sendMessage(`${this.#user}:${count}`);
       }
@@ -52,14 +43,6 @@ export class Visit {
     } finally {
       this.#browser.close();
     }
-  }
-
-  async #useStoredSession(): Promise<void> {
-    const number = randomInt(this.#habits.sessions);
-    this.#browser.cookie = storedCookie(number);
-    this.#expect((await this.#browser.page()).user === storedUser(number), 'lost session');
-    // A login with this cookie would end the stored session.
-    this.#browser.cookie = '';
   }
 
   async #sendForm(value: string): Promise<void> {
@@ -76,7 +59,7 @@ export class Visit {
     const browser = this.#browser;
     const [misses] = await Promise.all([
       browser.get(`/publish/${text}`).then(() => browser.misses(text)),
-      browser.get(`/call/${text}`),
+      this.#site.takesJobs() ? browser.get(`/call/${text}`) : null,
     ]);
     this.#expect(!misses, 'lost message');
   }

@@ -101,6 +101,7 @@ export function loadSite({ packages, socketPath }: Setup): Serve {
 
 function actionsOn(backend: WebBackend): Record<string, Action> {
   return {
+    user: (_, request) => request.session.user,
     session: (_, request) => request.session.saved,
     save: (value, request) => {
       request.session.saved = value;

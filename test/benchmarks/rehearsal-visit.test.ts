@@ -8,6 +8,7 @@ import { test } from 'node:test';
 
 import { temporaryFolder } from '../../benchmarks/framework/output.ts';
 import type { Page } from '../../benchmarks/rehearsal/browser.ts';
+import { returnOnce } from '../../benchmarks/rehearsal/returning.ts';
 import type { Fault } from '../../benchmarks/rehearsal/tally.ts';
 import { Tally, WRONG } from '../../benchmarks/rehearsal/tally.ts';
 import { Visit } from '../../benchmarks/rehearsal/visit.ts';
@@ -21,11 +22,12 @@ function siteWith(defect: Fault | null): RequestListener {
   let stream: ServerResponse;
   let afterPage: (() => void) | null = null;
   const routes: Record<string, (value: string, response: ServerResponse) => unknown> = {
+    user: (_, response) => {
+      const isKnown = defect !== 'lost session' && response.req.headers.cookie === storedCookie(0);
+      response.end(isKnown ? storedUser(0) : '');
+    },
     page: (_, response) => {
-      const stored = defect === 'lost session' ? {} : { user: storedUser(0) };
-      response.end(
-        JSON.stringify(response.req.headers.cookie === storedCookie(0) ? stored : session),
-      );
+      response.end(JSON.stringify(session));
       afterPage?.();
       afterPage = null;
     },
@@ -83,9 +85,13 @@ async function visit(
   const socketPath = join(FOLDER, `${(siteCount += 1)}`);
   const server = createServer({ keepAliveTimeout: 0 }, listener).listen(socketPath);
   await once(server, 'listening');
-  const site = { replicas: [Object.assign(health, { socketPath })], tally: new Tally('calm') };
+  const site = {
+    replicas: [Object.assign(health, { socketPath })],
+    takesJobs: () => true,
+    tally: new Tally('calm'),
+  };
   try {
-    await new Visit(site, number, { sessions: 1, thinkMs: 0 }).play();
+    await Promise.all([new Visit(site, number, 0).play(), returnOnce(site, 0, 1)]);
   } finally {
     server.close().closeAllConnections();
   }
@@ -115,7 +121,7 @@ test(
         socket.destroy();
       };
       const { visits, faults } = await visit(breakOff, 0, health);
-      assert.deepEqual([visits, faults.length], [0, isKilled ? 0 : 1]);
+      assert.deepEqual([visits, faults.length], [0, isKilled ? 0 : 2]);
     }
   },
 );
