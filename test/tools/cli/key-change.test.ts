@@ -143,6 +143,7 @@ test('keys asks for step 3 while a read-only file lists the revoked key', async 
     assert.match((await run('status')).output, /file of d1 still lists the revoked key/);
     for (const { exitCode, output } of [await run('doctor'), await run('doctor', '--json')]) {
       assert.match(output, /file of d1 still lists the revoked key/);
+      assert.doesNotMatch(output, /nothing is wrong/);
       if (list[0] === NEW) assert.equal(exitCode, 0, output);
     }
     await edit(NEW);

@@ -15,7 +15,8 @@ export const doctor: Command = {
     );
     // This is normal between two steps of a change of key, so it does not count as a finding.
     const revoked = describeRevokedInFiles(answeredOf(survey));
-    const last = findings.length === 0 ? 'nothing is wrong' : `${findings.length} found`;
+    const fine = revoked.length === 0 ? 'nothing is wrong' : 'a change of key is unfinished';
+    const last = findings.length === 0 ? fine : `${findings.length} found`;
     await printResult(context, { findings, cured, notes: [...notes, ...revoked] }, [
       ...findings.flatMap(({ code, problem, fix }) => [
         `- ${code === 'split' ? 'the cluster is split: ' : ''}${problem}`,
