@@ -37,6 +37,8 @@ interface Absence {
   notedAt: number;
   /** Whether a new sign of absence has been noted since the latest fetch ended. */
   needsFetch: boolean;
+  /** How often this node has counted as failed again. A fetch that began earlier lacks the writes of that time. */
+  repeatCount: number;
   /** Set once somebody waits. */
   deadline?: Timer;
   recheck?: Timer;
@@ -69,7 +71,9 @@ export class CatchUps {
 
   /** Others had counted this node as failed. @param witnesses - those that say so, and the members that they list */
   countedAsFailed(network: string, witnesses: readonly string[]): void {
+    const isRepeat = this.#current(network)?.contactCount === 0;
     const absence = this.#note(network, 0, witnesses);
+    if (isRepeat) absence.repeatCount += 1;
     absence.witnesses = witnesses.filter((name) => !this.#state.nodes.isActive(name));
     if (absence.deadline !== undefined) this.#limit(network, absence, LONGEST_MS);
   }
@@ -119,7 +123,7 @@ export class CatchUps {
   }
 
   #note(network: string, contactCount: number, sources: readonly string[]): Absence {
-    const fresh = { contactCount, witnesses: [], waiting: [] };
+    const fresh = { contactCount, repeatCount: 0, witnesses: [], waiting: [] };
     const news = { sources, notedAt: this.#state.clock.now(), needsFetch: true };
     const absence: Absence = Object.assign(this.#current(network) ?? fresh, news);
     absence.contactCount = Math.min(absence.contactCount, contactCount);
@@ -149,11 +153,11 @@ export class CatchUps {
     const { life, nodes } = this.#state;
     if (this.#absences.get(network) !== absence || life.isClosed) return;
     const again = (): void => this.#proceed(network, absence);
-    const { witnesses } = absence;
+    const { repeatCount, witnesses } = absence;
     const lacksWitness = witnesses.length > 0 && !witnesses.some((name) => nodes.isActive(name));
     if (absence.needsFetch && !lacksWitness) {
       this.#ports.fetch(network, absence.sources, () => {
-        absence.needsFetch = false;
+        absence.needsFetch = absence.repeatCount > repeatCount;
         again();
       });
     } else if (lacksWitness || this.#ports.hasReturning(network))

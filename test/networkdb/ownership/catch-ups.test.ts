@@ -116,6 +116,21 @@ test('a node that returns resumes as soon as it has caught up, and only once', (
   assert.deepEqual([ends, catchUps.holdsBack('prod')], [[5], false]);
 });
 
+test('a second absence during the fetch repeats it, but a second sign of one absence does not', () => {
+  for (const isAwayAgain of [false, true]) {
+    const { node, catchUps, fetches, ends } = scene();
+    catchUps.met('prod', 'a', 1);
+    catchUps.holdsBack('prod', 3);
+    node.run(5);
+    catchUps.countedAsFailed('prod', ['a']);
+    if (isAwayAgain) catchUps.countedAsFailed('prod', ['a']);
+    fetches.pop()?.();
+    node.run(5);
+    fetches.pop()?.();
+    assert.deepEqual(ends, [isAwayAgain ? 10 : 5]);
+  }
+});
+
 test('the wait ends after 2 s without progress, and after 10 s in any case', () => {
   for (const isProgressing of [false, true]) {
     const { node, catchUps, ends } = scene(isProgressing);
