@@ -34,20 +34,22 @@ interface Started {
   hasFailed: boolean;
 }
 
+type Pace = Pick<ChunkPace, 'answersAtOnce'>;
+
 type SendAnswer = (answer: SyncContent, done: (isSent: boolean) => void) => void;
 
 /** The answers that this node owes. */
 export class AnswerQueue {
-  /** The peers that are being answered. */
-  readonly running: Set<string> = new Set();
+  /** The answers that are being sent, by peer. */
+  readonly running: Map<string, SyncContent> = new Map();
   readonly #state: Context;
-  readonly #pace: ChunkPace;
+  readonly #pace: Pace;
   readonly #send: SendAnswer;
   readonly #queued = new Map<string, Queued>();
   /** The latest answer to each peer, oldest first. */
   readonly #recent = new Map<string, Started>();
 
-  constructor(state: Context, pace: ChunkPace, send: SendAnswer) {
+  constructor(state: Context, pace: Pace, send: SendAnswer) {
     this.#state = state;
     this.#pace = pace;
     this.#send = send;
@@ -128,10 +130,10 @@ export class AnswerQueue {
       this.#recent.delete(name);
     }
     this.#recent.set(peer, started);
-    this.running.add(peer);
+    this.running.set(peer, answer);
     this.#send(answer, (isSent) => {
       started.hasFailed = !isSent;
-      this.running.delete(peer);
+      if (this.running.get(peer) === answer) this.running.delete(peer);
       this.#pumpAnswers();
     });
   }
