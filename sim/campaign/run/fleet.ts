@@ -72,6 +72,8 @@ export class Fleet {
   keys: readonly Uint8Array[];
   /** The keys that were in it before a revocation. */
   revoked: readonly Uint8Array[] = [];
+  /** Whether the latest revocation has failed. Members may still finish it, so nobody knows which key admits. */
+  hasFailedRevocation = false;
   /** The hosts that a partition may have separated from any host that is added. */
   cutOffFromNewHosts: readonly string[] = [];
   readonly #lockServer: LockServer;

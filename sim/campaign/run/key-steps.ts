@@ -54,7 +54,8 @@ export async function revoke(fleet: Fleet, { node }: Vessel, step: Step): Promis
   if (!canRotate(fleet) || (settings.isPrompt && !fleet.isSettled)) return;
   const key = fleet.nextKey();
   world.note(`${node.name} revokes all keys`);
-  if ((await outcomeOf(node.db.rotateKey({ key, revoke: true }))) !== null) return;
+  fleet.hasFailedRevocation = (await outcomeOf(node.db.rotateKey({ key, revoke: true }))) !== null;
+  if (fleet.hasFailedRevocation) return;
   fleet.count('revocations');
   replaceKeys(fleet, key);
   const hasKey = ({ node: { db } }: Vessel): boolean =>
