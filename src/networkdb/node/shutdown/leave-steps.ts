@@ -39,13 +39,16 @@ function orReceipts(isPreferred: LaneFilter): LaneFilter {
 
 /** On each network with lasting entries, starts to wait until a member that stays holds them all (a hand-over). */
 export function handOverLasting(parts: Parts, time: LeaveTime): Promise<void>[] {
-  const { links, state } = parts;
+  const { confirmations, links, state } = parts;
   links.prefer(orReceipts(carriesWrites));
   const usualMs = time.within(HAND_OVER_SHARE).timeoutMs;
   const endsAt = Math.max(state.clock.now() + usualMs, time.sendingEndsAt(HAND_OVER_SHARE));
   return lastingNetworks(state).map((network) => {
-    // A joining member fetches the tables over streams, and perhaps from another member.
-    const limit = { usualMs, endsAt, isMoving: () => hasJoiner(state, network) };
+    // A joining member fetches the tables over streams, and perhaps from another member. Comparing checksums takes
+    // several round trips, but hardly any bytes.
+    const movedAt = (): number =>
+      hasJoiner(state, network) ? state.clock.now() : confirmations.narrowedAt;
+    const limit = { usualMs, endsAt, movedAt };
     return handOver(parts, network, (what, onEnd) => time.waiter(what, limit, onEnd));
   });
 }

@@ -15,8 +15,8 @@ export interface StepLimit {
   /** The step gets this long even without progress, unless `endsAt` comes first. */
   readonly usualMs: number;
   readonly endsAt: number;
-  /** Whether the step makes progress that links do not show. */
-  readonly isMoving?: () => boolean;
+  /** When the step last made progress that the acknowledged bytes do not show. */
+  readonly movedAt?: () => number;
 }
 
 const TIMEOUT_MS = 5_000;
@@ -80,7 +80,7 @@ export class LeaveTime {
     };
     const check = (): void => {
       const now = clock.now();
-      if (limit.isMoving?.() === true) patientUntil = Math.max(patientUntil, now + STUCK_MS);
+      patientUntil = Math.max(patientUntil, (limit.movedAt?.() ?? -Infinity) + STUCK_MS);
       const isWorthWaiting = this.#hasRecentProgress() || now < patientUntil;
       if (now < limit.endsAt && isWorthWaiting) return checkLater();
       const timeoutMs = Math.round(Math.min(now, limit.endsAt) - this.#startedAt);

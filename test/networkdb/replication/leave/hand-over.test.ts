@@ -109,3 +109,20 @@ test('without links, the latest entries of a writer that has crashed are handed 
     await left;
   });
 });
+
+test('a stop goes on while a slow member that keeps writing answers its checksums', async () => {
+  await withMembers(
+    2,
+    async (world, [a, b]) => {
+      fill(a.lasting, 400);
+      await a.network.flush();
+      let count = 0;
+      b.node.every(50, () => b.lasting.set(`key-${count++}`, 'new'));
+      world.setLinks({ latencyMs: 550 });
+      a.lasting.set('last', 'x');
+      await a.node.db.stop();
+      assert.ok(b.lasting.has('last'));
+    },
+    { profile: 'wan' },
+  );
+});
