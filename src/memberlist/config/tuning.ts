@@ -377,7 +377,8 @@ export interface MemberlistLimits {
    */
   readonly maxConcurrentPushPulls: number;
   /**
-   * Bytes of one user message over a stream; at most the default.
+   * Bytes of one user message over a stream; at most the default. Tables travel in such messages too. With large tables,
+   * give all members the same limit, of at least 512 KiB and twice the largest value.
    *
    * @defaultValue 67108864, on the memberlist wire 20971520
    */

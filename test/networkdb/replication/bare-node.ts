@@ -44,7 +44,7 @@ export class BareNode {
     const { clock } = this;
     const membership: Membership = {
       localName: 'self',
-      maxStreamMessageBytes: 0,
+      maxStreamMessageBytes: 67_108_864,
       probeTimeoutMs: 500,
       toleratedSilenceMs: 0,
       hasReadAll: false,

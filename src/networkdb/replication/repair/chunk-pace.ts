@@ -8,7 +8,7 @@ import type { Uses } from '../../replica/context.ts';
  * comes close to the timeout beside other answers, the node answers one peer at a time until the uplink has recovered.
  */
 
-type Context = Uses<'clock' | 'options'>;
+type Context = Uses<'clock' | 'membership' | 'options'>;
 
 /** Size of the first chunk. The peer applies it while the next one is in transit. */
 export const FIRST_CHUNK_BYTES = 262_144;
@@ -38,13 +38,13 @@ export class ChunkPace {
 
   /** Each further answer starts with half as much, because the speed of the uplink is not known yet. */
   firstBytes(answerCount: number): number {
-    return Math.max(FIRST_CHUNK_BYTES >> Math.max(0, answerCount - 1), MIN_CHUNK_BYTES);
+    return this.#bounded(FIRST_CHUNK_BYTES >> Math.max(0, answerCount - 1));
   }
 
   /** Halves the size after a slow chunk, and doubles it if the next chunk should still not be slow. */
   nextBytes(lastBytes: number, tookMs: number): number {
-    if (this.#isSlow(tookMs)) return Math.max(lastBytes / 2, MIN_CHUNK_BYTES);
-    return this.#isSlow(2 * tookMs) ? lastBytes : Math.min(2 * lastBytes, MAX_CHUNK_BYTES);
+    if (this.#isSlow(tookMs)) return this.#bounded(lastBytes / 2);
+    return this.#isSlow(2 * tookMs) ? lastBytes : this.#bounded(2 * lastBytes);
   }
 
   /** Notes how long a chunk took to arrive or to fail. @param answerCount - how many answers are running */
@@ -59,6 +59,12 @@ export class ChunkPace {
 
   get #isOverloaded(): boolean {
     return this.#state.clock.now() < this.#overloadedUntil;
+  }
+
+  /** A chunk is one stream message. Its last entry may exceed its size, so it aims at no more than half of that limit. */
+  #bounded(bytes: number): number {
+    const mostBytes = Math.min(MAX_CHUNK_BYTES, this.#state.membership.maxStreamMessageBytes >> 1);
+    return Math.max(MIN_CHUNK_BYTES, Math.min(bytes, mostBytes));
   }
 
   #isSlow(tookMs: number): boolean {
