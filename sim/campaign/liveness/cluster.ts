@@ -38,6 +38,7 @@ export class Cluster {
   taskRanAt = 0;
   /** How many processes it has started. */
   starts = 0;
+  readonly #withoutTcp: SimNode[] = [];
   readonly #intervalMs: number;
   readonly #others: Vessel[] = [];
   /** Each cuts a sick member off from a host. */
@@ -121,16 +122,26 @@ export class Cluster {
     return node === this.core[0]?.node && this.plan.sick.some(isBroken);
   }
 
+  /** Each holder confirms directly and needs every write. Where one cannot, a flush to all is documented to time out. */
+  canAllConfirm(writer: SimNode): boolean {
+    return (
+      !this.hasBrokenPath(writer) && !this.#hasUnrepairable && !this.#isUnknownWithoutTcp(writer)
+    );
+  }
+
   /**
    * Whether a member without TCP may need more than fits a packet: the request for a repair on a narrow path, or a large
    * value that was on its way when the member fell sick.
    */
-  get hasUnrepairable(): boolean {
-    const lacksTcp = (it: Sickness): boolean =>
-      it.kind === 'cut one way' && it.mode === 'streams' && !it.isOnePath;
+  get #hasUnrepairable(): boolean {
     const { faults } = this.fleet.settings;
     const needsTcp = faults.includes('mtu') || (faults.includes('large') && this.plan.isEarly);
     return needsTcp && this.plan.sick.some(lacksTcp);
+  }
+
+  /** Whether a member without TCP has missed the gossip of this one's join. It cannot fetch that in a push/pull. */
+  #isUnknownWithoutTcp({ name }: SimNode): boolean {
+    return this.#withoutTcp.some(({ db }) => db.members().every((it) => it.name !== name));
   }
 
   async #serve(vessel: Vessel): Promise<void> {
@@ -178,6 +189,7 @@ export class Cluster {
       case 'crash loop':
         return this.fleet.begin(this.#crashLoop(vessel, sickness));
       case 'cut one way':
+        if (lacksTcp(sickness)) this.#withoutTcp.push(node);
         return this.#cut(vessel, sickness);
     }
   }
@@ -264,4 +276,8 @@ function grantSpareTime(clock: Clock): void {
     if (clock.now() !== turnAt) [turnAt, steps] = [clock.now(), 0];
     return (steps += 1) < SPARE_STEPS;
   };
+}
+
+function lacksTcp(it: Sickness): boolean {
+  return it.kind === 'cut one way' && it.mode === 'streams' && !it.isOnePath;
 }

@@ -157,8 +157,7 @@ export class Duties {
     const time = (duty: 'flushes' | 'calls', what: string, call: Promise<unknown>): void =>
       this.#referee.time({ duty, what: `${what} by ${node.name}`, needsEverybody: false }, call);
     table.set(key, key.padEnd(100));
-    // Each holder confirms directly and needs every write, so a flush to all is documented to time out otherwise.
-    if (!this.#cluster.hasBrokenPath(node) && !this.#cluster.hasUnrepairable) {
+    if (this.#cluster.canAllConfirm(node)) {
       this.#referee.time(
         { duty: 'flushes', what: `a flush to all by ${node.name}`, needsEverybody: true },
         this.#flushToAll(replica, others, key),
