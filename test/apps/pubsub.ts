@@ -70,7 +70,7 @@ export async function pubsub(t: TestContext, tarball: string): Promise<void> {
           totals.stale += stale;
         }
       }
-      assert.ok(totals.stale > 0, 'the program never needed afterWrites');
+      assert.ok(totals.stale > 0, 'no message overtook a write, so afterWrites was not tested');
       t.diagnostic(
         `${totals.calls} calls of listeners; without afterWrites, ${totals.stale} read an old value`,
       );
@@ -119,7 +119,7 @@ function* program(seed: number): Generator<Round, never> {
   const act = (): Step => {
     const draw = below(10);
     if (draw === 0) return { kind: 'sleep', ms: below(8) };
-    if (draw < 4) return { kind: 'set', key: below(4) };
+    if (draw < 4) return { kind: 'set', key: below(4), isBehindBurst: below(10) === 0 };
     return {
       kind: 'publish',
       id: (id += 1),

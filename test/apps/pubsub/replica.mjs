@@ -62,7 +62,10 @@ async function runnerOf(system) {
       unsubscribers.set(id, await system.subscribe(topics, listener));
     },
     unsubscribe: ({ id }) => unsubscribers.get(id)(),
-    set({ key }) {
+    set({ key, isBehindBurst }) {
+      // A lone write nearly always arrives before the next message. One that waits behind others does not.
+      for (let at = 0; isBehindBurst && at < 300; at += 1)
+        system.set(`${NAME} burst ${at}`, `${written.value}`.padEnd(1_000));
       written = { key: `${NAME} ${key}`, value: written.value + 1 };
       system.set(written.key, written.value);
     },
