@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { NetworkDB } from '../../../src/index.ts';
 import { sessionStore } from '../../../src/drivers/express-session/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
-import { data, promised, withPromises } from './stores.ts';
+import { data, promised, storesOf, withPromises } from './stores.ts';
 
 /** Three requests begin in one turn, and each appends its name to the session's user. */
 async function checkParallelRequests(db: NetworkDB): Promise<void> {
@@ -45,6 +45,21 @@ test('a read does not see the calls that its caller makes after it', async () =>
     assert.deepEqual([first, second, third, other], ['ann', 'bob', undefined, 'tom']);
   });
 });
+
+for (const change of ['save', 'logout'] as const) {
+  test(`a read sees another replica's ${change} that arrives later in its turn`, async () => {
+    await simulate({ seed: 1, nodes: 2, network: { latencyMs: 2 } }, async (world) => {
+      const [writer, reader] = await storesOf(world);
+      await writer.set('s', data('ann'));
+      // The reader renders a page. Afterwards it finds the request first, and then the change.
+      const node = world.node('n2');
+      const name = node.sleep(1).then(() => reader.user('s'));
+      node.pause(10);
+      await (change === 'save' ? writer.set('s', data('bob')) : writer.destroy('s'));
+      assert.equal(await name, change === 'save' ? 'bob' : undefined);
+    });
+  });
+}
 
 for (const logout of ['destroy', 'clear'] as const) {
   test(`a read sees the ${logout}() of the handler before it, also through another store`, async () => {
