@@ -34,6 +34,8 @@ export interface Replica {
 const SYNC_TIMEOUT_MS = 30_000;
 /** Enough to redial failed members, and to compare tables with them. */
 const AGREEMENT_MS = 300_000;
+/** Up to this many lasting entries, every member of 1.2 sends a joiner all of them. */
+const SMALL_TABLE = 1_024;
 const GOSSIP_MS = 2_000;
 /** The first writes are one latency apart, so that checksums differ. After this many they slow down, to save time. */
 const RAPID_WRITES = 30;
@@ -50,8 +52,8 @@ export class Cluster {
   readonly #programs: readonly Program[];
   readonly #ledger = new Ledger();
   readonly #flushes: Promise<void>[] = [];
-  /** The unflushed writes of replicas that have stopped. Only one member needs to hold them at first. */
-  readonly #handedOver: Write[] = [];
+  /** Writes that members must hold only once all agree, such as the unflushed ones of a replica that has stopped. */
+  readonly #heldBySome: Write[] = [];
   #started = 0;
 
   constructor(world: World, settings: Settings, size: Size, programs: readonly Program[]) {
@@ -72,7 +74,7 @@ export class Cluster {
 
   async start(options: SpawnOptions = {}): Promise<void> {
     const { world } = this;
-    const { hasDisk, route, seed, variant } = this.#settings;
+    const { hasDisk, route, seed } = this.#settings;
     const [beganAt, { confirmed }] = [world.now, this.#ledger];
     world.createDb = this.#programs[this.#started++ % this.#programs.length]?.create;
     const tables = { route, ...(hasDisk && { file: TABLES_FILE }) };
@@ -90,9 +92,7 @@ export class Cluster {
     };
     this.#expect('joined', replica, confirmed);
     // A member of 1.2 can drop its answer to a process that restarts under the same name.
-    const isExcused =
-      variant.releases === 'mixed' && this.#programs.some((it) => it.release <= '1.2');
-    if (world.now - beganAt >= SYNC_TIMEOUT_MS && !isExcused)
+    if (world.now - beganAt >= SYNC_TIMEOUT_MS && !this.#isMixedWith12)
       this.#breach('starts', `${node.name} took ${(world.now - beganAt).toFixed(0)} ms`);
     this.replicas.push(replica);
   }
@@ -105,7 +105,7 @@ export class Cluster {
 
   async stop({ node, unflushed }: Replica): Promise<void> {
     await node.db.stop();
-    for (const write of unflushed) this.#handedOver.push(write);
+    for (const write of unflushed) this.#heldBySome.push(write);
   }
 
   /** Creates entries. */
@@ -126,7 +126,11 @@ export class Cluster {
     const { holders } = await replica.network.flush({ ...options, timeoutMs: AGREEMENT_MS });
     for (const other of this.replicas)
       if (holders.includes(other.node.name)) this.#expect('holders', other, writes);
-    this.#ledger.confirm(writes);
+    // Beside 1.2, a joiner gets the writes of a crashed writer only if the member that sends the copy has them.
+    const mayMissJoiner =
+      options?.members === 'majority' && this.#isMixedWith12 && this.#ledger.keyCount > SMALL_TABLE;
+    if (mayMissJoiner) for (const write of writes) this.#heldBySome.push(write);
+    else this.#ledger.confirm(writes);
     this.count('large: flushes');
   }
 
@@ -156,8 +160,15 @@ export class Cluster {
     // Each check for convergence reads every table, so let the gossip end first.
     await this.world.sleep(GOSSIP_MS);
     await this.world.converge({ withinMs: AGREEMENT_MS });
-    this.#ledger.confirm(this.#handedOver.splice(0));
+    this.#ledger.confirm(this.#heldBySome.splice(0));
     this.#expect('kept', this.at(0), this.#ledger.confirmed);
+  }
+
+  get #isMixedWith12(): boolean {
+    return (
+      this.#settings.variant.releases === 'mixed' &&
+      this.#programs.some((it) => it.release <= '1.2')
+    );
   }
 
   #write({ table, unflushed }: Replica, write: Write): void {
