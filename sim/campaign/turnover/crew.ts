@@ -24,6 +24,8 @@ export class Crew {
   size: number;
   /** When the last graceful deploy ended. */
   deployedAt = -Infinity;
+  /** How long the latest lost replica went without a replacement. */
+  vacantMs = 0;
   #started = 0;
 
   constructor(world: World, settings: Settings) {

@@ -39,19 +39,21 @@ export const EPISODES: Readonly<Record<Episode, (crew: Crew, step: Step) => Prom
   async vanish(crew, step) {
     crew.count('turnover: losses');
     await crew.end(pick(crew, step.node, 1), step.ms % 2 === 0 ? 'vanish' : 'kill');
+    const lostAt = crew.world.now;
     await crew.check();
     await crew.world.sleep(Math.max(20_000, crew.deployedAt + SURGE_MS - crew.world.now));
     await replace(crew, pick(crew, step.other, 1), 'stop', step);
     await crew.check();
     await crew.start();
+    crew.vacantMs = crew.world.now - lostAt;
   },
 
   /** The service is scaled down for good, unless it has only three replicas. */
   async leave(crew, step) {
     if (crew.size <= 3) return;
     crew.count('turnover: scale-downs');
-    // Just after a late replacement, a scale-down looks the same as the restart in `vanish`.
-    await crew.world.sleep(40_000);
+    // If a late replacement is nearer to the scale-down than to the loss, the two look like the restart in `vanish`.
+    await crew.world.sleep(Math.max(40_000, crew.vacantMs));
     crew.size -= 1;
     await crew.end(pick(crew, step.node), 'stop');
     await crew.world.sleep(60_000 + step.ms);
