@@ -1,5 +1,6 @@
 import { suspicionMinMs } from '../../../src/memberlist/members/formulas.ts';
 import { resolveNetworkDBConfig } from '../../../src/networkdb/index.ts';
+import { FIRST_CHUNK_BYTES } from '../../../src/networkdb/replication/repair/chunk-pace.ts';
 import { SYNC_TIMEOUT_MS } from '../run/options.ts';
 import type { Settings } from '../run/settings.ts';
 import type { Liveness, Sickness } from './settings.ts';
@@ -44,6 +45,8 @@ export interface Bounds {
   readonly deafMs: number;
   /** What a join may take on top. A sync's answer has a connection of its own, so only a timeout shows that it was reset. */
   readonly lostSyncMs: number;
+  /** What a join may take on top for tables of this size, because the member that sends the copy may stutter. */
+  readonly slowCopyMs: (tableBytes: number) => number;
   /** For healing what the random faults have left: partitions, and members that are not ready. */
   readonly regroupMs: number;
 }
@@ -61,6 +64,8 @@ const BUSY_PROMPT_FACTOR = 5;
 const PAUSES = 6;
 /** For how many dials that time out, where a member stays alive but no connection reaches it. */
 const DIALS = 2;
+/** A sender that stutters takes its pauses for a slow uplink, and shrinks its chunks down to this size. */
+const SLOW_CHUNK_BYTES = 32_768;
 
 export function boundsOf({ profile }: Settings, { busy, core, sick }: Liveness): Bounds {
   const { awareness, limits, probe, suspicion } = resolveNetworkDBConfig({ profile }).memberlist;
@@ -68,7 +73,7 @@ export function boundsOf({ profile }: Settings, { busy, core, sick }: Liveness):
   const factor = busy === null ? 1 : BUSY_FACTOR;
   const size = { memberCount: core + sick.length, probeIntervalMs: intervalMs };
   // Processes at ever new addresses use up the probes, so the first suspicion of another member may come late.
-  const lasting = sick.filter((it) => it.kind !== 'crash loop' || it.keeps === 'nothing');
+  const lasting = sick.filter((it) => it.kind !== 'crash loop' || changesAddress(it));
   const isOneDead = lasting.length === 1 && lasting.every(({ kind }) => DEAD.includes(kind));
   // Sick members may confirm no suspicion, which then lasts for Lifeguard's longest timeout. Nobody waits for a
   // crash loop to confirm, but the loop may take as long as the shortest timeout to show.
@@ -76,7 +81,8 @@ export function boundsOf({ profile }: Settings, { busy, core, sick }: Liveness):
   const timeouts = isConfirmed ? 2 : suspicion.maxTimeoutMult;
   const suspicionMs = timeouts * suspicionMinMs({ mult: suspicion.mult, ...size });
   // A lone survivor cannot tell whether it is the one that is cut off. Its probes slow down, and nobody confirms them.
-  const isLone = core === 1 && sick.length > 1;
+  // A crash loop at new addresses leaves several dead members in its list.
+  const isLone = core === 1 && (sick.length > 1 || sick.some(changesAddress));
   const probesMs = (6 + (isLone ? awareness.maxMult * sick.length : 0)) * intervalMs;
   const silentMs = factor * (probesMs + suspicionMs);
   const killedMs = isLone ? silentMs : factor * 10 * intervalMs;
@@ -102,6 +108,14 @@ export function boundsOf({ profile }: Settings, { busy, core, sick }: Liveness):
     everybodyMs: killedMs + Math.max(...sick.map(delayOf)),
     deafMs: sick.length > 1 && sick.some(isDeaf) ? silentMs : 0,
     lostSyncMs: sick.some(({ kind }) => kind === 'resetting proxy') ? SYNC_TIMEOUT_MS : 0,
+    slowCopyMs: (tableBytes) =>
+      Math.ceil(Math.max(0, tableBytes - FIRST_CHUNK_BYTES) / SLOW_CHUNK_BYTES) *
+      PAUSES *
+      Math.max(...sick.map((it) => (it.kind === 'stuttering' ? it.forMs : 0))),
     regroupMs: silentMs + 120 * intervalMs,
   };
+}
+
+function changesAddress(it: Sickness): boolean {
+  return it.kind === 'crash loop' && it.keeps === 'nothing';
 }

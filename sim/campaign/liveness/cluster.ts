@@ -56,6 +56,13 @@ export class Cluster {
     return this.core.flatMap((vessel) => this.replicas.get(vessel) ?? []);
   }
 
+  /** The size of one copy of the tables. Only the memory estimate counts tombstones, which can keep their values. */
+  get tableBytes(): number {
+    return Math.max(
+      ...this.core.map(({ node }) => node.db.stats().tables.limits.memoryBytes?.used ?? 0),
+    );
+  }
+
   /** Brings the fleet to the planned size, picks the core at random, and starts the applications. */
   async pickCore(): Promise<void> {
     const { fleet, plan } = this;

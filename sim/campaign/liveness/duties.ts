@@ -51,7 +51,8 @@ export class Duties {
       cluster.core.push(vessel);
       this.#employ(replica);
     };
-    const extraMs = this.#referee.bounds.lostSyncMs;
+    const { lostSyncMs, slowCopyMs } = this.#referee.bounds;
+    const extraMs = lostSyncMs + slowCopyMs(cluster.tableBytes);
     this.#referee.time({ duty: 'admits', what: 'a join', needsEverybody: true, extraMs }, join());
   }
 
@@ -185,13 +186,25 @@ export class Duties {
     time('calls', `a call of ${other}`, service.call(other, key, PATIENT));
   }
 
-  /** A call that reaches a sick member may fail, so the handler repeats it, once for each of those. */
-  async #callAny({ service }: Replica, request: string): Promise<string> {
+  /**
+   * A call that reaches a sick member may fail, so the handler repeats it, once for each of those. After a round of
+   * other calls, a repeat can become the trial call of a server that has failed before. Such a repeat does not count.
+   */
+  async #callAny(replica: Replica, request: string): Promise<string> {
     const wait = { timeoutMs: this.#referee.bounds.promptMs };
-    let call = service.callAny(request, wait);
-    for (let left = this.#cluster.plan.sick.length; left > 0; left -= 1)
-      call = call.catch(() => service.callAny(request, wait));
-    return call;
+    const failedAfterCalls = new Map<unknown, number>();
+    for (let left = this.#cluster.plan.sick.length; ;) {
+      const number = (replica.anyCallCount += 1);
+      try {
+        return await replica.service.callAny(request, wait);
+      } catch (error) {
+        const { member } = (error as { fields?: { member?: string } }).fields ?? {};
+        const callsSince = number - (failedAfterCalls.get(member) ?? Infinity);
+        const wasTrial = member !== undefined && callsSince > this.#cluster.plan.core;
+        failedAfterCalls.set(member, replica.anyCallCount);
+        if (!wasTrial && (left -= 1) < 0) throw error;
+      }
+    }
   }
 
   async #flushToAll({ network }: Replica, others: readonly Replica[], key: string): Promise<void> {

@@ -12,6 +12,8 @@ export class Replica {
   readonly service: Service<string, string>;
   /** The shards that `watchOwned()` has given to it. */
   readonly shards = new Set<string>();
+  /** How often it has called `service.callAny()`. */
+  anyCallCount = 0;
 
   constructor({ node, service }: Vessel, network: Network, o: ReplicaOptions) {
     const { everyMs, majorityOf, onRun } = o;

@@ -1,4 +1,3 @@
-import type { Vessel } from '../run/fleet.ts';
 import { TRAFFIC } from './bounds.ts';
 import type { Cluster } from './cluster.ts';
 import type { Referee } from './referee.ts';
@@ -17,18 +16,13 @@ export async function meterTraffic(cluster: Cluster, referee: Referee): Promise<
     await fleet.world.sleep(WINDOW_MS);
     const after = totalsOf(cluster);
     const starts = after.starts - before.starts;
-    const copyBytes = TABLE_COPIES * Math.max(...cluster.core.map(tableBytesOf));
+    const copyBytes = TABLE_COPIES * cluster.tableBytes;
     for (const unit of ['packets', 'connections', 'bytes'] as const) {
       const bound = members * (members - 1) * TRAFFIC[unit] + (unit === 'bytes' ? copyBytes : 0);
       const what = `${unit} in ${WINDOW_MS} ms`;
       referee.measure('traffic', what, after[unit] - before[unit], (1 + starts) * bound);
     }
   }
-}
-
-/** The size of one copy of the tables. Only the memory estimate counts tombstones, which can keep their values. */
-function tableBytesOf({ node }: Vessel): number {
-  return node.db.stats().tables.limits.memoryBytes?.used ?? 0;
 }
 
 function totalsOf({ fleet, starts }: Cluster): Totals {
