@@ -1,6 +1,7 @@
 // A crashed process restarts under the same name at a new address while its peers still have the old
 // one. Its initial sync must not wait for replies that go to the old address.
 import assert from 'node:assert/strict';
+import { test } from 'node:test';
 
 import { utf8 } from '../../../src/networkdb/index.ts';
 import { Cluster } from '../../../testkit/cluster.ts';
@@ -31,3 +32,21 @@ for (const isAddressTaken of [false, true]) {
     await cluster.close();
   });
 }
+
+test('a process on no network sends the gossip that it queued while it waited for its name', async () => {
+  const cluster = new Cluster();
+  const [a, b, c] = await cluster.spawnJoinedDbs(3);
+  assert.ok(a && b && c);
+  cluster.runFor(5_000);
+  // The old machine vanishes, so the new process waits for a whole probe timeout, and its gossip goes quiet.
+  cluster.network.partition([[c.host], [a.host, b.host, '10.1.0.77']]);
+  c.runtime.crash();
+  cluster.dbs.splice(cluster.dbs.indexOf(c), 1);
+  const again = await cluster.spawnDb({ nodeName: c.db.name }, '10.1.0.77');
+  await cluster.settle(again.db.join([a.host]));
+  assert.equal(again.db.stats().tables.queued.cluster, 1);
+  cluster.runFor(30_000);
+  assert.equal(a.db.member(c.db.name)?.host, again.host);
+  assert.equal(again.db.stats().tables.queued.cluster, 0);
+  await cluster.close();
+});

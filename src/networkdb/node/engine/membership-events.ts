@@ -112,11 +112,15 @@ export function delegatesOf(
   parts: EngineParts,
   localMetadata: () => Uint8Array,
 ): MemberlistDelegates {
-  const { channels, links, ownership, standings } = parts;
+  const { channels, links, ownership, standings, state } = parts;
   return {
     bearings: {
       onSeeds: () => standings.reviewSoon(),
-      onNameHolder: () => standings.nameHolderChanged(),
+      onNameHolder: () => {
+        standings.nameHolderChanged();
+        // While the name was held, `hasBroadcasts` hid the queue, and gossip asks again only after a nudge.
+        if (!isNameHeld(state.membership)) state.membership.nudge();
+      },
       onSilence: (heard) => ownership.reviewAll(heard),
       onSuspect: () => reconsiderFlushes(parts),
       onRejoin: (witnesses) => parts.rejoined(witnesses),
