@@ -1,6 +1,5 @@
 import { suspicionMinMs } from '../../../src/memberlist/members/formulas.ts';
 import { resolveNetworkDBConfig } from '../../../src/networkdb/index.ts';
-import { FIRST_CHUNK_BYTES } from '../../../src/networkdb/replication/repair/chunk-pace.ts';
 import { SYNC_TIMEOUT_MS } from '../run/options.ts';
 import type { Settings } from '../run/settings.ts';
 import type { Liveness, Sickness } from './settings.ts';
@@ -45,8 +44,6 @@ export interface Bounds {
   readonly deafMs: number;
   /** What a join may take on top. A sync's answer has a connection of its own, so only a timeout shows that it was reset. */
   readonly lostSyncMs: number;
-  /** What a join may take on top for tables of this size, because the member that sends the copy may stutter. */
-  readonly slowCopyMs: (tableBytes: number) => number;
   /** For healing what the random faults have left: partitions, and members that are not ready. */
   readonly regroupMs: number;
 }
@@ -64,8 +61,8 @@ const BUSY_PROMPT_FACTOR = 5;
 const PAUSES = 6;
 /** For how many dials that time out, where a member stays alive but no connection reaches it. */
 const DIALS = 2;
-/** A sender that stutters takes its pauses for a slow uplink, and shrinks its chunks down to this size. */
-const SLOW_CHUNK_BYTES = 32_768;
+/** The published sizes for a copy from a member that stutters: its first chunk, and the least that it shrinks them to. */
+const CHUNK_BYTES = { first: 262_144, least: 32_768 } as const;
 
 export function boundsOf({ profile }: Settings, { busy, core, sick }: Liveness): Bounds {
   const { awareness, limits, probe, suspicion } = resolveNetworkDBConfig({ profile }).memberlist;
@@ -108,12 +105,13 @@ export function boundsOf({ profile }: Settings, { busy, core, sick }: Liveness):
     everybodyMs: killedMs + Math.max(...sick.map(delayOf)),
     deafMs: sick.length > 1 && sick.some(isDeaf) ? silentMs : 0,
     lostSyncMs: sick.some(({ kind }) => kind === 'resetting proxy') ? SYNC_TIMEOUT_MS : 0,
-    slowCopyMs: (tableBytes) =>
-      Math.ceil(Math.max(0, tableBytes - FIRST_CHUNK_BYTES) / SLOW_CHUNK_BYTES) *
-      PAUSES *
-      Math.max(...sick.map((it) => (it.kind === 'stuttering' ? it.forMs : 0))),
     regroupMs: silentMs + 120 * intervalMs,
   };
+}
+
+/** What a join may take on top, if a member with pauses of `pauseMs` sends so many bytes of the copy. */
+export function slowCopyMs(bytes: number, pauseMs: number): number {
+  return Math.ceil(Math.max(0, bytes - CHUNK_BYTES.first) / CHUNK_BYTES.least) * PAUSES * pauseMs;
 }
 
 function changesAddress(it: Sickness): boolean {

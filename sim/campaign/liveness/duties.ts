@@ -1,7 +1,9 @@
+import type { SimNode } from '../../../src/simulator/index.ts';
 import { SHARDS } from '../history/events.ts';
 import { nth } from '../service/caller.ts';
+import { slowCopyMs } from './bounds.ts';
 import type { Cluster, Dead } from './cluster.ts';
-import type { Referee } from './referee.ts';
+import type { Referee, Work } from './referee.ts';
 import type { Replica } from './replica.ts';
 
 /** The referee ends a wait, and not the call's own timeout. */
@@ -51,9 +53,27 @@ export class Duties {
       cluster.core.push(vessel);
       this.#employ(replica);
     };
-    const { lostSyncMs, slowCopyMs } = this.#referee.bounds;
-    const extraMs = lostSyncMs + slowCopyMs(cluster.tableBytes);
-    this.#referee.time({ duty: 'admits', what: 'a join', needsEverybody: true, extraMs }, join());
+    const { lostSyncMs } = this.#referee.bounds;
+    const slowSourceMs = this.#meterSlowSources();
+    const work: Work = {
+      ...{ duty: 'admits', what: 'a join', needsEverybody: true },
+      get extraMs() {
+        return lostSyncMs + slowSourceMs();
+      },
+    };
+    this.#referee.time(work, join());
+  }
+
+  /** Returns a function that gives the time for what stuttering members have sent in syncs since now, up to one copy. */
+  #meterSlowSources(): () => number {
+    const { stuttering, tableBytes } = this.#cluster;
+    const sentBy = ({ db }: SimNode): number =>
+      db.stats().tables.counters['tables.sync.bytes'] ?? 0;
+    const meters = [...stuttering].map(([node, { forMs }]) => {
+      const before = sentBy(node);
+      return (): number => slowCopyMs(Math.min(sentBy(node) - before, tableBytes), forMs);
+    });
+    return () => Math.max(0, ...meters.map((meter) => meter()));
   }
 
   /** Rotates the key. Every healthy member must then encrypt with another one. */
@@ -200,7 +220,8 @@ export class Duties {
       } catch (error) {
         const { member } = (error as { fields?: { member?: string } }).fields ?? {};
         const callsSince = number - (failedAfterCalls.get(member) ?? Infinity);
-        const wasTrial = member !== undefined && callsSince > this.#cluster.plan.core;
+        // The shortest round has the healthy members and that server. Other sick members may no longer count as servers.
+        const wasTrial = member !== undefined && callsSince >= this.#cluster.plan.core + 1;
         failedAfterCalls.set(member, replica.anyCallCount);
         if (!wasTrial && (left -= 1) < 0) throw error;
       }
