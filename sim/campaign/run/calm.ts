@@ -1,3 +1,4 @@
+import { TODAY } from '../history/events.ts';
 import { during } from '../history/history.ts';
 import type { Breach } from '../promises/index.ts';
 import { breachesOf, BreachError, RULES } from '../promises/index.ts';
@@ -18,6 +19,8 @@ export interface Recovery {
 
 const NO_DRAWS = { node: 0, other: 0, key: 0 };
 const POLL_MS = 250;
+/** A queue of gossip that is being sent is empty after this long. */
+const DRAIN_MS = 5_000;
 const DUE_TASKS_MS = 5_000;
 /** Once the nodes agree, this is ample for grace periods, repeated writes, slow readers and reports of losses. */
 const SETTLE_MS = 120_000;
@@ -38,8 +41,13 @@ export async function recover(fleet: Fleet): Promise<Recovery> {
   const safeMs = world.checks?.boundMs ?? 0;
   const boundMs = settings.isPrompt && !mayHaveSkippedSync(fleet) ? promptMs(settings) : safeMs;
   world.note(`faults ended; nodes must converge within ${boundMs.toFixed(0)} ms`);
+  let wakeAt = start + DRAIN_MS;
   while (world.now - start < boundMs) {
     introduce(fleet);
+    if (world.now >= wakeAt) {
+      wakeOldGossip(fleet);
+      wakeAt = world.now + DRAIN_MS;
+    }
     if (fleet.isSettled && world.checks?.problems().length === 0) break;
     await world.sleep(POLL_MS);
   }
@@ -116,6 +124,22 @@ function mayHaveSkippedSync({ history }: Fleet): boolean {
       entering.n < (member?.n ?? Infinity) || during(stay, 'peers')[0]?.names.length === 1;
     return life.release === '0.1' && over === null && wasAlone;
   });
+}
+
+/**
+ * After waiting for its name, a process of 0.4 to 1.2 keeps its announcement queued until it has other gossip. If it is
+ * on no network, it may never have any. A join gives it some.
+ */
+function wakeOldGossip(fleet: Fleet): void {
+  for (const { node, service } of fleet.vessels) {
+    const { release } = service.caller;
+    if (release === TODAY || release < '0.4' || release > '1.2') continue;
+    if (fleet.networks.some((name) => service.site(name) !== null)) continue;
+    const other = node.db.members().find(({ name }) => name !== node.name);
+    if (other === undefined || node.db.stats().tables.queued.cluster === 0) continue;
+    fleet.world.note(`${node.name} joins again, to send its queued gossip`);
+    node.db.join([other.host]).catch(() => undefined);
+  }
 }
 
 /**

@@ -53,10 +53,19 @@ export function releasesOf({ isLiveness, releases }: Settings['variant']): reado
 }
 
 /** The programs that the processes of a run take in turn. @throws Error if the git history lacks a release */
-export async function programsOf({ large, seed, variant }: Settings): Promise<readonly Program[]> {
+export async function programsOf(settings: Settings): Promise<readonly Program[]> {
+  const { large, seed, variant } = settings;
   const isDrawn = variant.releases === 'mixed' && variant.isLiveness !== true;
-  const mix = large === undefined ? mixOf(seed) : WITH_LATEST;
+  const mix = large === undefined ? mixOf(seed).map((it) => standIn(it, settings)) : WITH_LATEST;
   return Promise.all((isDrawn ? mix : releasesOf(variant)).map(programOf));
+}
+
+/**
+ * When its neighbour fails, a member of 0.2 sends its last burst again, however old that is. If the members have
+ * forgotten the deletes by then, the entries return. So 0.3 takes its place in runs that can get that far.
+ */
+function standIn(release: Release, { faults, isForgetting }: Settings): Release {
+  return release === '0.2' && isForgetting && faults.includes('burst') ? '0.3' : release;
 }
 
 /**
