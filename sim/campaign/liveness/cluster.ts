@@ -38,7 +38,10 @@ export class Cluster {
   taskRanAt = 0;
   /** How many processes it has started. */
   starts = 0;
+  /** How many rotations the core has begun. */
+  rotations = 0;
   readonly #withoutTcp: SimNode[] = [];
+  readonly #withoutUdp: SimNode[] = [];
   readonly #intervalMs: number;
   readonly #others: Vessel[] = [];
   /** Each cuts a sick member off from a host. */
@@ -129,6 +132,15 @@ export class Cluster {
     return node === this.core[0]?.node && this.plan.sick.some(isBroken);
   }
 
+  /**
+   * A rotation is documented to pause while its caller cannot reach a live member, or reaches it only by TCP and
+   * encrypts with another key.
+   */
+  canRotate(caller: SimNode): boolean {
+    const key = primaryOf(caller);
+    return !this.hasBrokenPath(caller) && this.#withoutUdp.every((it) => primaryOf(it) === key);
+  }
+
   /** Each holder confirms directly and needs every write. Where one cannot, a flush to all is documented to time out. */
   canAllConfirm(writer: SimNode): boolean {
     return (
@@ -197,6 +209,7 @@ export class Cluster {
         return this.fleet.begin(this.#crashLoop(vessel, sickness));
       case 'cut one way':
         if (lacksTcp(sickness)) this.#withoutTcp.push(node);
+        if (sickness.mode === 'packets') this.#withoutUdp.push(node);
         return this.#cut(vessel, sickness);
     }
   }
@@ -274,6 +287,11 @@ export class Cluster {
   #noteDead({ node }: Vessel, isSilent: boolean): void {
     this.dead.set(node.name, { since: this.fleet.world.now, isSilent });
   }
+}
+
+/** The fingerprint of the key with which a process encrypts. */
+export function primaryOf({ db }: SimNode): string | undefined {
+  return db.keyring.list()[0]?.fingerprint;
 }
 
 /** Lets long work take a few steps in each turn, as Node's clock does on a busy loop. The simulator's allows one. */

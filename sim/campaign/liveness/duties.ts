@@ -3,6 +3,7 @@ import { SHARDS } from '../history/events.ts';
 import { nth } from '../service/caller.ts';
 import { slowCopyMs } from './bounds.ts';
 import type { Cluster, Dead } from './cluster.ts';
+import { primaryOf } from './cluster.ts';
 import type { Referee, Work } from './referee.ts';
 import type { Replica } from './replica.ts';
 
@@ -79,17 +80,16 @@ export class Duties {
   /** Rotates the key. Every healthy member must then encrypt with another one. */
   rotate(): void {
     const { healthy, fleet } = this.#cluster;
-    // A rotation is documented to pause while its caller cannot reach a live member.
-    const callers = healthy.filter(({ node }) => !this.#cluster.hasBrokenPath(node));
+    const callers = healthy.filter(({ node }) => this.#cluster.canRotate(node));
     const node = nth(callers, fleet.settings.seed)?.node;
     if (node === undefined) return;
-    const primaryOf = (it: Replica): unknown => it.node.db.keyring.list()[0]?.fingerprint;
     const rotate = async (): Promise<void> => {
       await node.sleep(0);
       node.note('rotates the key');
-      const before = healthy.map(primaryOf);
+      this.#cluster.rotations += 1;
+      const before = healthy.map((it) => primaryOf(it.node));
       await node.db.rotateKey(PATIENT);
-      const late = healthy.find((replica, at) => primaryOf(replica) === before[at]);
+      const late = healthy.find((replica, at) => primaryOf(replica.node) === before[at]);
       if (late !== undefined) throw new Error(`${late.node.name} still uses the old key`);
     };
     const what = `a rotation by ${node.name}`;
@@ -161,10 +161,12 @@ export class Duties {
   #employ(replica: Replica): void {
     const { node } = replica;
     node.every(this.#referee.bounds.intervalMs, () => this.#request(replica));
-    node.db.on('fail', ({ name }) => {
+    node.db.on('fail', ({ host, name }) => {
+      // A sick process can still be waiting for its name. The verdict is then on its predecessor, at another address.
+      const isRunning = this.#cluster.fleet.vessels.some((vessel) => vessel.node.host === host);
       if (this.#cluster.core.some((vessel) => vessel.node.name === name))
         this.#referee.breach('stays', `${node.name} declared the healthy ${name} failed`);
-      else if (this.#cluster.answering.has(name))
+      else if (isRunning && this.#cluster.answering.has(name))
         this.#referee.breach('stays', `${node.name} declared ${name} failed, which answers`);
     });
   }
