@@ -4,6 +4,7 @@ import type { Breach } from '../promises/index.ts';
 import { breachesOf, BreachError, RULES } from '../promises/index.ts';
 import { perform, useEverything } from '../service/acts.ts';
 import type { Fleet, Vessel } from './fleet.ts';
+import { repeatRevocation } from './key-steps.ts';
 import type { Settings } from './settings.ts';
 import { schedule } from './steps.ts';
 
@@ -25,12 +26,13 @@ const DUE_TASKS_MS = 5_000;
 /** Once the nodes agree, this is ample for grace periods, repeated writes, slow readers and reports of losses. */
 const SETTLE_MS = 120_000;
 
-/** Ends every fault, and waits until pauses are over and clogged paths have delivered their backlog. */
+/** Ends every fault, and waits until pauses are over, clogged paths have delivered their backlog, and the key is certain. */
 export async function endFaults(fleet: Fleet): Promise<void> {
   const { world, vessels } = fleet;
   fleet.endFaults();
   const pausedMs = Math.max(0, ...vessels.map(({ pausedUntilMs }) => pausedUntilMs - world.now));
   await world.sleep(Math.max(pausedMs, world.network.heldMs));
+  await repeatRevocation(fleet);
 }
 
 /** Ends every fault, and waits until all agree. Links stay shut until then, so that gossip alone must do it. */

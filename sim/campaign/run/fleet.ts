@@ -10,6 +10,7 @@ import { Service } from '../service/service.ts';
 import { Disk } from './disk.ts';
 import { LockServer } from './lock-server.ts';
 import { networksOf, optionsOf, workloadOf } from './options.ts';
+import type { Step } from './script.ts';
 import type { Fault, Settings } from './settings.ts';
 import { NO_MTU } from './plan.ts';
 import type { Program } from './released.ts';
@@ -72,8 +73,8 @@ export class Fleet {
   keys: readonly Uint8Array[];
   /** The keys that were in it before a revocation. */
   revoked: readonly Uint8Array[] = [];
-  /** Whether the latest revocation has failed. Members may still finish it, so nobody knows which key admits. */
-  hasFailedRevocation = false;
+  /** The step of the latest revocation, if that has failed. Members may still finish it, so nobody knows which key admits. */
+  failedRevocation: Step | null = null;
   /** The hosts that a partition may have separated from any host that is added. */
   cutOffFromNewHosts: readonly string[] = [];
   readonly #lockServer: LockServer;

@@ -11,6 +11,8 @@ import type { Step } from './script.ts';
 const KNOCK_MS = 10_000;
 /** Members have read their key files and switched after this time. */
 const FOLLOW_MS = 20_000;
+/** A revocation times out while a silent member is listed. So many calls outlast the longest suspicion. */
+const REVOCATION_TRIES = 5;
 const SKEWS_MS = [0, -180_000, 180_000];
 
 /** Performs the next step of a rotation by hand: add, use or remove. */
@@ -54,8 +56,9 @@ export async function revoke(fleet: Fleet, { node }: Vessel, step: Step): Promis
   if (!canRotate(fleet) || (settings.isPrompt && !fleet.isSettled)) return;
   const key = fleet.nextKey();
   world.note(`${node.name} revokes all keys`);
-  fleet.hasFailedRevocation = (await outcomeOf(node.db.rotateKey({ key, revoke: true }))) !== null;
-  if (fleet.hasFailedRevocation) return;
+  const error = await outcomeOf(node.db.rotateKey({ key, revoke: true }));
+  fleet.failedRevocation = error === null ? null : step;
+  if (error !== null) return;
   fleet.count('revocations');
   replaceKeys(fleet, key);
   const hasKey = ({ node: { db } }: Vessel): boolean =>
@@ -71,6 +74,20 @@ export async function revoke(fleet: Fleet, { node }: Vessel, step: Step): Promis
   for (const former of formers) {
     fleet.count('restarts after a revocation');
     connect(fleet, await fleet.start(former), step);
+  }
+}
+
+/**
+ * Members may have finished a revocation whose call has failed, and then refuse the old key. So the operator repeats it
+ * when the faults have ended, on a member of the largest group.
+ */
+export async function repeatRevocation(fleet: Fleet): Promise<void> {
+  const sizeOf = ({ node }: Vessel): number => node.db.members().length;
+  for (let tries = 0; fleet.failedRevocation !== null; tries += 1) {
+    const [caller] = [...fleet.vessels].sort((a, b) => sizeOf(b) - sizeOf(a));
+    if (caller === undefined) return;
+    if (tries === REVOCATION_TRIES) throw new Error('a revocation keeps failing without faults');
+    await revoke(fleet, caller, fleet.failedRevocation);
   }
 }
 

@@ -142,8 +142,9 @@ export function connect(fleet: Fleet, vessel: Vessel, { node, other, key }: Step
     }
   };
   const joined = fleet.join(vessel, node);
-  if ((node >> 8) % 2 === 0) enter();
-  else fleet.begin(joined.then(enter));
+  const entersAtOnce = (node >> 8) % 2 === 0;
+  if (entersAtOnce) enter();
+  fleet.begin(entersAtOnce ? joined : joined.then(enter));
 }
 
 async function startFormer(fleet: Fleet, step: Step): Promise<Vessel | null> {

@@ -9,7 +9,6 @@ import { knock, leak, rekey, revoke, rotateByHand, stray } from './key-steps.ts'
 import { operate, survey } from './operator-steps.ts';
 import { blackout, deploy, startAlone, startOne, startTwin, wrongDate } from './process-steps.ts';
 import type { Step, StepKind } from './script.ts';
-import { CALM_KINDS } from './script.ts';
 import { callLeaver, rollOut, startNamesake } from './standing-steps.ts';
 
 /*
@@ -113,8 +112,6 @@ const HANDLERS: Readonly<Record<Exclude<StepKind, Act>, Handler>> = {
 export async function take(fleet: Fleet, step: Step): Promise<void> {
   const { kind } = step;
   for (const { service } of fleet.vessels) service.notePeers();
-  // The operator repeats a failed revocation once the faults have ended.
-  if (fleet.hasFailedRevocation && CALM_KINDS.includes(kind)) await HANDLERS.revoke(fleet, step);
   if (!isAct(kind)) return HANDLERS[kind](fleet, step);
   const vessel = nth(fleet.awake, step.node);
   if (vessel !== undefined) perform(vessel.service, kind, step);
