@@ -58,6 +58,8 @@ export interface EventFields {
   left: Ended & { members: readonly string[] };
   closing: object;
   warned: { code: string };
+  /** It has begun or ceased to list a name at the address of an earlier process, although a later one runs elsewhere. */
+  mistook: { name: string; isMistaken: boolean };
   /** The answer of `peers()` has changed. */
   peers: OnNetwork & { names: readonly string[] };
 
@@ -234,6 +236,9 @@ export type Stamped<K extends Kind = Kind> = Told<K> & {
 
 /** An event with its position in the history. */
 export type Event<K extends Kind = Kind> = Stamped<K> & { readonly n: number };
+
+/** For up to this long, a member compares a returning owner's entries before it shows them. */
+export const RETURN_MS = 1_000;
 
 /** The table with `lifetime: 'network'`. */
 export const LASTING = 'settings';

@@ -1,5 +1,5 @@
 import type { Event } from '../history/events.ts';
-import { EXPIRING, LASTING, placeText } from '../history/events.ts';
+import { EXPIRING, LASTING, placeText, RETURN_MS } from '../history/events.ts';
 import type { History, Stay } from '../history/history.ts';
 import { during, lastsUntil, peersAt } from '../history/history.ts';
 import { lacks, versionsIn } from './lasting.ts';
@@ -50,7 +50,11 @@ export const CONFIRMATION_RULES: readonly Rule[] = [
         for (const holder of history.staysDuring(asked.network, asked.n, result.n)) {
           const read = during(holder, 'read').find(({ n }) => n > result.n);
           if (!result.holders.includes(holder.life.name) || read === undefined) continue;
-          const isShown = read.peers.includes(stay.life.name) && lastsUntil(stay, read.n);
+          const { name } = stay.life;
+          const isShown =
+            read.peers.includes(name) &&
+            lastsUntil(stay, read.n) &&
+            !hasJustReturned(holder, name, read);
           const wanted = written.filter(
             (version) =>
               (version.table === LASTING || isShown) && !isForgedAway(history, read, version),
@@ -259,4 +263,12 @@ function hasLostPeer(history: History, stay: Stay, left: Event): boolean {
       over.n < left.n &&
       (over.kind === 'exited' ? over.n : (life.end?.n ?? Infinity)) > (stay.over?.n ?? 0),
   );
+}
+
+/** Whether a member has just got a failed owner back, and so may still hide its entries while it compares them. */
+function hasJustReturned(member: Stay, owner: string, read: Event): boolean {
+  const lists = during(member, 'peers').filter(({ n }) => n < read.n);
+  const goneAt = lists.findLastIndex(({ names }) => !names.includes(owner));
+  const wasListed = lists.some(({ names }, at) => at < goneAt && names.includes(owner));
+  return wasListed && read.atMs - (lists[goneAt + 1]?.atMs ?? read.atMs) <= RETURN_MS;
 }

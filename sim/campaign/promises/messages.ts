@@ -189,6 +189,10 @@ function isTold(history: History, life: Life, message: Event<'sending'>, to: str
 /** Whether the sender listed the receiver, or had counted it as failed and got it back within `reapEntryMs`. */
 function wasCounted(history: History, sender: Stay, receiver: Stay, message: Event): boolean {
   const { name } = receiver.life;
+  const mistake = history
+    .of('mistook')
+    .findLast((it) => it.life === sender.life.id && it.name === name && it.n < message.n);
+  if (mistake?.isMistaken === true) return false;
   const lists = during(sender, 'peers');
   const isListed = ({ names }: Event<'peers'>): boolean => names.includes(name);
   const at = lists.findLastIndex((list) => list.n < message.n && isListed(list));

@@ -1,3 +1,4 @@
+import { USUAL_PATIENCE_MS } from '../../../src/networkdb/replica/peers/patience.ts';
 import type { History } from '../history/history.ts';
 import type { Rule } from './rule.ts';
 import { when } from './rule.ts';
@@ -19,7 +20,9 @@ export const OPERATOR_RULES: readonly Rule[] = [
         if (verdict === 'OK' && apart.length > 0) yield `${text}, although ${apart[0]} were apart`;
         if (surveyed.n < calmSince) continue;
         const untrue = FAULTS_OF_NOW.filter(
-          (code) => code !== 'tables' || !mayExpireApart(history),
+          (code) =>
+            (code !== 'tables' || !mayExpireApart(history)) &&
+            (code !== 'reader' || !mayWaitForLeaver(history, surveyed.atMs)),
         );
         if (verdict === null || codes.some((code) => untrue.includes(code)))
           yield `${text}, of a calm cluster`;
@@ -45,4 +48,11 @@ export const OPERATOR_RULES: readonly Rule[] = [
 function mayExpireApart(history: History): boolean {
   const hasDeadlines = history.of('wrote').some(({ ttlMs }) => ttlMs !== undefined);
   return hasDeadlines && history.of('wrongClock').length > 0;
+}
+
+/** Items with `afterWrites` stay queued for a member that has left the network, until the sender's patience ends. */
+function mayWaitForLeaver(history: History, atMs: number): boolean {
+  const hasJustLeft = (exit: { readonly atMs: number }): boolean =>
+    exit.atMs <= atMs && atMs - exit.atMs <= USUAL_PATIENCE_MS;
+  return history.of('announcing').length > 0 && history.of('exited').some(hasJustLeft);
 }

@@ -197,6 +197,7 @@ export class Fleet {
     this.#noteRelease(vessel);
     this.#limitPaths(host);
     this.#hearMembers(vessel);
+    this.#noteMistakes(vessel);
     return vessel;
   }
 
@@ -372,6 +373,16 @@ export class Fleet {
         lost.set(name, host);
       });
     }
+  }
+
+  #noteMistakes(vessel: Vessel): void {
+    const mistaken = new Set<string>();
+    vessel.node.db.on('join', ({ name, host }) => {
+      const isMistaken = this.vessels.some(({ node }) => node.name === name && node.host !== host);
+      if (isMistaken) mistaken.add(name);
+      if (isMistaken || mistaken.delete(name))
+        this.record({ kind: 'mistook', name, isMistaken }, vessel);
+    });
   }
 
   #limitPaths(host: string): void {

@@ -1,6 +1,7 @@
 import type { Channel, Network, Service, Table } from '../../../src/networkdb/index.ts';
 import { json } from '../../../src/networkdb/index.ts';
 import type { EventFields } from '../history/events.ts';
+import { RETURN_MS } from '../history/events.ts';
 import type { Caller } from './caller.ts';
 import { outcomeOf } from './caller.ts';
 
@@ -13,8 +14,6 @@ interface Bulletin {
 
 const NAME = 'bulletins';
 const TOPICS = ['left', 'right'] as const;
-/** For up to this long, a member compares a returning owner's entries before it shows them. */
-const RETURN_MS = 1_000;
 
 /** Announces writes with `afterWrites`, in messages, requests and replies. Each topic has a listener of its own. */
 export class Bulletins {
