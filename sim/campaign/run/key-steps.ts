@@ -11,7 +11,7 @@ import type { Step } from './script.ts';
 const KNOCK_MS = 10_000;
 /** Members have read their key files and switched after this time. */
 const FOLLOW_MS = 20_000;
-/** A revocation times out while a silent member is listed. So many calls outlast the longest suspicion. */
+/** A revocation times out after a minute while a silent member is listed. Five outlast the longest suspicion. */
 const REVOCATION_TRIES = 5;
 const SKEWS_MS = [0, -180_000, 180_000];
 

@@ -1,5 +1,6 @@
 // A crashed process restarts under the same name at a new address while its peers still have the old
-// one. Its initial sync must not wait for replies that go to the old address.
+// one. Its initial sync must not wait for replies that go to the old address, and its gossip must
+// resume once the name is free.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
