@@ -179,7 +179,11 @@ export interface EventFields {
   unlocked: Ended & { id: string };
 
   /** `networkdb status` has ended. `apart` names the pairs within its reach that were no members to each other meanwhile. */
-  surveyed: { verdict: string | null; codes: readonly string[]; apart: readonly string[] };
+  surveyed: {
+    verdict: string | null;
+    findings: readonly { code: string; member?: string | undefined }[];
+    apart: readonly string[];
+  };
   /** `networkdb set` has ended and named `holders`. Of the network's `members`, `readers` then read the value. */
   operated: OnNetwork & {
     exitCode: number;

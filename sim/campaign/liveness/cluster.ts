@@ -66,6 +66,11 @@ export class Cluster {
     );
   }
 
+  /** Whether a member's packets are lost while its connections work. */
+  get hasMemberWithoutUdp(): boolean {
+    return this.#withoutUdp.length > 0;
+  }
+
   /** Brings the fleet to the planned size, picks the core at random, and starts the applications. */
   async pickCore(): Promise<void> {
     const { fleet, plan } = this;

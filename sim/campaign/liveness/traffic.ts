@@ -23,7 +23,8 @@ export async function meterTraffic(cluster: Cluster, referee: Referee): Promise<
     for (const unit of ['packets', 'connections', 'bytes'] as const) {
       const bound = members * (members - 1) * TRAFFIC[unit] + (unit === 'bytes' ? copyBytes : 0);
       const what = `${unit} in ${WINDOW_MS} ms`;
-      const times = 1 + starts + (unit === 'connections' ? rotations : 0);
+      const probesConnect = unit === 'connections' && cluster.hasMemberWithoutUdp;
+      const times = 1 + starts + (probesConnect ? rotations : 0);
       referee.measure('traffic', what, after[unit] - before[unit], times * bound);
     }
   }

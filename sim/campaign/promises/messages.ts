@@ -56,7 +56,8 @@ export const MESSAGE_RULES: readonly Rule[] = [
           const { life } = stay;
           if (!keep('0.3', life) || arrivals(message, life) !== undefined) continue;
           if (!wasCounted(history, sender, stay, message)) continue;
-          for (const side of [life, sender.life]) {
+          const sides = wentToPredecessor(history, message, life) ? [] : [life];
+          for (const side of [...sides, sender.life]) {
             if (isTold(history, side, message, life.name)) continue;
             yield `${life.id} never got ${messageText(message)}, and ${side.id} was not told`;
           }
@@ -186,13 +187,17 @@ function isTold(history: History, life: Life, message: Event<'sending'>, to: str
     );
 }
 
+/** Whether the sender listed the receiver's name at the address of an earlier process. The receiver cannot notice that. */
+function wentToPredecessor(history: History, message: Event, { name }: Life): boolean {
+  const mistake = history
+    .of('mistook')
+    .findLast((it) => it.life === message.life && it.name === name && it.n < message.n);
+  return mistake?.isMistaken === true;
+}
+
 /** Whether the sender listed the receiver, or had counted it as failed and got it back within `reapEntryMs`. */
 function wasCounted(history: History, sender: Stay, receiver: Stay, message: Event): boolean {
   const { name } = receiver.life;
-  const mistake = history
-    .of('mistook')
-    .findLast((it) => it.life === sender.life.id && it.name === name && it.n < message.n);
-  if (mistake?.isMistaken === true) return false;
   const lists = during(sender, 'peers');
   const isListed = ({ names }: Event<'peers'>): boolean => names.includes(name);
   const at = lists.findLastIndex((list) => list.n < message.n && isListed(list));

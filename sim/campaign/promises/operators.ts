@@ -1,4 +1,5 @@
 import { USUAL_PATIENCE_MS } from '../../../src/networkdb/replica/peers/patience.ts';
+import type { Event } from '../history/events.ts';
 import type { History } from '../history/history.ts';
 import type { Rule } from './rule.ts';
 import { when } from './rule.ts';
@@ -15,17 +16,18 @@ export const OPERATOR_RULES: readonly Rule[] = [
     *check(history) {
       const calmSince = history.of('calm')[0]?.n ?? Infinity;
       for (const surveyed of history.of('surveyed')) {
-        const { verdict, codes, apart } = surveyed;
-        const text = `status said ${verdict} [${codes.join()}] ${when(surveyed)}`;
+        const { verdict, findings, apart } = surveyed;
+        const codes = findings.map(({ code }) => code).join();
+        const text = `status said ${verdict} [${codes}] ${when(surveyed)}`;
         if (verdict === 'OK' && apart.length > 0) yield `${text}, although ${apart[0]} were apart`;
         if (surveyed.n < calmSince) continue;
-        const untrue = FAULTS_OF_NOW.filter(
-          (code) =>
+        const hasUntrue = findings.some(
+          ({ code, member }) =>
+            FAULTS_OF_NOW.includes(code) &&
             (code !== 'tables' || !mayExpireApart(history)) &&
-            (code !== 'reader' || !mayWaitForLeaver(history, surveyed.atMs)),
+            (code !== 'reader' || !mayWaitFor(history, member, surveyed.atMs)),
         );
-        if (verdict === null || codes.some((code) => untrue.includes(code)))
-          yield `${text}, of a calm cluster`;
+        if (verdict === null || hasUntrue) yield `${text}, of a calm cluster`;
       }
     },
   },
@@ -51,8 +53,11 @@ function mayExpireApart(history: History): boolean {
 }
 
 /** Items with `afterWrites` stay queued for a member that has left the network, until the sender's patience ends. */
-function mayWaitForLeaver(history: History, atMs: number): boolean {
-  const hasJustLeft = (exit: { readonly atMs: number }): boolean =>
+function mayWaitFor(history: History, member: string | undefined, atMs: number): boolean {
+  const isRecent = (exit: Event): boolean =>
     exit.atMs <= atMs && atMs - exit.atMs <= USUAL_PATIENCE_MS;
-  return history.of('announcing').length > 0 && history.of('exited').some(hasJustLeft);
+  return history
+    .of('exited')
+    .filter((exit) => isRecent(exit) && history.lifeOf(exit).name === member)
+    .some((exit) => history.of('announcing').some(({ network }) => network === exit.network));
 }

@@ -21,7 +21,7 @@ export async function survey(fleet: Fleet, { id }: Step): Promise<void> {
   fleet.record({
     kind: 'surveyed',
     verdict: result?.verdict ?? null,
-    codes: result?.findings.map(({ code }) => code) ?? [],
+    findings: result?.findings.map(({ code, member }) => ({ code, member })) ?? [],
     apart: areApart.filter((pair) => wereApart.includes(pair)),
   });
 }
@@ -51,7 +51,7 @@ export async function operate(fleet: Fleet, step: Step): Promise<void> {
 
 interface Status {
   readonly verdict: string;
-  readonly findings: readonly { readonly code: string }[];
+  readonly findings: readonly { readonly code: string; readonly member?: string }[];
 }
 
 /** What a command needs to know of a cluster. */

@@ -101,6 +101,18 @@ class Story {
     this.tell('b', { kind: 'received', network, channel: 'news', id, from: 'a' });
   }
 
+  /** In a calm cluster, a member leaves the network on which another sends with `afterWrites`. */
+  announceAndLose(life: string): void {
+    this.tell('', { kind: 'calm' });
+    this.tell('a', { kind: 'announcing', network, key: 'k' });
+    this.tell(life, { kind: 'exited', network });
+  }
+
+  callSlow(member: string): void {
+    const findings = [{ code: 'reader', member }];
+    this.tell('', { kind: 'surveyed', verdict: 'DEGRADED', findings, apart: [] });
+  }
+
   /** A member saves over the generation `first` of a session. */
   regenerate(life: string, id: string): void {
     this.load(life, id, 'first');
@@ -295,6 +307,13 @@ const STORIES: Readonly<Record<string, (s: Story, isKept: boolean) => void>> = {
     s.flush('majority', ['b']);
     s.read('b', { settings: [] });
   },
+  'holders: the entries of an owner stay hidden long after its return': (s, isKept) => {
+    for (const names of [['b', 'c'], ALL]) s.tell('b', { kind: 'peers', network, names });
+    s.set('a', 't0', 'v');
+    s.flush('majority', ['b']);
+    s.wait(isKept ? 900 : 1_100);
+    s.read('b', { t0: [] });
+  },
   'enough: a majority of one': (s, isKept) => {
     for (const names of [ALL, ['a']]) s.tell('a', { kind: 'peers', network, names });
     s.flush('majority', isKept ? ['b'] : [], []);
@@ -332,6 +351,19 @@ const STORIES: Readonly<Record<string, (s: Story, isKept: boolean) => void>> = {
     s.tell('a', { kind: 'peers', network, names: ALL });
     for (const life of isKept ? ['a', 'b'] : ['b'])
       s.tell(life, { kind: 'lost', from: 'a', to: 'b' });
+  },
+  'reported: only the sender is told, although it had the right address again': (s, isKept) => {
+    s.listen('b');
+    s.tell('a', { kind: 'mistook', name: 'b', isMistaken: true });
+    if (!isKept) s.tell('a', { kind: 'mistook', name: 'b', isMistaken: false });
+    s.send('1');
+    s.tell('a', { kind: 'lost', from: 'a', to: 'b' });
+  },
+  'reported: nobody is told of a message to an earlier process': (s, isKept) => {
+    s.listen('b');
+    s.tell('a', { kind: 'mistook', name: 'b', isMistaken: true });
+    s.send('1');
+    if (isKept) s.tell('a', { kind: 'lost', from: 'a', to: 'b' });
   },
   'unread: the sender is not told': (s, isKept) => {
     s.send('1', 'b');
@@ -401,7 +433,7 @@ const STORIES: Readonly<Record<string, (s: Story, isKept: boolean) => void>> = {
     s.tell('', {
       kind: 'surveyed',
       verdict: isKept ? 'SPLIT' : 'OK',
-      codes: [],
+      findings: [],
       apart: ['a and b'],
     });
   },
@@ -410,9 +442,18 @@ const STORIES: Readonly<Record<string, (s: Story, isKept: boolean) => void>> = {
     s.tell('', {
       kind: 'surveyed',
       verdict: 'SPLIT',
-      codes: [isKept ? 'failed' : 'split'],
+      findings: [{ code: isKept ? 'failed' : 'split' }],
       apart: [],
     });
+  },
+  'truthful: a member that has not left is called a slow reader': (s, isKept) => {
+    s.announceAndLose('b');
+    s.callSlow(isKept ? 'b' : 'c');
+  },
+  'truthful: a member that left long ago is called a slow reader': (s, isKept) => {
+    s.announceAndLose('b');
+    s.wait(isKept ? 9_000 : 11_000);
+    s.callSlow('b');
   },
   'operated: a holder lacks the value': (s, isKept) => {
     s.tell('', {
