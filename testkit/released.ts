@@ -19,6 +19,7 @@ export const RELEASE_COMMITS = {
   '1.0': '418da2b',
   '1.1': '5c51527',
   '1.2': '90f59df',
+  '1.3': 'e03c83c',
 } as const;
 
 export type Release = keyof typeof RELEASE_COMMITS;
