@@ -7,7 +7,7 @@ import { DUTIES } from './liveness/bounds.ts';
 import { RULES } from './promises/index.ts';
 import type { Fault, Plan, Variant } from './run/settings.ts';
 import { planOf, reduced } from './run/plan.ts';
-import { FAULTS, PLAIN } from './run/settings.ts';
+import { FAULTS, isRecentRelease, PLAIN } from './run/settings.ts';
 import { rangesOf } from './report.ts';
 import { SHOP_PROMISES } from './shop/shop.ts';
 
@@ -98,11 +98,10 @@ function partOf(values: CommandValues, seed: number, variant: Variant): Part | n
 
 function variantOf({ large, liveness, mixed, old, release, shop, skip }: CommandValues): Variant {
   const oldest = old === true ? '0.4' : liveness === true ? '1.0' : '0.2';
-  const only =
-    release === '1.1' || release === '1.2' ? release : (shop ?? large) === true ? '1.2' : oldest;
+  const only = isRecentRelease(release) ? release : (shop ?? large) === true ? '1.3' : oldest;
   if (release !== undefined && (release !== only || mixed === true)) {
     throw new UsageError(
-      '--release accepts 0.2, or 0.4 with --old, or 1.0 with --liveness, or 1.1 and 1.2 in each mode, and cannot be combined with --mixed',
+      '--release accepts 0.2, or 0.4 with --old, or 1.0 with --liveness, or 1.1 to 1.3 in each mode, and cannot be combined with --mixed',
     );
   }
   const [mode, other] = Object.entries({ large, liveness, old, shop, mixed }).flatMap(

@@ -34,14 +34,6 @@ const SUITES = ['test/repo/readme.test.js', 'test/apps/main.js'];
  */
 const CORRECTED: Readonly<Record<string, string>> = {};
 
-/**
- * Assertions of the release that its own code passes only by chance, by file. They are left out, and the rest of their
- * tests still runs. This one demands a stale read, to show that the test has met a race.
- */
-const BY_CHANCE: Readonly<Record<string, string>> = {
-  'test/apps/pubsub.ts': "assert.ok(totals.stale > 0, 'the program never needed afterWrites');",
-};
-
 const PATIENCE = { testMs: 600_000, exitMs: 20_000 };
 
 interface Manifest {
@@ -86,11 +78,6 @@ function checkOut(release: Release): string {
   rmSync(home, { recursive: true, force: true });
   extractRelease(release, ['.'], home);
   shareHistory(home);
-  for (const [path, assertion] of Object.entries(BY_CHANCE)) {
-    const text = readFileSync(join(home, path), 'utf8');
-    if (!text.includes(assertion)) throw new Error(`remove ${path} from BY_CHANCE`);
-    writeFileSync(join(home, path), text.replace(assertion, ''));
-  }
   const compiler = join('node_modules', 'typescript-native', 'bin', 'tsc');
   execFileSync(process.execPath, [compiler, '-p', join(home, 'tsconfig.test.json'), '--noCheck']);
   execFileSync(process.execPath, ['scripts/copy-generated.js', '.test-dist/src'], { cwd: home });

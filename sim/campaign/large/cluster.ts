@@ -34,8 +34,6 @@ export interface Replica {
 const SYNC_TIMEOUT_MS = 30_000;
 /** Enough to redial failed members, and to compare tables with them. */
 const AGREEMENT_MS = 300_000;
-/** Up to this many lasting entries, every member of 1.2 sends a joiner all of them. */
-const SMALL_TABLE = 1_024;
 const GOSSIP_MS = 2_000;
 /** The first writes are one latency apart, so that checksums differ. After this many they slow down, to save time. */
 const RAPID_WRITES = 30;
@@ -91,8 +89,7 @@ export class Cluster {
       unflushed: [],
     };
     this.#expect('joined', replica, confirmed);
-    // A member of 1.2 can drop its answer to a process that restarts under the same name.
-    if (world.now - beganAt >= SYNC_TIMEOUT_MS && !this.#isMixedWith12)
+    if (world.now - beganAt >= SYNC_TIMEOUT_MS)
       this.#breach('starts', `${node.name} took ${(world.now - beganAt).toFixed(0)} ms`);
     this.replicas.push(replica);
   }
@@ -126,11 +123,7 @@ export class Cluster {
     const { holders } = await replica.network.flush({ ...options, timeoutMs: AGREEMENT_MS });
     for (const other of this.replicas)
       if (holders.includes(other.node.name)) this.#expect('holders', other, writes);
-    // Beside 1.2, a joiner gets the writes of a crashed writer only if the member that sends the copy has them.
-    const mayMissJoiner =
-      options?.members === 'majority' && this.#isMixedWith12 && this.#ledger.keyCount > SMALL_TABLE;
-    if (mayMissJoiner) for (const write of writes) this.#heldBySome.push(write);
-    else this.#ledger.confirm(writes);
+    this.#ledger.confirm(writes);
     this.count('large: flushes');
   }
 
@@ -162,13 +155,6 @@ export class Cluster {
     await this.world.converge({ withinMs: AGREEMENT_MS });
     this.#ledger.confirm(this.#heldBySome.splice(0));
     this.#expect('kept', this.at(0), this.#ledger.confirmed);
-  }
-
-  get #isMixedWith12(): boolean {
-    return (
-      this.#settings.variant.releases === 'mixed' &&
-      this.#programs.some((it) => it.release <= '1.2')
-    );
   }
 
   #write({ table, unflushed }: Replica, write: Write): void {

@@ -21,10 +21,6 @@ export class Ledger {
     return [...this.#confirmed];
   }
 
-  get keyCount(): number {
-    return this.#latest.size;
-  }
-
   create(): Write {
     return this.#add(`key-${this.#latest.size}`, 1);
   }

@@ -12,6 +12,7 @@ import { LockServer } from './lock-server.ts';
 import { networksOf, optionsOf, workloadOf } from './options.ts';
 import type { Step } from './script.ts';
 import type { Fault, Settings } from './settings.ts';
+import { isRecentRelease } from './settings.ts';
 import { NO_MTU } from './plan.ts';
 import type { Program } from './released.ts';
 
@@ -169,7 +170,8 @@ export class Fleet {
     world.createDb = program.create;
     const date = dateOffsetMs === 0 ? {} : { dateOffsetMs };
     const node = await world.spawn({ name, host, join: false, config, files: disk, ...date });
-    const promised = ['0.2', '1.1', '1.2'].includes(settings.variant.releases) ? TODAY : release;
+    const { releases } = settings.variant;
+    const promised = releases === '0.2' || isRecentRelease(releases) ? TODAY : release;
     this.#record(life, { kind: 'start', name, release: promised, disk: hasFile ? disk.id : null });
     if (hasZone) this.#record(life, { kind: 'tagged', tag: zone });
     const service = new Service({

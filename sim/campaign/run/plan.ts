@@ -11,7 +11,7 @@ import { turnoverPlanOf } from '../turnover/plan.ts';
 import type { Below, Step, StepKind } from './script.ts';
 import { scriptOf } from './script.ts';
 import type { Fault, Plan, Settings, Variant } from './settings.ts';
-import { FAULTS, PLAIN } from './settings.ts';
+import { FAULTS, isRecentRelease, PLAIN } from './settings.ts';
 import { woven } from './weave.ts';
 
 /*
@@ -132,7 +132,8 @@ export function planOf(seed: number, variant: Variant = PLAIN): Plan {
     return hostPlanOf(settings, below, faultOf);
   if (variant.releases === 'today' && seed % TURNOVER_EVERY === FIRST_TURNOVER_SEED)
     return turnoverPlanOf(settings, below, faultOf);
-  if (['today', '1.1', '1.2'].includes(variant.releases) && seed % SHOP_EVERY === FIRST_SHOP_SEED)
+  const hasSessions = variant.releases === 'today' || isRecentRelease(variant.releases);
+  if (hasSessions && seed % SHOP_EVERY === FIRST_SHOP_SEED)
     return shopPlanOf(settings, below, faultOf);
   if (variant.releases !== '0.2' && isLargeSeed(seed)) return largePlanOf(settings, below, faultOf);
   return ordinaryPlanOf(settings, below);

@@ -48,10 +48,19 @@ export const FAULTS = [
 /** One kind of fault. */
 export type Fault = (typeof FAULTS)[number];
 
+/** The releases that can play every kind of seed. */
+const RECENT_RELEASES = ['1.1', '1.2', '1.3'] as const;
+
+type RecentRelease = (typeof RECENT_RELEASES)[number];
+
+export function isRecentRelease(name: unknown): name is RecentRelease {
+  return RECENT_RELEASES.some((release) => release === name);
+}
+
 /** What the command line adds to a seed. */
 export interface Variant {
   /** Whose code runs: today's, also that of earlier releases, or only that of one, held to today's promises. */
-  readonly releases: 'today' | 'mixed' | '0.2' | '0.4' | '1.0' | '1.1' | '1.2';
+  readonly releases: 'today' | 'mixed' | '0.2' | '0.4' | '1.0' | RecentRelease;
   /** Whether every seed simulates a long-running cluster (`old/plan.ts`). */
   readonly isAllOld?: boolean;
   /** Whether every seed simulates a service with flags and sessions (`shop/plan.ts`). */
