@@ -12,6 +12,7 @@ import { openDurable, syncDurable } from './durable-file.ts';
 import { editFile } from './edited-file.ts';
 import { NodeFileLock } from './file-lock.ts';
 import { finalPath } from './final-path.ts';
+import { explainMount } from './mounted-file.ts';
 import { systemCode } from './transport/sockets.ts';
 
 /*
@@ -210,7 +211,9 @@ async function replace(
   const path = await finalPath(named);
   const beside = `${path}.new`;
   await unlink(beside).catch(ignore);
-  const file = await openDurable(beside, 'wx', PRIVATE);
+  const file = await openDurable(beside, 'wx', PRIVATE).catch(async (error: unknown) => {
+    throw await explainMount(path, error);
+  });
   // If this process freezes and loses its lock, the next holder begins a file of the same name.
   let made: Stats | undefined;
   const isOurs = async (): Promise<boolean> => (await stat(beside)).ino === made?.ino;
@@ -226,7 +229,7 @@ async function replace(
     await rename(beside, path);
   } catch (error) {
     if (await isOurs().catch(() => false)) await unlink(beside).catch(ignore);
-    throw error;
+    throw await explainMount(path, error);
   }
   await keepNames(dirname(path)).catch(ignore);
 }

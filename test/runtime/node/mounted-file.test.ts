@@ -1,0 +1,48 @@
+import assert from 'node:assert/strict';
+import { execFileSync, spawnSync } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+
+const mayMount = process.getuid?.() === 0 && spawnSync('unshare', ['-m', 'true']).status === 0;
+const NEEDS_MOUNTS = { skip: !mayMount && 'needs root, and the right to make a mount namespace' };
+
+/** Each folder has a file `keys` of the user nobody. Only `foreign` is not writable for that user. */
+const MOUNTS = `
+  make() { mkdir $1; echo old > $1/keys; chown 65534 $1 $1/keys; chmod $2 $1/keys; }
+  make plain 400
+  make readOnly 600; mount --bind -o ro readOnly/keys readOnly/keys
+  make locked 400; mount --bind -o ro locked/keys locked/keys
+  make foreign 600; chown 0 foreign; mount --bind -o ro foreign/keys foreign/keys
+  make writable 600; mount --bind writable/keys writable/keys
+`;
+
+const WRITER = `
+  import { readdirSync } from 'node:fs';
+  import { nodeFiles } from '${import.meta.resolve('../../../src/runtime/node/index.js')}';
+  process.setuid(65534);
+  const results = {};
+  for (const folder of readdirSync('.')) {
+    const error = await new Promise((done) => nodeFiles().write(folder + '/keys', 'new', done));
+    results[folder] = [error?.message.replace(/^.*?: /, '') ?? 'saved', ...readdirSync(folder)];
+  }
+  console.log(JSON.stringify(results));
+`;
+
+test('a write to a file that is mounted by itself says if that is read-only', NEEDS_MOUNTS, (t) => {
+  const cwd = mkdtempSync(join(tmpdir(), 'networkdb-mounts-'));
+  t.after(() => rmSync(cwd, { recursive: true }));
+  const script = `umask 022; chmod 755 .; ${MOUNTS} exec "$0" --input-type=module -e "$1"`;
+  const command = ['-m', 'sh', '-ec', script, process.execPath, WRITER];
+  assert.deepEqual(JSON.parse(execFileSync('unshare', command, { cwd, encoding: 'utf8' })), {
+    plain: ['saved', 'keys'],
+    readOnly: ['it is mounted read-only', 'keys'],
+    locked: ['it is mounted read-only', 'keys'],
+    foreign: ['it is mounted read-only', 'keys'],
+    writable: [
+      'it is mounted by itself, so it cannot be replaced: mount its folder instead',
+      'keys',
+    ],
+  });
+});
