@@ -1,0 +1,128 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { utf8 } from '../../../src/index.ts';
+import { simulate } from '../../../src/simulator/index.ts';
+import { joinAll } from '../node/standing/replicas.ts';
+
+/*
+ * Shows the faults that "Known defects" in `docs/reference/guarantees.md` lists. If one of these tests fails because the defect
+ * has been fixed, remove it from that page, and its allowance from `sim/campaign/`.
+ */
+
+test('a new member goes back to the dead address of a restarted one, which is not told of lost messages', async () => {
+  await simulate({ nodes: 3 }, async (world) => {
+    await joinAll(world);
+    const [seed, former, outdated] = [world.node('n1'), world.node('n2'), world.node('n3')];
+    world.partition([[outdated]]);
+    former.crash();
+    const receiver = await world.spawn({ name: 'n2', join: [seed] });
+    const received: string[] = [];
+    const joined = await receiver.db.joinNetwork('prod', { waitForSync: false });
+    joined.channel('news', utf8()).subscribe(({ message }) => void received.push(message));
+    await world.until(() => seed.db.member('n2')?.host === receiver.host);
+    const sender = await world.spawn({ join: [seed] });
+    const network = await sender.db.joinNetwork('prod', { waitForSync: false });
+    const listedHost = (): string | undefined => sender.db.member('n2')?.host;
+    assert.equal(listedHost(), receiver.host);
+
+    world.partition([[receiver]]);
+    await outdated.db.join([sender.host]);
+    await world.until(() => listedHost() === former.host, { withinMs: 1_000 });
+    world.heal();
+    const healedAt = world.now;
+    const told = new Set<string>();
+    for (const { db, name } of [sender, receiver])
+      db.on('messagesLost', ({ from }) => from === sender.name && told.add(name));
+    await world.until(() => network.peers().includes('n2'));
+    await network.channel('news', utf8()).publish('lost');
+
+    await world.until(() => listedHost() === receiver.host, { withinMs: 120_000 });
+    assert.ok(world.now - healedAt > 30_000);
+    await world.sleep(5_000);
+    await network.channel('news', utf8()).publish('delivered');
+    await world.sleep(5_000);
+    assert.deepEqual([received, [...told]], [['delivered'], [sender.name]]);
+  });
+});
+
+test('a late leave removes for a moment what its owner wrote after joining again', async () => {
+  await simulate({ nodes: 2, network: { latencyMs: 10 } }, async (world) => {
+    const [network, reader] = await joinAll(world);
+    await world.sleep(3_000);
+    const seen: string[] = [];
+    reader!.table('t', utf8()).subscribe(({ kind }) => void seen.push(kind));
+    // The leave and the join take 10 ms longer than the write.
+    world.setLinks({ reorderRate: 1, reorderMs: 10 });
+    network!.leave();
+    const again = await world.node('n1').db.joinNetwork('prod', { waitForSync: false });
+    await world.sleep(5);
+    world.setLinks({ reorderRate: 0 });
+    again.table('t', utf8()).set('k', 'v');
+    await world.sleep(1_000);
+    assert.deepEqual(seen, ['create', 'delete', 'create']);
+  });
+});
+
+test('a member without TCP that missed the gossip of a join never lists the new member, whose flushes time out', async () => {
+  await simulate({ nodes: 2 }, async (world) => {
+    await joinAll(world);
+    const [seed, blocked] = [world.node('n1'), world.node('n2')];
+    world.partition([[blocked]], 'streams');
+    world.cut(seed, blocked, 'oneWay', 'packets');
+    const starting = world.spawn({ join: [seed] });
+    world.cut('n3', blocked, 'oneWay', 'packets');
+    const { db } = await starting;
+    db.on('warning', () => undefined);
+    await world.sleep(1_500);
+    for (const name of ['n1', 'n3']) world.mend(name, blocked, 'oneWay', 'packets');
+    const network = await db.joinNetwork('prod');
+    await world.sleep(120_000);
+
+    assert.equal(db.member('n2')?.state, 'alive');
+    assert.equal(blocked.db.member('n3'), undefined);
+    network.table('t', utf8()).set('k', 'v');
+    await assert.rejects(network.flush(), { code: 'ERR_TIMEOUT', message: /n2/ });
+  });
+});
+
+test('a member without TCP gets no value that exceeds a packet, so flushes time out', async () => {
+  await simulate({ nodes: 2 }, async (world) => {
+    const [writer, blocked] = await joinAll(world);
+    const table = writer!.table('t', utf8());
+    world.partition([['n2']], 'streams');
+    table.set('large', 'v'.repeat(2_000));
+    await world.sleep(120_000);
+    table.set('small', 'v');
+    await assert.rejects(writer!.flush(), { code: 'ERR_TIMEOUT', message: /n2/ });
+    const copy = blocked!.table('t', utf8());
+    assert.deepEqual([copy.has('large'), copy.has('small')], [false, true]);
+
+    world.heal();
+    await world.until(() => copy.has('large'), { withinMs: 120_000 });
+    await writer!.flush();
+  });
+});
+
+test('a member without TCP gets no repair whose request exceeds a packet', async () => {
+  for (const [count, expected] of [
+    [30, 'new'],
+    [400, 'old'],
+  ] as const) {
+    await simulate({ nodes: 3 }, async (world) => {
+      const networks = await joinAll(world);
+      const [table, , copy] = networks.map((it) => it.table('t', utf8(), { lifetime: 'network' }));
+      for (let at = 0; at < count; at += 1) table!.set(`k${at}`, 'old');
+      await networks[0]!.flush();
+      world.partition([['n3']]);
+      for (let at = 0; at < count; at += 10) table!.set(`k${at}`, 'new');
+      await networks[0]!.flush({ members: 1 });
+      world.node('n1').crash();
+      await world.sleep(2_000);
+      world.heal();
+      world.partition([['n3']], 'streams');
+      await world.sleep(120_000);
+      assert.deepEqual([networks[2]!.peers(), copy!.get('k0')], [['n2', 'n3'], expected]);
+    });
+  }
+});
