@@ -57,6 +57,7 @@ export type {
   MemberLag,
   MembersForOptions,
   LaneStats,
+  LeaveOptions,
   LinkStats,
   MessagesLost,
   NetworkDBEventMap,

@@ -153,10 +153,19 @@ export class Warner {
     this.raise(code, text, { ...fields, error, ...unreported }, traits);
   }
 
-  protected limit(name: string, text: string, fields: LogFields, subject: string = name): void {
+  /** @param text - a function if it is dear to make, because a limit may be reached for each entry */
+  protected limit(
+    name: string,
+    text: string | (() => string),
+    fields: LogFields,
+    subject: string = name,
+  ): void {
     if (!this.throttle.isDue('WARN_LIMIT', subject)) return;
     const option = `limits.${name}`;
-    this.raise('WARN_LIMIT', `${option}: ${text}`, { option, ...fields });
+    this.raise('WARN_LIMIT', `${option}: ${typeof text === 'string' ? text : text()}`, {
+      option,
+      ...fields,
+    });
   }
 
   /** @param subject - by default the meaning of the text, so that another problem with the same code is raised too */

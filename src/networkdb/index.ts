@@ -54,6 +54,7 @@ export type { EntryPlace, OwnerGroup, StoredEntry } from './store/entry.ts';
 export type { ClusterNode } from './node/engine/membership-events.ts';
 export type { Membership } from './replica/peers/membership.ts';
 export { MAX_NAME_BYTES } from './store/names.ts';
+export type { LeaveOptions } from './node/leave-options.ts';
 export { Network } from './node/network.ts';
 export type { PresenceChanges, PresenceOptions } from './tables/presence/presence.ts';
 export { Presence } from './tables/presence/presence.ts';

@@ -15,6 +15,8 @@ export const HOT_RELOAD_CURE =
 
 /** The warnings of the table layer. */
 export class TableWarnings extends Warner {
+  /** Set by the engine. See `Replica.leftNetworks`. */
+  leftNetworks: () => readonly string[] = () => [];
   /** Rate limits that allow a short burst of warnings. Each kind has its own, so that neither suppresses the other. */
   readonly #featureLimits: TokenBucket;
   readonly #hostileTimes: TokenBucket;
@@ -129,17 +131,21 @@ export class TableWarnings extends Warner {
   /** @param fields - context, such as the affected node or network */
   tableLimit(name: keyof typeof AT_TABLE_LIMIT, limit: number, fields: LogFields = {}): void {
     const text = `the limit of ${limit} is reached: ${AT_TABLE_LIMIT[name]}`;
-    this.limit(name, text, { limit, ...fields });
+    this.limit(name, name === 'maxEntries' ? () => this.#withLeftNetworks(text) : text, {
+      limit,
+      ...fields,
+    });
   }
 
   tablesDiverge(name: keyof typeof AT_TABLE_LIMIT, limit: number, node: string): void {
     const text = `tables will differ from those of ${node} until the limit is raised or entries are deleted`;
-    this.limit(name, text, { limit, node }, `${name} diverged`);
+    const whole = name === 'maxEntries' ? () => this.#withLeftNetworks(text) : text;
+    this.limit(name, whole, { limit, node }, `${name} diverged`);
   }
 
   writesRefused(limit: number, fields: LogFields): void {
     const text = `the limit of ${limit} is reached: local writes fail until entries are deleted or expire`;
-    this.limit('maxBytes', text, { limit, ...fields });
+    this.limit('maxBytes', () => this.#withLeftNetworks(text), { limit, ...fields });
   }
 
   tombstoneBytes(limit: number): void {
@@ -151,7 +157,12 @@ export class TableWarnings extends Warner {
     const text =
       `the tables take about ${byteSize(usedBytes)}, and the process runs out of memory before they have doubled: ` +
       'give every replica more memory, delete large entries, or set a lower limits.maxBytes or limits.maxTombstones';
-    this.throttled('WARN_LIMIT', text, { option: 'memoryBytes', limit, usedBytes }, 'memoryBytes');
+    this.throttled(
+      'WARN_LIMIT',
+      this.#withLeftNetworks(text),
+      { option: 'memoryBytes', limit, usedBytes },
+      'memoryBytes',
+    );
   }
 
   /** Passes on a limit in the words of a feature built on networks, or with `fields.error` a failure of the application's code. */
@@ -281,10 +292,19 @@ export class TableWarnings extends Warner {
     this.throttled('WARN_NO_LINK', text, { from, node }, node);
   }
 
-  lastingEntriesLost(network: string, entries: number): void {
+  /** @param isForgotten - whether this node has a tables file, but was told to forget the network */
+  lastingEntriesLost(network: string, entries: number, isForgotten = false): void {
+    const cure = isForgotten
+      ? 'the tables file forgets them: to keep them, leave without { forget: true }'
+      : 'no file keeps them: set NETWORKDB_TABLES_FILE or the option tables.file';
+    const text = `no member that stays can take over the ${entries} lasting entries of network ${network}, and ${cure}`;
+    this.raise('WARN_LASTING_LOST', text, { network, entries });
+  }
+
+  lastingEntriesUnsent(network: string, entries: number, joiners: readonly string[]): void {
     const text =
-      `no member that stays can take over the ${entries} lasting entries of network ${network}, ` +
-      'and no file keeps them: set NETWORKDB_TABLES_FILE or the option tables.file';
+      `this member has left network ${network} before it had sent ${entries} lasting entries to ${listed(joiners)}, and no ready member remains: ` +
+      'leave only once network.isJoining() is false for a member that stays';
     this.raise('WARN_LASTING_LOST', text, { network, entries });
   }
 
@@ -363,6 +383,16 @@ export class TableWarnings extends Warner {
   tablesFileNotWritten(path: string, { message }: Error): void {
     const text = `${message}; changes are kept in memory and will be written later`;
     this.raise('WARN_TABLES_FILE', text, { path });
+  }
+
+  /** Adds to the text of a limit that networks which this node is not on take some of the room. */
+  #withLeftNetworks(text: string): string {
+    const left = this.leftNetworks();
+    if (left.length === 0) return text;
+    return (
+      `${text}; the tables file also keeps the entries of networks that this node is not on (${listed(left)}): ` +
+      'to free their room, join each, and call network.leave({ forget: true })'
+    );
   }
 
   #withoutSecret<T extends Readonly<Record<'network' | 'table' | 'key', string>>>(entry: T): T {

@@ -3,6 +3,8 @@ import { checkFields, checkWait, Validator } from '../../runtime/index.ts';
 import type { ChannelOptions } from '../messages/channels/channel.ts';
 import { Channel } from '../messages/channels/channel.ts';
 import type { TableEngine } from './engine/engine.ts';
+import type { LeaveOptions } from './leave-options.ts';
+import { asksToForget } from './leave-options.ts';
 import type { LocalNode } from './local-node.ts';
 import type { NetworkStanding, Standing } from './standing/network-standing.ts';
 import type { OwnedChange } from '../ownership/owned-feed.ts';
@@ -30,22 +32,27 @@ import type {
 import type { Watch } from '../replica/watch/watch.ts';
 
 /*
- * A handle to a joined network. After a leave, writes through it are rejected and reads find no
- * entries from peers.
+ * A handle stands for a network's name, as the handles of its tables, channels and services do. While the node is not on
+ * the network, writes through it are rejected and reads find no entries. After a new join it works again, so it must also
+ * report and end that join, and not the one that created it.
  */
+
+/** The state that lasts from one join of a network until the leave. */
+interface Join {
+  readonly standing: NetworkStanding;
+  readonly synced: Promise<void>;
+  readonly topics: Topics;
+}
+
+/** Lets the handles of earlier joins find the current one. */
+const joins = new WeakMap<NetworkStanding, Join>();
 
 /** Handle of a joined network. */
 export class Network {
   readonly name: string;
-  /**
-   * Resolves when the initial sync ends, or rejects with `ERR_CLOSED` if the node closes first.
-   * It also resolves if no member could send the tables. To wait until this member has them, use {@link Network.ready}.
-   */
-  readonly synced: Promise<void>;
   readonly #engine: TableEngine;
   readonly #onLeave: (() => void) | undefined;
-  readonly #standing: NetworkStanding;
-  readonly #topics: Topics;
+  readonly #firstJoin: Join;
 
   /**
    * Joins the network.
@@ -56,17 +63,32 @@ export class Network {
     this.name = name;
     this.#engine = engine;
     this.#onLeave = onLeave;
-    this.#topics = new Topics(engine, name);
     let settle: (reason: Error | null) => void = () => undefined;
-    this.synced = new Promise<void>((resolve, reject) => {
+    const synced = new Promise<void>((resolve, reject) => {
       settle = (reason) => {
         if (reason === null) resolve();
         else reject(reason);
       };
     });
     // Avoid an unhandled rejection if the caller never awaits it.
-    this.synced.catch(() => undefined);
-    this.#standing = engine.joinNetwork(name, { done: settle });
+    synced.catch(() => undefined);
+    const standing = engine.joinNetwork(name, { done: settle });
+    this.#firstJoin = { standing, synced, topics: new Topics(engine, name) };
+    joins.set(standing, this.#firstJoin);
+  }
+
+  /** The current join, or else one that has ended. */
+  get #join(): Join {
+    const standing = this.#engine.standings.of(this.name);
+    return (standing && joins.get(standing)) ?? this.#firstJoin;
+  }
+
+  /**
+   * Resolves when the initial sync ends, or rejects with `ERR_CLOSED` if the node closes first.
+   * It also resolves if no member could send the tables. To wait until this member has them, use {@link Network.ready}.
+   */
+  get synced(): Promise<void> {
+    return this.#join.synced;
   }
 
   /**
@@ -76,7 +98,7 @@ export class Network {
    * Use this for a health check. To wait, use {@link Network.ready}.
    */
   get standing(): Standing {
-    return this.#standing.value;
+    return this.#join.standing.value;
   }
 
   /**
@@ -90,7 +112,7 @@ export class Network {
   async ready(wait: WaitOptions = {}): Promise<void> {
     checkWait(wait);
     checkFields('ready', wait, ['signal', 'timeoutMs']);
-    return this.#standing.ready(wait);
+    return this.#join.standing.ready(wait);
   }
 
   /**
@@ -98,7 +120,7 @@ export class Network {
    * member may serve, use {@link Network.standing}.
    */
   get isSynced(): boolean {
-    return this.#standing.isSynced;
+    return this.#join.standing.isSynced;
   }
 
   /**
@@ -106,7 +128,7 @@ export class Network {
    * one of the reasons why a member is not ready: to know whether it may serve, use {@link Network.standing}.
    */
   get lacksTables(): boolean {
-    return this.#standing.lacksTables;
+    return this.#join.standing.lacksTables;
   }
 
   /** This node, as packages that build on a network see it. */
@@ -184,7 +206,7 @@ export class Network {
     const validator = new Validator();
     if (options.graceMs !== undefined) validator.duration('graceMs', options.graceMs);
     validator.throwIfAny();
-    return new Presence(this.#engine.state, this.#topics.open(topic, options.graceMs), codec);
+    return new Presence(this.#engine.state, this.#join.topics.open(topic, options.graceMs), codec);
   }
 
   /**
@@ -276,14 +298,20 @@ export class Network {
   /**
    * Leaves this one network at once, while the node keeps running. To end the node, use `db.stop()`.
    *
-   * The last member raises `WARN_LASTING_LOST` if no file keeps the lasting entries.
+   * A node with a tables file keeps the lasting entries, in the file and in memory, unless you pass `{ forget: true }`.
+   * It raises `WARN_LASTING_LOST` if neither a file nor another member keeps them.
    * A `flush()` that still waits rejects with `ERR_NETWORK_NOT_JOINED`.
    *
+   * Handles, watches, subscriptions and handlers stay open, and work again after a new join. Presence ends.
+   *
+   * @param options - see {@link LeaveOptions}. Any other value is ignored, so that `leave` can be a listener
    * @throws StateError `ERR_NETWORK_NOT_JOINED`, `ERR_CLOSED`
    */
-  leave(): void {
-    this.#engine.leaveNetwork(this.name);
-    this.#topics.leave();
+  // eslint-disable-next-line @typescript-eslint/no-empty-object-type, @typescript-eslint/no-invalid-void-type -- a listener must accept every event's type
+  leave(options?: LeaveOptions | {} | null | void): void {
+    const { topics } = this.#join;
+    this.#engine.leaveNetwork(this.name, asksToForget(options, this.#engine.state.warn));
+    topics.leave();
     this.#onLeave?.();
   }
 }

@@ -97,6 +97,8 @@ export class Replica {
   onRenewed: ((former: Attachment, attachment: Attachment) => void) | null = null;
   /** Called when a tombstone that has ended older writes is evicted to make room. */
   onEvicted: ((tombstone: StoredEntry) => void) | null = null;
+  /** Called when this node has dropped what it knew of a network's lasting tables, without deleting anything. */
+  onForgotten: ((network: string) => void) | null = null;
   readonly #services: Services;
 
   constructor(services: Services) {
@@ -339,9 +341,10 @@ export class Replica {
    * one tick later than its entry, so that it does not delete what another member has written since.
    * A key that has an entry by then was written after the rejoin and is skipped.
    *
+   * @param keepsLasting - whether the lasting entries are only hidden, for the tables file
    * @returns a job that creates one tombstone per step
    */
-  leaveNetwork(network: string): Iterator<number, void> {
+  leaveNetwork(network: string, keepsLasting: boolean): Iterator<number, void> {
     this.attachments.removeParticipant(network, this.#services.localName);
     for (const space of spacesOf(network)) this.writeCounts.delete(space);
     const owned = this.#groupsFor(network, 'owner');
@@ -350,13 +353,30 @@ export class Replica {
       owner === this.#services.localName ? entries.toArray() : [],
     );
     for (const group of owned) this.#setGroup(group, 'gone');
-    if (this.#services.options.file === null)
-      for (const space of spacesFor(network, 'network')) this.forgotten.drop(space);
-    for (const group of this.#groupsFor(network, 'network')) {
-      if (this.#services.options.file === null) this.#setGroup(group, 'gone');
-      else this.#setGroup(group, 'hidden', NEVER);
-    }
+    if (!keepsLasting) this.#forgetLasting(network);
+    else
+      for (const group of this.#groupsFor(network, 'network'))
+        this.#setGroup(group, 'hidden', NEVER);
     return this.#writeTombstones(entries, this.countdown.after(this.#services.options.reapEntryMs));
+  }
+
+  /** The networks that this node is not on, and of which it keeps live entries for the tables file. Largest first. */
+  leftNetworks(): string[] {
+    const counts = new Map<string, number>();
+    for (const { entries, space, tombstoneCount } of this.store.hiddenGroups()) {
+      const live = entries.size - tombstoneCount;
+      if (isLasting(space) && live > 0) tally(counts, networkOf(space), live);
+    }
+    return [...counts].sort(([, a], [, b]) => b - a).map(([network]) => network);
+  }
+
+  /** The serial numbers go with the entries. Otherwise this node would take the entries for deleted when it returns. */
+  #forgetLasting(network: string): void {
+    const spaces = spacesFor(network, 'network');
+    const isKnown = spaces.some((it) => this.store.has(it) || this.forgotten.list(it).length > 0);
+    for (const space of spaces) this.forgotten.drop(space);
+    for (const group of this.#groupsFor(network, 'network')) this.#setGroup(group, 'gone');
+    if (isKnown) this.onForgotten?.(network);
   }
 
   *#writeTombstones(entries: readonly StoredEntry[], expiresAt: number): Generator<number, void> {

@@ -181,6 +181,7 @@ export class ForgottenDeletes {
   drop(space: Space): void {
     this.dropCount += 1;
     for (const remembered of this.#tables.values(space)) this.#close(remembered);
+    this.#news?.drop(space);
   }
 
   #sharedCutoff(space: Space): number {

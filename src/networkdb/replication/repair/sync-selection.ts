@@ -4,7 +4,7 @@ import type { Uses } from '../../replica/context.ts';
 import type { Place } from '../../store/entry-pages.ts';
 import { comparePlaces, countLeading } from '../../store/entry-pages.ts';
 import type { StoredEntry } from '../../store/entry.ts';
-import { isLasting } from '../../store/spaces.ts';
+import { isLasting, spacesFor } from '../../store/spaces.ts';
 import {
   boundsOf,
   hasSum,
@@ -85,6 +85,13 @@ export function select(state: Context, content: SyncContent): Selection {
     return isEqual ? [] : ofAll(space);
   });
   return { lists: [...ownedLists, ...lastingLists], memories };
+}
+
+/** Whether a sync covers all network-owned entries of its networks. */
+export function coversLasting({ store }: Context, content: SyncContent): boolean {
+  if (content.entries !== undefined || content.owners !== undefined) return false;
+  const lasting = content.networks.flatMap((network) => spacesFor(network, 'network'));
+  return lastingWriters(content, store.sizeOf(lasting)) === 'all';
 }
 
 /** Whose network-owned entries a sync covers. @param count - how many this node holds */

@@ -8,12 +8,18 @@ import { NeededSize } from './needed-size.ts';
  *
  * The needed size is an estimate, and a compaction can fail. Neither may lead to one rewrite after another. So the next
  * attempt also waits until the file has doubled, or until half of it has become outdated since the last one.
+ *
+ * A compaction also removes the networks that the node has forgotten. A worker may forget one every second, so the
+ * pause before such a compaction grows with the file.
  */
 
 /** The file may exceed twice the size of its entries by this much. */
 const SPARE_BYTES = 65_536;
 /** A smaller file may take years to double, and is cheap to rewrite. So a start removes its deleted values. */
 const SMALL_BYTES = 1_048_576;
+
+/** The bytes that compactions for forgotten networks may write per millisecond, on average. */
+const FORGETTING_BYTES_PER_MS = 1_024;
 
 /** What reading a file has shown. */
 export interface FileCondition {
@@ -31,6 +37,9 @@ export class Compaction {
   #retriesAbove = -1;
   /** The size of the values that were replaced, deleted or have expired since the last rewrite began. */
   #outdatedBytes = 0;
+  /** How often the node has forgotten a network: in all, until the latest rewrite began, and until the last ended one began. */
+  readonly #forgets = { count: 0, atBegin: 0, done: 0 };
+  #forgetsFrom = -Infinity;
 
   constructor(file: LogFile) {
     this.#file = file;
@@ -40,6 +49,22 @@ export class Compaction {
     const { bytes } = this.#file;
     const mayTry = bytes > this.#retriesAbove || 2 * this.#outdatedBytes > bytes + SPARE_BYTES;
     return mayTry && (this.#isRequested || bytes > this.#doubled(this.needed.bytes));
+  }
+
+  /** Whether the file still has a network that the node has forgotten. */
+  get hasForgotten(): boolean {
+    return this.#forgets.count > this.#forgets.done;
+  }
+
+  networkForgotten(): void {
+    this.#forgets.count += 1;
+  }
+
+  /** Whether to compact now for a forgotten network. If so, the pause before the next time begins. */
+  takeTurnToForget(now: number, isStopping: boolean): boolean {
+    if (!this.hasForgotten || (now < this.#forgetsFrom && !isStopping)) return false;
+    this.#forgetsFrom = now + this.needed.bytes / FORGETTING_BYTES_PER_MS;
+    return true;
   }
 
   /** Counts a lasting entry that enters or leaves the store. */
@@ -55,10 +80,13 @@ export class Compaction {
 
   rewriteBegan(): void {
     this.#outdatedBytes = 0;
+    this.#forgets.atBegin = this.#forgets.count;
   }
 
   rewriteEnded(isDone: boolean): void {
     if (isDone) this.#isRequested = false;
+    // A failure is reported, and not repeated. The next compaction that works leaves the networks out anyway.
+    this.#forgets.done = this.#forgets.atBegin;
     this.#retriesAbove = this.#doubled(this.#file.bytes);
   }
 

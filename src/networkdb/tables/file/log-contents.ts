@@ -4,6 +4,7 @@ import { linesOf, SliceScheduler, TransportError } from '../../../runtime/index.
 import type { Uses } from '../../replica/context.ts';
 import { startOfClocks } from '../../store/clocks.ts';
 import type { StoredEntry } from '../../store/entry.ts';
+import { networkOf } from '../../store/spaces.ts';
 import type { Backlog } from './backlog.ts';
 import type { Change } from './changes.ts';
 import { Changes } from './changes.ts';
@@ -44,6 +45,11 @@ export class LogContents {
   readonly #slices: SliceScheduler;
   /** Tombstones that the file goes without, for lack of room. */
   readonly #givenUp = new WeakSet<StoredEntry>();
+  /**
+   * The networks that the node has forgotten since the latest read, append or rewrite began. That one may have handled
+   * only some of their entries, so it must leave out their serial numbers, or the others would count as deleted.
+   */
+  readonly #forgottenMeanwhile = new Set<string>();
   #changed = new Changes();
   #hasHead = false;
   /** Whether the file may end in a line that was cut short. */
@@ -71,6 +77,12 @@ export class LogContents {
   forgetChanges(): void {
     this.#backlog.forget();
     this.#changed = new Changes();
+    this.#forgottenMeanwhile.clear();
+  }
+
+  /** Call when the store has dropped a network's entries without deleting them. */
+  forgetNetwork(network: string): void {
+    this.#forgottenMeanwhile.add(network);
   }
 
   /**
@@ -83,6 +95,7 @@ export class LogContents {
     const [reader, head] = [new LogReader(this.#label), new HeadCheck(this.#label)];
     const total = { weight: 0 };
     this.#hasHead = false;
+    this.#forgottenMeanwhile.clear();
     try {
       for await (const lines of linesOf(head.pass(this.#file.read()), MAX_LINE_LENGTH)) {
         this.#hasHead ||= lines.some((line) => line !== '');
@@ -91,7 +104,7 @@ export class LogContents {
       forgotten.noteDate(expiry.now());
       const memory = reader.memory(startOfClocks(clock) - options.reapEntryMs);
       forgotten.hasSavedCutoffs ||= memory.some(({ cutoff }) => cutoff > 0);
-      forgotten.adopt(memory);
+      forgotten.adopt(this.#stillKnown(memory));
     } catch (error) {
       if (!(error instanceof SyntaxError)) throw error;
       const { path } = this.#file;
@@ -110,10 +123,11 @@ export class LogContents {
   async append(): Promise<void> {
     const { forgotten } = this.#state;
     const news = forgotten.takeNews();
+    this.#forgottenMeanwhile.clear();
     try {
       await this.#backlog.saving(() => this.#appendChanges(this.#changed.pending(), news));
     } catch (error) {
-      forgotten.returnNews(news);
+      forgotten.returnNews(this.#stillKnown(news));
       throw error;
     }
   }
@@ -127,6 +141,7 @@ export class LogContents {
    */
   async rewrite(pace: Pace | null, confirm: () => Promise<void>): Promise<boolean> {
     const covered = this.#changed;
+    this.#forgottenMeanwhile.clear();
     if (pace === null) this.#changed = new Changes();
     // Copy the seen serial numbers together with the entries. A later copy would cover entries that this file lacks,
     // and a restart would take those for deleted.
@@ -143,7 +158,7 @@ export class LogContents {
     } catch (error) {
       if (pace === null) for (const { entry } of this.#changed.pending()) covered.note(entry);
       this.#changed = covered;
-      forgotten.returnNews(news);
+      forgotten.returnNews(this.#stillKnown(news));
       if (error instanceof Stopped) return false;
       throw error;
     }
@@ -203,6 +218,10 @@ export class LogContents {
     }
   }
 
+  #stillKnown(memory: readonly TableMemory[]): TableMemory[] {
+    return memory.filter(({ space }) => !this.#forgottenMeanwhile.has(networkOf(space)));
+  }
+
   /** A large file takes seconds. Changes of that time go to the old file, and to the end of the new one. */
   async *#newFile(
     entries: Iterable<StoredEntry>,
@@ -213,7 +232,7 @@ export class LogContents {
     const meanwhile: Change[][] = [];
     let isFirst = true;
     for await (const { writer, isLast } of this.#pieces(followed(entries, meanwhile))) {
-      if (isLast) for (const table of memory) writer.addMemory(table);
+      if (isLast) for (const table of this.#stillKnown(memory)) writer.addMemory(table);
       yield isFirst ? writer.asFile(this.#label) : writer.asLines();
       isFirst = false;
       const next = isLast || pace === null ? 'write' : pace();
@@ -235,8 +254,11 @@ export class LogContents {
     saved?: Change[][],
   ): Promise<void> {
     for await (const { writer, changes, isLast } of this.#pieces(pending)) {
-      if (isLast) for (const table of memory) writer.addMemory(table);
-      if (writer.bytes === 0) return;
+      if (isLast) for (const table of this.#stillKnown(memory)) writer.addMemory(table);
+      if (writer.bytes === 0) {
+        for (const { settle } of changes) settle?.();
+        return;
+      }
       const text = (this.#hasHead ? '' : logHead(this.#label)) + writer.asAppendix(this.#mayBeCut);
       this.#mayBeCut = true;
       await this.#file.append(text);
@@ -305,7 +327,7 @@ export class LogContents {
   ): Generator<number, void> {
     for (const line of lines) {
       const saved = reader.read(line);
-      if (saved !== null) {
+      if (saved !== null && !this.#forgottenMeanwhile.has(networkOf(saved.address.space))) {
         this.#state.replica.restore(saved);
         total.weight += this.#needed.read(saved, textBytes(line) + 1);
       }
@@ -349,6 +371,10 @@ function* fill(piece: Piece, all: Iterator<Change>, needed: NeededSize): Generat
       return;
     }
     piece.changes.push(next.value);
+    if (next.value.entry.group.state === 'gone') {
+      yield LINE_BYTES;
+      continue;
+    }
     const bytes = piece.writer.addEntry(next.value.entry);
     needed.wrote(next.value.entry, bytes);
     yield bytes;

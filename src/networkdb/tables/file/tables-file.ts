@@ -132,6 +132,7 @@ export class TablesFile {
     watchers.push({ stored: (entry) => this.#note(entry) });
     if (isOurs) await this.#file.removeUnfinished();
     this.#state.forgotten.collectNews(() => this.#saveAfter(DELAY_MS));
+    this.#state.replica.onForgotten = (network) => this.#forget(network);
     // Try twice: a refused append first leads to a rewrite, and only a second refusal shows that the volume is the
     // cause.
     const probe = (): Promise<void> => this.#file.append('');
@@ -189,11 +190,16 @@ export class TablesFile {
     return this.#isIncomplete || this.#contents.changeCount > 0;
   }
 
+  get #isStopping(): boolean {
+    return this.#isFlushing || this.#phase === 'closing';
+  }
+
   /** A pass after which the process may end. Never rejects. */
   async #saveOrWarn(): Promise<void> {
     if (await this.#file.wasReplaced()) this.#isIncomplete = true;
     const hasMemory = this.#obstacle === null && this.#state.forgotten.hasNews;
-    const obstacle = this.#hasUnsaved || hasMemory ? await this.#saveAsHeir() : null;
+    const mustForget = this.#obstacle !== 'locked' && this.#compaction.hasForgotten;
+    const obstacle = this.#hasUnsaved || hasMemory || mustForget ? await this.#saveAsHeir() : null;
     this.#report();
     if (obstacle === null || (obstacle === 'locked' && this.#sharing.isSaved)) return;
     this.#state.warn.tablesFileUnsaved(this.#file.path, reasonOf(obstacle));
@@ -233,6 +239,14 @@ export class TablesFile {
     this.#saveAfter(DELAY_MS);
   }
 
+  /** A file that another process holds is that one's to keep. If this node takes it over, it reads the network again. */
+  #forget(network: string): void {
+    this.#contents.forgetNetwork(network);
+    this.#compaction.networkForgotten();
+    this.#room.mayHaveSpareLines();
+    this.#saveAfter(DELAY_MS);
+  }
+
   #count(entry: StoredEntry, change: 1 | -1): void {
     if (!isLasting(entry.space)) return;
     this.#compaction.count(entry, change);
@@ -263,7 +277,8 @@ export class TablesFile {
     this.onOutcome?.(this.#file.path, isFailing ? reasonOf(obstacle) : null);
     if (obstacle === null) {
       const { hasNews } = this.#state.forgotten;
-      if (this.#hasUnsaved || hasNews || this.#compaction.isDue) this.#saveAfter(DELAY_MS);
+      const { hasForgotten, isDue } = this.#compaction;
+      if (this.#hasUnsaved || hasNews || isDue || hasForgotten) this.#saveAfter(DELAY_MS);
     } else if (obstacle === 'locked') {
       this.#saveAfter(LOCKED_MS);
     } else {
@@ -296,7 +311,12 @@ export class TablesFile {
       await this.#room.makeFor(async () => {
         if (this.#isIncomplete) return this.#complete();
         const hasAppended = await this.#appendOrRewrite(() => this.#contents.append());
-        if (hasAppended && this.#compaction.isDue) await this.#compact();
+        if (!hasAppended) return;
+        const forgets = this.#compaction.takeTurnToForget(
+          this.#state.clock.now(),
+          this.#isStopping,
+        );
+        if (forgets || this.#compaction.isDue) await this.#compact(forgets);
       });
       return null;
     } catch (error) {
@@ -353,12 +373,16 @@ export class TablesFile {
     if (!(await this.#acquire()) || this.#isUnread) throw new Error(reasonOf('locked'));
   }
 
-  /** A rewrite that only saves space. It makes way for a node that stops, and appending goes on if it fails. */
-  async #compact(): Promise<void> {
+  /**
+   * A rewrite that only saves space. Appending goes on if it fails.
+   *
+   * @param forgets - whether it removes a forgotten network. Any other makes way for a node that stops
+   */
+  async #compact(forgets: boolean): Promise<void> {
     const { clock } = this.#state;
     const { path, bytes } = this.#file;
     let appendedAt = clock.now();
-    const isWanted = (): boolean => !this.#isFlushing && this.#phase !== 'closing';
+    const isWanted = (): boolean => forgets || !this.#isStopping;
     const pace: Pace = () => {
       if (!isWanted()) return 'stop';
       if (clock.now() - appendedAt < DELAY_MS) return 'write';

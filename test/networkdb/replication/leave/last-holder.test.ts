@@ -1,7 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { withMembers } from '../outboxes/members.ts';
+import type { World } from '../../../../src/simulator/index.ts';
+import { simulate } from '../../../../src/simulator/index.ts';
+import { utf8 } from '../../../../src/index.ts';
+import type { Member } from '../outboxes/members.ts';
+import { fill, memberOf, withMembers } from '../outboxes/members.ts';
 
 test('only the last member that leaves a network warns of its lasting entries, and none with a file', async () => {
   for (const hasFile of [false, true]) {
@@ -16,4 +20,66 @@ test('only the last member that leaves a network warns of its lasting entries, a
     };
     await withMembers(2, run, hasFile ? { tables: { file: '/tables' } } : {});
   }
+});
+
+test('the last member warns if it forgets the entries that its file had kept', async () => {
+  const run: Parameters<typeof withMembers>[1] = async (world, [a, b]) => {
+    a.lasting.set('checkout', 'off');
+    await a.network.flush();
+    a.network.leave({ forget: true });
+    await world.until(() => b.network.peers().length === 1);
+    b.network.leave({ forget: true });
+    await world.sleep(10);
+    assert.deepEqual([a.warnings, b.warnings], [[], ['WARN_LASTING_LOST']]);
+  };
+  await withMembers(2, run, { tables: { file: '/tables' } });
+});
+
+const ENTRIES = 1_500;
+
+/**
+ * Lets the only ready member leave beside one that is still joining.
+ *
+ * @returns the entries that the warnings count, and those that the joiner ends up without
+ */
+async function leaveBesideJoiner(
+  before: (world: World, leaver: Member) => Promise<unknown>,
+): Promise<{ reported: unknown[]; missing: number }> {
+  const { value } = await simulate({ seed: 1, network: { latencyMs: 5 } }, async (world) => {
+    const leaver = await memberOf(await world.spawn());
+    const [next, busy] = [await world.spawn(), await world.spawn()];
+    const reported: unknown[] = [];
+    leaver.node.db.on('warning', ({ code, fields }) => {
+      if (code === 'WARN_LASTING_LOST') reported.push(fields['entries']);
+    });
+    fill(leaver.lasting, ENTRIES);
+    await world.sleep(3_000);
+    // The join waits for this member, so the joiner does not become ready as soon as it has the tables.
+    busy.pause(1_500);
+    const joining = next.db.joinNetwork('prod');
+    await world.until(() => leaver.network.peers().length === 2);
+    await before(world, leaver);
+    assert.ok(leaver.network.isJoining(next.name));
+    leaver.network.leave();
+    const settings = (await joining).table('settings', utf8(), { lifetime: 'network' });
+    await world.sleep(5_000);
+    return { reported, missing: ENTRIES - settings.size };
+  });
+  return value;
+}
+
+test('a member that leaves before a joiner has its lasting entries warns, although it has flushed', async () => {
+  const { reported, missing } = await leaveBesideJoiner((_, { network }) => network.flush());
+  assert.ok(missing > 0);
+  assert.deepEqual(reported, [ENTRIES]);
+});
+
+test('a member that leaves beside a joiner is quiet if that has fetched or confirmed the entries', async () => {
+  const ways: Parameters<typeof leaveBesideJoiner>[0][] = [
+    (world) => world.sleep(400),
+    (_, { network }) => network.flush({ members: 1 }),
+    (_, { network }) => network.flush({ members: 1, tables: ['settings'] }),
+  ];
+  for (const way of ways)
+    assert.deepEqual(await leaveBesideJoiner(way), { reported: [], missing: 0 });
 });

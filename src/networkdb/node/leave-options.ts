@@ -1,0 +1,35 @@
+import type { UsageWarner } from '../../runtime/index.ts';
+import { isNear } from '../../runtime/index.ts';
+
+/** Options of {@link Network.leave}. */
+export interface LeaveOptions {
+  /**
+   * Whether to remove the network's lasting entries from the tables file too, and so free the room that they take in
+   * memory. Nothing is deleted on other members. A node without a tables file always drops its copy.
+   *
+   * @defaultValue false
+   */
+  readonly forget?: boolean | undefined;
+}
+
+/**
+ * Whether the argument of `leave()` asks to forget the network. Programs pass `leave` as a listener, so the argument may
+ * be any event. It is never refused, and only a field that was meant as the option raises a warning.
+ */
+export function asksToForget(argument: unknown, warn: UsageWarner): boolean {
+  if (typeof argument !== 'object' || argument === null) return false;
+  const { forget } = argument as { readonly forget?: unknown };
+  if (typeof forget === 'boolean') return forget;
+  if (Object.getPrototypeOf(argument) !== Object.prototype) return false;
+  const option =
+    forget === undefined
+      ? Object.keys(argument).find(
+          (key) => key !== 'forget' && isNear('forget', key.toLowerCase(), 1),
+        )
+      : 'forget';
+  if (option !== undefined) {
+    const text = `leave: '${option}' is ignored; to forget the network, pass { forget: true }`;
+    warn.usage(text, { call: 'leave', option });
+  }
+  return false;
+}

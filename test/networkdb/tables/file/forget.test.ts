@@ -1,0 +1,116 @@
+// What `leave({ forget: true })` does to the memory and the file of a node, also in the middle of a pass.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import type { Network, NetworkDB, Table } from '../../../../src/index.ts';
+import { utf8 } from '../../../../src/index.ts';
+import { simulate } from '../../../../src/simulator/index.ts';
+import { Disk, PATH, saved, start, withNode } from './disk.ts';
+
+const NOTHING = { keys: [], seenCount: 0 };
+const open = (network: Network): Table<string> =>
+  network.table('t', utf8(), { lifetime: 'network' });
+const used = (db: NetworkDB): number | undefined => db.stats().tables.limits.maxEntries?.used;
+
+test('a forgotten network leaves memory and the file, and one that was only left stays', async () => {
+  await withNode(async ({ world, disk, db, network, save }) => {
+    const other = await db.joinNetwork('other');
+    open(other).set('kept', 'v');
+    await save('saved');
+    open(network).set('unsaved', 'v');
+    other.leave();
+    network.leave({ forget: true });
+    await world.sleep(1_000);
+    assert.deepEqual([saved(disk), used(db)], [{ keys: ['kept'], seenCount: 1 }, 1]);
+    assert.deepEqual(
+      [open(await db.joinNetwork('n')).size, open(await db.joinNetwork('other')).size],
+      [0, 1],
+    );
+  });
+});
+
+for (const end of ['stop', 'close'] as const) {
+  test(`${end}() right after a network was forgotten removes it from the file`, async () => {
+    await withNode(async ({ disk, db, network, save }) => {
+      await save('a');
+      network.leave({ forget: true });
+      await db[end]();
+      assert.deepEqual(saved(disk), NOTHING);
+    });
+  });
+}
+
+test('a full volume loses a forgotten network too', async () => {
+  await withNode(async ({ world, disk, db, network, save }) => {
+    open(await db.joinNetwork('other')).set('kept', 'v');
+    await save('a', 'x'.repeat(1_000));
+    disk.capacity = disk.sizeOf(PATH);
+    network.leave({ forget: true });
+    await world.sleep(2_000);
+    assert.deepEqual(saved(disk), { keys: ['kept'], seenCount: 1 });
+  });
+});
+
+test('a rewrite during which a network is forgotten saves no serial numbers without their entries', async () => {
+  await withNode(async ({ world, disk, db, network, save }) => {
+    const other = await db.joinNetwork('other');
+    open(other).set('b', 'v');
+    await save('a');
+    disk.onReplace = () => {
+      disk.onReplace = () => (disk.canReplace = false);
+      network.leave({ forget: true });
+    };
+    other.leave({ forget: true });
+    await world.sleep(2_000);
+    assert.deepEqual(saved(disk), NOTHING);
+  });
+});
+
+test('a node that forgets one network after another does not rewrite a large file for each', async () => {
+  await withNode(async ({ world, disk, db, table }) => {
+    for (let at = 0; at < 50; at += 1) table.set(`large-${at}`, 'x'.repeat(60_000));
+    await world.sleep(2_000);
+    const before = disk.replacements;
+    for (let at = 0; at < 8; at += 1) {
+      const tenant = await db.joinNetwork(`tenant-${at}`);
+      open(tenant).set('order', 'v');
+      await world.sleep(600);
+      tenant.leave({ forget: true });
+    }
+    await world.sleep(4_000);
+    assert.ok(disk.replacements - before <= 3, `${disk.replacements - before} rewrites`);
+    assert.ok(!saved(disk).keys.includes('order'));
+  });
+});
+
+test('a node that returns to a forgotten network gets its entries again, and deletes none', async () => {
+  await simulate({ seed: 1 }, async (world) => {
+    const theirs = open(await (await world.spawn()).db.joinNetwork('n'));
+    const disk = new Disk();
+    let worker = await start(world, disk, { maxTombstones: 2 });
+    for (let at = 0; at < 10; at += 1) theirs.set(`order-${at}`, 'v');
+    for (let at = 5; at < 10; at += 1) theirs.delete(`order-${at}`);
+    for (const restarts of [false, true]) {
+      await world.sleep(2_000);
+      worker.db.network('n')?.leave({ forget: true });
+      if (restarts) {
+        await worker.node.stop();
+        worker = await start(world, disk, { maxTombstones: 2 });
+      } else await worker.db.joinNetwork('n');
+      await world.sleep(5_000);
+      assert.deepEqual([worker.table.size, theirs.size], [5, 5]);
+    }
+  });
+});
+
+test('the warning at the limit names the networks that were left, and the cure', async () => {
+  const run: Parameters<typeof withNode>[0] = async ({ db, network, save, warnings, world }) => {
+    await save('a');
+    await save('b');
+    network.leave();
+    open(await db.joinNetwork('other')).set('c', 'v');
+    await world.sleep(10);
+    assert.match(warnings.join(), /maxEntries.*is not on \(n\).*leave\(\{ forget: true \}\)/);
+  };
+  await withNode(run, new Disk(), { maxEntries: 2 });
+});
