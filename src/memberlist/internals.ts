@@ -49,8 +49,8 @@ export class MemberInternals {
       afterNameCheck: (done) => parts.namesake.afterCheck(done),
       roundTrip: (member, timeoutMs, done) => {
         const record = parts.table.get(member);
-        if (record === undefined) done();
-        else parts.pinger.ping(record, timeoutMs, done);
+        if (record === undefined) done(false);
+        else parts.pinger.ping(record, timeoutMs, (roundTripMs) => done(roundTripMs !== null));
       },
       pushPull: (member, done) => parts.pushPull.runNow(member, done),
       silentMembers: () => parts.rollCall.silentMembers(),

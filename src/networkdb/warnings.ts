@@ -265,7 +265,7 @@ export class TableWarnings extends Warner {
   joinedWithoutTables(network: string, members: readonly string[]): void {
     const text =
       `${listed(members)} did not send the tables of network ${network}, so this member lacks ` +
-      'their entries until it reaches them: if they run, check that TCP is open and that they advertise the right address';
+      'their entries until it reaches them: if they run, check that they are not at limits.maxInboundStreams, that TCP is open, and that they advertise the right address';
     this.throttled('WARN_SYNC_INCOMPLETE', text, { network, members }, network);
   }
 

@@ -238,6 +238,20 @@ export function dialRefused(to: Address, cause?: unknown): TransportError {
   });
 }
 
+/**
+ * The peer accepted the connection, and reset it before this side saw it open: `ERR_DIAL_FAILED` with `host`, `port` and
+ * `reason` `reset`.
+ */
+export function dialReset(to: Address, cause: unknown): TransportError {
+  const text = `${formatAddress(to)} reset the connection at once`;
+  return new TransportError('ERR_DIAL_FAILED', text, {
+    host: to.host,
+    port: to.port,
+    reason: 'reset',
+    cause,
+  });
+}
+
 /** The process is out of file descriptors: `ERR_DIAL_FAILED` with `host`, `port` and `reason` `descriptors`. */
 export function noDescriptors(to: Address, cause: unknown): TransportError {
   const { host, port } = to;

@@ -4,6 +4,7 @@ import type { GossipError } from '../../errors.ts';
 import {
   dialFailed,
   dialRefused,
+  dialReset,
   noDescriptors,
   streamClosed,
   streamTooLong,
@@ -216,6 +217,7 @@ export class NodeStream implements StreamConnection {
     if (this.#isOpen) this.#fail(streamClosed(this.remote, 'reset', cause));
     else if (lacksDescriptors(cause)) this.#fail(noDescriptors(this.remote, cause));
     else if (systemCode(cause) === 'ECONNREFUSED') this.#fail(dialRefused(this.remote, cause));
+    else if (systemCode(cause) === 'ECONNRESET') this.#fail(dialReset(this.remote, cause));
     else this.#fail(dialFailed(this.remote, cause.message, cause));
   }
 

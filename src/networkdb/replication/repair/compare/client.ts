@@ -37,14 +37,16 @@ export function comparisonBytes(state: Context, fields: Partial<Comparison>): Ui
   return wrapGossip(GOSSIP_TYPE.comparison, encodeComparison({ ...empty, ...fields }));
 }
 
-/** The table events that travel in front of a comparison. */
-interface Load {
+/** The table events that travel in front of a comparison, and how it is sent. */
+export interface Load {
   readonly events: readonly Uint8Array[];
   /** Called when the message has been sent, or has failed. */
   readonly done: (error: Error | null, route: Route) => void;
+  /** Sends the message if it needs a stream. By default it gets a connection of its own at once. */
+  readonly sendStream?: (bytes: Uint8Array, done: (error: Error | null) => void) => void;
 }
 
-const NO_LOAD: Load = { events: [], done: () => undefined };
+export const NO_LOAD: Load = { events: [], done: () => undefined };
 
 /** A peer counts as busy while streams carry this many bytes of events to it. */
 const BUSY_BYTES = 65_536;
@@ -55,7 +57,7 @@ export function sendComparison(
   peer: string | Address,
   route: Route,
   fields: Partial<Comparison>,
-  { events, done }: Load = NO_LOAD,
+  { events, done, sendStream }: Load = NO_LOAD,
 ): boolean {
   const { counters, membership } = state;
   const own = comparisonBytes(state, fields);
@@ -66,7 +68,8 @@ export function sendComparison(
   if (isPacket) {
     membership.sender.sendToMembers([peer], bytes);
     done(null, 'packets');
-  } else membership.sendStream(peer, bytes, (error) => done(error, 'stream'));
+  } else if (sendStream !== undefined) sendStream(bytes, (error) => done(error, 'stream'));
+  else membership.sendStream(peer, bytes, (error) => done(error, 'stream'));
   return isPacket;
 }
 

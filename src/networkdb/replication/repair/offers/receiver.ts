@@ -2,10 +2,11 @@ import type { ComparedRange, Comparison, Space } from '../../../../codec/index.t
 import { OFFERED_SUM } from '../../../../codec/index.ts';
 import type { Uses } from '../../../replica/context.ts';
 import type { Route } from '../compare/client.ts';
-import { sendComparison } from '../compare/client.ts';
+import { NO_LOAD, sendComparison } from '../compare/client.ts';
 import type { Range } from '../compare/ranges.ts';
 import { boundsOf, entriesIn, hasSum, measure, RANGE_BYTES } from '../compare/ranges.ts';
 import { addressOf, recipientOf } from '../peers.ts';
+import type { SyncStreams } from '../sync-streams.ts';
 
 type Context = Uses<
   'counters' | 'forgotten' | 'localName' | 'membership' | 'nodes' | 'random' | 'slices' | 'store'
@@ -24,9 +25,11 @@ export class OfferReceiver {
   readonly #running = new Set<string>();
   /** The latest offer from a sender that we do not know yet. It is answered as soon as gossip announces that sender. */
   #early: Comparison | null = null;
+  readonly #streams: SyncStreams;
 
-  constructor(state: Context) {
+  constructor(state: Context, streams: SyncStreams) {
     this.#state = state;
+    this.#streams = streams;
   }
 
   nodeJoined(node: string): void {
@@ -49,7 +52,10 @@ export class OfferReceiver {
     state.slices.start(this.#examine(spaces, lacks), () => {
       this.#running.delete(id);
       const answer = { isAnswer: true, number, lacks, storeId };
-      sendComparison(state, recipientOf(state, node), route, answer);
+      sendComparison(state, recipientOf(state, node), route, answer, {
+        ...NO_LOAD,
+        sendStream: (bytes, sent) => this.#streams.send(node, bytes, sent),
+      });
     });
   }
 

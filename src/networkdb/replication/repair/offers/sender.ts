@@ -6,6 +6,7 @@ import type { Route } from '../compare/client.ts';
 import { sendComparison } from '../compare/client.ts';
 import { recipientOf } from '../peers.ts';
 import type { Selection } from '../sync-selection.ts';
+import type { SyncStreams } from '../sync-streams.ts';
 import { Offer } from './offer.ts';
 
 /*
@@ -51,9 +52,11 @@ interface Running {
 export class OfferSender {
   readonly #state: Context;
   readonly #running = new Set<Running>();
+  readonly #streams: SyncStreams;
 
-  constructor(state: Context) {
+  constructor(state: Context, streams: SyncStreams) {
     this.#state = state;
+    this.#streams = streams;
   }
 
   /** Finds out which of the selected entries a peer lacks. @param done - called once, and never synchronously */
@@ -137,6 +140,7 @@ export class OfferSender {
     sendComparison(this.#state, recipientOf(this.#state, peer), run.route, message, {
       events: [],
       done,
+      sendStream: (bytes, sent) => this.#streams.send(peer, bytes, sent),
     });
   }
 

@@ -1,0 +1,195 @@
+import { encodeCompoundMessage } from '../../../codec/index.ts';
+import type { Timer } from '../../../runtime/index.ts';
+import { GossipError, randomFraction } from '../../../runtime/index.ts';
+import { readsSyncBatches } from '../../older/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import { recipientOf } from './peers.ts';
+
+/*
+ * Bounds the connections of bulk syncs. Each message needs one, and a peer resets those beyond its `maxInboundStreams`.
+ *
+ * Every peer has its own queues, so a slow or frozen peer delays no sync with another. It has one queue for each kind of
+ * message, so that neither a small request nor an answer waits behind large uploads. Small messages that wait for a
+ * connection share the next one, so a thousand joins take about as many round trips as one.
+ *
+ * Several nodes can still fill one peer together. After a reset, a queue therefore pauses, sends the message again, and
+ * goes on with one connection, plus one for each that succeeds. A message that arrives twice does no harm. A proxy also
+ * resets connections if the process behind it has ended, so the queue gives up early unless the peer answers a ping.
+ * Other failures are not retried, because another member may answer sooner.
+ */
+
+type Context = Uses<'counters' | 'life' | 'membership' | 'nodes' | 'random'>;
+
+/** The most connections to one peer, by kind of message. Peers that read no batches get `large` ones for all requests. */
+const MAX_CONNECTIONS = { small: 8, large: 64, answer: 2 } as const;
+
+/** This is below the smallest chunk, so a sync's last message is the only one that can be in a batch. */
+const MAX_SMALL_BYTES = 16_384;
+const MAX_BATCH_BYTES = 262_144;
+
+/** The pause doubles from the first value to the second, so the retries of a message take about ten seconds. */
+const MIN_PAUSE_MS = 25;
+const MAX_PAUSE_MS = 1_000;
+const MAX_RETRIES = 15;
+
+type Kind = keyof typeof MAX_CONNECTIONS;
+
+/** Called once and never synchronously, when a message has been written or has failed. */
+type Done = (error: Error | null) => void;
+
+/** What a queue needs to know about a message. */
+export interface SyncMessageTraits {
+  readonly isAnswer?: boolean | undefined;
+  readonly readsBrotli?: boolean | undefined;
+}
+
+interface Message extends SyncMessageTraits {
+  readonly bytes: Uint8Array;
+  readonly done: Done;
+  retries: number;
+}
+
+/** The messages of one kind for one peer. It exists while any of them waits or is being sent. */
+interface Queue {
+  readonly peer: string;
+  readonly kind: Kind;
+  readonly waiting: Message[];
+  openCount: number;
+  maxOpenCount: number;
+  /** How many connections have succeeded. */
+  sentCount: number;
+  hasAnsweredPing: boolean;
+  pause: Timer | null;
+}
+
+/** Sends the stream messages of bulk syncs. */
+export class SyncStreams {
+  readonly #state: Context;
+  readonly #queues: Readonly<Record<Kind, Map<string, Queue>>> = {
+    small: new Map(),
+    large: new Map(),
+    answer: new Map(),
+  };
+
+  constructor(state: Context) {
+    this.#state = state;
+  }
+
+  /** @param bytes - must not change until `done` is called */
+  send(peer: string, bytes: Uint8Array, done: Done, traits: SyncMessageTraits = {}): void {
+    const isSmall = bytes.length <= MAX_SMALL_BYTES && readsSyncBatches(this.#state, peer);
+    const kind = traits.isAnswer === true ? 'answer' : isSmall ? 'small' : 'large';
+    const queue = this.#queues[kind].get(peer) ?? emptyQueue(peer, kind);
+    this.#queues[kind].set(peer, queue);
+    queue.waiting.push({ ...traits, bytes, done, retries: 0 });
+    this.#pump(queue);
+  }
+
+  /** Fails the messages that wait for one peer, or for all. */
+  fail(error: Error, peer?: string): void {
+    for (const queues of Object.values(this.#queues)) {
+      for (const queue of peer === undefined ? [...queues.values()] : [queues.get(peer)])
+        if (queue !== undefined) this.#failWaiting(queue, error);
+    }
+  }
+
+  #pump(queue: Queue): void {
+    const { kind, peer, waiting } = queue;
+    while (queue.pause === null && waiting.length > 0 && queue.openCount < queue.maxOpenCount)
+      this.#open(queue, waiting.splice(0, kind === 'small' ? this.#batchLength(waiting) : 1));
+    const isIdle = waiting.length === 0 && queue.openCount === 0;
+    if (isIdle && this.#queues[kind].get(peer) === queue) this.#queues[kind].delete(peer);
+  }
+
+  /** How many of the first messages fit into one. */
+  #batchLength(waiting: readonly Message[]): number {
+    let roomBytes = Math.min(MAX_BATCH_BYTES, this.#state.membership.maxStreamMessageBytes >> 1);
+    const firstLeftOut = waiting.findIndex(({ bytes }) => (roomBytes -= bytes.length) < 0);
+    return firstLeftOut < 0 ? waiting.length : Math.max(1, firstLeftOut);
+  }
+
+  #open(queue: Queue, batch: readonly Message[]): void {
+    const state = this.#state;
+    const parts = batch.map(({ bytes }) => bytes);
+    const bytes = parts.length === 1 ? (parts[0] as Uint8Array) : encodeCompoundMessage(parts);
+    const { sentCount } = queue;
+    const ended: Done = (error) => {
+      queue.openCount -= 1;
+      if (error === null) {
+        queue.sentCount += 1;
+        queue.maxOpenCount = Math.min(queue.maxOpenCount + 1, MAX_CONNECTIONS[queue.kind]);
+      } else if (isBusy(error) && !state.life.isClosed) return this.#retry(queue, batch, error);
+      // If nothing has reached the peer meanwhile, the waiting messages would fail too, one timeout after another.
+      else if (queue.sentCount === sentCount && isUnreachable(error))
+        this.#failWaiting(queue, error);
+      this.#pump(queue);
+      for (const { done } of batch) done(error);
+    };
+    queue.openCount += 1;
+    const readsBrotli = batch.every((message) => message.readsBrotli === true);
+    state.membership.sendStream(recipientOf(state, queue.peer), bytes, ended, readsBrotli);
+  }
+
+  #retry(queue: Queue, batch: readonly Message[], error: Error): void {
+    const { counters, life, random } = this.#state;
+    const { retries } = batch[0] as Message;
+    for (const message of batch) message.retries += 1;
+    queue.waiting.unshift(...batch);
+    queue.maxOpenCount = 1;
+    if (retries >= MAX_RETRIES) return this.#failWaiting(queue, error);
+    counters.add('tables.sync.retried');
+    if (queue.pause !== null) return;
+    // The pause is random, so that nodes that were reset together do not return together.
+    const pauseMs = Math.min(MIN_PAUSE_MS * 2 ** retries, MAX_PAUSE_MS);
+    queue.pause = life.after(pauseMs * (0.5 + randomFraction(random)), () => {
+      queue.pause = null;
+      this.#pump(queue);
+    });
+    this.#failIfEnded(queue, error);
+  }
+
+  /** Pings the peer. Each pause does so until one ping is answered, so a single lost packet ends nothing. */
+  #failIfEnded(queue: Queue, error: Error): void {
+    const { life, membership } = this.#state;
+    const { peer, sentCount } = queue;
+    if (queue.hasAnsweredPing) return;
+    membership.bearings?.roundTrip(peer, membership.probeTimeoutMs, (isAnswered) => {
+      queue.hasAnsweredPing ||= isAnswered;
+      if (queue.hasAnsweredPing || queue.sentCount > sentCount || life.isClosed) return;
+      this.#failWaiting(queue, error);
+    });
+  }
+
+  #failWaiting(queue: Queue, error: Error): void {
+    const failed = queue.waiting.splice(0);
+    queue.pause?.cancel();
+    queue.pause = null;
+    this.#pump(queue);
+    for (const { done } of failed) done(error);
+  }
+}
+
+function emptyQueue(peer: string, kind: Kind): Queue {
+  return {
+    peer,
+    kind,
+    waiting: [],
+    openCount: 0,
+    maxOpenCount: MAX_CONNECTIONS[kind],
+    sentCount: 0,
+    hasAnsweredPing: false,
+    pause: null,
+  };
+}
+
+/** Whether the peer accepted a connection, and then reset it or said that it has no room. */
+function isBusy(error: Error): boolean {
+  const reason = error instanceof GossipError ? error.fields['reason'] : undefined;
+  return reason === 'reset' || reason === 'busy';
+}
+
+function isUnreachable(error: Error): boolean {
+  if (!(error instanceof GossipError)) return false;
+  const { code, fields } = error;
+  return code === 'ERR_TIMEOUT' || code === 'ERR_DIAL_FAILED' || fields['reason'] === 'idle';
+}

@@ -1,0 +1,112 @@
+// Members that join many networks at once, all from one holder.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import type { Network } from '../../../../src/index.ts';
+import { NetworkDB, utf8 } from '../../../../src/index.ts';
+import type { World } from '../../../../src/simulator/index.ts';
+import { simulate } from '../../../../src/simulator/index.ts';
+import { loadRelease } from '../../../../testkit/released.ts';
+import { needs } from '../../../support/releases.ts';
+import { slow } from '../../../support/slow.ts';
+import { names } from './scripted-node.ts';
+
+const plans = (network: Network) => network.table('plans', utf8(), { lifetime: 'network' });
+
+/** @returns how many joins resolved without their entry, and the warnings */
+async function joinAll(holder: NetworkDB, joiners: readonly NetworkDB[], count: number) {
+  const warnings: string[] = [];
+  for (const db of [holder, ...joiners]) db.on('warning', ({ code }) => warnings.push(code));
+  const joins = joiners.flatMap((db) =>
+    names(count).map(async (name) => plans(await db.joinNetwork(name)).has('plan')),
+  );
+  return { empty: (await Promise.all(joins)).filter((has) => !has).length, warnings };
+}
+
+async function fill(holder: NetworkDB, count: number): Promise<void> {
+  for (const name of names(count)) plans(await holder.joinNetwork(name)).set('plan', 'gold');
+}
+
+/** Fills the holder's networks, and starts the members that will join them. */
+async function joinersOf(world: World, holder: NetworkDB, networks: number, count: number) {
+  await fill(holder, networks);
+  const joiners = await world.spawnMany(count);
+  await world.sleep(5_000);
+  return joiners.map(({ db }) => db);
+}
+
+const WHOLE = { empty: 0, warnings: [] };
+
+test('three members that each join 200 networks at once get all their tables, over a few connections', async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const { db } = world.node('n1');
+    const joiners = await joinersOf(world, db, 200, 3);
+    const accepted = (): number => db.stats().membership.counters['streams.accepted'] ?? 0;
+    const before = accepted();
+    const { empty, warnings } = await joinAll(db, joiners, 200);
+    assert.deepEqual([empty, warnings.includes('WARN_SYNC_INCOMPLETE')], [0, false]);
+    assert.ok(accepted() - before < 60, `${accepted() - before} connections`);
+  });
+});
+
+test('joiners take turns at a member with a low maxInboundStreams', async () => {
+  for (const [networks, count] of [
+    [20, 3],
+    [1, 8],
+  ] as const) {
+    await simulate({ network: { latencyMs: 5 } }, async (world) => {
+      const { db } = await world.spawn({ config: { limits: { maxInboundStreams: 2 } } });
+      await fill(db, networks);
+      const joiners: NetworkDB[] = [];
+      while (joiners.length < count) joiners.push((await world.spawn()).db);
+      await world.sleep(5_000);
+      assert.deepEqual(await joinAll(db, joiners, networks), WHOLE);
+      assert.ok(joiners.some((it) => it.stats().tables.counters['tables.sync.retried']));
+    });
+  }
+});
+
+test('a joiner with a low maxInboundStreams gets the answers of several members without a timeout', async () => {
+  await simulate({ nodes: 6, network: { latencyMs: 5 } }, async (world) => {
+    for (const [at, { db }] of world.nodes.entries())
+      plans(await db.joinNetwork(`m${at}`)).set('plan', 'gold');
+    const { db } = await world.spawn({ config: { limits: { maxInboundStreams: 1 } } });
+    await world.sleep(5_000);
+    const since = world.now;
+    assert.deepEqual(await joinAll(world.node('n1').db, [db], 6), WHOLE);
+    assert.ok(world.now - since < 3_000, `${world.now - since} ms`);
+  });
+});
+
+test('over real sockets, joins at a member with a low maxInboundStreams bring all tables', async (t) => {
+  const local = { bindAddress: '127.0.0.1', bindPort: 0, encryption: { keys: ['ab'.repeat(32)] } };
+  const holder = await NetworkDB.create({ ...local, limits: { maxInboundStreams: 2 } });
+  const joiners = [await NetworkDB.create(local), await NetworkDB.create(local)];
+  t.after(() => Promise.all([holder, ...joiners].map((db) => db.close())));
+  await fill(holder, 30);
+  for (const db of joiners) await db.join([`127.0.0.1:${holder.localMember.port}`]);
+  assert.equal((await joinAll(holder, joiners, 30)).empty, 0);
+});
+
+for (const release of ['0.3', '1.3'] as const) {
+  slow(
+    `a member of ${release} answers the joins of hundreds of networks at once`,
+    needs(release),
+    async () => {
+      const { NetworkDB: Released } = await loadRelease(release);
+      await simulate({}, async (world) => {
+        const db = await new Promise<NetworkDB>((resolve) => {
+          world.start('holder', ({ host, runtime }) =>
+            Released.create({ nodeName: 'holder', bindAddress: host, runtime }).then(resolve),
+          );
+        });
+        await fill(db, 200);
+        const joiners = (await world.spawnMany(3, { join: [db.localMember.host] })).map(
+          (it) => it.db,
+        );
+        await world.sleep(5_000);
+        assert.equal((await joinAll(db, joiners, 200)).empty, 0);
+      });
+    },
+  );
+}
