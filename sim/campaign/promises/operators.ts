@@ -1,5 +1,3 @@
-import { USUAL_PATIENCE_MS } from '../../../src/networkdb/replica/peers/patience.ts';
-import type { Event } from '../history/events.ts';
 import type { History } from '../history/history.ts';
 import type { Rule } from './rule.ts';
 import { when } from './rule.ts';
@@ -22,10 +20,8 @@ export const OPERATOR_RULES: readonly Rule[] = [
         if (verdict === 'OK' && apart.length > 0) yield `${text}, although ${apart[0]} were apart`;
         if (surveyed.n < calmSince) continue;
         const hasUntrue = findings.some(
-          ({ code, member }) =>
-            FAULTS_OF_NOW.includes(code) &&
-            (code !== 'tables' || !mayExpireApart(history)) &&
-            (code !== 'reader' || !mayWaitFor(history, member, surveyed.atMs)),
+          ({ code }) =>
+            FAULTS_OF_NOW.includes(code) && (code !== 'tables' || !mayExpireApart(history)),
         );
         if (verdict === null || hasUntrue) yield `${text}, of a calm cluster`;
       }
@@ -50,14 +46,4 @@ export const OPERATOR_RULES: readonly Rule[] = [
 function mayExpireApart(history: History): boolean {
   const hasDeadlines = history.of('wrote').some(({ ttlMs }) => ttlMs !== undefined);
   return hasDeadlines && history.of('wrongClock').length > 0;
-}
-
-/** Items with `afterWrites` stay queued for a member that has left the network, until the sender's patience ends. */
-function mayWaitFor(history: History, member: string | undefined, atMs: number): boolean {
-  const isRecent = (exit: Event): boolean =>
-    exit.atMs <= atMs && atMs - exit.atMs <= USUAL_PATIENCE_MS;
-  return history
-    .of('exited')
-    .filter((exit) => isRecent(exit) && history.lifeOf(exit).name === member)
-    .some((exit) => history.of('announcing').some(({ network }) => network === exit.network));
 }

@@ -97,6 +97,40 @@ test('what cannot follow its writes is reported as lost or fails, and never arri
   }, 1);
 });
 
+test('a message does not wait for a member that leaves the network meanwhile, and neither does a stop', async () => {
+  await withMembers(async ([a, b, c], world) => {
+    c.network.leave();
+    await announce(a.network, 'key');
+    await world.sleep(500);
+    assert.deepEqual([b.heard, c.heard, a.lost], [['key'], [], [`${c.node.name} gone`]]);
+    b.network.leave();
+    await announce(a.network, 'last');
+    const began = world.now;
+    await a.node.db.stop();
+    assert.ok(world.now - began < 1_000, `the stop took ${world.now - began} ms`);
+  });
+});
+
+test('a reply does not wait for a caller that has left, but reaches one whose return is not known yet', async () => {
+  await withMembers(async ([a, b], world) => {
+    const service = (network: Network) => network.service('late', json<string>(), ORDERED);
+    service(a.network).serve(async (key) => {
+      if (key === 'left') await a.node.sleep(1_000);
+      a.table.set(key, 1);
+      return key;
+    });
+    const call = service(b.network).call(a.node.name, 'left', { timeoutMs: 5_000 });
+    await world.sleep(10);
+    b.network.leave();
+    await assert.rejects(call, { code: 'ERR_CALL_LOST' });
+    world.cut(b.node, a.node, 'oneWay', 'packets');
+    const joined = b.node.db.joinNetwork('n');
+    const again = b.node.db.network('n')!;
+    assert.equal(found(again, await service(again).call(a.node.name, 'back')), 'back');
+    await joined;
+  }, 2);
+});
+
 slow('a frozen receiver delays only itself, and callAny() passes it by', async () => {
   await withMembers(async ([a, b, c], world) => {
     await announce(a.network, 'first');

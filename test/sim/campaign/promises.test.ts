@@ -446,14 +446,9 @@ const STORIES: Readonly<Record<string, (s: Story, isKept: boolean) => void>> = {
       apart: [],
     });
   },
-  'truthful: a member that has not left is called a slow reader': (s, isKept) => {
+  'truthful: a member that has left the network is called a slow reader': (s, isKept) => {
     s.announceAndLose('b');
-    s.callSlow(isKept ? 'b' : 'c');
-  },
-  'truthful: a member that left long ago is called a slow reader': (s, isKept) => {
-    s.announceAndLose('b');
-    s.wait(isKept ? 9_000 : 11_000);
-    s.callSlow('b');
+    if (!isKept) s.callSlow('b');
   },
   'operated: a holder lacks the value': (s, isKept) => {
     s.tell('', {

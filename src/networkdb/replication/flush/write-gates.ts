@@ -16,7 +16,8 @@ import type { Confirmations } from './confirmations.ts';
  *
  * A gate is checked at the moment at which its item would be sent. So it closes again if the receiver has restarted
  * meanwhile. Each member has one confirmation at a time, which covers all items that were queued when it began. If it
- * does not succeed in time, the waiting items are dropped and reported as lost: a gate never opens without one.
+ * does not succeed in time, or the member has left the network, the waiting items are dropped and reported as lost: a
+ * gate never opens without one.
  */
 
 type Context = Uses<'attachments' | 'life' | 'localName' | 'membership' | 'nodes'>;
@@ -100,13 +101,17 @@ export class WriteGates {
     const { attachments, life } = this.#state;
     const upTo = this.#router.numbers.latest(network);
     let timer: Timer | undefined;
+    let isOver = false;
     const end = (loss: LinkLoss | null): void => {
+      if (isOver) return;
+      isOver = true;
       timer?.cancel();
       confirmation.stop();
       this.#busy.delete(tupleKey(network, member));
       if (loss === null) this.#links.recheckGates(member);
       else this.#links.dropGated(member, network, loss);
     };
+    const checkLeave = this.#leaveCheck(network, member, () => end('gone'));
     const confirmation = this.#confirmations.create({
       network,
       scope: {},
@@ -118,6 +123,7 @@ export class WriteGates {
         if (verdict === 'holds') this.#noteConfirmed(network, member, upTo);
         if (verdict !== undefined) end(verdict === 'holds' ? null : 'gone');
         else if (this.#links.queuedBytes(member) === 0) end(null);
+        else checkLeave();
       },
     });
     const limitMs = patienceMs(this.#state);
@@ -131,6 +137,25 @@ export class WriteGates {
     if (attachments.joined(network) === undefined) return end('closed');
     wait(0, 0);
     confirmation.start();
+  }
+
+  /**
+   * Returns a function that asks a member which is listed as having left the network whether that is still true. The
+   * list alone cannot tell: a caller that has joined again may reach this node before the news of its join.
+   */
+  #leaveCheck(network: string, member: string, onLeft: () => void): () => void {
+    const isListed = (): boolean =>
+      this.#state.attachments.peer(member, network)?.isLeaving === true;
+    let isAsking = false;
+    return () => {
+      if (isAsking || !isListed()) return;
+      isAsking = true;
+      this.#router.outboxes.of(network, member).ping((receipt) => {
+        isAsking = false;
+        // A ping carries no writes, so its receipt lists something as lacking only if the member is not on the network.
+        if (receipt !== null && receipt.lacking.length > 0 && isListed()) onLeft();
+      });
+    };
   }
 
   #noteConfirmed(network: string, member: string, upTo: number): void {
