@@ -6,7 +6,7 @@ import { ANY, checkOptions, either, FLAG, integer, OBJECT, TEXT } from '../../ar
  * Watch options: filtering, buffering and batching.
  */
 
-/** Selects the entries to watch. An omitted field matches everything. */
+/** Selects the entries to watch. A field that is omitted or empty matches everything. */
 export interface WatchFilter {
   /** The exact network name. */
   readonly network?: string | undefined;

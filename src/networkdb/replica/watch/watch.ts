@@ -118,8 +118,8 @@ export class WatchHub {
   open<T>(options: AnyWatchOptions, read: ValueReader<T>, scope?: Scope): Watch<unknown> {
     const feed = this.openFeed(options, read, scope);
     const space = scope?.spaces[0];
-    const network = space === undefined ? options.network : networkOf(space);
-    const name = scope?.table ?? options.table;
+    const network = space === undefined ? nameIn(options.network) : networkOf(space);
+    const name = scope?.table ?? nameIn(options.table);
     feed.budget = this.readers.of({ kind: 'table', network, name }).budget;
     return new Watch(feed, options.signal, this.state.clock);
   }
@@ -223,6 +223,11 @@ export class WatchHub {
   }
 }
 
+/** No network or table has an empty name. In a filter it matches all, as in Docker's `Watch`. */
+function nameIn(filter: string | undefined): string | undefined {
+  return filter === '' ? undefined : filter;
+}
+
 /** One watch's unread changes. */
 export class WatchFeed<T> extends Feed<Change<T> | NodeChange> {
   /** For a watch of batches: a time at or before the arrival of the oldest queued change. */
@@ -251,7 +256,8 @@ export class WatchFeed<T> extends Feed<Change<T> | NodeChange> {
   /** Takes the snapshot and subscribes to the hub. */
   constructor(hub: WatchHub, options: AnyWatchOptions, read: ValueReader<T>, scope?: Scope) {
     super();
-    const { network, table, prefix = '', batch, buffer, overflow, local } = options;
+    const { prefix = '', batch, buffer, overflow, local } = options;
+    const [network, table] = [nameIn(options.network), nameIn(options.table)];
     this.#hub = hub;
     this.#options = { table: scope?.table ?? table, prefix, buffer, overflow, local };
     this.#isBatched = batch !== undefined;

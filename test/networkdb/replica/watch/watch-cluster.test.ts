@@ -64,6 +64,37 @@ void test('a watch over everything starts with nodes, then entries, each in byte
   await cluster.close();
 });
 
+test('an empty name of a network or table matches all, as in Docker', async () => {
+  const cluster = new Cluster();
+  const [a] = await cluster.spawnJoinedDbs(2);
+  assert.ok(a);
+  const write = async (network: string, table: string): Promise<void> =>
+    void (await cluster.settle(a.db.joinNetwork(network))).table(table, utf8()).set('k', 'v');
+  await write('n1', 't');
+  const filters = [
+    { network: '', table: '' },
+    { network: '', table: 't' },
+    { network: '', table: NODE_TABLE },
+    { network: 'n2', table: '' },
+  ];
+  const watches = filters.map((filter) => a.db.watch({ ...filter, local: true }));
+  await write('n2', 'u');
+  await write('n3', 't');
+  await cluster.settle(a.db.close());
+  const seen = [];
+  for (const watch of watches) {
+    const changes = await takeAll(cluster, watch, 6);
+    seen.push(changes.filter((text) => text !== 'end').map((text) => text.split(' at ')[0]));
+  }
+  assert.deepEqual(seen, [
+    ['d1 joins', 'd2 joins', 'create n1/t/k', 'create n2/u/k', 'create n3/t/k'],
+    ['create n1/t/k', 'create n3/t/k'],
+    ['d1 joins', 'd2 joins'],
+    ['create n2/u/k'],
+  ]);
+  await cluster.close();
+});
+
 void test('node joins, leaves and failures are reported with their addresses', async () => {
   const cluster = new Cluster();
   const [a] = await cluster.spawnJoinedDbs(2);
