@@ -179,7 +179,9 @@ function reachOf({ survey, tests }: Observation): ViewReach {
 
 function tablesOf({ tables, tests }: Observation): readonly ViewTable[] {
   // Lasting tables hold the settings, which operators look for most.
-  const inOrder = tables.toSorted((a, b) => Number(b.isLasting) - Number(a.isLasting));
+  const inOrder = tables
+    .filter(({ table }) => table !== null)
+    .toSorted((a, b) => Number(b.isLasting) - Number(a.isLasting));
   return inOrder.slice(0, MAX_TABLES).flatMap(({ network, table, entries, bytes, isLasting }) => {
     if (table === null) return [];
     const differs = tests.differences.some((one) => one.network === network && one.table === table);

@@ -126,13 +126,11 @@ function sampleOf(survey: Survey, before: Survey | undefined): Omit<ViewSample, 
 /** A few members that cover the networks. */
 function onePerNetwork(members: readonly Answered[]): readonly Answered[] {
   const covered = new Set<string>();
-  return newestFirst(members)
-    .filter(({ status }) => {
-      const before = covered.size;
-      for (const { network } of status.networks) covered.add(network);
-      return covered.size > before;
-    })
-    .slice(0, MAX_ASKED);
+  return newestFirst(members).filter(({ status }) => {
+    const before = covered.size;
+    for (const { network } of status.networks) covered.add(network);
+    return covered.size > before;
+  });
 }
 
 /** All members see the same joins and failures, so a few are enough: those with warnings, and the oldest. */

@@ -190,12 +190,14 @@ function snapshotsOf(
 
 async function* changeLines(
   engine: TableEngine,
-  { network, table, prefix }: Query,
+  { network, table, prefix, tellsLeaves }: Query,
   signal: AbortSignal,
 ): AsyncGenerator<ChangeLine, void> {
   const filter = { network: textOf(network), table: textOf(table), prefix: textOf(prefix) };
   const options = { ...filter, signal, local: true, overflow: 'resync' } as const;
   const changes = engine.state.watches.open(options, readBytes);
+  const reported = new Set<string>();
+  const isJoined = (name: string): boolean => engine.state.attachments.joined(name) !== undefined;
   try {
     for await (const change of changes) {
       if ('kind' in change && change.kind === 'resync') yield { change: change.kind };
@@ -203,10 +205,16 @@ async function* changeLines(
       const { kind, owner } = change;
       const value = kind === 'delete' ? null : valueText(change.value);
       const { network: at, table: within, key } = change;
-      // End the watch once this node has left the network. It then drops its copy, and the operator would see deletes
-      // of entries that the other members still have.
-      if (engine.state.attachments.joined(at) === undefined) return;
-      yield { change: kind, network: at, table: within, key, owner, value };
+      // A node that leaves a network drops its copy. The operator must not see deletes of entries that the other
+      // members still have, so the watch reports the leave instead, or ends.
+      if (isJoined(at)) {
+        // The leave of a network without entries causes no change, so its name would stay for good.
+        if (!reported.has(at) && reported.size >= engine.state.attachments.joinedCount + MAX_LEFT)
+          for (const name of reported) if (!isJoined(name)) reported.delete(name);
+        reported.add(at);
+        yield { change: kind, network: at, table: within, key, owner, value };
+      } else if (tellsLeaves !== true) return;
+      else if (reported.delete(at)) yield { change: 'left', network: at };
     }
   } catch (error) {
     if (!signal.aborted) throw error;
@@ -222,6 +230,8 @@ const MAX_ENTRIES = 100_000;
 /** The entries on one page of `search`. The answer has one more, whose key starts the next page. */
 const PAGE_ENTRIES = 50;
 const SHOWN_LENGTH = 2_000;
+/** How many networks that this node has left a watch remembers. */
+const MAX_LEFT = 10_000;
 /** Limits of the lists in a status. */
 const MAX_LARGEST = 5;
 const MAX_ROWS = 100;

@@ -29,7 +29,8 @@ async function listTopics(context: CommandContext, only: string | undefined): Pr
   tellNotes(context.terminal, queryNotes(survey.members));
   if (answeredOf(survey).length === 0)
     throw new Failure(EXIT.noAnswer, 'no member answers queries');
-  const { rows } = await countTables(client, answeredOf(survey));
+  const { rows, failures } = await countTables(client, answeredOf(survey));
+  tellNotes(context.terminal, failures.slice(0, 1));
   const topics = rows.flatMap(({ network, table, entries }) =>
     table?.startsWith(PREFIX) === true && (only ?? network) === network
       ? [{ network, topic: table.slice(PREFIX.length), entries }]

@@ -1,14 +1,15 @@
 import type { ChangeLine, EntriesHead } from '../../../networkdb/index.ts';
-import { GossipError, printable } from '../../../runtime/index.ts';
+import { printable } from '../../../runtime/index.ts';
 import type { Received } from '../../survey/index.ts';
 import { collect } from '../../survey/index.ts';
 import type { Command, CommandContext } from '../command.ts';
 import type { Cluster } from '../connect.ts';
-import { EXIT, Failure } from '../failure.ts';
 import type { Holder } from '../holders.ts';
-import { findOnNetwork, holdersOf, valueShown } from '../holders.ts';
+import { findOnNetwork, valueShown } from '../holders.ts';
 import { jsonText, tellNotes } from '../output.ts';
+import { CHECK_MS, readChanges } from '../read-changes.ts';
 import { isExpected, retryThroughRestart } from '../retry.ts';
+import { ClusterWatch, noSuccessor } from '../watch-all.ts';
 
 /** `networkdb watch`: prints the current entries, then every change until interrupted. */
 export const watch: Command = {
@@ -16,11 +17,13 @@ export const watch: Command = {
   words: '[NETWORK [TABLE]]',
   wordCount: [0, 2],
   details:
-    'If its member stops, it carries on with another: it prints = and then all entries again.',
+    'Without a name it shows all networks, also those that appear later.\nIf its member stops, it carries on with another: it prints = and then all entries again.\nThe line "= NETWORK" means the same for one network.',
   run: async (context) => {
     const cluster = await context.session();
     const [network, table] = context.options.words;
-    let holder = await holderFor(cluster, { network, table });
+    if (network === undefined)
+      return new ClusterWatch(context, cluster, (line) => print(context, line)).run();
+    let holder = await findOnNetwork(cluster, network, table);
     for (;;) {
       await follow(context, cluster, holder, { network, table });
       const former = holder.name;
@@ -35,40 +38,26 @@ export const watch: Command = {
   },
 };
 
-type Scope = Readonly<Record<'network' | 'table', string | undefined>>;
-
-function holderFor(session: Cluster, { network, table }: Scope): Promise<Holder> | Holder {
-  return network === undefined
-    ? (holdersOf(session)[0] as Holder)
-    : findOnNetwork(session, network, table);
+interface Scope {
+  readonly network: string;
+  readonly table: string | undefined;
 }
 
 /** Prints changes until the member goes away or leaves the network. @throws GossipError if it refuses */
 async function follow(
   context: CommandContext,
-  { client }: Cluster,
+  cluster: Cluster,
   { name, via }: Holder,
   about: Scope,
 ): Promise<void> {
+  const { client } = cluster;
   const over = new AbortController();
   const hasLeft = async (): Promise<boolean> => {
-    if (about.network === undefined) return false;
     const query = { ask: 'entries', network: about.network, table: '', limit: 0 };
     const [line] = await collect<EntriesHead>(client.ask(via, query, CHECK_MS)).catch(() => []);
     return line?.isHere === false;
   };
-  // A machine that vanishes closes no connection, and a quiet table sends nothing.
-  const guard = async (): Promise<void> => {
-    for (let misses = 0; misses < MAX_MISSES;) {
-      await client.pause(CHECK_MS);
-      if (over.signal.aborted) return;
-      const outcome = await client.streamPing({ name: '', address: via }, CHECK_MS);
-      misses = outcome === 'answered' ? 0 : misses + 1;
-      if (misses === 0 && (await hasLeft())) break;
-    }
-    over.abort();
-  };
-  // A member that has stopped is the guard's business.
+  // A member that has stopped is noticed by `readChanges`.
   const lookForSplit = (): Promise<void> => context.sight.lookForSplit(name).catch(() => undefined);
   const keepLooking = async (): Promise<void> => {
     for (;;) {
@@ -78,15 +67,9 @@ async function follow(
     }
   };
   await lookForSplit();
-  for (const task of [guard, keepLooking]) task().catch(() => over.abort());
-  try {
-    const changes = client.ask(via, { ask: 'watch', ...about }, null, { signal: over.signal });
-    for await (const line of changes) await print(context, line);
-  } catch (error) {
-    if (!(error instanceof GossipError) || error.message.includes('refuses to answer')) throw error;
-  } finally {
-    over.abort();
-  }
+  keepLooking().catch(() => over.abort());
+  const onChange = (line: Received<ChangeLine>): Promise<void> => print(context, line);
+  await readChanges(cluster, { via }, { about: { ...about }, over, onChange, isUseless: hasLeft });
 }
 
 /** Looks for another member for a while, since a deploy may be under way. */
@@ -96,11 +79,12 @@ async function nextHolder(cluster: Cluster, scope: Scope, former: string): Promi
   try {
     return await retryThroughRestart(client, async () => {
       const [list] = (await surveyor.lists()).lists;
-      return holderFor({ ...cluster, ...(list && { seed: list.from, nodes: list.nodes }) }, scope);
+      const session = { ...cluster, ...(list && { seed: list.from, nodes: list.nodes }) };
+      return findOnNetwork(session, scope.network, scope.table);
     });
   } catch (error) {
     if (!isExpected(error)) throw error;
-    throw new Failure(EXIT.noAnswer, `${former} has ended the watch, and no other member takes it`);
+    throw noSuccessor(former);
   }
 }
 
@@ -129,9 +113,8 @@ const MARKS = new Map<unknown, string>([
   ['update', '~'],
   ['delete', '-'],
   ['resync', '='],
+  ['resyncNetwork', '='],
 ]);
-const CHECK_MS = 3_000;
-const MAX_MISSES = 2;
 /** Keeps a member that ends every watch at once from causing a busy loop. */
 const PAUSE_MS = 250;
 const GLANCE_MS = 10_000;

@@ -56,7 +56,7 @@ export async function runTests(
       client,
       chooseForPaths(survey, mostProbed).filter((one) => !reach.isMute(one)),
     ),
-    findDifferences(client, survey),
+    findDifferences(client, survey, MAX_PER_KIND),
   ]);
   return { pairs, differences };
 }

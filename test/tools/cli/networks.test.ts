@@ -1,0 +1,138 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import type { NetworkDB, Table } from '../../../src/networkdb/index.ts';
+import { utf8 } from '../../../src/networkdb/index.ts';
+import { Cluster } from '../../../testkit/cluster.ts';
+import { runCommand, settleFully, startCommand } from '../../support/command.ts';
+import { slow } from '../../support/slow.ts';
+
+/*
+ * The commands in a cluster whose members are on different networks.
+ */
+
+const KEY = '07'.repeat(32);
+const withKey = ['--seed', '10.1.0.1', '--key-file', '-'];
+const typed = { input: KEY };
+
+async function start(count: number) {
+  const cluster = new Cluster();
+  const members = await cluster.spawnJoinedDbs(count, { encryption: { keys: [KEY] } });
+  const join = async (db: NetworkDB, network: string): Promise<Table<string>> =>
+    (await settleFully(cluster, db.joinNetwork(network))).table('t', utf8(), {
+      lifetime: 'network',
+    });
+  const sleep = (ms: number): Promise<void> =>
+    settleFully(cluster, new Promise((resolve) => void cluster.clock.schedule(ms, resolve)));
+  const dbs = members.map(({ db }) => db) as [NetworkDB, NetworkDB, NetworkDB, ...NetworkDB[]];
+  return { cluster, dbs, join, sleep };
+}
+
+/** Starts `watch` without a name. `next()` returns the lines since its last call. */
+function watchAll(cluster: Cluster) {
+  const command = startCommand(cluster, ['watch', ...withKey], typed);
+  let read = 0;
+  const next = (): string[] => {
+    const lines = command.output().replaceAll(/ +/g, ' ').split('\n').slice(0, -1);
+    const fresh = lines.slice(read);
+    read = lines.length;
+    return fresh;
+  };
+  return { ...command, next };
+}
+
+test('watch without a name shows each network once, also one that appears later', async () => {
+  const { cluster, dbs, join, sleep } = await start(3);
+  const [a, b, c] = dbs;
+  const [edge, shared] = [await join(a, 'edge'), await join(a, 'shared')];
+  const [billing] = [await join(b, 'billing'), await join(b, 'shared')];
+  for (const table of [edge, shared, billing]) table.set('k', '1');
+  await sleep(1_000);
+  const watch = watchAll(cluster);
+  await sleep(2_000);
+  assert.deepEqual(watch.next().sort(), [
+    '+ billing t k d2 1',
+    '+ edge t k d1 1',
+    '+ shared t k d1 1',
+  ]);
+  shared.set('k', '2');
+  billing.delete('k');
+  (await join(c, 'late')).set('k', '1');
+  await sleep(4_000);
+  assert.deepEqual(watch.next().sort(), [
+    '+ late t k d3 1',
+    '- billing t k d2',
+    '~ shared t k d1 2',
+  ]);
+  assert.deepEqual(watch.told, []);
+  await Promise.all(dbs.map((db) => settleFully(cluster, db.close())));
+  assert.equal(await settleFully(cluster, watch.ended), 3);
+});
+
+test('when its member leaves a network or stops, watch repeats only the networks that move', async () => {
+  const { cluster, dbs, join, sleep } = await start(3);
+  const [a, b, c] = dbs;
+  for (const name of ['ends', 'moves', 'stays']) (await join(a, name)).set('k', '1');
+  const watch = watchAll(cluster);
+  await sleep(1_000);
+  const moves = await join(b, 'moves');
+  (await join(b, 'other')).set('k', '1');
+  await sleep(4_000);
+  assert.equal(watch.next().length, 4);
+  a.network('ends')?.leave();
+  await sleep(4_000);
+  assert.deepEqual(watch.next(), ['= ends']);
+  a.network('moves')?.leave();
+  moves.set('k', '2');
+  await sleep(4_000);
+  assert.deepEqual(watch.next(), ['= moves', '+ moves t k d2 2']);
+  await join(c, 'stays');
+  await settleFully(cluster, a.stop());
+  await sleep(6_000);
+  assert.deepEqual(watch.next(), ['= stays', '+ stays t k d1 1']);
+  await Promise.all(dbs.map((db) => settleFully(cluster, db.close())));
+  assert.equal(await settleFully(cluster, watch.ended), 3);
+});
+
+slow(
+  'watch follows more moves to one member than that member answers queries at once',
+  async () => {
+    const { cluster, dbs, join, sleep } = await start(2);
+    const [a, b] = dbs;
+    const names = Array.from({ length: 18 }, (_, at) => `tenant-${at}`);
+    for (const name of names) (await join(a, name)).set('k', '1');
+    const watch = watchAll(cluster);
+    await sleep(1_000);
+    const tables = [];
+    for (const name of names) tables.push(await join(b, name));
+    for (const name of names) {
+      a.network(name)?.leave();
+      await sleep(2_500);
+    }
+    watch.next();
+    for (const table of tables) table.set('k', '2');
+    await sleep(1_000);
+    assert.deepEqual(watch.next().sort(), names.map((name) => `~ ${name} t k d2 2`).sort());
+    await Promise.all(dbs.map((db) => settleFully(cluster, db.close())));
+    assert.equal(await settleFully(cluster, watch.ended), 3);
+  },
+);
+
+test('tables names the keys that differ in every network', async () => {
+  const { cluster, dbs, join, sleep } = await start(2);
+  const tables = [];
+  for (let at = 0; at < 20; at += 1) {
+    await join(dbs[0], `tenant-${at}`);
+    tables.push(await join(dbs[1], `tenant-${at}`));
+  }
+  await sleep(1_000);
+  // The members can still probe each other, but exchange nothing large.
+  const hosts = cluster.dbs.map(({ host }) => host);
+  cluster.network.dropDial = (from) => hosts.includes(from);
+  cluster.network.cut(hosts[0]!, hosts[1]!, 'both', 'streams');
+  for (const table of tables) table.set('large', 'x'.repeat(5_000));
+  const { output, exitCode } = await runCommand(cluster, ['tables', ...withKey], typed);
+  assert.equal(output.match(/^tenant-\d+ .* large$/gm)?.length, 20);
+  assert.equal(exitCode, 1);
+  await cluster.close();
+});
