@@ -9,6 +9,9 @@ import { NeededSize } from './needed-size.ts';
  * The needed size is an estimate, and a compaction can fail. Neither may lead to one rewrite after another. So the next
  * attempt also waits until the file has doubled, or until half of it has become outdated since the last one.
  *
+ * A node that stops gives up a compaction, unless the file has three times the needed size. A service never gets that
+ * far, but a job whose runs are shorter than a compaction would otherwise never finish one.
+ *
  * A compaction also removes the networks that the node has forgotten. A worker may forget one every second, so the
  * pause before such a compaction grows with the file.
  */
@@ -49,6 +52,11 @@ export class Compaction {
     const { bytes } = this.#file;
     const mayTry = bytes > this.#retriesAbove || 2 * this.#outdatedBytes > bytes + SPARE_BYTES;
     return mayTry && (this.#isRequested || bytes > this.#doubled(this.needed.bytes));
+  }
+
+  /** Whether the file is so large that a node must finish its compaction before it stops. */
+  get isOverdue(): boolean {
+    return this.#file.bytes > 3 * this.needed.bytes + SPARE_BYTES;
   }
 
   /** Whether the file still has a network that the node has forgotten. */

@@ -79,6 +79,7 @@ export class TablesFile {
   #phase: 'opening' | 'running' | 'closing' = 'opening';
   /** Whether `flush` is waiting, so that a compaction must make way. */
   #isFlushing = false;
+  #isCompacting = false;
   /** A node that stops waits only once for an orphaned lock. */
   #waitEndsAt: number | null = null;
   #pass: Promise<void> | null = null;
@@ -170,6 +171,8 @@ export class TablesFile {
     });
     await waiter.promise.catch((error: unknown) => {
       if (!(error instanceof TimeoutError)) throw error;
+      // Only an overdue compaction is left, and `close` waits for that.
+      if (this.#isCompacting && !this.#hasUnsaved && !this.#compaction.hasForgotten) return;
       this.#state.warn.tablesFileUnsaved(this.#file.path, 'the write has not finished');
     });
   }
@@ -376,7 +379,7 @@ export class TablesFile {
   /**
    * A rewrite that only saves space. Appending goes on if it fails.
    *
-   * @param forgets - whether it removes a forgotten network. Any other makes way for a node that stops
+   * @param forgets - whether it removes a forgotten network. Any other makes way for a stop, unless it is overdue
    */
   async #compact(forgets: boolean): Promise<void> {
     const { clock } = this.#state;
@@ -384,17 +387,20 @@ export class TablesFile {
     let appendedAt = clock.now();
     const isWanted = (): boolean => forgets || !this.#isStopping;
     const pace: Pace = () => {
-      if (!isWanted()) return 'stop';
-      if (clock.now() - appendedAt < DELAY_MS) return 'write';
+      if (!isWanted() && !this.#compaction.isOverdue) return 'stop';
+      // The process may be killed during its stop, so its last changes do not wait.
+      if (!this.#isStopping && clock.now() - appendedAt < DELAY_MS) return 'write';
       appendedAt = clock.now();
       return 'append';
     };
+    this.#isCompacting = true;
     await this.#rewrite(pace).catch(async (error: unknown) => {
       if (isOutOfSpace(error)) await this.#room.shrink(isWanted);
       if (this.#file.bytes >= bytes)
         this.#reports.push((warn) => warn.tablesFileNotCompacted(path, error as Error));
       this.#compaction.rewriteEnded(false);
     });
+    this.#isCompacting = false;
   }
 
   async #rewrite(pace: Pace | null = null): Promise<void> {
