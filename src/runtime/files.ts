@@ -53,7 +53,10 @@ export interface FileStore {
 /** Where the file system keeps its streams. A symbol, so that no field of a user's store is taken for them. */
 export const FILE_STREAMS: unique symbol = Symbol('file streams');
 
-/** Reads and replaces files of any size, with the checks of {@link FileStore}. */
+/** Text, or whole characters of it in UTF-8. The bytes may be overwritten once they have been written. */
+export type TextPiece = string | Uint8Array;
+
+/** Reads and writes files of any size, with the checks of {@link FileStore}. */
 export interface FileStreams {
   /**
    * The text of a log, in pieces. A missing file has none.
@@ -61,8 +64,10 @@ export interface FileStreams {
    * @param mayBeExposed - also read a file that every user can write to
    */
   read(path: string, mayBeExposed?: boolean): AsyncIterable<string>;
+  /** @param mayBeExposed - also append to a file that is not private */
+  append(path: string, piece: TextPiece, mayBeExposed: boolean): Promise<void>;
   /** Replaces a file atomically. If `pieces` throws, the old file stays and this rejects with that error. */
-  replace(path: string, pieces: AsyncIterable<string>): Promise<void>;
+  replace(path: string, pieces: AsyncIterable<TextPiece>): Promise<void>;
   /** What only a real file system offers. */
   readonly volume?: Volume;
 }
@@ -71,8 +76,6 @@ export interface FileStreams {
 export interface Volume {
   /** Says why a file is not private to this user, or gives null if it is. */
   exposure(path: string): Promise<Exposure | null>;
-  /** Like {@link FileStore.append}, but also to a file that is not private. */
-  appendExposed(path: string, text: string): Promise<void>;
   /** Opens a file for changes in place, and closes it when `work` has ended. */
   edit(path: string, work: (file: EditedFile) => Promise<void>): Promise<void>;
   /** @returns whether there was such a file */

@@ -1,5 +1,12 @@
-import { settled, wholeTexts } from '../../src/networkdb/tables/file/whole-texts.ts';
-import type { Clock, EditedFile, Exposure, FileStore, Volume } from '../../src/runtime/index.ts';
+import { settled, textOf, wholeTexts } from '../../src/networkdb/tables/file/whole-texts.ts';
+import type {
+  Clock,
+  EditedFile,
+  Exposure,
+  FileStore,
+  FileStreams,
+  Volume,
+} from '../../src/runtime/index.ts';
 import { FILE_STREAMS, TransportError } from '../../src/runtime/index.ts';
 import { MemoryFiles } from '../../src/simulator/index.ts';
 
@@ -52,7 +59,6 @@ export class SmallVolume extends MemoryFiles {
     };
     const volume: Volume = {
       exposure: async () => this.exposure,
-      appendExposed: (path, text) => settled((done) => later(done, () => this.#append(path, text))),
       edit: (path, work) => work(this.#open(path)),
       remove: async (path) => {
         const wasThere = this.sizeOf(path) > 0;
@@ -60,7 +66,12 @@ export class SmallVolume extends MemoryFiles {
         return wasThere;
       },
     };
-    return { ...store, [FILE_STREAMS]: { ...wholeTexts(store), volume } };
+    const streams = wholeTexts(store);
+    const append: FileStreams['append'] = (path, piece, mayBeExposed) =>
+      mayBeExposed
+        ? settled((done) => later(done, () => this.#append(path, textOf(piece))))
+        : streams.append(path, piece, false);
+    return { ...store, [FILE_STREAMS]: { ...streams, append, volume } };
   }
 
   #append(path: string, text: string): string | null {

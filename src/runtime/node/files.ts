@@ -5,7 +5,7 @@ import { dirname, isAbsolute, resolve, sep } from 'node:path';
 
 import type { GossipError } from '../errors.ts';
 import { TransportError } from '../errors.ts';
-import type { Exposure, FileStore, ReadingRules } from '../files.ts';
+import type { Exposure, FileStore, ReadingRules, TextPiece } from '../files.ts';
 import { encodingOf, EXPOSED_FILE, FILE_STREAMS, fileText } from '../files.ts';
 import { decodePieces } from '../lines.ts';
 import { openDurable, syncDurable } from './durable-file.ts';
@@ -53,13 +53,13 @@ export function nodeFiles(): FileStore {
     },
     [FILE_STREAMS]: {
       read: (path, mayBeExposed = false) => readLog(full(path), path, mayBeExposed),
+      append: (path, piece, mayBeExposed) =>
+        append(full(path), piece, mayBeExposed).catch((error: unknown) => {
+          throw fileError('write', path, error);
+        }),
       replace: (path, pieces) => replaceWith(full(path), path, pieces),
       volume: {
         exposure: async (path) => exposureOf(await stat(full(path))),
-        appendExposed: (path, text) =>
-          append(full(path), text, true).catch((error: unknown) => {
-            throw fileError('write', path, error);
-          }),
         edit: (path, work) => editFile(full(path), work),
         remove: (path) =>
           unlink(full(path)).then(
@@ -165,7 +165,7 @@ function isForeign({ uid }: Stats): boolean {
 }
 
 /** Checks the open handle, so that the file cannot be swapped between the check and the write. */
-async function append(path: string, text: string, mayBeExposed = false): Promise<void> {
+async function append(path: string, text: TextPiece, mayBeExposed = false): Promise<void> {
   const file = await openDurable(path, 'a+', PRIVATE);
   try {
     const stats = await file.stat();
@@ -188,10 +188,10 @@ async function append(path: string, text: string, mayBeExposed = false): Promise
 async function replaceWith(
   path: string,
   named: string,
-  pieces: AsyncIterable<string>,
+  pieces: AsyncIterable<TextPiece>,
 ): Promise<void> {
   let theirs: unknown;
-  const watched = async function* (): AsyncGenerator<string, void> {
+  const watched = async function* (): AsyncGenerator<TextPiece, void> {
     try {
       yield* pieces;
     } catch (error) {
@@ -206,7 +206,7 @@ async function replaceWith(
 /** Syncs before renaming, so that a power failure leaves either the old file or the new one. */
 async function replace(
   named: string,
-  pieces: Iterable<string> | AsyncIterable<string>,
+  pieces: Iterable<TextPiece> | AsyncIterable<TextPiece>,
 ): Promise<void> {
   const path = await finalPath(named);
   const beside = `${path}.new`;

@@ -228,7 +228,7 @@ export class LogContents {
     memory: readonly TableMemory[],
     pace: Pace | null,
     confirm: () => Promise<void>,
-  ): AsyncGenerator<string, void> {
+  ): AsyncGenerator<Uint8Array, void> {
     const meanwhile: Change[][] = [];
     let isFirst = true;
     for await (const { writer, isLast } of this.#pieces(followed(entries, meanwhile))) {
@@ -259,9 +259,9 @@ export class LogContents {
         for (const { settle } of changes) settle?.();
         return;
       }
-      const text = (this.#hasHead ? '' : logHead(this.#label)) + writer.asAppendix(this.#mayBeCut);
+      const bytes = writer.asAppendix(this.#hasHead ? '' : logHead(this.#label), this.#mayBeCut);
       this.#mayBeCut = true;
-      await this.#file.append(text);
+      await this.#file.append(bytes);
       this.#mayBeCut = false;
       this.#hasHead = true;
       saved?.push(changes);
@@ -269,11 +269,12 @@ export class LogContents {
     }
   }
 
-  /** Formats entries, piece by piece. There is at least one. */
+  /** Formats entries, piece by piece. There is at least one, and each is valid until the next. */
   async *#pieces(changes: Iterable<Change>): AsyncGenerator<Piece, void> {
     const all = changes[Symbol.iterator]();
-    for (let isLast = false; !isLast;) {
-      const piece: Piece = { writer: new LogWriter(), changes: [], isLast };
+    const writer = new LogWriter();
+    for (let isLast = false; !isLast; writer.clear()) {
+      const piece: Piece = { writer, changes: [], isLast };
       await this.#inSlices(fill(piece, all, this.#needed));
       ({ isLast } = piece);
       yield piece;

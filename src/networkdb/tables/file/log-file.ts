@@ -1,4 +1,3 @@
-import { textBytes } from '../../../codec/index.ts';
 import type {
   EditedFile,
   Exposure,
@@ -6,9 +5,10 @@ import type {
   FileState,
   FileStore,
   FileStreams,
+  TextPiece,
 } from '../../../runtime/index.ts';
 import { FILE_STREAMS } from '../../../runtime/index.ts';
-import { FileFullError, MAX_WHOLE_BYTES, settled, wholeTexts } from './whole-texts.ts';
+import { FileFullError, MAX_WHOLE_BYTES, sizeOf, wholeTexts } from './whole-texts.ts';
 
 /** A file of text that one process at a time appends to and replaces. It knows nothing of tables. */
 export class LogFile {
@@ -81,20 +81,18 @@ export class LogFile {
     this.#left = this.bytes > 0 ? found : null;
   }
 
-  async append(text: string): Promise<void> {
-    const [before, bytes] = [this.#left, textBytes(text)];
+  async append(piece: TextPiece): Promise<void> {
+    const [before, bytes] = [this.#left, sizeOf(piece)];
     if (this.bytes + bytes > this.maxBytes) throw new FileFullError(this.path);
     this.#left = null;
-    const { volume } = this.#streams;
-    if (this.#mayBeExposed && volume !== undefined) await volume.appendExposed(this.path, text);
-    else await settled((done) => this.#files.append(this.path, text, done));
+    await this.#streams.append(this.path, piece, this.#mayBeExposed);
     this.bytes += bytes;
-    if (text === '') this.#left = before;
+    if (bytes === 0) this.#left = before;
     else await this.#noteState(before === null ? undefined : before.bytes + bytes);
   }
 
   /** Puts a new file in place once it is complete. If `pieces` throws, the old one stays. */
-  async replace(pieces: AsyncIterable<string> | Iterable<string>): Promise<void> {
+  async replace(pieces: AsyncIterable<TextPiece> | Iterable<TextPiece>): Promise<void> {
     const size = { bytes: 0 };
     await this.#streams.replace(this.path, measured(pieces, size));
     this.bytes = size.bytes;
@@ -169,12 +167,12 @@ export class LogFile {
 
 const MAX_READS = 10;
 
-async function* measured(
-  pieces: AsyncIterable<string> | Iterable<string>,
+async function* measured<Piece extends TextPiece>(
+  pieces: AsyncIterable<Piece> | Iterable<Piece>,
   size: { bytes: number },
-): AsyncGenerator<string, void> {
+): AsyncGenerator<Piece, void> {
   for await (const piece of pieces) {
-    size.bytes += textBytes(piece);
+    size.bytes += sizeOf(piece);
     yield piece;
   }
 }

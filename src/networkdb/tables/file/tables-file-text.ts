@@ -1,12 +1,12 @@
 import type { KeptBytes, Space, TableMemory } from '../../../codec/index.ts';
 import {
   arrayOf,
+  ByteWriter,
   crc32,
   fromDigits,
   keepBytes,
   NO_BYTES,
   serialRangesOf,
-  textBytes,
   toHex,
   writeUint32,
 } from '../../../codec/index.ts';
@@ -64,9 +64,13 @@ export function logHead(label: string, version: number = 1): string {
 
 /** Formats an entry, without a newline. */
 export function entryLine(entry: EntryPlace & EntryVersion): string {
+  return lineOf(itemsOf(entry));
+}
+
+function itemsOf(entry: EntryPlace & EntryVersion): readonly unknown[] {
   const { space, table, key, owner, time, isDeleted } = entry;
   const shown = isDeleted ? null : keptValueText(keptPayloadOf(entry));
-  return lineOf([networkOf(space), table, key, shown, owner, time, ...lastItemsOf(entry)]);
+  return [networkOf(space), table, key, shown, owner, time, ...lastItemsOf(entry)];
 }
 
 function lastItemsOf(entry: EntryPlace & EntryVersion): readonly unknown[] {
@@ -90,16 +94,32 @@ function lineOf(list: readonly unknown[]): string {
   return `${checksumOf(text)} ${text}`;
 }
 
-/** Collects the lines of a file, or of an addition to one. */
+/**
+ * Collects the lines of one write to the file, and can be reused for the next. It keeps them as bytes: strings would
+ * outlive a young collection while they wait for the disk, and then stay in the heap until a full one.
+ */
 export class LogWriter {
-  /** Size of the lines so far. */
-  bytes = 0;
-  readonly #lines: string[] = [];
+  readonly #out = new ByteWriter(NO_BYTES);
   #version = 1;
+
+  /** Size of the lines so far. */
+  get bytes(): number {
+    return this.#out.length;
+  }
+
+  /** Starts the next write, which overwrites the bytes of the last. */
+  clear(): void {
+    this.#out.begin();
+    this.#version = 1;
+  }
 
   /** @returns the size of its line */
   addEntry(entry: EntryPlace & EntryVersion): number {
-    return this.#add(entry.space, entryLine(entry));
+    const before = this.bytes;
+    const list = encoded(JSON.stringify(itemsOf(entry)));
+    this.#out.put(checksumOfBytes(list)).byte(SPACE).put(list);
+    this.#endLine(entry.space);
+    return this.bytes - before;
   }
 
   addMemory({ space, table, cutoff, seen, date }: TableMemory): void {
@@ -110,30 +130,46 @@ export class LogWriter {
       seen.flat(),
       ...(isExpiring(space) ? [date] : []),
     ];
-    this.#add(space, table === ALL_TABLES ? recordLine(space, cutoff) : SEEN_MARK + lineOf(list));
+    const line = table === ALL_TABLES ? recordLine(space, cutoff) : SEEN_MARK + lineOf(list);
+    this.#out.put(encoded(line));
+    this.#endLine(space);
   }
 
-  asFile(label: string): string {
-    return logHead(label, this.#version) + this.#lines.join('');
+  /** Ends the first write of a new file. */
+  asFile(label: string): Uint8Array {
+    return this.#after(logHead(label, this.#version));
   }
 
-  /** @param mayFollowCut - whether the file may end in a line that was cut short. The leading newline ends that line */
-  asAppendix(mayFollowCut = false): string {
-    return `\n${mayFollowCut ? `${CUT_MARK}\n` : ''}${this.asLines()}`;
+  /** Ends a later write of a new file. */
+  asLines(): Uint8Array {
+    return this.#after(this.#versionLine);
   }
 
-  /** For a later piece of a new file. */
-  asLines(): string {
-    const version = this.#version === 1 ? '' : `${VERSION_WORD} ${this.#version}\n`;
-    return version + this.#lines.join('');
+  /**
+   * Ends an append.
+   *
+   * @param head - the header, if the file lacks one
+   * @param mayFollowCut - whether the file may end in a line that was cut short. The leading newline ends that line
+   */
+  asAppendix(head: string, mayFollowCut: boolean): Uint8Array {
+    return this.#after(`${head}\n${mayFollowCut ? `${CUT_MARK}\n` : ''}${this.#versionLine}`);
   }
 
-  #add(space: Space, line: string): number {
+  get #versionLine(): string {
+    return this.#version === 1 ? '' : `${VERSION_WORD} ${this.#version}\n`;
+  }
+
+  #endLine(space: Space): void {
     if (isExpiring(space)) this.#version = 2;
-    const bytes = textBytes(line) + 1;
-    this.#lines.push(`${line}\n`);
-    this.bytes += bytes;
-    return bytes;
+    this.#out.byte(LINE_FEED);
+  }
+
+  /** Puts a text before the lines. It names their version, so it cannot be written first. */
+  #after(text: string): Uint8Array {
+    const [start, length] = [encoded(text), this.bytes];
+    const { bytes, at } = this.#out.put(start);
+    bytes.copyWithin(start.length, 0, length).set(start);
+    return bytes.subarray(0, at);
   }
 }
 
@@ -391,7 +427,11 @@ function encoded(text: string): Uint8Array {
 }
 
 function checksumOf(text: string): string {
-  writeUint32(checksumBytes, 0, crc32(encoded(text)));
+  return checksumOfBytes(encoded(text));
+}
+
+function checksumOfBytes(bytes: Uint8Array): string {
+  writeUint32(checksumBytes, 0, crc32(bytes));
   return toHex(checksumBytes);
 }
 
@@ -401,6 +441,8 @@ const CUTOFF_MARK = '#cutoff ';
 const CUT_MARK = `${SPARE_MARK}cut`;
 const SEEN_MARK = '#seen ';
 const MAX_DAMAGED = 16;
+const SPACE = 0x20;
+const LINE_FEED = 0x0a;
 const encoder = new TextEncoder();
 /** Saves an allocation for each line. */
 const scratch = new Uint8Array(8_192);

@@ -1,5 +1,5 @@
 import { textBytes } from '../../../codec/index.ts';
-import type { FileStore, FileStreams } from '../../../runtime/index.ts';
+import type { FileStore, FileStreams, TextPiece } from '../../../runtime/index.ts';
 import { TransportError } from '../../../runtime/index.ts';
 
 /*
@@ -28,16 +28,26 @@ export function wholeTexts(files: FileStore): FileStreams {
       for (let at = 0; at < text.length; at += PIECE_LENGTH)
         yield text.slice(at, at + PIECE_LENGTH);
     },
+    append: (path, piece) => settled((done) => files.append(path, textOf(piece), done)),
     async replace(path, pieces) {
       let [text, bytes] = ['', 0];
       for await (const piece of pieces) {
-        bytes += textBytes(piece);
+        bytes += sizeOf(piece);
         if (bytes > MAX_WHOLE_BYTES) throw new FileFullError(path);
-        text += piece;
+        text += textOf(piece);
       }
       await settled((done) => files.write(path, text, done));
     },
   };
+}
+
+/** The bytes that a piece takes in a file. */
+export function sizeOf(piece: TextPiece): number {
+  return typeof piece === 'string' ? textBytes(piece) : piece.length;
+}
+
+export function textOf(piece: TextPiece): string {
+  return typeof piece === 'string' ? piece : decoder.decode(piece);
 }
 
 /** Waits for a call of a store. */
@@ -45,5 +55,6 @@ export async function settled(begin: (done: (error: Error | null) => void) => vo
   return new Promise((resolve, reject) => begin((error) => (error ? reject(error) : resolve())));
 }
 
+const decoder = new TextDecoder();
 const READING = { maxBytes: MAX_WHOLE_BYTES, isLog: true };
 const PIECE_LENGTH = 262_144;

@@ -1,6 +1,7 @@
 import type { Table } from '../../../../src/index.ts';
 import { utf8 } from '../../../../src/index.ts';
 import { logHead, LogReader } from '../../../../src/networkdb/tables/file/tables-file-text.ts';
+import { textOf } from '../../../../src/networkdb/tables/file/whole-texts.ts';
 import type {
   Clock,
   FileLock,
@@ -53,7 +54,7 @@ export class Disk extends SmallVolume {
       const all: string[] = [];
       this.steps.push('open');
       await this.onReplace?.();
-      for await (const piece of pieces) all.push(piece);
+      for await (const piece of pieces) all.push(textOf(piece));
       this.steps.push('replace');
       if (!this.canReplace) throw FAILURE;
       await streams.replace(
@@ -90,17 +91,18 @@ export class Disk extends SmallVolume {
       },
       release: (done) => done(),
     };
-    const append: FileStore['append'] = (path, text, done) => {
-      this.appended += text;
-      clock.schedule(this.appendMs, () => store.append(path, text, done));
+    const append: FileStreams['append'] = async (path, piece, mayBeExposed) => {
+      this.appended += textOf(piece);
+      await new Promise<void>((done) => clock.schedule(this.appendMs, done));
+      await streams.append(path, piece, mayBeExposed);
     };
     return {
       ...store,
       lock: () => lock,
-      append: listed('append', append),
       [FILE_STREAMS]: {
         ...streams,
         read,
+        append: listed('append', append),
         replace,
         volume: { ...volume, edit: listed('edit', edit) },
       },

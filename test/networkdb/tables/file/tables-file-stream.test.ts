@@ -10,8 +10,12 @@ import type { Table } from '../../../../src/index.ts';
 import { NetworkDB, utf8 } from '../../../../src/index.ts';
 import { LogFile } from '../../../../src/networkdb/tables/file/log-file.ts';
 import { logHead } from '../../../../src/networkdb/tables/file/tables-file-text.ts';
-import { MAX_WHOLE_BYTES, wholeTexts } from '../../../../src/networkdb/tables/file/whole-texts.ts';
-import type { Clock, FileStore } from '../../../../src/runtime/index.ts';
+import {
+  MAX_WHOLE_BYTES,
+  textOf,
+  wholeTexts,
+} from '../../../../src/networkdb/tables/file/whole-texts.ts';
+import type { Clock, FileStore, FileStreams } from '../../../../src/runtime/index.ts';
 import { FILE_STREAMS } from '../../../../src/runtime/index.ts';
 import type { World } from '../../../../src/simulator/index.ts';
 import { MemoryFiles, simulate } from '../../../../src/simulator/index.ts';
@@ -27,13 +31,12 @@ class SlowDisk extends MemoryFiles {
 
   override store(clock: Clock): FileStore {
     const store = super.store(clock);
-    const read = (path: string): AsyncIterable<string> => wholeTexts(store).read(path);
-    const replace = async (path: string, pieces: AsyncIterable<string>): Promise<void> => {
+    const replace: FileStreams['replace'] = async (path, pieces) => {
       let text = '';
       this.isReplacing = true;
       try {
         for await (const piece of pieces) {
-          text += piece;
+          text += textOf(piece);
           await new Promise<void>((done) => clock.schedule(1_000, done));
         }
         this.set(path, text);
@@ -41,7 +44,7 @@ class SlowDisk extends MemoryFiles {
         this.isReplacing = false;
       }
     };
-    return { ...store, [FILE_STREAMS]: { read, replace } };
+    return { ...store, [FILE_STREAMS]: { ...wholeTexts(store), replace } };
   }
 }
 
@@ -102,7 +105,7 @@ for (const ending of ['stop', 'leave', 'close'] as const) {
         const { node, table } = await start(world, files);
         for (const key of ['a', 'b', 'c']) table.set(key, run + LARGE);
         await node.db[ending]();
-        node.crash();
+        if (ending === 'leave') node.crash();
         sizes.push(Math.round((files.get(PATH) ?? '').length / (3 * LARGE.length)));
       }
       assert.deepEqual(sizes, [1, 2, 3, 1, 2]);

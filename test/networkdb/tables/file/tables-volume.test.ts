@@ -12,7 +12,8 @@ import {
   LogReader,
 } from '../../../../src/networkdb/tables/file/tables-file-text.ts';
 import { spaceOf } from '../../../../src/networkdb/store/spaces.ts';
-import type { Clock, FileStore } from '../../../../src/runtime/index.ts';
+import type { Clock, FileStore, FileStreams } from '../../../../src/runtime/index.ts';
+import { FILE_STREAMS } from '../../../../src/runtime/index.ts';
 import { randomBelow, SeededRandom } from '../../../../src/runtime/index.ts';
 import type { World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
@@ -277,10 +278,12 @@ test('a node warns when changes wait for seconds to be saved, but not under stea
   class SlowVolume extends SmallVolume {
     override store(clock: Clock): FileStore {
       const store = super.store(clock);
-      return {
-        ...store,
-        append: (...call) => void clock.schedule(delayMs, () => store.append(...call)),
+      const streams = store[FILE_STREAMS] as FileStreams;
+      const append: FileStreams['append'] = async (...call) => {
+        await new Promise<void>((done) => clock.schedule(delayMs, done));
+        await streams.append(...call);
       };
+      return { ...store, [FILE_STREAMS]: { ...streams, append } };
     }
   }
   await simulate({ seed: 1, nodes: 0 }, async (world) => {
