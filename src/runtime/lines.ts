@@ -58,40 +58,36 @@ class PieceDecoder {
   }
 }
 
+/** One piece of a text, split at its line endings. The first part continues the `rest` of the pieces before it. */
+export interface LineParts {
+  /** The parts that end a line. */
+  readonly ended: readonly string[];
+  /** What follows the last line ending. */
+  readonly rest: string;
+}
+
 /**
- * Splits text at LF, CRLF or CR.
+ * Splits text at LF, CRLF or CR. The end of the text ends a line too. The reader joins the parts of a line, because
+ * only it knows when a line can no longer be valid.
  *
- * @param maxLength - a longer line is cut one character past this, so that the reader can tell
- * @returns the lines that each piece completes. The text after the last line ending is a line too
  * @throws SyntaxError that names the first line that is not in the text's encoding
  */
-export async function* linesOf(
-  pieces: AsyncIterable<string>,
-  maxLength: number,
-): AsyncGenerator<readonly string[], void> {
-  let [open, count, endsInReturn] = ['', 0, false];
-  const extended = (more: string): string =>
-    open + more.slice(0, Math.max(0, maxLength + 1 - open.length));
+export async function* splitLines(pieces: AsyncIterable<string>): AsyncGenerator<LineParts, void> {
+  let [count, endsInReturn] = [0, false];
   try {
     for await (const piece of pieces) {
       if (piece === '') continue;
       const text: string = endsInReturn && piece.startsWith('\n') ? piece.slice(1) : piece;
       endsInReturn = text.endsWith('\r');
-      const parts = text.split(text.includes('\r') ? /\r\n?|\n/ : '\n');
-      const rest = parts.pop() as string;
-      const lines = parts.map((part) => {
-        const line = extended(part);
-        open = '';
-        return line;
-      });
-      open = extended(rest);
-      count += lines.length;
-      if (lines.length > 0) yield lines;
+      const ended = text.split(text.includes('\r') ? /\r\n?|\n/ : '\n');
+      const rest = ended.pop() as string;
+      count += ended.length;
+      yield { ended, rest };
     }
   } catch (error) {
     if (!(error instanceof EncodingError)) throw error;
     const text = `line ${count + 1} is not ${error.message}: save the file as UTF-8`;
     throw new SyntaxError(text, { cause: error });
   }
-  yield [open];
+  yield { ended: [''], rest: '' };
 }

@@ -36,6 +36,12 @@ export function printable(text: string): string {
   });
 }
 
+/** The start of a text from a file or a user, short enough to be quoted in a message. */
+export function excerpt(text: string): string {
+  return text.length > EXCERPT_LENGTH ? `${text.slice(0, EXCERPT_LENGTH).toWellFormed()}…` : text;
+}
+
+const EXCERPT_LENGTH = 100;
 const BEYOND_ASCII = /[\u0080-\uffff]/;
 const UNPRINTABLE = /[\p{C}\p{Zl}\p{Zp}]/u;
 const EACH_UNPRINTABLE = /[\p{C}\p{Zl}\p{Zp}]/gu;

@@ -24,6 +24,8 @@ export const ELSEWHERE: Readonly<Record<string, readonly Test[]>> = {
   'deleted lasting entries': [
     ['networkdb/tables/file/tables-file-promises', 'forgotten deletes hold'],
   ],
+  // A file with fewer tables is read.
+  'One backup may have 100,000 tables': [['tools/cli/backup', 'too many tables']],
   // When a peer's memory closes the gaps, the ranges merge and the doubt ends.
   'ranges of serial numbers': [['networkdb/store/forgotten-deletes', 'at the limit of ranges']],
   // The latest logout holds at another member, and so does that of a real session.

@@ -2,15 +2,21 @@ import assert from 'node:assert/strict';
 import { Readable } from 'node:stream';
 import { test } from 'node:test';
 
-import { decodePieces, linesOf } from '../../src/runtime/index.ts';
+import { decodePieces, splitLines } from '../../src/runtime/index.ts';
 
-async function read(bytes: Buffer, chunkBytes: number, maxLength = 100): Promise<string[]> {
+async function read(bytes: Buffer, chunkBytes: number): Promise<string[]> {
   const chunks: Buffer[] = [];
   for (let at = 0; at < bytes.length; at += chunkBytes)
     chunks.push(bytes.subarray(at, at + chunkBytes));
   const all: string[] = [];
-  for await (const lines of linesOf(decodePieces(Readable.from(chunks)), maxLength))
-    all.push(...lines);
+  let open = '';
+  for await (const { ended, rest } of splitLines(decodePieces(Readable.from(chunks)))) {
+    for (const part of ended) {
+      all.push(open + part);
+      open = '';
+    }
+    open += rest;
+  }
   return all;
 }
 
@@ -23,10 +29,6 @@ test('lines are the same in every encoding, wherever the chunks end', async () =
       assert.deepEqual(await read(bytes, chunkBytes), ['a', 'ä😀\ufffd', '', '', 'last']);
     }
   }
-});
-
-test('a long line is cut one character past the limit', async () => {
-  assert.deepEqual(await read(Buffer.from('abcdefgh\nabc\n'), 2, 3), ['abcd', 'abc', '']);
 });
 
 test('invalid bytes are refused with their line', async () => {

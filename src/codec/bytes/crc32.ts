@@ -14,10 +14,10 @@ const TABLE: Uint32Array = new Uint32Array(256).map((_, byte) => {
   return value;
 });
 
-/** CRC-32 of `bytes`, 0 to 2^32 - 1. */
-export function crc32(bytes: Uint8Array): number {
-  if (bytes.length > MAX_LOOP_BYTES && native !== undefined) return native(bytes);
-  let crc = 0xffffffff;
+/** CRC-32 of `bytes`, 0 to 2^32 - 1. @param before - the CRC of the bytes that precede them */
+export function crc32(bytes: Uint8Array, before: number = 0): number {
+  if (bytes.length > MAX_LOOP_BYTES && native !== undefined) return native(bytes, before);
+  let crc = ~before;
   for (let i = 0; i < bytes.length; i += 1) {
     crc = (crc >>> 8) ^ (TABLE[(crc ^ (bytes[i] as number)) & 0xff] as number);
   }

@@ -4,6 +4,8 @@ import { nodeFiles } from '../../runtime/node/index.ts';
 import { checkInterval, every } from './every.ts';
 import { readableSeeds, splitSeeds } from './written-seeds.ts';
 
+const MAX_WARNINGS = 20;
+
 /** How to follow a file. */
 export interface FileOptions {
   /**
@@ -32,7 +34,17 @@ export function file(path: string, options: FileOptions = {}): Seeds {
   return (node, signal) => {
     const find = async (): Promise<readonly string[]> => {
       const text = await readText(path, (doubt) => node.warn(doubt, { source: path }), files);
-      return readableSeeds(splitSeeds(text), path, node);
+      // A wrong file would otherwise raise a warning for each of its words, at every read.
+      let faults = 0;
+      const warn: typeof node.warn = (...fault) => {
+        if ((faults += 1) <= MAX_WARNINGS) node.warn(...fault);
+      };
+      const seeds = readableSeeds(splitSeeds(text), path, { ...node, warn });
+      if (faults > MAX_WARNINGS)
+        node.warn(`${path} has ${faults} invalid entries: is it a list of seeds?`, {
+          source: path,
+        });
+      return seeds;
     };
     return every(everyMs, find)(node, signal);
   };

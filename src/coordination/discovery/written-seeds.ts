@@ -1,5 +1,6 @@
 import type { Seeker } from '../../memberlist/index.ts';
 import { parseJoinTarget } from '../../memberlist/index.ts';
+import { excerpt } from '../../runtime/index.ts';
 
 /** One entry of a seed list in text form. */
 export interface WrittenSeed {
@@ -39,7 +40,7 @@ function unquoted(text: string): string {
 /** Says what is wrong if an entry is only a port, as in `host 7946`. @param before - the entry before it */
 export function portMistake(text: string, before: string | undefined): string | null {
   if (!/^:?\d{1,5}$/.test(text)) return null;
-  const host = before !== undefined && /^[\w.-]*[\w]$/.test(before) ? before : 'HOST';
+  const host = before !== undefined && /^[\w.-]*[\w]$/.test(before) ? excerpt(before) : 'HOST';
   return `${text} is a port without a host: write ${host}:${text.replace(':', '')}`;
 }
 
@@ -52,7 +53,7 @@ export function readableSeeds(
   return seeds.flatMap(({ text, line }, at) => {
     const mistake = portMistake(text, seeds[at - 1]?.text);
     if (mistake === null && isAddress(text, node.port)) return [text];
-    const shown = maySecretBeIn(text) ? 'a URL' : JSON.stringify(text);
+    const shown = maySecretBeIn(text) ? 'a URL' : JSON.stringify(excerpt(text));
     const problem = mistake ?? `${shown} is not an address`;
     node.warn(`${source}, line ${line}: ${problem}`, { source, line });
     return [];

@@ -1,6 +1,7 @@
 import type { Address, GossipError, Resolver } from '../../runtime/index.ts';
 import {
   canonicalHost,
+  excerpt,
   isLinkLocalV6,
   LINK_LOCAL_PROBLEM,
   StateError,
@@ -80,9 +81,11 @@ function checked(host: unknown, port: number, target: JoinTarget): Address {
 }
 
 const ANY_PORT = 1;
-const HOST_NAME = /^[^\s:[\]/]+$/;
+/** No resolver takes a longer name, or one with a zero byte. Damaged files have both. */
+const HOST_NAME = /^[^\0\s:[\]/]{1,255}$/;
 
 function invalid(target: JoinTarget, why?: string): StateError {
-  const text = `not a join target: ${JSON.stringify(target)}${why === undefined ? '' : `: ${why}`}`;
+  const shown = JSON.stringify(typeof target === 'string' ? excerpt(target) : target);
+  const text = `not a join target: ${shown}${why === undefined ? '' : `: ${why}`}`;
   return new StateError('ERR_ARGUMENT_INVALID', text, { target });
 }

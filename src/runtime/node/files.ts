@@ -108,7 +108,7 @@ async function readShared(
   if (!isTrusted) refuseIfOpen(stats, ownFile === undefined ? '' : FIXED_MODES);
   const file = await open(path);
   try {
-    const text = fileText(await file.readFile(), isLog);
+    const text = fileText(await readAtMost(file, maxBytes), isLog);
     if (isTrusted || !isOpenFor(stats, READ_BY_ALL) || warnedPaths.has(path)) return { text };
     if (MOUNTED_SECRET.test(await realpath(path).catch(() => path))) return { text };
     warnedPaths.add(path);
@@ -118,6 +118,18 @@ async function readShared(
   }
 }
 
+/** A pipe or a device reports no size, and may never end. */
+async function readAtMost(file: FileHandle, maxBytes: number): Promise<Uint8Array> {
+  const chunks: Uint8Array[] = [];
+  for (let bytes = 0; bytes <= maxBytes;) {
+    const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(CHUNK_BYTES));
+    if (bytesRead === 0) return Buffer.concat(chunks);
+    chunks.push(Buffer.from(buffer.subarray(0, bytesRead)));
+    bytes += bytesRead;
+  }
+  throw new Error(`the file is too large (over ${maxBytes} bytes)`);
+}
+
 async function* readLog(
   path: string,
   named: string,
@@ -125,6 +137,9 @@ async function* readLog(
 ): AsyncGenerator<string, void> {
   let file: FileHandle | undefined;
   try {
+    // Opening a pipe would wait for a writer, and a compaction would replace a device such as /dev/null.
+    const stats = await stat(path);
+    if (!stats.isFile() && !stats.isDirectory()) throw new Error('it is not a regular file');
     file = await open(path);
     if (!mayBeExposed) refuseIfOpen(await file.stat(), FIXED_MODES);
     yield* decodePieces(
@@ -279,6 +294,7 @@ const MOUNTED_SECRET = /^\/run\/secrets\/|\/\.\.\d{4}_[\d_.]+\//;
 const FIXED_MODES =
   '. If its volume has fixed modes, as SMB does, mount that with file_mode=0600, or set tables.trustVolume';
 const MAX_FILE_BYTES = 1024 * 1024;
+const CHUNK_BYTES = 16_384;
 const PIECE_BYTES = 262_144;
 const PRIVATE = 0o600;
 const ANY_BY_OTHERS = 0o077;

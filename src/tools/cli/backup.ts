@@ -1,6 +1,6 @@
-import { decodePieces, linesOf } from '../../runtime/index.ts';
+import { decodePieces, splitLines } from '../../runtime/index.ts';
 import type { NumberedEntry } from './export-format.ts';
-import { ExportReader, MAX_LINE_LENGTH } from './export-format.ts';
+import { ExportReader } from './export-format.ts';
 import { isJson } from './json-tables.ts';
 import type { Scratch } from './spool.ts';
 import { compareNames, Spool } from './spool.ts';
@@ -21,6 +21,9 @@ export interface Backup {
   readonly tables: ReadonlyMap<string, ReadonlyMap<string, BackupTable>>;
 }
 
+/** Unlike the entries, the list of tables stays in memory. */
+const MAX_TABLES = 100_000;
+
 /** Reads a backup in UTF-8 or UTF-16, with any line endings. @throws SyntaxError that names a bad line */
 export async function readBackup(
   chunks: AsyncIterable<Uint8Array>,
@@ -31,16 +34,21 @@ export async function readBackup(
   const reader = new ExportReader();
   let last: NumberedEntry | undefined;
   let isAscending = true;
+  let tableCount = 0;
   try {
-    for await (const lines of linesOf(decodePieces(chunks), MAX_LINE_LENGTH)) {
-      for (const line of lines) {
-        const entry = reader.read(line);
+    for await (const { ended, rest } of splitLines(decodePieces(chunks))) {
+      for (const part of ended) {
+        const entry = reader.read(part);
         if (entry === null) continue;
-        noteTable(tables, entry);
+        if (noteTable(tables, entry) && (tableCount += 1) > MAX_TABLES)
+          throw new SyntaxError(
+            `line ${entry.line}: a file may have ${MAX_TABLES} tables, so split this one`,
+          );
         entries.add(entry);
         isAscending &&= last === undefined || byPlace(last, entry) < 0;
         last = entry;
       }
+      reader.add(rest);
     }
     reader.end();
     if (!isAscending) refuseRepeats(entries);
@@ -51,14 +59,17 @@ export async function readBackup(
   return { entries, tables };
 }
 
-function noteTable(tables: Map<string, Map<string, BackupTable>>, entry: NumberedEntry): void {
+/** @returns whether the table is new */
+function noteTable(tables: Map<string, Map<string, BackupTable>>, entry: NumberedEntry): boolean {
   const named = tables.get(entry.network) ?? new Map<string, BackupTable>();
+  const isNew = !named.has(entry.table);
   const table = named.get(entry.table) ?? { first: { ...entry, value: '' } };
   tables.set(entry.network, named.set(entry.table, table));
   if ('expiresAt' in entry !== 'expiresAt' in table.first)
     throw new SyntaxError(`line ${entry.line}: all entries of a table have "expiresAt", or none`);
   if (table.notJson === undefined && typeof entry.value === 'string' && !isJson(entry.value))
     table.notJson = { ...entry, value: '' };
+  return isNew;
 }
 
 function refuseRepeats(entries: Iterable<NumberedEntry>): void {

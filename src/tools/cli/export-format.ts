@@ -1,4 +1,5 @@
-import { utf8Length } from '../../runtime/index.ts';
+import { MAX_NAME_BYTES } from '../../networkdb/index.ts';
+import { excerpt, utf8Length } from '../../runtime/index.ts';
 import type { Change, Value } from './change.ts';
 
 /*
@@ -26,8 +27,18 @@ export const LAST_LINE = '{"end":true}\n';
 
 /** A member takes 8 MiB as the body of one query, which leaves this much for a value as JSON. */
 const MAX_VALUE_BYTES = 7 * 1024 * 1024;
-/** Fits such a value with all of its characters escaped. */
-export const MAX_LINE_LENGTH: number = 7 * MAX_VALUE_BYTES;
+/** Fits everything on a line but the value. */
+const MAX_SHORT_LENGTH = 65_536;
+/** An escape takes up to six characters, for at least one byte. */
+const ESCAPE_EXTRA = 5;
+/** Fits the largest value with all of its characters escaped. */
+const MAX_LINE_LENGTH = 6 * MAX_VALUE_BYTES + MAX_SHORT_LENGTH;
+/** Far more than an entry has. Parsed, each item of a long list takes many times the memory of its text. */
+const MAX_ITEMS = 64;
+
+const VALUE_RULE = '"value" must be text, or {"hex":"…"} for bytes';
+const START_RULE = `an export starts with ${FIRST_LINE.trim()}`;
+const NOT_AN_OBJECT = 'it is not a JSON object';
 
 /** The years 2001 to 5138 in seconds. As milliseconds they are long past, so `--prune` would delete the key. */
 const SECONDS = { from: 1e9, to: 1e11 };
@@ -44,34 +55,43 @@ export function entryLine(entry: SavedEntry): string {
   return `${JSON.stringify(entry).replace(/[^ -~]/g, escape)}\n`;
 }
 
-/** Reads a backup line by line. */
+/** Reads a backup line by line. It refuses a line as soon as that cannot be valid, so its memory is bounded. */
 export class ExportReader {
-  #line = 0;
+  #line = 1;
   #place: 'before' | 'within' | 'after' = 'before';
+  /** The current line so far, without leading blanks. */
+  #text = '';
+  #backslashes = 0;
 
-  /** @returns the entry on the next line, if there is one @throws SyntaxError that names the line */
-  read(text: string): NumberedEntry | null {
-    const line = (this.#line += 1);
-    if (text.trim() === '') return null;
-    const fail = (problem: string): never => {
-      throw new SyntaxError(`line ${line}: ${problem}`);
-    };
-    if (text.length > MAX_LINE_LENGTH) fail('it is too long');
-    const fields = objectIn(text) ?? fail('it is not a JSON object');
-    if (this.#place === 'after') fail('it follows the end of the export');
-    if (this.#place === 'before') {
-      if (fields['format'] !== FORMAT) fail(`an export starts with ${FIRST_LINE.trim()}`);
-      if (fields['version'] !== 1) fail('this release reads only version 1 of the format');
-      this.#place = 'within';
-      return null;
-    }
-    if (fields['end'] === true) {
-      this.#place = 'after';
-      return null;
-    }
-    const problem = problemOf(fields);
-    if (problem !== null) fail(problem);
-    return Object.assign(fields as unknown as SavedEntry, { line });
+  /** Takes a part of the current line. @throws SyntaxError that names the line */
+  add(part: string): void {
+    const more = this.#text === '' ? part.trimStart() : part;
+    if (this.#text === '' && more !== '' && !more.startsWith('{')) this.#fail(NOT_AN_OBJECT);
+    if (more.includes('\0')) this.#fail(NOT_AN_OBJECT);
+    this.#text += more;
+    for (let at = more.indexOf('\\'); at >= 0; at = more.indexOf('\\', at + 1))
+      this.#backslashes += 1;
+    const { length } = this.#text;
+    if (length <= MAX_SHORT_LENGTH) return;
+    if (this.#place === 'before') this.#fail(START_RULE);
+    const leastBytes = length - ESCAPE_EXTRA * this.#backslashes;
+    if (length > MAX_LINE_LENGTH || leastBytes > MAX_VALUE_BYTES + MAX_SHORT_LENGTH)
+      this.#fail('the value is too large, or the line has no end');
+  }
+
+  /**
+   * Takes a line, or the part that ends it.
+   *
+   * @returns the entry on the line, if there is one
+   * @throws SyntaxError that names the line
+   */
+  read(part: string): NumberedEntry | null {
+    this.add(part);
+    const entry = this.#text === '' ? null : this.#parse(this.#text);
+    this.#text = '';
+    this.#backslashes = 0;
+    this.#line += 1;
+    return entry;
   }
 
   /** @throws SyntaxError unless the backup is whole */
@@ -80,6 +100,42 @@ export class ExportReader {
     if (this.#place === 'within')
       throw new SyntaxError(`it is cut short: the last line must be ${LAST_LINE.trim()}`);
   }
+
+  #parse(text: string): NumberedEntry | null {
+    if (text.length > MAX_SHORT_LENGTH && hasManyItems(text))
+      this.#fail(`it has too many items: ${VALUE_RULE}`);
+    const fields = objectIn(text) ?? this.#fail(NOT_AN_OBJECT);
+    if (this.#place === 'after') this.#fail('it follows the end of the export');
+    if (this.#place === 'before') {
+      if (fields['format'] !== FORMAT) this.#fail(START_RULE);
+      if (fields['version'] !== 1) this.#fail('this release reads only version 1 of the format');
+      this.#place = 'within';
+      return null;
+    }
+    if (fields['end'] === true) {
+      this.#place = 'after';
+      return null;
+    }
+    const problem = problemOf(fields);
+    if (problem !== null) this.#fail(problem);
+    return Object.assign(fields as unknown as SavedEntry, { line: this.#line });
+  }
+
+  #fail(problem: string): never {
+    throw new SyntaxError(`line ${this.#line}: ${problem}`);
+  }
+}
+
+/** Counts the brackets and commas outside the strings of a JSON text. */
+function hasManyItems(text: string): boolean {
+  let [count, isInString] = [0, false];
+  for (let at = 0; at < text.length && count <= MAX_ITEMS; at += 1) {
+    const sign = text[at];
+    if (sign === '"') isInString = !isInString;
+    else if (sign === '\\') at += 1;
+    else if (!isInString && (sign === ',' || sign === '[' || sign === '{')) count += 1;
+  }
+  return count > MAX_ITEMS;
 }
 
 function objectIn(text: string): Readonly<Record<string, unknown>> | null {
@@ -94,13 +150,16 @@ function objectIn(text: string): Readonly<Record<string, unknown>> | null {
 function problemOf(fields: Readonly<Record<string, unknown>>): string | null {
   const { network, table, key, value, expiresAt, ...others } = fields;
   const [unknown] = Object.keys(others);
-  if (unknown !== undefined) return `an entry has no field ${JSON.stringify(unknown.slice(0, 50))}`;
-  for (const [name, given] of Object.entries({ network, table, key })) {
+  if (unknown !== undefined) return `an entry has no field ${JSON.stringify(excerpt(unknown))}`;
+  for (const name of ['network', 'table', 'key'] as const) {
+    const given = { network, table, key }[name];
     if (typeof given !== 'string' || given === '') return `"${name}" must be text`;
+    if (utf8Length(given) > MAX_NAME_BYTES[name])
+      return `the name of a ${name} must have at most ${MAX_NAME_BYTES[name]} bytes`;
   }
   const { hex } = (value ?? {}) as { hex?: unknown };
   const isHex = typeof hex === 'string' && hex.length % 2 === 0 && !/[^\da-f]/i.test(hex);
-  if (typeof value !== 'string' && !isHex) return '"value" must be text, or {"hex":"…"} for bytes';
+  if (typeof value !== 'string' && !isHex) return VALUE_RULE;
   if (!isRestorable(value as Value)) return 'the value is too large';
   if (typeof expiresAt === 'number' && expiresAt >= SECONDS.from && expiresAt < SECONDS.to)
     return '"expiresAt" seems to be in seconds, but must be milliseconds since 1970';

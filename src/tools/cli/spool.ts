@@ -15,6 +15,8 @@ type Block = () => string;
 /** Text that a list keeps in memory, and that is sorted at once. */
 const MEMORY_LENGTH = 2 * 1024 * 1024;
 const BLOCK_LENGTH = 32_768;
+/** A merge holds one block of each run. Together they may have this length. */
+const MERGE_LENGTH = 16 * 1024 * 1024;
 
 /** A list of JSON values that can be read many times. Close it to free its file. */
 export class Spool<Item> implements Iterable<Item> {
@@ -26,6 +28,7 @@ export class Spool<Item> implements Iterable<Item> {
   #last: Item | undefined;
   #waiting: { readonly item: Item; readonly text: string }[] = [];
   #waitingLength = 0;
+  #longestBlock = BLOCK_LENGTH;
 
   /** @param compare - sorts the items. Equal ones, or all without it, stay in the order in which they were added */
   constructor(scratch: Scratch, compare?: (a: Item, b: Item) => number) {
@@ -43,6 +46,7 @@ export class Spool<Item> implements Iterable<Item> {
 
   [Symbol.iterator](): Iterator<Item, void> {
     this.#store();
+    this.#reduceRuns();
     return this.#merged(this.#runs);
   }
 
@@ -57,15 +61,36 @@ export class Spool<Item> implements Iterable<Item> {
     const [first] = waiting;
     if (first === undefined) return;
     if (last === undefined || (compare?.(last, first.item) ?? 0) > 0) this.#runs.push([]);
+    this.#keep(waiting, this.#runs.at(-1) ?? []);
+    [this.#last, this.#waiting, this.#waitingLength] = [waiting.at(-1)?.item, [], 0];
+  }
+
+  /** Adds items to the end of a run. */
+  #keep(items: Iterable<{ readonly text: string }>, run: Block[]): Block[] {
     let [texts, length]: [string[], number] = [[], 0];
-    for (const [at, { text }] of waiting.entries()) {
+    const endBlock = (): void => {
+      run.push(this.#blocks.keep(`[${texts.join()}]`));
+      this.#longestBlock = Math.max(this.#longestBlock, length);
+      [texts, length] = [[], 0];
+    };
+    for (const { text } of items) {
       texts.push(text);
       length += text.length;
-      if (length < BLOCK_LENGTH && at < waiting.length - 1) continue;
-      this.#runs.at(-1)?.push(this.#blocks.keep(`[${texts.join()}]`));
-      [texts, length] = [[], 0];
+      if (length >= BLOCK_LENGTH) endBlock();
     }
-    [this.#last, this.#waiting, this.#waitingLength] = [waiting.at(-1)?.item, [], 0];
+    if (texts.length > 0) endBlock();
+    return run;
+  }
+
+  /** Merges neighbouring runs until one block of each fits in memory. Large items that are out of order need this. */
+  #reduceRuns(): void {
+    const width = Math.max(2, Math.floor(MERGE_LENGTH / this.#longestBlock));
+    while (this.#runs.length > width) {
+      const runs = this.#runs.splice(0);
+      while (runs.length > 0)
+        this.#runs.push(this.#keep(asTexts(this.#merged(runs.splice(0, width))), []));
+      this.#last = undefined;
+    }
   }
 
   *#merged(runs: readonly (readonly Block[])[]): Generator<Item, void> {
@@ -81,6 +106,10 @@ export class Spool<Item> implements Iterable<Item> {
       yield (compare(a.head, b.head) <= 0 ? a : b).take();
     for (const rest of [a, b]) while (rest.head !== undefined) yield rest.take();
   }
+}
+
+function* asTexts(items: Iterable<unknown>): Generator<{ readonly text: string }, void> {
+  for (const item of items) yield { text: JSON.stringify(item) };
 }
 
 /** Keeps the first blocks in memory, and the others in a file if it can. */

@@ -57,6 +57,23 @@ test('a seed file may have any line endings, a BOM, whitespace, comments and ext
   }
 });
 
+test('a wrong file in place of the seeds raises a few short warnings', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'seeds-'));
+  const path = join(folder, 'peers.txt');
+  const words = Array.from({ length: 500 }, (_, at) => `${at}${at % 2 ? '!'.repeat(1_000) : '\0'}`);
+  writeFileSync(path, [...words, '10.0.0.5'].join('\n'), { mode: 0o600 });
+  const asking = new Asking(file(path));
+  try {
+    assert.deepEqual(await asking.next(), ['10.0.0.5']);
+    assert.equal(asking.warnings.length, 21);
+    assert.match(asking.warnings[20] ?? '', /has 500 invalid entries/);
+    assert.ok(asking.warnings.every(({ length }) => length < path.length + 200));
+  } finally {
+    await asking.end();
+    rmSync(folder, { recursive: true });
+  }
+});
+
 test('a variable lists names and addresses, and an invalid entry is skipped', async () => {
   const asking = fromEnvironment(' app, 10.0.0.5:7946 consul:x ,');
   assert.deepEqual(await asking.next(), ['app', '10.0.0.5:7946']);

@@ -15,6 +15,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 
 import type { GossipError } from '../../../src/runtime/index.ts';
+import { FILE_STREAMS } from '../../../src/runtime/index.ts';
 import { nodeFiles } from '../../../src/runtime/node/index.ts';
 import { runReal } from '../../support/drivers.ts';
 import { NEEDS_UNIX } from '../../support/systems.ts';
@@ -178,3 +179,13 @@ test(
     assert.match((await write('loop', 'x'))?.message ?? '', /too many symbolic links/);
   },
 );
+
+test('a device without an end is refused, as a small file and as a log', NEEDS_UNIX, async () => {
+  const files = nodeFiles();
+  const error = await new Promise<GossipError | null>((done) => {
+    files.read('/dev/zero', done, { ownFile: { isVolumeTrusted: true } });
+  });
+  assert.match(error?.message ?? '', /too large \(over 1048576 bytes\)/);
+  const pieces = files[FILE_STREAMS]!.read('/dev/zero', true)[Symbol.asyncIterator]();
+  await assert.rejects(pieces.next(), { code: 'ERR_FILE', message: /not a regular file/ });
+});

@@ -32,6 +32,28 @@ slow('a long list goes to a temporary file, and comes back sorted and stable, tw
   assert.equal(opened, 2);
 });
 
+slow('large items in reverse order are merged without holding one of each run', () => {
+  let reads = 0;
+  const keep = (text: string) => (): string => {
+    reads += 1;
+    return text;
+  };
+  const openScratch = () => ({ keep, close: () => undefined });
+  const spool = new Spool<{ key: string; text: string }>(
+    { tell: (note) => assert.fail(note), openScratch },
+    byKey,
+  );
+  const keys = Array.from({ length: 20 }, (_, at) => `${10 + at}`);
+  for (const key of keys.toReversed()) spool.add({ key, text: 'x'.repeat(2_100_000) });
+  assert.deepEqual(
+    Array.from(spool, ({ key }) => key),
+    keys,
+  );
+  reads = 0;
+  spool[Symbol.iterator]().next();
+  assert.ok(reads <= 10, `${reads} blocks were read for the first item`);
+});
+
 test('when the temporary file fails, the rest stays in memory, with one note', () => {
   const notes: string[] = [];
   let left = 3;

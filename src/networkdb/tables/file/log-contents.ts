@@ -1,6 +1,6 @@
 import type { TableMemory } from '../../../codec/index.ts';
 import { textBytes } from '../../../codec/index.ts';
-import { linesOf, SliceScheduler, TransportError } from '../../../runtime/index.ts';
+import { SliceScheduler, TransportError } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import { startOfClocks } from '../../store/clocks.ts';
 import type { StoredEntry } from '../../store/entry.ts';
@@ -12,6 +12,7 @@ import type { FileCondition } from './compaction.ts';
 import { HeadCheck } from './head-check.ts';
 import { LineSorter } from './line-sorter.ts';
 import type { LogFile } from './log-file.ts';
+import { linesOfLog } from './long-lines.ts';
 import type { NeededSize } from './needed-size.ts';
 import { LINE_BYTES } from './needed-size.ts';
 import type { Span } from './shrink.ts';
@@ -97,7 +98,8 @@ export class LogContents {
     this.#hasHead = false;
     this.#forgottenMeanwhile.clear();
     try {
-      for await (const lines of linesOf(head.pass(this.#file.read()), MAX_LINE_LENGTH)) {
+      const pieces = checked(head.pass(this.#file.read()), reader);
+      for await (const lines of linesOfLog(pieces, () => this.#file.read())) {
         this.#hasHead ||= lines.some((line) => line !== '');
         await this.#inSlices(this.#restore(reader, lines, total));
       }
@@ -193,8 +195,7 @@ export class LogContents {
     for (let left = Infinity; ;) {
       const sorter = new LineSorter(this.#state, this.#givenUp);
       await this.#file.edit(async (file) => {
-        for await (const lines of spansOf(file, MAX_LINE_LENGTH))
-          await this.#inSlices(sort(sorter, lines));
+        for await (const lines of spansOf(file)) await this.#inSlices(sort(sorter, lines));
         const sorting = sorter.result();
         if (sorting === null) return;
         for (const { space, table, key } of sorter.endings) {
@@ -351,6 +352,16 @@ export class LogContents {
   }
 }
 
+async function* checked(
+  pieces: AsyncIterable<string>,
+  reader: LogReader,
+): AsyncGenerator<string, void> {
+  for await (const piece of pieces) {
+    reader.checkStart(piece);
+    yield piece;
+  }
+}
+
 function damageOf(reader: LogReader, head: HeadCheck): Damage | null {
   if (reader.isZeros) return 'zeros';
   if (reader.damaged.length > 0) return reader.damaged;
@@ -410,5 +421,3 @@ function* followed(
 
 /** Approximate size of one write. Each append waits for the disk, so smaller ones would be slow. */
 const PIECE_BYTES = 1_048_576;
-/** Half of the longest string. No value makes such a line, so it counts as damaged. */
-const MAX_LINE_LENGTH = 2 ** 28;

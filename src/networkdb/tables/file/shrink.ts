@@ -1,4 +1,6 @@
 import type { EditedFile } from '../../../runtime/index.ts';
+import { LineBuffer } from './long-lines.ts';
+import { SPARE_MARK } from './tables-file-text.ts';
 
 /*
  * Removes lines from a file without using any free space, for a volume that is full. The lines that stay move towards
@@ -12,9 +14,6 @@ import type { EditedFile } from '../../../runtime/index.ts';
  * A move never touches its own source, so every line that stays is whole somewhere at every moment. Readers of the
  * file must accept a line twice. Each move ends with `##`, which turns the rest of the line that it cut into a comment.
  */
-
-/** Starts a line that readers skip, and that the next shrinking removes. */
-export const SPARE_MARK = '##';
 
 /** A line with its line feed, as offsets in the file. */
 export interface Span {
@@ -43,15 +42,18 @@ const MARK = new TextEncoder().encode(SPARE_MARK);
 
 /**
  * Yields the lines of a file, piece by piece. A last line without a line feed ends one byte after the file.
- *
- * @param maxBytes - the text of a longer line is cut
+ * The text of a long line that is damaged is cut.
  */
 export async function* spansOf(
   file: EditedFile,
-  maxBytes: number,
 ): AsyncGenerator<(Span & { readonly text: string })[], void> {
   const [buffer, decoder] = [new Uint8Array(PIECE_BYTES), new TextDecoder()];
-  let [at, start, text] = [0, 0, ''];
+  const line = new LineBuffer();
+  let [at, start] = [0, 0];
+  const readAgain = async (end: number): Promise<string> => {
+    const bytes = new Uint8Array(end - start);
+    return new TextDecoder().decode(bytes.subarray(0, await file.read(start, bytes)));
+  };
   for (;;) {
     const piece = buffer.subarray(0, await file.read(at, buffer));
     if (piece.length === 0) break;
@@ -59,17 +61,17 @@ export async function* spansOf(
     for (let from = 0; from < piece.length;) {
       const feed = piece.indexOf(LINE_FEED, from);
       const to = feed < 0 ? piece.length : feed + 1;
-      const more = decoder.decode(piece.subarray(from, to), { stream: feed < 0 });
-      if (text.length < maxBytes) text += more;
+      line.add(decoder.decode(piece.subarray(from, feed < 0 ? to : feed), { stream: feed < 0 }));
       from = to;
       if (feed < 0) break;
-      lines.push({ start, end: at + to, text });
-      [start, text] = [at + to, ''];
+      const text = line.end() ?? (await readAgain(at + feed));
+      lines.push({ start, end: at + to, text: `${text}\n` });
+      start = at + to;
     }
     at += piece.length;
     yield lines;
   }
-  if (start < at) yield [{ start, end: at + 1, text }];
+  if (start < at) yield [{ start, end: at + 1, text: line.end() ?? (await readAgain(at)) }];
 }
 
 /**

@@ -10,14 +10,13 @@ import {
   toHex,
   writeUint32,
 } from '../../../codec/index.ts';
-import { isWellFormed, utf8 } from '../../../runtime/index.ts';
+import { excerpt, isWellFormed, printable, utf8 } from '../../../runtime/index.ts';
 import { MAX_ACCEPTED_TIME } from '../../store/clocks.ts';
 import { deadlineOf, keptPayloadOf, MAX_DEADLINE, withDeadline } from '../../store/deadlines.ts';
 import type { EntryPlace, EntryVersion, SavedEntry } from '../../store/entry.ts';
 import { ALL_TABLES, ForgottenDeletes } from '../../store/forgotten-deletes.ts';
 import { isValidName } from '../../store/names.ts';
 import { isExpiring, networkOf, spaceOf } from '../../store/spaces.ts';
-import { SPARE_MARK } from './shrink.ts';
 
 /*
  * The format of the tables file:
@@ -51,6 +50,9 @@ import { SPARE_MARK } from './shrink.ts';
  * and so the deadline 0. Two further items are the entry's `outlasts`, which 0.3 ignores, and its serial number,
  * which 0.4 ignores too.
  */
+
+/** Starts a line that readers skip, and that the next shrinking removes. */
+export const SPARE_MARK = '##';
 
 /** Formats the file header. */
 export function logHead(label: string, version: number = 1): string {
@@ -190,6 +192,8 @@ export class LogReader {
   #unreadable: number | null = null;
   #hasOnlyZeros = true;
   #last = '';
+  /** How much text has come before the version or the first entry. */
+  #foreignLength = 0;
 
   constructor(label: string) {
     this.#label = label;
@@ -208,6 +212,19 @@ export class LogReader {
   /** Whether the file has nothing but zero bytes, as some file systems leave it after a power cut. */
   get isZeros(): boolean {
     return this.#hasOnlyZeros && this.#unreadable !== null;
+  }
+
+  /**
+   * Takes each piece of the text before its lines are read, so that a wrong file is not read to its end. Zeros do not
+   * count, because a power cut may have left any number of them before the entries.
+   *
+   * @throws SyntaxError if the file's start has neither a version nor an entry
+   */
+  checkStart(piece: string): void {
+    if (this.#isRecognised) return;
+    if (this.#foreignLength > MAX_FOREIGN_LENGTH || this.#lines > MAX_FOREIGN_LINES)
+      throw wrongFormat(this.damaged[0] ?? this.#unreadable ?? this.#lines + 1);
+    if (/[^\0]/.test(piece)) this.#foreignLength += piece.length;
   }
 
   /**
@@ -230,12 +247,12 @@ export class LogReader {
     if (word === VERSION_WORD) {
       this.#hasVersion = true;
       if (rest === '1' || rest === '2') return null;
-      const text = `line ${this.#lines} has version ${rest}, but this networkdb reads versions 1 and 2`;
+      const text = `line ${this.#lines} has version ${printable(excerpt(rest))}, but this networkdb reads versions 1 and 2`;
       throw new SyntaxError(text);
     }
     if (word === LABEL_WORD) {
       this.#hasLabel = true;
-      const [label] = parseList(`[${rest}]`);
+      const [label] = parseList(`[${rest.slice(0, MAX_LABEL_LENGTH)}]`);
       this.#checkLabel(typeof label === 'string' ? label : rest, `line ${this.#lines}`);
       return null;
     }
@@ -256,8 +273,7 @@ export class LogReader {
   end(): ReadonlyMap<Space, number> {
     if (this.isZeros) return new Map();
     const first = this.damaged[0] ?? this.#unreadable;
-    if (!this.#hasVersion && this.#entries === 0 && first !== null)
-      throw new SyntaxError(`line ${first} is not in the tables file format: choose another file`);
+    if (!this.#isRecognised && first !== null) throw wrongFormat(first);
     if (!this.isCutShort) this.#countDamage();
     if (this.#hasVersion && !this.#hasLabel) this.#checkLabel('', 'it');
     if (this.damaged.length === 0) return this.#records;
@@ -280,6 +296,10 @@ export class LogReader {
       if (record > 0) this.#memory.forget({ space, table: ALL_TABLES }, record);
     const tables = this.#memory.list();
     return this.damaged.length === 0 ? tables : tables.map((table) => ({ ...table, seen: [] }));
+  }
+
+  get #isRecognised(): boolean {
+    return this.#hasVersion || this.#entries > 0;
   }
 
   #readMemory(line: string): void {
@@ -309,10 +329,20 @@ export class LogReader {
   #checkLabel(label: string, place: string): void {
     if (label === this.#label) return;
     const [theirs, ours] = [label, this.#label].map((text) =>
-      text === '' ? 'no label' : `the label ${JSON.stringify(text)}`,
+      text === '' ? 'no label' : `the label ${JSON.stringify(excerpt(text))}`,
     );
     throw new SyntaxError(`${place} is from a cluster with ${theirs}, but this one has ${ours}`);
   }
+}
+
+function wrongFormat(line: number): SyntaxError {
+  return new SyntaxError(`line ${line} is not in the tables file format: choose another file`);
+}
+
+/** The checksum with which a line starts, if it has one, and where the text begins that it covers. */
+export function claimedChecksum(start: string): { checksum: number; from: number } | null {
+  const [head, digits] = /^\s*(?:#seen )?([\da-f]{8}) (?=\[)/.exec(start) ?? [];
+  return digits === undefined ? null : { checksum: parseInt(digits, 16), from: head?.length ?? 0 };
 }
 
 /** What a line is for. Of the notes with one subject, the last counts. */
@@ -441,6 +471,11 @@ const CUTOFF_MARK = '#cutoff ';
 const CUT_MARK = `${SPARE_MARK}cut`;
 const SEEN_MARK = '#seen ';
 const MAX_DAMAGED = 16;
+/** A file may start with this much damage. Even a line with the largest value of the default limits is shorter. */
+const MAX_FOREIGN_LENGTH = 8 * 2 ** 20;
+const MAX_FOREIGN_LINES = 100_000;
+/** Fits the longest label with all of its characters escaped. */
+const MAX_LABEL_LENGTH = 2_048;
 const SPACE = 0x20;
 const LINE_FEED = 0x0a;
 const encoder = new TextEncoder();

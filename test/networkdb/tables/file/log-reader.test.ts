@@ -71,3 +71,11 @@ test('an entry keeps its serial number in the file, with or without expiry', () 
 test('each of several damaged lines is named', () => {
   assert.deepEqual(read(`${logHead('')}?\n${entryOf('k', 'v')}?\n`).damaged, [3, 5]);
 });
+
+test('errors quote only the start of a version or a label', () => {
+  for (const line of [`networkdb-tables ${'9'.repeat(5_000)}`, `cluster "${'x'.repeat(5_000)}"`])
+    assert.throws(
+      () => read(line),
+      ({ message }: Error) => message.includes('…') && message.length < 200,
+    );
+});

@@ -36,8 +36,7 @@ async function shrunk(text: string, held: Readonly<Record<string, string | null>
     sync: async () => void synced.push(bytes.toString()),
   };
   const sorter = new LineSorter({ store }, new WeakSet());
-  for await (const lines of spansOf(file, Infinity))
-    for (const line of lines) sorter.add(line, line.text);
+  for await (const lines of spansOf(file)) for (const line of lines) sorter.add(line, line.text);
   const sorting = sorter.result();
   if (sorting !== null) await shrink(file, sorting, async () => undefined);
   return { left: synced.at(-1), synced, sorter };
