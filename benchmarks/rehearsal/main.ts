@@ -10,19 +10,20 @@ import type { Side } from '../service/messages.ts';
 import { isRelease } from '../service/messages.ts';
 import { EVENTS } from './events.ts';
 import { rehearse } from './rehearse.ts';
-import { breakdown, overview } from './tables.ts';
+import { breakdown, overview, savings } from './tables.ts';
 import type { Result } from './tally.ts';
 import { regressions } from './verdict.ts';
 
 const LAST_RELEASE = RELEASES.at(-1)!;
-const SIDES: readonly Side[] = ['networkdb', ...RELEASES.slice(-2), 'Redis'];
+const SIDES: readonly (Side | 'apart')[] = ['networkdb', 'apart', ...RELEASES.slice(-2), 'Redis'];
 const DEFAULT_SIDES: readonly Side[] = ['networkdb', LAST_RELEASE, 'Redis'];
 const SESSIONS = 100_000;
 const WORKERS = 2;
 const RATE = 2;
 
 async function run(values: CommandValues): Promise<number> {
-  const sides = chosen(values, 'sides', SIDES, String) ?? DEFAULT_SIDES;
+  const names = chosen(values, 'sides', SIDES, String) ?? DEFAULT_SIDES;
+  const sides = names.map((name) => (name === 'apart' ? 'networkdb' : name));
   const named = chosen(values, 'events', EVENTS, ({ name }) => name) ?? EVENTS;
   const baseline = sides.slice(1).find(isRelease);
   const previous = baseline ?? LAST_RELEASE;
@@ -33,15 +34,21 @@ async function run(values: CommandValues): Promise<number> {
     sessions: numberOf(values, 'sessions', SESSIONS, { min: 1, max: 900_000 }),
     workers: numberOf(values, 'workers', WORKERS, { min: 0, max: 20 }),
     rate: numberOf(values, 'rate', RATE, { min: 0.5, max: 20, isWhole: false }),
-    packages: await prepare([...sides, previous]),
+    packages: await prepare(
+      named.some(({ name }) => name === 'upgrade' || name === 'rollback')
+        ? [...sides, previous]
+        : sides,
+    ),
   };
   const results: Result[] = [];
-  for (const current of sides)
-    results.push(
-      await rehearse({ current, previous: current === 'Redis' ? current : previous }, plan),
-    );
+  for (const [at, current] of sides.entries()) {
+    const versions = { current, previous: current === 'Redis' ? current : previous };
+    results.push(await rehearse(versions, { ...plan, areWorkersApart: names[at] === 'apart' }));
+  }
   if (out !== undefined) writeFileSync(out, JSON.stringify(results));
-  console.log([overview(results), breakdown(results)].map(tableText).join('\n'));
+  console.log(
+    [overview(results), breakdown(results), ...savings(results)].map(tableText).join('\n'),
+  );
   if (baseline === undefined) {
     console.log('There is no verdict, because no release follows the first side.');
     return 0;
@@ -49,7 +56,7 @@ async function run(values: CommandValues): Promise<number> {
   const lines = regressions(results[0]!, results[sides.indexOf(baseline, 1)]!);
   const hasPassed = lines.length === 0;
   console.log(
-    [`${sides[0]} ${hasPassed ? 'passes' : 'FAILS'} beside ${baseline}.`, ...lines].join('\n'),
+    [`${names[0]} ${hasPassed ? 'passes' : 'FAILS'} beside ${baseline}.`, ...lines].join('\n'),
   );
   return hasPassed ? 0 : 1;
 }
@@ -58,7 +65,8 @@ await main({
   name: 'npm run bench:rehearsal',
   summary: `Takes a web service through deploys and faults on each side, in about ten minutes. Exits with 1 if the first side has
 clearly more wrong pages, failures or warnings than the release after it. Needs Linux, root, ip and redis-server.`,
-  help: `  --sides A,B    of ${SIDES.join(', ')}, where networkdb is this checkout (default: ${DEFAULT_SIDES.join()})
+  help: `  --sides A,B    of ${SIDES.join(', ')}, where networkdb is this checkout, and apart is the same
+                 with the workers on another network than the sessions (default: ${DEFAULT_SIDES.join()})
   --events A,B   of ${EVENTS.map(({ name }) => name).join(', ')}, always in this order (default: all)
   --sessions N   stored sessions (default: ${SESSIONS})
   --workers N    workers beside the three web replicas (default: ${WORKERS})

@@ -14,6 +14,8 @@ export interface Plan {
   readonly events: readonly Event[];
   readonly sessions: number;
   readonly workers: number;
+  /** Whether the workers stay off the network of the sessions. */
+  readonly areWorkersApart: boolean;
   /** New visitors a second. They arrive however long the answers take. */
   readonly rate: number;
   /** The folder with the installed packages. */
@@ -30,10 +32,11 @@ const SAMPLE_MS = 100;
 
 /** Starts the service on one side, and plays the events while visitors use it. */
 export async function rehearse(versions: Versions, plan: Plan): Promise<Result> {
-  const { events, sessions, workers } = plan;
+  const { events, sessions, workers, areWorkersApart } = plan;
+  const side = areWorkersApart ? 'apart' : versions.current;
   const first = events[0]?.name === 'upgrade' ? versions.previous : versions.current;
   const machines = machinesFor(events, WEB_REPLICAS + workers);
-  const fleet = new Fleet(first, plan.packages, { workers, machines });
+  const fleet = new Fleet(first, plan.packages, { workers, machines, areWorkersApart });
   const takesJobs = (): boolean => workers === 0 || fleet.workers.length > 0;
   const site = { replicas: fleet.serving, takesJobs, tally: new Tally('start') };
   const tallies = [site.tally];
@@ -48,7 +51,7 @@ export async function rehearse(versions: Versions, plan: Plan): Promise<Result> 
   const playEvents = async (): Promise<void> => {
     await delay(WARM_UP_MS);
     for (const { name, play } of events) {
-      console.error(`${versions.current}: ${name}, after ${Math.round(process.uptime())} s`);
+      console.error(`${side}: ${name}, after ${Math.round(process.uptime())} s`);
       tallies.push((site.tally = new Tally(name)));
       await play(fleet, versions);
       await delay(SETTLE_MS);
@@ -72,7 +75,7 @@ export async function rehearse(versions: Versions, plan: Plan): Promise<Result> 
     const lost = (await order(fleet.serving.at(-1)!, { kind: 'count-lost', sessions })) as number;
     for (let count = 0; count < lost; count += 1) site.tally.note('lost session');
   });
-  return { side: versions.current, tallies };
+  return { side, tallies };
 }
 
 function repeatDuring(work: Promise<void>, everyMs: number, act: () => unknown): Promise<void> {

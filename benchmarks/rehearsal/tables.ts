@@ -49,6 +49,20 @@ export function overview(results: readonly Result[]): ReportTable {
   };
 }
 
+/** What workers on another network save. There is no such table unless both sides have run. */
+export function savings(results: readonly Result[]): ReportTable[] {
+  const [shared, apart] = ['networkdb', 'apart'].map((name) =>
+    results.find(({ side }) => side === name),
+  );
+  if (shared === undefined || apart === undefined) return [];
+  const rows = ['peak, MB', 'CPU, s'].map((name) => {
+    const [before, after] = [FIGURES[name]!(shared.tallies), FIGURES[name]!(apart.tallies)];
+    return [name, shown(before), shown(after), (after / before).toFixed(2)];
+  });
+  const columns = ['all processes', 'one network', 'workers apart', 'ratio'];
+  return [{ title: 'Workers on another network than the sessions', columns, rows }];
+}
+
 /** The faults and warnings by their kind, with the texts that explain them. */
 export function breakdown(results: readonly Result[]): ReportTable {
   const row = (name: string, figure: Figure): Cell[] => [

@@ -58,15 +58,19 @@ function load<Module>(side: Side, entry: string): Promise<Module> {
   return isRelease(side) ? loadRelease(side, path) : import(`../../src/${path}`);
 }
 
-async function onNetworkDB({ side, nodeName, doesJobs }: Setup): Promise<Connect> {
+async function onNetworkDB(setup: Setup): Promise<Connect> {
+  const { side, role, nodeName, doesJobs, areWorkersApart } = setup;
   const { joinCluster, utf8 } = await load<typeof Library>(side, '.');
   const { sessionStore } = await load<typeof Sessions>(side, './express-session');
   const { expressStore } = await load<typeof RateLimit>(side, './rate-limit');
   return async () => {
-    const { db, network } = await joinCluster('site', nodeName === undefined ? {} : { nodeName });
+    const jobsName = areWorkersApart ? 'jobs' : 'site';
+    const name = role === 'web' ? 'site' : jobsName;
+    const { db, network } = await joinCluster(name, nodeName === undefined ? {} : { nodeName });
+    const jobsNetwork = name === jobsName ? network : await db.joinNetwork(jobsName);
     const settings = network.table('settings', utf8(), { lifetime: 'network' });
     const news = network.channel('news', utf8());
-    const jobs = network.service('jobs', utf8());
+    const jobs = jobsNetwork.service('jobs', utf8());
     if (doesJobs) jobs.serve((job) => job);
     const wait = { timeoutMs: CALL_MS };
     const openWeb = (): WebBackend => ({

@@ -16,6 +16,8 @@ import { throttle } from './throttle.ts';
 export interface Conditions {
   /** The number of workers beside the three web replicas. */
   readonly workers?: number;
+  /** Whether the workers stay off the network of the sessions. */
+  readonly areWorkersApart?: boolean;
   /** How many machines the replicas use up: each new replica takes a new one. */
   readonly machines?: number;
   /** Whether a replica is named after its machine, as in a StatefulSet. Otherwise each process has a new name. */
@@ -215,6 +217,7 @@ export class Fleet extends EventEmitter<FleetEvents> {
       side: this.#side,
       role,
       doesJobs: role === 'worker' || workers === 0,
+      areWorkersApart: this.#conditions.areWorkersApart ?? false,
       packages: this.#packages,
       redisHost: this.#redisMachine.host,
       socketPath,

@@ -20,6 +20,8 @@ export interface Setup {
   readonly role: Role;
   /** In a service without workers, the web replicas do the jobs. */
   readonly doesJobs: boolean;
+  /** Whether jobs have a network of their own, which is the only one that workers join. */
+  readonly areWorkersApart: boolean;
   /** The folder with the installed packages. */
   readonly packages: string;
   readonly redisHost: string;

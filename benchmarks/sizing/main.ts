@@ -6,6 +6,7 @@ import { tableText } from '../../testkit/report/report.ts';
 import { median } from '../../testkit/report/statistics.ts';
 import { brokerVersion } from '../brokers/server.ts';
 import { installPackages } from '../framework/install.ts';
+import { busyHostTable } from './busy-host.ts';
 import { ourHolder } from './our-starts.ts';
 import { redisHolder } from './redis-starts.ts';
 import { replicasTable } from './replicas.ts';
@@ -13,7 +14,7 @@ import type { Holder, Start, StartCost } from './usage.ts';
 import { STARTS } from './usage.ts';
 
 const SIDES = ['networkdb', 'Redis', ...RELEASES.slice(-1)] as const;
-const ROWS = [...(Object.keys(STARTS) as Start[]), 'saves'] as const;
+const ROWS = [...(Object.keys(STARTS) as Start[]), 'busy', 'saves'] as const;
 
 /** NaN stands for a figure that a start does not have. */
 const FIGURES: Readonly<Record<string, (cost: StartCost) => number>> = {
@@ -38,6 +39,7 @@ const COMMAND: Command = {
   --sides A,B     of ${SIDES.join(', ')} (default: the first two, which saves always has)
   --entries A,B   sessions in the table of a start (default: 100000)
   --bytes N       size of a session (default: 1000)
+  --heaps A,B     for busy: limits of the heap in MiB, where 0 is Node's default (default: 0,256)
   --replicas A,B  for saves (default: 3,10,30)
   --saves N       saves in a run, after twice as many to warm up (default: 1500)
   --runs N        each figure is the median of so many runs (default: 3)`,
@@ -46,6 +48,7 @@ const COMMAND: Command = {
     sides: { type: 'string' },
     entries: { type: 'string' },
     bytes: { type: 'string' },
+    heaps: { type: 'string' },
     replicas: { type: 'string' },
     saves: { type: 'string' },
     runs: { type: 'string' },
@@ -54,20 +57,21 @@ const COMMAND: Command = {
 };
 
 async function run(values: CommandValues): Promise<number> {
-  const rows: readonly (Start | 'saves')[] = namesOf(values, 'rows', ROWS) ?? ROWS;
+  const rows: readonly (typeof ROWS)[number][] = namesOf(values, 'rows', ROWS) ?? ROWS;
   const sides = namesOf(values, 'sides', SIDES) ?? SIDES.slice(0, 2);
   const counts = numbersOf(values, 'entries', [100_000], { min: 0, max: 1_000_000 });
   const bytes = numberOf(values, 'bytes', 1_000, { min: 50, max: 100_000 });
+  const heapLimits = numbersOf(values, 'heaps', [0, 256], { min: 0, max: 65_536 });
   const replicas = numbersOf(values, 'replicas', [3, 10, 30], { min: 2, max: 100 });
   const saves = numberOf(values, 'saves', 1_500, { min: 1, max: 100_000 });
   const runs = numberOf(values, 'runs', 3, { min: 1, max: 100 });
   if (process.platform !== 'linux') throw new UsageError('this benchmark needs Linux');
-  const needsRedis = sides.includes('Redis') || rows.includes('saves');
+  const starts = rows.filter((row) => row !== 'busy' && row !== 'saves');
+  const needsRedis = (starts.length > 0 && sides.includes('Redis')) || rows.includes('saves');
   console.log(
     `Node.js ${process.versions.node}${needsRedis ? `, ${await brokerVersion('redis')}` : ''}`,
   );
   const packages = needsRedis ? await installPackages('ioredis', 'benchmarks/brokers/package') : '';
-  const starts = rows.filter((row) => row !== 'saves');
   for (const entries of starts.length > 0 ? counts : []) {
     const size = { entries, bytes };
     const holders: Holder[] = [];
@@ -84,6 +88,8 @@ async function run(values: CommandValues): Promise<number> {
     }
     for (const holder of holders) await holder.stop();
   }
+  if (rows.includes('busy'))
+    console.log(`\n${tableText(await busyHostTable(counts, { bytes, heapLimits, runs }))}`);
   if (rows.includes('saves'))
     console.log(`\n${tableText(await replicasTable(replicas, { bytes, saves, runs, packages }))}`);
   return 0;

@@ -15,6 +15,10 @@ import { peakBytesOf, resetPeak } from './usage.ts';
 const HOST = '127.0.0.1';
 const TICK_MS = 5;
 const ENTRIES_PER_TURN = 500;
+/** A busy application: each request takes about 1 KB, and ends when so many later ones have begun. */
+const REQUESTS = 600_000;
+const OPEN_REQUESTS = 40_000;
+const FIELDS_PER_REQUEST = 120;
 
 const release = process.argv[2] as Release | undefined;
 const library = await (release === undefined ? import('../../src/index.ts') : loadRelease(release));
@@ -60,6 +64,14 @@ const COMMANDS = {
     for (let number = 0; number < entries; number += 1) {
       const { id, data } = sessionOf(number, bytes);
       table.set(id, JSON.stringify(data));
+      if (number % ENTRIES_PER_TURN === 0) await nextTurn();
+    }
+  },
+  /** Leaves garbage in the old generation, which Node collects the later the more the heap holds. */
+  async serve(): Promise<void> {
+    const running: number[][] = [];
+    for (let number = 0; number < REQUESTS; number += 1) {
+      running[number % OPEN_REQUESTS] = new Array<number>(FIELDS_PER_REQUEST).fill(number);
       if (number % ENTRIES_PER_TURN === 0) await nextTurn();
     }
   },

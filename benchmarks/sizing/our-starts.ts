@@ -15,14 +15,16 @@ const PATIENCE_MS = 900_000;
 const QUIET_MS = 50;
 
 /** A handle on `member.ts`. */
-class Member {
+export class Member {
   readonly child: Child<Order, { result: unknown }>;
 
-  constructor(release: Release | undefined) {
+  /** @param flags - for Node */
+  constructor(release?: Release, flags: readonly string[] = []) {
     const args = release === undefined ? [] : [release];
     this.child = Child.node(new URL('./member.js', import.meta.url), args, [
       '--expose-gc',
       ...process.execArgv,
+      ...flags,
     ]);
   }
 
