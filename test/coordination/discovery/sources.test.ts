@@ -60,7 +60,7 @@ test('a seed file may have any line endings, a BOM, whitespace, comments and ext
 test('a wrong file in place of the seeds raises a few short warnings', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'seeds-'));
   const path = join(folder, 'peers.txt');
-  const words = Array.from({ length: 500 }, (_, at) => `${at}${at % 2 ? '!'.repeat(1_000) : '\0'}`);
+  const words = Array.from({ length: 500 }, (_, at) => `${at}${at % 2 ? '\0' : '!'.repeat(1_000)}`);
   writeFileSync(path, [...words, '10.0.0.5'].join('\n'), { mode: 0o600 });
   const asking = new Asking(file(path));
   try {

@@ -19,7 +19,7 @@ import type { Clock, FileStore, FileStreams } from '../../../../src/runtime/inde
 import { FILE_STREAMS } from '../../../../src/runtime/index.ts';
 import type { World } from '../../../../src/simulator/index.ts';
 import { MemoryFiles, simulate } from '../../../../src/simulator/index.ts';
-import { slow } from '../../../support/slow.ts';
+import { slow, slowAfterFirst } from '../../../support/slow.ts';
 import { entryOf } from './lines.ts';
 
 const PATH = '/data/tables';
@@ -96,42 +96,49 @@ test('close() does not wait for a compaction', async () => {
   });
 });
 
+const variant = slowAfterFirst();
 for (const ending of ['stop', 'leave', 'close'] as const) {
-  test(`short runs that end with ${ending}() keep the file within three times its entries`, async () => {
-    await simulate({ nodes: 0 }, async (world) => {
-      const files = new MemoryFiles();
-      const sizes: number[] = [];
-      for (const run of 'abcde') {
-        const { node, table } = await start(world, files);
-        for (const key of ['a', 'b', 'c']) table.set(key, run + LARGE);
-        await node.db[ending]();
-        if (ending === 'leave') node.crash();
-        sizes.push(Math.round((files.get(PATH) ?? '').length / (3 * LARGE.length)));
-      }
-      assert.deepEqual(sizes, [1, 2, 3, 1, 2]);
-    });
-  });
+  variant(
+    `short runs that end with ${ending}() keep the file within three times its entries`,
+    async () => {
+      await simulate({ nodes: 0 }, async (world) => {
+        const files = new MemoryFiles();
+        const sizes: number[] = [];
+        for (const run of 'abcde') {
+          const { node, table } = await start(world, files);
+          for (const key of ['a', 'b', 'c']) table.set(key, run + LARGE);
+          await node.db[ending]();
+          if (ending === 'leave') node.crash();
+          sizes.push(Math.round((files.get(PATH) ?? '').length / (3 * LARGE.length)));
+        }
+        assert.deepEqual(sizes, [1, 2, 3, 1, 2]);
+      });
+    },
+  );
 }
 
-test('a stop saves its last changes before it waits for an overdue compaction, and does not warn of that wait', async () => {
-  await simulate({ nodes: 0 }, async (world) => {
-    const files = new SlowDisk();
-    const lines = [1, 2, 3, 4].flatMap((time) =>
-      [...'abcdef'].map((key) => entryOf(key, LARGE, time)),
-    );
-    files.set(PATH, logHead('') + lines.join(''));
-    const { node, table } = await start(world, files);
-    const warnings: string[] = [];
-    node.db.on('warning', ({ message }) => warnings.push(message));
-    await world.until(() => files.isReplacing);
-    table.set('last', 'v');
-    await node.db.leave({ timeoutMs: 1_500 });
-    assert.ok(files.isReplacing && files.get(PATH)?.includes('"last"'));
-    await node.close();
-    assert.ok((files.get(PATH) ?? '').length < 7 * LARGE.length);
-    assert.deepEqual([files.get(PATH)?.includes('"last"'), warnings], [true, []]);
-  });
-});
+slow(
+  'a stop saves its last changes before it waits for an overdue compaction, and does not warn of that wait',
+  async () => {
+    await simulate({ nodes: 0 }, async (world) => {
+      const files = new SlowDisk();
+      const lines = [1, 2, 3, 4].flatMap((time) =>
+        [...'abcdef'].map((key) => entryOf(key, LARGE, time)),
+      );
+      files.set(PATH, logHead('') + lines.join(''));
+      const { node, table } = await start(world, files);
+      const warnings: string[] = [];
+      node.db.on('warning', ({ message }) => warnings.push(message));
+      await world.until(() => files.isReplacing);
+      table.set('last', 'v');
+      await node.db.leave({ timeoutMs: 1_500 });
+      assert.ok(files.isReplacing && files.get(PATH)?.includes('"last"'));
+      await node.close();
+      assert.ok((files.get(PATH) ?? '').length < 7 * LARGE.length);
+      assert.deepEqual([files.get(PATH)?.includes('"last"'), warnings], [true, []]);
+    });
+  },
+);
 
 test('the file shrinks soon after its values are deleted or expire', async () => {
   for (const ttlMs of [undefined, 5_000]) {
