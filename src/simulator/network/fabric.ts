@@ -147,7 +147,7 @@ export class Fabric {
       if (heldMs > 0) counters.add('packets.reordered');
       const travelMs = link.latencyMs + this.#jitter(link.jitterMs) + heldMs;
       const delayMs = queuedMs + cloggedMs + travelMs;
-      if (queuedMs + cloggedMs > 0) this.#holds(delayMs);
+      if (queuedMs + cloggedMs > 0) this.holds(delayMs);
       const packet = new InFlightPacket(this, from, to, this.#copy(bytes), deliver);
       const { clock } = this;
       if (clock instanceof VirtualClock) clock.enqueue(delayMs, 0, packet);
@@ -155,7 +155,7 @@ export class Fabric {
     }
   }
 
-  /** The time by which all traffic delayed by clogs and uplinks so far will have arrived. */
+  /** The time by which all traffic delayed by clogs, uplinks and lost stream packets so far will have arrived. */
   get heldUntil(): number {
     return this.#heldUntil;
   }
@@ -167,11 +167,28 @@ export class Fabric {
     const link = this.links.settings(from, to);
     const delayMs = queuedMs + cloggedMs + link.latencyMs + this.#jitter(link.jitterMs);
     if (cloggedMs > 0) this.counters.add('streams.clogged');
-    if (queuedMs + cloggedMs > 0) this.#holds(delayMs);
+    if (queuedMs + cloggedMs > 0) this.holds(delayMs);
     return delayMs;
   }
 
-  #holds(delayMs: number): void {
+  /** Draws how many of a stream's packets are lost. */
+  lostStreamPackets(from: string, to: string, packets: number): number {
+    const { streamLossRate = 0 } = this.links.settings(from, to);
+    if (streamLossRate === 0) return 0;
+    let lost = 0;
+    for (let n = 0; n < packets; n += 1) if (this.#chance(streamLossRate)) lost += 1;
+    if (lost > 0) this.counters.add('streams.lost', lost);
+    return lost;
+  }
+
+  /** The mean time there and back between two hosts. */
+  roundTripMs(a: string, b: string): number {
+    const [there, back] = [this.links.settings(a, b), this.links.settings(b, a)];
+    return there.latencyMs + back.latencyMs + (there.jitterMs + back.jitterMs) / 2;
+  }
+
+  /** Records that some traffic will arrive only after this delay. */
+  holds(delayMs: number): void {
     this.#heldUntil = Math.max(this.#heldUntil, this.clock.now() + delayMs);
   }
 

@@ -74,7 +74,7 @@ export class MemoryNetwork {
     this.#report(`link ${a} > ${b} ${JSON.stringify(changes)}`);
   }
 
-  /** Sets the packet loss rate of every link that has no settings of its own. */
+  /** Sets `lossRate` of every link that has no settings of its own. Streams have `streamLossRate`. */
   setLoss(lossRate: number): void {
     this.setLinks({ lossRate });
   }
@@ -156,7 +156,7 @@ export class MemoryNetwork {
     this.#fabric.links.heal();
   }
 
-  /** Milliseconds until all traffic delayed by clogs and uplinks has arrived, even after healing. @internal */
+  /** Milliseconds until all traffic delayed by clogs, uplinks and lost stream packets has arrived, even after healing. @internal */
   get heldMs(): number {
     return Math.max(0, this.#fabric.heldUntil - this.#fabric.clock.now());
   }
@@ -228,7 +228,8 @@ export class MemoryNetwork {
    * - Packets: `sent`, `bytes`, `delivered`, `duplicated`.
    * - Delayed packets: `reordered` (including duplicates), `jittered`, `clogged`.
    * - Undelivered packets: `lost`, `cut`, `tooLarge`, `dropped`, `overflowed`, `unheard`.
-   * - Streams: `opened` (counts both ends), `refused`, `linksRefused`, `bytes`, `segments` (one for each write), `clogged` (delayed segments).
+   * - Streams: `opened` (counts both ends), `refused`, `linksRefused`, `bytes`, `segments` (one for each write), `clogged` (delayed segments),
+   *   `lost` (packets that had to be resent).
    */
   counters(): Record<string, number> {
     return this.#fabric.counters.snapshot();

@@ -11,8 +11,13 @@ export interface LinkSettings {
   readonly latencyMs: number;
   /** Maximum extra delay, uniformly distributed. Can reorder packets but not stream bytes. Default 0. */
   readonly jitterMs: number;
-  /** Fraction of packets that are lost. Streams are lossless. Default 0. */
+  /** Fraction of UDP packets that are lost. Default 0. */
   readonly lossRate: number;
+  /**
+   * Fraction of TCP packets that are lost. A loss holds up its stream until the packet is resent, which takes from one
+   * round trip to seconds. A real network loses both kinds, so set this to `lossRate`. Default 0.
+   */
+  readonly streamLossRate?: number;
   /** Fraction of packets that arrive twice. Default 0. */
   readonly duplicateRate: number;
   /** Fraction of packets delayed by `reorderMs`. Default 0. */
@@ -33,6 +38,7 @@ const DEFAULT_LINK: LinkSettings = {
   latencyMs: 1,
   jitterMs: 0,
   lossRate: 0,
+  streamLossRate: 0,
   duplicateRate: 0,
   reorderRate: 0,
   reorderMs: 10,

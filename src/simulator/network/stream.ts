@@ -8,6 +8,8 @@ import type {
 } from '../../runtime/index.ts';
 import { dialFailed, dialRefused, streamClosed, streamTooLong } from '../../runtime/index.ts';
 import type { Fabric } from './fabric.ts';
+import type { Transmission } from './retransmission.ts';
+import { handshakeTimeoutMs, Retransmitter } from './retransmission.ts';
 
 /*
  * One end of a stream in memory. Each end sends segments to the other in order:
@@ -18,9 +20,9 @@ import type { Fabric } from './fabric.ts';
  *     data, end ------------------------> onData, onEnd
  *     onData, onEnd <-------------- data, end
  *
- * Invariant: segments arrive exactly once and in order. A cut link delays them, as retransmission
- * would, until it heals or one end gives up. An end closes cleanly once both `end` segments have
- * arrived. Any other close resets the peer one latency later and loses the data in flight.
+ * Invariant: segments arrive exactly once and in order. A lost packet delays them until it is
+ * resent, and a cut link until it heals or one end gives up. An end closes cleanly once both `end`
+ * segments have arrived. Any other close resets the peer one latency later and loses the data in flight.
  */
 
 /** `write` returns false once this many bytes are buffered. */
@@ -61,6 +63,7 @@ export class MemoryStream implements StreamConnection {
   hasReadAll = false;
   readonly #fabric: Fabric;
   readonly #owner: StreamOwner;
+  readonly #retransmitter: Retransmitter;
   #handlers: StreamHandlers;
   #peer: MemoryStream | null = null;
   #phase: Phase = 'connecting';
@@ -68,7 +71,7 @@ export class MemoryStream implements StreamConnection {
   #isDropped = false;
 
   #beforeOpen: Segment[] = [];
-  #underWay: { readonly arrivesAt: number; readonly segment: Segment }[] = [];
+  #underWay: (Transmission & { readonly segment: Segment })[] = [];
   #lastArrivalAt = 0;
   #waitingBytes = 0;
   #receivedBytes = 0;
@@ -92,6 +95,8 @@ export class MemoryStream implements StreamConnection {
     this.#owner = owner;
     this.remote = Object.freeze({ host: remote.host, port: remote.port });
     this.#handlers = handlers;
+    const path = { from: owner.host, to: remote.host };
+    this.#retransmitter = new Retransmitter(fabric, path, () => this.#awaitArrival());
   }
 
   /** Starts connecting. `find` looks up the listener when the request arrives. */
@@ -107,7 +112,7 @@ export class MemoryStream implements StreamConnection {
     stream.#limitTimer = fabric.clock.schedule(dialTimeoutMs, () => {
       stream.#fail(dialFailed(stream.remote, `no answer within ${dialTimeoutMs} ms`));
     });
-    fabric.clock.schedule(stream.#delayTo(0), () => stream.#sendSyn(find));
+    fabric.clock.schedule(stream.#delayTo(0), () => stream.#sendSyn(find, 0));
     return stream;
   }
 
@@ -200,10 +205,17 @@ export class MemoryStream implements StreamConnection {
     this.#fail(streamClosed(this.remote, 'destroyed'));
   }
 
-  #sendSyn(find: () => StreamAcceptor | undefined): void {
+  /** @param timeouts - how many earlier attempts were lost */
+  #sendSyn(find: () => StreamAcceptor | undefined, timeouts: number): void {
     if (this.#phase !== 'connecting') return;
     if (this.#isCutToPeer()) {
-      this.#fabric.clock.schedule(RETRY_MS, () => this.#sendSyn(find));
+      this.#fabric.clock.schedule(RETRY_MS, () => this.#sendSyn(find, timeouts));
+      return;
+    }
+    if (this.#fabric.lostStreamPackets(this.#owner.host, this.remote.host, 1) > 0) {
+      const timeoutMs = handshakeTimeoutMs(timeouts);
+      this.#fabric.holds(timeoutMs);
+      this.#fabric.clock.schedule(timeoutMs, () => this.#sendSyn(find, timeouts + 1));
       return;
     }
     const verdict = this.#fabric.dropDial?.(this.#owner.host, this.remote);
@@ -225,15 +237,20 @@ export class MemoryStream implements StreamConnection {
 
   #send(segment: Segment): void {
     const sizeBytes = segment.kind === 'data' ? segment.bytes.length : 0;
-    const arrivesAt = this.#fabric.clock.now() + this.#delayTo(sizeBytes);
-    this.#lastArrivalAt = Math.max(this.#lastArrivalAt, arrivesAt);
-    this.#underWay.push({ arrivesAt: this.#lastArrivalAt, segment });
-    if (this.#underWay.length === 1) this.#awaitArrival();
+    const sentAt = this.#fabric.clock.now();
+    const arrivesAt = Math.max(this.#lastArrivalAt, sentAt + this.#delayTo(sizeBytes));
+    this.#lastArrivalAt = arrivesAt;
+    const isHandshake = segment.kind === 'open';
+    const transmission = { segment, sentAt, arrivesAt, isHandshake, missingPackets: 0 };
+    this.#underWay.push(transmission);
+    this.#retransmitter.send(transmission, sizeBytes);
+    this.#awaitArrival();
   }
 
+  /** Starts the timer of the first segment, unless it runs already or the segment lacks a packet. */
   #awaitArrival(): void {
     const first = this.#underWay[0];
-    if (first === undefined) return;
+    if (this.#arrivalTimer !== null || first === undefined || first.missingPackets > 0) return;
     const delayMs = Math.max(0, first.arrivesAt - this.#fabric.clock.now());
     this.#arrivalTimer = this.#fabric.clock.schedule(delayMs, () => this.#arrive());
   }
@@ -243,6 +260,7 @@ export class MemoryStream implements StreamConnection {
       this.#arrivalTimer = this.#fabric.clock.schedule(RETRY_MS, () => this.#arrive());
       return;
     }
+    this.#arrivalTimer = null;
     const segment = this.#underWay.shift()?.segment;
     const peer = this.#peer;
     if (segment === undefined || peer === null) return;
@@ -298,7 +316,8 @@ export class MemoryStream implements StreamConnection {
     this.#fabric.counters.add('streams.bytes', bytes.length);
     this.#fabric.counters.add('streams.segments');
     const next = this.#peer === null ? undefined : this.#peer.#underWay[0];
-    this.hasReadAll = next === undefined || next.arrivesAt > this.#fabric.clock.now();
+    this.hasReadAll =
+      next === undefined || next.missingPackets > 0 || next.arrivesAt > this.#fabric.clock.now();
     this.#handlers.onData(bytes);
     // A paused process gets these bytes later, when more may lie behind them.
     this.hasReadAll = false;
@@ -348,6 +367,7 @@ export class MemoryStream implements StreamConnection {
     this.#phase = 'closed';
     this.#arrivalTimer?.cancel();
     this.#limitTimer?.cancel();
+    this.#retransmitter.stop();
     this.#underWay = [];
     this.#beforeOpen = [];
     this.#fabric.clock.schedule(0, () => {
