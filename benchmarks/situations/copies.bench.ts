@@ -1,3 +1,4 @@
+import { losing } from '../../sim/framework/loss.ts';
 import type { Network, Table } from '../../src/index.ts';
 import { randomBelow } from '../../src/runtime/index.ts';
 import type { World } from '../../src/simulator/index.ts';
@@ -53,7 +54,7 @@ const SCENES: Readonly<Record<string, Scene>> = {
     count: 20_000,
     valueBytes: 100,
     async play(world, network, write, count) {
-      world.setLinks({ latencyMs: 20, lossRate: 0.01 });
+      world.setLinks({ latencyMs: 20, ...losing(0.01) });
       for (let at = 0; at < count; at += 1) write();
       const flushed = network.flush();
       // Code takes no virtual time, but such a loop blocks a real writer.

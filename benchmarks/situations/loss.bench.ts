@@ -1,3 +1,4 @@
+import { losing } from '../../sim/framework/loss.ts';
 import { json } from '../../src/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
 import { quantile } from '../../testkit/report/statistics.ts';
@@ -42,7 +43,7 @@ export async function writeUnderLoss(
       }
     });
     await world.sleep(8_000);
-    world.setLinks({ lossRate });
+    world.setLinks(losing(lossRate));
     const sent = (): number => world.network.counters()['packets.sent'] ?? 0;
     const before = sent();
     for (let at = 0; at < count; at += 1) {

@@ -3,6 +3,7 @@ import { json } from '../../src/networkdb/index.ts';
 import { randomBelow } from '../../src/runtime/index.ts';
 import type { SimNode, World } from '../../src/simulator/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
+import { losing } from '../framework/loss.ts';
 import { SimFleet } from './fleet.ts';
 import type { SimGateway } from './sockets.ts';
 
@@ -45,7 +46,7 @@ const CALM_MS = 120_000;
 
 /** Runs one random scenario. */
 export async function playAgents(play: AgentPlay): Promise<AgentOutcome> {
-  const options = { seed: play.seed, nodes: GATEWAYS, network: { jitterMs: 2, lossRate: 0.01 } };
+  const options = { seed: play.seed, nodes: GATEWAYS, network: { jitterMs: 2, ...losing(0.01) } };
   const trace = { maxLines: 200, logLevel: 'none' } as const;
   const run = await simulate({ ...options, trace }, (world) => new Scenario(world, play).run());
   return run.value;

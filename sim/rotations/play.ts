@@ -2,6 +2,7 @@ import { json } from '../../src/networkdb/index.ts';
 import { randomBelow, randomFraction } from '../../src/runtime/index.ts';
 import type { SimNode, World } from '../../src/simulator/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
+import { losing } from '../framework/loss.ts';
 
 /**
  * Rotates one cluster's key repeatedly during writes and faults. Packets are lost, members pause for minutes, and new
@@ -56,7 +57,7 @@ export async function playRotations(
 ): Promise<RotationOutcome> {
   const { lossRate, seed } = play;
   const config = { encryption: { keys: [CONFIGURED] } };
-  const network = { latencyMs: 1, jitterMs: 2, lossRate };
+  const network = { latencyMs: 1, jitterMs: 2, ...losing(lossRate) };
   const { value, virtualMs } = await simulate(
     {
       seed,

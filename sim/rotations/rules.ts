@@ -4,6 +4,7 @@ import { GossipError, randomBelow, SeededRandom } from '../../src/runtime/index.
 import { createMemoryRuntime, MemoryFiles } from '../../src/simulator/index.ts';
 import type { MemberNode } from '../../testkit/memberlists.ts';
 import { MemberCluster } from '../../testkit/memberlists.ts';
+import { losing } from '../framework/loss.ts';
 import { Wiretap } from './wiretap.ts';
 
 /*
@@ -80,7 +81,7 @@ class Run {
   constructor(play: RulesPlay) {
     this.#play = play;
     this.#random = new SeededRandom(play.seed);
-    this.#cluster = new MemberCluster({ seed: play.seed, lossRate: play.lossRate });
+    this.#cluster = new MemberCluster({ seed: play.seed, ...losing(play.lossRate) });
     this.#cluster.network.onPacket = (_from, _to, bytes) => this.#tap.hear(bytes);
   }
 

@@ -1,6 +1,7 @@
 import { randomBelow, SeededRandom, shuffle } from '../../src/runtime/index.ts';
 import { bytesOf, RevivingCluster } from '../clusters/reviving-cluster.ts';
 import { turn } from '../clusters/settle.ts';
+import { losing } from '../framework/loss.ts';
 import { tableOf } from '../tables/cluster.ts';
 
 /**
@@ -45,7 +46,7 @@ export async function playKeys(input: KeysInput): Promise<KeysOutcome> {
   const cluster = await RevivingCluster.start({ nodes, seed, config });
   let deaths = 0;
   for (const { db } of cluster.nodes) db.on('fail', () => (deaths += 1));
-  cluster.network.setLoss(lossRate);
+  cluster.network.setLinks(losing(lossRate));
   const expected = new Map<string, string>();
   let slowestMs = 0;
   for (let rotation = 1; rotation <= minutes; rotation += 1) {

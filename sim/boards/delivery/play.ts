@@ -7,6 +7,7 @@ import type { Histogram } from '../../tables/histogram.ts';
 import { count } from '../../tables/histogram.ts';
 import type { PacketKind } from '../../tables/packets.ts';
 import { emptyKinds, PACKET_KINDS, PacketReader } from '../../tables/packets.ts';
+import { losing } from '../../framework/loss.ts';
 import type { Tell } from '../../framework/telling.ts';
 import { stage, untold } from '../../framework/telling.ts';
 
@@ -55,7 +56,7 @@ async function playGo(input: DeliveryInput, tell: Tell): Promise<DeliveryOutcome
   const cluster = await GoCluster.form({ nodes, seed }, stage(tell, 0, formedAt));
   const telling = stage(tell, formedAt, 1);
   cluster.clock.runFor(SETTLE_MS);
-  cluster.network.setLoss(lossPercent / 100);
+  cluster.network.setLinks(losing(lossPercent / 100));
   const copies = new CopyCount(nodes);
   let message = 0;
   // This cluster sends no other packets.
@@ -86,7 +87,7 @@ async function playTables(input: DeliveryInput, tell: Tell): Promise<DeliveryOut
   await cluster.joinNetwork(cluster.nodes, stage(tell, 0.3 * formedAt, formedAt));
   const telling = stage(tell, formedAt, 1);
   cluster.clock.runFor(SETTLE_MS);
-  cluster.network.setLoss(lossPercent / 100);
+  cluster.network.setLinks(losing(lossPercent / 100));
   const copies = new CopyCount(nodes);
   const bytes = emptyKinds();
   const reader = new PacketReader({ wire });

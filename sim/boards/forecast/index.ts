@@ -23,7 +23,7 @@ export const forecast: Board = {
   help: `  --config FILE          options of NetworkDB.create as JSON, keys as hex or base64 (default: {})
   --try CHANGES          also run with these options changed, as in probe.intervalMs=500,gossip.nodes=4; repeatable
   --nodes N              members (default 100)
-  --loss P               percent of packets lost, 0 to 90: 5 is one of twenty, 0.05 one of two thousand (default 0)
+  --loss P               percent of UDP and TCP packets lost, 0 to 90: 5 is one of twenty, 0.05 one of two thousand (default 0)
   --latency MS           time that every packet takes (default 1)
   --jitter MS            maximum random extra latency (default 0)
   --entries N            entries in a table, of 100 bytes each (default 100)

@@ -4,6 +4,7 @@ import { loseHosts } from '../../clusters/lost-hosts.ts';
 import type { TableNode } from '../../tables/cluster.ts';
 import { TableCluster, tableOf } from '../../tables/cluster.ts';
 import { entryOf, fill } from '../../tables/entries.ts';
+import { losing } from '../../framework/loss.ts';
 import type { Tell } from '../../framework/telling.ts';
 import { passTelling, stage, untold } from '../../framework/telling.ts';
 import type { Traffic } from '../../tables/traffic.ts';
@@ -65,7 +66,7 @@ export async function playForecast(
   const [formedAt, livedAt] = sharesOfWork(nodes, minutes);
   const cluster = await formed(input, random, stage(tell, 0, formedAt));
   const telling = stage(tell, formedAt, livedAt);
-  cluster.network.setLoss(input.lossPercent / 100);
+  cluster.network.setLinks(losing(input.lossPercent / 100));
   cluster.clock.runFor(REST_MS);
   const deaths = new Deaths(cluster);
   const startedAt = cluster.clock.now();

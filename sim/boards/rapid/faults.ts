@@ -2,6 +2,7 @@ import { randomFraction, SeededRandom, shuffle } from '../../../src/runtime/inde
 import { loseHosts } from '../../clusters/lost-hosts.ts';
 import type { ClusterEvent } from '../../clusters/member-cluster.ts';
 import { hostOfPlace, MemberCluster } from '../../clusters/member-cluster.ts';
+import { losing } from '../../framework/loss.ts';
 import type { Tell } from '../../framework/telling.ts';
 import { stage, untold } from '../../framework/telling.ts';
 import { configurationOf } from '../lifeguard/configurations.ts';
@@ -145,7 +146,7 @@ function makeLossy(
     for (const { host: other } of cluster.nodes) {
       if (other === host) continue;
       const [from, to] = fault === 'lossyOut' ? [host, other] : [other, host];
-      cluster.network.setLink(from, to, { lossRate: LOSS });
+      cluster.network.setLink(from, to, losing(LOSS));
     }
   }
   cluster.network.dropDial = (fromHost, to) =>

@@ -1,4 +1,5 @@
 import { MemoryFiles } from '../../../src/simulator/index.ts';
+import { losing } from '../../framework/loss.ts';
 import type { Step } from '../run/script.ts';
 import { nth } from '../service/caller.ts';
 import { agree } from './checks.ts';
@@ -32,14 +33,14 @@ export const EPISODES: Readonly<Record<Episode, (scene: Scene) => Promise<void>>
     const { cluster, step, users } = scene;
     const { lossRate } = cluster.settings;
     if (lossRate > 0) beginFault(cluster, { isHealthy: false });
-    cluster.world.setLinks({ lossRate });
+    cluster.world.setLinks(losing(lossRate));
     for (const [at, replica] of cluster.replicas.entries()) {
       users.visit(replica, step.key + at);
       await cluster.world.sleep(1_500);
     }
     await users.churn(pick(cluster.replicas, step.node), step.other);
     await cluster.world.sleep(1_000);
-    cluster.world.setLinks({ lossRate: 0 });
+    cluster.world.setLinks(losing(0));
   },
 
   /** Every process is replaced, after users have deleted something. */

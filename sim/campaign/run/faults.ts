@@ -1,4 +1,5 @@
 import type { SimulateOptions } from '../../../src/simulator/index.ts';
+import { losing } from '../../framework/loss.ts';
 import type { Fleet } from './fleet.ts';
 import { startForger } from './forger.ts';
 import { recordKeys } from './key-steps.ts';
@@ -14,7 +15,8 @@ const MAX_VIRTUAL_MS = 4 * 3_600_000;
 /** The world of a run, with all checkers on. */
 export function simulationOf(settings: Settings): SimulateOptions {
   const { seed, lossRate, duplicateRate, reorderRate, jitterMs, latencyMs } = settings;
-  const network = { lossRate, duplicateRate, reorderRate, jitterMs, latencyMs, reorderMs: 40 };
+  const delays = { reorderRate, jitterMs, latencyMs, reorderMs: 40 };
+  const network = { ...losing(lossRate), duplicateRate, ...delays };
   return { seed, checks: true, network, maxVirtualMs: MAX_VIRTUAL_MS };
 }
 

@@ -1,6 +1,7 @@
 import { keyFingerprint } from '../../../src/codec/public.ts';
 import type { JoinAttempt, Memberlist } from '../../../src/memberlist/index.ts';
 import type { SimNode, World } from '../../../src/simulator/index.ts';
+import { losing } from '../../framework/loss.ts';
 import type { Told } from '../history/events.ts';
 import { TODAY } from '../history/events.ts';
 import { History } from '../history/history.ts';
@@ -313,7 +314,7 @@ export class Fleet {
     this.heal();
     world.names.setFailing(false);
     world.names.setDelay(0);
-    world.setLinks({ lossRate: 0, duplicateRate: 0, reorderRate: 0, jitterMs: 0 });
+    world.setLinks({ ...losing(0), duplicateRate: 0, reorderRate: 0, jitterMs: 0 });
     for (const { node } of vessels) {
       node.setClockRate(1);
       if (this.has('narrow')) world.network.setBandwidth(node.host, null);

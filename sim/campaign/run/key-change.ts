@@ -2,6 +2,7 @@ import { keyFingerprint } from '../../../src/codec/public.ts';
 import type { Table } from '../../../src/networkdb/index.ts';
 import { NetworkDB, utf8 } from '../../../src/networkdb/index.ts';
 import { randomBelow, randomFraction, SeededRandom } from '../../../src/runtime/index.ts';
+import { losing } from '../../framework/loss.ts';
 import { perform } from '../service/acts.ts';
 import { nth, outcomeOf } from '../service/caller.ts';
 import { Disk, KEY_FILE } from './disk.ts';
@@ -111,7 +112,7 @@ class KeyChange {
     fleet.count('changes of key under faults');
     fleet.record({ kind: 'stirred' });
     const links = { duplicateRate, jitterMs, reorderRate };
-    fleet.world.setLinks({ ...links, lossRate: Math.min(lossRate, MAX_LOSS_RATE) });
+    fleet.world.setLinks({ ...links, ...losing(Math.min(lossRate, MAX_LOSS_RATE)) });
   }
 
   /** Takes one step on each member in turn. */
