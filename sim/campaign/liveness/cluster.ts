@@ -137,13 +137,9 @@ export class Cluster {
     return node === this.core[0]?.node && this.plan.sick.some(isBroken);
   }
 
-  /**
-   * A rotation is documented to pause while its caller cannot reach a live member, or reaches it only by TCP and
-   * encrypts with another key.
-   */
+  /** A rotation is documented to pause while its caller cannot reach a live member. */
   canRotate(caller: SimNode): boolean {
-    const key = primaryOf(caller);
-    return !this.hasBrokenPath(caller) && this.#withoutUdp.every((it) => primaryOf(it) === key);
+    return !this.hasBrokenPath(caller);
   }
 
   /** Each holder confirms directly and needs every write. Where one cannot, a flush to all is documented to time out. */

@@ -254,9 +254,7 @@ export class RotationDriver {
     const { keys } = this.#shared;
     const key = stepSeal(keys, this.#rounds % 3 === 0);
     const keyFor1 = sealForVersion1(keys, this.#stepAgeMs()) ?? key;
-    // Sealing a step with the operator's new key vouches for the rotation, which a thief of the old key may have
-    // begun. So we do that only if a rotation was requested here.
-    const otherKeys = this.#orders.size === 0 ? [] : otherStepSeals(keys, key);
+    const otherKeys = this.#otherSeals(key);
     for (const record of this.#round.splice(0, BATCH_MEMBERS)) {
       const token = this.#tokens.get(record) ?? 0;
       this.#post.send(record.address, { key, version: 2 }, 'step', token);
@@ -266,17 +264,35 @@ export class RotationDriver {
       for (const own of otherKeys)
         this.#post.send(record.address, { key: own, version: 2 }, 'step', token);
       // Or its UDP may be blocked.
-      if (this.#stepAgeMs() >= STREAM_AFTER_MS) this.#stream(record, stepSeal(keys, false), token);
+      if (this.#stepAgeMs() >= STREAM_AFTER_MS) this.#stream(record, token);
     }
   }
 
-  /** Sends our state over a stream, unless the last one to that member may still bring an answer. */
-  #stream(record: MemberRecord, key: RingKey, token: number): void {
+  /**
+   * Sealing a step with the operator's new key vouches for the rotation, which a thief of the old key may have begun.
+   * So we do that only if a rotation was requested here.
+   */
+  #otherSeals(used: RingKey): readonly RingKey[] {
+    return this.#orders.size === 0 ? [] : otherStepSeals(this.#shared.keys, used);
+  }
+
+  /**
+   * Sends our state over streams, unless the last ones to that member may still bring an answer. A stream carries one
+   * datagram, so each key that the member may heed takes its own.
+   */
+  #stream(record: MemberRecord, token: number): void {
     const at = this.#context.ports.clock.now();
     const last = this.#streams.get(record);
     if (last !== undefined && at - last.at < this.#scaled(STREAM_MS)) return;
     last?.end();
-    this.#streams.set(record, { at, end: this.#post.stream(record.address, key, 'step', token) });
+    const key = stepSeal(this.#shared.keys, false);
+    const ends = [key, ...this.#otherSeals(key)].map((seal) =>
+      this.#post.stream(record.address, seal, 'step', token),
+    );
+    const end = (): void => {
+      for (const endOne of ends) endOne();
+    };
+    this.#streams.set(record, { at, end });
   }
 
   #endStreams(): void {
