@@ -23,6 +23,7 @@ import { interfaceAddresses } from '../interfaces.ts';
 import { badgePathsOf } from './badge-paths.ts';
 import { NodeBadges } from './badges.ts';
 import { enlargeReceiveBuffer, warnIfBufferSmall } from './receive-buffer.ts';
+import { enlargeSendBuffer } from './send-buffer.ts';
 import type { SocketPair } from './sockets.ts';
 import { bindSocketPair, peerHost } from './sockets.ts';
 import { findSourceHost } from './source-host.ts';
@@ -188,6 +189,7 @@ export class NodeTransport implements Transport {
       this.#finishIfGone();
     };
     warnIfBufferSmall(enlargeReceiveBuffer(pair.udp), this.#logger);
+    enlargeSendBuffer(pair.udp);
     pair.udp.on('message', (chunk, from) => this.#packetArrived(chunk, from, handlers));
     pair.udp.on('error', (error) => this.#socketFailed(error));
     pair.udp.on('close', released);
