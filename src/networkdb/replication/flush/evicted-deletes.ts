@@ -1,3 +1,4 @@
+import type { Uses } from '../../replica/context.ts';
 import type { StoredEntry } from '../../store/entry.ts';
 import { networkOf } from '../../store/spaces.ts';
 import type { Verdict } from '../outboxes/evidence.ts';
@@ -15,7 +16,13 @@ import type { Stay } from './stays.ts';
  *
  * An audit has the same gap when a member overwrites our write and then leaves, because its entry leaves with it. Another
  * member may still serve our earlier value of the key. A poll notices that, since the value is in the sum of our entries.
+ *
+ * A check covers the deletes up to the time at which it began. A lasting delete takes the date for its time
+ * (`local-writes/stamps.ts`), which can be behind the table clock. So that no earlier check seems to cover it, such a
+ * delete counts here with a time just after the latest check.
  */
+
+type Context = Uses<'localName' | 'tableClock'>;
 
 /** The member that an audit or a poll asks. */
 export interface Asked {
@@ -26,19 +33,42 @@ export interface Asked {
 
 /** The deletes of this node that it no longer has a tombstone for. */
 export class EvictedDeletes {
+  readonly #state: Context;
   readonly #comparison: TableComparison;
   /** By network: the Lamport time of the newest one. */
   readonly #newest = new Map<string, number>();
   /** By network: the Lamport time of the newest entry that overwrote a write of ours, and has left with its owner. */
   readonly #newestDeparted = new Map<string, number>();
+  /** The tombstones whose own time is not after the latest check before them, with the time that counts. */
+  readonly #lateTimes = new WeakMap<StoredEntry, number>();
+  #latestLateTime = 0;
+  #checkedUpTo = 0;
 
-  constructor(comparison: TableComparison) {
+  constructor(state: Context, comparison: TableComparison) {
+    this.#state = state;
     this.#comparison = comparison;
   }
 
+  /** Returns the time for a check that begins now. It covers all our deletes so far, and no later one. */
+  timeOfCheck(): number {
+    return (this.#checkedUpTo = Math.max(this.#state.tableClock.time, this.#latestLateTime));
+  }
+
+  timeOf(tombstone: StoredEntry): number {
+    return this.#lateTimes.get(tombstone) ?? tombstone.time;
+  }
+
+  /** Must be called for every entry that takes the place of another. */
+  stored(entry: StoredEntry): void {
+    if (!entry.isDeleted || entry.time > this.#checkedUpTo) return;
+    if (entry.owner !== this.#state.localName) return;
+    this.#latestLateTime = this.#checkedUpTo + 1;
+    this.#lateTimes.set(entry, this.#latestLateTime);
+  }
+
   /** Records the eviction of a tombstone that stood for a write of this node. */
-  add({ space, time }: StoredEntry): void {
-    const network = networkOf(space);
+  add(tombstone: StoredEntry): void {
+    const [network, time] = [networkOf(tombstone.space), this.timeOf(tombstone)];
     this.#newest.set(network, Math.max(time, this.#newest.get(network) ?? 0));
   }
 
@@ -50,8 +80,8 @@ export class EvictedDeletes {
   /**
    * Adds the check of evicted deletes to an audit or a poll.
    *
-   * @param time - the Lamport time up to which the audit or poll covers all our writes to the network. Pass 0 if it
-   * covers only some tables
+   * @param time - from `timeOfCheck()` at the start of the audit or poll. Pass 0 if that covers only some of our writes
+   * to the network
    * @returns a function that takes the verdict of the audit or poll, and calls `done` once the evicted deletes are
    * checked too
    */

@@ -5,6 +5,7 @@ import type { Uses } from '../../replica/context.ts';
 import { isLasting, spacesOf } from '../../store/spaces.ts';
 import { othersOn } from '../repair/peers.ts';
 import type { Confirmation, Confirmations } from '../flush/confirmations.ts';
+import { FIRST_ASKED, inTurn } from '../flush/takers.ts';
 import type { BulkSync } from '../repair/bulk-sync.ts';
 
 /*
@@ -12,6 +13,8 @@ import type { BulkSync } from '../repair/bulk-sync.ts';
  * others fetch from that one what they lack. A member that is leaving too does not count: it may have
  * finished its own hand-over already. A member of 0.2 confirms only the spaces that it knows, so it does
  * not count for expiring entries.
+ *
+ * That member must also have applied this node's deletes whose tombstones are gone (`flush/confirmed-deletes.ts`).
  */
 
 type Context = Uses<'attachments' | 'clock' | 'localName' | 'nodes' | 'options' | 'store' | 'warn'>;
@@ -22,8 +25,7 @@ interface Parts {
   readonly bulkSync: Pick<BulkSync, 'isAnswering'>;
 }
 
-/** This many members are asked at first. One more is asked at every interval, in case they hang. */
-const FIRST_ASKED = 3;
+/** One more member is asked at this interval, in case the first ones hang. */
 const WIDEN_MS = 250;
 
 /** The networks on which this node has lasting entries or tombstones. */
@@ -53,19 +55,15 @@ export async function handOver(
   const spaces = lastingSpaces(network).filter((space) => store.sizeOf([space]) > 0);
   const takers = (space: Space, names: readonly string[]): string[] =>
     names.filter((name) => knowsSpace(state, name, space));
-  // Members whose release knows all these spaces come first. The list starts at the name after ours, so that nodes
-  // that leave at the same time ask different members first.
+  // Members whose release knows all these spaces come first.
   const candidates = (): string[] => {
     const staying = othersOn(state, network).filter(
       (name) => confirmations.canConfirm(name) && confirmation.verdicts.get(name) !== 'leaving',
     );
-    const inTurn = [
-      ...staying.filter((name) => name > localName),
-      ...staying.filter((name) => name < localName),
-    ];
+    const ordered = inTurn(localName, staying);
     const takesAll = (name: string): boolean =>
       spaces.every((space) => knowsSpace(state, name, space));
-    return [...inTurn.filter(takesAll), ...inTurn.filter((name) => !takesAll(name))];
+    return [...ordered.filter(takesAll), ...ordered.filter((name) => !takesAll(name))];
   };
   const unheld = (staying: readonly string[]): Space[] => {
     const holders = staying.filter((name) => confirmation.verdicts.has(name));

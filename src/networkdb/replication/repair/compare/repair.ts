@@ -53,6 +53,9 @@ type Context = Uses<
 /** A request that went by packet is repeated at this interval. */
 const RESEND_MS = 200;
 
+/** In a repair that a caller waits for, this repeat of a request goes by stream, because UDP may be blocked. */
+const STREAM_REPEAT = 2;
+
 /** A repair is abandoned after this long without an answer or entries. */
 const TIMEOUT_MS = 2_000;
 
@@ -70,6 +73,8 @@ export interface RepairOptions {
   /** Returns the writes to a space that links are still bringing. They are not fetched either. */
   readonly arriving: (space: Space) => readonly Arriving[];
   readonly isThorough: boolean;
+  /** Whether a caller waits for the result. A request that packets do not get through is then sent by stream too. */
+  readonly isAwaited: boolean;
   /** Called once, when the repair has ended. */
   readonly done: () => void;
 }
@@ -137,14 +142,21 @@ export class Repair {
     this.isComplete = spaces.length === 0 && this.isAnswered && !this.isPartial;
     if (spaces.length === 0 || this.#rounds === MAX_ROUNDS) return this.finish();
     this.#rounds += 1;
-    const request = this.#client.open((answer) => {
+    const onAnswer = (answer: Comparison): void => {
       this.isAnswered = true;
       this.hasWithheld ||= answer.hasWithheld === true;
       if (this.#round !== null) this.#round.answer ??= answer;
       this.#proceed();
-    });
+    };
+    let repeats = -1;
+    const request = this.#client.open(onAnswer, () =>
+      this.#options.isAwaited && repeats === STREAM_REPEAT ? 'stream' : this.#client.route,
+    );
     this.#round = { request };
-    const send = (): boolean => request.send(this.peer, spaces, this.#options.settled);
+    const send = (): boolean => {
+      repeats += 1;
+      return request.send(this.peer, spaces, this.#options.settled);
+    };
     const isPacket = send();
     this.#resend = isPacket ? send : null;
     this.#wait(TIMEOUT_MS);

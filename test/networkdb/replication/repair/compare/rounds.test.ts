@@ -22,7 +22,14 @@ function scene(entries = 0) {
   node.fill(entries);
   const ends: number[] = [];
   const done = (): void => void ends.push(node.clock.now());
-  const options = { peer: 'a', settled: 1, arriving: () => [], isThorough: false, done };
+  const options = {
+    peer: 'a',
+    settled: 1,
+    arriving: () => [],
+    isThorough: false,
+    isAwaited: false,
+    done,
+  };
   const repair = new Repair(node.state, node.comparison.client, options);
   repair.start();
   /** Answers a request. @returns the next requests */

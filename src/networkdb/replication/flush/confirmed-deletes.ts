@@ -1,0 +1,139 @@
+import type { Timer } from '../../../runtime/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import type { NodeRecord } from '../../replica/peers/nodes.ts';
+import type { StoredEntry } from '../../store/entry.ts';
+import { isLasting, networkOf, spacesOf } from '../../store/spaces.ts';
+import { othersOn } from '../repair/peers.ts';
+import type { EvictedDeletes } from './evicted-deletes.ts';
+import { FIRST_ASKED, inTurn } from './takers.ts';
+
+/*
+ * A hand-over must also deliver the deletes whose tombstones this node has evicted. That takes a search
+ * (`evicted-deletes.ts`), unless the member has confirmed them.
+ *
+ * A full store evicts tombstones all the time, and a search would add several round trips to every stop. So while
+ * lasting tombstones are being evicted, this node has the members that a hand-over asks first confirm its writes, as
+ * they would for a flush. It asks twice in the life of a tombstone, and never below the limit. Times only decide when to
+ * ask: a member that has not answered is searched.
+ *
+ * A process that joins gets its tables from the members, so it starts with what any of them has confirmed.
+ */
+
+type Context = Uses<'attachments' | 'life' | 'localName' | 'nodes' | 'store' | 'tableClock'>;
+
+/** The way to ask a member. */
+export interface Asker {
+  readonly canAsk: (member: string) => boolean;
+  /** Makes one attempt to confirm all of this node's writes to a network. */
+  readonly ask: (network: string, member: string, done: (isHeld: boolean) => void) => void;
+}
+
+/** All times are those of `EvictedDeletes`. */
+interface Progress {
+  /** The member has applied this node's deletes up to this time. */
+  confirmedUpTo: number;
+  askedUpTo: number;
+  isAsking: boolean;
+}
+
+/** What is known of one network, since its first lasting tombstone was evicted. */
+interface Ledger {
+  /** The times of the newest evicted tombstone, and of the newest that this node wrote. */
+  evicted: number;
+  ownEvicted: number;
+  /** The latest time that any member has confirmed. */
+  confirmedUpTo: number;
+  readonly members: WeakMap<NodeRecord, Progress>;
+  timer: Timer | null;
+}
+
+/** Evictions are collected for this long, which bounds the attempts even if the limit is tiny. */
+const COLLECT_MS = 500;
+
+/** Which members have confirmed the lasting deletes of this node. */
+export class ConfirmedDeletes {
+  readonly #state: Context;
+  readonly #evicted: EvictedDeletes;
+  readonly #asker: Asker;
+  readonly #ledgers = new Map<string, Ledger>();
+
+  constructor(state: Context, evicted: EvictedDeletes, asker: Asker) {
+    this.#state = state;
+    this.#evicted = evicted;
+    this.#asker = asker;
+  }
+
+  /** Whether this node has evicted the tombstone of a delete that the member has not confirmed. */
+  mayLack(network: string, member: string): boolean {
+    const ledger = this.#ledgers.get(network);
+    return ledger !== undefined && ledger.ownEvicted > this.#of(ledger, member).confirmedUpTo;
+  }
+
+  /** Must be called for every evicted tombstone, whoever wrote it. */
+  evicted(tombstone: StoredEntry): void {
+    if (!isLasting(tombstone.space)) return;
+    const { life, localName } = this.#state;
+    const network = networkOf(tombstone.space);
+    const ledger = this.#ledgers.get(network) ?? this.#open(network);
+    const time = this.#evicted.timeOf(tombstone);
+    ledger.evicted = Math.max(ledger.evicted, time);
+    if (tombstone.owner === localName) ledger.ownEvicted = Math.max(ledger.ownEvicted, time);
+    ledger.timer ??= life.after(COLLECT_MS, () => {
+      ledger.timer = null;
+      this.#askDue(network, ledger);
+    });
+  }
+
+  participantAdded(network: string, member: string): void {
+    const ledger = this.#ledgers.get(network);
+    if (ledger !== undefined && !this.#state.attachments.isReady(network, member))
+      this.#of(ledger, member).confirmedUpTo = ledger.confirmedUpTo;
+  }
+
+  leaveNetwork(network: string): void {
+    this.#ledgers.get(network)?.timer?.cancel();
+    this.#ledgers.delete(network);
+  }
+
+  #askDue(network: string, ledger: Ledger): void {
+    const { attachments, life, localName, store, tableClock } = this.#state;
+    if (life.hasLeft || attachments.joined(network)?.isSynced !== true) return;
+    const hasTombstones = spacesOf(network)
+      .filter(isLasting)
+      .some((space) => (store.findGroup(space, localName)?.tombstoneCount ?? 0) > 0);
+    // A joiner would get a second copy of what it is fetching.
+    const members = inTurn(localName, othersOn(this.#state, network)).filter(
+      (name) => attachments.isReady(network, name) && this.#asker.canAsk(name),
+    );
+    const halfway = (ledger.evicted + tableClock.time) / 2;
+    for (const member of members.slice(0, FIRST_ASKED)) {
+      const progress = this.#of(ledger, member);
+      if (progress.isAsking || progress.askedUpTo >= halfway) continue;
+      if (!hasTombstones && !this.mayLack(network, member)) continue;
+      const time = this.#evicted.timeOfCheck();
+      progress.askedUpTo = time;
+      progress.isAsking = true;
+      this.#asker.ask(network, member, (isHeld) => {
+        progress.isAsking = false;
+        if (!isHeld) return;
+        progress.confirmedUpTo = Math.max(progress.confirmedUpTo, time);
+        ledger.confirmedUpTo = Math.max(ledger.confirmedUpTo, time);
+      });
+    }
+  }
+
+  #open(network: string): Ledger {
+    const members = new WeakMap<NodeRecord, Progress>();
+    const ledger = { evicted: 0, ownEvicted: 0, confirmedUpTo: 0, members, timer: null };
+    this.#ledgers.set(network, ledger);
+    return ledger;
+  }
+
+  #of({ members }: Ledger, member: string): Progress {
+    const record = this.#state.nodes.get(member);
+    const known = record && members.get(record);
+    const progress = known ?? { confirmedUpTo: 0, askedUpTo: 0, isAsking: false };
+    if (record !== undefined) members.set(record, progress);
+    return progress;
+  }
+}

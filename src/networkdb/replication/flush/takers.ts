@@ -1,0 +1,16 @@
+/* The members that a leaving node asks to take its lasting entries. */
+
+/** A hand-over asks this many members at first. */
+export const FIRST_ASKED = 3;
+
+/**
+ * Orders members from the name after ours, so that nodes that leave at the same time ask different members first.
+ *
+ * @param members - in name order
+ */
+export function inTurn(localName: string, members: readonly string[]): string[] {
+  return [
+    ...members.filter((name) => name > localName),
+    ...members.filter((name) => name < localName),
+  ];
+}
